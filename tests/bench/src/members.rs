@@ -104,8 +104,11 @@ impl Rig {
     fn start(&self, member: u8) -> Result<ChildGuard> {
         let name = manifests::name(member);
         let mut command = netns::exec(&self.lab.dirs().name(&name), [&self.speaker]);
+        let kept = self.lab.dirs().file(&name);
+        files::create_dir(&kept)?;
         command
             .env("KUBECONFIG", &self.kubeconfig)
+            .env("FERROLB_STATE_DIRECTORY", kept)
             .env("FERROLB_NODE_NAME", &name)
             .env("FERROLB_GOSSIP_ADDRESS", address(member)?.to_string());
         let log = self.lab.dirs().log(&name);
@@ -191,6 +194,10 @@ fn bring_up(lab: &Lab, members: u8, controller: &Path) -> Result<(PathBuf, Child
     for member in 1..=members {
         lab.add_machine(&manifests::name(member), plan::node_host(member + 1))?;
     }
+    // Without these, speakers would write no reports and the controller would read none.
+    let crds = tools::checkout().join("config/crd").display().to_string();
+    lab.kubectl(["apply", "--server-side", "--kustomize", &crds])?;
+    lab.kubectl(["wait", "--for=condition=Established", "crds", "--all"])?;
     apply(lab, &manifests::namespace())?;
     wait::until("a service account", TIMEOUT, || {
         let get = ["-n", manifests::SYSTEM, "get", "serviceaccount", "default"];

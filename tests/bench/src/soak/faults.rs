@@ -15,7 +15,8 @@ use crate::pause::pause;
 const LENGTH: Duration = Duration::from_secs(10);
 
 /// The fault of a round: in turn a speaker loses its link, is frozen, and is killed and started
-/// again; then the next one.
+/// again; then the next one. The first is never killed: a slow leak shows only in a process that
+/// runs from the beginning to the end.
 pub(super) fn happen(rig: &Rig, members: &mut Members<'_>, round: usize) -> Result<()> {
     let pids = members.pids();
     let index = round / 3 % pids.len();
@@ -34,7 +35,7 @@ pub(super) fn happen(rig: &Rig, members: &mut Members<'_>, round: usize) -> Resu
             kill(process, Signal::SIGCONT)?;
             passed
         }
-        _ => members.restart(member),
+        _ => members.restart(member.max(2)),
     }
 }
 
