@@ -30,7 +30,7 @@ impl Proc {
     /// Whether it is still running (a zombie is not).
     #[must_use]
     pub(crate) fn is_alive(&self) -> bool {
-        stat(self.pid).is_some_and(|(state, start)| state != 'Z' && start == self.start)
+        stat(self.pid).is_some_and(|(runs, start)| runs && start == self.start)
     }
 
     /// Sends a signal, if it is still the same process.
@@ -84,19 +84,21 @@ fn file(dirs: &Dirs, name: &str) -> PathBuf {
     dirs.file("procs").join(format!("{name}.json"))
 }
 
-fn stat(pid: i32) -> Option<(char, u64)> {
+fn stat(pid: i32) -> Option<(bool, u64)> {
     let text =
         std::fs::read_to_string(Path::new("/proc").join(pid.to_string()).join("stat")).ok()?;
     parse(&text)
 }
 
-/// State and start time from a stat line; the program's name, in parentheses, may contain
-/// spaces and parentheses itself.
-fn parse(stat: &str) -> Option<(char, u64)> {
+/// From a stat line: whether the process runs, and its start time. The program's name, in
+/// parentheses, may contain spaces and parentheses itself.
+fn parse(stat: &str) -> Option<(bool, u64)> {
     let (_, rest) = stat.rsplit_once(") ")?;
     let mut fields = rest.split(' ');
-    let state = fields.next()?.chars().next()?;
-    Some((state, fields.nth(18)?.parse().ok()?))
+    let (state, threads) = (fields.next()?, fields.nth(16)?);
+    // The state is that of the first thread. The ports are in use until the last one has ended.
+    let runs = state != "Z" || threads != "1";
+    Some((runs, fields.nth(1)?.parse().ok()?))
 }
 
 #[cfg(test)]
@@ -106,7 +108,15 @@ mod tests {
     #[test]
     fn reads_past_a_name_with_parentheses() {
         let stat = "12 (odd) name) S 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 4242 20";
-        assert_eq!(parse(stat), Some(('S', 4242)));
+        assert_eq!(parse(stat), Some((true, 4242)));
+    }
+
+    #[test]
+    fn a_process_runs_until_its_last_thread_has_ended() {
+        for (threads, runs) in [(2, true), (1, false)] {
+            let stat = format!("12 (a) Z 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 {threads} 0 7 0");
+            assert_eq!(parse(&stat), Some((runs, 7)));
+        }
     }
 
     #[test]
