@@ -122,8 +122,13 @@ impl Engine {
                     Some(node) if state.monitor.is_in_table(node, seen.at) => {
                         answers.table(node, seen.at);
                     }
-                    Some(node) => answers.reply(node, seen.at),
-                    None => {}
+                    // For the node's own address its kernel answers, also without a speaker.
+                    Some(node) if state.candidates.desired().contains_key(&seen.ip) => {
+                        let monitor = state.monitor;
+                        let is_silent = monitor.is_in_doubt(node) || monitor.needs_requests(node);
+                        answers.reply(node, is_silent, seen.at);
+                    }
+                    _ => {}
                 }
             }
             _ => {}

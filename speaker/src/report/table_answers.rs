@@ -50,9 +50,10 @@ impl TableAnswers {
         self.0.insert(node.clone(), signs);
     }
 
-    /// A request was answered with the hardware address of a member.
-    pub fn reply(&mut self, node: &str, at: Instant) {
-        if let Some(known) = self.0.get_mut(node) {
+    /// A request for a Service's IP was answered with the hardware address of a member. That means
+    /// nothing unless it `is_silent` to hellos: some members get one a second only.
+    pub fn reply(&mut self, node: &str, is_silent: bool, at: Instant) {
+        if let Some(known) = self.0.get_mut(node).filter(|_| is_silent) {
             known.answered |= at > known.at + OWN;
         }
     }
@@ -89,7 +90,7 @@ mod tests {
         let (mut answers, start) = (TableAnswers::default(), Instant::now());
         let b = "b".to_owned();
         answers.hello(&b, start);
-        answers.reply(&b, start + answer);
+        answers.reply(&b, true, start + answer);
         answers.failed(&b, start + failure)
     }
 
@@ -99,7 +100,7 @@ mod tests {
         let (mut answers, now) = (TableAnswers::default(), Instant::now());
         let b = "b".to_owned();
         answers.hello(&b, now);
-        answers.reply(&b, now + OWN * 2);
+        answers.reply(&b, true, now + OWN * 2);
         assert!(answers.failed(&b, now + OWN * 3));
         assert!(!answers.failed(&b, now + OWN * 3));
         assert!(event("b").note.contains("node b"));
@@ -115,9 +116,12 @@ mod tests {
         let (mut answers, now) = (TableAnswers::default(), Instant::now());
         let b = "b".to_owned();
         answers.hello(&b, now);
-        answers.reply(&b, now + OWN * 2);
+        answers.reply(&b, true, now + OWN * 2);
         answers.hello(&b, now + OWN * 2);
         assert!(!answers.failed(&b, now + OWN * 5), "it was late");
+        answers.hello(&b, now);
+        answers.reply(&b, false, now + OWN * 10);
+        assert!(!answers.failed(&b, now + OWN * 15), "it was not asked");
     }
 
     #[test]
