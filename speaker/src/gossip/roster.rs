@@ -1,7 +1,7 @@
 //! From what chitchat holds to the view of the speaker: which start of each
 //! node counts, who is alive, and whom to contact. Pure: time is passed in.
 //!
-//! Six rules are added to chitchat's verdicts.
+//! Seven rules are added to chitchat's verdicts.
 //!
 //! **A silence must be long in absolute terms.** chitchat calls a member dead
 //! when it is silent for eight times the usual gap between its beats. Every
@@ -30,12 +30,18 @@
 //! beats may arrive a second before they do: the kernel can take that long to find out again where
 //! it sends to. By what it had before, IPs that it has taken over would seem free. That has an end:
 //! where datagrams pass one way only, or it does not have the newest gossip key, they never arrive.
+//!
+//! **To a speaker that nobody hears, all others are dead.** Their digests show the last of its beats
+//! that has arrived. A node that receives nothing goes on sending beats; if it is the only other one,
+//! nothing else shows that it serves no client. Whoever answers on the LAN keeps its IPs. A member
+//! with other gossip keys stays alive, so that this speaker goes back to one that both hold.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use super::held_keys::SEALING_KEYS;
 use super::interval::Interval;
 use super::view::{Member, View};
 
@@ -45,6 +51,8 @@ const QUIET_INTERVALS: u32 = 3;
 const STALL: Duration = Duration::from_millis(100);
 /// For how long a member that is heard is not shown as alive because newer keys of it exist.
 const KEYS_LATE: Duration = Duration::from_secs(5);
+/// Nobody hears a speaker if no newer beat of it was named for this time, and for so many intervals.
+const UNHEARD: (Duration, u32) = (Duration::from_secs(1), 10);
 
 /// One start of one node's speaker.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -103,6 +111,8 @@ pub struct Roster {
     interval: Interval,
     records: BTreeMap<Incarnation, Record>,
     updated: Option<Instant>,
+    /// The newest own beat that another member has named, and for how long it has been that one.
+    echo: Option<(u64, Duration)>,
 }
 
 impl Roster {
@@ -114,6 +124,7 @@ impl Roster {
             interval,
             records: BTreeMap::new(),
             updated: None,
+            echo: None,
         }
     }
 
@@ -121,6 +132,15 @@ impl Roster {
     #[must_use]
     pub fn version(&self, who: &Incarnation) -> Option<Version> {
         self.records.get(who).map(|record| record.version)
+    }
+
+    /// Another member has named this beat of this speaker.
+    pub fn echoed(&mut self, beat: u64) {
+        // One from the future must not hide those that follow.
+        let beat = beat.min(self.records.get(&self.own).map_or(0, |own| own.beat));
+        if self.echo.is_none_or(|(newest, _)| beat > newest) {
+            self.echo = Some((beat, Duration::ZERO));
+        }
     }
 
     /// Takes everything that chitchat holds at `now`. Returns the new view if it
@@ -133,21 +153,36 @@ impl Roster {
         let members = observations.iter().filter(|it| !it.faded).count();
         let quiet = self.interval.of(members) * QUIET_INTERVALS;
         let longest = self.interval.longest_silence(members);
-        let asleep = self.asleep(now);
+        let gap = now - self.updated.replace(now).unwrap_or(now);
+        let asleep = self.asleep(gap);
+        let is_unheard = self.is_unheard(gap - asleep, members);
         for record in self.records.values_mut() {
             record.asleep += asleep;
         }
         for observation in observations {
-            changed |= self.note(observation, quiet, longest, now);
+            let is_unheard = is_unheard && self.holds_own_keys(&observation.who);
+            changed |= self.note(observation, (quiet, longest), is_unheard, now);
         }
         changed.then(|| self.view())
     }
 
-    /// For how long this node has not read what arrives.
-    fn asleep(&mut self, now: Instant) -> Duration {
-        let gap = self.updated.replace(now).map(|last| now - last);
+    /// Whether the others have stopped hearing this speaker, when so much more time has passed.
+    fn is_unheard(&mut self, passed: Duration, members: usize) -> bool {
+        self.echo.as_mut().is_some_and(|(_, age)| {
+            *age += passed;
+            *age >= UNHEARD.0.max(self.interval.of(members) * UNHEARD.1)
+        })
+    }
+
+    fn holds_own_keys(&self, who: &Incarnation) -> bool {
+        let keys = |who| self.records.get(who)?.member.state.get(SEALING_KEYS);
+        keys(who) == keys(&self.own)
+    }
+
+    /// For how much of a gap between two updates this node has not read what arrives.
+    fn asleep(&self, gap: Duration) -> Duration {
         let round = self.interval.of(0);
-        let gap = gap.filter(|gap| *gap > STALL.max(round * 2));
+        let gap = Some(gap).filter(|gap| *gap > STALL.max(round * 2));
         // A dead member is noticed also where all updates are late.
         gap.map(|gap| gap - round).unwrap_or_default()
     }
@@ -156,8 +191,8 @@ impl Roster {
     fn note(
         &mut self,
         seen: Observation,
-        quiet: Duration,
-        longest: Option<Duration>,
+        (quiet, longest): (Duration, Option<Duration>),
+        is_unheard: bool,
         now: Instant,
     ) -> bool {
         let own = seen.who == self.own;
@@ -170,11 +205,11 @@ impl Roster {
         let is_over = longest.is_some_and(|longest| silence >= longest);
         let (was_alive, heard) = (record.member.alive, silence < quiet);
         let was_shown = record.complete;
-        let waits = record.waits(seen.behind && (heard || !was_shown), now);
+        let waits = record.waits(seen.behind && ((heard && !is_unheard) || !was_shown), now);
         record.complete = own || (seen.complete && (was_shown || !waits));
         let returns = heard && !waits;
         let lives = seen.alive && !is_over && (was_alive || returns);
-        let alive = own || lives || (was_alive && heard);
+        let alive = own || (!is_unheard && (lives || (was_alive && heard)));
         let mut changed = was_shown != record.complete;
         if alive != record.member.alive {
             let member = Arc::make_mut(&mut record.member);

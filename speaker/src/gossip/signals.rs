@@ -17,6 +17,7 @@ use super::roster::{Incarnation, Observation, Roster};
 pub(super) struct Signals {
     /// Notified each time chitchat has handled a message, a round or a command.
     pub(super) settled: Notify,
+    own: Incarnation,
     interval: Interval,
     state: Mutex<State>,
 }
@@ -27,6 +28,8 @@ struct State {
     rounds: Rounds,
     /// The newest version of each speaker's keys that anybody has named.
     newest: BTreeMap<Incarnation, u64>,
+    /// The newest own beat that anybody has named since it was last taken out.
+    echo: Option<u64>,
     /// Whom the driver wants to reach now, whatever the interval.
     contacts: BTreeSet<SocketAddr>,
     /// Members that refused what was sent to them, and will accept it now.
@@ -37,14 +40,16 @@ impl Signals {
     /// For the speaker `own`.
     pub(super) fn new(own: Incarnation, interval: Interval) -> Self {
         let state = State {
-            admission: Admission::new(own),
+            admission: Admission::new(own.clone()),
             rounds: Rounds::default(),
             newest: BTreeMap::new(),
+            echo: None,
             contacts: BTreeSet::new(),
             greeted: BTreeSet::new(),
         };
         Self {
             settled: Notify::new(),
+            own,
             interval,
             state: Mutex::new(state),
         }
@@ -78,9 +83,17 @@ impl Signals {
             for entry in digest {
                 let newest = state.newest.entry(entry.who.clone()).or_default();
                 *newest = entry.newest.max(*newest);
+                if entry.who == self.own {
+                    state.echo = state.echo.max(Some(entry.beat));
+                }
             }
         }
         excessive
+    }
+
+    /// Takes out the newest own beat that others have named.
+    pub(super) fn take_echo(&self) -> Option<u64> {
+        self.state().echo.take()
     }
 
     /// Notes which speakers have newer keys than these.

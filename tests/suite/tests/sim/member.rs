@@ -224,6 +224,9 @@ impl Member {
 
     fn note_heartbeats(&mut self, digest: &Digest, now: Instant) {
         let own = self.own;
+        if let Some((_, beat, _)) = digest.iter().find(|(who, _, _)| *who == own) {
+            self.roster.echoed(*beat);
+        }
         for (who, heartbeat, version) in digest.iter().filter(|(who, _, _)| *who != own) {
             let peer = self.peer(*who);
             peer.newest = peer.newest.max(*version);

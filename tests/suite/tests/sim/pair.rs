@@ -88,3 +88,26 @@ fn the_frozen_node_of_two_yields_when_it_thaws() {
         )
     });
 }
+
+/// Its gossip still arrives, and no third node shows that the other one's link works.
+#[test]
+fn of_the_last_two_nodes_one_takes_over_when_the_other_receives_nothing() {
+    for stations in [2, 3] {
+        on_seeds(4, |seed| {
+            let mut world = World::settled(stations, 6, seed);
+            (2..stations).for_each(|third| world.apply(Fault::Off(third)));
+            world.run(ONE);
+            let mut set = |works| {
+                world.apply(Fault::Rx(0, works));
+                world.apply(Fault::GossipTx(1, works));
+                world.run(Duration::from_secs(2));
+                let done = match works {
+                    true => world.ips.iter().all(|ip| world.owners(*ip).len() == 1),
+                    false => world.claimed_by(1).len() == 6,
+                };
+                ensure(&world, done, "an IP has not one owner that clients reach")
+            };
+            set(false).and_then(|()| set(true))
+        });
+    }
+}
