@@ -70,6 +70,11 @@ impl Engine {
                 self.report_table_answers(action, now);
                 return;
             }
+            Note::PathFailed(node, link) => tracing::warn!(
+                node,
+                link = self.link_name(*link),
+                "member stopped answering on this link but not on others; check the switch ports"
+            ),
             Note::Settled { .. } => self.reporter.unheard.started(now),
             _ => {}
         }

@@ -126,6 +126,7 @@ impl Recorder {
                     "member stopped answering on the LAN although this node's link works"
                 );
             }
+            Note::PathFailed(..) => self.metrics.silent_members.inc(),
             Note::Isolated(isolated) => log_isolation(*isolated),
             Note::LinksChanged(names) => log_links(names),
         }

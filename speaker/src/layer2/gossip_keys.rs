@@ -11,7 +11,7 @@
 //! | `isolated` | `1` while no other speaker answers it on the LAN |
 //! | `api-lost` | `1` while the API server does not answer it |
 //! | `outdated` | `1` while it yields because of that |
-//! | `failed/NODE` | `1` while that node does not answer it on the LAN |
+//! | `failed/NODE` | `1` while that node does not answer it on the LAN, or on one of several |
 //! | `helper` | `1` if it answers for the IPs of nodes whose speaker is being restarted |
 //! | `restarting` | `1` when it is about to stop, and the next speaker on its node will go on |
 //! | `restarting/NODE` | while that node's speaker is being restarted: its last `revision` |

@@ -65,8 +65,9 @@ impl Agent {
             let lan = &self.candidates.lan().links;
             let targets = choose_targets(&self.node, &self.peers, &links, lan);
             self.monitoring.set(targets, &self.peers, &mut self.outputs);
+            self.monitoring.used_links = used;
         }
-        if self.monitoring.update(now, &mut self.outputs) {
+        if self.monitoring.update(&self.peers, now, &mut self.outputs) {
             self.changes.nodes();
         }
     }

@@ -215,6 +215,9 @@ impl Agent {
         for (ip, desired) in changes {
             self.changes.ip(ip);
             self.candidates.set(ip, desired, self.published.answering());
+            let links = self.candidates.links().get(&ip);
+            let is_new = |link| !self.monitoring.used_links.contains(link);
+            self.changes.targets |= links.is_some_and(|links| links.iter().any(is_new));
         }
     }
 

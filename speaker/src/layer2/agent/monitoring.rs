@@ -12,11 +12,12 @@ use super::confirmation::{Confirmation, Confirmed};
 use super::others_restarts::OthersRestarts;
 use super::output::{Note, Output, Outputs};
 use super::unheard::Unheard;
-use crate::layer2::election::{LanState, Reachability};
+use crate::layer2::election::{FailedOn, LanState, Reachability};
 use crate::layer2::gossip_keys;
 use crate::layer2::links::LanLink;
 use crate::layer2::liveness::last_seen::LastSeen;
 use crate::layer2::liveness::monitor::{Monitor, Question};
+use crate::layer2::liveness::paths::Paths;
 use crate::layer2::liveness::targets::{Reason, Targets, Way};
 use crate::layer2::peers::Peers;
 use crate::layer2::wire::frame::{Frame, FrameKind};
@@ -33,8 +34,11 @@ const AWAY: Duration = Duration::from_secs(1);
 pub(super) struct Monitoring {
     node: NodeName,
     monitor: Monitor,
+    paths: Paths,
+    /// The links that had IPs when the members were chosen.
+    pub(super) used_links: BTreeSet<u32>,
     lan: LanState,
-    /// The live members that have failed.
+    /// The live members that have failed, on all links or on some.
     failed: BTreeSet<NodeName>,
     /// Their own addresses: answers for these are reported too.
     addresses: BTreeSet<IpAddr>,
@@ -53,6 +57,8 @@ impl Monitoring {
         Self {
             node: settings.node.clone(),
             monitor: Monitor::new(settings.nonce, settings.announce.refresh),
+            paths: Paths::default(),
+            used_links: BTreeSet::new(),
             lan: LanState::default(),
             failed: BTreeSet::new(),
             addresses: BTreeSet::new(),
@@ -73,12 +79,13 @@ impl Monitoring {
         let new = addresses.difference(&self.addresses).map(|ip| (*ip, true));
         outputs.watch(gone.chain(new).collect());
         self.addresses = addresses;
+        self.paths.set(&targets);
         self.monitor.set(targets);
         self.monitor.retain(|node| peers.get(node).is_some());
     }
 
     /// Updates the state of the LAN; true if that concerns any IP.
-    pub(super) fn update(&mut self, now: Instant, outputs: &mut Outputs) -> bool {
+    pub(super) fn update(&mut self, peers: &Peers, now: Instant, outputs: &mut Outputs) -> bool {
         self.last_seen.forget(now);
         let targets = self.monitor.targets();
         let is_dead = |node: &NodeName| {
@@ -95,9 +102,21 @@ impl Monitoring {
             .into_iter()
             .filter(|(_, it)| *it == Reachability::Failed);
         let failed: BTreeMap<NodeName, Reachability> = failed.collect();
-        self.report(failed.keys().cloned().collect(), outputs);
+        let failed_on = self.paths.failed();
+        note_paths(&failed_on, &self.lan, outputs);
+        // Alone, this node cannot tell its own dead port from a LAN that is down, or drops hellos.
+        let isolated_on = match peers.reported_failures().any(|node| *node == self.node) {
+            true => self.paths.silent_links(),
+            false => BTreeSet::new(),
+        };
+        let in_part = failed_on.keys().filter(|node| !dead.contains_key(*node));
+        let new = failed.keys().filter(|node| !self.failed.contains(*node));
+        new.for_each(|node| outputs.note(Note::OwnerFailed(node.clone())));
+        self.report(failed.keys().chain(in_part).cloned().collect(), outputs);
         let lan = LanState {
-            returned: returned(&dead, &self.lan, now),
+            returned: returned(&dead, &failed_on, &self.lan, now),
+            failed_on,
+            isolated_on,
             reachability: dead.into_iter().chain(failed).collect(),
             isolated: self.monitor.is_isolated(now),
         };
@@ -138,7 +157,7 @@ impl Monitoring {
                 self.monitor.spoke(node);
             }
         }
-        if is_answer(seen, links) {
+        if is_answer(seen, links) && !self.paths.request_answered(node, seen.link, seen.at) {
             self.monitor.request_answered(node, seen.link, seen.at);
         }
         self.monitor.claim_seen(node, seen.at);
@@ -150,6 +169,7 @@ impl Monitoring {
             link, node, nonce, ..
         } = answer;
         let valid = self.monitor.hello_answered(node, *link, *nonce, answer.at);
+        self.paths.hello_answered(node, *link, answer.at);
         if let Some(confirmation) = self.confirmation.as_mut().filter(|_| valid) {
             confirmation.answered(node, answer.revision);
         }
@@ -168,6 +188,7 @@ impl Monitoring {
     /// Hellos were lost, perhaps in a flood of forged ones. The answers of kernels come another way.
     pub(super) fn hellos_lost(&mut self) {
         self.monitor.forget(true);
+        self.paths.forget();
     }
 
     /// The same, but it missed no answer to a hello.
@@ -205,6 +226,7 @@ impl Monitoring {
         let confirmation = self.confirmation.as_ref().map(Confirmation::next_timeout);
         let all = [
             self.monitor.next_timeout(),
+            self.paths.next_timeout(),
             confirmation,
             self.restarts.next_timeout(),
         ];
@@ -225,17 +247,18 @@ impl Monitoring {
     ) {
         for (node, way, question) in self.monitor.due(now) {
             match question {
-                Question::Hello(nonce) => outputs.push(Output::Hello {
-                    link: way.link,
-                    mac: way.mac,
-                    request: HelloRequest {
-                        from: self.node.clone(),
-                        to: node,
-                        nonce,
-                    },
-                }),
+                Question::Hello(nonce) => {
+                    self.paths.asked(&node, way.link);
+                    outputs.push(hello(&self.node, node, way, nonce));
+                }
                 Question::Request => outputs.extend(request(&node, way, peers, links)),
             }
+        }
+        for (node, way, question) in self.paths.due(self.monitor.targets(), now) {
+            outputs.extend(match question {
+                Question::Hello(nonce) => Some(hello(&self.node, node, way, nonce)),
+                Question::Request => way.address.and_then(|ip| request_for(ip, way, links)),
+            });
         }
         self.restarts.send_due(&self.monitor, now, outputs);
     }
@@ -243,7 +266,6 @@ impl Monitoring {
     /// Tells the others which live members have failed.
     fn report(&mut self, failed: BTreeSet<NodeName>, outputs: &mut Outputs) {
         for node in failed.difference(&self.failed) {
-            outputs.note(Note::OwnerFailed(node.clone()));
             outputs.publish(vec![gossip_keys::failed(node, true)]);
         }
         for node in self.failed.difference(&failed) {
@@ -253,14 +275,32 @@ impl Monitoring {
     }
 }
 
+fn hello(from: &NodeName, to: NodeName, way: Way, nonce: u64) -> Output {
+    let (from, link, mac) = (from.clone(), way.link, way.mac);
+    let request = HelloRequest { from, to, nonce };
+    Output::Hello { link, mac, request }
+}
+
+/// Notes the paths that had not failed `before`.
+fn note_paths(failed_on: &FailedOn, before: &LanState, outputs: &mut Outputs) {
+    let none = BTreeSet::new();
+    for (node, links) in failed_on {
+        let new = links.difference(before.failed_on.get(node).unwrap_or(&none));
+        new.for_each(|link| outputs.note(Note::PathFailed(node.clone(), *link)));
+    }
+}
+
 /// Since when each of the members that are `dead` in gossip is back on the LAN, after it had failed.
 fn returned(
     dead: &BTreeMap<NodeName, Reachability>,
+    failed_on: &FailedOn,
     before: &LanState,
     now: Instant,
 ) -> BTreeMap<NodeName, Instant> {
+    let failed_links = |of: &FailedOn, node: &NodeName| of.get(node).map_or(0, BTreeSet::len);
     let since = |node: &NodeName| match before.of(node) {
         Reachability::Failed => Some(now),
+        _ if failed_links(failed_on, node) < failed_links(&before.failed_on, node) => Some(now),
         _ => before.returned.get(node).copied(),
     };
     let there = dead.iter().filter(|(_, it)| **it != Reachability::Failed);
@@ -278,6 +318,11 @@ fn request(node: &str, way: Way, peers: &Peers, links: &[LanLink]) -> Option<Out
     // The kernel of a dead member would answer for its own address.
     let alive = peers.members().get(node).is_some_and(|it| it.alive);
     let ip = ip.copied().or(way.address.filter(|_| alive))?;
+    request_for(ip, way, links)
+}
+
+fn request_for(ip: IpAddr, way: Way, links: &[LanLink]) -> Option<Output> {
+    let link = links.iter().find(|link| link.index == way.link)?;
     let frame = Frame::probe_to(ip, link.sender(), way.mac).sent_from(link.address_near(ip));
     Some(Output::Send(link.index, frame))
 }
@@ -322,7 +367,7 @@ mod tests {
         ];
         for (second, (now, since)) in (0..).zip(steps) {
             let dead = BTreeMap::from([("b".to_owned(), now)]);
-            lan.returned = returned(&dead, &lan, at(second));
+            lan.returned = returned(&dead, &FailedOn::new(), &lan, at(second));
             lan.reachability = dead;
             assert_eq!(lan.returned.get("b").copied(), since.map(at));
         }

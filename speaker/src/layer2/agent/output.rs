@@ -96,6 +96,8 @@ pub enum Note {
     Restarting(NodeName, bool),
     /// A live member does not answer on the LAN, although this node's link works.
     OwnerFailed(NodeName),
+    /// A member answers on other links, but not on the one with this kernel index.
+    PathFailed(NodeName, u32),
     /// Whether no other member answers this node on the LAN.
     Isolated(bool),
 }

@@ -2,6 +2,7 @@
 //! nor leaving. Many IPs have the same candidates and share one set.
 
 use std::collections::{BTreeMap, HashMap};
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use ferrolb_core::key::NodeName;
@@ -25,9 +26,11 @@ impl EligibleSets {
         self.0.clear();
     }
 
-    /// The eligible nodes among these candidates, for node `me`.
+    /// The eligible nodes among the candidates of an IP, for node `me`. IPs that share their
+    /// candidates are on the same links, too.
     pub(super) fn of(
         &mut self,
+        ip: IpAddr,
         candidates: &Arc<Candidates>,
         me: &str,
         input: &ElectionInput<'_>,
@@ -37,7 +40,7 @@ impl EligibleSets {
         }
         let key = Arc::as_ptr(candidates).addr();
         let set = self.0.entry(key).or_insert_with(|| {
-            let eligible = eligible(candidates, me, input);
+            let eligible = eligible(ip, candidates, me, input);
             (Arc::clone(candidates), Arc::new(eligible))
         });
         Arc::clone(&set.1)
@@ -46,12 +49,12 @@ impl EligibleSets {
 
 /// Outdated nodes count only if there is no other, those in reserve after these, and isolated
 /// ones last.
-fn eligible(candidates: &Candidates, me: &str, input: &ElectionInput<'_>) -> Eligible {
+fn eligible(ip: IpAddr, candidates: &Candidates, me: &str, input: &ElectionInput<'_>) -> Eligible {
     let available = candidates.iter();
-    let available = available.filter(|(node, _)| is_available(node, me, input));
+    let available = available.filter(|(node, _)| is_available(node, ip, me, input));
     let defect = |node: &str, preference: Preference| {
-        let (isolated, outdated) = (is_isolated(node, me, input), is_outdated(node, me, input));
-        (isolated, preference < 0, outdated)
+        let isolated = is_isolated(node, ip, me, input);
+        (isolated, preference < 0, is_outdated(node, me, input))
     };
     let available: Vec<_> = available.map(|it| (defect(it.0, *it.1), it)).collect();
     let least = available.iter().map(|(defect, _)| *defect).min();
@@ -61,19 +64,19 @@ fn eligible(candidates: &Candidates, me: &str, input: &ElectionInput<'_>) -> Eli
         .collect()
 }
 
-fn is_available(node: &str, me: &str, input: &ElectionInput<'_>) -> bool {
+fn is_available(node: &str, ip: IpAddr, me: &str, input: &ElectionInput<'_>) -> bool {
     if node == me {
         return !input.draining;
     }
     let other = input.members.get(node);
     other.is_some_and(|other| other.alive && !other.draining && !other.starting)
         && !input.members.is_restarting(node)
-        && input.lan.of(node) != Reachability::Failed
+        && input.lan_of(ip).of(node) != Reachability::Failed
 }
 
-fn is_isolated(node: &str, me: &str, input: &ElectionInput<'_>) -> bool {
+fn is_isolated(node: &str, ip: IpAddr, me: &str, input: &ElectionInput<'_>) -> bool {
     if node == me {
-        return input.lan.isolated;
+        return input.lan_of(ip).is_isolated();
     }
     let other = input.members.get(node);
     other.is_some_and(|other| other.isolated)

@@ -35,6 +35,9 @@ pub enum Reachability {
     Failed,
 }
 
+/// Members, each with the kernel indices of this node's links on which it does not answer.
+pub type FailedOn = BTreeMap<NodeName, BTreeSet<u32>>;
+
 /// How long gossip may take to show a member that was cut off, and what it claims.
 pub(super) const RETURN: Duration = Duration::from_millis(700);
 
@@ -48,6 +51,43 @@ pub struct LanState {
     pub returned: BTreeMap<NodeName, Instant>,
     /// No other speaker answers this node.
     pub isolated: bool,
+    /// The members that have failed on some links only.
+    pub failed_on: FailedOn,
+    /// This node's links on which it has failed itself, while others work.
+    pub isolated_on: BTreeSet<u32>,
+}
+
+/// The same for one IP: a node has failed if it has on each link of the IP.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct LanOfIp<'a> {
+    lan: &'a LanState,
+    /// This node's links for the IP, if they make a difference.
+    links: Option<&'a [u32]>,
+}
+
+impl LanOfIp<'_> {
+    /// The reachability of a member.
+    pub(super) fn of(self, node: &str) -> Reachability {
+        match self.lan.failed_on.get(node) {
+            Some(failed) if self.is_within(failed) => Reachability::Failed,
+            _ => self.lan.of(node),
+        }
+    }
+
+    /// That of each member in [`LanState::reachability`].
+    pub(super) fn all(self) -> impl ExactSizeIterator<Item = Reachability> {
+        self.lan.reachability.keys().map(move |node| self.of(node))
+    }
+
+    /// Whether no other speaker answers this node.
+    pub(super) fn is_isolated(self) -> bool {
+        self.lan.isolated || self.is_within(&self.lan.isolated_on)
+    }
+
+    fn is_within(self, failed: &BTreeSet<u32>) -> bool {
+        let links = self.links;
+        links.is_some_and(|links| links.iter().all(|link| failed.contains(link)))
+    }
 }
 
 impl LanState {
@@ -62,7 +102,7 @@ impl LanState {
     pub(super) fn may_return(&self, node: &str, now: Instant) -> bool {
         let returned = self.returned.get(node);
         let is_back = returned.is_some_and(|at| now < *at + RETURN);
-        is_back || self.of(node) != Reachability::Reachable
+        is_back || self.of(node) != Reachability::Reachable || self.failed_on.contains_key(node)
     }
 }
 
@@ -89,6 +129,19 @@ pub struct ElectionInput<'a> {
     pub draining: bool,
     /// This node yields, because the API server does not answer it.
     pub outdated: bool,
+}
+
+impl<'a> ElectionInput<'a> {
+    /// What answers on the links of an IP.
+    pub(super) fn lan_of(&self, ip: IpAddr) -> LanOfIp<'a> {
+        let lan = self.lan;
+        // This is asked for thousands of IPs when a node fails.
+        let links = match lan.failed_on.is_empty() && lan.isolated_on.is_empty() {
+            true => None,
+            false => self.links.get(&ip).map(|links| &**links),
+        };
+        LanOfIp { lan, links }
+    }
 }
 
 /// What has changed in the input since the last step.

@@ -42,8 +42,8 @@ use ferrolb_core::announcement::ForeignHost;
 use ferrolb_core::key::NodeName;
 use index::{Before, Index};
 pub use inputs::{
-    Candidates, ElectionInput, FLAP_LIMIT, LanState, Preference, RESERVE, Reachability, Timing,
-    Touched,
+    Candidates, ElectionInput, FLAP_LIMIT, FailedOn, LanState, Preference, RESERVE, Reachability,
+    Timing, Touched,
 };
 use ip_state::{IpState, is_known, is_undecided};
 pub use members::{Claims, Epoch, MemberState, Members};

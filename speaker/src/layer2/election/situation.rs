@@ -9,6 +9,7 @@ use ferrolb_core::key::NodeName;
 
 use super::context::{Others, Questions, Rival, Situation};
 use super::eligible::{Eligible, EligibleSets};
+use super::inputs::LanOfIp;
 use super::ip_state::{IpState, is_at_rest};
 use super::members::{Claims, beats};
 use super::orphans::Loads;
@@ -37,7 +38,7 @@ impl<'a> Known<'a> {
         me: &str,
         input: &ElectionInput<'_>,
     ) -> Arc<Eligible> {
-        let of = |it| sets.of(it, me, input);
+        let of = |it| sets.of(self.ip, it, me, input);
         self.candidates.map(of).unwrap_or_default()
     }
 }
@@ -71,7 +72,7 @@ impl Election {
         } else {
             self.orphans.insert(ip, &eligible);
         }
-        let keeps_it = || input.links.contains_key(&ip) && others(input) == Others::Alive;
+        let keeps_it = || input.links.contains_key(&ip) && others(ip, input) == Others::Alive;
         let stays = owner.is_eligible && (!owner.is_me || keeps_it());
         let state = known.state.filter(|_| stays);
         !state.is_some_and(|state| is_at_rest(state, &owner.claims))
@@ -86,22 +87,23 @@ impl Election {
         let held_by = known.state.and_then(|state| state.held_by());
         let foreign = known.state.and_then(|state| state.foreign_host());
         let found = foreign.and_then(|host| input.members.with_mac(host.mac));
+        let lan = input.lan_of(ip);
         Situation {
             desired: known.candidates.is_some(),
             reachable: input.links.contains_key(&ip),
             eligible: !eligible.is_empty(),
             unserved: (!input.draining && input.unserved.contains(&ip))
                 .then_some(input.informed_since),
-            others: others(input),
+            others: others(ip, input),
             rival: rival.map(|node| Rival {
                 node: node.clone(),
                 outranks: !owner.is_me,
-                failed: !owner.is_protected && input.lan.of(node) == Reachability::Failed,
+                failed: !owner.is_protected && lan.of(node) == Reachability::Failed,
                 isolated: is_isolated(node, input),
                 forced_takeovers: forced_takeovers(node, ip, input),
             }),
             last_owner: last_owner.cloned(),
-            questions: questions(rival.or(held_by).or(last_owner), input),
+            questions: questions(rival.or(held_by).or(last_owner), lan),
             held_by_foreign_host: owner.claims.reported,
             held_by_speaker: found.is_some() && !self.unclaimed.is_foreign(ip),
             position: self.orphans.position(ip),
@@ -153,14 +155,14 @@ pub(super) fn loads(me: &NodeName, own: usize, input: &ElectionInput<'_>) -> Loa
 
 /// What the questions to an owner show. While a member that is dead in gossip answers on
 /// the LAN, gossip is partitioned, and that member may have taken any IP over.
-fn questions(owner: Option<&NodeName>, input: &ElectionInput<'_>) -> Questions {
-    match owner.map(|node| input.lan.of(node)) {
+fn questions(owner: Option<&NodeName>, lan: LanOfIp<'_>) -> Questions {
+    match owner.map(|node| lan.of(node)) {
         None | Some(Reachability::Unknown) => return Questions::Useless,
         Some(Reachability::Reachable) => return Questions::Answered,
         Some(Reachability::Probing) => return Questions::Open,
         Some(Reachability::Failed) => {}
     }
-    let any = |of| input.lan.reachability.values().any(|it| *it == of);
+    let any = |of| lan.all().any(|it| it == of);
     if any(Reachability::Reachable) {
         Questions::Useless
     } else if any(Reachability::Probing) {
@@ -172,12 +174,12 @@ fn questions(owner: Option<&NodeName>, input: &ElectionInput<'_>) -> Questions {
 
 /// A node that reaches none of several others, by gossip or on the LAN, is more likely cut off than
 /// the last one alive. With a single other node there is no telling.
-fn others(input: &ElectionInput<'_>) -> Others {
-    let on_lan = &input.lan.reachability;
-    let all_failed = on_lan.values().all(|it| *it == Reachability::Failed);
+fn others(ip: IpAddr, input: &ElectionInput<'_>) -> Others {
+    let on_lan = || input.lan_of(ip).all();
+    let all_failed = || on_lan().all(|it| it == Reachability::Failed);
     match input.members.live().next() {
         Some(_) => Others::Alive,
-        None if on_lan.len() > 1 && all_failed => Others::OutOfReach,
+        None if on_lan().len() > 1 && all_failed() => Others::OutOfReach,
         None => Others::Absent,
     }
 }

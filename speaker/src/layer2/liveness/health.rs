@@ -12,7 +12,7 @@ pub(super) const EVERY: Duration = Duration::from_millis(40);
 pub(super) const EVERY_REFERENCE: Duration = Duration::from_secs(1);
 /// Where only ARP or neighbour discovery works, the gap between two requests to all members
 /// together: so a port sends less than five of these frames a second, with all other ones.
-const EVERY_REQUEST: Duration = Duration::from_secs(2);
+pub(super) const EVERY_REQUEST: Duration = Duration::from_secs(2);
 /// The same for members that only show whether this node's link works.
 const EVERY_REFERENCE_REQUEST: Duration = Duration::from_secs(10);
 /// The gap between two requests to a member that answered a hello lately: it may be dying, or busy.
@@ -26,7 +26,7 @@ const RETRIES: u32 = 16;
 /// Then so often, before the member is asked once a second.
 const SLOW_RETRIES: u32 = 60;
 /// One that is gone gets a request only with every so many questions.
-const REQUEST_EVERY: u32 = 10;
+pub(super) const REQUEST_EVERY: u32 = 10;
 
 /// Unanswered questions before a member can have failed, so that one or two lost frames
 /// do not matter.

@@ -5,6 +5,7 @@ mod excuses;
 mod health;
 pub mod last_seen;
 pub mod monitor;
+pub mod paths;
 pub mod restarts;
 mod tables;
 pub mod targets;

@@ -105,7 +105,9 @@ pub fn choose_targets(me: &NodeName, peers: &Peers, own_links: &[LanLink], lan: 
     }
     targets.sort_by_cached_key(|(node, target)| {
         let owns_none = peers.members().held(node) == 0;
-        (target.reason, owns_none, Reverse(pair_rank(node, me)))
+        // One with a dead port has lost its IPs, and must not seem well because nobody asks it.
+        let urgency = (target.reason, !reported.contains(node), owns_none);
+        (urgency, Reverse(pair_rank(node, me)))
     });
     targets.truncate(TARGETS);
     targets.into_iter().collect()

@@ -135,13 +135,7 @@ impl Crowd {
         let Some(member) = self.view.members.get_mut(&node_name(station)) else {
             return;
         };
-        let state = &mut Arc::make_mut(member).state;
-        for (key, value) in changes {
-            match value {
-                Some(value) => state.insert(key, value),
-                None => state.remove(&key),
-            };
-        }
+        set_keys(member, changes);
     }
 
     /// These speakers die; gossip notices it after the usual time.
@@ -176,7 +170,17 @@ impl Crowd {
     }
 }
 
-fn settings(station: usize) -> Settings {
+pub(crate) fn set_keys(member: &mut Arc<Member>, changes: Vec<KeyChange>) {
+    let state = &mut Arc::make_mut(member).state;
+    for (key, value) in changes {
+        match value {
+            Some(value) => state.insert(key, value),
+            None => state.remove(&key),
+        };
+    }
+}
+
+pub(crate) fn settings(station: usize) -> Settings {
     Settings {
         node: node_name(station),
         mute_after: MUTE_AFTER,
@@ -190,7 +194,7 @@ fn settings(station: usize) -> Settings {
     }
 }
 
-fn member(station: usize) -> Member {
+pub(crate) fn member(station: usize) -> Member {
     Member {
         node: node_name(station),
         generation: 1,

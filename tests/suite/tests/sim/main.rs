@@ -35,4 +35,5 @@ mod scene;
 mod sequences;
 mod speaker;
 mod starved;
+mod two_lans;
 mod world;
