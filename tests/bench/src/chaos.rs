@@ -64,6 +64,7 @@ pub(crate) fn run(args: &ChaosArgs) -> Result<()> {
             break;
         }
         say::note(&row.join("  "));
+        found.iter().for_each(|what| say::note(what));
         table.row(row);
         let again = format!("--faults {cell} --seed {}", cell.seed);
         broken.extend(found.iter().map(|what| format!("{again}: {what}")));

@@ -87,6 +87,13 @@ impl Faults {
     }
 }
 
+impl Cell {
+    /// For how long nobody may answer.
+    pub(super) fn longest_silence(&self) -> Duration {
+        self.faults.iter().map(|fault| fault.silence).sum()
+    }
+}
+
 impl fmt::Display for Cell {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let names: Vec<&str> = self.faults.iter().map(|it| it.name.as_str()).collect();

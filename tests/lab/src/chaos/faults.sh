@@ -31,7 +31,8 @@ stop() {
 lan='{name: lan, addresses: [10.77.0.240-10.77.0.250, fd77::f0-fd77::ff]}'
 wide='{name: wide, addresses: [10.77.0.100-10.77.0.180]}'
 churn='{name: churn, addresses: [10.200.0.0/23], autoAssign: false}'
-pools() { ferrolb patch configmap ferrolb --type=merge --patch="data: {config.yaml: 'pools: [$1]'}"; }
+second='{name: second, addresses: [10.79.0.240/28], autoAssign: false}'
+pools() { ferrolb patch configmap ferrolb --type=merge --patch="data: {config.yaml: 'pools: [$1, $second]'}"; }
 
 # A Service that always has an endpoint, with an address of a pool.
 service() {
@@ -67,6 +68,31 @@ kill_controllers() {
     until lab kill controller; do sleep 0.2; done
     renew controller --wait=false
   done
+}
+
+# Gives the nodes a second LAN with an IP on it, so that they still hear each other when the first one fails.
+add_lan() {
+  for number in 1 2 3; do lab plug "node-$number" eth2; done
+  services second second 1 create
+  lab kubectl wait service/second-1 --namespace=chaos --for=condition=ferrolb.io/Announced
+}
+remove_lan() {
+  services second second 1 delete
+  for number in 1 2 3; do lab unplug "node-$number" eth2; done
+}
+
+# Sets the clock of FerroLB's programs on the node so many hours off.
+clock() { bash "$(dirname "$0")/clock.sh" $(($1 * 3600)) $(programs); }
+programs() {
+  . "$LAB_DIR/env"
+  local namespace=LAB_NODE_${NODE#node-}_NS
+  # Pods may have a network of their own, but their parents have the node's.
+  pgrep --parent "$(ip netns pids "${!namespace}" | paste -sd,)" '^ferrolb-(speaker|control)'
+}
+
+# Sends random datagrams to the node's gossip port, as fast as one processor can.
+flood_gossip() {
+  background "$LAB" exec client -- bash -c "while :; do dd if=/dev/urandom bs=200 >/dev/udp/10.77.0.1${NODE#node-}/9618; done"
 }
 
 # Starts the API server with the other one of its two certificates.
@@ -134,6 +160,9 @@ esac
 
 # Its name; whether IPs stay, may move, or have an owner on each side; for how many seconds nobody may answer; what
 # begins it, and what ends it. Several begin in this order, so those that keep kubectl from working are the last.
+fault one-of-two    moves   5 'add_lan; on lan ip link set $NODE nomaster' 'on lan ip link set $NODE master br0; remove_lan'
+fault clock-ahead   stays   3 'clock 5' 'clock 0'
+fault clock-back    stays   3 'clock -5' 'clock 0'
 fault link          moves   5 'lab fail $NODE' 'lab heal $NODE'
 fault switch        moves   5 'lab fail $NODE --how partition' 'lab heal $NODE'
 fault sends-nothing moves   5 'drop prerouting "iifname $NODE"' pass
@@ -168,6 +197,7 @@ fault key-replaced  stays   3 \
 fault key           stays   3 'ferrolb delete secret ferrolb-gossip' :
 fault churn         stays   3 'services churn churn 200 create' 'services churn churn 200 delete --wait=false'
 fault flood         stays   3 'background "$LAB" flood' stop
+fault gossip-flood  stays   3 flood_gossip stop
 fault stranger      stays   3 'on client ip route add local $IP dev lo' 'on client ip route delete local $IP dev lo'
 fault proxy-arp     stays   3 'on client ip route add local 10.77.0.240/28 dev lo' \
   'on client ip route delete local 10.77.0.240/28 dev lo'

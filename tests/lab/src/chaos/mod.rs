@@ -80,7 +80,7 @@ impl Chaos {
         let mut stalls = after.stalls.lines().zip(before.stalls.lines());
         let stalled = stalls.any(|(now, before)| now != before && !now.ends_with(" 0"));
         let has_cause = stalled || cell.faults.iter().any(|fault| fault.moves);
-        let longest: Duration = cell.faults.iter().map(|fault| fault.silence).sum();
+        let longest = cell.longest_silence();
         let same = after.addresses == before.addresses;
         let promises = [
             (silence <= longest, format!("silence of {silence:.1?}")),
@@ -125,6 +125,7 @@ impl Chaos {
         }
         sleep(Duration::from_millis(1500));
         pause("last", 3000);
+        self.outlast(cell);
         // An API server that is down shows nothing.
         let twice = run::output(&mut script(Some(&self.lab), &["twice"]));
         for place in places[..begun].iter().rev() {
@@ -134,6 +135,17 @@ impl Chaos {
             }
         }
         result.map(|_| twice.unwrap_or_default())
+    }
+
+    /// Lets the faults go on until the speakers have coped with them, or are too late. Otherwise an
+    /// outage that only a repair ends would pass for a short one.
+    fn outlast(&self, cell: &Cell) {
+        let is_split = cell.faults.iter().any(|fault| fault.splits);
+        let is_served = || self.watch.is_served(is_split).then_some(());
+        // The outcome shows if they were too late.
+        let _late = wait::until("an owner of each IP", cell.longest_silence(), || {
+            is_served().ok_or_else(String::new)
+        });
     }
 
     /// Waits until everything is ready, and each IP has had one owner for a while.

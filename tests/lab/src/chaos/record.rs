@@ -66,6 +66,13 @@ impl Record {
         self.ips.get(&ip).is_some_and(|it| it.answered.is_empty())
     }
 
+    /// Whether each IP got an answer to the last complete question; from one node, unless the LAN
+    /// `is_split`.
+    pub(super) fn is_served(&self, is_split: bool) -> bool {
+        let mut answers = self.ips.values().map(|it| it.nodes.len());
+        answers.all(|nodes| nodes == 1 || (is_split && nodes > 1))
+    }
+
     /// A node has answered.
     pub(super) fn answered(&mut self, ip: Ipv4Addr, node: u8) {
         if let Some(watched) = self.ips.get_mut(&ip) {

@@ -94,6 +94,11 @@ impl Watch {
         locked(&self.0).fails(node, Instant::now());
     }
 
+    /// Whether a node answers for each IP now, and only one unless the LAN `is_split`.
+    pub(super) fn is_served(&self, is_split: bool) -> bool {
+        locked(&self.0).is_served(is_split)
+    }
+
     /// Two nodes were right to answer until now.
     pub(super) fn forgive_overlap(&self) {
         locked(&self.0).forgive_overlap(Instant::now());
