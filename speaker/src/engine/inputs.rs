@@ -11,6 +11,7 @@ use crate::layer2::election::Touched;
 use crate::layer2::gossip_keys;
 use crate::layer2::io::responder::WireEvent;
 use crate::layer2::wire::frame::FrameKind;
+use crate::layer2::wire::hello::HelloForm;
 
 impl Engine {
     /// The API server reported a change.
@@ -114,6 +115,8 @@ impl Engine {
         let members = state.peers.members();
         let answers = &mut self.recorder.table_answers;
         match event {
+            // Where only ARP passes, a member answers requests between its rare hellos.
+            WireEvent::Hello(answer) if answer.form == HelloForm::Arp => {}
             WireEvent::Hello(answer) if members.get(&answer.node).is_some() => {
                 answers.hello(&answer.node, answer.at);
             }

@@ -22,6 +22,7 @@ mod monitoring;
 mod others_restarts;
 mod output;
 mod published;
+mod questions;
 mod stall;
 mod state;
 #[cfg(test)]
@@ -290,7 +291,7 @@ impl Agent {
 
     /// A member answered a hello, or a speaker that gossip does not show.
     pub fn hello_answered(&mut self, answer: &HelloAnswer) {
-        self.monitoring.hello_answered(answer);
+        self.monitoring.hello_answered(answer, &self.peers);
         let seen = self.monitoring.unheard.answered(answer);
         let own = self.links.in_use().iter();
         let mut own = own.filter(|link| link.index == answer.link);

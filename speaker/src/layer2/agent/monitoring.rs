@@ -10,7 +10,8 @@ use ferrolb_core::mac::Mac;
 use super::Settings;
 use super::confirmation::{Confirmation, Confirmed};
 use super::others_restarts::OthersRestarts;
-use super::output::{Note, Output, Outputs};
+use super::output::{Note, Outputs};
+use super::questions::{hello, is_answer, is_unasked, request, request_for};
 use super::unheard::Unheard;
 use crate::layer2::election::{FailedOn, LanState, Reachability};
 use crate::layer2::gossip_keys;
@@ -18,14 +19,11 @@ use crate::layer2::links::LanLink;
 use crate::layer2::liveness::last_seen::LastSeen;
 use crate::layer2::liveness::monitor::{Monitor, Question};
 use crate::layer2::liveness::paths::Paths;
-use crate::layer2::liveness::targets::{Reason, Targets, Way};
+use crate::layer2::liveness::targets::{Reason, Targets};
 use crate::layer2::peers::Peers;
-use crate::layer2::wire::frame::{Frame, FrameKind};
-use crate::layer2::wire::hello::{HelloAnswer, HelloRequest};
+use crate::layer2::wire::hello::{HelloAnswer, HelloForm};
 use crate::layer2::wire::sightings::Sighting;
 
-/// So many of a member's IPs are looked at to find one on the link.
-const IPS: usize = 4;
 /// A member that had failed does not return within this time and take IPs over.
 const AWAY: Duration = Duration::from_secs(1);
 
@@ -160,19 +158,30 @@ impl Monitoring {
         if is_answer(seen, links) && !self.paths.request_answered(node, seen.link, seen.at) {
             self.monitor.request_answered(node, seen.link, seen.at);
         }
-        self.monitor.claim_seen(node, seen.at);
+        self.monitor.claim_seen(node, seen.link, seen.at);
     }
 
     /// A member answered a hello.
-    pub(super) fn hello_answered(&mut self, answer: &HelloAnswer) {
-        let HelloAnswer {
-            link, node, nonce, ..
-        } = answer;
-        let valid = self.monitor.hello_answered(node, *link, *nonce, answer.at);
-        self.paths.hello_answered(node, *link, answer.at);
+    pub(super) fn hello_answered(&mut self, answer: &HelloAnswer, peers: &Peers) {
+        let (node, link) = (&answer.node, answer.link);
+        let hello = (answer.form, answer.nonce);
+        let valid = self.monitor.hello_answered(node, link, hello, answer.at);
+        if answer.form == HelloForm::Plain || self.has_only_arp(node) {
+            self.paths.hello_answered(node, link, answer.at);
+        }
+        if valid {
+            self.last_seen.saw(node, peers.members(), answer.at);
+        }
         if let Some(confirmation) = self.confirmation.as_mut().filter(|_| valid) {
             confirmation.answered(node, answer.revision);
         }
+    }
+
+    /// Whether neither gossip nor plain hellos reach a member. Its paths are then tested in ARP, which
+    /// would be too much of it for all members.
+    fn has_only_arp(&self, node: &str) -> bool {
+        let reason = self.monitor.targets().get(node).map(|it| it.reason);
+        reason == Some(Reason::Dead) && self.monitor.needs_requests(node)
     }
 
     pub(super) fn last_answer(&self, node: &str) -> Option<Instant> {
@@ -247,16 +256,26 @@ impl Monitoring {
     ) {
         for (node, way, question) in self.monitor.due(now) {
             match question {
-                Question::Hello(nonce) => {
+                Question::Hello(form, nonce) => {
                     self.paths.asked(&node, way.link);
-                    outputs.push(hello(&self.node, node, way, nonce));
+                    outputs.push(hello(&self.node, node, way, (form, nonce)));
                 }
                 Question::Request => outputs.extend(request(&node, way, peers, links)),
             }
         }
         for (node, way, question) in self.paths.due(self.monitor.targets(), now) {
+            if let Question::Hello(_, nonce) = question
+                && self.has_only_arp(&node)
+            {
+                outputs.push(hello(
+                    &self.node,
+                    node.clone(),
+                    way,
+                    (HelloForm::Arp, nonce),
+                ));
+            }
             outputs.extend(match question {
-                Question::Hello(nonce) => Some(hello(&self.node, node, way, nonce)),
+                Question::Hello(form, nonce) => Some(hello(&self.node, node, way, (form, nonce))),
                 Question::Request => way.address.and_then(|ip| request_for(ip, way, links)),
             });
         }
@@ -273,12 +292,6 @@ impl Monitoring {
         }
         self.failed = failed;
     }
-}
-
-fn hello(from: &NodeName, to: NodeName, way: Way, nonce: u64) -> Output {
-    let (from, link, mac) = (from.clone(), way.link, way.mac);
-    let request = HelloRequest { from, to, nonce };
-    Output::Hello { link, mac, request }
 }
 
 /// Notes the paths that had not failed `before`.
@@ -306,48 +319,6 @@ fn returned(
     let there = dead.iter().filter(|(_, it)| **it != Reachability::Failed);
     let returned = there.filter_map(|(node, _)| Some((node.clone(), since(node)?)));
     returned.collect()
-}
-
-/// A request that only the speaker of a member answers; of one that owns nothing, its
-/// kernel does.
-fn request(node: &str, way: Way, peers: &Peers, links: &[LanLink]) -> Option<Output> {
-    let link = links.iter().find(|link| link.index == way.link)?;
-    let ips: Vec<IpAddr> = peers.claimed_by(node).take(IPS).collect();
-    let is_near = |ip: &&IpAddr| link.networks().any(|network| network.contains(*ip));
-    let ip = ips.iter().find(is_near).or(ips.first());
-    // The kernel of a dead member would answer for its own address.
-    let alive = peers.members().get(node).is_some_and(|it| it.alive);
-    let ip = ip.copied().or(way.address.filter(|_| alive))?;
-    request_for(ip, way, links)
-}
-
-fn request_for(ip: IpAddr, way: Way, links: &[LanLink]) -> Option<Output> {
-    let link = links.iter().find(|link| link.index == way.link)?;
-    let frame = Frame::probe_to(ip, link.sender(), way.mac).sent_from(link.address_near(ip));
-    Some(Output::Send(link.index, frame))
-}
-
-/// Whether a frame answers nobody. A table may answer an announcement, which is a request in one of
-/// its forms, and for IPv4 that looks like gratuitous ARP. Only who announces the IP gets it.
-fn is_unasked(seen: &Sighting, announced: bool) -> bool {
-    match seen.kind {
-        FrameKind::Request => true,
-        FrameKind::Gratuitous => seen.ip.is_ipv6() || !announced,
-        FrameKind::Reply | FrameKind::DadProbe | FrameKind::ArpProbe => false,
-    }
-}
-
-/// Whether a frame answers a request of this node. Without a link-local address this
-/// node asks for IPv6 in the form that is answered to all nodes.
-fn is_answer(seen: &Sighting, links: &[LanLink]) -> bool {
-    let mut links = links.iter().filter(|link| link.index == seen.link);
-    match seen.kind {
-        FrameKind::Reply => true,
-        FrameKind::Gratuitous => {
-            seen.ip.is_ipv6() && links.any(|link| link.sender().link_local.is_none())
-        }
-        FrameKind::Request | FrameKind::DadProbe | FrameKind::ArpProbe => false,
-    }
 }
 
 #[cfg(test)]

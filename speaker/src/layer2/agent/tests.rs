@@ -12,7 +12,7 @@ use crate::layer2::announcer::AnnounceOptions;
 use crate::layer2::gossip_keys;
 use crate::layer2::links::LanLink;
 use crate::layer2::wire::frame::{FrameKind, Purpose};
-use crate::layer2::wire::hello::HelloAnswer;
+use crate::layer2::wire::hello::{HelloAnswer, HelloForm};
 use crate::layer2::wire::sightings::Sighting;
 use ferrolb_core::mac::Mac;
 
@@ -252,6 +252,7 @@ fn answer(agent: &mut Agent, outputs: &[Output], revision: u64, at: Instant) {
     });
     let (index, nonce) = asked.unwrap();
     agent.hello_answered(&HelloAnswer {
+        form: HelloForm::Plain,
         link: index,
         node: "b".to_owned(),
         mac: link(2).mac,

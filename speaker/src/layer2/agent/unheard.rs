@@ -13,7 +13,7 @@ use ferrolb_core::key::NodeName;
 use super::Agent;
 use super::output::Output;
 use crate::layer2::election::settle_apart;
-use crate::layer2::wire::hello::{ANYONE, HelloAnswer, HelloRequest};
+use crate::layer2::wire::hello::{ANYONE, HelloAnswer, HelloForm, HelloRequest};
 use crate::layer2::wire::sightings::Sighting;
 
 /// For how long an answer is waited for.
@@ -63,6 +63,7 @@ impl Unheard {
             link: seen.link,
             mac: seen.mac,
             request: HelloRequest {
+                form: HelloForm::Plain,
                 from: node.clone(),
                 to: ANYONE.to_owned(),
                 nonce: self.nonce,
@@ -87,7 +88,7 @@ mod tests {
     use super::{PATIENCE, Unheard};
     use crate::layer2::agent::output::Output;
     use crate::layer2::wire::frame::FrameKind;
-    use crate::layer2::wire::hello::HelloAnswer;
+    use crate::layer2::wire::hello::{HelloAnswer, HelloForm};
     use crate::layer2::wire::sightings::Sighting;
     use ferrolb_core::mac::Mac;
 
@@ -107,6 +108,7 @@ mod tests {
         };
         assert_eq!(unheard.ask(&"a".to_owned(), &seen(2, now)), None);
         let answer = |last, nonce| HelloAnswer {
+            form: HelloForm::Plain,
             link: 2,
             node: "b".to_owned(),
             mac: Mac([2, 0, 0, 0, 0, last]),

@@ -2,7 +2,7 @@
 
 use ferrolb_core::range::Family;
 
-use crate::layer2::wire::hello::TYPE_HELLO;
+use crate::layer2::wire::hello::HelloForm;
 
 /// What a packet socket receives.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -10,15 +10,16 @@ pub(super) enum Protocol {
     /// ARP or neighbour discovery.
     Discovery(Family),
     /// Hellos between speakers.
-    Hello,
+    Hello(HelloForm),
 }
 
 impl Protocol {
     /// Those of which every link has a socket.
-    pub(super) const ALL: [Self; 3] = [
+    pub(super) const ALL: [Self; 4] = [
         Self::Discovery(Family::V4),
         Self::Discovery(Family::V6),
-        Self::Hello,
+        Self::Hello(HelloForm::Plain),
+        Self::Hello(HelloForm::Arp),
     ];
 
     /// Its EtherType (`linux/if_ether.h`).
@@ -26,7 +27,7 @@ impl Protocol {
         match self {
             Self::Discovery(Family::V4) => 0x0806,
             Self::Discovery(Family::V6) => 0x86dd,
-            Self::Hello => TYPE_HELLO,
+            Self::Hello(form) => form.ethertype(),
         }
     }
 }

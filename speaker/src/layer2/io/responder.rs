@@ -243,7 +243,7 @@ impl Shared {
 
     fn send_hello(&self, link: u32, mac: Mac, request: &HelloRequest) -> Result<(), WireError> {
         let sockets = self.sockets.load();
-        let socket = sockets.get(link, Protocol::Hello);
+        let socket = sockets.get(link, Protocol::Hello(request.form));
         let socket: &LinkSocket = socket.ok_or(WireError::NotOpen(link))?;
         let frames = self.hellos.request(socket.mac(), mac, request)?;
         let counters = &self.counters.hello;

@@ -24,6 +24,7 @@ use thiserror::Error;
 use self::networks::Networks;
 use super::protocol::Protocol;
 use crate::host::interfaces::Link;
+use crate::layer2::wire::hello::HelloForm;
 use ferrolb_core::mac::Mac;
 
 /// Room for any frame of a LAN without jumbo frames; a longer one is cut off
@@ -156,7 +157,7 @@ impl LinkSocket {
             Protocol::Discovery(family) => {
                 filter::discovery(family, self.mac, relevant.networks.as_ref())
             }
-            Protocol::Hello => filter::hello(&relevant.heads),
+            Protocol::Hello(form) => filter::hello(form, &relevant.heads),
         });
         self.socket.attach_filter(&program)
     }
@@ -221,7 +222,7 @@ impl AsFd for LinkSocket {
 /// # Errors
 /// [`SocketError::Forbidden`] without `CAP_NET_RAW`.
 pub(super) fn check_privilege() -> Result<(), SocketError> {
-    packet_socket(Protocol::Hello).map(drop)
+    packet_socket(Protocol::Hello(HelloForm::Plain)).map(drop)
 }
 
 fn packet_socket(protocol: Protocol) -> Result<Socket, SocketError> {

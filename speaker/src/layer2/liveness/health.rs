@@ -1,10 +1,13 @@
-//! How the members and this node's links answered lately, and how often a member is
-//! asked. Pure.
+//! How a member answered lately, and how often it is asked. Pure.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
+use super::arp_hellos::ArpHellos;
+use super::link_health::LinkHealth;
 use super::targets::{Reason, Target, Way};
+use crate::layer2::election::Reachability;
+use crate::layer2::wire::hello::HelloForm;
 
 /// The longest gap between two questions to an owner that answers.
 pub(super) const EVERY: Duration = Duration::from_millis(40);
@@ -16,7 +19,7 @@ pub(super) const EVERY_REQUEST: Duration = Duration::from_secs(2);
 /// The same for members that only show whether this node's link works.
 const EVERY_REFERENCE_REQUEST: Duration = Duration::from_secs(10);
 /// The gap between two requests to a member that answered a hello lately: it may be dying, or busy.
-pub(super) const EVERY_DOUBT: Duration = Duration::from_millis(250);
+const EVERY_DOUBT: Duration = Duration::from_millis(250);
 /// The gap between two questions to a member that has been silent for a while, or that has to show
 /// now whether a link works.
 pub(super) const EVERY_URGENT: Duration = Duration::from_millis(25);
@@ -41,17 +44,6 @@ const MISSED_UNPROVEN: u32 = 9;
 /// than gossip takes to notice a death: until then tables may answer in its name.
 pub(super) const HELLOS_LOST: Duration = Duration::from_secs(5);
 
-/// After questions on a link that nobody answered for longer than this, it is trusted again only
-/// when it has worked for a while.
-const PAUSE: Duration = Duration::from_millis(200);
-const STEADY: Duration = Duration::from_millis(100);
-/// Of two questions within this time, one may have been answered before the link failed.
-const TOGETHER: Duration = Duration::from_millis(10);
-/// Time and questions without an answer from any live member after which a link is
-/// isolated.
-const ISOLATED_AFTER: Duration = Duration::from_millis(500);
-const ISOLATED_MISSED: u32 = 4;
-
 /// A member whose answers were late lately, because its node is busy, is given twice the
 /// longest of these delays, up to `PATIENCE_MAX`, before it has failed.
 const LATELY: Duration = Duration::from_secs(60);
@@ -63,8 +55,8 @@ const OPEN_QUESTIONS: usize = 16;
 /// A question to send.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Question {
-    /// A hello with this nonce.
-    Hello(u64),
+    /// A hello in this form, with this nonce.
+    Hello(HelloForm, u64),
     /// A request for one of the member's IPs, or for its own address if it has none.
     Request,
 }
@@ -89,24 +81,12 @@ pub(super) struct Health {
     pub(super) hellos_work: bool,
     /// When it last answered one.
     pub(super) hello_answered: Option<Instant>,
-    /// While it was alive in gossip, it answered requests and no hellos.
-    pub(super) lacks_hellos: bool,
+    /// Whether it needs hellos in ARP, and answers them.
+    pub(super) arp_hellos: ArpHellos,
     /// The longest silence lately that ended with an answer, and when it ended.
     pub(super) longest_delay: Option<(Duration, Instant)>,
     /// It has answered since it is asked for the present reason.
     pub(super) is_confirmed: bool,
-}
-
-/// One of this node's links.
-#[derive(Debug, Default)]
-pub(super) struct LinkHealth {
-    /// When the last question that a member answered on it had been sent.
-    pub(super) asked: Option<Instant>,
-    /// Since when there were answers without a pause; none if nobody ever answered.
-    pub(super) steady_since: Option<Instant>,
-    /// Since when, and how often, live members were asked on it without an answer.
-    pub(super) silent_since: Option<Instant>,
-    pub(super) missed: u32,
 }
 
 /// When the last of the members that answer only requests is to be asked again: owners, and those
@@ -169,10 +149,25 @@ impl Health {
     /// It answered a hello that was sent at `asked`. The next one follows `pause` after that, and not
     /// after the answer, so that all members are asked at the same regular moments.
     pub(super) fn answered_hello(&mut self, asked: Instant, now: Instant, pause: Duration) {
-        (self.hellos_work, self.lacks_hellos) = (true, false);
-        self.hello_answered = Some(now);
+        (self.hellos_work, self.hello_answered) = (true, Some(now));
+        self.arp_hellos.not_needed();
         self.answered(now, pause);
         self.next = Some(now.max(asked + pause));
+    }
+
+    /// Somebody claims an IP in its name, on a link.
+    pub(super) fn claim_seen(&mut self, target: &Target, link: u32, now: Instant) {
+        let is_dead = target.reason == Reason::Dead;
+        let is_silent = is_dead && self.missed > 1;
+        let lacks_plain = is_silent || (!self.hellos_work && self.answered.is_some());
+        if lacks_plain && self.arp_hellos.want(now) {
+            // Its other ports may be dead.
+            let way = target.ways.iter().position(|way| way.link == link);
+            self.turn = way.unwrap_or(self.turn);
+        }
+        if is_dead && self.asked.is_none_or(|asked| now >= asked + EVERY_URGENT) {
+            self.next = None;
+        }
     }
 
     /// When to see whether it has answered, and to ask it again. An owner that answers hellos almost
@@ -207,8 +202,31 @@ impl Health {
         (self.silent_since, self.missed) = (None, 0);
     }
 
+    /// Its silence counts if gossip has lost it, or another member has answered on one of the `links`
+    /// to it meanwhile.
+    pub(super) fn judge(
+        &self,
+        target: &Target,
+        links: &BTreeMap<u32, LinkHealth>,
+        now: Instant,
+    ) -> Reachability {
+        let Some(since) = self.suspected_since() else {
+            return match self.answered {
+                Some(_) => Reachability::Reachable,
+                None => Reachability::Probing,
+            };
+        };
+        let mut links = target.ways.iter().filter_map(|way| links.get(&way.link));
+        let is_proven =
+            target.reason == Reason::Dead || links.any(|link| link.has_worked_since(since, now));
+        match is_proven && self.is_overdue(target, now) {
+            true => Reachability::Failed,
+            false => Reachability::Probing,
+        }
+    }
+
     /// Since when it has been silent, if it left enough questions unanswered to have failed.
-    pub(super) fn suspected_since(&self) -> Option<Instant> {
+    fn suspected_since(&self) -> Option<Instant> {
         let enough = if self.hellos_work {
             MISSED
         } else {
@@ -260,6 +278,7 @@ impl Health {
         self.asked = Some(now);
         self.silent_since.get_or_insert(now);
         let with_request = self.needs_request(target, now);
+        let (in_arp, request) = self.in_arp(with_request, target.reason);
         let rarely = matches!(target.reason, Reason::Reference | Reason::Restarting);
         let pause = match self.missed {
             _ if rarely && with_request => EVERY_REFERENCE_REQUEST,
@@ -270,8 +289,50 @@ impl Health {
         };
         self.next = Some(now + pause);
         self.missed = self.missed.saturating_add(1);
-        let request = with_request.then_some(Question::Request);
-        std::iter::once(Question::Hello(nonce)).chain(request)
+        // The plain one later: an answer to an earlier hello is dropped if it comes second.
+        let forms = [
+            in_arp.then_some(Question::Hello(HelloForm::Arp, nonce)),
+            Some(Question::Hello(HelloForm::Plain, nonce)),
+            request.then_some(Question::Request),
+        ];
+        forms.into_iter().flatten()
+    }
+
+    /// Whether a hello in ARP goes with the next plain one, and whether a request does. The first takes
+    /// the place of the second where it works.
+    fn in_arp(&mut self, needs_request: bool, reason: Reason) -> (bool, bool) {
+        let is_dead = reason == Reason::Dead;
+        if self.arp_hellos.work() {
+            let is_enough = is_dead || self.missed < REQUEST_AFTER.0;
+            return (needs_request && is_enough, needs_request && !is_enough);
+        }
+        // It may have too little time left to answer a request first.
+        let is_last_chance = is_dead && needs_request && self.missed == REQUEST_AFTER.0;
+        (
+            self.arp_hellos.take_wanted() || is_last_chance,
+            needs_request,
+        )
+    }
+
+    /// It answered something else than a plain hello, in a way that counts. `turn` tells for how long
+    /// it is left alone if that is usual for it.
+    pub(super) fn answered_otherwise(
+        &mut self,
+        reason: Reason,
+        now: Instant,
+        turn: impl FnOnce(bool) -> Duration,
+    ) {
+        let lately = self.hello_answered.is_some_and(|it| now < it + HELLOS_LOST);
+        self.hellos_work = false;
+        if reason.is_expected() {
+            self.arp_hellos.are_needed = !lately;
+        }
+        let is_reference = reason == Reason::Reference;
+        let pause = match lately && !is_reference {
+            true => EVERY_DOUBT,
+            false => turn(is_reference),
+        };
+        self.answered(now, pause);
     }
 
     /// Whether a request goes with the next hello. ARP stays quiet, however many members are gone,
@@ -291,47 +352,10 @@ impl Health {
             (true, _) => REQUEST_AFTER.0,
             // Only requests work.
             (false, Some(_)) => 0,
-            (false, None) if self.lacks_hellos => 0,
+            (false, None) if self.arp_hellos.are_needed => 0,
             (false, None) => REQUEST_AFTER.1,
         };
         self.missed >= first && (!is_gone || self.missed.is_multiple_of(REQUEST_EVERY))
-    }
-}
-
-impl LinkHealth {
-    /// A live member is asked on it.
-    pub(super) fn asked(&mut self, now: Instant) {
-        self.silent_since.get_or_insert(now);
-        self.missed = self.missed.saturating_add(1);
-    }
-
-    /// A member answered a question on it that was sent at `asked`; true if that was after a
-    /// pause in which others did not.
-    pub(super) fn answered(&mut self, asked: Instant, now: Instant) -> bool {
-        // Time in which nobody was asked is no pause: a node that watches no owner asks rarely, and
-        // has to replace one as soon as any other does.
-        let was_silent = self.silent_since.is_some_and(|since| now > since + PAUSE);
-        let paused = was_silent || self.steady_since.is_none();
-        let others_missed = self.missed > 1;
-        if paused {
-            self.steady_since = Some(now);
-        }
-        self.asked = self.asked.max(Some(asked));
-        (self.silent_since, self.missed) = (None, 0);
-        paused && others_missed
-    }
-
-    /// Whether it has worked since then: a member answered a question that was sent later,
-    /// and there were answers for some time.
-    pub(super) fn has_worked_since(&self, since: Instant, now: Instant) -> bool {
-        self.asked.is_some_and(|asked| asked > since + TOGETHER)
-            && self.steady_since.is_some_and(|from| now >= from + STEADY)
-    }
-
-    /// Whether no live member answers on it.
-    pub(super) fn is_isolated(&self, now: Instant) -> bool {
-        let long = |since| now >= since + ISOLATED_AFTER;
-        self.missed >= ISOLATED_MISSED && self.silent_since.is_some_and(long)
     }
 }
 

@@ -1,6 +1,6 @@
 //! Members that gossip has forgotten although they live, because a firewall drops theirs. Without
 //! what they published they would be foreign hosts, and their IPs would be taken from them. So
-//! whoever is dead in gossip, but seen with an IP on the LAN, is remembered for longer. Pure.
+//! whoever is dead in gossip, but seen on the LAN, is remembered for longer. Pure.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,12 +15,12 @@ use crate::layer2::election::Members;
 /// last heard.
 const MEMORY: Duration = Duration::from_secs(600);
 
-/// When each member that is dead in gossip was last seen with an IP.
+/// When each member that is dead in gossip was last seen.
 #[derive(Debug, Default)]
 pub struct LastSeen(BTreeMap<NodeName, Instant>);
 
 impl LastSeen {
-    /// A member has answered for an IP, or announced one.
+    /// A member has answered a hello or for an IP, or announced one.
     pub fn saw(&mut self, node: &NodeName, members: &Members, at: Instant) {
         if members.get(node).is_some_and(|member| !member.alive) {
             self.0.insert(node.clone(), at);

@@ -4,9 +4,9 @@
 //! Gossip shows that a process is alive; it does not show that its port on the LAN
 //! works, and often the two use different networks. A question is a hello, which only a
 //! living speaker can answer. Where hellos never come through, because a switch or a
-//! hypervisor drops frames of that type, an ARP request or neighbour solicitation for one
-//! of the member's IPs is the last resort; it is also tried before a member that gossips
-//! is judged, so that a filter which appears later fails nobody.
+//! hypervisor drops frames of that type, they go in ARP frames. An ARP request or neighbour
+//! solicitation for one of the member's IPs is the last resort; it is also tried before a
+//! member that gossips is judged, so that a filter which appears later fails nobody.
 //!
 //! An unanswered question is repeated quickly. The member has failed when it was silent
 //! for longer than its `patience`, but only if another host answered this node on that
@@ -17,15 +17,15 @@ use std::time::{Duration, Instant};
 
 use ferrolb_core::key::NodeName;
 
+use super::arp_hellos::ArpHellos;
 use super::excuses::Excuses;
 pub use super::health::Question;
-use super::health::{
-    EVERY, EVERY_DOUBT, EVERY_REFERENCE, EVERY_URGENT, HELLOS_LOST, Health, LinkHealth,
-    RequestTurns, pause,
-};
+use super::health::{EVERY, EVERY_REFERENCE, Health, RequestTurns, pause};
+use super::link_health::LinkHealth;
 use super::tables::OnlyAnswers;
 use super::targets::{Reason, Target, Targets, Way};
 use crate::layer2::election::Reachability;
+use crate::layer2::wire::hello::HelloForm;
 
 /// Asks members, and judges their silence.
 #[derive(Debug)]
@@ -36,8 +36,8 @@ pub struct Monitor {
     request_turns: RequestTurns,
     only_answers: OnlyAnswers,
     excuses: Excuses,
-    /// Those whose hellos do not come through, and that are not asked now.
-    lacking_hellos: BTreeSet<NodeName>,
+    /// Those whose plain hellos do not come through, and that are not asked now.
+    lacking_hellos: BTreeMap<NodeName, ArpHellos>,
     /// Of the next question. Starts at a number that no earlier process used, so that an
     /// answer which somebody recorded is of no use.
     nonce: u64,
@@ -54,7 +54,7 @@ impl Monitor {
             request_turns: RequestTurns::default(),
             only_answers: OnlyAnswers::new(refresh),
             excuses: Excuses::default(),
-            lacking_hellos: BTreeSet::new(),
+            lacking_hellos: BTreeMap::new(),
             nonce,
         }
     }
@@ -64,15 +64,18 @@ impl Monitor {
     /// cannot show again that its hellos do not come through.
     pub fn set(&mut self, targets: Targets) {
         let gone = self.members.iter();
-        let gone = gone.filter(|(node, it)| it.lacks_hellos && !targets.contains_key(*node));
+        let gone =
+            gone.filter(|(node, it)| it.arp_hellos.are_needed && !targets.contains_key(*node));
         self.lacking_hellos
-            .extend(gone.map(|(node, _)| node.clone()));
+            .extend(gone.map(|(node, it)| (node.clone(), it.arp_hellos)));
         self.members.retain(|node, _| targets.contains_key(node));
         self.only_answers.retain_dead(&targets);
         self.excuses.retain_dead(&targets);
         for (node, target) in &targets {
             let member = self.members.entry(node.clone()).or_default();
-            member.lacks_hellos |= self.lacking_hellos.remove(node);
+            if let Some(arp_hellos) = self.lacking_hellos.remove(node) {
+                member.arp_hellos = arp_hellos;
+            }
             let before = self.targets.get(node).map(|before| before.reason);
             member.asked_for(target.reason, before);
         }
@@ -87,7 +90,7 @@ impl Monitor {
 
     /// Forgets everything about members that are not `known` any more.
     pub fn retain(&mut self, known: impl Fn(&NodeName) -> bool) {
-        self.lacking_hellos.retain(known);
+        self.lacking_hellos.retain(|node, _| known(node));
     }
 
     /// The members that are asked.
@@ -151,18 +154,31 @@ impl Monitor {
     }
 
     /// A member answered a hello on a link. False if nobody asked that.
-    pub fn hello_answered(&mut self, node: &str, link: u32, nonce: u64, now: Instant) -> bool {
+    pub fn hello_answered(
+        &mut self,
+        node: &str,
+        link: u32,
+        (form, nonce): (HelloForm, u64),
+        now: Instant,
+    ) -> bool {
         let known = self.members.get(node);
         let question = known.and_then(|it| it.nonces.iter().find(|(it, _)| *it == nonce));
         let Some((_, asked)) = question.copied() else {
             return false;
         };
+        let is_open = known.is_some_and(|member| member.missed > 0);
         // First, as a pause of this node's own port is no delay of the member.
         self.link_answered(link, asked, now);
         let Some(member) = self.members.get_mut(node) else {
             return false;
         };
-        member.answered_hello(asked, now, self.targets.get(node).map_or(EVERY, pause));
+        if form == HelloForm::Plain {
+            member.answered_hello(asked, now, self.targets.get(node).map_or(EVERY, pause));
+        } else if is_open || !member.hellos_work {
+            member.arp_hellos.answered();
+            self.only_answers.end(node);
+            self.answered_otherwise(node, is_open, now);
+        }
         true
     }
 
@@ -179,24 +195,17 @@ impl Monitor {
         let dead = reason.is_none_or(|reason| reason == Reason::Dead);
         let counts =
             !dead || (self.may_lack_hellos(node, link) && self.only_answers.believe(node, now));
-        let members = self.members.len();
-        if let Some(member) = self.members.get_mut(node)
-            && counts
-            && is_open
-        {
-            member.hellos_work = false;
-            if reason.is_some_and(Reason::is_expected) {
-                let last = member.hello_answered;
-                member.lacks_hellos = last.is_none_or(|last| now >= last + HELLOS_LOST);
-            }
-            let is_reference = reason == Some(Reason::Reference);
-            let lately = |last| now < last + HELLOS_LOST;
-            let pause = if !is_reference && member.hello_answered.is_some_and(lately) {
-                EVERY_DOUBT
-            } else {
-                self.request_turns.next(is_reference, members, now)
-            };
-            member.answered(now, pause);
+        if let Some(member) = self.members.get_mut(node).filter(|_| !dead && is_open) {
+            member.arp_hellos.replaced();
+        }
+        self.answered_otherwise(node, counts && is_open, now);
+    }
+
+    fn answered_otherwise(&mut self, node: &str, counts: bool, now: Instant) {
+        let (members, target) = (self.members.len(), self.targets.get(node));
+        if let Some((member, target)) = self.members.get_mut(node).zip(target).filter(|_| counts) {
+            let turn = |is_reference| self.request_turns.next(is_reference, members, now);
+            member.answered_otherwise(target.reason, now, turn);
         }
     }
 
@@ -212,13 +221,9 @@ impl Monitor {
 
     /// Somebody claims an IP in the name of a member. One that is dead in gossip may be back,
     /// which a hello shows.
-    pub fn claim_seen(&mut self, node: &str, now: Instant) {
-        let target = self.targets.get(node);
-        let dead = target.is_some_and(|target| target.reason == Reason::Dead);
-        if let Some(member) = self.members.get_mut(node).filter(|_| dead)
-            && member.asked.is_none_or(|asked| now >= asked + EVERY_URGENT)
-        {
-            member.next = None;
+    pub fn claim_seen(&mut self, node: &str, link: u32, now: Instant) {
+        if let Some((member, target)) = self.members.get_mut(node).zip(self.targets.get(node)) {
+            member.claim_seen(target, link, now);
         }
     }
 
@@ -282,7 +287,7 @@ impl Monitor {
         judged
             .filter_map(|(node, target)| {
                 let member = self.members.get(node)?;
-                Some((node.clone(), self.judge(target, member, now)))
+                Some((node.clone(), member.judge(target, &self.links, now)))
             })
             .collect()
     }
@@ -323,30 +328,7 @@ impl Monitor {
         !links.is_empty() && links.iter().all(is_isolated)
     }
 
-    fn judge(&self, target: &Target, member: &Health, now: Instant) -> Reachability {
-        let Some(since) = member.suspected_since() else {
-            return match member.answered {
-                Some(_) => Reachability::Reachable,
-                None => Reachability::Probing,
-            };
-        };
-        let is_proven = target.reason == Reason::Dead || self.link_works(target, since, now);
-        let failed = is_proven && member.is_overdue(target, now);
-        if failed {
-            Reachability::Failed
-        } else {
-            Reachability::Probing
-        }
-    }
-
-    /// Whether this node's link to a member works: another one answered after `since`.
-    fn link_works(&self, target: &Target, since: Instant, now: Instant) -> bool {
-        let links = target.ways.iter();
-        let mut links = links.filter_map(|way| self.links.get(&way.link));
-        links.any(|link| link.has_worked_since(since, now))
-    }
-
-    /// Whether the hellos of a member may not come through on a link: they did not while gossip
+    /// Whether no hellos of a member may come through on a link: they did not while gossip
     /// heard it; or it was not asked then, and no other member there answers any.
     fn may_lack_hellos(&self, node: &str, link: u32) -> bool {
         let near = |target: &Target| target.ways.iter().any(|way| way.link == link);
@@ -356,7 +338,9 @@ impl Monitor {
             member.is_some_and(|member| member.hellos_work)
         });
         self.members.get(node).is_some_and(|member| {
-            member.lacks_hellos || (member.hello_answered.is_none() && !others_answer)
+            let lacks =
+                member.arp_hellos.are_needed || (member.hello_answered.is_none() && !others_answer);
+            lacks && !member.arp_hellos.work()
         })
     }
 

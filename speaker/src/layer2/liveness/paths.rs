@@ -16,6 +16,7 @@ use ferrolb_core::key::NodeName;
 use super::health::{EVERY_REFERENCE, EVERY_REQUEST, EVERY_URGENT, Question, REQUEST_EVERY};
 use super::targets::{Reason, Targets, Way};
 use crate::layer2::election::FailedOn;
+use crate::layer2::wire::hello::HelloForm;
 
 /// A path has failed after so many rounds that count.
 const MISSED: u32 = 6;
@@ -26,7 +27,7 @@ const QUICK_ROUNDS: u32 = 40;
 /// How many witnesses are asked on a link.
 const WITNESSES: usize = 3;
 /// Any new answer counts here, and the monitor never has this nonce.
-const HELLO: Question = Question::Hello(0);
+const HELLO: Question = Question::Hello(HelloForm::Plain, 0);
 
 /// The paths to the members, if this node asks on several links.
 #[derive(Debug, Default)]

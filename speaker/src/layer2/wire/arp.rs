@@ -11,7 +11,7 @@ use ferrolb_core::mac::Mac;
 /// Length of an ARP frame in bytes, without padding and frame check sequence.
 pub const FRAME_LEN: usize = 42;
 
-const TYPE_ARP: u16 = 0x0806;
+pub(super) const TYPE_ARP: u16 = 0x0806;
 const TYPE_IPV4: u16 = 0x0800;
 const HARDWARE_ETHERNET: u16 = 1;
 const OPERATION_REQUEST: u16 = 1;

@@ -8,6 +8,9 @@
 //! | 14 | 2 | length of the sealed message; what follows it is padding |
 //! | 16 | at most 578 | the sealed message (`gossip::Keyring`, purpose hello) |
 //!
+//! Where the network drops that type, the same length and message follow an ARP packet that
+//! no other host acts on: its operation is 24 (RFC 5494 §3, experimental), and it names no IP.
+//!
 //! The sealed message, once opened; numbers are big-endian:
 //!
 //! | offset | length | what |
@@ -25,12 +28,15 @@ use ferrolb_core::key::NodeName;
 use ferrolb_core::mac::Mac;
 use thiserror::Error;
 
+use super::arp::{self, TYPE_ARP};
 use super::bytes::{ETHERNET_LEN, at};
 
 /// The EtherType of hellos.
 pub const TYPE_HELLO: u16 = 0x88b5;
-/// Where the sealed message begins in a frame.
-pub const SEALED_AT: usize = ETHERNET_LEN + 2;
+/// The `ar$op` of a hello in ARP: `OP_EXP1`.
+pub const OPERATION_HELLO: u8 = 24;
+/// Its fields before the addresses: Ethernet, IPv4, their lengths, and the operation.
+const ARP_HEAD: [u8; 8] = [0, 1, 8, 0, 6, 4, 0, OPERATION_HELLO];
 /// In place of a name: whoever has the hardware address shall answer.
 pub const ANYONE: &str = "*";
 /// The longest name of a Node (RFC 1123 subdomain), in bytes.
@@ -43,9 +49,40 @@ pub const MESSAGE_LENGTHS: [usize; 2] = [FIXED_LEN + 4, FIXED_LEN + 2 + 2 * NAME
 const REQUEST: u8 = 1;
 const ANSWER: u8 = 2;
 
+/// The frame that carries a hello. An answer has the form of its request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum HelloForm {
+    /// A frame of the speakers' own type.
+    Plain,
+    /// An ARP frame. Rare, since switches limit how many of these a port may send.
+    Arp,
+}
+
+impl HelloForm {
+    /// The EtherType of the frame.
+    #[must_use]
+    pub const fn ethertype(self) -> u16 {
+        match self {
+            Self::Plain => TYPE_HELLO,
+            Self::Arp => TYPE_ARP,
+        }
+    }
+
+    /// Where the sealed message begins in the frame, behind its length.
+    #[must_use]
+    pub const fn sealed_at(self) -> usize {
+        match self {
+            Self::Plain => ETHERNET_LEN + 2,
+            Self::Arp => arp::FRAME_LEN + 2,
+        }
+    }
+}
+
 /// A question to a node: do you answer on this link?
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HelloRequest {
+    /// The frame to send it in.
+    pub form: HelloForm,
     /// The node that asks.
     pub from: NodeName,
     /// The node that shall answer.
@@ -57,6 +94,8 @@ pub struct HelloRequest {
 /// An answer, as the responder's thread reports it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HelloAnswer {
+    /// The frame that it came in.
+    pub form: HelloForm,
     /// Kernel index of the link on which it was received.
     pub link: u32,
     /// The node that answered.
@@ -106,7 +145,7 @@ pub enum HelloError {
     #[error("hello of {0} bytes is cut off")]
     TooShort(usize),
     /// Another protocol.
-    #[error("EtherType {0:#06x} is not that of hellos")]
+    #[error("this frame of EtherType {0:#06x} is no hello")]
     Type(u16),
     /// Neither request nor answer.
     #[error("hello kind {0} is neither request nor answer")]
@@ -122,6 +161,8 @@ pub enum HelloError {
 /// The frame around a sealed message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct HelloFrame<'a> {
+    /// Which kind of frame it is.
+    pub form: HelloForm,
     /// Source in the Ethernet header.
     pub eth_src: Mac,
     /// Destination in the Ethernet header.
@@ -137,13 +178,16 @@ impl<'a> HelloFrame<'a> {
     /// The first defect.
     pub fn parse(bytes: &'a [u8]) -> Result<Self, HelloError> {
         let cut_off = HelloError::TooShort(bytes.len());
-        let (head, rest) = bytes.split_first_chunk::<SEALED_AT>().ok_or(cut_off)?;
-        match u16::from_be_bytes(at::<12, 2, _>(head)) {
-            TYPE_HELLO => {}
+        let (head, rest) = bytes.split_first_chunk::<ETHERNET_LEN>().ok_or(cut_off)?;
+        let form = match u16::from_be_bytes(at::<12, 2, _>(head)) {
+            TYPE_HELLO => HelloForm::Plain,
+            TYPE_ARP if rest.starts_with(&ARP_HEAD) => HelloForm::Arp,
             other => return Err(HelloError::Type(other)),
-        }
-        let length = usize::from(u16::from_be_bytes(at::<14, 2, _>(head)));
+        };
+        let (before, rest) = bytes.split_at_checked(form.sealed_at()).ok_or(cut_off)?;
+        let length = usize::from(u16::from_be_bytes(*before.last_chunk().ok_or(cut_off)?));
         Ok(Self {
+            form,
             eth_dst: Mac(at::<0, 6, _>(head)),
             eth_src: Mac(at::<6, 6, _>(head)),
             sealed: rest.get(..length).ok_or(cut_off)?,
@@ -157,14 +201,14 @@ impl<'a> HelloFrame<'a> {
     pub fn emit(&self) -> Result<Vec<u8>, HelloError> {
         let length = self.sealed.len();
         let length = u16::try_from(length).map_err(|_| HelloError::TooLong(length))?;
-        Ok([
-            &self.eth_dst.0[..],
-            &self.eth_src.0,
-            &TYPE_HELLO.to_be_bytes(),
-            &length.to_be_bytes(),
-            self.sealed,
-        ]
-        .concat())
+        let (from, to) = (&self.eth_src.0[..], &self.eth_dst.0[..]);
+        let mut frame = [to, from, &self.form.ethertype().to_be_bytes()].concat();
+        if self.form == HelloForm::Arp {
+            frame.extend([&ARP_HEAD, from, &[0; 4], to, &[0; 4]].concat());
+        }
+        frame.extend(length.to_be_bytes());
+        frame.extend(self.sealed);
+        Ok(frame)
     }
 }
 

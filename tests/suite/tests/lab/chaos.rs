@@ -7,11 +7,12 @@ use crate::failure::{Failure, ensure};
 use crate::fixture::{Fixture, configuration, note};
 
 /// Faults that happen together, each time with another seed.
-const CELLS: [&str; 4] = [
+const CELLS: [&str; 5] = [
     "split",
     "gossip+stranger",
     "hellos+pool-removed",
     "gossip-large+config-broken",
+    "gossip+hellos",
 ];
 
 pub(crate) fn seeded_faults_break_no_promise(fixture: &Fixture) -> Result<(), Failure> {

@@ -123,33 +123,44 @@ fn no_question_about_an_announced_ip_teaches_an_access_point_a_wrong_owner() {
     }
 }
 
-/// A cluster whose speakers have noticed that the network drops their hellos.
-fn without_hellos(ips: usize, seed: u64) -> World {
+/// A cluster whose speakers have noticed that the network drops their plain hellos, and perhaps those
+/// `in_arp`.
+fn without_hellos(ips: usize, in_arp: bool, seed: u64) -> World {
     let mut world = World::settled(3, ips, seed);
+    world.apply(Fault::ArpHellosLost(in_arp));
     world.apply(Fault::HellosLost(true));
     world.run(Duration::from_secs(20));
     world
 }
 
-#[test]
-fn a_switch_that_answers_for_a_dead_node_keeps_its_ips_for_three_minutes_at_most() {
+fn is_replaced_although_a_switch_answers(arp_hellos_lost: bool, within: Duration) {
     on_seeds(4, |seed| {
-        let mut world = without_hellos(6, seed);
+        let mut world = without_hellos(6, arp_hellos_lost, seed);
         let dead = picked(&world, seed);
         let its = world.claimed_by(dead).into_iter();
         world.access_point.table = its.map(|ip| (ip, scene::mac(dead))).collect();
         world.apply(Fault::Off(dead));
-        world.run(Duration::from_secs(180));
+        world.run(within);
         let once = world.each_has_owners(1);
         ensure(&world, once, "an IP does not have one owner")
     });
+}
+
+#[test]
+fn a_switch_that_answers_for_a_dead_node_delays_no_failover_where_hellos_in_arp_pass() {
+    is_replaced_although_a_switch_answers(false, Duration::from_secs(1));
+}
+
+#[test]
+fn a_switch_that_answers_for_a_dead_node_keeps_its_ips_for_three_minutes_at_most() {
+    is_replaced_although_a_switch_answers(true, Duration::from_secs(180));
 }
 
 /// Each announces its only IP once a minute.
 #[test]
 fn an_owner_that_neither_gossip_nor_hellos_reach_keeps_its_ip() {
     on_seeds(2, |seed| {
-        let mut world = without_hellos(3, seed);
+        let mut world = without_hellos(3, true, seed);
         let (from, lost) = (world.now, picked(&world, seed));
         world.apply(Fault::Gossip(lost, 1));
         world.run(Duration::from_secs(300));

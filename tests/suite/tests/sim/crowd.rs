@@ -115,6 +115,7 @@ impl Crowd {
                 let asked = scene::station(mac).and_then(|it| self.agents[it].as_ref());
                 if asked.is_some() {
                     let answer = HelloAnswer {
+                        form: request.form,
                         link: LINK,
                         node: request.to,
                         mac,

@@ -205,6 +205,7 @@ impl World {
             Fault::FramesLost(lost) => self.lan.loses_all = lost,
             Fault::HellosLost(lost) => self.lan.loses_hellos = lost,
             Fault::Hellos(station, pass) => set(&mut self.lan.without_hellos, station, !pass),
+            Fault::ArpHellosLost(lost) => self.lan.loses_arp_hellos = lost,
             Fault::Reordered(reorders) => {
                 (self.gossip.reorders, self.lan.reorders) = (reorders, reorders);
             }

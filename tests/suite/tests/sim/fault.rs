@@ -27,10 +27,12 @@ pub(crate) enum Fault {
     GossipLost(bool),
     /// Whether all frames on the LAN are lost.
     FramesLost(bool),
-    /// Whether all hellos are lost.
+    /// Whether all plain hellos are lost.
     HellosLost(bool),
     /// Whether those from and to a station pass.
     Hellos(usize, bool),
+    /// Whether all hellos in ARP are lost.
+    ArpHellosLost(bool),
     /// Whether many messages on both networks are overtaken by later ones.
     Reordered(bool),
     /// Freezes a process or a machine, or resumes it.

@@ -1,7 +1,7 @@
 //! Hellos on the simulated LAN: asked by an agent, answered by a responder.
 
 use ferrolb_core::mac::Mac;
-use ferrolb_speaker::layer2::wire::hello::HelloAnswer;
+use ferrolb_speaker::layer2::wire::hello::{HelloAnswer, HelloForm};
 
 use crate::member::node_name;
 use crate::scene::{self, LINK};
@@ -10,6 +10,7 @@ use crate::world::{Event, World};
 /// A question, or its answer.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Hello {
+    pub(crate) form: HelloForm,
     pub(crate) nonce: u64,
     /// That of the claims of the station that answers.
     pub(crate) revision: Option<u64>,
@@ -21,7 +22,11 @@ impl World {
         let Some(to) = scene::station(to) else {
             return;
         };
-        if !self.hosts[from].carrier || !self.lan.passes_hellos([from, to]) {
+        if !self.hosts[from].carrier {
+            return;
+        }
+        self.frames[from] += usize::from(hello.form == HelloForm::Arp);
+        if !self.lan.passes_hellos(hello.form, [from, to]) {
             return;
         }
         for delay in self.lan.carry(from, to, &mut self.rng) {
@@ -45,6 +50,7 @@ impl World {
             return;
         };
         process.speaker.agent.hello_answered(&HelloAnswer {
+            form: hello.form,
             link: LINK,
             node: node_name(from),
             mac: scene::mac(from),

@@ -17,6 +17,7 @@ mod detector;
 mod endpoints;
 mod events;
 mod fault;
+mod filters;
 mod hello;
 mod host;
 mod member;

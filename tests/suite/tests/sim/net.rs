@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use ferrolb_speaker::layer2::wire::hello::HelloForm;
 use rand::RngExt;
 use rand_xorshift::XorShiftRng;
 
@@ -28,10 +29,12 @@ pub(crate) struct Net {
     loss: f64,
     /// Whether every message is lost.
     pub(crate) loses_all: bool,
-    /// Whether every hello is lost.
+    /// Whether every plain hello is lost.
     pub(crate) loses_hellos: bool,
     /// Stations from and to which none passes.
     pub(crate) without_hellos: BTreeSet<usize>,
+    /// Whether every hello in ARP is lost.
+    pub(crate) loses_arp_hellos: bool,
     /// Whether half of the messages take the rare delay.
     pub(crate) reorders: bool,
 }
@@ -46,6 +49,7 @@ impl Net {
             loses_all: false,
             loses_hellos: false,
             without_hellos: BTreeSet::new(),
+            loses_arp_hellos: false,
             reorders: false,
         }
     }
@@ -64,7 +68,10 @@ impl Net {
     }
 
     /// Whether hellos between these stations can arrive.
-    pub(crate) fn passes_hellos(&self, between: [usize; 2]) -> bool {
+    pub(crate) fn passes_hellos(&self, form: HelloForm, between: [usize; 2]) -> bool {
+        if form == HelloForm::Arp {
+            return !self.loses_arp_hellos;
+        }
         let mut between = between.iter();
         !self.loses_hellos && !between.any(|station| self.without_hellos.contains(station))
     }

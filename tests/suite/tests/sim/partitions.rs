@@ -38,10 +38,21 @@ fn a_partition_of_gossip_alone_makes_no_second_owner_and_moves_nothing() {
 /// Gossip forgets them after ten minutes. They do not hear each other either.
 #[test]
 fn owners_that_gossip_reaches_no_more_keep_their_ips_when_it_has_forgotten_them() {
-    for hellos_lost in [false, true] {
+    for (hellos_lost, in_arp, refresh) in [
+        (false, false, true),
+        (true, true, true),
+        (true, false, false),
+    ] {
         on_seeds(1, |seed| {
-            let mut world = World::settled(4, 8, seed);
+            let mut world = World::settled_as(
+                Size {
+                    refresh,
+                    ..Size::of(4, 8)
+                },
+                seed,
+            );
             world.apply(Fault::HellosLost(hellos_lost));
+            world.apply(Fault::ArpHellosLost(in_arp));
             world.run(Duration::from_secs(20));
             let from = world.now;
             put(&mut world, 2, |it| Fault::Gossip(it, it + 1));
@@ -175,6 +186,7 @@ fn a_node_that_neither_gossip_nor_hellos_reach_keeps_its_ips_when_the_link_of_an
         let mut world = World::settled(3, 12, seed);
         let lost = picked(&world, seed);
         world.apply(Fault::Hellos(lost, false));
+        world.apply(Fault::ArpHellosLost(seed % 2 == 0));
         world.run(Duration::from_secs(20));
         world.apply(Fault::Gossip(lost, 1));
         world.run(Duration::from_secs(5));

@@ -36,17 +36,26 @@ fn ten_nodes_with_one_percent_loss_move_nothing_in_ten_minutes() {
 /// Also where the network drops the speakers' own frames, so that ARP has to show who lives.
 #[test]
 fn a_node_at_rest_sends_at_most_five_arp_or_ndp_frames_a_second() {
-    for (stations, ips, hellos_lost) in [(3, 5, true), (3, 300, false), (10, 300, true)] {
+    let (plain, in_arp) = (Fault::HellosLost(true), Fault::ArpHellosLost(true));
+    let cases: [(usize, usize, &[Fault]); 5] = [
+        (3, 300, &[]),
+        (3, 5, &[plain]),
+        (3, 5, &[plain, in_arp]),
+        (10, 300, &[plain]),
+        (10, 300, &[plain, in_arp]),
+    ];
+    for (stations, ips, faults) in cases {
         on_seeds(1, |seed| {
             let mut world = World::settled(stations, ips, seed);
-            world.apply(Fault::HellosLost(hellos_lost));
+            faults.iter().for_each(|fault| world.apply(*fault));
             // After a takeover an IP is announced again for nine seconds.
             world.run(Duration::from_secs(12));
             let before = world.frames.clone();
             world.run(Duration::from_secs(10));
             let sent = world.frames.iter().zip(&before);
             let most = sent.map(|(now, before)| now - before).max().unwrap_or(0);
-            let claim = format!("{stations} nodes, {ips} IPs: {most} frames in ten seconds");
+            let claim =
+                format!("{stations} nodes, {ips} IPs, {faults:?}: {most} frames in ten seconds");
             ensure(&world, most <= 50, &claim)
         });
     }

@@ -59,10 +59,12 @@ impl Speaker {
         nonce: u64,
         now: Instant,
     ) -> Self {
+        let mut announce = AnnounceOptions::default();
+        announce.refresh.take_if(|_| !size.refresh);
         let settings = Settings {
             node,
             mute_after: MUTE_AFTER,
-            announce: AnnounceOptions::default(),
+            announce,
             initial_probe: INITIAL_PROBE,
             rebalance: size.rebalance,
             restart_limit: size.restart_limit,
@@ -191,11 +193,12 @@ impl World {
             }),
             Output::Revision(revision) => table.revision = revision,
             Output::Hello { mac, request, .. } => {
-                let nonce = request.nonce;
+                let (form, nonce) = (request.form, request.nonce);
                 self.send_hello(
                     station,
                     mac,
                     Hello {
+                        form,
                         nonce,
                         revision: None,
                     },

@@ -13,7 +13,7 @@ use ferrolb_speaker::layer2::election::Action;
 use ferrolb_speaker::layer2::links::LanLink;
 use ferrolb_speaker::layer2::wire::answer::answer;
 use ferrolb_speaker::layer2::wire::frame::Frame;
-use ferrolb_speaker::layer2::wire::hello::HelloAnswer;
+use ferrolb_speaker::layer2::wire::hello::{HelloAnswer, HelloForm};
 use ferrolb_speaker::layer2::wire::sightings::Sighting;
 use rand::{RngExt, SeedableRng};
 use rand_xorshift::XorShiftRng;
@@ -43,7 +43,9 @@ struct Site {
     nodes: Vec<Node>,
     /// Ports that pass nothing, and when they last changed.
     dead: (BTreeSet<Port>, Instant),
+    /// Those that drop plain hellos, and whether they drop those in ARP, too.
     without_hellos: BTreeSet<Port>,
+    drop_arp_hellos: bool,
     /// How often a hello or its answer is lost.
     loss: f64,
     rng: XorShiftRng,
@@ -85,6 +87,7 @@ impl Site {
             nodes: (0..stations).map(node).collect(),
             dead: (dead.iter().copied().collect(), now),
             without_hellos: BTreeSet::new(),
+            drop_arp_hellos: true,
             loss: 0.0,
             rng: XorShiftRng::seed_from_u64(1),
             sent: Vec::new(),
@@ -155,10 +158,12 @@ impl Site {
             Output::Publish(changes) => set_keys(&mut self.nodes[index].published, changes),
             Output::Hello { link, mac, request } => {
                 let [.., lan, to] = mac.0;
-                let drops = |it| self.without_hellos.contains(&(it, lan));
+                let is_filtered = request.form == HelloForm::Plain || self.drop_arp_hellos;
+                let drops = |it| is_filtered && self.without_hellos.contains(&(it, lan));
                 let passes = self.connects([from, to], lan) && !drops(from) && !drops(to);
                 if passes && !self.rng.random_bool(self.loss) {
                     self.nodes[index].agent.hello_answered(&HelloAnswer {
+                        form: request.form,
                         at: self.now,
                         revision: 0,
                         node: request.to,
@@ -228,6 +233,21 @@ fn the_ips_behind_a_dead_port_move_and_those_on_the_other_lan_stay() {
         site.set_dead(&[]);
         site.run(SECOND * 2);
         assert_eq!((site.owners(lan), site.owners(other)), (after, others));
+    }
+}
+
+#[test]
+fn they_do_so_too_if_the_port_had_gossip_and_the_other_lan_drops_plain_hellos() {
+    for owner in 0..3 {
+        let mut site = Site::new(3, &[]);
+        site.without_hellos.extend((0..3).map(|it| (it, 2)));
+        site.drop_arp_hellos = false;
+        site.run(SECOND * 10);
+        let others = site.owners(2);
+        site.set_dead(&[(owner, GOSSIP)]);
+        site.run(SECOND * 6);
+        assert!(!site.owners(GOSSIP).contains(&owner));
+        assert_eq!(site.owners(2), others);
     }
 }
 

@@ -84,6 +84,8 @@ pub(crate) struct Size {
     pub(crate) loss: f64,
     /// Whether the speakers even out the spread.
     pub(crate) rebalance: bool,
+    /// Whether owners go on announcing their IPs.
+    pub(crate) refresh: bool,
     /// Whether firewalls drop all gossip from the start.
     pub(crate) closed: bool,
     /// How long a restart may take; zero for speakers that know nothing of restarts.
@@ -98,6 +100,7 @@ impl Size {
             ips,
             loss: 0.0,
             rebalance: false,
+            refresh: true,
             closed: false,
             restart_limit: scene::RESTART_LIMIT,
         }

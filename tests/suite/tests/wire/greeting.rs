@@ -4,10 +4,11 @@
 use std::time::{Duration, Instant};
 
 use ferrolb_core::mac::Mac;
+use ferrolb_core::range::Family;
 use ferrolb_lab::{netns, run};
 use ferrolb_speaker::gossip::{Key, Keyring};
 use ferrolb_speaker::layer2::io::responder::WireEvent;
-use ferrolb_speaker::layer2::wire::hello::{HelloAnswer, HelloRequest, TYPE_HELLO};
+use ferrolb_speaker::layer2::wire::hello::{HelloAnswer, HelloForm, HelloRequest, TYPE_HELLO};
 
 use crate::host::{Host, LONG};
 use crate::lan::{Lan, Tap, ip, put, who_has};
@@ -34,6 +35,7 @@ fn both(lan: &Lan) -> (Host, Host) {
 
 fn send(peer: &Host, mac: Mac, to: &str, nonce: u64) {
     let request = HelloRequest {
+        form: HelloForm::Plain,
         from: PEER.to_owned(),
         to: to.to_owned(),
         nonce,
@@ -138,6 +140,7 @@ pub(crate) fn asks_and_answers_a_speaker_that_understands_format_1_alone() {
     ask(&mut peer, speaker.link("eth0").mac, 1);
     let (link, mac) = (speaker.link("eth0").index, peer.link("eth0").mac);
     let request = HelloRequest {
+        form: HelloForm::Plain,
         from: SPEAKER.to_owned(),
         to: PEER.to_owned(),
         nonce: 2,
@@ -187,7 +190,7 @@ pub(crate) fn repeated_and_reflected_hellos_change_nothing() {
     ask(&mut peer, ours, 3);
 }
 
-pub(crate) fn a_firewall_that_drops_hellos_leaves_arp_alone() {
+pub(crate) fn a_firewall_that_drops_plain_hellos_lets_arp_and_hellos_in_arp_pass() {
     let lan = Lan::new();
     let (speaker, mut peer) = both(&lan);
     let mac = speaker.link("eth0").mac;
@@ -209,6 +212,20 @@ pub(crate) fn a_firewall_that_drops_hellos_leaves_arp_alone() {
     }
     assert_eq!(speaker.counters.hello.requests.get(), received);
     assert_eq!(peer.event(), None);
+    let request = HelloRequest {
+        form: HelloForm::Arp,
+        from: PEER.to_owned(),
+        to: SPEAKER.to_owned(),
+        nonce: 4,
+    };
+    let link = peer.link("eth0").index;
+    peer.act_until(
+        |peer| peer.wire.send_hello(link, mac, &request).unwrap(),
+        |event| matches!(event, WireEvent::Hello(it) if it.form == HelloForm::Arp),
+    );
+    // No other reader of ARP is bothered by it.
+    assert_eq!(who_has(&lan.peer(), "192.0.2.100"), [mac]);
+    assert_eq!(speaker.counters.of(Family::V4).malformed.get(), 0);
     let mut nft = netns::exec(&lan.bridge(), ["nft", "delete table bridge firewall"]);
     run::output(&mut nft).unwrap();
     ask(&mut peer, mac, 3);
@@ -230,6 +247,7 @@ pub(crate) fn answers_hellos_after_its_link_went_down_and_changed_its_mac() {
     speaker.wire.set_links(Vec::new());
     until("the sockets are closed", || {
         let request = HelloRequest {
+            form: HelloForm::Plain,
             from: SPEAKER.to_owned(),
             to: PEER.to_owned(),
             nonce: 3,

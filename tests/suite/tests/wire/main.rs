@@ -176,8 +176,8 @@ const CLAIMS: [(&str, Claim); 43] = [
         greeting::repeated_and_reflected_hellos_change_nothing,
     ),
     (
-        "a_firewall_that_drops_hellos_leaves_arp_alone",
-        greeting::a_firewall_that_drops_hellos_leaves_arp_alone,
+        "a_firewall_that_drops_plain_hellos_lets_arp_and_hellos_in_arp_pass",
+        greeting::a_firewall_that_drops_plain_hellos_lets_arp_and_hellos_in_arp_pass,
     ),
     (
         "answers_hellos_after_its_link_went_down_and_changed_its_mac",

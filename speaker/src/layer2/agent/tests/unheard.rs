@@ -35,6 +35,7 @@ fn introduce_b(agent: &mut Agent, theirs: &LanLink, now: Instant) -> Vec<u64> {
     });
     let nonce = questions(agent)[0];
     agent.hello_answered(&HelloAnswer {
+        form: HelloForm::Plain,
         link: theirs.index,
         node: "b".to_owned(),
         mac: theirs.mac,

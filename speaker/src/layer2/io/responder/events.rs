@@ -236,6 +236,7 @@ mod tests {
 
     fn answer(nonce: u64) -> WireEvent {
         WireEvent::Hello(super::HelloAnswer {
+            form: crate::layer2::wire::hello::HelloForm::Plain,
             link: 1,
             node: "worker-1".to_owned(),
             mac: ferrolb_core::mac::Mac::ZERO,

@@ -17,7 +17,7 @@ use crate::gossip::{Key, Keyring, Purpose, SealError};
 use crate::layer2::io::counters::HelloCounters;
 use crate::layer2::io::socket::LinkSocket;
 use crate::layer2::wire::hello::{
-    ANYONE, Hello, HelloAnswer, HelloError, HelloFrame, HelloKind, HelloRequest,
+    ANYONE, Hello, HelloAnswer, HelloError, HelloForm, HelloFrame, HelloKind, HelloRequest,
 };
 use crate::layer2::wire::repeats::Repeats;
 
@@ -88,6 +88,7 @@ impl Hellos {
         let identity = self.identity.load();
         let identity = identity.as_ref().ok_or(MakeHelloError::NoKey)?;
         let HelloRequest {
+            form,
             from: node,
             to,
             nonce,
@@ -101,7 +102,8 @@ impl Hellos {
         };
         let keyring = &identity.keyring;
         let keys = iter::once(&keyring.send).chain(keyring.format_1());
-        keys.map(|key| seal(key, from, mac, &hello)).collect()
+        keys.map(|key| seal(key, form, [from, mac], &hello))
+            .collect()
     }
 
     /// The time, and always later than the last one, even if the clock was set back.
@@ -121,12 +123,18 @@ impl Hellos {
     }
 }
 
-fn seal(key: &Key, from: Mac, to: Mac, hello: &Hello) -> Result<Vec<u8>, MakeHelloError> {
+fn seal(
+    key: &Key,
+    form: HelloForm,
+    [from, to]: [Mac; 2],
+    hello: &Hello,
+) -> Result<Vec<u8>, MakeHelloError> {
     let nonce =
         XNonce::try_generate().map_err(|error| MakeHelloError::Random(error.to_string()))?;
     let message = hello.encode()?;
     let sealed = key.seal(Purpose::Hello, &message, nonce.into())?;
     let frame = HelloFrame {
+        form,
         eth_src: from,
         eth_dst: to,
         sealed: &sealed,
@@ -135,9 +143,8 @@ fn seal(key: &Key, from: Mac, to: Mac, hello: &Hello) -> Result<Vec<u8>, MakeHel
 }
 
 impl Identity {
-    /// A hello of another node to this one, the hardware address that it came from, and the key that
-    /// sealed it.
-    fn open(&self, frame: &[u8]) -> Option<(Mac, Hello, &Key)> {
+    /// A hello of another node to this one, the frame around it, and the key that sealed it.
+    fn open<'a>(&self, frame: &'a [u8]) -> Option<(HelloFrame<'a>, Hello, &Key)> {
         let frame = HelloFrame::parse(frame).ok()?;
         let message = self.keyring.open(Purpose::Hello, frame.sealed).ok()?;
         let key = self.keyring.key_of(frame.sealed)?;
@@ -148,7 +155,7 @@ impl Identity {
         // A host that claims an IP is asked who it is, and can send the question back: this node would
         // answer itself, and take that host for a speaker which may have the IP.
         let is_for_us = hello.to == self.node && hello.from != self.node;
-        is_for_us.then_some((frame.eth_src, hello, key))
+        is_for_us.then_some((frame, hello, key))
     }
 }
 
@@ -170,10 +177,11 @@ impl HelloReader {
         may_answer: bool,
     ) -> Option<HelloAnswer> {
         let identity = hellos.identity.load_full()?;
-        let Some((mac, hello, key)) = identity.open(frame) else {
+        let Some((frame, hello, key)) = identity.open(frame) else {
             counters.refused.increment();
             return None;
         };
+        let (form, mac) = (frame.form, frame.eth_src);
         let (link, at) = (socket.link(), Instant::now());
         let HelloKind::Answer { revision } = hello.kind else {
             counters.requests.increment();
@@ -184,7 +192,7 @@ impl HelloReader {
             } else {
                 let answer = hello.answer(hellos.revision.load(Ordering::Acquire));
                 // With the key of the question, which whoever asks understands.
-                let answer = seal(key, socket.mac(), mac, &answer).ok();
+                let answer = seal(key, form, [socket.mac(), mac], &answer).ok();
                 match answer.map(|answer| socket.send(&answer)) {
                     Some(Ok(())) => counters.answers_sent.increment(),
                     _ => counters.send_errors.increment(),
@@ -200,6 +208,7 @@ impl HelloReader {
         }
         counters.answers.increment();
         Some(HelloAnswer {
+            form,
             link,
             node: hello.from,
             mac,
@@ -218,7 +227,7 @@ fn nanoseconds() -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use super::{ANYONE, HelloRequest, Hellos, Identity, Keyring, Mac, nanoseconds};
+    use super::{ANYONE, HelloForm, HelloRequest, Hellos, Identity, Keyring, Mac, nanoseconds};
 
     #[test]
     fn a_question_to_anyone_that_is_sent_back_is_refused() {
@@ -226,6 +235,7 @@ mod tests {
         let hellos = Hellos::default();
         hellos.set_identity("a".to_owned(), keyring.clone());
         let request = HelloRequest {
+            form: HelloForm::Plain,
             from: "a".to_owned(),
             to: ANYONE.to_owned(),
             nonce: 1,

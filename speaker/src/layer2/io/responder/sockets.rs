@@ -20,12 +20,12 @@ const RETRY: Duration = Duration::from_millis(250);
 
 /// A link's sockets, one for each protocol.
 #[derive(Debug)]
-struct LinkSockets([LinkSocket; 3]);
+struct LinkSockets([LinkSocket; 4]);
 
 impl LinkSockets {
     fn open(link: &Link, relevant: &Relevant) -> Result<Self, SocketError> {
-        let [v4, v6, hello] = Protocol::ALL.map(|it| LinkSocket::open(link, it, relevant));
-        Ok(Self([v4?, v6?, hello?]))
+        let [v4, v6, plain, arp] = Protocol::ALL.map(|it| LinkSocket::open(link, it, relevant));
+        Ok(Self([v4?, v6?, plain?, arp?]))
     }
 
     const fn mac(&self) -> Mac {

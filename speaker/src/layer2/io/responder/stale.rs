@@ -45,7 +45,7 @@ mod tests {
     use super::{Protocol, SocketId, Stale};
 
     const A: SocketId = (2, Protocol::Discovery(Family::V4));
-    const B: SocketId = (2, Protocol::Hello);
+    const B: SocketId = (2, Protocol::Discovery(Family::V6));
 
     #[test]
     fn after_an_expiration_a_socket_is_stale_until_it_is_emptied() {

@@ -149,7 +149,7 @@ impl Responder {
                         Protocol::Discovery(family) => {
                             self.discovery(table, socket, family, received.frame);
                         }
-                        Protocol::Hello => self.hello(socket, received.frame),
+                        Protocol::Hello(_) => self.hello(socket, received.frame),
                     }
                 }
                 Ok(None) => {
@@ -169,9 +169,9 @@ impl Responder {
         let counters = &self.shared.counters;
         match protocol {
             Protocol::Discovery(family) => counters.of(family).overflowed.add(lost),
-            Protocol::Hello => counters.hello.overflowed.add(lost),
+            Protocol::Hello(_) => counters.hello.overflowed.add(lost),
         }
-        self.reports.lost(protocol == Protocol::Hello);
+        self.reports.lost(matches!(protocol, Protocol::Hello(_)));
     }
 
     fn hello(&mut self, socket: &LinkSocket, bytes: &[u8]) {

@@ -9,7 +9,7 @@ use socket2::SockFilter;
 use super::networks::{Networks, words};
 use super::{FRAME_ROOM, Protocol};
 use crate::gossip::SEAL_OVERHEAD;
-use crate::layer2::wire::hello::{MESSAGE_LENGTHS, SEALED_AT};
+use crate::layer2::wire::hello::{HelloForm, MESSAGE_LENGTHS, OPERATION_HELLO};
 use ferrolb_core::mac::Mac;
 
 const LOAD_WORD: u16 = 0x20;
@@ -55,7 +55,10 @@ pub(super) fn discovery(family: Family, mac: Mac, networks: Option<&Networks>) -
     let mut program = Vec::from(foreign(mac, Protocol::Discovery(family)));
     // Where the frame has the address it asks for or announces, and that of its sender.
     let addresses = match family {
-        Family::V4 => [38, 28],
+        Family::V4 => {
+            program.extend(hello_in_arp(false));
+            [38, 28]
+        }
         Family::V6 => {
             program.extend(NDP);
             [62, 22]
@@ -75,32 +78,46 @@ pub(super) fn discovery(family: Family, mac: Mac, networks: Option<&Networks>) -
 }
 
 /// Accepts hellos to this host alone whose sealed messages begin with one of `heads`.
-pub(super) fn hello(heads: &[[u8; 5]]) -> Vec<SockFilter> {
+pub(super) fn hello(form: HelloForm, heads: &[[u8; 5]]) -> Vec<SockFilter> {
+    let sealed_at = form.sealed_at();
     let [shortest, longest] =
-        MESSAGE_LENGTHS.map(|length| small(SEALED_AT + SEAL_OVERHEAD + length));
+        MESSAGE_LENGTHS.map(|length| small(sealed_at + SEAL_OVERHEAD + length));
     // Some drivers leave padding or a checksum behind the frame.
     let longest = longest + 64;
     let mut program = vec![
         SockFilter::new(LOAD_WORD, 0, 0, PACKET_TYPE),
         SockFilter::new(JUMP_EQUAL, 0, 5, THIS_HOST),
         SockFilter::new(LOAD_HALF, 0, 0, 12),
-        SockFilter::new(JUMP_EQUAL, 0, 3, u32::from(Protocol::Hello.ethertype())),
+        SockFilter::new(JUMP_EQUAL, 0, 3, u32::from(form.ethertype())),
         SockFilter::new(LOAD_LENGTH, 0, 0, 0),
         SockFilter::new(JUMP_AT_LEAST, 0, 1, shortest),
         SockFilter::new(JUMP_ABOVE, 0, 1, longest),
         REJECT,
     ];
+    if form == HelloForm::Arp {
+        program.extend(hello_in_arp(true));
+    }
     for [a, b, c, d, e] in heads {
         program.extend([
-            SockFilter::new(LOAD_WORD, 0, 0, small(SEALED_AT)),
+            SockFilter::new(LOAD_WORD, 0, 0, small(sealed_at)),
             SockFilter::new(JUMP_EQUAL, 0, 3, u32::from_be_bytes([*a, *b, *c, *d])),
-            SockFilter::new(LOAD_BYTE, 0, 0, small(SEALED_AT + 4)),
+            SockFilter::new(LOAD_BYTE, 0, 0, small(sealed_at + 4)),
             SockFilter::new(JUMP_EQUAL, 0, 1, u32::from(*e)),
             ACCEPT,
         ]);
     }
     program.push(REJECT);
     program
+}
+
+/// Continues with the ARP frames that are hellos if these are `wanted`, or else with the others.
+fn hello_in_arp(wanted: bool) -> [SockFilter; 3] {
+    let (if_so, if_not) = (u8::from(wanted), u8::from(!wanted));
+    [
+        SockFilter::new(LOAD_HALF, 0, 0, 20),
+        SockFilter::new(JUMP_EQUAL, if_so, if_not, u32::from(OPERATION_HELLO)),
+        REJECT,
+    ]
 }
 
 fn foreign(mac: Mac, protocol: Protocol) -> [SockFilter; 10] {

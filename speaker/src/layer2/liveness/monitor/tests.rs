@@ -1,5 +1,6 @@
 //! Claims about whom a node asks, and which members have failed.
 
+mod in_arp;
 mod looks;
 mod lost;
 mod quiet;
@@ -10,7 +11,7 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
 use std::time::{Duration, Instant};
 
-use super::{Monitor, Question, Reason, Target, Targets, Way};
+use super::{HelloForm, Monitor, Question, Reason, Target, Targets, Way};
 use crate::layer2::election::Reachability;
 use ferrolb_core::key::NodeName;
 use ferrolb_core::mac::Mac;
@@ -41,8 +42,9 @@ struct Scene {
     monitor: Monitor,
     start: Instant,
     now: Instant,
-    /// Who answers hellos, and who answers requests.
+    /// Who answers plain hellos, who those in ARP, and who requests.
     hellos: BTreeSet<NodeName>,
+    in_arp: BTreeSet<NodeName>,
     requests: BTreeSet<NodeName>,
     sent: Vec<(NodeName, Question)>,
 }
@@ -56,6 +58,7 @@ impl Scene {
             start: now,
             now,
             hellos: all(),
+            in_arp: BTreeSet::new(),
             requests: all(),
             sent: Vec::new(),
         };
@@ -74,13 +77,18 @@ impl Scene {
         self.sent.clear();
         for _ in 0..time {
             for (node, way, question) in self.monitor.due(self.now) {
+                let answers = |form| match form {
+                    HelloForm::Plain => self.hellos.contains(&node),
+                    HelloForm::Arp => self.in_arp.contains(&node),
+                };
                 match question {
-                    Question::Hello(nonce) if self.hellos.contains(&node) => {
+                    Question::Hello(form, nonce) if answers(form) => {
                         let (link, now) = (way.link, self.now);
-                        assert!(self.monitor.hello_answered(&node, link, nonce, now));
+                        assert!(self.monitor.hello_answered(&node, link, (form, nonce), now));
                     }
                     Question::Request if self.requests.contains(&node) => {
                         self.monitor.request_answered(&node, way.link, self.now);
+                        self.monitor.claim_seen(&node, way.link, self.now);
                     }
                     _ => {}
                 }
@@ -99,6 +107,7 @@ impl Scene {
     fn silence(&mut self, nodes: &[&str]) {
         for node in nodes {
             self.hellos.remove(*node);
+            self.in_arp.remove(*node);
             self.requests.remove(*node);
         }
     }
@@ -334,50 +343,12 @@ fn a_filter_that_appears_later_fails_nobody() {
 }
 
 #[test]
-fn whoever_answers_requests_in_the_name_of_a_dead_member_does_not_save_it() {
-    let mut scene = Scene::new(Reason::Watched);
-    scene.pass(1_000);
-    scene.hellos.clear();
-    scene.set(Reason::Dead);
-    assert!(scene.fails_after().is_some());
-}
-
-#[test]
-fn whoever_answers_in_the_name_of_a_member_before_gossip_notices_its_death_does_not_save_it() {
-    let mut scene = Scene::new(Reason::Watched);
-    scene.pass(1_000);
-    scene.hellos.remove("b");
-    assert_eq!(scene.pass(900), Reachability::Reachable);
-    scene.set(Reason::Dead);
-    assert!(scene.fails_after().is_some());
-}
-
-#[test]
-fn whoever_answers_in_the_name_of_a_dead_member_that_was_never_asked_does_not_save_it() {
-    let mut scene = Scene::new(Reason::Dead);
-    scene.hellos.remove("b");
-    assert!(scene.fails_after().is_some(), "`c` answers hellos");
-}
-
-#[test]
-fn where_hellos_never_came_through_a_dead_member_that_answers_requests_has_not_failed() {
-    let mut unknown = Scene::new(Reason::Dead);
-    unknown.hellos.clear();
-    assert_eq!(unknown.fails_after(), None);
-    let mut filtered = Scene::new(Reason::Watched);
-    filtered.hellos.remove("b");
-    filtered.pass(2_000);
-    filtered.set(Reason::Dead);
-    assert_eq!(filtered.fails_after(), None);
-}
-
-#[test]
 fn a_dead_member_in_whose_name_somebody_claims_an_ip_is_asked_at_once() {
     let mut scene = Scene::new(Reason::Dead);
     scene.silence(&["b"]);
     scene.pass(5_000);
     scene.hellos.insert("b".to_owned());
-    scene.monitor.claim_seen("b", scene.now);
+    scene.monitor.claim_seen("b", LINK, scene.now);
     assert_eq!(scene.pass(1), Reachability::Reachable);
 }
 
@@ -386,12 +357,12 @@ fn an_answer_that_nobody_asked_for_proves_nothing() {
     let mut scene = Scene::new(Reason::Watched);
     scene.pass(100);
     let recorded = scene.sent.iter().find_map(|(_, question)| match question {
-        Question::Hello(nonce) => Some(*nonce),
+        Question::Hello(form, nonce) => Some((*form, *nonce)),
         Question::Request => None,
     });
     scene.pass(1_000);
     let monitor = &mut scene.monitor;
     assert!(!monitor.hello_answered("b", LINK, recorded.unwrap(), scene.now));
-    assert!(!monitor.hello_answered("x", LINK, u64::MAX, scene.now));
+    assert!(!monitor.hello_answered("x", LINK, recorded.unwrap(), scene.now));
     assert!(scene.now > scene.start);
 }

@@ -2,7 +2,8 @@
 
 use proptest::prelude::*;
 
-use super::{Hello, HelloError, HelloFrame, HelloKind, MESSAGE_LENGTHS, Mac, NAME_MAX};
+use super::{Hello, HelloError, HelloForm, HelloFrame, HelloKind, MESSAGE_LENGTHS, Mac, NAME_MAX};
+use crate::layer2::wire::arp::{ArpError, ArpFrame};
 
 const OURS: Mac = Mac([2, 0, 0, 0, 0, 1]);
 const THEIRS: Mac = Mac([2, 0, 0, 0, 0, 2]);
@@ -59,21 +60,38 @@ fn a_message_that_is_cut_off_or_continued_is_refused() {
     assert_eq!(Hello::decode(&longer), Err(HelloError::TooLong(1)));
 }
 
-#[test]
-fn padding_behind_the_sealed_message_is_ignored() {
-    let frame = HelloFrame {
+fn frame(form: HelloForm) -> HelloFrame<'static> {
+    HelloFrame {
+        form,
         eth_src: OURS,
         eth_dst: THEIRS,
         sealed: b"sealed",
-    };
-    let mut bytes = frame.emit().unwrap();
-    assert_eq!(HelloFrame::parse(&bytes), Ok(frame));
-    bytes.extend([0; 30]);
-    assert_eq!(HelloFrame::parse(&bytes), Ok(frame));
-    let cut = &bytes[..20];
-    assert_eq!(HelloFrame::parse(cut), Err(HelloError::TooShort(20)));
-    bytes[12] = 0x08;
-    assert_eq!(HelloFrame::parse(&bytes), Err(HelloError::Type(0x08b5)));
+    }
+}
+
+#[test]
+fn padding_behind_the_sealed_message_is_ignored() {
+    for frame in [HelloForm::Plain, HelloForm::Arp].map(frame) {
+        let mut bytes = frame.emit().unwrap();
+        assert_eq!(HelloFrame::parse(&bytes), Ok(frame));
+        let cut = bytes.len() - 1;
+        bytes.extend([0; 30]);
+        assert_eq!(HelloFrame::parse(&bytes), Ok(frame));
+        let refused = HelloFrame::parse(&bytes[..cut]);
+        assert_eq!(refused, Err(HelloError::TooShort(cut)));
+        bytes[12..14].copy_from_slice(&[8, 0]);
+        assert_eq!(HelloFrame::parse(&bytes), Err(HelloError::Type(0x0800)));
+    }
+}
+
+#[test]
+fn a_hello_in_arp_is_neither_request_nor_reply_and_these_are_no_hellos() {
+    let mut bytes = frame(HelloForm::Arp).emit().unwrap();
+    assert_eq!(ArpFrame::parse(&bytes), Err(ArpError::Operation(24)));
+    bytes[21] = 1;
+    let request = ArpFrame::parse(&bytes).unwrap();
+    assert!(request.sender_ip.is_unspecified() && request.target_ip.is_unspecified());
+    assert_eq!(HelloFrame::parse(&bytes), Err(HelloError::Type(0x0806)));
 }
 
 proptest! {

@@ -12,10 +12,10 @@ fn looks(monitor: &mut Monitor, now: &mut Instant, silent: &str) -> usize {
     while *now < end {
         looks += 1;
         for (node, nonce, at) in std::mem::take(&mut answers) {
-            monitor.hello_answered(&node, LINK, nonce, at);
+            monitor.hello_answered(&node, LINK, (HelloForm::Plain, nonce), at);
         }
         for (node, _, question) in monitor.due(*now) {
-            if let Question::Hello(nonce) = question
+            if let Question::Hello(HelloForm::Plain, nonce) = question
                 && node != silent
             {
                 answers.push((node, nonce, *now + TICK));

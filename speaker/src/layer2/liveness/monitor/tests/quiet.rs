@@ -128,8 +128,8 @@ fn asked(usual: Duration) -> (usize, usize) {
             moments += usize::from(!due.is_empty());
         }
         for (node, way, question) in due {
-            if let Question::Hello(nonce) = question {
-                monitor.hello_answered(&node, way.link, nonce, now);
+            if let Question::Hello(form, nonce) = question {
+                monitor.hello_answered(&node, way.link, (form, nonce), now);
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Claims about tables that answer in the name of dead members, where hellos do not come through.
+//! Claims about tables that answer in the name of dead members.
 
 use super::*;
 
@@ -53,4 +53,42 @@ fn a_member_that_announces_its_ips_has_not_failed_although_gossip_and_hellos_are
     let mut scene = without_gossip(true);
     assert_eq!(scene.pass(60_000), Reachability::Reachable);
     assert!(!scene.monitor.is_in_table("b", scene.now));
+}
+
+#[test]
+fn whoever_answers_requests_in_the_name_of_a_dead_member_does_not_save_it() {
+    let mut scene = Scene::new(Reason::Watched);
+    scene.pass(1_000);
+    scene.hellos.clear();
+    scene.set(Reason::Dead);
+    assert!(scene.fails_after().is_some());
+}
+
+#[test]
+fn whoever_answers_in_the_name_of_a_member_before_gossip_notices_its_death_does_not_save_it() {
+    let mut scene = Scene::new(Reason::Watched);
+    scene.pass(1_000);
+    scene.hellos.remove("b");
+    assert_eq!(scene.pass(900), Reachability::Reachable);
+    scene.set(Reason::Dead);
+    assert!(scene.fails_after().is_some());
+}
+
+#[test]
+fn whoever_answers_in_the_name_of_a_dead_member_that_was_never_asked_does_not_save_it() {
+    let mut scene = Scene::new(Reason::Dead);
+    scene.hellos.remove("b");
+    assert!(scene.fails_after().is_some(), "`c` answers hellos");
+}
+
+#[test]
+fn where_hellos_never_came_through_a_dead_member_that_answers_requests_has_not_failed() {
+    let mut unknown = Scene::new(Reason::Dead);
+    unknown.hellos.clear();
+    assert_eq!(unknown.fails_after(), None);
+    let mut filtered = Scene::new(Reason::Watched);
+    filtered.hellos.remove("b");
+    filtered.pass(2_000);
+    filtered.set(Reason::Dead);
+    assert_eq!(filtered.fails_after(), None);
 }
