@@ -13,10 +13,17 @@ ferrolb() { lab kubectl "$@" --namespace=ferrolb-system; }
 
 # Makes the switch drop frames: at this hook, if any of the conditions holds.
 drop() {
-  echo "table bridge $name { chain drops { type filter hook $1 priority 0; $(printf '%s drop; ' "${@:2}")}; }" |
+  echo "table bridge $name { chain $1 { type filter hook $1 priority 0; $(printf '%s drop; ' "${@:2}")}; }" |
     on lan nft -f -
 }
 pass() { on lan nft delete table bridge "$name"; }
+
+# Cuts the node off from the LAN, but for IP packets such as gossip, and ARP for the addresses of hosts. The station stays on
+# the other side: on both it would take the owner of each side for two owners.
+split_lan() {
+  drop prerouting "iifname $NODE "{'ether type != { ip, arp }','arp daddr ip != 10.77.0.0/27'}
+  drop postrouting "oifname $NODE "{'ether type != { ip, arp }','arp daddr ip != 10.77.0.0/27'}
+}
 
 # Runs a command until the fault ends, or for five minutes.
 background() {
@@ -168,8 +175,7 @@ fault switch        moves   5 'lab fail $NODE --how partition' 'lab heal $NODE'
 fault sends-nothing moves   5 'drop prerouting "iifname $NODE"' pass
 fault hears-nothing moves   5 'drop postrouting "oifname $NODE"' pass
 fault split         splits  5 'drop forward "iifname $NODE oifname node-*" "iifname node-* oifname $NODE"' pass
-fault split-lan     moves   5 'drop forward {i,o}"ifname $NODE ether type != { ip, arp }" \
-  {i,o}"ifname $NODE arp daddr ip != 10.77.0.0/27"' pass
+fault split-lan     moves   5 split_lan pass
 fault split-gossip  stays   3 'drop forward {i,o}"ifname $NODE udp dport 9618"' pass
 fault loss-1        stays   3 'drop prerouting "numgen random mod 100 < 1"' pass
 fault loss-5        moves   5 'drop prerouting "numgen random mod 100 < 5"' pass
