@@ -84,8 +84,8 @@ impl Driver {
         let known = |who: &_| self.roster.version(who);
         let mut observations = self.cluster.observations(known).await;
         self.signals.compare(&mut observations);
-        if let Some(beat) = self.signals.take_echo() {
-            self.roster.echoed(beat);
+        for (from, beat) in self.signals.take_echoes() {
+            self.roster.echoed(from, beat);
         }
         if let Some(view) = self.roster.update(observations, Instant::now().into_std()) {
             self.view.send_replace(Arc::new(view));

@@ -20,6 +20,7 @@ mod admission;
 mod cluster;
 mod counters;
 mod driver;
+mod echo;
 mod follow_keys;
 mod fragments;
 mod handle;

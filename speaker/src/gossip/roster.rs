@@ -1,7 +1,7 @@
 //! From what chitchat holds to the view of the speaker: which start of each
 //! node counts, who is alive, and whom to contact. Pure: time is passed in.
 //!
-//! Seven rules are added to chitchat's verdicts.
+//! Eight rules are added to chitchat's verdicts.
 //!
 //! **A silence must be long in absolute terms.** chitchat calls a member dead
 //! when it is silent for eight times the usual gap between its beats. Every
@@ -35,12 +35,17 @@
 //! that has arrived. A node that receives nothing goes on sending beats; if it is the only other one,
 //! nothing else shows that it serves no client. Whoever answers on the LAN keeps its IPs. A member
 //! with other gossip keys stays alive, so that this speaker goes back to one that both hold.
+//!
+//! **A member that does not hear this speaker is dead,** with the same exception. It takes this one for
+//! dead, and nobody can ask it for its new claims. Two owners of an IP settle that on the LAN, but only
+//! if neither waits for gossip.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use super::echo::{Echo, Hearing};
 use super::held_keys::SEALING_KEYS;
 use super::interval::Interval;
 use super::view::{Member, View};
@@ -51,8 +56,6 @@ const QUIET_INTERVALS: u32 = 3;
 const STALL: Duration = Duration::from_millis(100);
 /// For how long a member that is heard is not shown as alive because newer keys of it exist.
 const KEYS_LATE: Duration = Duration::from_secs(5);
-/// Nobody hears a speaker if no newer beat of it was named for this time, and for so many intervals.
-const UNHEARD: (Duration, u32) = (Duration::from_secs(1), 10);
 
 /// One start of one node's speaker.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -100,6 +103,8 @@ struct Record {
     complete: bool,
     /// Since when newer keys of it are missing; of a member that is shown, only while it is heard.
     behind_since: Option<Instant>,
+    /// Whether it hears this speaker.
+    hearing: Hearing,
     /// As shown in views.
     member: Arc<Member>,
 }
@@ -111,8 +116,8 @@ pub struct Roster {
     interval: Interval,
     records: BTreeMap<Incarnation, Record>,
     updated: Option<Instant>,
-    /// The newest own beat that another member has named, and for how long it has been that one.
-    echo: Option<(u64, Duration)>,
+    /// The beats of this speaker that any member has named.
+    echo: Echo,
 }
 
 impl Roster {
@@ -124,7 +129,7 @@ impl Roster {
             interval,
             records: BTreeMap::new(),
             updated: None,
-            echo: None,
+            echo: Echo::default(),
         }
     }
 
@@ -134,12 +139,18 @@ impl Roster {
         self.records.get(who).map(|record| record.version)
     }
 
-    /// Another member has named this beat of this speaker.
-    pub fn echoed(&mut self, beat: u64) {
+    /// The digest of the member at `from` has named this beat of this speaker, or none.
+    pub fn echoed(&mut self, from: SocketAddr, beat: Option<u64>) {
         // One from the future must not hide those that follow.
-        let beat = beat.min(self.records.get(&self.own).map_or(0, |own| own.beat));
-        if self.echo.is_none_or(|(newest, _)| beat > newest) {
-            self.echo = Some((beat, Duration::ZERO));
+        let own = self.records.get(&self.own).map_or(0, |own| own.beat);
+        let beat = beat.map(|beat| beat.min(own));
+        if let Some(beat) = beat {
+            self.echo.named(beat);
+        }
+        let members = self.records.len();
+        for (_, record) in self.records.iter_mut().filter(|(who, _)| who.addr == from) {
+            let beat = beat.unwrap_or_default();
+            record.hearing.named(beat, self.interval, members);
         }
     }
 
@@ -155,23 +166,23 @@ impl Roster {
         let longest = self.interval.longest_silence(members);
         let gap = now - self.updated.replace(now).unwrap_or(now);
         let asleep = self.asleep(gap);
-        let is_unheard = self.is_unheard(gap - asleep, members);
+        self.echo.pass(gap - asleep);
+        let is_unheard = self.echo.is_old(self.interval, members);
         for record in self.records.values_mut() {
             record.asleep += asleep;
+            record.hearing.pass(gap - asleep);
+            // The fault is here then, and its end concerns all at once.
+            if is_unheard {
+                record.hearing = Hearing::default();
+            }
         }
         for observation in observations {
-            let is_unheard = is_unheard && self.holds_own_keys(&observation.who);
+            let who = &observation.who;
+            let is_deaf = self.records.get(who).is_some_and(|it| it.hearing.is_deaf());
+            let is_unheard = (is_unheard || is_deaf) && self.holds_own_keys(who);
             changed |= self.note(observation, (quiet, longest), is_unheard, now);
         }
         changed.then(|| self.view())
-    }
-
-    /// Whether the others have stopped hearing this speaker, when so much more time has passed.
-    fn is_unheard(&mut self, passed: Duration, members: usize) -> bool {
-        self.echo.as_mut().is_some_and(|(_, age)| {
-            *age += passed;
-            *age >= UNHEARD.0.max(self.interval.of(members) * UNHEARD.1)
-        })
     }
 
     fn holds_own_keys(&self, who: &Incarnation) -> bool {
@@ -315,6 +326,7 @@ impl Record {
             version: (0, 0),
             complete: false,
             behind_since: None,
+            hearing: Hearing::default(),
             member: Arc::new(member),
         }
     }

@@ -28,8 +28,8 @@ struct State {
     rounds: Rounds,
     /// The newest version of each speaker's keys that anybody has named.
     newest: BTreeMap<Incarnation, u64>,
-    /// The newest own beat that anybody has named since it was last taken out.
-    echo: Option<u64>,
+    /// The newest own beat in the digests of each sender, since these were last taken out.
+    echoes: BTreeMap<SocketAddr, Option<u64>>,
     /// Whom the driver wants to reach now, whatever the interval.
     contacts: BTreeSet<SocketAddr>,
     /// Members that refused what was sent to them, and will accept it now.
@@ -43,7 +43,7 @@ impl Signals {
             admission: Admission::new(own.clone()),
             rounds: Rounds::default(),
             newest: BTreeMap::new(),
-            echo: None,
+            echoes: BTreeMap::new(),
             contacts: BTreeSet::new(),
             greeted: BTreeSet::new(),
         };
@@ -75,25 +75,25 @@ impl Signals {
     }
 
     /// Removes from a message what chitchat must not get. Returns whether it was too much.
-    pub(super) fn restrict(&self, message: &mut Message) -> bool {
+    pub(super) fn restrict(&self, from: SocketAddr, message: &mut Message) -> bool {
         let mut state = self.state();
         let excessive = state.admission.restrict(message);
         if let Message::Syn { digest, .. } | Message::SynAck { digest, .. } = message {
+            let own = digest.iter().find(|entry| entry.who == self.own);
+            let echo = state.echoes.entry(from).or_default();
+            *echo = own.map(|entry| entry.beat).max(*echo);
             // Beats of a speaker arrive through others, too.
             for entry in digest {
                 let newest = state.newest.entry(entry.who.clone()).or_default();
                 *newest = entry.newest.max(*newest);
-                if entry.who == self.own {
-                    state.echo = state.echo.max(Some(entry.beat));
-                }
             }
         }
         excessive
     }
 
-    /// Takes out the newest own beat that others have named.
-    pub(super) fn take_echo(&self) -> Option<u64> {
-        self.state().echo.take()
+    /// Takes out the newest own beat that each sender of a digest has named.
+    pub(super) fn take_echoes(&self) -> BTreeMap<SocketAddr, Option<u64>> {
+        std::mem::take(&mut self.state().echoes)
     }
 
     /// Notes which speakers have newer keys than these.

@@ -184,7 +184,7 @@ impl SealedSocket {
             false => Message::unpack(&whole),
         };
         let mut message = message.map_err(|_| DropReason::Malformed)?;
-        let excessive = self.parts.signals.restrict(&mut message);
+        let excessive = self.parts.signals.restrict(from, &mut message);
         if self.inbox.add(from, message) || excessive {
             return Err(DropReason::Excessive);
         }

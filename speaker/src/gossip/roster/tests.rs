@@ -324,10 +324,56 @@ fn while_nobody_hears_this_speaker_a_member_is_dead_unless_it_holds_other_keys()
                 state: Some([(SEALING_KEYS.to_owned(), keys.to_owned())].into()),
                 ..observation(node, start, beat.into(), true)
             });
-            roster.echoed(if (30..60).contains(&beat) { 9 } else { beat }.into());
+            let named = if (30..60).contains(&beat) { 9 } else { beat };
+            roster.echoed(incarnation("c", 1).addr, Some(named.into()));
             let view = roster.update(both.into(), start + QUIET / 3 * beat);
             alive.extend(view.map(|view| shown(&view, "b").1));
         }
         assert_eq!(alive, expected, "{keys}");
+    }
+}
+
+/// The rounds in which `b` dies or returns. `named` tells what the digests of `b` and `c` name in each
+/// round, if they arrive.
+fn changes(named: impl Fn(u64) -> [Option<Option<u64>>; 2]) -> Vec<u64> {
+    let (mut roster, mut now) = (roster(), Instant::now());
+    let rounds = (0..100).filter(|round| {
+        for (node, digest) in ["b", "c"].into_iter().zip(named(*round)) {
+            if let Some(beat) = digest {
+                roster.echoed(incarnation(node, 1).addr, beat);
+            }
+        }
+        now += QUIET / 3;
+        let both = [("a", 5), ("b", 1)].map(|(it, start)| observation(it, start, *round, true));
+        roster.update(both.into(), now).is_some()
+    });
+    rounds.skip(1).collect()
+}
+
+#[test]
+fn a_member_is_dead_while_its_digests_show_that_it_does_not_hear_this_speaker() {
+    // An old beat, none, or no digest at all.
+    let dead = &[49, 60][..];
+    for (meanwhile, expected) in [(Some(Some(9)), dead), (Some(None), dead), (None, &[])] {
+        let changes = changes(|round| match round {
+            30..60 => [meanwhile, Some(Some(round))],
+            _ => [Some(Some(round)); 2],
+        });
+        assert_eq!(changes, expected, "{meanwhile:?}");
+    }
+}
+
+#[test]
+fn such_a_member_returns_without_a_digest_of_its_own_and_at_once_if_nobody_heard_this_speaker() {
+    for (others_hear, expected) in [(true, 78), (false, 60)] {
+        let changes = changes(|round| match round {
+            ..30 => [Some(Some(round)); 2],
+            30..60 => [
+                Some(Some(9)),
+                Some(Some(if others_hear { round } else { 9 })),
+            ],
+            _ => [None, Some(Some(round))],
+        });
+        assert_eq!(changes[1..], [expected], "{others_hear}");
     }
 }

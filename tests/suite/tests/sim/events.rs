@@ -200,6 +200,7 @@ impl World {
             Fault::GossipTx(station, works) => {
                 set(&mut self.gossip.tx_dead, station, !works);
             }
+            Fault::GossipRx(station, works) => set(&mut self.gossip.rx_dead, station, !works),
             Fault::Carrier(station, carrier) => self.carrier(station, carrier),
             Fault::GossipLost(lost) => self.gossip.loses_all = lost,
             Fault::FramesLost(lost) => self.lan.loses_all = lost,

@@ -21,6 +21,8 @@ pub(crate) enum Fault {
     Rx(usize, bool),
     /// Whether what it gossips arrives.
     GossipTx(usize, bool),
+    /// Whether it receives gossip.
+    GossipRx(usize, bool),
     /// Whether its link has carrier.
     Carrier(usize, bool),
     /// Whether all gossip is lost.

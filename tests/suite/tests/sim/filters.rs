@@ -1,5 +1,5 @@
-//! Claims about filters that take gossip and plain hellos away at about the same time, and let ARP
-//! pass.
+//! Claims about filters that let ARP pass: they take gossip and plain hellos away at about the same time,
+//! or gossip in one direction.
 
 use std::time::Duration;
 
@@ -75,4 +75,23 @@ fn a_cut_of_the_lan_that_heals_for_arp_alone_leaves_one_owner() {
         let once = world.each_has_owners(1);
         ensure(&world, once, "an IP does not have one owner")
     });
+}
+
+/// The others hear it and each other, but its claims do not reach them.
+#[test]
+fn beside_a_node_that_hears_no_gossip_or_is_not_heard_a_dead_owner_is_replaced_by_one() {
+    for filter in [Fault::GossipRx, Fault::GossipTx] {
+        for before in [0, 300, 3000].map(Duration::from_millis) {
+            on_seeds(4, |seed| {
+                let mut world = World::settled(4, 24, seed);
+                let dead = picked(&world, seed);
+                world.apply(filter((dead + 1) % 4, false));
+                world.run(before);
+                world.apply(Fault::Off(dead));
+                world.run(Duration::from_secs(3));
+                let once = world.each_has_owners(1);
+                ensure(&world, once, "an IP does not have one owner")
+            });
+        }
+    }
 }

@@ -149,7 +149,7 @@ impl Member {
         self.heartbeat += 1;
         match message {
             Message::Syn(digest) => {
-                self.note_heartbeats(digest, now);
+                self.note_heartbeats(from, digest, now);
                 let delta = self.delta(digest);
                 if delta.is_empty() {
                     let interval = Interval::Fixed(self.interval);
@@ -158,7 +158,7 @@ impl Member {
                 Some(Message::SynAck(Rc::new(self.digest(now)), Rc::new(delta)))
             }
             Message::SynAck(digest, delta) => {
-                self.note_heartbeats(digest, now);
+                self.note_heartbeats(from, digest, now);
                 self.apply(delta);
                 Some(Message::Ack(Rc::new(self.delta(digest))))
             }
@@ -222,11 +222,11 @@ impl Member {
         news.map(|(who, state)| (who, Rc::clone(state))).collect()
     }
 
-    fn note_heartbeats(&mut self, digest: &Digest, now: Instant) {
+    fn note_heartbeats(&mut self, from: usize, digest: &Digest, now: Instant) {
         let own = self.own;
-        if let Some((_, beat, _)) = digest.iter().find(|(who, _, _)| *who == own) {
-            self.roster.echoed(*beat);
-        }
+        let named = digest.iter().find(|(who, _, _)| *who == own);
+        let beat = named.map(|(_, beat, _)| *beat);
+        self.roster.echoed(gossip_address(from), beat);
         for (who, heartbeat, version) in digest.iter().filter(|(who, _, _)| *who != own) {
             let peer = self.peer(*who);
             peer.newest = peer.newest.max(*version);
