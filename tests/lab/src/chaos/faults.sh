@@ -70,6 +70,12 @@ count() { on lan curl -sS --max-time 2 'http://10.77.0.[11-13]:9617/metrics' | g
 
 # A container that is killed again starts later and later, a new pod at once.
 renew() { ferrolb delete pods --selector="app.kubernetes.io/component=$1" "${@:2}"; }
+# A rollout replaces all pods at once that are not ready, and then no speaker is left that knows the owners. Those on a node
+# that is cut off do not get ready.
+renew_speakers() {
+  ferrolb rollout status daemonset/ferrolb-speaker --timeout=20s || true
+  ferrolb rollout restart daemonset/ferrolb-speaker
+}
 kill_controllers() {
   for _ in 1 2 3; do
     until lab kill controller; do sleep 0.2; done
@@ -191,8 +197,7 @@ fault gossip        stays   3 'drop forward "udp dport 9618"' pass
 fault gossip-large  stays   3 'drop forward "udp dport 9618 ip length > 600"' pass
 fault hellos        stays   3 'drop forward "ether type 0x88b5"' pass
 fault speaker       stays   3 'lab kill speaker-${NODE#node-}' 'renew speaker --field-selector=spec.nodeName=$NODE'
-fault speakers      stays  20 'for number in 1 2 3; do lab kill speaker-$number || true; done' \
-  'ferrolb rollout restart daemonset/ferrolb-speaker'
+fault speakers      stays  20 'for number in 1 2 3; do lab kill speaker-$number || true; done' renew_speakers
 fault rollout       stays   3 'ferrolb rollout restart daemonset/ferrolb-speaker' :
 fault controllers   stays   3 'services burst churn 100 create & kill_controllers; wait $!' \
   'services burst churn 100 delete --wait=false'
