@@ -16,7 +16,7 @@ const CHANGE: Duration = Duration::from_secs(2);
 pub(super) struct Candidacy {
     /// Since when the IP has had no eligible owner.
     pub(super) orphan_since: Option<Instant>,
-    /// Its former owner still answers.
+    /// Its former owner still answers, or still may.
     is_held: bool,
     /// When this node tries next.
     pub(super) wait_until: Option<Instant>,
@@ -32,9 +32,9 @@ pub(super) struct Candidacy {
 
 impl Candidacy {
     /// Since when the IP may be taken, given what the questions to its former owner show now.
-    /// Gossip may have lost that one long before it fails.
+    /// Gossip may have lost that one long before it fails, and all successors would be due by then.
     pub(super) fn orphan_since(&mut self, questions: Questions, now: Instant) -> Instant {
-        let is_held = questions == Questions::Answered;
+        let is_held = matches!(questions, Questions::Answered | Questions::Open);
         if std::mem::replace(&mut self.is_held, is_held) && !is_held {
             self.orphan_since = None;
         }

@@ -114,17 +114,20 @@ fn an_ip_that_a_member_behind_the_partition_took_over_is_left_to_it() {
 
 #[test]
 fn the_second_successor_waits_also_if_gossip_has_lost_the_owner_long_before_it_fails() {
-    let (mut world, first) = (World::owned_by_b(), higher());
-    world.desire(IP, nodes(["a", "b", &first]));
-    world.member(&first, |it| it.alive = true);
-    world.b(|b| b.alive = false);
-    world.see_b(Reachability::Reachable);
-    assert_eq!(world.step(), []);
-    assert_eq!(world.pass(Duration::from_secs(5)), []);
-    world.see_b(Reachability::Failed);
-    assert_eq!(world.step(), []);
-    let taken = world.pass(Timing::default().rank_backoff);
-    assert!(matches!(taken[..], [Action::TakeOver { .. }]), "{taken:?}");
+    // It answers meanwhile, or has been given more time since it stalled.
+    for meanwhile in [Reachability::Reachable, Reachability::Probing] {
+        let (mut world, first) = (World::owned_by_b(), higher());
+        world.desire(IP, nodes(["a", "b", &first]));
+        world.member(&first, |it| it.alive = true);
+        world.b(|b| b.alive = false);
+        world.see_b(meanwhile);
+        assert_eq!(world.step(), []);
+        assert_eq!(world.pass(Duration::from_secs(5)), []);
+        world.see_b(Reachability::Failed);
+        assert_eq!(world.step(), []);
+        let taken = world.pass(Timing::default().rank_backoff);
+        assert!(matches!(taken[..], [Action::TakeOver { .. }]), "{taken:?}");
+    }
 }
 
 #[test]
