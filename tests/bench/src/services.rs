@@ -87,13 +87,16 @@ pub(crate) async fn create(
 pub(crate) async fn delete(client: &Client) -> Result<()> {
     let services: Api<Service> = Api::namespaced(client.clone(), BULK);
     let (now, all) = (DeleteParams::default(), ListParams::default());
+    let mut first = None;
     loop {
-        // Of many, one request deletes only as many as it has time for.
+        // Of many, one request deletes only as many as it has time for, and then fails.
         let result = services.delete_collection(&now, &all).await;
-        if services.list(&all.clone().limit(1)).await?.items.is_empty() {
+        let Some(left) = services.list(&all.clone().limit(1)).await?.items.pop() else {
             return Ok(());
+        };
+        if std::mem::replace(&mut first, left.metadata.name) == first {
+            result?;
         }
-        result?;
     }
 }
 
