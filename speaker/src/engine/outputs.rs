@@ -9,7 +9,7 @@ use ferrolb_core::announcement::ForeignHost;
 use super::Engine;
 use super::recorder::gauge;
 use crate::host::neighbours::neighbours;
-use crate::layer2::agent::{Note, Output, speaker_met};
+use crate::layer2::agent::{Note, Output, speaker_met, was_requested};
 use crate::layer2::election::{Action, Cause};
 use crate::layer2::io::responder::WireError;
 use crate::report::{table_answers, unheard};
@@ -62,6 +62,11 @@ impl Engine {
             Note::Action { action, silence } => {
                 if self.is_about_unheard_speaker(action, now).await {
                     return;
+                }
+                if let Action::TakeOver { ip, .. } = action
+                    && let Some(at) = self.wire.last_request(*ip)
+                {
+                    was_requested(&mut self.agent, *ip, at);
                 }
                 let services = |ip: IpAddr| self.cluster.services_of(ip).join(",");
                 if self.recorder.action(action, *silence, services, now) {

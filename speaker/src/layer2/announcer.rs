@@ -4,11 +4,12 @@
 //!
 //! All announcements of a node share one ceiling, so that taking over a thousand IPs does
 //! not look like a broadcast storm to a switch. Each IP is announced once, in one form, before
-//! any is announced in the other form or again; of those that are due, the IP without an
-//! answer for longest comes first.
+//! any is announced in the other form or again. Of those that wait, the IP that a client asked for
+//! last comes first: it is in use. Otherwise the one without an answer for longest does.
 
 mod defences;
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::ops::Bound;
@@ -75,6 +76,8 @@ pub struct Announcer {
 struct Turn {
     /// It has been announced since it was taken over.
     is_known: bool,
+    /// When a client last asked for it, until it is known.
+    requested: Reverse<Option<Instant>>,
     due: Instant,
     /// Since when nobody has answered for it.
     silent_since: Instant,
@@ -131,10 +134,21 @@ impl Announcer {
         }
     }
 
+    /// A client asked for an IP at this time. Without effect once the IP has been announced.
+    pub fn requested(&mut self, ip: IpAddr, at: Instant) {
+        let plan = self.plans.get_mut(&ip).and_then(Option::as_mut);
+        if let Some(plan) = plan.filter(|plan| !plan.turn.is_known) {
+            self.queue.remove(&plan.turn);
+            plan.turn.requested = Reverse(Some(at));
+            self.queue.insert(plan.turn);
+        }
+    }
+
     fn begin(&mut self, ip: IpAddr, is_known: bool, silent_since: Instant, now: Instant) {
         self.stop(ip);
         let turn = Turn {
             is_known,
+            requested: Reverse(None),
             due: now,
             silent_since,
             ip,
@@ -229,6 +243,7 @@ impl Announcer {
         let next = gap.map(|gap| Plan {
             turn: Turn {
                 is_known: true,
+                requested: Reverse(None),
                 due: now + gap,
                 silent_since: now,
                 ip,

@@ -65,7 +65,7 @@ use published::Published;
 use stall::{Gap, StallDetector};
 pub use state::AgentState;
 use transmissions::Transmissions;
-pub use transmissions::unannounced_since;
+pub use transmissions::{unannounced_since, was_requested};
 pub use unheard::speaker_met;
 
 /// Settings that do not change while a speaker runs.

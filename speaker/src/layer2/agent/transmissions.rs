@@ -36,6 +36,11 @@ pub fn unannounced_since(agent: &Agent) -> Option<Instant> {
     agent.transmissions.announcer.waiting_since()
 }
 
+/// A client asked for an IP before this node took it over: it is announced before others that wait.
+pub fn was_requested(agent: &mut Agent, ip: IpAddr, at: Instant) {
+    agent.transmissions.announcer.requested(ip, at);
+}
+
 impl Transmissions {
     /// Nothing is sent yet.
     pub(super) fn new(options: AnnounceOptions) -> Self {

@@ -115,6 +115,20 @@ fn the_ip_without_an_answer_for_longest_is_announced_first() {
 }
 
 #[test]
+fn the_ip_that_was_asked_for_last_is_announced_first_but_not_more_often() {
+    let (mut announcer, now) = (announcer(0, 10), Instant::now());
+    (0..5).for_each(|number| announcer.start(ip(number), now, now));
+    assert_eq!(announcer.due(now), [(ip(0), Form::Request)]);
+    for (number, seconds) in [(0, 1), (3, 60), (4, 2), (9, 1)] {
+        announcer.requested(ip(number), now - Duration::from_secs(seconds));
+    }
+    let sent = sent(&mut announcer, now, MINUTE);
+    let order: Vec<IpAddr> = sent.iter().map(|(_, (ip, _))| *ip).collect();
+    assert_eq!(order[..4], [4, 3, 1, 2].map(ip));
+    assert_eq!(1 + order.len(), 5 * 5 * 2);
+}
+
+#[test]
 fn a_takeover_of_many_ips_keeps_to_the_rate_and_announces_each_once_before_any_again() {
     for (rate, last) in [(200, 4_900..=5_000), (2_000, 440..=500)] {
         let (mut announcer, start) = (announcer(0, rate), Instant::now());

@@ -158,6 +158,13 @@ impl Wire {
         self.0.shared.tables.set_watched(changes);
     }
 
+    /// When another host last asked for a watched IP, as far as its questions arrive here: those to
+    /// the owner alone do not, and solicitations only if the link lets other hosts' groups pass.
+    #[must_use]
+    pub fn last_request(&self, ip: IpAddr) -> Option<Instant> {
+        self.0.shared.tables.last_request(ip)
+    }
+
     /// Sets all networks of the pools. The kernel then drops frames to a group that
     /// concern no address in them. Until they are known, or if there are none, it lets
     /// all pass.

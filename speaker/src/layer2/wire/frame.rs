@@ -36,7 +36,7 @@ pub enum FrameKind {
     ArpProbe,
 }
 
-/// The purpose of one of our own frames.
+/// The purpose of a frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Purpose {
     /// A request that does not claim the address that it asks for.
@@ -211,7 +211,7 @@ impl Frame {
         }
     }
 
-    /// Its purpose, if it is ours.
+    /// What it is sent for.
     #[must_use]
     pub fn purpose(&self) -> Purpose {
         let (probe, announcement) = match self {

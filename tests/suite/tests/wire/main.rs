@@ -25,7 +25,7 @@ use libtest_mimic::{Arguments, Failed, Trial};
 /// A claim; it panics if it does not hold.
 type Claim = fn();
 
-const CLAIMS: [(&str, Claim); 43] = [
+const CLAIMS: [(&str, Claim); 44] = [
     (
         "answers_arping_only_for_owned_ips",
         answering::answers_arping_only_for_owned_ips,
@@ -75,6 +75,10 @@ const CLAIMS: [(&str, Claim); 43] = [
         seeing::lists_neighbours_of_both_families,
     ),
     ("reports_a_foreign_claim", seeing::reports_a_foreign_claim),
+    (
+        "remembers_which_ip_was_asked_for_last",
+        seeing::remembers_which_ip_was_asked_for_last,
+    ),
     (
         "reports_the_answer_to_a_probe",
         seeing::reports_the_answer_to_a_probe,

@@ -80,6 +80,25 @@ pub(crate) fn reports_a_foreign_claim() {
     assert_seen(&seen, on, theirs.mac, FrameKind::Gratuitous);
 }
 
+pub(crate) fn remembers_which_ip_was_asked_for_last() {
+    let lan = Lan::new();
+    let host = Host::new(&lan.speaker(), &["eth0"]);
+    let other = Host::new(&lan.peer(), &["eth0"]);
+    let theirs = other.link("eth0");
+    let [first, last, announced] = [101, 102, 103].map(|it| Ipv4Addr::new(192, 0, 2, it));
+    for ip in [first, last, announced] {
+        host.watch_for(ip);
+    }
+    let send = |frame: ArpFrame| other.wire.send(theirs.index, &frame.into()).unwrap();
+    send(ArpFrame::gratuitous_request(announced, theirs.mac));
+    let times = [first, last].map(|ip| {
+        send(ArpFrame::probe(ip, theirs.mac));
+        until("the question arrives", || host.wire.last_request(ip.into())).0
+    });
+    assert!(times[0] < times[1]);
+    assert_eq!(host.wire.last_request(announced.into()), None);
+}
+
 pub(crate) fn reports_the_answer_to_a_probe() {
     let lan = Lan::new();
     let mut host = Host::new(&lan.speaker(), &["eth0"]);

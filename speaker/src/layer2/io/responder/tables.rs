@@ -26,10 +26,18 @@ pub(super) struct Tables {
     /// The IPs to answer for on behalf of their owners, each with the links and the owner's
     /// hardware address there.
     on_behalf: HashMap<IpAddr, Box<[(u32, Mac)]>>,
-    /// Each with the time until which claims on it count as answers, in microseconds
-    /// after `start`.
-    watched: HashMap<IpAddr, AtomicU64>,
+    watched: HashMap<IpAddr, Questions>,
     start: Instant,
+}
+
+/// The questions for a watched IP. Times are microseconds after the start of the tables; zero is
+/// none.
+#[derive(Debug, Default)]
+struct Questions {
+    /// Until when claims count as answers to the last one of this node.
+    open_until: AtomicU64,
+    /// When the last one of another host arrived.
+    requested: AtomicU64,
 }
 
 /// How a claim on a watched IP is taken.
@@ -117,7 +125,7 @@ impl Tables {
         let watched = self.watched.pin();
         for (ip, watch) in changes {
             if watch {
-                watched.get_or_insert_with(ip, AtomicU64::default);
+                watched.get_or_insert_with(ip, Questions::default);
             } else {
                 watched.remove(&ip);
             }
@@ -126,15 +134,31 @@ impl Tables {
 
     /// This node asks for an IP.
     pub(super) fn asked(&self, ip: IpAddr, now: Instant) {
-        if let Some(until) = self.watched.pin().get(&ip) {
-            until.store(self.microseconds(now + ANSWERS), Ordering::Relaxed);
+        if let Some(questions) = self.watched.pin().get(&ip) {
+            let until = self.microseconds(now + ANSWERS);
+            questions.open_until.store(until, Ordering::Relaxed);
         }
+    }
+
+    /// Another host asks for an IP.
+    pub(super) fn requested(&self, ip: IpAddr, now: Instant) {
+        if let Some(questions) = self.watched.pin().get(&ip) {
+            let now = self.microseconds(now);
+            questions.requested.store(now, Ordering::Relaxed);
+        }
+    }
+
+    /// When another host last asked for an IP since it is watched.
+    pub(super) fn last_request(&self, ip: IpAddr) -> Option<Instant> {
+        let watched = self.watched.pin();
+        let at = watched.get(&ip)?.requested.load(Ordering::Relaxed);
+        (at > 0).then(|| self.start + Duration::from_micros(at))
     }
 
     /// Whether, and how, an IP is watched.
     pub(super) fn watched(&self, ip: IpAddr, now: Instant) -> Option<Watched> {
         let watched = self.watched.pin();
-        let until = watched.get(&ip)?.load(Ordering::Relaxed);
+        let until = watched.get(&ip)?.open_until.load(Ordering::Relaxed);
         Some(match self.microseconds(now) < until {
             true => Watched::Asked,
             false => Watched::Passively,

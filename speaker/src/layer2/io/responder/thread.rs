@@ -23,7 +23,7 @@ use super::tables::Watched;
 use crate::layer2::io::protocol::Protocol;
 use crate::layer2::io::socket::{Buffer, LinkSocket, Relevant};
 use crate::layer2::wire::answer::answer;
-use crate::layer2::wire::frame::Frame;
+use crate::layer2::wire::frame::{Frame, Purpose};
 use crate::layer2::wire::sightings::{Observed, Sighting, Sightings, is_of_interest};
 
 /// Frames read from one socket before the next one is served.
@@ -204,6 +204,9 @@ impl Responder {
         let mac = socket.mac();
         if let Some(reply) = answer(&frame, mac, |ip| tables.mac_of(ip, link, mac)) {
             self.reply(table, socket, &reply);
+        }
+        if frame.purpose() == Purpose::Probe {
+            self.shared.tables.requested(frame.target(), Instant::now());
         }
         self.report(link, &frame);
     }
