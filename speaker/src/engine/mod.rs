@@ -169,6 +169,8 @@ impl Engine {
         }
         self.agent.poll(now);
         self.carry_out(now).await;
+        let is_at_rest = self.agent.state().monitor.needs_no_gossip();
+        self.gossip.set_at_rest(is_at_rest);
         self.guards.check_joined(&self.agent, &self.cluster);
         if may_report(unannounced_since(&self.agent), now) {
             self.report(now);

@@ -87,6 +87,7 @@ impl Driver {
         for (from, beat) in self.signals.take_echoes() {
             self.roster.echoed(from, beat);
         }
+        self.roster.is_at_rest = self.signals.is_at_rest();
         if let Some(view) = self.roster.update(observations, Instant::now().into_std()) {
             self.view.send_replace(Arc::new(view));
         }

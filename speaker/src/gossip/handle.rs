@@ -198,6 +198,11 @@ impl Gossip {
         self.peers.send_replace(peers);
     }
 
+    /// Whether hellos show that the other members live. A small cluster gossips less then.
+    pub fn set_at_rest(&self, is_at_rest: bool) {
+        self.publisher.signals.set_at_rest(is_at_rest);
+    }
+
     /// Addresses of the speakers that understand format 1 alone, according to the API server.
     pub fn set_format_1(&self, speakers: BTreeSet<IpAddr>) {
         self.publisher.link.set_format_1(speakers);
@@ -229,7 +234,7 @@ impl Publisher {
             // chitchat takes members for dead that the view shows as alive.
             let members = self.view.borrow().live_addresses();
             self.link.send(members, news);
-            self.signals.settled.notify_one();
+            self.signals.published();
         }
         if published.refused > 0 {
             self.counters.count_dropped(DropReason::Excessive);

@@ -7,6 +7,11 @@
 //!
 //! chitchat's own interval cannot change while it runs. It is the shortest one, and of its
 //! rounds only those that are due are sent.
+//!
+//! A speaker is **at rest** while hellos show it that the others live. It needs their beats less
+//! then. Where all ask all others in each round, and all answer, it leaves out two of three exchanges.
+//! The interval stays: an exchange that gets no answer or has news is repeated in the next round, and a
+//! member that is not at rest goes on asking in each one.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -19,6 +24,8 @@ const SHORTEST: Duration = Duration::from_millis(50);
 const SMALL: usize = 5;
 /// A member of a small cluster has died when it was silent for so many rounds.
 const SILENT_ROUNDS: u32 = 4;
+/// How many rounds a speaker at rest leaves out after an exchange without news.
+const RESTING_ROUNDS: u32 = 2;
 
 /// The time between two rounds of gossip.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,6 +57,20 @@ impl Interval {
         (members <= SMALL).then(|| interval * SILENT_ROUNDS + interval / 4)
     }
 
+    /// By how much later than usual a speaker at rest begins its next exchange with a member.
+    pub(super) fn rest(self, members: usize) -> Duration {
+        match self.all_ask_all(members) {
+            true => self.shortest() * RESTING_ROUNDS,
+            false => Duration::ZERO,
+        }
+    }
+
+    /// Whether each member asks all others in each round, at an interval that makes it worth saving
+    /// some of that. At longer ones each beat counts.
+    fn all_ask_all(self, members: usize) -> bool {
+        members <= ASKED + 1 && self.shortest() <= SHORTEST
+    }
+
     /// chitchat's interval.
     pub(super) fn shortest(self) -> Duration {
         self.of(0)
@@ -60,16 +81,31 @@ impl Interval {
 #[derive(Debug, Default)]
 pub struct Rounds {
     last: Option<Instant>,
-    /// Whom this speaker has answered just now.
-    answered: BTreeMap<SocketAddr, Instant>,
+    /// With whom this speaker has had an exchange without news lately.
+    exchanged: BTreeMap<SocketAddr, Instant>,
+    /// Whether this speaker is at rest.
+    pub is_at_rest: bool,
 }
 
 impl Rounds {
     /// A member began an exchange, and this speaker has answered without news: a short message, that
     /// hardly any network drops.
     pub fn answered(&mut self, member: SocketAddr, interval: Interval, now: Instant) {
-        self.answered.retain(|_, at| now < *at + just_now(interval));
-        self.answered.insert(member, now);
+        self.exchanged.retain(|_, at| now < *at + lately(interval));
+        self.exchanged.insert(member, now);
+    }
+
+    /// A member has answered this speaker, and lacks nothing. Unless this one is at rest, that is no
+    /// reason to leave out the next round, however late the answer came.
+    pub fn was_answered(&mut self, member: SocketAddr, interval: Interval, now: Instant) {
+        if self.is_at_rest {
+            self.answered(member, interval, now);
+        }
+    }
+
+    /// This speaker has sent news, which may be lost: the next round shows that.
+    pub fn published(&mut self) {
+        self.exchanged.clear();
     }
 
     /// Whether an exchange with a member would only repeat the last one. Where all ask all others
@@ -82,10 +118,13 @@ impl Rounds {
         members: usize,
         now: Instant,
     ) -> bool {
-        // At longer intervals there is nothing to save, and each beat counts.
-        let all_ask_all = members <= ASKED + 1 && interval.shortest() <= SHORTEST;
-        let answered = self.answered.get(&with).filter(|_| all_ask_all);
-        answered.is_some_and(|at| now < *at + just_now(interval))
+        // Beats that come through a third member would wait for two rests.
+        let direct = self.exchanged.values();
+        let direct = direct.filter(|at| now < **at + lately(interval));
+        let rests = self.is_at_rest && direct.count() + 1 >= members;
+        let lasts = just_now(interval) + interval.rest(members) * u32::from(rests);
+        let exchanged = self.exchanged.get(&with);
+        interval.all_ask_all(members) && exchanged.is_some_and(|at| now < *at + lasts)
     }
 
     /// Whether a message that belongs to a round, one of a few in quick succession, is due
@@ -109,6 +148,11 @@ fn just_now(interval: Interval) -> Duration {
     interval.shortest() * 3 / 4
 }
 
+/// Longer than the time between two exchanges at rest, also if these are a round late.
+fn lately(interval: Interval) -> Duration {
+    interval.shortest() * (RESTING_ROUNDS + 3)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -129,31 +173,51 @@ mod tests {
         assert_eq!(sent, [60, 30, 30, 15]);
     }
 
+    /// The most exchanges that the first two members begin with each other in three seconds, and the
+    /// fewest, whenever the rounds of each are. Those between the pair `cut` get no answer.
+    fn exchanges(are_at_rest: &[bool], cut: Option<[usize; 2]>) -> (usize, usize) {
+        let counts = [0, 1, 12, 13, 24, 25, 26, 37, 38, 49].map(|delay| {
+            let (interval, start, members) = (Interval::BySize, Instant::now(), are_at_rest.len());
+            let address = |member| SocketAddr::from(([192, 0, 2, member as u8], 9618));
+            let mut rounds: Vec<Rounds> = are_at_rest.iter().map(|_| Rounds::default()).collect();
+            let pairs = (0..members).flat_map(|one| (0..members).map(move |other| (one, other)));
+            let pairs = pairs.filter(|(one, other)| one != other);
+            let turns = (0..4_000).flat_map(|at| pairs.clone().map(move |pair| (at, pair)));
+            let turns = turns.filter(|(at, (one, _))| at % 50 == one * delay % 50);
+            let begun = turns.filter(|&(at, (one, other))| {
+                let now = start + Duration::from_millis(at as u64);
+                rounds[one].is_at_rest = are_at_rest[one];
+                let begins = !rounds[one].are_even(address(other), interval, members, now);
+                if begins && cut != Some([one.min(other), one.max(other)]) {
+                    rounds[other].answered(address(one), interval, now);
+                    rounds[one].was_answered(address(other), interval, now);
+                }
+                begins && one + other == 1 && at >= 1_000
+            });
+            begun.count()
+        });
+        (*counts.iter().max().unwrap(), *counts.iter().min().unwrap())
+    }
+
     #[test]
     fn every_two_members_of_a_small_cluster_exchange_once_in_each_round() {
-        let (interval, start) = (Interval::BySize, Instant::now());
-        let [a, b] = [1, 2].map(|host| SocketAddr::from(([192, 0, 2, host], 9618)));
-        for (members, expected) in [(2, 20), (4, 20), (5, 40)] {
-            for delay in [0, 1, 24, 25, 26, 49] {
-                let (mut of_a, mut of_b, mut exchanges) = (Rounds::default(), Rounds::default(), 0);
-                for millisecond in 0..1_000 {
-                    let now = start + Duration::from_millis(millisecond);
-                    if millisecond % 50 == 0 && !of_a.are_even(b, interval, members, now) {
-                        of_b.answered(a, interval, now);
-                        exchanges += 1;
-                    }
-                    if millisecond % 50 == delay && !of_b.are_even(a, interval, members, now) {
-                        of_a.answered(b, interval, now);
-                        exchanges += 1;
-                    }
-                }
-                let surplus = exchanges - expected;
-                assert!(
-                    (0..=1).contains(&surplus),
-                    "{members} members, {delay} ms: {exchanges}"
-                );
-            }
-        }
+        assert_eq!(exchanges(&[false; 2], None), (60, 60));
+        assert_eq!(exchanges(&[false; 4], None), (60, 60));
+        assert_eq!(exchanges(&[false; 5], None), (120, 120));
+    }
+
+    #[test]
+    fn at_rest_they_exchange_in_every_third_round() {
+        assert_eq!(exchanges(&[true; 3], None), (20, 20));
+        assert_eq!(exchanges(&[true; 4], None), (20, 20));
+        assert_eq!(exchanges(&[true; 5], None), (120, 120));
+    }
+
+    #[test]
+    fn no_round_is_left_out_if_one_of_them_is_not_at_rest_or_gets_no_answer_from_somebody() {
+        assert_eq!(exchanges(&[true, false, true], None), (60, 60));
+        assert_eq!(exchanges(&[true; 3], Some([0, 1])), (120, 120));
+        assert_eq!(exchanges(&[true; 3], Some([0, 2])), (60, 60));
     }
 
     #[test]

@@ -13,7 +13,8 @@
 //! each round, so that eight times the usual gap would be twice as long. Whoever died returns with
 //! a beat only.
 //!
-//! **Time in which this node did not read is no silence.** Beats may have arrived meanwhile.
+//! **Time in which this node did not read is no silence.** Beats may have arrived meanwhile. Nor are
+//! the rounds in which it did not ask because it was at rest.
 //!
 //! **One start of a node counts**: of those alive the one with the highest
 //! generation, and only if none is alive, of the dead likewise. So a restarted
@@ -99,6 +100,8 @@ struct Record {
     beat_at: Instant,
     /// For how long this node has not read since then.
     asleep: Duration,
+    /// For how long it has not asked since then, because it was at rest.
+    rest: Duration,
     version: Version,
     complete: bool,
     /// Since when newer keys of it are missing; of a member that is shown, only while it is heard.
@@ -118,6 +121,8 @@ pub struct Roster {
     updated: Option<Instant>,
     /// The beats of this speaker that any member has named.
     echo: Echo,
+    /// Whether this speaker is at rest, as for its [`Rounds`](super::Rounds).
+    pub is_at_rest: bool,
 }
 
 impl Roster {
@@ -130,6 +135,7 @@ impl Roster {
             records: BTreeMap::new(),
             updated: None,
             echo: Echo::default(),
+            is_at_rest: false,
         }
     }
 
@@ -157,7 +163,7 @@ impl Roster {
     /// Takes everything that chitchat holds at `now`. Returns the new view if it
     /// differs from the one before.
     pub fn update(&mut self, observations: Vec<Observation>, now: Instant) -> Option<View> {
-        let present: BTreeSet<Incarnation> = observations.iter().map(|s| s.who.clone()).collect();
+        let present: BTreeSet<&Incarnation> = observations.iter().map(|it| &it.who).collect();
         let before = self.records.len();
         self.records.retain(|who, _| present.contains(who));
         let mut changed = before != self.records.len();
@@ -168,8 +174,10 @@ impl Roster {
         let asleep = self.asleep(gap);
         self.echo.pass(gap - asleep);
         let is_unheard = self.echo.is_old(self.interval, members);
+        let rest = self.interval.rest(members) * u32::from(self.is_at_rest);
         for record in self.records.values_mut() {
             record.asleep += asleep;
+            record.rest += rest.saturating_sub(record.rest).min(gap - asleep);
             record.hearing.pass(gap - asleep);
             // The fault is here then, and its end concerns all at once.
             if is_unheard {
@@ -210,7 +218,8 @@ impl Roster {
         let record = self.records.entry(seen.who);
         let record = record.or_insert_with_key(|who| Record::new(who, seen.beat, now));
         if record.beat != seen.beat {
-            (record.beat, record.beat_at, record.asleep) = (seen.beat, now, Duration::ZERO);
+            (record.beat, record.beat_at) = (seen.beat, now);
+            (record.asleep, record.rest) = (Duration::ZERO, Duration::ZERO);
         }
         let silence = record.silence(now);
         let is_over = longest.is_some_and(|longest| silence >= longest);
@@ -323,6 +332,7 @@ impl Record {
             beat,
             beat_at: now,
             asleep: Duration::ZERO,
+            rest: Duration::ZERO,
             version: (0, 0),
             complete: false,
             behind_since: None,
@@ -339,7 +349,7 @@ impl Record {
     }
 
     fn silence(&self, now: Instant) -> Duration {
-        now.saturating_duration_since(self.beat_at + self.asleep)
+        now.saturating_duration_since(self.beat_at + self.asleep + self.rest)
     }
 }
 

@@ -74,6 +74,27 @@ impl Signals {
         self.state().rounds.answered(member, self.interval, now);
     }
 
+    /// A member has answered, and needs no news.
+    pub(super) fn was_answered(&self, member: SocketAddr) {
+        let now = Instant::now();
+        self.state().rounds.was_answered(member, self.interval, now);
+    }
+
+    /// Own keys have changed, and were sent to the live members.
+    pub(super) fn published(&self) {
+        self.state().rounds.published();
+        self.settled.notify_one();
+    }
+
+    /// Whether this speaker is at rest from now on.
+    pub(super) fn set_at_rest(&self, is_at_rest: bool) {
+        self.state().rounds.is_at_rest = is_at_rest;
+    }
+
+    pub(super) fn is_at_rest(&self) -> bool {
+        self.state().rounds.is_at_rest
+    }
+
     /// Removes from a message what chitchat must not get. Returns whether it was too much.
     pub(super) fn restrict(&self, from: SocketAddr, message: &mut Message) -> bool {
         let mut state = self.state();

@@ -103,7 +103,7 @@ impl Socket for SealedSocket {
     async fn send(&mut self, to: SocketAddr, message: ChitchatMessage) -> anyhow::Result<()> {
         let SealedTransport { link, signals } = &self.parts;
         match from_chitchat(&message) {
-            Some(Message::Ack { news }) if news.is_empty() => {}
+            Some(Message::Ack { news }) if news.is_empty() => signals.was_answered(to),
             Some(Message::Syn { digest, .. }) if !signals.may_begin(to, digest.len()) => {}
             Some(message) => {
                 if matches!(&message, Message::SynAck { news, .. } if news.is_empty()) {

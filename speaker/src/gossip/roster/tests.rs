@@ -1,5 +1,7 @@
 //! Claims about the roster: who is shown, who is alive, who is contacted.
 
+mod rest;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -90,16 +90,17 @@ impl Monitoring {
             let target = targets.get(node);
             target.is_some_and(|target| target.reason == Reason::Dead)
         };
-        let all = self.monitor.reachability(now).into_iter();
-        let (dead, live): (BTreeMap<_, _>, BTreeMap<_, _>) =
-            all.partition(|(node, _)| is_dead(node));
+        let (mut dead, mut failed) = (BTreeMap::new(), BTreeMap::new());
+        for (node, reachability) in self.monitor.reachability(now) {
+            if is_dead(node) {
+                dead.insert(node.clone(), reachability);
+            } else if reachability == Reachability::Failed {
+                failed.insert(node.clone(), reachability);
+            }
+        }
         for (node, _) in dead.iter().filter(|(_, it)| **it == Reachability::Failed) {
             self.restarts.died(node, now);
         }
-        let failed = live
-            .into_iter()
-            .filter(|(_, it)| *it == Reachability::Failed);
-        let failed: BTreeMap<NodeName, Reachability> = failed.collect();
         let failed_on = self.paths.failed();
         note_paths(&failed_on, &self.lan, outputs);
         // Alone, this node cannot tell its own dead port from a LAN that is down, or drops hellos.

@@ -10,7 +10,7 @@ use crate::layer2::election::Reachability;
 use crate::layer2::wire::hello::HelloForm;
 
 /// The longest gap between two questions to an owner that answers.
-pub(super) const EVERY: Duration = Duration::from_millis(40);
+pub(super) const EVERY: Duration = Duration::from_millis(45);
 /// The same for members that only show whether this node's link works.
 pub(super) const EVERY_REFERENCE: Duration = Duration::from_secs(1);
 /// Where only ARP or neighbour discovery works, the gap between two requests to all members
@@ -237,14 +237,17 @@ impl Health {
 
     /// Whether it has been silent for longer than it may be.
     pub(super) fn is_overdue(&self, target: &Target, now: Instant) -> bool {
+        let since = self.suspected_since();
+        since.is_some_and(|since| now >= since + self.patience(target, now))
+    }
+
+    fn patience(&self, target: &Target, now: Instant) -> Duration {
         let usual = if self.is_confirmed {
             target.usual
         } else {
             target.patience
         };
-        let patience = usual.max((self.longest_delay(now) * 2).min(PATIENCE_MAX));
-        let since = self.suspected_since();
-        since.is_some_and(|since| now.saturating_duration_since(since) >= patience)
+        usual.max((self.longest_delay(now) * 2).min(PATIENCE_MAX))
     }
 
     fn longest_delay(&self, now: Instant) -> Duration {
@@ -276,7 +279,7 @@ impl Health {
             self.nonces.pop_front();
         }
         self.asked = Some(now);
-        self.silent_since.get_or_insert(now);
+        let silent_since = *self.silent_since.get_or_insert(now);
         let with_request = self.needs_request(target, now);
         let (in_arp, request) = self.in_arp(with_request, target.reason);
         let rarely = matches!(target.reason, Reason::Reference | Reason::Restarting);
@@ -287,7 +290,10 @@ impl Health {
             RETRIES..SLOW_RETRIES => EVERY_URGENT,
             _ => EVERY_REFERENCE,
         };
-        self.next = Some(now + pause);
+        // It is judged when it is asked, which must not be later than the end of the patience.
+        let end = Some(silent_since + self.patience(target, now));
+        let end = end.filter(|end| !rarely && now < *end);
+        self.next = Some(end.map_or(now + pause, |end| end.min(now + pause)));
         self.missed = self.missed.saturating_add(1);
         // The plain one later: an answer to an earlier hello is dropped if it comes second.
         let forms = [

@@ -279,17 +279,29 @@ impl Monitor {
 
     /// The reachability of each member that is asked, except references and those whose speaker
     /// is being restarted.
-    #[must_use]
-    pub fn reachability(&self, now: Instant) -> BTreeMap<NodeName, Reachability> {
+    pub fn reachability(&self, now: Instant) -> impl Iterator<Item = (&NodeName, Reachability)> {
         let targets = self.targets.iter();
         let judged = targets
             .filter(|(_, target)| !matches!(target.reason, Reason::Reference | Reason::Restarting));
-        judged
-            .filter_map(|(node, target)| {
-                let member = self.members.get(node)?;
-                Some((node.clone(), member.judge(target, &self.links, now)))
-            })
-            .collect()
+        judged.filter_map(move |(node, target)| {
+            let member = self.members.get(node)?;
+            Some((node, member.judge(target, &self.links, now)))
+        })
+    }
+
+    /// Whether a failure would be noticed without gossip: all live members answer hellos at once, and
+    /// if one stops, another one shows that its link works.
+    #[must_use]
+    pub fn needs_no_gossip(&self) -> bool {
+        // Both maps have the same keys.
+        let all = self.targets.values().zip(self.members.values());
+        let mut live = all.filter(|(target, _)| target.reason.is_expected());
+        let has_witness = |link: &u32| {
+            let is_near = |target: &Target| target.ways.iter().any(|way| way.link == *link);
+            live.clone().filter(|(target, _)| is_near(target)).count() >= 2
+        };
+        let have_witnesses = !self.links.is_empty() && self.links.keys().all(has_witness);
+        have_witnesses && live.all(|(_, it)| it.hellos_work && it.missed <= 1)
     }
 
     /// When a member last answered.
@@ -317,15 +329,12 @@ impl Monitor {
     pub fn is_isolated(&self, now: Instant) -> bool {
         let alive = self.targets.values();
         let alive = alive.filter(|target| target.reason.is_expected());
-        let links: BTreeSet<u32> = alive
-            .flat_map(|target| &target.ways)
-            .map(|way| way.link)
-            .collect();
-        let is_isolated = |link: &u32| {
-            let link = self.links.get(link);
+        let mut ways = alive.flat_map(|target| &target.ways).peekable();
+        let is_isolated = |way: &Way| {
+            let link = self.links.get(&way.link);
             link.is_some_and(|link| link.is_isolated(now))
         };
-        !links.is_empty() && links.iter().all(is_isolated)
+        ways.peek().is_some() && ways.all(is_isolated)
     }
 
     /// Whether no hellos of a member may come through on a link: they did not while gossip

@@ -156,6 +156,8 @@ impl World {
             return;
         };
         process.speaker.poll(now);
+        let is_at_rest = process.speaker.agent.state().monitor.needs_no_gossip();
+        process.member.set_at_rest(is_at_rest);
         let left = process.speaker.agent.has_left(now);
         self.carry_out(station);
         if left {

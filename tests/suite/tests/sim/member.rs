@@ -91,6 +91,7 @@ impl Member {
         }
         let version = self.state.version + 1;
         self.state = Rc::new(State { version, keys });
+        self.rounds.published();
         self.live().collect()
     }
 
@@ -147,12 +148,12 @@ impl Member {
         now: Instant,
     ) -> Option<Message> {
         self.heartbeat += 1;
+        let interval = Interval::Fixed(self.interval);
         match message {
             Message::Syn(digest) => {
                 self.note_heartbeats(from, digest, now);
                 let delta = self.delta(digest);
                 if delta.is_empty() {
-                    let interval = Interval::Fixed(self.interval);
                     self.rounds.answered(gossip_address(from), interval, now);
                 }
                 Some(Message::SynAck(Rc::new(self.digest(now)), Rc::new(delta)))
@@ -160,13 +161,23 @@ impl Member {
             Message::SynAck(digest, delta) => {
                 self.note_heartbeats(from, digest, now);
                 self.apply(delta);
-                Some(Message::Ack(Rc::new(self.delta(digest))))
+                let delta = self.delta(digest);
+                if delta.is_empty() {
+                    self.rounds
+                        .was_answered(gossip_address(from), interval, now);
+                }
+                Some(Message::Ack(Rc::new(delta)))
             }
             Message::Ack(delta) => {
                 self.apply(delta);
                 None
             }
         }
+    }
+
+    /// Whether hellos show that the others live.
+    pub(crate) fn set_at_rest(&mut self, is_at_rest: bool) {
+        (self.rounds.is_at_rest, self.roster.is_at_rest) = (is_at_rest, is_at_rest);
     }
 
     /// The new view, if it differs from the one before.

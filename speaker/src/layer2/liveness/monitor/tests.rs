@@ -37,6 +37,11 @@ fn target(number: u8, reason: Reason) -> Target {
     }
 }
 
+fn b(monitor: &Monitor, now: Instant) -> Reachability {
+    let judged = monitor.reachability(now).find(|(node, _)| *node == "b");
+    judged.map(|(_, it)| it).unwrap_or_default()
+}
+
 /// `b` owns IPs, and `c` is there too.
 struct Scene {
     monitor: Monitor,
@@ -100,8 +105,7 @@ impl Scene {
     }
 
     fn b(&self) -> Reachability {
-        let judged = self.monitor.reachability(self.now);
-        judged.get("b").copied().unwrap_or_default()
+        b(&self.monitor, self.now)
     }
 
     fn silence(&mut self, nodes: &[&str]) {
@@ -132,7 +136,7 @@ impl Scene {
 }
 
 #[test]
-fn an_owner_that_answers_is_asked_25_times_a_second_and_others_once() {
+fn an_owner_that_answers_is_asked_often_and_others_once_a_second() {
     let mut scene = Scene::new(Reason::Watched);
     scene.pass(1_000);
     assert_eq!(scene.pass(1_000), Reachability::Reachable);

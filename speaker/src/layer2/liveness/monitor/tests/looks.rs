@@ -21,7 +21,7 @@ fn looks(monitor: &mut Monitor, now: &mut Instant, silent: &str) -> usize {
                 answers.push((node, nonce, *now + TICK));
             }
         }
-        if monitor.reachability(*now)["b"] == Reachability::Failed {
+        if b(monitor, *now) == Reachability::Failed {
             break;
         }
         let next = monitor.next_timeout().unwrap();
@@ -44,4 +44,37 @@ fn fifty_looks_a_second_are_enough_to_notice_the_failure_of_an_owner_in_time() {
     looks(&mut monitor, &mut now, "b");
     let time = (now - from).as_millis();
     assert!((100..=135).contains(&time), "{time} ms");
+}
+
+#[test]
+fn a_look_is_due_at_the_moment_when_the_patience_ends() {
+    let mut scene = Scene::new(Reason::Watched);
+    scene.pass(1_000);
+    scene.silence(&["b"]);
+    while scene.questions_to("b") != 1 {
+        scene.pass(1);
+    }
+    let end = scene.now - TICK + PATIENCE;
+    scene.pass(99);
+    assert_eq!(scene.monitor.next_timeout(), Some(end));
+}
+
+#[test]
+fn gossip_is_not_needed_while_two_live_members_answer_hellos_and_none_fails_to() {
+    let needs_none = |b, change: fn(&mut Scene)| {
+        let mut scene = Scene::new(b);
+        scene.pass(1_000);
+        change(&mut scene);
+        scene.pass(60);
+        scene.monitor.needs_no_gossip()
+    };
+    assert!(needs_none(Reason::Watched, |_| ()));
+    assert!(!needs_none(Reason::Dead, |_| ()), "there is no witness");
+    assert!(!needs_none(Reason::Watched, |it| it.silence(&["b"])));
+    assert!(!needs_none(Reason::Watched, |it| it.hellos.clear()));
+    assert!(!needs_none(Reason::Watched, |it| {
+        let mut targets = it.monitor.targets().clone();
+        targets.get_mut("c").unwrap().ways[0].link += 1;
+        it.monitor.set(targets);
+    }));
 }

@@ -140,5 +140,5 @@ fn asked(usual: Duration) -> (usize, usize) {
 fn all_owners_are_asked_at_the_same_moments_and_more_often_if_they_may_be_silent_for_less() {
     assert_eq!(asked(PATIENCE), (50, 25));
     assert_eq!(asked(PATIENCE / 2), (100, 50));
-    assert_eq!(asked(PATIENCE * 5), (50, 25));
+    assert_eq!(asked(PATIENCE * 5), (44, 22));
 }
