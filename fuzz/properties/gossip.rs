@@ -21,6 +21,7 @@ pub(crate) fn check(input: &str) {
         generation: 7,
         addr: (Ipv4Addr::LOCALHOST, 9618).into(),
         alive: true,
+        deaf: false,
         silent_since: None,
         state: pairs.collect(),
     };

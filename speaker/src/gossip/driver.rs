@@ -12,6 +12,7 @@ use tracing::error;
 
 use super::cluster::{Cluster, DELETED_FOR};
 use super::interval::Interval;
+use super::link::Link;
 use super::roster::Roster;
 use super::signals::Signals;
 use super::view::View;
@@ -24,6 +25,7 @@ const CONTACT_MAX: usize = 8;
 
 pub(super) struct Driver {
     pub(super) cluster: Arc<Cluster>,
+    pub(super) link: Arc<Link>,
     pub(super) signals: Arc<Signals>,
     pub(super) roster: Roster,
     pub(super) view: watch::Sender<Arc<View>>,
@@ -88,6 +90,7 @@ impl Driver {
             self.roster.echoed(from, beat);
         }
         self.roster.is_at_rest = self.signals.is_at_rest();
+        self.roster.seals_with = Some(self.link.seals_with());
         if let Some(view) = self.roster.update(observations, Instant::now().into_std()) {
             self.view.send_replace(Arc::new(view));
         }

@@ -141,6 +141,7 @@ impl Gossip {
         let cancel = CancellationToken::new();
         let driver = Driver {
             cluster: Arc::clone(&cluster),
+            link: Arc::clone(&transport.link),
             signals: Arc::clone(&transport.signals),
             roster: Roster::new(own.clone(), options.interval),
             view: show,

@@ -92,7 +92,8 @@ impl HeldKeys {
             return in_secret.next_back();
         }
         let have = |key: &Key, live: bool| {
-            let mut members = others.iter().filter(|member| member.alive || !live);
+            // One that does not hear this speaker may only lack its key.
+            let mut members = others.iter().filter(|it| it.alive || it.deaf || !live);
             members.all(|member| holds(member, key))
         };
         let newest = in_secret.clone().next();
@@ -120,8 +121,9 @@ impl HeldKeys {
     }
 }
 
-/// A speaker that has just started has not published its keys yet; it has those of the Secret.
-fn holds(member: &Member, key: &Key) -> bool {
+/// A speaker that has just started has not published its keys yet; it has those of the Secret. One of
+/// format 1 publishes none, and gets datagrams of its own.
+pub(super) fn holds(member: &Member, key: &Key) -> bool {
     let ids = member.state.get(SEALING_KEYS);
     ids.is_none_or(|ids| ids.split(',').any(|id| id == key.id()))
 }

@@ -22,7 +22,7 @@ use tracing::warn;
 use super::counters::{DropReason, GossipCounters};
 use super::fragments;
 use super::message::Message;
-use super::seal::{self, Keyring, NONCE_LEN, OpenError, Purpose, SealError};
+use super::seal::{self, Key, Keyring, NONCE_LEN, OpenError, Purpose, SealError};
 use super::session::{self, Sessions, Stamp, Start, Verdict};
 use super::udp;
 
@@ -126,6 +126,11 @@ impl Link {
     /// Where this speaker receives gossip.
     pub(super) const fn own(&self) -> SocketAddr {
         self.own
+    }
+
+    /// The key with which it seals.
+    pub(super) fn seals_with(&self) -> Key {
+        self.keyring.load().send.clone()
     }
 
     /// Seals and opens with other keys from now on.

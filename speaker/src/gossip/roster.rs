@@ -34,8 +34,8 @@
 //!
 //! **To a speaker that nobody hears, all others are dead.** Their digests show the last of its beats
 //! that has arrived. A node that receives nothing goes on sending beats; if it is the only other one,
-//! nothing else shows that it serves no client. Whoever answers on the LAN keeps its IPs. A member
-//! with other gossip keys stays alive, so that this speaker goes back to one that both hold.
+//! nothing else shows that it serves no client. Whoever answers on the LAN keeps its IPs. A live member
+//! that lacks the key with which this speaker seals stays alive: its fault is not the network's.
 //!
 //! **A member that does not hear this speaker is dead,** with the same exception. It takes this one for
 //! dead, and nobody can ask it for its new claims. Two owners of an IP settle that on the LAN, but only
@@ -47,8 +47,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::echo::{Echo, Hearing};
-use super::held_keys::SEALING_KEYS;
+use super::held_keys::holds;
 use super::interval::Interval;
+use super::seal::Key;
 use super::view::{Member, View};
 
 /// A live member is not shown as dead before its last heartbeat is so many intervals old.
@@ -123,6 +124,8 @@ pub struct Roster {
     echo: Echo,
     /// Whether this speaker is at rest, as for its [`Rounds`](super::Rounds).
     pub is_at_rest: bool,
+    /// The key with which this speaker seals, if it does.
+    pub seals_with: Option<Key>,
 }
 
 impl Roster {
@@ -136,6 +139,7 @@ impl Roster {
             updated: None,
             echo: Echo::default(),
             is_at_rest: false,
+            seals_with: None,
         }
     }
 
@@ -187,15 +191,16 @@ impl Roster {
         for observation in observations {
             let who = &observation.who;
             let is_deaf = self.records.get(who).is_some_and(|it| it.hearing.is_deaf());
-            let is_unheard = (is_unheard || is_deaf) && self.holds_own_keys(who);
+            let is_unheard = (is_unheard || is_deaf) && !self.is_excused(who);
             changed |= self.note(observation, (quiet, longest), is_unheard, now);
         }
         changed.then(|| self.view())
     }
 
-    fn holds_own_keys(&self, who: &Incarnation) -> bool {
-        let keys = |who| self.records.get(who)?.member.state.get(SEALING_KEYS);
-        keys(who) == keys(&self.own)
+    /// Whether a live member cannot open what this speaker seals.
+    fn is_excused(&self, who: &Incarnation) -> bool {
+        let both = self.records.get(who).zip(self.seals_with.as_ref());
+        both.is_some_and(|(record, key)| record.member.alive && !holds(&record.member, key))
     }
 
     /// For how much of a gap between two updates this node has not read what arrives.
@@ -224,17 +229,19 @@ impl Roster {
         let silence = record.silence(now);
         let is_over = longest.is_some_and(|longest| silence >= longest);
         let (was_alive, heard) = (record.member.alive, silence < quiet);
-        let was_shown = record.complete;
-        let waits = record.waits(seen.behind && ((heard && !is_unheard) || !was_shown), now);
+        let (was_shown, was_deaf) = (record.complete, record.member.deaf);
+        let is_returning = heard && !(is_unheard && was_deaf);
+        let waits = record.waits(seen.behind && (is_returning || !was_shown), now);
         record.complete = own || (seen.complete && (was_shown || !waits));
         let returns = heard && !waits;
-        let lives = seen.alive && !is_over && (was_alive || returns);
-        let alive = own || (!is_unheard && (lives || (was_alive && heard)));
+        let lives = |before| (seen.alive && !is_over && (before || returns)) || (before && heard);
+        let alive = own || (!is_unheard && lives(was_alive));
+        let deaf = !alive && (is_unheard || was_deaf) && lives(was_alive || was_deaf);
         let mut changed = was_shown != record.complete;
-        if alive != record.member.alive {
+        if (alive, deaf) != (was_alive, was_deaf) {
             let member = Arc::make_mut(&mut record.member);
-            member.alive = alive;
-            member.silent_since = (!alive).then_some(record.beat_at);
+            (member.alive, member.deaf) = (alive, deaf);
+            member.silent_since = (!alive).then(|| member.silent_since.unwrap_or(record.beat_at));
             changed |= record.complete;
         }
         if let Some(state) = seen.state {
@@ -325,6 +332,7 @@ impl Record {
             generation: who.generation,
             addr: who.addr,
             alive: false,
+            deaf: false,
             silent_since: Some(now),
             state: BTreeMap::new(),
         };

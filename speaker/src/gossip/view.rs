@@ -16,8 +16,11 @@ pub struct Member {
     pub generation: u64,
     /// Where it receives gossip.
     pub addr: SocketAddr,
-    /// Whether its heartbeats still arrive. Always true for the speaker itself.
+    /// Whether its heartbeats still arrive and it is not deaf. Always true for the speaker itself.
     pub alive: bool,
+    /// It is dead although its heartbeats arrive, because it does not hear this speaker. That ends
+    /// when it is alive again, or falls silent.
+    pub deaf: bool,
     /// When its last heartbeat came, if it is dead.
     pub silent_since: Option<Instant>,
     /// The keys it published. For a dead member the last ones received.

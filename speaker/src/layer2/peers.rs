@@ -102,6 +102,7 @@ impl Peers {
             generation: 0,
             addr: (Ipv4Addr::UNSPECIFIED, 0).into(),
             alive: false,
+            deaf: false,
             silent_since: None,
             state: links.map(|links| (key, links)).into_iter().collect(),
         };
@@ -224,6 +225,7 @@ impl Peers {
         }
         Arc::new(Member {
             alive: true,
+            deaf: false,
             silent_since: None,
             ..Member::clone(last)
         })

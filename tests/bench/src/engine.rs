@@ -189,6 +189,7 @@ fn member(node: u32, claims: impl Iterator<Item = (IpAddr, u64)>, alive: bool) -
         generation: 1,
         addr: SocketAddr::from(([127, 0, 0, 1], 9618)),
         alive,
+        deaf: false,
         silent_since: None,
         state,
     }

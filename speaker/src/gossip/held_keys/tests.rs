@@ -55,6 +55,7 @@ impl World {
                 generation: 1,
                 addr: ([127, 0, 0, 1], 1).into(),
                 alive: speaker.alive,
+                deaf: false,
                 silent_since: None,
                 state: [(SEALING_KEYS.to_owned(), ids)].into(),
             };

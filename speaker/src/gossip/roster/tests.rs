@@ -1,5 +1,6 @@
 //! Claims about the roster: who is shown, who is alive, who is contacted.
 
+mod keys;
 mod rest;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,7 +8,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::{Incarnation, KEYS_LATE, Observation, Roster, SEALING_KEYS};
+use super::{Incarnation, KEYS_LATE, Observation, Roster};
 use crate::gossip::interval::Interval;
 use crate::gossip::view::View;
 
@@ -315,24 +316,6 @@ fn contacts_all_in_turn_when_there_are_many() {
     }
     assert_eq!(contacted, peers);
     assert_eq!(roster().to_contact(&BTreeSet::new(), 3, 2), []);
-}
-
-#[test]
-fn while_nobody_hears_this_speaker_a_member_is_dead_unless_it_holds_other_keys() {
-    for (keys, expected) in [("new", &[true, false, true][..]), ("old", &[true])] {
-        let (mut roster, start, mut alive) = (roster(), Instant::now(), Vec::new());
-        for beat in 0..100_u32 {
-            let both = [("a", 5, "new"), ("b", 1, keys)].map(|(node, start, keys)| Observation {
-                state: Some([(SEALING_KEYS.to_owned(), keys.to_owned())].into()),
-                ..observation(node, start, beat.into(), true)
-            });
-            let named = if (30..60).contains(&beat) { 9 } else { beat };
-            roster.echoed(incarnation("c", 1).addr, Some(named.into()));
-            let view = roster.update(both.into(), start + QUIET / 3 * beat);
-            alive.extend(view.map(|view| shown(&view, "b").1));
-        }
-        assert_eq!(alive, expected, "{keys}");
-    }
 }
 
 /// The rounds in which `b` dies or returns. `named` tells what the digests of `b` and `c` name in each

@@ -3,6 +3,8 @@
 use tokio::sync::watch;
 
 use super::*;
+use crate::gossip::held_keys::SEALING_KEYS;
+use crate::gossip::seal::Key;
 use crate::gossip::{HeldKeys, SecretKeys, follow_keys};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -82,13 +84,21 @@ async fn only_the_speaker_that_missed_a_change_of_keys_hears_newer_ones() {
 
 /// A speaker that has read these keys, and where it reads others.
 async fn follower(node: &str, keys: &[u8]) -> (Gossip, watch::Sender<SecretKeys>) {
+    let options = options(node, Duration::from_secs(1));
+    filtered_follower(options, keys, Arc::new(|_| true)).await
+}
+
+async fn filtered_follower(
+    mut options: GossipOptions,
+    keys: &[u8],
+    filter: Filter,
+) -> (Gossip, watch::Sender<SecretKeys>) {
     let (secret, changes) = watch::channel(bytes(keys));
     let mut held = HeldKeys::default();
     held.read(&changes.borrow().keys, Instant::now());
-    let mut options = options(node, Duration::from_secs(1));
-    let keyring = held.keyring(node, &View::default(), Instant::now());
+    let keyring = held.keyring(&options.node, &View::default(), Instant::now());
     options.keyring = keyring.unwrap();
-    let gossip = start(options).await;
+    let gossip = start_filtered(options, Arc::default(), filter).await;
     tokio::spawn(follow_keys(gossip.publisher(), held, changes, |_, _| {}));
     (gossip, secret)
 }
@@ -130,4 +140,30 @@ async fn keys_are_rotated_and_replaced_without_losing_a_member() {
     until(&d, "all", |view| living(view) == ["a", "b", "c", "d"]).await;
     drop(b);
     watching.await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_member_that_was_cut_off_while_the_key_was_replaced_is_understood_again() {
+    let is_open = Arc::new(AtomicBool::new(true));
+    let passes = Arc::clone(&is_open);
+    let filter: Filter = Arc::new(move |_| passes.load(Ordering::Relaxed));
+    let (a, secret) = filtered_follower(options("a", QUICK), &[1], Arc::new(|_| true)).await;
+    let (b, _secret) = filtered_follower(options("b", QUICK), &[1], filter).await;
+    meet(&b, &[&a]);
+    let has_keys = |view: &View| value_of(view, "b", SEALING_KEYS).is_some();
+    until(&a, "the keys of b", has_keys).await;
+    is_open.store(false, Ordering::Relaxed);
+    until(&a, "alone", |view| living(view) == ["a"]).await;
+    until(&b, "alone", |view| living(view) == ["b"]).await;
+    secret.send_replace(bytes(&[2]));
+    let has_both =
+        |view: &View| value_of(view, "a", SEALING_KEYS).is_some_and(|it| it.contains(','));
+    until(&a, "both keys", has_both).await;
+    assert_eq!(a.publisher().link.seals_with(), Key::new([2; 32]));
+    // After a cut of less than a second, `b` would return as alive and not as deaf.
+    tokio::time::sleep(Duration::from_millis(1500)).await;
+    is_open.store(true, Ordering::Relaxed);
+    for gossip in [&a, &b] {
+        until(gossip, "both", |view| living(view) == ["a", "b"]).await;
+    }
 }

@@ -102,6 +102,7 @@ mod tests {
             generation: 1,
             addr: (Ipv4Addr::LOCALHOST, 9618).into(),
             alive: true,
+            deaf: false,
             silent_since: None,
             state: value.map(|value| (key, value)).into_iter().collect(),
         };

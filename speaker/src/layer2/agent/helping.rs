@@ -124,6 +124,7 @@ mod tests {
             generation: 1,
             addr: (Ipv4Addr::LOCALHOST, 9618).into(),
             alive: true,
+            deaf: false,
             silent_since: None,
             state: keys
                 .filter_map(|(key, value)| Some((key, value?)))

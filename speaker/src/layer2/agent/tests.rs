@@ -73,6 +73,7 @@ fn member_b() -> Member {
         generation: 1,
         addr: (Ipv4Addr::LOCALHOST, 9618).into(),
         alive: true,
+        deaf: false,
         silent_since: None,
         state: links.map(|links| (key, links)).into_iter().collect(),
     }

@@ -34,6 +34,7 @@ fn member(state: BTreeMap<String, String>) -> Member {
         generation: 7,
         addr: (Ipv4Addr::LOCALHOST, 9618).into(),
         alive: true,
+        deaf: false,
         silent_since: None,
         state,
     }

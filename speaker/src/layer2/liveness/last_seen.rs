@@ -65,6 +65,7 @@ mod tests {
             generation: 1,
             addr: (Ipv4Addr::LOCALHOST, 9618).into(),
             alive: false,
+            deaf: false,
             silent_since: Some(now),
             state: BTreeMap::new(),
         };

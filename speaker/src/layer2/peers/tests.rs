@@ -18,6 +18,7 @@ fn claiming(ips: u8) -> Member {
         generation: 1,
         addr: (Ipv4Addr::LOCALHOST, 9618).into(),
         alive: true,
+        deaf: false,
         silent_since: None,
         state: gossip_keys::claims_of(claims),
     }

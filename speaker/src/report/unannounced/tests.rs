@@ -44,6 +44,7 @@ fn member(node: &str, alive: bool, links: &[LanLink], down: &[LanLink]) -> (Stri
         generation: 1,
         addr: "192.0.2.1:7946".parse().unwrap(),
         alive,
+        deaf: false,
         silent_since: None,
         state: keys
             .into_iter()

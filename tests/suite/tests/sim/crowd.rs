@@ -201,6 +201,7 @@ pub(crate) fn member(station: usize) -> Member {
         generation: 1,
         addr: gossip_address(station),
         alive: true,
+        deaf: false,
         silent_since: None,
         state: BTreeMap::new(),
     }

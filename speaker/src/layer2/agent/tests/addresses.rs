@@ -9,6 +9,7 @@ fn b_with_the_ip(alive: bool) -> Member {
     let (key, links) = gossip_keys::links(&[link]);
     Member {
         alive,
+        deaf: false,
         silent_since: None,
         state: links.map(|links| (key, links)).into_iter().collect(),
         ..member_b()

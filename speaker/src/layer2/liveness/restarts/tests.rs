@@ -22,6 +22,7 @@ fn view(generation: u64, keys: Vec<KeyChange>) -> View {
         generation,
         addr: ADDRESS,
         alive: true,
+        deaf: false,
         silent_since: None,
         state: keys
             .filter_map(|(key, value)| Some((key, value?)))

@@ -34,6 +34,7 @@ fn member(node: &str, links: &[LanLink], owns: bool, failed: &[&str]) -> Member 
         generation: 1,
         addr: (Ipv4Addr::LOCALHOST, 9618).into(),
         alive: true,
+        deaf: false,
         silent_since: None,
         state,
     }
