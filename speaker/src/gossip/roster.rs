@@ -230,13 +230,13 @@ impl Roster {
         let is_over = longest.is_some_and(|longest| silence >= longest);
         let (was_alive, heard) = (record.member.alive, silence < quiet);
         let (was_shown, was_deaf) = (record.complete, record.member.deaf);
-        let is_returning = heard && !(is_unheard && was_deaf);
-        let waits = record.waits(seen.behind && (is_returning || !was_shown), now);
+        let waits = record.waits(seen.behind && ((heard && !is_unheard) || !was_shown), now);
         record.complete = own || (seen.complete && (was_shown || !waits));
-        let returns = heard && !waits;
-        let lives = |before| (seen.alive && !is_over && (before || returns)) || (before && heard);
-        let alive = own || (!is_unheard && lives(was_alive));
-        let deaf = !alive && (is_unheard || was_deaf) && lives(was_alive || was_deaf);
+        // Whether its beats arrive, given whether they did before.
+        let arrive = |before| (seen.alive && !is_over && (before || heard)) || (before && heard);
+        let alive = own || (!is_unheard && arrive(was_alive) && (was_alive || !waits));
+        // Its newer keys are not waited for: it may have to hear this speaker to send them.
+        let deaf = !alive && (is_unheard || was_deaf) && arrive(was_alive || was_deaf);
         let mut changed = was_shown != record.complete;
         if (alive, deaf) != (was_alive, was_deaf) {
             let member = Arc::make_mut(&mut record.member);

@@ -95,12 +95,12 @@ fn it_stays_deaf_until_what_it_has_published_meanwhile_is_here() {
     check(&[2], round, &[ALIVE, DEAF, ALIVE]);
 }
 
-/// It may have given up the keys that it is known to hold.
+/// It has missed a change of keys, and has taken IPs. They have two owners until it hears the others.
 #[test]
-fn after_a_silence_it_is_not_deaf_at_once_if_it_has_published_something() {
+fn after_a_silence_it_is_deaf_at_once_also_if_it_has_published_something() {
     let round = |number: u64| Round {
         behind: (60..100).contains(&number),
         ..usual(if number < 60 { number.min(29) } else { number })
     };
-    check(&[1], round, &[ALIVE, SILENT, ALIVE]);
+    check(&[1], round, &[ALIVE, SILENT, DEAF, ALIVE]);
 }
