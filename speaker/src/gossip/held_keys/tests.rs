@@ -12,6 +12,19 @@ fn keys(numbers: &[u8]) -> Vec<KeyBytes> {
     numbers.iter().map(|number| [*number; 32]).collect()
 }
 
+/// A live member that holds the keys with these ids.
+fn member(node: &str, ids: String) -> Member {
+    Member {
+        node: node.to_owned(),
+        generation: 1,
+        addr: ([127, 0, 0, 1], 1).into(),
+        alive: true,
+        deaf: false,
+        silent_since: None,
+        state: [(SEALING_KEYS.to_owned(), ids)].into(),
+    }
+}
+
 struct Speaker {
     held: HeldKeys,
     ring: Keyring,
@@ -49,15 +62,9 @@ impl World {
     /// Each speaker considers what the others published ten seconds ago.
     fn step(&mut self) {
         let member = |(node, speaker): (&&str, &Speaker)| {
-            let ids = speaker.held.ids(self.now);
             let member = Member {
-                node: (*node).to_owned(),
-                generation: 1,
-                addr: ([127, 0, 0, 1], 1).into(),
                 alive: speaker.alive,
-                deaf: false,
-                silent_since: None,
-                state: [(SEALING_KEYS.to_owned(), ids)].into(),
+                ..member(node, speaker.held.ids(self.now))
             };
             (member.node.clone(), Arc::new(member))
         };
@@ -136,6 +143,23 @@ fn a_key_that_was_replaced_is_not_kept_in_use_by_the_dead() {
     world.step();
     world.start("c", &[2]);
     assert!(world.all_understand_each_other());
+}
+
+#[test]
+fn a_replaced_key_stays_in_use_for_a_deaf_member_but_not_for_a_silent_one() {
+    let (mut held, now) = (HeldKeys::default(), Instant::now());
+    held.read(&keys(&[1]), now);
+    let ids = held.ids(now);
+    held.read(&keys(&[2]), now);
+    for (deaf, number) in [(true, 1), (false, 2)] {
+        let member = Member {
+            alive: false,
+            deaf,
+            ..member("b", ids.clone())
+        };
+        let sending = held.sending(&[&member], now);
+        assert!(sending == Some(&Key::new([number; 32])), "deaf: {deaf}");
+    }
 }
 
 #[test]
