@@ -114,10 +114,13 @@ fn a_successor_that_stalls_does_not_wait_for_an_answer_of_the_node_that_failed()
     });
 }
 
+/// With 3, 10 and 30 speakers.
 #[test]
 fn a_thousand_ips_of_a_dead_node_have_one_owner_each_after_one_detection_time() {
-    on_seeds(1, |seed| {
-        let mut world = World::settled(3, 1_000, seed);
+    let sizes = [30, 3, 10];
+    on_seeds(3, |seed| {
+        let stations = sizes[usize::try_from(seed).unwrap_or(0) % sizes.len()];
+        let mut world = World::settled(stations, 1_000, seed);
         let from = world.now;
         let lost = world.claimed_by(1);
         world.apply(Fault::Off(1));

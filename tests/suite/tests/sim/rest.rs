@@ -37,8 +37,10 @@ fn ten_nodes_with_one_percent_loss_move_nothing_in_ten_minutes() {
 #[test]
 fn a_node_at_rest_sends_at_most_five_arp_or_ndp_frames_a_second() {
     let (plain, in_arp) = (Fault::HellosLost(true), Fault::ArpHellosLost(true));
-    let cases: [(usize, usize, &[Fault]); 5] = [
+    let cases: [(usize, usize, &[Fault]); 7] = [
         (3, 300, &[]),
+        (30, 5, &[]),
+        (30, 300, &[plain]),
         (3, 5, &[plain]),
         (3, 5, &[plain, in_arp]),
         (10, 300, &[plain]),

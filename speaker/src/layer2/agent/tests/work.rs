@@ -86,6 +86,7 @@ fn the_work_for_one_ip_does_not_grow_with_the_number_of_ips() {
             "{works:?}"
         );
         assert!(works.iter().all(|it| it.keys == few.keys), "{works:?}");
+        assert!(works.iter().all(|it| it.frames <= 2), "{works:?}");
         assert!(works.iter().all(|it| it.table_entries <= 2), "{works:?}");
     }
 }
