@@ -7,6 +7,7 @@ mod announced;
 mod chaos;
 mod commands;
 mod controller;
+mod dropped_hellos;
 mod failover;
 mod failure;
 mod fixture;
@@ -34,7 +35,7 @@ use crate::fixture::Fixture;
 type Claim = fn(&Fixture) -> Result<(), Failure>;
 
 /// In this order: the cheap ones first, the logs last.
-const CLAIMS: [(&str, Claim); 40] = [
+const CLAIMS: [(&str, Claim); 41] = [
     (
         "a_plain_service_gets_an_ip_and_answers",
         service::gets_an_ip_and_answers,
@@ -159,6 +160,10 @@ const CLAIMS: [(&str, Claim); 40] = [
     (
         "announced_is_unknown_when_the_only_node_has_failed",
         announced::announced_is_unknown_when_the_only_node_has_failed,
+    ),
+    (
+        "state_shows_the_members_whose_hellos_are_dropped",
+        dropped_hellos::are_shown_while_it_lasts,
     ),
     (
         "a_node_that_shuts_down_hands_over_first",
