@@ -46,7 +46,7 @@ pub use handle::{Gossip, GossipError, GossipOptions, Publisher};
 pub use held_keys::{HeldKeys, SecretKeys};
 pub use interval::{Interval, Rounds};
 pub use link::Filter;
-pub use roster::{Incarnation, Observation, Roster, Version};
+pub use roster::{Incarnation, LEAST_SILENCE, Observation, Roster, Version};
 pub use seal::{Key, KeyBytes, KeyError, Keyring, OVERHEAD as SEAL_OVERHEAD, OpenError};
 pub use seal::{Purpose, SealError, cluster_key};
 pub use transport::is_message;

@@ -54,6 +54,9 @@ use super::view::{Member, View};
 
 /// A live member is not shown as dead before its last heartbeat is so many intervals old.
 const QUIET_INTERVALS: u32 = 3;
+/// Nor before it is so old, however short the interval: successors count on that, so that a speaker
+/// that stalls is mute before they take its IPs.
+pub const LEAST_SILENCE: Duration = Duration::from_millis(150);
 /// A longer time between two updates is a stall; there is one in each round at least.
 const STALL: Duration = Duration::from_millis(100);
 /// For how long a member that is heard is not shown as alive because newer keys of it exist.
@@ -172,7 +175,7 @@ impl Roster {
         self.records.retain(|who, _| present.contains(who));
         let mut changed = before != self.records.len();
         let members = observations.iter().filter(|it| !it.faded).count();
-        let quiet = self.interval.of(members) * QUIET_INTERVALS;
+        let quiet = LEAST_SILENCE.max(self.interval.of(members) * QUIET_INTERVALS);
         let longest = self.interval.longest_silence(members);
         let gap = now - self.updated.replace(now).unwrap_or(now);
         let asleep = self.asleep(gap);

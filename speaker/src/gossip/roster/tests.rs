@@ -69,6 +69,18 @@ fn no_change_makes_no_new_view() {
     );
 }
 
+/// Otherwise its IPs could be taken while it stalls and still answers.
+#[test]
+fn a_very_short_interval_lets_no_member_die_sooner() {
+    let interval = Interval::Fixed(Duration::from_millis(10));
+    let (mut roster, start) = (Roster::new(incarnation("a", 5), interval), Instant::now());
+    roster.update(vec![observation("b", 1, 1, true)], start);
+    let (dead, step) = (observation("b", 1, 1, false), QUIET / 6);
+    assert!(rest(&mut roster, &dead, start, QUIET - step).is_none());
+    let view = roster.update(vec![dead], start + QUIET).unwrap();
+    assert_eq!(shown(&view, "b"), (1, false));
+}
+
 #[test]
 fn a_deleted_key_makes_a_new_view() {
     let (mut roster, now) = (roster(), Instant::now());

@@ -13,6 +13,7 @@ use ferrolb_core::key::NodeName;
 use ferrolb_core::mac::Mac;
 use ipnet::IpNet;
 
+use crate::gossip::LEAST_SILENCE;
 use crate::layer2::election::pair_rank;
 use crate::layer2::links::{Lan, LanLink};
 use crate::layer2::peers::Peers;
@@ -23,9 +24,6 @@ const WATCHERS: usize = 3;
 const TARGETS: usize = 32;
 /// How long a member that others already found silent may leave questions unanswered.
 const CONFIRMATION: Duration = Duration::from_millis(30);
-/// No member is dead in gossip before it was silent for this time: three intervals of the
-/// smallest clusters.
-const GOSSIP_SILENCE: Duration = Duration::from_millis(150);
 
 /// One of this node's links, and the member's hardware address and own address there.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -92,7 +90,7 @@ pub fn choose_targets(me: &NodeName, peers: &Peers, own_links: &[LanLink], lan: 
         let usual = peer.mute_after * 5 / 4;
         let patience = match reason {
             Reason::Watched | Reason::Restarting | Reason::Reference => usual,
-            Reason::Dead if usual > GOSSIP_SILENCE => usual,
+            Reason::Dead if usual > LEAST_SILENCE => usual,
             Reason::Reported | Reason::Dead => CONFIRMATION,
         };
         let target = Target {
