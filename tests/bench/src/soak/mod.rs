@@ -22,6 +22,7 @@ use crate::members::{Members, Rig};
 use crate::pause::pause;
 use crate::say;
 use crate::stolen::Standstills;
+use crate::wire::stranger::{Flood, Kind, Stranger};
 
 /// How often an interim report is printed.
 const REPORT_INTERVAL: Duration = Duration::from_secs(60);
@@ -50,6 +51,9 @@ pub(crate) struct SoakArgs {
     /// Each minute one speaker loses its link, is frozen, or is killed and started again.
     #[arg(long)]
     faults: bool,
+    /// So many times a second a stranger claims an IP of the pool; every second one has an owner.
+    #[arg(long, default_value_t = 0)]
+    flood: u32,
 }
 
 /// Soaks, prints interim reports, and prints the final one.
@@ -58,6 +62,7 @@ pub(crate) fn run(args: &SoakArgs) -> Result<()> {
     let mut members = rig.members(args.members, usize::from(args.services))?;
     lose(&rig.lab, args.loss)?;
     let _busy = (!args.idle).then(Busy::everywhere);
+    let stranger = (args.flood > 0).then(|| flood(&rig, args)).transpose()?;
     let contested = || rig.workload.heard().contested();
     let before = contested();
     let standstills = Standstills::watch();
@@ -90,6 +95,9 @@ pub(crate) fn run(args: &SoakArgs) -> Result<()> {
             break;
         }
     }
+    if let Some(claims) = stranger.map(Stranger::stop) {
+        say::print(&format!("a stranger sent {claims} claims"));
+    }
     say::print(&format!(
         "{} speakers, {} IPs, {} % loss, processors {}, {} minutes: {now}",
         args.members,
@@ -105,6 +113,18 @@ pub(crate) fn run(args: &SoakArgs) -> Result<()> {
     let growth = course.growth();
     ensure!(growth.is_empty(), "{}", growth.join("; "));
     Ok(())
+}
+
+/// Starts a stranger with as many hardware addresses as a switch remembers.
+fn flood(rig: &Rig, args: &SoakArgs) -> Result<Stranger> {
+    let first = rig.workload.ips().first().copied();
+    let flood = Flood {
+        kind: Kind::Claims,
+        ips: (first.context("no IP")?, 2 * u32::from(args.services)),
+        macs: 8192,
+        rate: args.flood,
+    };
+    Stranger::start(&rig.lab.client_namespace(), flood)
 }
 
 /// What a round brings, if that was asked for.

@@ -15,6 +15,8 @@ use super::socket::ArpSocket;
 
 /// The frames of a second are sent in so many bursts.
 const BURSTS: u32 = 1000;
+/// The beginning of the hardware addresses that the stranger makes up.
+pub(super) const MADE_UP: [u8; 2] = [2, 9];
 
 /// What the stranger sends.
 #[derive(Debug, Clone, Copy)]
@@ -56,7 +58,7 @@ impl Flood {
     fn frame(self, number: u32) -> ArpFrame {
         let [a, b, c, d] = (number % self.macs).to_be_bytes();
         let (first, count) = self.ips;
-        let (mac, nth) = (Mac([2, 9, a, b, c, d]), number % count);
+        let (mac, nth) = (Mac([MADE_UP[0], MADE_UP[1], a, b, c, d]), number % count);
         let ip = Ipv4Addr::from_bits(first.to_bits() + nth);
         match self.kind {
             Kind::Claims => ArpFrame::gratuitous_reply(ip, mac),
