@@ -6,7 +6,7 @@ use ferrolb_core::ineligible::UnannouncedReason;
 use ferrolb_core::range::Family;
 use ferrolb_runtime::kube::events::Outcome;
 use ferrolb_runtime::metrics::{Metrics, MetricsError};
-use prometheus::{Counter, Histogram, IntCounter, IntCounterVec, IntGauge, IntGaugeVec};
+use prometheus::{Counter, Gauge, Histogram, IntCounter, IntCounterVec, IntGauge, IntGaugeVec};
 
 use crate::gossip::{DropReason, GossipCounters};
 use crate::layer2::election::Cause;
@@ -32,10 +32,8 @@ pub struct SpeakerMetrics {
     pub ownership: OwnershipMetrics,
     /// Frames in which another host claimed an IP of ours.
     pub conflicts: IntCounter,
-    /// Stalls of this process after which it stopped answering.
-    pub stalls: IntCounter,
-    /// Seconds for which it did not answer because of that, probing included.
-    pub mute: Counter,
+    /// Times in which this process did not run.
+    pub stalls: StallMetrics,
     /// Kubernetes Events, by result.
     pub events: IntCounterVec,
     /// How often the situation of an IP was looked at.
@@ -57,6 +55,17 @@ pub struct OwnershipMetrics {
     pub probes: IntCounterVec,
     /// Seconds from the old owner's last sign of life to the first announcement.
     pub failover: Histogram,
+}
+
+/// What the engine counts when it was not polled in time.
+#[derive(Debug, Clone)]
+pub struct StallMetrics {
+    /// Stalls of this process after which it stopped answering.
+    pub count: IntCounter,
+    /// Seconds for which it did not answer because of that, probing included.
+    pub mute: Counter,
+    /// Seconds of a stall after which it stops answering, as the others know them.
+    pub mute_after: Gauge,
 }
 
 /// What a probe before a takeover found; the label `result`.
@@ -114,14 +123,7 @@ impl SpeakerMetrics {
                 "ferrolb_speaker_conflicts_total",
                 "Frames in which a host that is not a speaker claimed an owned IP",
             )?,
-            stalls: metrics.counter(
-                "ferrolb_speaker_stalls_total",
-                "Times this process did not run for so long that another node may have taken over",
-            )?,
-            mute: metrics.float_counter(
-                "ferrolb_speaker_mute_seconds_total",
-                "Seconds without answers after a stall or carrier loss, probing included",
-            )?,
+            stalls: StallMetrics::register(metrics)?,
             events: metrics.counters(
                 "ferrolb_speaker_events_total",
                 "Kubernetes Events, by result",
@@ -184,6 +186,25 @@ impl OwnershipMetrics {
                 "ferrolb_speaker_failover_duration_seconds",
                 "Seconds from the last sign of life of a lost owner to the first announcement",
                 FAILOVER_BUCKETS,
+            )?,
+        })
+    }
+}
+
+impl StallMetrics {
+    fn register(metrics: &Metrics) -> Result<Self, MetricsError> {
+        Ok(Self {
+            count: metrics.counter(
+                "ferrolb_speaker_stalls_total",
+                "Times this process did not run for so long that another node may have taken over",
+            )?,
+            mute: metrics.float_counter(
+                "ferrolb_speaker_mute_seconds_total",
+                "Seconds without answers after a stall or carrier loss, probing included",
+            )?,
+            mute_after: metrics.float_gauge(
+                "ferrolb_speaker_mute_after_seconds",
+                "Length of a stall after which this speaker stops answering; if its node fails, the others wait at least a quarter longer",
             )?,
         })
     }

@@ -10,7 +10,7 @@ use prometheus::core::{Collector, Desc};
 use prometheus::process_collector::ProcessCollector;
 use prometheus::proto::{MetricFamily, MetricType};
 use prometheus::{
-    Counter, Encoder, Histogram, HistogramOpts, IntCounter, IntCounterVec, Opts, Registry,
+    Counter, Encoder, Gauge, Histogram, HistogramOpts, IntCounter, IntCounterVec, Opts, Registry,
     TextEncoder,
 };
 
@@ -100,6 +100,15 @@ impl Metrics {
     /// When the name is taken or malformed.
     pub fn gauge(&self, name: &str, help: &str) -> Result<IntGauge, MetricsError> {
         let metric = IntGauge::new(name, help)?;
+        self.add("gauge", metric)
+    }
+
+    /// Registers a gauge of fractions, such as seconds.
+    ///
+    /// # Errors
+    /// When the name is taken or malformed.
+    pub fn float_gauge(&self, name: &str, help: &str) -> Result<Gauge, MetricsError> {
+        let metric = Gauge::new(name, help)?;
         self.add("gauge", metric)
     }
 

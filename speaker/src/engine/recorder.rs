@@ -92,13 +92,14 @@ impl Recorder {
                     stalled_ms = gap.as_millis(),
                     "process stalled; not answering until it is certain that no other node took over"
                 );
-                self.metrics.stalls.inc();
-                self.metrics.mute.inc_by(mute.as_secs_f64());
+                self.metrics.stalls.count.inc();
+                self.metrics.stalls.mute.inc_by(mute.as_secs_f64());
             }
             Note::CarrierFlapped => tracing::warn!(
                 "a link lost its carrier briefly, or this machine was suspended; not answering until it is certain that no other node took over"
             ),
-            Note::Mute(time) => self.metrics.mute.inc_by(time.as_secs_f64()),
+            Note::Mute(time) => self.metrics.stalls.mute.inc_by(time.as_secs_f64()),
+            Note::MuteAfter { time, before } => self.mute_after(*time, *before),
             Note::Settled { members } => tracing::info!(members, "joined the gossip cluster"),
             Note::Counted {
                 live,
@@ -129,6 +130,19 @@ impl Recorder {
             Note::PathFailed(..) => self.metrics.silent_members.inc(),
             Note::Isolated(isolated) => log_isolation(*isolated),
             Note::LinksChanged(names) => log_links(names),
+        }
+    }
+
+    fn mute_after(&self, time: Duration, before: Option<Duration>) {
+        self.metrics.stalls.mute_after.set(time.as_secs_f64());
+        let mute_after_ms = time.as_millis();
+        match before {
+            Some(before) if before < time => tracing::info!(
+                mute_after_ms,
+                "process was delayed and asks for more time; if this node fails, its IPs move later"
+            ),
+            Some(_) => tracing::info!(mute_after_ms, "no delays lately; back to the usual time"),
+            None => {}
         }
     }
 
@@ -262,12 +276,12 @@ fn log_links(names: &[String]) {
 #[cfg(test)]
 mod tests {
     use std::net::Ipv4Addr;
-    use std::time::Instant;
+    use std::time::{Duration, Instant};
 
     use ferrolb_core::mac::Mac;
     use ferrolb_runtime::metrics::Metrics;
 
-    use super::{Action, LINES, LineLimit, Recorder, SECOND, SpeakerMetrics};
+    use super::{Action, LINES, LineLimit, Note, Recorder, SECOND, SpeakerMetrics};
 
     #[test]
     fn of_many_ips_in_one_second_the_rest_is_a_number() {
@@ -278,6 +292,16 @@ mod tests {
         assert_eq!(lines.end(now + SECOND), Some(1_000 - LINES));
         assert!(lines.allows(now + SECOND));
         assert_eq!(lines.end(now + SECOND * 2), None);
+    }
+
+    #[test]
+    fn the_metrics_show_how_much_time_a_speaker_asks_for() {
+        let registry = Metrics::default();
+        let recorder = Recorder::new(SpeakerMetrics::register(&registry).unwrap());
+        let (time, before) = (Duration::from_millis(180), None);
+        recorder.note(&Note::MuteAfter { time, before });
+        let text = String::from_utf8(registry.render().unwrap()).unwrap();
+        assert!(text.contains("\nferrolb_speaker_mute_after_seconds 0.18\n"));
     }
 
     #[test]

@@ -75,6 +75,13 @@ pub enum Note {
     /// This node did not answer, or will not, for so long because it had to make sure that
     /// no other node had taken over.
     Mute(Duration),
+    /// This speaker has published how soon it stops answering after a stall.
+    MuteAfter {
+        /// After a stall of this length.
+        time: Duration,
+        /// What it had published before; nothing at its start.
+        before: Option<Duration>,
+    },
     /// This speaker knows enough to own IPs.
     Settled {
         /// The number of members it sees.

@@ -24,7 +24,7 @@ pub(super) struct Published {
     /// How often the claims have changed.
     revision: u64,
     isolated: bool,
-    mute_after: Duration,
+    mute_after: Option<Duration>,
     answering: AnsweredOn,
     on_behalf: OnBehalf,
 }
@@ -119,9 +119,10 @@ impl Published {
 
     /// Publishes how soon this node stops answering after a stall.
     pub(super) fn mute_after(&mut self, time: Duration, outputs: &mut Outputs) {
-        if time != self.mute_after {
-            self.mute_after = time;
+        let before = self.mute_after.replace(time);
+        if before != Some(time) {
             outputs.publish(vec![gossip_keys::mute_after(time)]);
+            outputs.note(Note::MuteAfter { time, before });
         }
     }
 

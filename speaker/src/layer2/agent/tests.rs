@@ -21,6 +21,7 @@ mod changed;
 mod foreign_hosts;
 mod helping;
 mod links;
+mod more_time;
 mod unheard;
 mod work;
 

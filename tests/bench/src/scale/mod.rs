@@ -29,11 +29,12 @@ const REPEATED: Duration = Duration::from_secs(20);
 /// From the start of the deletion until a node fails.
 const LEAD: Duration = Duration::from_millis(300);
 /// Below the table.
-const NOTES: [&str; 3] = [
+const NOTES: [&str; 4] = [
     "Before the time at rest and before a link is cut, less than a third of all processors is in \
      use, or two minutes have passed.",
     "On a virtual machine, the hypervisor may stop a processor, and a speaker with it: counted from \
      60 ms on.",
+    "A speaker that was delayed, or whose answers were late, is replaced later for some minutes.",
     "kube-proxy serves the first 1,000 Services only.",
 ];
 /// Whose processor time is shown: the whole speaker's, and that of two of its threads.
@@ -170,12 +171,14 @@ fn rest(scene: &Scene, time: Duration, results: &mut Results) -> Result<()> {
 
 /// The owner of most IPs loses its link, several times.
 fn lost_links(scene: &Scene, trials: u32, results: &mut Results) -> Result<()> {
-    let [mut lost, mut busy, mut first, mut median, mut last] = [const { Vec::new() }; 5];
+    let [mut lost, mut busy, mut asked] = [const { Vec::new() }; 3];
+    let [mut first, mut median, mut last] = [const { Vec::new() }; 3];
     let mut missing = 0;
     for _ in 0..trials {
         scene.settle(TIMEOUT);
         busy.push(100.0 * scene.wait_until_calm()?);
         let (node, mac, ips) = scene.owner_of_most()?;
+        asked.push(scene.mute_after(node)?);
         let cut = Instant::now();
         scene.testbed.lab.fail(node, FailureMode::Link)?;
         let moved = scene.wait_until_announced(&ips, cut, Some(mac), TIMEOUT);
@@ -203,6 +206,7 @@ fn lost_links(scene: &Scene, trials: u32, results: &mut Results) -> Result<()> {
     }
     results.add_each("link lost: IPs of its owner", &lost, 0);
     results.add_each("processors in use just before, %", &busy, 0);
+    results.add_each("time that the owner had asked for, ms", &asked, 0);
     results.add_figures("first announced by others, ms (median / max)", &first);
     results.add_figures("half of them", &median);
     results.add_figures("all", &last);

@@ -134,6 +134,13 @@ impl Scene {
         Ok(owned.collect())
     }
 
+    /// After a stall of how many milliseconds a node's speaker stops answering. The others wait for
+    /// longer than that before they replace it.
+    pub(super) fn mute_after(&self, node: u8) -> Result<f64> {
+        let metrics = self.testbed.metrics(node)?;
+        Ok(metrics.sum("ferrolb_speaker_mute_after_seconds", "") * 1000.0)
+    }
+
     /// What each speaker has used, or one of its threads.
     pub(super) fn usage(&self, thread: Option<&str>) -> Result<Vec<Usage>> {
         let speakers = (1..=self.testbed.nodes()).map(|node| format!("speaker-{node}"));

@@ -1,0 +1,27 @@
+//! Claims about a speaker that was delayed, and that the others therefore replace later.
+
+use super::*;
+
+/// The times that were noted, each with the one before.
+fn noted(outputs: &[Output]) -> Vec<(Duration, Option<Duration>)> {
+    let times = outputs.iter().filter_map(|output| match output {
+        Output::Note(Note::MuteAfter { time, before }) => Some((*time, *before)),
+        _ => None,
+    });
+    times.collect()
+}
+
+/// Such a delay is no stall, so nothing else shows why a failover is slower.
+#[test]
+fn a_speaker_says_when_it_asks_for_more_time_and_when_that_ends() {
+    let start = Instant::now();
+    let (mut agent, outputs) = owner(start);
+    assert_eq!(noted(&outputs), [(STALL_LIMIT, None)]);
+    let (now, longer) = (start + STALL_LIMIT, STALL_LIMIT * 3 / 2);
+    agent.poll(now);
+    let outputs = agent.take_outputs();
+    assert_eq!(mute(&outputs), Duration::ZERO);
+    assert_eq!(noted(&outputs), [(longer, Some(STALL_LIMIT))]);
+    let outputs = run(&mut agent, now, Duration::from_secs(61));
+    assert_eq!(noted(&outputs), [(STALL_LIMIT, Some(longer))]);
+}
