@@ -33,7 +33,9 @@ impl Warnings {
 fn without_numbers(text: &str) -> String {
     let mut short = String::new();
     for character in text.chars().take(SHOWN) {
-        match character.is_ascii_digit() {
+        // A hardware address has letters in its numbers.
+        let in_number = short.ends_with('#') || short.ends_with("#:");
+        match character.is_ascii_digit() || (in_number && character.is_ascii_hexdigit()) {
             true if short.ends_with('#') => {}
             true => short.push('#'),
             false => short.push(character),
@@ -60,5 +62,12 @@ mod tests {
             "      1  a: no more",
         ];
         assert_eq!(warnings.lines(), expected);
+    }
+
+    #[test]
+    fn so_are_those_that_differ_in_hardware_addresses() {
+        let mut warnings = Warnings::default();
+        warnings.add("Z WARN a: mac=02:09:00:00:1f:ab\nZ WARN a: mac=02:09:00:00:c3:00\n");
+        assert_eq!(warnings.lines(), ["      2  a: mac=#:#:#:#:#:#"]);
     }
 }
