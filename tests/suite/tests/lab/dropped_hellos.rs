@@ -1,6 +1,6 @@
 //! A claim about a LAN that drops the speakers' own frames: the administrator can see that.
 
-use ferrolb_lab::{netns, run};
+use ferrolb_lab::{netns, plan, run};
 use serde_json::Value;
 
 use crate::advertisements::settled_service;
@@ -13,13 +13,13 @@ const DROP: &str = "table bridge no_hellos { chain forward { \
 const PASS: &str = "delete table bridge no_hellos\n";
 
 pub(crate) fn are_shown_while_it_lasts(fixture: &Fixture) -> Result<(), Failure> {
-    settled_service(fixture)?;
-    wait_until_shown(fixture, false)?;
+    let (_, owner) = settled_service(fixture)?;
+    wait_until_shown(fixture, owner, false)?;
     filter(fixture, DROP)?;
-    let shown = wait_until_shown(fixture, true);
+    let shown = wait_until_shown(fixture, owner, true);
     filter(fixture, PASS)?;
     shown?;
-    wait_until_shown(fixture, false)
+    wait_until_shown(fixture, owner, false)
 }
 
 fn filter(fixture: &Fixture, rules: &str) -> Result<(), Failure> {
@@ -28,17 +28,16 @@ fn filter(fixture: &Fixture, rules: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Waits until each speaker says this of all live members.
-fn wait_until_shown(fixture: &Fixture, dropped: bool) -> Result<(), Failure> {
-    fixture.wait(&format!("/state to show hellosDropped: {dropped}"), || {
+/// Waits until the others say this of an owner. They ask members without IPs far less often.
+fn wait_until_shown(fixture: &Fixture, owner: u8, dropped: bool) -> Result<(), Failure> {
+    let owner = plan::node_name(owner);
+    fixture.wait(&format!("hellosDropped of {owner} to be {dropped}"), || {
         for page in pages(fixture, "state")? {
             let state: Value = serde_json::from_str(&page)?;
-            let members = state["members"].as_array().into_iter().flatten();
-            let shown = members.filter(|it| it["alive"] == true && it["hellosDropped"] == dropped);
-            let all = shown.count() + 1 == usize::from(fixture.lab.nodes());
-            ensure(all, || {
-                format!("{} has {}", state["node"], state["members"])
-            })?;
+            let (node, members) = (&state["node"], &state["members"]);
+            let is_right = |it: &Value| it["node"] == owner && it["hellosDropped"] == dropped;
+            let shown = members.as_array().into_iter().flatten().any(is_right);
+            ensure(shown || *node == owner, || format!("{node} has {members}"))?;
         }
         Ok(())
     })
