@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use anyhow::Result;
-use ferrolb_lab::plan;
+use ferrolb_lab::{plan, wait};
 use serde_json::{Value, json};
 
 use crate::client::apply;
@@ -22,6 +22,10 @@ const NODE: u8 = 1;
 const IMAGE: &str = concat!("ferrolb.local/ferrolb-echo:", env!("CARGO_PKG_VERSION"));
 /// The number of Services.
 const SERVICES: usize = 30;
+/// How long a speaker may take to start again on the busy node.
+const RESTART: Duration = Duration::from_secs(120);
+/// The metric that tells one process of a speaker from the next.
+const STARTED: &str = "process_start_time_seconds";
 
 /// How to measure.
 #[derive(Debug, clap::Args)]
@@ -53,21 +57,8 @@ pub(crate) fn run(args: &BusyNodeArgs) -> Result<()> {
         testbed.lab.kubectl(set)?;
         testbed.wait_until_ready()?;
         testbed.wait_until_agreed()?;
-        let count = || Ok::<_, anyhow::Error>(Count::of(&[testbed.metrics(NODE)?]));
-        let others = || {
-            let nodes = (1..=testbed.nodes()).filter(|node| *node != NODE);
-            let all: Result<Vec<_>> = nodes.map(|node| testbed.metrics(node)).collect();
-            Ok::<_, anyhow::Error>(Count::of(&all?))
-        };
-        let before = (count()?, others()?);
-        pause(Duration::from_secs(args.seconds))?;
-        let (own, others) = (count()? - before.0, others()? - before.1);
-        let cells = vec![
-            format!("{request}m"),
-            own.stalls.to_string(),
-            format!("{:.1}", own.mute),
-            others.failovers.to_string(),
-        ];
+        let mut cells = vec![format!("{request}m")];
+        cells.extend(measure(&testbed, Duration::from_secs(args.seconds))?);
         say::note(&cells.join("  "));
         table.row(cells);
     }
@@ -75,6 +66,32 @@ pub(crate) fn run(args: &BusyNodeArgs) -> Result<()> {
         say::print(&line);
     }
     Ok(())
+}
+
+/// The stalls of the speaker on the busy node, its seconds without answers, and the IPs that
+/// others took over, in this time.
+fn measure(testbed: &Testbed, time: Duration) -> Result<[String; 3]> {
+    let own = || {
+        wait::until("the metrics of the busy node's speaker", RESTART, || {
+            testbed.metrics(NODE).map_err(|error| format!("{error:#}"))
+        })
+    };
+    let others = || {
+        let nodes = (1..=testbed.nodes()).filter(|node| *node != NODE);
+        let all: Result<Vec<_>> = nodes.map(|node| testbed.metrics(node)).collect();
+        Ok::<_, anyhow::Error>(Count::of(&all?))
+    };
+    let (before, others_before) = (own()?, others()?);
+    pause(time)?;
+    let after = own()?;
+    let failovers = (others()? - others_before).failovers.to_string();
+    // The kubelet restarts a speaker that is too slow for its probes, and its counters are lost.
+    if after.sum(STARTED, "") > before.sum(STARTED, "") {
+        return Ok(["restarted".to_owned(), "–".to_owned(), failovers]);
+    }
+    let own = Count::of(&[after]) - Count::of(&[before]);
+    let mute = format!("{:.1}", own.mute);
+    Ok([own.stalls.to_string(), mute, failovers])
 }
 
 /// Pods that compute, on one node.
