@@ -31,7 +31,8 @@ const STARTED: &str = "process_start_time_seconds";
 #[derive(Debug, clap::Args)]
 pub(crate) struct BusyNodeArgs {
     /// CPU requests of the speakers in thousandths of a processor, separated by commas.
-    #[arg(long, value_delimiter = ',', default_values_t = [0, 20, 50, 100, 200])]
+    /// Name the smallest last: replacing a speaker that gets no processor can take minutes.
+    #[arg(long, value_delimiter = ',', default_values_t = [200, 100, 50, 20, 0])]
     requests: Vec<u16>,
     /// Number of busy pods; each requests half a processor and keeps one busy.
     #[arg(long, default_value_t = 4)]
