@@ -43,7 +43,7 @@ until_true() {
 
 # Which node answers, as seen from the client.
 answering() {
-  "$ENGINE" exec "$CLIENT" curl -s --max-time 0.5 "http://$1/" | grep -oE 'node=\S+' | cut -d= -f2
+  "$ENGINE" exec "$CLIENT" curl -s --max-time 2 "http://$1/" | grep -oE 'node=\S+' | cut -d= -f2
 }
 
 create() {
@@ -91,37 +91,50 @@ reconnect() {
 # Makes the owner fail by one command, and repairs it by another.
 row() {
   local name=$1 fail=$2 repair=$3 ip owner successor silence
+  # A container that stops keeps its network until the disk has caught up, for seconds after a build.
+  "$ENGINE" exec "$CLIENT" timeout 30 sync || true
   ip=$(address)
   owner=$(answering "$ip")
-  silence=$(mktemp)
-  "$ENGINE" exec -i "$CLIENT" bash -s "$ip" 8 <deploy/kind/probe.sh >"$silence" &
-  local probe=$!
-  sleep 2
-  eval "$fail" >/dev/null
-  wait "$probe"
+  # However long the engine needs, the probe goes on for five seconds after that.
+  silence=$({ trap echo EXIT && sleep 2 && eval "$fail" >/dev/null && sleep 5; } | probe "$ip")
   successor=$(answering "$ip" || true)
-  printf '%-36s %-18s %-18s %6s ms\n' "$name" "$owner" "${successor:-nobody}" "$(cat "$silence")"
-  eval "$repair" >/dev/null
-  rm "$silence"
+  printf '%-36s %-18s %-18s %6s ms\n' "$name" "$owner" "${successor:-nobody}" "$silence"
   if [ -z "$successor" ] || [ "$successor" = "$owner" ]; then
-    echo "no other node took over" >&2
+    explain "$owner" >&2 || true
+    eval "$repair" >/dev/null
     exit 1
   fi
+  eval "$repair" >/dev/null
   until_true 180 "$owner to be ready" ready
 }
 
-# Whether all nodes can announce and answer. Asks the speakers and the pods themselves: for a
-# while the API server believes that a node which lost its power is well. Each command needs its
-# own `return`: in a condition, such as that of `until`, `set -e` has no effect.
-ready() {
-  local node addresses address
-  k wait --for=condition=Ready nodes --all --timeout=1s || return 1
-  for node in $(kind get nodes --name "$CLUSTER"); do
-    "$ENGINE" exec "$node" curl -sf --max-time 1 http://127.0.0.1:9619/readyz || return 1
+probe() { "$ENGINE" exec -i "$CLIENT" bash -c "$(cat deploy/kind/probe.sh)" probe "$1"; }
+
+# What the other nodes know about one that failed.
+explain() {
+  local node
+  echo "No other node took over at $(date -u +%T). The endpoints, and the last lines of the other speakers:"
+  k -n demo get endpointslices --request-timeout=5s \
+    -o 'custom-columns=NODES:.endpoints[*].nodeName,READY:.endpoints[*].conditions.ready'
+  for node in $(kind get nodes --name "$CLUSTER" | grep -vx "$1"); do
+    echo "$node:"
+    # shellcheck disable=SC2016 # The shell of the node expands it.
+    "$ENGINE" exec "$node" sh -c 'cat $(ls -tr /var/log/pods/*speaker*/speaker/*.log)' | tail -n 6 | cut -d' ' -f4-
   done
-  addresses=$(k -n demo get pods -o 'jsonpath={.items[*].status.podIP}') || return 1
-  for address in $addresses; do
-    "$ENGINE" exec "$CLUSTER-control-plane" curl -sf --max-time 1 "http://$address:8080/healthz" || return 1
+}
+
+# Whether all speakers are ready, and each worker answers for the Service. Asks the nodes
+# themselves: for a while the API server believes that one which lost its power is well. With
+# policy Local, a node port answers only if the node's own pod is ready and kube-proxy knows it.
+# Each command needs its own `return`: in a condition, such as that of `until`, `set -e` has no effect.
+ready() {
+  local nodes node port
+  k wait --for=condition=Ready nodes --all --timeout=1s || return 1
+  port=$(k -n demo get service echo -o 'jsonpath={.spec.ports[0].nodePort}') || return 1
+  nodes=$(kind get nodes --name "$CLUSTER" | grep .) || return 1
+  for node in $nodes; do
+    "$ENGINE" exec "$node" curl -sf --max-time 1 http://127.0.0.1:9619/readyz || return 1
+    [ "$node" = "$CLUSTER-control-plane" ] || answering "$node:$port" || return 1
   done
 }
 
