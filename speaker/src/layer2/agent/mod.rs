@@ -43,7 +43,7 @@ use crate::eligibility::DesiredIp;
 use crate::gossip::View;
 use crate::layer2::announcer::AnnounceOptions;
 use crate::layer2::candidates::CandidateTable;
-use crate::layer2::election::{Action, Election, Epoch, KeptClaims, Timing, Touched};
+use crate::layer2::election::{Action, Election, Epoch, KeptClaims, Timing, Touched, break_tie};
 use crate::layer2::gossip_keys::{self, KeyChange};
 use crate::layer2::links::LanLink;
 use crate::layer2::liveness::restarts::PortAnswer;
@@ -264,10 +264,15 @@ impl Agent {
         }
         let tests = matches!(seen.kind, FrameKind::ArpProbe | FrameKind::DadProbe);
         // A foreign host that tests an address at the same time as this node may take it (RFC
-        // 5227 §2.1.1). Among members, the election decides who does. Clients that have no address
+        // 5227 §2.1.1). Of two members, one gives way. Clients that have no address
         // ask for one in use in the same form.
-        let tests_too = || self.election.is_probing(ip) && is_new(ip, members, &self.election);
-        if tests && !(is_foreign && tests_too()) {
+        let tests_too =
+            tests && self.election.is_probing(ip) && is_new(ip, members, &self.election);
+        let rival = members.with_mac(mac).filter(|_| tests_too);
+        if rival.is_some_and(|node| break_tie(&mut self.election, ip, node, now)) {
+            self.transmissions.stop_probing(ip);
+        }
+        if tests && !(is_foreign && tests_too) {
             if is_foreign && seen.kind == FrameKind::DadProbe && self.election.answers(ip) {
                 self.apply(vec![Action::Tested { ip, mac }], now);
             }

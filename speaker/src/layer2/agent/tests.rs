@@ -22,6 +22,7 @@ mod foreign_hosts;
 mod helping;
 mod links;
 mod more_time;
+mod ties;
 mod unheard;
 mod work;
 

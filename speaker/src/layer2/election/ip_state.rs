@@ -14,7 +14,7 @@ use dispute::Dispute;
 use ferrolb_core::announcement::ForeignHost;
 use ferrolb_core::key::NodeName;
 use history::History;
-pub(super) use probes::is_undecided;
+pub(super) use probes::{give_way, is_undecided};
 use unserved::Unserved;
 
 /// How long the former owner of an IP may answer, without a claim that this node knows of,

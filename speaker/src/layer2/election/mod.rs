@@ -27,6 +27,7 @@ mod returned;
 mod situation;
 #[cfg(test)]
 mod tests;
+mod tie;
 mod unclaimed;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -53,6 +54,7 @@ pub use rank::{pair_rank, rank};
 pub use resume::KeptClaims;
 use returned::ReturnedMembers;
 use situation::loads;
+pub use tie::break_tie;
 use unclaimed::Unclaimed;
 
 /// The IPs of one node.

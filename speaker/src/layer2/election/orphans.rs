@@ -67,6 +67,11 @@ impl Orphans {
         self.0.get(&ip)?.position
     }
 
+    /// How much a node is preferred for an IP, if it is among the successors.
+    pub(super) fn preference(&self, ip: IpAddr, node: &str) -> Option<Preference> {
+        self.0.get(&ip)?.eligible.get(node).copied()
+    }
+
     /// Determines the position of node `me` for each IP; returns those for which it has
     /// changed. Each IP adds to the load of its first successor.
     pub(super) fn arrange(&mut self, me: &str, mut loads: Loads) -> Vec<IpAddr> {

@@ -13,6 +13,19 @@ pub(in super::super) fn is_undecided(state: &IpState) -> bool {
     matches!(state.phase, Phase::Probing { .. }) || (waits && state.history.is_fresh())
 }
 
+/// Ends the test of a new IP in favour of another member; false if there is none. It begins anew
+/// unless that one takes the IP, or reports a foreign host.
+pub(in super::super) fn give_way(state: &mut IpState, ctx: &Context<'_>) -> bool {
+    let is_tested = matches!(state.phase, Phase::Probing { cause, .. } if cause == Cause::Fresh);
+    if is_tested {
+        state.phase = Phase::Idle;
+        state.candidacy.foreign = None;
+        state.candidacy.answered_at = Some(ctx.now);
+        state.candidacy.wait_until = Some(ctx.now + ctx.timing.retry_delay);
+    }
+    is_tested
+}
+
 impl IpState {
     pub(super) fn probe(&mut self, cause: Cause, time: Duration, ctx: &mut Context<'_>) {
         if !ctx.may_probe {
