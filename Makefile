@@ -17,8 +17,19 @@ DOCKER := iptables $(if $(shell command -v dockerd 2>/dev/null),,docker.io)
 # Installed by hand, see the target `packages`.
 COMPILERS := cargo go
 
-# Programs that check what is in deploy.
+# Programs that check the source and what is in deploy; tools/fetch.sh gets them.
 TOOLS := target/tools
+
+# The steps of `make test` and of `make test-full`. Each is a target too.
+SHORT := lint unit layers config allocation sim wire api manifests lab
+FULL := docs api-cases lab-tool lab-long migration conformance go-vet kind-check image-check install-check
+
+# Scripts that are older than shellcheck in `lint`, and have findings. Add none.
+UNCHECKED_SCRIPTS := tests/engine.sh tests/image/check.sh tests/install/check.sh tests/kind/check.sh \
+	tests/lab/src/chaos/clock.sh tests/lab/src/chaos/faults.sh
+
+FILES := git ls-files -z --cached --others --exclude-standard
+CARGO_TEST := cargo test --workspace --locked
 
 # A fresh clone compiles everything just once.
 ifdef CI
@@ -28,8 +39,11 @@ endif
 .DEFAULT_GOAL := help
 
 .PHONY: help
-help: ## List the targets
-	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
+help:
+	@sed -nE 's/^##@ (.*)/\n\1/p; s/^([a-z-]+):.*## /  \1\t/p' $(MAKEFILE_LIST) | expand -t 17
+	@printf '\nSuites, which also run alone, as in `make sim`\n  of test        %s\n  of test-full   %s\n' "$(SHORT)" "$(FULL)"
+
+##@ Try it
 
 .PHONY: demo
 demo: packages ## Show a failover on a real cluster: an address is assigned, its owner fails, curl keeps working; KEEP=1 leaves it running (root)
@@ -38,192 +52,6 @@ demo: packages ## Show a failover on a real cluster: an address is assigned, its
 .PHONY: demo-ingress
 demo-ingress: packages ## Show two web sites behind one address, found by DNS, while a node fails; KEEP=1 as above (root)
 	@$(if $(KEEP),cargo lab up &&) cargo lab demo ingress
-
-.PHONY: test
-test: packages lint docs book unit layers config allocation sim wire api manifests lab ## Run all checks but the slowest, which CI adds (root)
-	$(MAKE) kind-check # Apart, since it needs more packages.
-
-.PHONY: lint
-lint: ## Check formatting, dependencies (deny.toml) and clippy
-	cargo fmt --all --check
-	cargo xtask deny
-	cargo clippy --workspace --all-targets --locked -- -D warnings
-
-.PHONY: advisories
-advisories: $(TOOLS)/cargo-deny ## Check dependencies against the RustSec database, which is downloaded
-	$(TOOLS)/cargo-deny check advisories
-
-.PHONY: docs
-docs: ## Build the API documentation; warnings are errors
-	RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --locked --quiet
-
-.PHONY: book
-book: $(TOOLS)/mdbook ## Build the book in docs as HTML pages in target/book; warnings are errors
-	@warnings=$$(MDBOOK_LOG=warn $(TOOLS)/mdbook build docs 2>&1) && [ -z "$$warnings" ] || { echo "$$warnings" >&2; exit 1; }
-
-.PHONY: unit
-unit: ## Run unit and property tests
-	cargo test --workspace --lib --bins --test parsers --locked
-
-.PHONY: layers
-layers: ## Check the rules on the source: purity, imports, dependencies, sizes
-	cargo test --workspace --test layers --locked
-
-.PHONY: config
-config: ## Check samples, CRDs, documents and alerts against the code
-	cargo test --workspace --test config --locked
-
-.PHONY: reference
-reference: ## Generate config/crd and the tables of fields, flags and metrics in docs from the code, and the pictures from text
-	FERROLB_WRITE_DOCS=1 cargo test --workspace --test config --locked -- committed_crds documented_table every_picture
-
-.PHONY: render
-render: $(TOOLS)/helm ## Generate deploy/ferrolb.yaml from config and deploy
-	FERROLB_RENDER=1 cargo test --workspace --test manifests --locked rendered_manifest
-
-.PHONY: manifests
-manifests: $(TOOLS)/helm $(TOOLS)/promtool ## Check manifests, Helm chart and alerts with kustomize, helm and promtool
-	cargo test --workspace --test manifests --locked
-
-# Built after `api`, this takes seconds: the lab's kubectl has the same libraries.
-$(TOOLS)/helm: tools/render/go.mod tools/render/go.sum
-	mkdir -p $(TOOLS)
-	cd tools/render && CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o $(CURDIR)/$(TOOLS)/ \
-		helm.sh/helm/v3/cmd/helm sigs.k8s.io/kustomize/kustomize/v5
-
-# Only this program: installing the package would start a Prometheus server.
-$(TOOLS)/promtool:
-	mkdir -p $(TOOLS)/prometheus
-	apt-cache show prometheus >/dev/null 2>&1 || apt-get update -qq
-	cd $(TOOLS)/prometheus && apt-get download -qq prometheus && dpkg-deb --extract prometheus_*.deb .
-	mv $(TOOLS)/prometheus/usr/bin/promtool $(TOOLS)/ && rm -r $(TOOLS)/prometheus
-
-# From conda-forge in seconds if `micromamba` is installed, else from source in minutes.
-$(TOOLS)/cargo-deny: VERSION := 0.19.0
-$(TOOLS)/mdbook: VERSION := 0.5.2
-$(TOOLS)/cargo-deny $(TOOLS)/mdbook:
-	command -v micromamba >/dev/null && \
-		micromamba create --yes --quiet --channel conda-forge --prefix $@.d $(@F)=$(VERSION) || \
-		cargo install --locked --root $@.d $(@F)@$(VERSION)
-	ln -sf $(@F).d/bin/$(@F) $@
-
-.PHONY: images
-images: PACKAGES := gcc libc6-dev musl-tools
-images: COMPILERS := cargo
-images: packages ## Build the image with both programs as an OCI archive
-	rustup target add $$(uname -m)-unknown-linux-musl
-	cargo xtask images
-
-.PHONY: image-check
-image-check: PACKAGES += $(DOCKER) gcc-aarch64-linux-gnu libc6-dev-arm64-cross musl-tools qemu-user-static
-image-check: packages ## Build and run the image of amd64 and arm64 with a container engine; installs Docker (root)
-	cargo lab tools
-	rustup target add x86_64-unknown-linux-musl aarch64-unknown-linux-musl
-	cargo xtask images amd64 arm64
-	tests/image/check.sh
-
-.PHONY: install-check
-install-check: PACKAGES += $(DOCKER) debian-archive-keyring mmdebstrap
-install-check: packages ## Follow docs/install.md from an empty container and a fresh clone; installs Docker (root)
-	tests/install/check.sh
-
-.PHONY: fuzz
-fuzz: PACKAGES += g++
-fuzz: packages ## Fuzz the readers of annotations, configuration, datagrams, frames and gossip, FUZZ_SECONDS (60) each
-	@command -v cargo-fuzz >/dev/null || cargo install --locked cargo-fuzz
-	for target in annotations config datagrams frames gossip; do \
-		mkdir -p fuzz/corpus/$$target && \
-		$(FUZZ) run --sanitizer none $$target fuzz/corpus/$$target fuzz/seeds/$$target -- \
-			-dict=fuzz/$$target.dict -max_total_time=$(FUZZ_SECONDS) || exit 1; \
-	done
-
-.PHONY: wire
-wire: ## Test packet sockets and links in network namespaces (root)
-	cargo test --workspace --test wire --locked
-
-.PHONY: api
-api: ## Test the controller with a real API server
-	cargo test --workspace --test api --locked
-
-.PHONY: lab
-lab: $(TOOLS)/helm ## Test FerroLB on a real cluster in network namespaces (root)
-	cargo test --workspace --test apiserver --test cluster --test lab --locked
-
-.PHONY: bench-assign
-bench-assign: ## Measure how fast addresses are assigned
-	cargo build --release --locked -p ferrolb-controller -p ferrolb-bench
-	target/release/ferrolb-bench assign target/release/ferrolb-controller $(BENCH)
-
-# e.g. make bench-failover BENCH="--trials 5 --rows link,freeze"
-.PHONY: bench-failover
-bench-failover: PACKAGES += keepalived
-bench-failover: packages bench-program ## Measure the outage a client sees when an owner fails, compared with keepalived (root)
-	target/release/ferrolb-bench failover $(BENCH)
-
-# e.g. make bench-restart BENCH="--rows roll,return --stay 600"
-.PHONY: bench-restart
-bench-restart: packages bench-program ## Measure what clients notice of restarts, upgrades and reboots (root)
-	target/release/ferrolb-bench restart $(BENCH)
-
-.PHONY: bench-answers
-bench-answers: packages bench-program ## Measure the latency of ARP replies, idle and under load (root)
-	target/release/ferrolb-bench answers $(BENCH)
-
-.PHONY: bench-flood
-bench-flood: packages bench-program ## Measure the latency of ARP replies while a stranger floods the LAN (root)
-	target/release/ferrolb-bench flood $(BENCH)
-
-.PHONY: bench-rest
-bench-rest: packages bench-program ## Measure CPU, memory and traffic of idle speakers: 3, 10 and 30 (root)
-	target/release/ferrolb-bench rest $(BENCH)
-
-.PHONY: bench-memory
-bench-memory: packages bench-program ## Measure the memory of speaker and controller with 100 to 10,000 Services (root)
-	cargo build --profile dist --locked -p ferrolb-controller -p ferrolb-speaker
-	target/release/ferrolb-bench memory target/dist/ferrolb-controller target/dist/ferrolb-speaker $(BENCH)
-
-.PHONY: bench-engine
-bench-engine: bench-program ## Measure how long one change keeps the engine busy, with many IPs and nodes
-	target/release/ferrolb-bench engine $(BENCH)
-
-# e.g. make bench-scale BENCH="--services 1000 --trials 2 --seconds 20"
-.PHONY: bench-scale
-bench-scale: packages bench-program ## Measure 100, 1,000 and 5,000 Services on a real cluster: created, at rest, failing over, deleted (root)
-	target/release/ferrolb-bench scale $(BENCH)
-
-.PHONY: bench-busy-node
-bench-busy-node: packages bench-program ## Measure a speaker on a node full of busy pods, with different CPU requests (root)
-	target/release/ferrolb-bench busy-node $(BENCH)
-
-.PHONY: bench-gossip
-bench-gossip: bench-program ## Measure what gossip sends and how fast it tells, with 3, 10 and 30 speakers
-	target/release/ferrolb-bench gossip $(BENCH)
-
-# e.g. make chaos BENCH="--faults split,link+api-down --seed 7"
-.PHONY: chaos
-chaos: packages bench-program ## Try faults on a real cluster, alone and in pairs; fail if a promise is broken (root)
-	target/release/ferrolb-bench chaos $(BENCH)
-
-# e.g. make soak BENCH="--minutes 120 --churn 100 --faults"
-.PHONY: soak
-soak: packages bench-program ## Run ten speakers with 1,000 IPs under load with 1 % loss for 30 minutes: no takeover may happen (root)
-	target/release/ferrolb-bench soak $(BENCH)
-
-.PHONY: bench-program
-bench-program:
-	cargo build --release --locked -p ferrolb-bench
-
-.PHONY: allocation
-allocation: ## Run the table of allocation cases
-	cargo test --workspace --test allocation --locked
-
-.PHONY: sim
-sim: ## Simulate many speakers on failing networks (FERROLB_SIM_SEED repeats one run)
-	cargo test --workspace --test sim --locked
-
-.PHONY: explore
-explore: ## Simulate every sequence of up to three faults on three nodes, for minutes
-	FERROLB_SIM_DEPTH=3 cargo test --workspace --test sim --locked sequences
 
 .PHONY: up
 up: packages ## Start a lab with FerroLB on it (root)
@@ -239,24 +67,93 @@ kind-up: COMPILERS := cargo
 kind-up: packages ## Start a cluster with FerroLB in kind, on Docker or Podman
 	@deploy/kind/kind.sh up
 
-kind-test: ## Make nodes of the kind cluster fail and print how long a client noticed
+kind-test: ## Make nodes of the kind cluster fail, and check for how long a client got no answer
 	@deploy/kind/kind.sh test
 
 kind-down: ## Delete the kind cluster
 	@deploy/kind/kind.sh down
 
-.PHONY: kind-check
-kind-check: PACKAGES += $(DOCKER) debian-archive-keyring jq mmdebstrap
-kind-check: packages ## Run the three targets above on a machine that reaches no image registry; installs Docker (root)
-	cargo lab tools
-	mkdir -p target/kind/bin
-	cd tests/kind && CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o $(CURDIR)/target/kind/bin/ sigs.k8s.io/kind
-	# The one that came with the lab's kubelet, or one that is built in its version.
-	kubelet=$$(realpath target/lab-tools/bin/kubelet) && \
-		cp $$(dirname $$kubelet)/kubeadm target/kind/bin/ 2>/dev/null || { cd tests/kind && CGO_ENABLED=0 \
-		go build -trimpath -ldflags "-s -w -X k8s.io/component-base/version.gitVersion=$$($$kubelet --version | cut -d' ' -f2)" \
-		-o $(CURDIR)/target/kind/bin/ k8s.io/kubernetes/cmd/kubeadm; }
-	tests/kind/check.sh
+##@ Test
+
+.PHONY: test
+test: packages ## Lint and test, up to a real cluster; prints the time of each step (root)
+	@tests/steps.sh $(SHORT)
+
+.PHONY: test-full
+test-full: packages ## Run all other suites; installs Docker (root)
+	@tests/steps.sh $(FULL)
+
+.PHONY: lint
+lint: $(TOOLS)/cargo-deny $(TOOLS)/shellcheck ## Check formatting, dependencies (deny.toml), scripts and clippy
+	cargo fmt --all --check
+	! $(FILES) '*.go' | xargs -0 gofmt -l | grep .
+	$(FILES) '*.sh' .ci/run $(UNCHECKED_SCRIPTS:%=':!%') | xargs -0 $(TOOLS)/shellcheck --external-sources
+	$(TOOLS)/cargo-deny --locked check --hide-inclusion-graph bans licenses sources
+	cargo clippy --workspace --all-targets --locked -- -D warnings
+
+.PHONY: advisories
+advisories: $(TOOLS)/cargo-deny ## Check dependencies against the RustSec database, which is downloaded
+	$(TOOLS)/cargo-deny check advisories
+
+.PHONY: explore
+explore: ## Simulate every sequence of up to three faults on three nodes, for minutes
+	FERROLB_SIM_DEPTH=3 $(CARGO_TEST) --test sim sequences
+
+.PHONY: fuzz
+fuzz: PACKAGES += g++
+fuzz: packages ## Fuzz the readers of annotations, configuration, datagrams, frames and gossip, FUZZ_SECONDS (60) each
+	@command -v cargo-fuzz >/dev/null || cargo install --locked cargo-fuzz
+	for target in annotations config datagrams frames gossip; do \
+		mkdir -p fuzz/corpus/$$target && \
+		$(FUZZ) run --sanitizer none $$target fuzz/corpus/$$target fuzz/seeds/$$target -- \
+			-dict=fuzz/$$target.dict -max_total_time=$(FUZZ_SECONDS) || exit 1; \
+	done
+
+##@ Measure
+
+# e.g. make bench NAME=failover BENCH="--trials 5 --rows link,metallb"
+.PHONY: bench
+bench: bench-$(or $(NAME),help) ## Run the benchmark NAME with the options in BENCH; without NAME, list them (most need root)
+
+BENCHES := $(addprefix bench-,answers assign busy-node engine failover flood gossip help memory rest restart scale)
+.PHONY: $(BENCHES) chaos soak
+bench-failover: PACKAGES += keepalived
+bench-assign: PROGRAMS := target/release/ferrolb-controller
+bench-memory: PROGRAMS := target/dist/ferrolb-controller target/dist/ferrolb-speaker
+bench-assign: release-controller
+bench-memory: dist-programs
+$(filter-out bench-assign bench-engine bench-gossip bench-help,$(BENCHES)): packages
+chaos: packages ## Try faults on a real cluster, alone and in pairs; fail if a promise is broken (root)
+soak: packages ## Run ten speakers with 1,000 IPs under load with 1 % loss for 30 minutes: no takeover may happen (root)
+$(BENCHES) chaos soak:
+	cargo build --release --locked -p ferrolb-bench
+	target/release/ferrolb-bench $(@:bench-%=%) $(PROGRAMS) $(BENCH)
+
+.PHONY: release-controller dist-programs
+release-controller:
+	cargo build --release --locked -p ferrolb-controller -p ferrolb-bench
+dist-programs:
+	cargo build --profile dist --locked -p ferrolb-controller -p ferrolb-speaker
+
+##@ Build
+
+.PHONY: generate reference render
+generate: reference render ## Generate config/crd, deploy/ferrolb.yaml and the book's tables of fields, flags and metrics
+reference:
+	FERROLB_WRITE_DOCS=1 $(CARGO_TEST) --test config -- committed_crds documented_table
+render: $(TOOLS)/kustomize
+	FERROLB_RENDER=1 $(CARGO_TEST) --test manifests rendered_manifest
+
+.PHONY: book
+book: $(TOOLS)/mdbook ## Build the book in docs as HTML pages in target/book; warnings are errors
+	@warnings=$$(MDBOOK_LOG=warn $(TOOLS)/mdbook build docs 2>&1) && [ -z "$$warnings" ] || { echo "$$warnings" >&2; exit 1; }
+
+.PHONY: images
+images: PACKAGES := gcc libc6-dev musl-tools
+images: COMPILERS := cargo
+images: packages ## Build the image with both programs as an OCI archive
+	rustup target add $$(uname -m)-unknown-linux-musl
+	cargo xtask images
 
 # Not in target/dist, which is cargo's.
 .PHONY: release
@@ -279,6 +176,75 @@ release: packages $(TOOLS)/helm ## Build all files of a release in target/assets
 # The first section of the changelog that is not empty.
 	awk '/^## / { if (found) exit; inside = 1; next } inside && NF { found = 1 } found' CHANGELOG.md >target/release-notes.md
 	cd $(ASSETS) && sha256sum * >SHA256SUMS && ls -l
+
+# The suites. CONTRIBUTING.md says what each of them shows.
+
+.PHONY: $(SHORT) $(FULL)
+
+layers config allocation sim wire manifests:
+	$(CARGO_TEST) --test $@
+
+manifests: $(TOOLS)/helm $(TOOLS)/kustomize $(TOOLS)/promtool
+
+unit:
+	$(CARGO_TEST) --lib --bins --test parsers --test former_variables
+
+api:
+	$(CARGO_TEST) --test api -- --skip case::
+
+api-cases:
+	$(CARGO_TEST) --test api -- case::
+
+lab: packages
+	$(CARGO_TEST) --test lab -- short::
+
+lab-long: packages $(TOOLS)/helm
+	$(CARGO_TEST) --test lab -- long::
+
+migration: packages
+	$(CARGO_TEST) --test lab -- migration::
+
+lab-tool: packages
+	$(CARGO_TEST) --test apiserver --test cluster
+
+conformance: PACKAGES += dash netcat-openbsd wget
+conformance: packages
+	$(CARGO_TEST) --test conformance -- --nocapture
+
+# Not a part of `lint`: vet has to compile Kubernetes' test packages, as `conformance` does.
+go-vet:
+	cd tests/control-plane && CGO_ENABLED=0 go vet -trimpath ./*/
+
+docs: book
+	RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --locked --quiet
+
+kind-check: PACKAGES += $(DOCKER) debian-archive-keyring jq mmdebstrap
+kind-check: packages
+	cargo lab tools
+	mkdir -p target/kind/bin
+	cd tests/kind && CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o $(CURDIR)/target/kind/bin/ sigs.k8s.io/kind
+	# The one that came with the lab's kubelet, or one that is built in its version.
+	kubelet=$$(realpath target/lab-tools/bin/kubelet) && \
+		cp $$(dirname $$kubelet)/kubeadm target/kind/bin/ 2>/dev/null || { cd tests/kind && CGO_ENABLED=0 \
+		go build -trimpath -ldflags "-s -w -X k8s.io/component-base/version.gitVersion=$$($$kubelet --version | cut -d' ' -f2)" \
+		-o $(CURDIR)/target/kind/bin/ k8s.io/kubernetes/cmd/kubeadm; }
+	tests/kind/check.sh
+
+image-check: PACKAGES += $(DOCKER) gcc-aarch64-linux-gnu libc6-dev-arm64-cross musl-tools qemu-user-static
+image-check: packages
+	cargo lab tools
+	rustup target add x86_64-unknown-linux-musl aarch64-unknown-linux-musl
+	cargo xtask images amd64 arm64
+	tests/image/check.sh
+
+install-check: PACKAGES += $(DOCKER) debian-archive-keyring mmdebstrap
+install-check: packages
+	tests/install/check.sh
+
+# What the targets need.
+
+$(addprefix $(TOOLS)/,cargo-deny helm kustomize mdbook promtool shellcheck): tools/fetch.sh tools/render/go.sum
+	tools/fetch.sh $@
 
 .PHONY: packages
 packages:

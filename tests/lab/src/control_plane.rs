@@ -28,6 +28,9 @@ const COMPONENTS: [(&str, &str); 3] = [
     ("proxy", "system:kube-proxy"),
 ];
 
+/// The name of the administrator's kubeconfig for programs on the LAN, which cannot reach the relay.
+pub(crate) const ADMIN_ON_LAN: &str = "admin-on-lan";
+
 /// Writes certificates, tokens and kubeconfigs, except the administrator's kubeconfig: its
 /// server address is known only when the relay listens.
 pub(crate) fn prepare(dirs: &Dirs, options: &Options) -> Result<(), LabError> {
@@ -46,6 +49,8 @@ pub(crate) fn prepare(dirs: &Dirs, options: &Options) -> Result<(), LabError> {
     )?;
     let mut users = vec![User::admin()?];
     files::write(&dirs.file("admin.token"), &users[0].token)?;
+    let on_lan = kubeconfig(dirs, ADMIN_ON_LAN);
+    credentials::write_kubeconfig(&on_lan, &lan_url(), &pki.ca(), &users[0])?;
     for (file, user) in COMPONENTS {
         let user = User::fresh(user, None)?;
         credentials::write_kubeconfig(&kubeconfig(dirs, file), &lan_url(), &pki.ca(), &user)?;

@@ -45,7 +45,10 @@ pub(crate) fn make_images(bare: bool, programs: Vec<PathBuf>) -> Result<(), LabE
     let mut programs = programs.into_iter();
     for image in images(bare) {
         let own = programs.by_ref().take(image.products().len());
-        let spec = ImageSpec::of_programs(&image.reference(), own);
+        let mut spec = ImageSpec::of_programs(&image.reference(), own);
+        if !tools::IS_STATIC {
+            spec.files.extend(tools::libraries_of(&spec.files)?);
+        }
         assemble(&spec, &archive(image.name()))?;
     }
     Ok(())

@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::options::{Clocks, ProxyMode};
+use crate::options::{Clocks, NodeAddresses, ProxyMode};
 use crate::pki::Pki;
 use crate::plan::{self, Network};
 
@@ -165,17 +165,22 @@ pub(crate) fn scheduler(kubeconfig: &Path) -> Vec<String> {
 }
 
 /// The kubelet's command line; the rest is in its configuration file.
-pub(crate) fn kubelet(node: u8, config: &Path, kubeconfig: &Path) -> Vec<String> {
+pub(crate) fn kubelet(
+    node: u8,
+    addresses: NodeAddresses,
+    config: &Path,
+    kubeconfig: &Path,
+) -> Vec<String> {
     let host = plan::node_host(node);
+    let (v4, v6) = (Network::Lan.v4(host), Network::Lan.v6(host));
     vec![
         format!("--config={}", config.display()),
         format!("--kubeconfig={}", kubeconfig.display()),
         format!("--hostname-override={}", plan::node_name(node)),
-        format!(
-            "--node-ip={},{}",
-            Network::Lan.v4(host),
-            Network::Lan.v6(host)
-        ),
+        match addresses {
+            NodeAddresses::DualStack => format!("--node-ip={v4},{v6}"),
+            NodeAddresses::Ipv4 => format!("--node-ip={v4}"),
+        },
     ]
 }
 

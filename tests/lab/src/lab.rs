@@ -8,7 +8,7 @@ pub use crate::components::Component;
 use crate::dirs::Dirs;
 use crate::error::LabError;
 pub use crate::faults::FailureMode;
-pub use crate::options::{Options, ProxyMode, Timing};
+pub use crate::options::{NodeAddresses, Options, ProxyMode, Timing};
 use crate::progress::Progress;
 use crate::tools::Release;
 use crate::{

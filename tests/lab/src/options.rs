@@ -14,6 +14,9 @@ pub struct Options {
     pub proxy_mode: ProxyMode,
     /// When Kubernetes marks a dead node NotReady.
     pub timing: Timing,
+    /// The address families in the status of each Node.
+    #[serde(default)]
+    pub node_addresses: NodeAddresses,
 }
 
 impl Default for Options {
@@ -23,8 +26,20 @@ impl Default for Options {
             bare: false,
             proxy_mode: ProxyMode::Nftables,
             timing: Timing::Fast,
+            node_addresses: NodeAddresses::default(),
         }
     }
+}
+
+/// The kubelet's `--node-ip`. The NICs have addresses of both families in either case.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum NodeAddresses {
+    /// IPv4 first, then IPv6.
+    #[default]
+    DualStack,
+    /// IPv4 only.
+    Ipv4,
 }
 
 /// kube-proxy's `--proxy-mode`.

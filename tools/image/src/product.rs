@@ -50,16 +50,6 @@ pub enum Profile {
 }
 
 impl Profile {
-    /// For a lab that this program starts. One that is optimised itself measures, and wants
-    /// what users install.
-    #[must_use]
-    pub fn for_lab() -> Self {
-        match cfg!(debug_assertions) {
-            true => Self::Quick,
-            false => Self::Dist,
-        }
-    }
-
     fn name(self) -> &'static str {
         match self {
             Self::Quick => "quick",

@@ -1,7 +1,6 @@
 //! `cargo xtask`: the tasks of this repository that need more than a shell. Reads the
 //! command line; each task has its file.
 
-mod deny;
 mod images;
 
 use std::io::Write;
@@ -28,8 +27,6 @@ enum Task {
         #[arg(long, conflicts_with = "architectures")]
         quick: bool,
     },
-    /// Check licences, banned crates and sources of all dependencies against deny.toml.
-    Deny,
 }
 
 fn main() -> Result<()> {
@@ -38,7 +35,6 @@ fn main() -> Result<()> {
         Task::Images { architectures, .. } => {
             images::build(&architectures).and_then(|lines| print(&lines))
         }
-        Task::Deny => deny::check().and_then(|summary| print(&summary)),
     }
 }
 

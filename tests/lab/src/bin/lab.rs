@@ -148,6 +148,7 @@ impl UpArgs {
             bare: self.bare,
             proxy_mode: self.proxy_mode,
             timing: self.kubernetes_timing,
+            ..Options::default()
         }
     }
 }

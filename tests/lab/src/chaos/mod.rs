@@ -55,6 +55,23 @@ struct Rest {
     stalls: String,
 }
 
+impl Rest {
+    /// The former owner of each IP that has another owner later.
+    fn moved_from(&self, later: &Self) -> Vec<u8> {
+        let owners = self.owners.iter();
+        let moved = owners.filter(|(ip, owner)| later.owners.get(ip) != Some(owner));
+        moved.map(|(_, owner)| *owner).collect()
+    }
+
+    /// The nodes whose speakers stalled in between. A stall excuses moves from that node only.
+    fn stalled_until(&self, later: &Self) -> Vec<u8> {
+        let counters = (1..=u8::MAX).zip(self.stalls.lines().zip(later.stalls.lines()));
+        // A speaker that was started again counts from zero.
+        let rose = counters.filter(|(_, (before, now))| now != before && !now.ends_with(" 0"));
+        rose.map(|(node, _)| node).collect()
+    }
+}
+
 impl Chaos {
     /// Creates the Services, and the pools of their IPs.
     pub fn begin(lab: &Lab) -> Result<Self, LabError> {
@@ -74,18 +91,16 @@ impl Chaos {
         let twice = self.happen(cell, &before.owners)?;
         let after = self.settle()?;
         let (silence, overlap) = self.watch.take_worst();
-        let owners = after.owners.iter().zip(&before.owners);
-        let moved = owners.filter(|(now, before)| now != before).count();
-        // A speaker that was started again counts from zero.
-        let mut stalls = after.stalls.lines().zip(before.stalls.lines());
-        let stalled = stalls.any(|(now, before)| now != before && !now.ends_with(" 0"));
-        let has_cause = stalled || cell.faults.iter().any(|fault| fault.moves);
+        let moved = before.moved_from(&after);
+        let stalled = before.stalled_until(&after);
+        let has_cause = moved.iter().all(|node| stalled.contains(node))
+            || cell.faults.iter().any(|fault| fault.moves);
         let longest = cell.longest_silence();
         let same = after.addresses == before.addresses;
         let promises = [
             (silence <= longest, format!("silence of {silence:.1?}")),
             (overlap <= OVERLAP, format!("two owners for {overlap:.1?}")),
-            (moved == 0 || has_cause, "IPs moved without a cause".into()),
+            (has_cause, "IPs moved without a cause".into()),
             (
                 twice.is_empty(),
                 format!("two Services had {}", twice.trim()),
@@ -96,7 +111,7 @@ impl Chaos {
         Ok(Outcome {
             silence,
             overlap,
-            moved,
+            moved: moved.len(),
             broken: broken.map(|(_, what)| what).collect(),
         })
     }

@@ -179,8 +179,13 @@ fn name(site: &str) -> &str {
 
 /// Makes the images of the proxy and of ExternalDNS, and imports them into every node.
 fn load_images(lab: &Lab) -> Result<(), LabError> {
+    let mut files = vec![(
+        tools::unpacked_file("haproxy"),
+        "/usr/sbin/haproxy".to_owned(),
+    )];
+    files.extend(tools::libraries_of(&files)?);
     let proxy = ImageSpec {
-        files: tools::image_files("haproxy")?,
+        files,
         ..ImageSpec::of_programs(PROXY_IMAGE, [])
     };
     let program = Tools::standard().program("external-dns");

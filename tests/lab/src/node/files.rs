@@ -61,7 +61,12 @@ fn order_for(dirs: &Dirs, node: u8, options: &Options, tools: &Tools) -> NodeOrd
         services: vec![
             service(
                 "kubelet",
-                flags::kubelet(node, &dir.join("kubelet.yaml"), &kubeconfig),
+                flags::kubelet(
+                    node,
+                    options.node_addresses,
+                    &dir.join("kubelet.yaml"),
+                    &kubeconfig,
+                ),
             ),
             service(
                 "kube-proxy",
@@ -91,6 +96,9 @@ fn kubelet(ca: &Path, clocks: Clocks) -> Value {
         },
         "authorization": {"mode": "Webhook"},
         "resolvConf": "",
+        // Only the conformance suite starts a server there.
+        "clusterDNS": [plan::Network::Lan.v4(plan::GATEWAY)],
+        "clusterDomain": "cluster.local",
         "failSwapOn": false,
         "makeIPTablesUtilChains": false,
         "maxPods": 110,

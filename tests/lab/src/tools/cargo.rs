@@ -1,4 +1,4 @@
-//! Builds the programs of this workspace: static, for this machine.
+//! Builds the programs of this workspace for this machine.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -12,20 +12,42 @@ use crate::packages::Packages;
 use crate::progress::Progress;
 use crate::run;
 
+/// Whether a lab runs the static, optimised programs that users install. A lab that is optimised
+/// itself measures them. Any other lab runs the programs that `cargo test` builds anyway, which
+/// need this machine's C library.
+pub(crate) const IS_STATIC: bool = !cfg!(debug_assertions);
+
 /// Builds the products and returns their files, in the same order.
 pub fn build(products: &[Product], progress: &dyn Progress) -> Result<Vec<PathBuf>, LabError> {
     missing::require(&["cargo", "rustc"])?;
-    let triple = host_triple()?;
     let names: Vec<&str> = products.iter().map(|product| product.name()).collect();
     let what = format!("building {}", names.join(", "));
     progress.step(&what);
-    let profile = Profile::for_lab();
+    if !IS_STATIC {
+        return build_for_tests(&names, &what, progress);
+    }
+    let (triple, profile) = (host_triple()?, Profile::Dist);
     let mut command = product::build_command(products, &triple, profile);
     run_cargo(&mut command, &what, progress)?;
     let programs = products
         .iter()
         .map(|product| product.program(&triple, profile));
     Ok(programs.collect())
+}
+
+/// Builds programs with the features of the whole workspace, as `cargo test --workspace` does.
+fn build_for_tests(
+    names: &[&str],
+    what: &str,
+    progress: &dyn Progress,
+) -> Result<Vec<PathBuf>, LabError> {
+    let mut command = product::cargo_build();
+    command
+        .arg("--workspace")
+        .args(names.iter().map(|name| format!("--bin={name}")));
+    run_cargo(&mut command, what, progress)?;
+    let folder = target_dir().join("debug");
+    Ok(names.iter().map(|name| folder.join(name)).collect())
 }
 
 /// Builds the products of another checkout of this repository. Its `target` is a folder of its
@@ -69,11 +91,7 @@ pub fn lab_binary(progress: &dyn Progress) -> Result<PathBuf, LabError> {
         return Ok(me.to_path_buf());
     }
     missing::require(&["cargo"])?;
-    // With the features of the whole workspace, as `cargo test --workspace` has built it.
-    let mut command = product::cargo_build();
-    command.args(["--workspace", "--bin", "lab"]);
-    run_cargo(&mut command, "building lab", progress)?;
-    Ok(target_dir().join("debug/lab"))
+    Ok(build_for_tests(&["lab"], "building lab", progress)?.remove(0))
 }
 
 /// Runs a build. Cargo prints its progress bar also where it has no terminal.

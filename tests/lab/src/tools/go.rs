@@ -20,6 +20,8 @@ pub(super) struct Part {
     module: &'static str,
     /// Own source files in addition to go.mod and go.sum.
     sources: &'static [&'static str],
+    /// `go build`, or `go test -c` for a test binary.
+    verb: &'static str,
     packages: &'static [&'static str],
     /// Directory below the tools' directory.
     into: &'static str,
@@ -39,6 +41,7 @@ pub(super) const CONTROL_PLANE: Part = Part {
     name: "control-plane",
     module: "tests/control-plane",
     sources: &["main.go"],
+    verb: "build",
     packages: &["."],
     into: "bin",
     programs: &["control-plane"],
@@ -54,6 +57,7 @@ pub(super) const ETCD: Part = Part {
     name: "etcd",
     module: "tests/node-runtime",
     sources: &[],
+    verb: "build",
     packages: &["go.etcd.io/etcd/server/v3"],
     into: "etcd",
     programs: &["server"],
@@ -68,6 +72,7 @@ pub(super) const CONTAINERD: Part = Part {
     name: "containerd",
     module: "tests/node-runtime",
     sources: &[],
+    verb: "build",
     packages: &[
         "github.com/containerd/containerd/v2/cmd/containerd",
         "github.com/containerd/containerd/v2/cmd/containerd-shim-runc-v2",
@@ -86,6 +91,7 @@ pub(super) const CNI: Part = Part {
     name: "cni",
     module: "tests/node-runtime",
     sources: &[],
+    verb: "build",
     packages: &[
         "github.com/containernetworking/plugins/plugins/ipam/host-local",
         "github.com/containernetworking/plugins/plugins/main/bridge",
@@ -104,6 +110,7 @@ pub(super) const RUNC: Part = Part {
     name: "runc",
     module: "tests/node-runtime",
     sources: &[],
+    verb: "build",
     packages: &["github.com/opencontainers/runc"],
     into: "bin",
     programs: &["runc"],
@@ -118,6 +125,7 @@ pub(super) const PAUSE: Part = Part {
     name: "pause",
     module: "tests/node-runtime",
     sources: &["pause/main.go"],
+    verb: "build",
     packages: &["./pause"],
     into: "bin",
     programs: &["pause"],
@@ -132,6 +140,7 @@ pub(super) const METALLB: Part = Part {
     name: "metallb",
     module: "tests/metallb",
     sources: &[],
+    verb: "build",
     packages: &[
         "go.universe.tf/metallb/controller",
         "go.universe.tf/metallb/speaker",
@@ -144,11 +153,46 @@ pub(super) const METALLB: Part = Part {
     takes: "2 to 4 minutes",
 };
 
+/// Kubernetes' own network specs.
+pub(super) const SPECS: Part = Part {
+    name: "e2e",
+    module: "tests/control-plane",
+    sources: &["e2e/e2e_test.go"],
+    verb: "test -c -vet=off",
+    packages: &["./e2e"],
+    into: "conformance",
+    programs: &["e2e.test"],
+    tags: "",
+    ldflags: "-s -w",
+    cgo: false,
+    takes: "5 to 8 minutes",
+};
+
+/// The runner of these specs, the server in their pods, and their DNS server.
+pub(super) const SPEC_PROGRAMS: Part = Part {
+    name: "ginkgo",
+    module: "tests/control-plane",
+    sources: &["agnhost/main.go", "clusterdns/main.go"],
+    verb: "build",
+    packages: &[
+        "github.com/onsi/ginkgo/v2/ginkgo",
+        "./agnhost",
+        "./clusterdns",
+    ],
+    into: "conformance",
+    programs: &["ginkgo", "agnhost", "clusterdns"],
+    tags: "",
+    ldflags: "-s -w",
+    cgo: false,
+    takes: "20 seconds",
+};
+
 /// ExternalDNS, with the providers of all clouds.
 pub(super) const EXTERNAL_DNS: Part = Part {
     name: "external-dns",
     module: "tests/external-dns",
     sources: &[],
+    verb: "build",
     packages: &["sigs.k8s.io/external-dns"],
     into: "bin",
     programs: &["external-dns"],
@@ -201,7 +245,7 @@ fn unlink(tools: &Tools, part: &Part) -> Result<(), LabError> {
 }
 
 fn command(tools: &Tools, part: &Part) -> Command {
-    let mut command = go("build -v -trimpath", part);
+    let mut command = go(&format!("{} -v -trimpath", part.verb), part);
     command
         .args(["-ldflags", part.ldflags, "-o"])
         .arg(format!("{}/", tools.dir().join(part.into).display()))
@@ -211,7 +255,11 @@ fn command(tools: &Tools, part: &Part) -> Command {
 
 /// The number of packages that the part consists of.
 fn count(part: &Part) -> Result<usize, LabError> {
-    let packages = run::output(go("list -deps", part).args(part.packages))?;
+    let list = match part.verb {
+        "build" => "list -deps",
+        _ => "list -deps -test",
+    };
+    let packages = run::output(go(list, part).args(part.packages))?;
     Ok(packages.lines().count())
 }
 
@@ -259,6 +307,8 @@ mod tests {
             &RUNC,
             &PAUSE,
             &METALLB,
+            &SPECS,
+            &SPEC_PROGRAMS,
             &EXTERNAL_DNS,
         ] {
             assert_eq!(fingerprint(part).unwrap().len(), 64, "{}", part.name);

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use crate::error::LabError;
 
 /// Programs that the lab runs, and how to install them.
-const PACKAGES: [(&str, &str); 17] = [
+const PACKAGES: [(&str, &str); 19] = [
     ("ip", "apt-get install iproute2"),
     ("nft", "apt-get install nftables"),
     ("iptables", "apt-get install iptables"),
@@ -15,6 +15,8 @@ const PACKAGES: [(&str, &str); 17] = [
     ("setpriv", "apt-get install util-linux"),
     ("arping", "apt-get install iputils-arping"),
     ("curl", "apt-get install curl"),
+    ("wget", "apt-get install wget"),
+    ("nc.openbsd", "apt-get install netcat-openbsd"),
     ("conntrack", "apt-get install conntrack"),
     ("tcpdump", "apt-get install tcpdump"),
     ("git", "apt-get install git"),

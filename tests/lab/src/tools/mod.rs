@@ -7,6 +7,7 @@ mod conda;
 mod debian;
 mod go;
 mod installed;
+mod libraries;
 mod lock;
 mod missing;
 mod release;
@@ -15,8 +16,10 @@ use std::path::{Path, PathBuf};
 
 pub use ferrolb_image::product::checkout;
 
+pub(crate) use cargo::IS_STATIC;
 pub use cargo::{Product, build, lab_binary};
-pub(crate) use debian::{image_files, unpacked};
+pub(crate) use debian::unpacked;
+pub(crate) use libraries::{installed_file, libraries_of, unpacked_file};
 pub(crate) use lock::acquire as lock;
 pub use missing::{require, require_root};
 pub use release::{Release, release};
@@ -36,6 +39,8 @@ pub enum Need {
     CompiledCluster,
     /// MetalLB's programs.
     MetalLb,
+    /// Kubernetes' own network specs, and the programs that they need.
+    Conformance,
     /// What the demo with two sites runs: ExternalDNS, a DNS server and a proxy.
     Ingress,
 }
@@ -86,6 +91,12 @@ impl Tools {
         self.dir.join("metallb")
     }
 
+    /// The directory of Kubernetes' specs and their programs.
+    #[must_use]
+    pub fn conformance(&self) -> PathBuf {
+        self.dir.join("conformance")
+    }
+
     /// A program by name, e.g. `kubectl`.
     #[must_use]
     pub fn program(&self, name: &str) -> PathBuf {
@@ -109,6 +120,10 @@ impl Tools {
                 self.ensure_runtime(progress)
             }
             Need::MetalLb => go::ensure(self, &go::METALLB, progress),
+            Need::Conformance => {
+                go::ensure(self, &go::SPECS, progress)?;
+                go::ensure(self, &go::SPEC_PROGRAMS, progress)
+            }
             Need::Ingress => {
                 debian::ensure(self, progress)?;
                 go::ensure(self, &go::EXTERNAL_DNS, progress)

@@ -56,18 +56,13 @@ fn main() -> Result<ExitCode, Box<dyn Error>> {
             .into_iter()
             .map(|case| table_case(&bench, case)),
     );
-    // Only the whole suite uses all rights.
-    if arguments.filter.is_none() {
-        trials.push(every_shipped_right_is_used(bench));
+    let conclusion = libtest_mimic::run(&arguments, trials);
+    // A check of the run as a whole: only all claims together use every right.
+    if let Some(bench) = bench.filter(|_| arguments.filter.is_none() && !conclusion.has_failed()) {
+        let used = bench.cluster.blocking_lock().every_right_was_used();
+        used.map_err(|failed| failed.message().unwrap_or_default().to_owned())?;
     }
-    Ok(libtest_mimic::run(&arguments, trials).exit_code())
-}
-
-fn every_shipped_right_is_used(bench: Option<Arc<Bench>>) -> Trial {
-    Trial::test("every_shipped_right_is_used", move || {
-        let bench = bench.ok_or("there is no cluster")?;
-        bench.cluster.blocking_lock().every_right_was_used()
-    })
+    Ok(conclusion.exit_code())
 }
 
 /// What all claims share.
@@ -102,10 +97,10 @@ macro_rules! claims {
     };
 }
 
-/// A trial of one case of the table.
+/// A trial of one case of the table. The Makefile selects these trials by their prefix.
 fn table_case(bench: &Option<Arc<Bench>>, (file, case): (String, cases::Case)) -> Trial {
     let bench = bench.clone();
-    Trial::test(format!("{file}: {}", case.claim), move || {
+    Trial::test(format!("case::{file}: {}", case.claim), move || {
         let bench = bench.ok_or("there is no cluster")?;
         bench.runtime.block_on(async {
             let mut cluster = bench.cluster.lock().await;

@@ -195,7 +195,11 @@ fn targets(code: &str) -> impl Iterator<Item = &str> {
 
 #[test]
 fn every_make_target_that_a_document_names_exists() {
-    let makefile = read(&checkout().join("Makefile"));
+    // The Makefile with its variables expanded.
+    let mut make = std::process::Command::new("make");
+    make.args(["--print-data-base", "--question", "help"]);
+    let makefile = make.current_dir(checkout()).output().expect("make").stdout;
+    let makefile = String::from_utf8_lossy(&makefile);
     let lines = makefile.lines();
     let phony = lines.filter_map(|line| line.strip_prefix(".PHONY: "));
     let known: BTreeSet<_> = phony.flat_map(str::split_whitespace).collect();

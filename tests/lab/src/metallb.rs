@@ -1,0 +1,90 @@
+//! The real MetalLB in a lab, from its own manifest: the migration starts from it, and the
+//! failover bench compares with it.
+
+use std::path::Path;
+
+use serde_json::{Value, json};
+
+use crate::error::LabError;
+use crate::lab::Lab;
+use crate::progress::Progress;
+use crate::tools::{Need, Tools, checkout};
+use crate::{files, run};
+
+/// The name of the manifest, in MetalLB's repository and in `docs/migrate.md`.
+pub const MANIFEST: &str = "metallb-native.yaml";
+const NAMESPACE: &str = "metallb-system";
+/// Where the last object of the manifest begins.
+const WEBHOOKS: &str =
+    "\napiVersion: admissionregistration.k8s.io/v1\nkind: ValidatingWebhookConfiguration";
+
+/// Installs MetalLB with pools, each given by name and spec, and announces all pools by layer 2.
+/// Leaves a copy of its manifest in the file `copy`.
+pub fn install(
+    lab: &Lab,
+    copy: &Path,
+    pools: &[(&str, Value)],
+    progress: &dyn Progress,
+) -> Result<(), LabError> {
+    Tools::standard().ensure(Need::MetalLb, progress)?;
+    let manifest = manifest()?;
+    files::write(copy, &manifest)?;
+    add_images(lab, &manifest)?;
+    let apply =
+        |text: &str| run::with_input(lab.kubectl_command().args(["apply", "-f", "-"]), text);
+    // The webhooks come last, or they would refuse the pools until the controller is ready.
+    apply(manifest.split(WEBHOOKS).next().unwrap_or_default())?;
+    lab.kubectl(["wait", "--for=condition=Established", "crds", "--all"])?;
+    apply(&configuration(pools).to_string())?;
+    apply(&manifest)?;
+    for workload in ["deployment/controller", "daemonset/speaker"] {
+        lab.kubectl([
+            "-n",
+            NAMESPACE,
+            "rollout",
+            "status",
+            workload,
+            "--timeout=90s",
+        ])?;
+    }
+    Ok(())
+}
+
+/// The manifest in the Go module that `tests/metallb` pins.
+fn manifest() -> Result<String, LabError> {
+    let mut list = run::words("go list -m -f {{.Dir}} go.universe.tf/metallb");
+    let module = run::output(list.current_dir(checkout().join("tests/metallb")))?;
+    files::read(
+        &Path::new(module.trim())
+            .join("config/manifests")
+            .join(MANIFEST),
+    )
+}
+
+fn add_images(lab: &Lab, manifest: &str) -> Result<(), LabError> {
+    let lines = manifest.lines();
+    for image in lines.filter_map(|line| line.trim().strip_prefix("image: ")) {
+        let program = match image.contains("/speaker:") {
+            true => "speaker",
+            false => "controller",
+        };
+        lab.add_image(image, Tools::standard().metallb().join(program))?;
+    }
+    Ok(())
+}
+
+fn configuration(pools: &[(&str, Value)]) -> Value {
+    let object = |kind: &str, name: &str, spec: &Value| {
+        json!({
+            "apiVersion": "metallb.io/v1beta1", "kind": kind, "spec": spec,
+            "metadata": { "name": name, "namespace": NAMESPACE },
+        })
+    };
+    let pools = pools
+        .iter()
+        .map(|(name, spec)| object("IPAddressPool", name, spec));
+    let items: Vec<Value> = pools
+        .chain([object("L2Advertisement", "all", &json!({}))])
+        .collect();
+    json!({ "apiVersion": "v1", "kind": "List", "items": items })
+}

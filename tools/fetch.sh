@@ -1,0 +1,54 @@
+#!/usr/bin/env bash
+# Provides a program at the given path, such as target/tools/helm, and installs nothing on the
+# machine. Takes it from conda-forge if `micromamba` is on PATH; otherwise compiles it, or unpacks
+# Debian's package.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+program=$(realpath --canonicalize-missing --no-symlinks "$1")
+name=$(basename "$program")
+# Each source puts the program into bin below this folder.
+prefix=$program.d
+
+from_conda() {
+  command -v micromamba >/dev/null || return 1
+  micromamba create --yes --quiet --channel conda-forge --prefix "$prefix" "$1"
+}
+
+from_crate() { cargo install --locked --root "$prefix" "$1"; }
+
+# In the version that tools/render/go.mod pins.
+from_go_module() {
+  CGO_ENABLED=0 go -C tools/render build -trimpath -ldflags "-s -w" -o "$prefix/bin/$name" "$1"
+}
+
+# From the first of these packages that the distribution has.
+from_debian() {
+  local package
+  apt-cache show "${@: -1}" >/dev/null 2>&1 || apt-get update -qq
+  mkdir -p "$prefix/bin"
+  for package in "$@"; do
+    if (cd "$prefix" && apt-get download -qq "$package" 2>/dev/null); then
+      dpkg-deb --fsys-tarfile "$prefix"/*.deb | tar -xC "$prefix/bin" --strip-components=3 "./usr/bin/$name"
+      rm "$prefix"/*.deb
+      return
+    fi
+  done
+  echo "cannot download $name from any of the packages $*; run apt-get update and try again" >&2
+  return 1
+}
+
+rm -rf "$program" "$prefix"
+case $name in
+cargo-deny) from_conda cargo-deny=0.19.0 || from_crate cargo-deny@0.19.0 ;;
+mdbook) from_conda mdbook=0.5.2 || from_crate mdbook@0.5.2 ;;
+helm) from_conda kubernetes-helm=3.19.0 || from_go_module helm.sh/helm/v3/cmd/helm ;;
+kustomize) from_conda kustomize=5.8.1 || from_go_module sigs.k8s.io/kustomize/kustomize/v5 ;;
+shellcheck) from_conda shellcheck=0.11.0 || from_debian shellcheck ;;
+# A package of its own since Debian 13. Installing `prometheus` would start a server.
+promtool) from_debian promtool prometheus ;;
+*) echo "no source is known for $name" >&2 && exit 2 ;;
+esac
+ln -s "$name.d/bin/$name" "$program"
+# Packages keep the time of their build, and make would take the program for outdated.
+touch "$program"
