@@ -12,12 +12,15 @@ use serde_json::json;
 
 use crate::failure::{Failure, ensure};
 use crate::fixture::{Fixture, NAMESPACE, SYSTEM, note, service};
+use crate::speakers::{node_address, wait_for_full_membership};
 
 /// How long to wait for a new owner.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
-/// The bound on any outage. It is generous, since the machine may be loaded; the
-/// measured value is printed.
+/// The bound on any single outage. It is generous, since the machine may be loaded.
 pub(crate) const OUTAGE_BOUND: Duration = Duration::from_secs(5);
+/// The bound on the median outage of [`FAILOVERS`] failovers.
+const MEDIAN_BOUND: Duration = Duration::from_millis(500);
+const FAILOVERS: usize = 5;
 /// The bound on the outage of a graceful handover.
 pub(crate) const GRACEFUL_BOUND: Duration = Duration::from_secs(1);
 
@@ -75,30 +78,73 @@ impl<'a> SettledService<'a> {
         Ok(probe)
     }
 
-    /// Undoes the fault while probing, and waits until the cluster is ready: one owner
-    /// then, and still one owner at a second check.
+    /// Undoes the fault while probing, and waits until every node can take the IP again. Returns
+    /// the only owner. Needs no API server, whose view of a node lags anyway.
     fn restore(
         &self,
         fixture: &Fixture,
+        node_port: u16,
         repair: impl FnOnce(&Lab, u8) -> Result<(), Failure>,
-    ) -> Result<(), Failure> {
+    ) -> Result<u8, Failure> {
         let probe = self.probe();
         repair(self.lab, self.owner)?;
         let probe = probe?;
-        fixture.settle()?;
+        wait_for_full_membership(fixture)?;
+        wait_until_every_node_serves(fixture, node_port)?;
         let owner = observe::wait_for_one_owner(self.lab, self.ip, TIMEOUT)?;
-        let again = observe::owners(self.lab, self.ip)?;
-        let silence = probe.finish()?;
-        note(&format!(
-            "owner after the recovery: {}; {}",
-            plan::node_name(owner),
-            summary(&silence)
-        ));
-        ensure(again.len() == 1, || {
-            format!("first one owner, then nodes {again:?}")
-        })?;
-        bounded(&silence, OUTAGE_BOUND)
+        bounded(&probe.finish()?, OUTAGE_BOUND)?;
+        Ok(owner)
     }
+
+    /// Makes one owner after the other fail and return, and bounds the median outage.
+    fn survives(
+        mut self,
+        fixture: &Fixture,
+        node_port: u16,
+        fault: impl Fn(&Lab, u8) -> Result<(), Failure>,
+        repair: impl Fn(&Lab, u8) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        wait_until_every_node_serves(fixture, node_port)?;
+        let mut outages = Vec::new();
+        for _ in 0..FAILOVERS {
+            let silence = self.disturb(&fault)?;
+            bounded(&silence, OUTAGE_BOUND)?;
+            outages.push(silence.longest);
+            self.owner = self.restore(fixture, node_port, &repair)?;
+        }
+        self.still_has_one_owner()?;
+        outages.sort();
+        ensure(outages[FAILOVERS / 2] <= MEDIAN_BOUND, || {
+            format!("the median outage is longer than {MEDIAN_BOUND:?}: {outages:.0?}")
+        })
+    }
+
+    fn still_has_one_owner(&self) -> Result<(), Failure> {
+        let owners = observe::owners(self.lab, self.ip)?;
+        ensure(owners.len() == 1, || {
+            format!("first one owner, then nodes {owners:?}")
+        })
+    }
+}
+
+/// The node port of the Service `echo`.
+fn node_port(lab: &Lab) -> Result<u16, Failure> {
+    let path = "-ojsonpath={.spec.ports[?(@.port==80)].nodePort}";
+    let port = lab.kubectl(["-n", NAMESPACE, "get", "service", "echo", path])?;
+    Ok(port.parse()?)
+}
+
+/// With policy Local, a node port answers only if the node's own pod runs and kube-proxy knows it.
+fn wait_until_every_node_serves(fixture: &Fixture, node_port: u16) -> Result<(), Failure> {
+    (1..=fixture.lab.nodes()).try_for_each(|node| {
+        let url = format!("http://{}:{node_port}/", node_address(node)?);
+        fixture.wait(&format!("an answer from {url}"), || {
+            fixture
+                .lab
+                .client(["curl", "-fsS", "--max-time", "1", &url])?;
+            Ok(())
+        })
+    })
 }
 
 pub(crate) fn summary(silence: &Silence) -> String {
@@ -117,11 +163,16 @@ pub(crate) fn bounded(silence: &Silence, bound: Duration) -> Result<(), Failure>
 
 /// A failure injected and undone by the lab.
 fn survives(fixture: &Fixture, how: FailureMode) -> Result<(), Failure> {
-    let settled = SettledService::of(fixture)?;
-    let silence = settled.disturb(|lab, owner| Ok(lab.fail(owner, how)?));
-    let restored = settled.restore(fixture, |lab, owner| Ok(lab.heal(owner)?));
-    bounded(&silence?, OUTAGE_BOUND)?;
-    restored
+    let fault = |lab: &Lab, owner| Ok(lab.fail(owner, how)?);
+    SettledService::of(fixture)?.survives(fixture, node_port(&fixture.lab)?, fault, heal)
+}
+
+fn unplug(lab: &Lab, node: u8) -> Result<(), Failure> {
+    Ok(lab.fail(node, FailureMode::Link)?)
+}
+
+fn heal(lab: &Lab, node: u8) -> Result<(), Failure> {
+    Ok(lab.heal(node)?)
 }
 
 pub(crate) fn survives_power_loss(fixture: &Fixture) -> Result<(), Failure> {
@@ -136,8 +187,7 @@ pub(crate) fn survives_a_partition(fixture: &Fixture) -> Result<(), Failure> {
     survives(fixture, FailureMode::Partition)
 }
 
-/// kube-proxy may not know the Service on every node yet. Not bounded closely, as all outages here:
-/// the measured value is printed.
+/// kube-proxy may not know the Service on every node yet, so only the generous bound holds.
 pub(crate) fn survives_right_after_its_creation(fixture: &Fixture) -> Result<(), Failure> {
     fixture.settle()?;
     let mut new = service("new", "echo", "Local");
@@ -153,11 +203,11 @@ pub(crate) fn survives_right_after_its_creation(fixture: &Fixture) -> Result<(),
     let owner = nodes.find(|node| plan::node_name(*node) == by.node);
     let owner = owner.ok_or_else(|| Failure::new(format!("{by} is on no node")))?;
     let new = SettledService { lab, ip, owner };
-    let silence = new.disturb(|lab, owner| Ok(lab.fail(owner, FailureMode::Link)?));
-    let restored = new.restore(fixture, |lab, owner| Ok(lab.heal(owner)?));
+    bounded(&new.disturb(unplug)?, OUTAGE_BOUND)?;
+    new.restore(fixture, node_port(lab)?, heal)?;
+    new.still_has_one_owner()?;
     lab.kubectl(["-n", NAMESPACE, "delete", "service", "new"])?;
-    bounded(&silence?, OUTAGE_BOUND)?;
-    restored
+    Ok(())
 }
 
 /// The link set down with `ip link` only, independent of the lab's own code.
@@ -170,11 +220,12 @@ pub(crate) fn survives_a_port_down_on_the_bridge(fixture: &Fixture) -> Result<()
         ))?;
         Ok(())
     };
-    let settled = SettledService::of(fixture)?;
-    let silence = settled.disturb(|lab, owner| port(lab, owner, "down"));
-    let restored = settled.restore(fixture, |lab, owner| port(lab, owner, "up"));
-    bounded(&silence?, OUTAGE_BOUND)?;
-    restored
+    SettledService::of(fixture)?.survives(
+        fixture,
+        node_port(&fixture.lab)?,
+        |lab, owner| port(lab, owner, "down"),
+        |lab, owner| port(lab, owner, "up"),
+    )
 }
 
 /// A deleted pod receives SIGTERM, so the speaker can hand over before it exits.
@@ -196,16 +247,14 @@ pub(crate) fn hands_over_gracefully(fixture: &Fixture) -> Result<(), Failure> {
 
 pub(crate) fn works_without_the_api_server(fixture: &Fixture) -> Result<(), Failure> {
     let settled = SettledService::of(fixture)?;
+    let (lab, ip) = (settled.lab, settled.ip);
+    let node_port = node_port(lab)?;
     fixture.read_logs()?;
-    settled.lab.kill("api")?;
-    let silence = settled.disturb(|lab, owner| Ok(lab.fail(owner, FailureMode::Link)?));
-    let healed = settled.lab.heal(settled.owner);
-    let one = observe::wait_for_one_owner(settled.lab, settled.ip, TIMEOUT);
-    settled.lab.restart("api")?;
-    healed?;
-    one?;
+    lab.kill("api")?;
+    settled.survives(fixture, node_port, unplug, heal)?;
+    lab.restart("api")?;
     fixture.settle()?;
     fixture.ignore_denials_so_far()?;
-    observe::wait_for_answer(settled.lab, settled.ip)?;
-    bounded(&silence?, OUTAGE_BOUND)
+    observe::wait_for_answer(lab, ip)?;
+    Ok(())
 }

@@ -1,19 +1,17 @@
-//! The lab in which the claims are checked: started by the first claim, shared by all,
-//! removed at the end. Also helpers that all claims use.
+//! The lab in which the claims are checked, and helpers that all claims use.
 
 use std::collections::BTreeSet;
 use std::io::Write;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use ferrolb_lab::lab::{Lab, Options};
-use ferrolb_lab::{LabError, files, interrupt, plan, progress, tools, wait};
+use ferrolb_lab::{files, interrupt, plan, progress, tools, wait};
 use serde_json::{Value, json};
 
-use crate::failure::Failure;
-use crate::{Claim, logs};
+use crate::failure::{Failure, ensure};
+use crate::logs;
 
 /// The namespace of FerroLB.
 pub(crate) const SYSTEM: &str = "ferrolb-system";
@@ -22,39 +20,11 @@ pub(crate) const NAMESPACE: &str = "demo";
 /// How long the cluster may take to recover from a failure.
 const SETTLE: Duration = Duration::from_secs(90);
 
-static FIXTURE: OnceLock<Result<Fixture, Failure>> = OnceLock::new();
-
 /// The lab and what the claims have recorded so far.
 pub(crate) struct Fixture {
     pub(crate) lab: Lab,
-    interrupted: AtomicBool,
     bad_lines_found: Mutex<BTreeSet<String>>,
     ignored: Mutex<BTreeSet<String>>,
-}
-
-/// The fixture, started by the first call. If that fails, the first claim reports why.
-pub(crate) fn get() -> Result<&'static Fixture, Failure> {
-    let started = FIXTURE.get().is_some();
-    FIXTURE
-        .get_or_init(Fixture::up)
-        .as_ref()
-        .map_err(|failure| match started {
-            true => Failure::new("the lab did not start; see the first claim"),
-            false => failure.clone(),
-        })
-}
-
-/// Removes the lab, if any claim was checked. With `LAB_KEEP` set it stays up, for
-/// inspection with `cargo lab --dir`.
-pub(crate) fn down() -> Result<(), Failure> {
-    if FIXTURE.get().is_none() {
-        return Ok(());
-    }
-    if std::env::var_os("LAB_KEEP").is_some() {
-        note(&format!("the lab stays up: {}", directory().display()));
-        return Ok(());
-    }
-    Ok(Lab::open(&directory())?.down(&progress::Silent)?)
 }
 
 /// Prints a line for the user.
@@ -64,7 +34,7 @@ pub(crate) fn note(line: &str) {
 }
 
 /// The state directory of the suite's own lab.
-fn directory() -> PathBuf {
+pub(crate) fn directory() -> PathBuf {
     tools::checkout().join("target/lab-test")
 }
 
@@ -74,7 +44,8 @@ pub(crate) fn checkout(path: &str) -> String {
 }
 
 impl Fixture {
-    fn up() -> Result<Self, Failure> {
+    /// Starts a new lab with FerroLB, the workload and its Service `echo`.
+    pub(crate) fn up() -> Result<Self, Failure> {
         interrupt::watch()?;
         let lab = Lab::open(&directory())?;
         // A lab left up by an earlier run contains an older build.
@@ -82,7 +53,6 @@ impl Fixture {
         lab.up(&Options::default(), &progress::Stderr::new())?;
         let fixture = Self {
             lab,
-            interrupted: AtomicBool::new(false),
             bad_lines_found: Mutex::default(),
             ignored: Mutex::default(),
         };
@@ -99,21 +69,30 @@ impl Fixture {
         Ok(fixture)
     }
 
-    /// Checks a claim. After Ctrl-C the remaining claims fail at once, so that the lab is
-    /// removed soon.
-    pub(crate) fn check(&self, claim: Claim) -> Result<(), Failure> {
-        let interrupted = || Failure::new("interrupted");
-        if self.interrupted.load(Ordering::Relaxed) {
-            return Err(interrupted());
-        }
-        let result = claim(self);
-        if result
-            .as_ref()
-            .is_err_and(|failure| failure.to_string() == LabError::Interrupted.to_string())
-        {
-            self.interrupted.store(true, Ordering::Relaxed);
-        }
-        result
+    /// Removes what an earlier claim leaves in a healthy cluster: its Events, its configuration,
+    /// and what speakers and kubelets remember of its faults (a longer failure timeout, flap
+    /// damping, the back-off before a restart).
+    pub(crate) fn reset(&self) -> Result<(), Failure> {
+        self.apply(&configuration(""))?;
+        let speakers = "--selector=app.kubernetes.io/component=speaker";
+        self.lab
+            .kubectl(["-n", SYSTEM, "delete", "pods", speakers])?;
+        // One request: `kubectl delete --all` sends five a second.
+        let events = format!("/api/v1/namespaces/{NAMESPACE}/events");
+        self.lab.kubectl(["delete", "--raw", &events])?;
+        self.settle()?;
+        crate::speakers::wait_for_full_membership(self)
+    }
+
+    /// Checks that no Service of a claim is left to hold an address.
+    pub(crate) fn has_only_its_own_service(&self) -> Result<(), Failure> {
+        let which = "--field-selector=spec.type=LoadBalancer";
+        let found = self
+            .lab
+            .kubectl(["get", "services", "-A", which, "-oname"])?;
+        ensure(found.trim() == "service/echo", || {
+            format!("Services are left behind: {found}")
+        })
     }
 
     /// Applies an object.

@@ -7,12 +7,12 @@ use std::net::{SocketAddr, TcpStream};
 use std::time::{Duration, Instant};
 
 use ferrolb_lab::lab::Lab;
-use ferrolb_lab::plan::{self, Network};
 use ferrolb_lab::{netns, observe};
 
 use crate::failover::{GRACEFUL_BOUND, SettledService, bounded, summary};
 use crate::failure::{Failure, ensure};
 use crate::fixture::{Fixture, SYSTEM, note};
+use crate::speakers::{metric, node_address};
 
 /// Readiness is probed every second and fails after three.
 const DURATION: Duration = Duration::from_secs(15);
@@ -60,10 +60,6 @@ pub(crate) fn do_not_disturb_a_speaker(fixture: &Fixture) -> Result<(), Failure>
     bounded(&silence, GRACEFUL_BOUND)
 }
 
-fn node_address(node: u8) -> Result<std::net::Ipv4Addr, Failure> {
-    Ok(Network::Lan.v4(plan::node_host(node)).parse()?)
-}
-
 /// Opens connections with half a request as fast as one client can, and holds them.
 fn fill(address: SocketAddr) -> (usize, VecDeque<TcpStream>) {
     let (start, mut opened) = (Instant::now(), 0);
@@ -89,16 +85,6 @@ fn fill(address: SocketAddr) -> (usize, VecDeque<TcpStream>) {
 /// The resident bytes of the node's speaker, as it reports them to the client.
 fn memory(lab: &Lab, node: u8) -> Result<f64, Failure> {
     metric(lab, node, "process_resident_memory_bytes")
-}
-
-/// A metric of the node's speaker, as the client reads it; with its labels, if it has any.
-pub(crate) fn metric(lab: &Lab, node: u8, name: &str) -> Result<f64, Failure> {
-    let url = format!("http://{}:9617/metrics", node_address(node)?);
-    let metrics = lab.client(["curl", "-fsS", "--retry", "3", "--max-time", "5", &url])?;
-    let mut lines = metrics.lines().filter_map(|line| line.split_once(' '));
-    let found = lines.find(|(of, _)| *of == name);
-    let (_, value) = found.ok_or_else(|| Failure::new(format!("{url} has no {name}")))?;
-    Ok(value.parse()?)
 }
 
 /// Restarts and readiness of the node's speaker.

@@ -1,4 +1,4 @@
-//! Claims about FerroLB's logs: no denied permission and no panic.
+//! What FerroLB's logs must not show after any claim: a denied permission, or a panic.
 
 use crate::failure::{Failure, ensure};
 use crate::fixture::Fixture;

@@ -1,4 +1,4 @@
-//! A claim about a thousand Services that are created at once: `make bench-scale` in short.
+//! Claims about many Services that are created at once: `make bench-scale` in short.
 
 use std::net::Ipv4Addr;
 use std::thread;
@@ -12,46 +12,73 @@ use serde_json::{Value, json};
 use crate::failover::OUTAGE_BOUND;
 use crate::failure::{Failure, ensure};
 use crate::fixture::{Fixture, configuration, note};
-use crate::idle_connections::metric;
+use crate::speakers::metric;
 
 const NAMESPACE: &str = "many";
-const SERVICES: u32 = 1_000;
 /// Each kubectl creates so many.
 const SHARE: usize = 125;
 /// Every IP is asked for about once a second: two nodes may answer one question.
 const OVERLAP: Duration = Duration::from_secs(3);
+/// How long the addresses must stay on their nodes after the last one is announced.
+const STEADY: Duration = Duration::from_secs(10);
 
-/// The Services stay: the lab is removed soon.
+pub(crate) fn none_moves_between_healthy_nodes(fixture: &Fixture) -> Result<(), Failure> {
+    let watch = prepare(fixture, 100)?;
+    nothing_moves_while_they_are_created(fixture, &watch, 100)?;
+    remove(fixture)
+}
+
 pub(crate) fn each_has_one_owner(fixture: &Fixture) -> Result<(), Failure> {
-    fixture.settle()?;
+    let watch = prepare(fixture, 1_000)?;
+    nothing_moves_while_they_are_created(fixture, &watch, 1_000)?;
+    others_take_over(fixture, &watch)?;
+    remove(fixture)
+}
+
+/// Adds the pool and the namespace, and starts to request the IPs of so many Services.
+fn prepare(fixture: &Fixture, services: u32) -> Result<Watch, Failure> {
     let pool = "- name: many\n  addresses: [10.200.0.0/21]\n";
     fixture.apply(&configuration(pool))?;
     fixture.lab.kubectl(["create", "namespace", NAMESPACE])?;
-    let watch = Watch::start(&fixture.lab, (0..SERVICES).map(ip).collect())?;
-    nothing_moves_while_they_are_created(fixture, &watch)?;
-    others_take_over(fixture, &watch)
+    Ok(Watch::start(&fixture.lab, (0..services).map(ip).collect())?)
 }
 
-/// Unless a speaker did not run for too long.
-fn nothing_moves_while_they_are_created(fixture: &Fixture, watch: &Watch) -> Result<(), Failure> {
+fn remove(fixture: &Fixture) -> Result<(), Failure> {
+    let delete = ["delete", "namespace", NAMESPACE, "--timeout=300s"];
+    fixture.lab.kubectl(delete)?;
+    Ok(())
+}
+
+fn nothing_moves_while_they_are_created(
+    fixture: &Fixture,
+    watch: &Watch,
+    services: u32,
+) -> Result<(), Failure> {
     let lab = &fixture.lab;
-    let before = (failovers(lab)?, stalls(lab)?);
+    let before = failovers(lab)?;
     let start = Instant::now();
-    create(lab)?;
+    create(lab, services)?;
     let created = start.elapsed();
-    fixture.wait("one owner of each IP", || {
-        watch.owners().map_err(Failure::new)
-    })?;
+    let owners = || {
+        fixture.wait("one owner of each IP", || {
+            watch.owners().map_err(Failure::new)
+        })
+    };
+    let first = owners()?;
     let settled = start.elapsed();
-    let (taken, stalls) = (failovers(lab)? - before.0, stalls(lab)? - before.1);
+    // Nothing may happen, so there is no condition to wait for.
+    thread::sleep(STEADY);
+    let stayed = owners()? == first;
+    let taken = failovers(lab)? - before;
     let (_, overlap) = watch.take_worst();
     note(&format!(
-        "{SERVICES} Services created in {created:.1?}, settled after {settled:.1?}: {taken} \
-         failovers, {stalls} stalls, two owners for {overlap:.1?}"
+        "{services} Services created in {created:.1?}, settled after {settled:.1?}: {taken} \
+         failovers, two owners for {overlap:.1?}"
     ));
-    ensure(taken < 0.5 || stalls > 0.5, || {
+    ensure(taken < 0.5, || {
         format!("{taken} IPs were taken from live owners")
     })?;
+    ensure(stayed, || "IPs moved between healthy nodes".to_owned())?;
     ensure(overlap <= OVERLAP, || {
         format!("two nodes answered for an IP for {overlap:.1?}")
     })
@@ -83,20 +110,13 @@ fn others_take_over(fixture: &Fixture, watch: &Watch) -> Result<(), Failure> {
 }
 
 fn failovers(lab: &Lab) -> Result<f64, Failure> {
-    sum(lab, "ferrolb_speaker_takeovers_total{cause=\"failover\"}")
-}
-
-fn stalls(lab: &Lab) -> Result<f64, Failure> {
-    sum(lab, "ferrolb_speaker_stalls_total")
-}
-
-fn sum(lab: &Lab, name: &str) -> Result<f64, Failure> {
+    let name = "ferrolb_speaker_takeovers_total{cause=\"failover\"}";
     (1..=lab.nodes()).map(|node| metric(lab, node, name)).sum()
 }
 
 /// Creates the Services over several connections.
-fn create(lab: &Lab) -> Result<(), Failure> {
-    let numbers: Vec<u32> = (0..SERVICES).collect();
+fn create(lab: &Lab, services: u32) -> Result<(), Failure> {
+    let numbers: Vec<u32> = (0..services).collect();
     thread::scope(|scope| {
         let shares = numbers.chunks(SHARE).map(|numbers| {
             let objects = numbers.iter().flat_map(|it| [service(*it), slice(*it)]);

@@ -19,36 +19,17 @@ const CONNECTIONS: usize = 20;
 /// How often one speaker is killed. The kubelet starts it later each time.
 const KILLS: usize = 3;
 const RESTART: Duration = Duration::from_secs(180);
-/// On an overloaded machine a speaker may be so late that it counts as failed, and its IPs move
-/// for that reason. Then the attempt shows nothing about restarts, which would move them always.
-const ATTEMPTS: usize = 3;
-
-fn in_one_of_several_attempts(attempt: impl Fn() -> Result<(), Failure>) -> Result<(), Failure> {
-    let mut outcome = attempt();
-    for _ in 1..ATTEMPTS {
-        if let Err(failure) = outcome {
-            note(&format!("again, because {failure}"));
-            outcome = attempt();
-        }
-    }
-    outcome
-}
 
 pub(crate) fn a_killed_speaker_breaks_no_connection(fixture: &Fixture) -> Result<(), Failure> {
-    in_one_of_several_attempts(|| {
-        undisturbed(fixture, |settled| {
-            settled.lab.kill(&format!("speaker-{}", settled.owner))?;
-            Ok(())
-        })
+    undisturbed(fixture, |settled| {
+        replaced(settled.lab, &format!("speaker-{}", settled.owner))
     })
 }
 
 pub(crate) fn repeated_kills_break_no_connection(fixture: &Fixture) -> Result<(), Failure> {
-    in_one_of_several_attempts(|| {
-        undisturbed(fixture, |settled| {
-            let speaker = format!("speaker-{}", settled.owner);
-            (0..KILLS).try_for_each(|_| replaced(settled.lab, &speaker))
-        })
+    undisturbed(fixture, |settled| {
+        let speaker = format!("speaker-{}", settled.owner);
+        (0..KILLS).try_for_each(|_| replaced(settled.lab, &speaker))
     })
 }
 
@@ -70,10 +51,14 @@ fn wait_for_next(lab: &Lab, speaker: &str, before: &[i32]) -> Result<(), Failure
     Ok(())
 }
 
-pub(crate) fn a_rollout_breaks_no_connection(fixture: &Fixture) -> Result<(), Failure> {
-    in_one_of_several_attempts(|| {
-        fixture.read_logs()?;
-        undisturbed(fixture, |settled| roll_out(settled.lab))
+/// The second rollout replaces speakers that have inherited their claims.
+pub(crate) fn two_rollouts_break_no_connection(fixture: &Fixture) -> Result<(), Failure> {
+    undisturbed(fixture, |settled| {
+        (0..2).try_for_each(|_| {
+            fixture.read_logs()?;
+            roll_out(settled.lab)?;
+            fixture.settle()
+        })
     })
 }
 
@@ -86,18 +71,16 @@ fn roll_out(lab: &Lab) -> Result<(), Failure> {
 pub(crate) fn a_rollout_beside_a_dead_node_breaks_no_connection(
     fixture: &Fixture,
 ) -> Result<(), Failure> {
-    in_one_of_several_attempts(|| {
-        let settled = SettledService::of(fixture)?;
-        fixture.read_logs()?;
-        let dead = settled.owner % settled.lab.nodes() + 1;
-        let result = settled.lab.fail(dead, FailureMode::Power);
-        let result = result
-            .map_err(Failure::from)
-            .and_then(|()| rolled_out_beside(fixture, &settled, dead));
-        settled.lab.heal(dead)?;
-        fixture.settle()?;
-        result
-    })
+    let settled = SettledService::of(fixture)?;
+    fixture.read_logs()?;
+    let dead = settled.owner % settled.lab.nodes() + 1;
+    let result = settled.lab.fail(dead, FailureMode::Power);
+    let result = result
+        .map_err(Failure::from)
+        .and_then(|()| rolled_out_beside(fixture, &settled, dead));
+    settled.lab.heal(dead)?;
+    fixture.settle()?;
+    result
 }
 
 /// Replaces the speakers of all nodes but the dead one.
@@ -142,13 +125,6 @@ fn rolled_out_beside(
 
 /// Each speaker goes on with what the one before it has kept.
 pub(crate) fn all_answer_again_without_the_api_server(fixture: &Fixture) -> Result<(), Failure> {
-    in_one_of_several_attempts(|| killed_without_the_api_server(fixture))
-}
-
-fn killed_without_the_api_server(fixture: &Fixture) -> Result<(), Failure> {
-    // The kubelet waits before it restarts a container that was killed before, but not in new pods.
-    fixture.read_logs()?;
-    roll_out(&fixture.lab)?;
     let settled = SettledService::of(fixture)?;
     fixture.read_logs()?;
     let probe = settled.probe()?;

@@ -1,0 +1,218 @@
+//! The list of all claims, by the make target that checks them.
+
+use crate::failure::Failure;
+use crate::fixture::Fixture;
+use crate::{
+    advertisements, announced, chaos, controller, dropped_hellos, failover, foreign_hosts, helm,
+    idle_connections, install, many, migration, priority, reasons, restarts, service, without_ipv6,
+};
+
+/// A claim about a cluster with FerroLB.
+#[derive(Clone, Copy)]
+pub(crate) struct Claim {
+    pub(crate) name: &'static str,
+    pub(crate) check: Check,
+    pub(crate) repeat: Repeat,
+}
+
+type Check = fn(&Fixture) -> Result<(), Failure>;
+
+/// Whether a claim is checked again after it has failed.
+#[derive(Clone, Copy)]
+pub(crate) enum Repeat {
+    Never,
+    /// For claims that no address moves. Peers rightly take the addresses of a speaker that got
+    /// no CPU time, so a run in which `ferrolb_speaker_stalls_total` rose proves nothing.
+    AfterStall,
+}
+
+const fn once(name: &'static str, check: Check) -> Claim {
+    Claim {
+        name,
+        check,
+        repeat: Repeat::Never,
+    }
+}
+
+const fn unless_stalled(name: &'static str, check: Check) -> Claim {
+    Claim {
+        name,
+        check,
+        repeat: Repeat::AfterStall,
+    }
+}
+
+/// Each group with the prefix of its test names, by which the Makefile selects the group.
+pub(crate) const GROUPS: [(&str, &[Claim]); 3] =
+    [("short", SHORT), ("long", LONG), ("migration", MIGRATION)];
+
+/// `make lab`, a step of `make test`.
+const SHORT: &[Claim] = &[
+    once(
+        "a_plain_service_gets_an_ip_and_answers",
+        service::gets_an_ip_and_answers,
+    ),
+    once(
+        "only_the_owner_answers_arping",
+        service::only_the_owner_answers,
+    ),
+    once(
+        "survives_a_link_that_goes_down",
+        failover::survives_a_port_down_on_the_bridge,
+    ),
+    once("survives_a_frozen_node", failover::survives_a_frozen_node),
+    unless_stalled(
+        "a_killed_speaker_breaks_no_connection",
+        restarts::a_killed_speaker_breaks_no_connection,
+    ),
+    unless_stalled(
+        "two_rollouts_of_all_speakers_break_no_connection",
+        restarts::two_rollouts_break_no_connection,
+    ),
+    once(
+        "a_stopped_speaker_hands_over_gracefully",
+        failover::hands_over_gracefully,
+    ),
+    once(
+        "fails_over_while_the_api_server_is_down",
+        failover::works_without_the_api_server,
+    ),
+    once(
+        "the_documented_installation_leads_to_a_service_that_answers",
+        install::the_page_leads_to_a_service_that_answers,
+    ),
+    unless_stalled(
+        "no_address_moves_while_a_hundred_services_are_created",
+        many::none_moves_between_healthy_nodes,
+    ),
+];
+
+/// `make lab-long`.
+const LONG: &[Claim] = &[
+    once(
+        "an_external_ip_is_on_no_interface",
+        service::is_on_no_interface,
+    ),
+    once(
+        "a_service_without_ready_endpoints_is_not_announced",
+        service::without_endpoints_it_is_not_announced,
+    ),
+    once(
+        "an_ip_outside_all_pools_is_not_announced",
+        advertisements::ignores_ips_outside_all_pools,
+    ),
+    once(
+        "an_address_in_use_on_the_lan_is_replaced",
+        foreign_hosts::an_address_in_use_is_replaced,
+    ),
+    once(
+        "an_address_in_use_that_was_requested_is_reported",
+        foreign_hosts::an_address_in_use_that_was_requested_is_reported,
+    ),
+    once(
+        "a_node_selector_moves_the_ip_to_the_selected_node",
+        advertisements::moves_to_the_selected_node,
+    ),
+    once(
+        "a_preferred_node_gets_the_ip",
+        advertisements::moves_to_the_preferred_node,
+    ),
+    once(
+        "a_drain_taint_moves_the_ip_without_loss",
+        advertisements::moves_without_loss_when_drained,
+    ),
+    once(
+        "a_deleted_node_hands_over_its_ip",
+        advertisements::moves_when_the_node_is_deleted,
+    ),
+    once(
+        "statuses_and_events_name_the_owner",
+        advertisements::statuses_and_events_name_the_owner,
+    ),
+    once(
+        "an_interface_pattern_limits_announcements",
+        advertisements::announces_only_on_the_selected_interfaces,
+    ),
+    once(
+        "idle_connections_do_not_disturb_a_speaker",
+        idle_connections::do_not_disturb_a_speaker,
+    ),
+    once(
+        "a_service_survives_a_failure_right_after_its_creation",
+        failover::survives_right_after_its_creation,
+    ),
+    once(
+        "survives_a_node_that_loses_power",
+        failover::survives_power_loss,
+    ),
+    once(
+        "survives_a_partitioned_node_with_carrier",
+        failover::survives_a_partition,
+    ),
+    once(
+        "where_the_processor_is_scarce_engine_and_responder_come_first",
+        priority::engine_and_responder_come_first,
+    ),
+    unless_stalled(
+        "a_speaker_that_is_killed_again_and_again_breaks_no_connection",
+        restarts::repeated_kills_break_no_connection,
+    ),
+    unless_stalled(
+        "a_rollout_beside_a_dead_node_replaces_all_other_speakers_and_breaks_no_connection",
+        restarts::a_rollout_beside_a_dead_node_breaks_no_connection,
+    ),
+    unless_stalled(
+        "killed_speakers_answer_again_while_the_api_server_is_down",
+        restarts::all_answer_again_without_the_api_server,
+    ),
+    once(
+        "controller_and_speakers_work_on_a_kernel_without_ipv6",
+        without_ipv6::controller_and_speakers_work,
+    ),
+    once(
+        "a_service_names_its_owner_before_and_after_a_move",
+        announced::a_service_names_its_owner_before_and_after_a_move,
+    ),
+    once(
+        "excluded_nodes_are_named_as_the_reason",
+        reasons::excluded_nodes_are_named,
+    ),
+    once(
+        "a_service_without_endpoints_has_that_reason",
+        reasons::a_service_without_endpoints_has_that_reason,
+    ),
+    once(
+        "announced_is_unknown_when_the_only_node_has_failed",
+        announced::announced_is_unknown_when_the_only_node_has_failed,
+    ),
+    once(
+        "state_shows_the_members_whose_hellos_are_dropped",
+        dropped_hellos::are_shown_while_it_lasts,
+    ),
+    once(
+        "a_node_that_shuts_down_hands_over_first",
+        chaos::a_node_that_shuts_down_hands_over_first,
+    ),
+    once(
+        "seeded_faults_break_no_promise",
+        chaos::seeded_faults_break_no_promise,
+    ),
+    once(
+        "fifty_services_keep_their_addresses_while_the_controller_is_killed",
+        controller::fifty_services_keep_their_addresses,
+    ),
+    once(
+        "a_helm_release_is_upgraded_under_traffic_and_leaves_nothing",
+        helm::a_release_is_upgraded_under_traffic_and_leaves_nothing,
+    ),
+    unless_stalled(
+        "of_a_thousand_services_each_has_one_owner_also_when_a_node_fails",
+        many::each_has_one_owner,
+    ),
+];
+
+/// `make migration`, which compiles MetalLB.
+const MIGRATION: &[Claim] = &[once(
+    "the_documented_migration_from_metallb_keeps_every_address",
+    migration::every_service_keeps_its_address,
+)];

@@ -1,0 +1,100 @@
+//! Gives each claim a lab in the same state, so that the order of the claims does not matter,
+//! and decides whether a failed claim is repeated.
+
+use std::sync::{Mutex, PoisonError};
+use std::time::Instant;
+
+use ferrolb_lab::lab::Lab;
+use ferrolb_lab::{interrupt, progress};
+
+use crate::claims::{Claim, Repeat};
+use crate::failure::Failure;
+use crate::fixture::{Fixture, directory, note};
+use crate::{logs, speakers};
+
+/// How often a claim is repeated at most. Each repetition needs a stall of its own.
+const MAX_REPEATS: usize = 2;
+
+static STATE: Mutex<State> = Mutex::new(State::NotStarted);
+
+/// The suite's lab between two claims.
+enum State {
+    NotStarted,
+    /// The last claim passed, so a reset is enough.
+    Reusable(Fixture),
+    /// The last claim failed and may have left a fault behind; the next claim gets a new lab.
+    Spoiled,
+    /// The remaining claims fail at once, for this reason.
+    Unavailable(&'static str),
+}
+
+/// Checks a claim, and prints how long that took.
+pub(crate) fn check(claim: Claim) -> Result<(), Failure> {
+    let mut state = STATE.lock().unwrap_or_else(PoisonError::into_inner);
+    let start = Instant::now();
+    let mut repeats = 0;
+    loop {
+        let fixture = state.take_fixture()?;
+        let run = || (claim.check)(&fixture).and_then(|()| left_in_order(&fixture));
+        let (result, stalled) = match claim.repeat {
+            Repeat::Never => (run(), false),
+            Repeat::AfterStall => speakers::watch_for_stalls(&fixture.lab, run),
+        };
+        match result {
+            Ok(()) => {
+                *state = State::Reusable(fixture);
+                note(&format!("{} s", start.elapsed().as_secs()));
+                return Ok(());
+            }
+            Err(failure) if stalled && repeats < MAX_REPEATS => {
+                note(&format!("repeating, since a speaker stalled: {failure}"));
+                repeats += 1;
+            }
+            Err(failure) => {
+                if is_kept() {
+                    *state = State::Unavailable("LAB_KEEP keeps the lab of the first failure");
+                }
+                return Err(failure);
+            }
+        }
+    }
+}
+
+/// What must hold after every claim.
+fn left_in_order(fixture: &Fixture) -> Result<(), Failure> {
+    logs::are_clean(fixture)?;
+    fixture.has_only_its_own_service()
+}
+
+impl State {
+    /// A lab for the next claim. The state is `Spoiled` until that claim has passed.
+    fn take_fixture(&mut self) -> Result<Fixture, Failure> {
+        interrupt::check()?;
+        match std::mem::replace(self, Self::Spoiled) {
+            Self::Reusable(fixture) => fixture.reset().map(|()| fixture),
+            Self::NotStarted | Self::Spoiled => Fixture::up().inspect_err(|_| {
+                *self = Self::Unavailable("the lab did not start; see the first failure");
+            }),
+            Self::Unavailable(reason) => {
+                *self = Self::Unavailable(reason);
+                Err(Failure::new(reason))
+            }
+        }
+    }
+}
+
+/// With `LAB_KEEP` set the lab stays up, for inspection with `cargo lab --dir`.
+fn is_kept() -> bool {
+    std::env::var_os("LAB_KEEP").is_some()
+}
+
+/// Removes the lab, if any claim was checked.
+pub(crate) fn finish() -> Result<(), Failure> {
+    let state = STATE.lock().unwrap_or_else(PoisonError::into_inner);
+    match *state {
+        State::NotStarted => {}
+        _ if is_kept() => note(&format!("the lab stays up: {}", directory().display())),
+        _ => Lab::open(&directory())?.down(&progress::Silent)?,
+    }
+    Ok(())
+}
