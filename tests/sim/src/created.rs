@@ -9,6 +9,7 @@ use rand_xorshift::XorShiftRng;
 use crate::fault::Fault;
 use crate::host::Freeze;
 use crate::net::RARE;
+use crate::one_owner::ONE;
 use crate::replay::{ensure, on_seeds, within};
 use crate::scene;
 use crate::world::World;
@@ -52,7 +53,8 @@ fn a_new_ip_has_one_owner_however_late_a_node_learns_of_it() {
         create(&mut world, &mut rng);
         world.run(Duration::from_secs(2));
         ensure(&world, world.each_has_owners(1), "an IP has no owner")?;
-        within(&world, RARE, Duration::MAX)
+        let none = Duration::from_millis(LATEST) + scene::INITIAL_PROBE + ONE;
+        within(&world, RARE, none)
     });
 }
 

@@ -42,7 +42,7 @@ fn play_random(kinds: &[Kind], loss: f64, limits: Limits, seed: u64) -> Result<(
 fn one_node_answers_one_detection_time_after_the_last_disturbance() {
     let limits = Limits {
         two: ONE,
-        none: Duration::MAX,
+        none: ONE * 3,
     };
     on_seeds(30, |seed| play_random(&Kind::ALL, 0.0, limits, seed));
 }
@@ -51,7 +51,7 @@ fn one_node_answers_one_detection_time_after_the_last_disturbance() {
 fn on_a_lossy_network_too() {
     let limits = Limits {
         two: ONE,
-        none: Duration::MAX,
+        none: ONE * 3,
     };
     on_seeds(10, |seed| play_random(&Kind::ALL, 0.02, limits, seed));
 }
@@ -82,7 +82,7 @@ fn a_planned_move_leaves_no_gap_and_overlaps_for_one_exchange_of_gossip() {
     let kinds = [Kind::Drain, Kind::Ineligible, Kind::Prefer];
     let limits = Limits {
         two: GOSSIP,
-        none: Duration::MAX,
+        none: Duration::ZERO,
     };
     on_seeds(10, |seed| play_random(&kinds, 0.0, limits, seed));
 }

@@ -206,7 +206,7 @@ fn a_link_whose_loss_was_reported_late_makes_no_second_owner_when_it_returns() {
         world.run(Duration::from_millis(400));
         port_opens_after(&mut world, victim, Duration::from_millis(900))?;
         world.run(ONE);
-        within(&world, Duration::ZERO, Duration::MAX)
+        within(&world, Duration::ZERO, ONE)
     });
 }
 
