@@ -5,6 +5,11 @@ cd "$(dirname "$0")/../.."
 
 CLUSTER=ferrolb
 CLIENT=ferrolb-client
+# `test` repeats each failure so often, and fails if the median outage is longer than the limit.
+TRIALS=5
+LIMIT_MS=500
+# A node that the engine stops keeps its network for a while, and keeps its IPs for so long.
+STOP_LIMIT_MS=1000
 ENGINE=${ENGINE:-$(command -v docker >/dev/null && echo docker || echo podman)}
 if [ "$(basename "$ENGINE")" = podman ]; then export KIND_EXPERIMENTAL_PROVIDER=podman; fi
 
@@ -88,8 +93,8 @@ reconnect() {
   "$ENGINE" restart -t 0 "$1"
 }
 
-# Makes the owner fail by one command, and repairs it by another.
-row() {
+# Makes the owner fail by one command, and repairs it by another. Adds the outage to `silences`.
+trial() {
   local name=$1 fail=$2 repair=$3 ip owner successor silence
   # A container that stops keeps its network until the disk has caught up, for seconds after a build.
   "$ENGINE" exec "$CLIENT" timeout 30 sync || true
@@ -99,6 +104,7 @@ row() {
   silence=$({ trap echo EXIT && sleep 2 && eval "$fail" >/dev/null && sleep 5; } | probe "$ip")
   successor=$(answering "$ip" || true)
   printf '%-36s %-18s %-18s %6s ms\n' "$name" "$owner" "${successor:-nobody}" "$silence"
+  silences+=("$silence")
   if [ -z "$successor" ] || [ "$successor" = "$owner" ]; then
     explain "$owner" >&2 || true
     eval "$repair" >/dev/null
@@ -106,6 +112,17 @@ row() {
   fi
   eval "$repair" >/dev/null
   until_true 180 "$owner to be ready" ready
+}
+
+# The trials of one kind of failure. Sets `too_slow` if their median is over the limit.
+row() {
+  local limit=${4:-$LIMIT_MS} silences=() median
+  while [ "${#silences[@]}" -lt "$TRIALS" ]; do trial "$@"; done
+  median=$(printf '%s\n' "${silences[@]}" | sort -n | sed -n "$((TRIALS / 2 + 1))p")
+  printf '%-74s %6s ms\n' "  median" "$median"
+  if [ "$median" -gt "$limit" ]; then
+    too_slow+="the median outage is $median ms when the node $1; the limit is $limit ms"$'\n'
+  fi
 }
 
 probe() { "$ENGINE" exec -i "$CLIENT" bash -c "$(cat deploy/kind/probe.sh)" probe "$1"; }
@@ -139,15 +156,18 @@ ready() {
 }
 
 failures() {
+  local too_slow=""
   until_true 60 "all nodes to be ready" ready
   printf '%-36s %-18s %-18s %s\n' "the announcing node" "owner" "then" "longest silence"
   # Without `-t 0`, the node would have time to shut down.
   # shellcheck disable=SC2016 # The owner is known when the command runs.
   {
-    row "is frozen (pause)" '"$ENGINE" pause "$owner"' '"$ENGINE" unpause "$owner"'
     row "loses its link (network disconnect)" '"$ENGINE" network disconnect kind "$owner"' 'reconnect "$owner"'
-    row "loses its power (stop)" '"$ENGINE" stop -t 0 "$owner"' '"$ENGINE" start "$owner"'
+    row "loses its power (stop)" '"$ENGINE" stop -t 0 "$owner"' '"$ENGINE" start "$owner"' "$STOP_LIMIT_MS"
+    # Last: a speaker that was frozen twice asks for a longer failure timeout for some minutes.
+    row "is frozen (pause)" '"$ENGINE" pause "$owner"' '"$ENGINE" unpause "$owner"'
   }
+  [ -z "$too_slow" ] || { printf %s "$too_slow" >&2 && exit 1; }
 }
 
 down() {
