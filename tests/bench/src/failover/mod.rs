@@ -1,8 +1,9 @@
 //! `make bench-failover`: a client sends a request every 2 ms while the owner of its
 //! Service's IP fails in various ways; the table shows the interruptions, compared
-//! with keepalived on the same LAN.
+//! with keepalived and MetalLB on the same LAN.
 
 mod keepalived;
+mod metallb;
 mod results;
 mod rows;
 mod setup;
@@ -16,13 +17,14 @@ use ferrolb_lab::{interrupt, tools};
 
 use self::results::Results;
 use self::rows::{Row, Setup};
+use self::setup::Left;
 use crate::say;
 use crate::testbed::Testbed;
 
 /// What to measure.
 #[derive(Debug, clap::Args)]
 pub(crate) struct FailoverArgs {
-    /// Trials per row; rollouts and keepalived get a tenth of them.
+    /// Trials per row; rollouts, keepalived and MetalLB get a tenth of them.
     #[arg(long, default_value_t = 50)]
     trials: u32,
     /// Rows to measure, separated by commas [default: all].
@@ -80,15 +82,14 @@ fn attempts(
     trials: u32,
     results: &mut Results,
 ) -> Result<()> {
-    if slot
-        .as_ref()
-        .is_none_or(|testbed| testbed.nodes() != row.nodes())
-    {
+    let options = row.lab();
+    let fits = |testbed: &Testbed| testbed.lab.options().is_ok_and(|it| it == options);
+    if !slot.as_ref().is_some_and(fits) {
         *slot = None;
     }
     let testbed = match slot {
         Some(testbed) => testbed,
-        None => slot.insert(Testbed::up(row.nodes())?),
+        None => slot.insert(Testbed::up_with(&options)?),
     };
     say::note(row.label());
     let prepared = setup::enter(testbed, row)?;
@@ -104,7 +105,10 @@ fn attempts(
         }
         std::thread::sleep(row.gap().saturating_sub(started.elapsed()));
     }
-    setup::leave(prepared, row)
+    if setup::leave(prepared, row)? == Left::Spent {
+        *slot = None;
+    }
+    Ok(())
 }
 
 fn log_failure(row: Row, error: &anyhow::Error) {

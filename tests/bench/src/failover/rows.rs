@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use clap::ValueEnum;
+use ferrolb_lab::lab::{self, Options};
 use ferrolb_speaker::layer2::election::Timing;
 
 /// What is measured.
@@ -38,6 +39,8 @@ pub(crate) enum Row {
     Keepalived,
     /// keepalived, advertising every tenth of a second: the owner's link is lost.
     KeepalivedFast,
+    /// MetalLB in layer 2 mode: the owner's link is lost.
+    Metallb,
     /// The owner's link is lost, ten nodes.
     Link10,
     /// The owner's machine is frozen, ten nodes.
@@ -74,6 +77,8 @@ pub(crate) enum Setup {
     WithoutApi,
     /// keepalived instead, with this advertisement interval in milliseconds.
     Keepalived(u32),
+    /// MetalLB instead.
+    Metallb,
 }
 
 impl Row {
@@ -95,16 +100,24 @@ impl Row {
             Self::Port => "LAN port dead, gossip elsewhere",
             Self::Keepalived => "keepalived 1 s, link lost",
             Self::KeepalivedFast => "keepalived 0.1 s, link lost",
+            Self::Metallb => "MetalLB, link lost",
             Self::Link10 => "link lost, 10 nodes",
             Self::Freeze10 => "machine frozen, 10 nodes",
         }
     }
 
-    /// The size of the lab.
-    pub(crate) fn nodes(self) -> u8 {
+    /// The lab that the row needs.
+    pub(crate) fn lab(self) -> Options {
+        let usual = Options::default();
         match self {
-            Self::Link10 | Self::Freeze10 => 10,
-            _ => 3,
+            Self::Link10 | Self::Freeze10 => Options { nodes: 10, ..usual },
+            // With the lab's usual timing a node is NotReady after 6 s, which would move the
+            // address sooner than in a real cluster.
+            Self::Metallb => Options {
+                timing: lab::Timing::Default,
+                ..usual
+            },
+            _ => usual,
         }
     }
 
@@ -118,6 +131,7 @@ impl Row {
             Self::Api => Setup::WithoutApi,
             Self::Keepalived => Setup::Keepalived(1000),
             Self::KeepalivedFast => Setup::Keepalived(100),
+            Self::Metallb => Setup::Metallb,
             _ => Setup::Default,
         }
     }
@@ -146,10 +160,12 @@ impl Row {
     }
 
     /// The number of trials, of `requested` ones: a rollout takes as long as ten
-    /// failovers, and keepalived varies little.
+    /// failovers, so does one failover of MetalLB, and keepalived varies little.
     pub(crate) fn trials(self, requested: u32) -> u32 {
         match self {
-            Self::Roll | Self::Keepalived | Self::KeepalivedFast => requested.div_ceil(10),
+            Self::Roll | Self::Keepalived | Self::KeepalivedFast | Self::Metallb => {
+                requested.div_ceil(10)
+            }
             _ => requested,
         }
     }

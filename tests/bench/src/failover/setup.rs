@@ -8,8 +8,9 @@ use ferrolb_lab::{files, tools};
 use serde_json::{Value, json};
 
 use super::keepalived::{self, Keepalived};
+use super::metallb;
 use super::rows::{Row, Setup};
-use super::trial::Environment;
+use super::trial::{Announcer, Environment};
 use crate::testbed::{SYSTEM, Testbed};
 use crate::wire::stranger::{Flood, Kind, Stranger};
 
@@ -31,14 +32,22 @@ pub(super) struct Prepared<'a> {
 
 /// Sets up.
 pub(super) fn enter(testbed: &Testbed, row: Row) -> Result<Prepared<'_>> {
-    let mut keepalived = None;
+    let (mut keepalived, mut announcer) = (None, Announcer::Ferrolb);
     match row.setup() {
         Setup::Default | Setup::Flood => {}
         Setup::Fast => profile(testbed, "FERROLB_PROFILE=fast")?,
         Setup::SecondNic => plug(testbed)?,
         Setup::SecondNetwork => second_network(testbed)?,
         Setup::WithoutApi => testbed.lab.kill("api")?,
-        Setup::Keepalived(every) => keepalived = Some(Keepalived::start(testbed, every)?),
+        Setup::Keepalived(every) => {
+            keepalived = Some(Keepalived::start(testbed, every)?);
+            announcer = Announcer::Keepalived;
+        }
+        Setup::Metallb => {
+            announcer = Announcer::Metallb {
+                elected: metallb::install(testbed)?,
+            }
+        }
     }
     let ip: IpAddr = match row {
         Row::Keepalived | Row::KeepalivedFast => keepalived::IP.into(),
@@ -53,7 +62,7 @@ pub(super) fn enter(testbed: &Testbed, row: Row) -> Result<Prepared<'_>> {
         testbed,
         target: SocketAddr::new(ip, UDP),
         watcher,
-        speakers: keepalived.is_none(),
+        announcer,
     };
     let client = testbed.lab.client_namespace();
     let floods = row.setup() == Setup::Flood;
@@ -65,23 +74,33 @@ pub(super) fn enter(testbed: &Testbed, row: Row) -> Result<Prepared<'_>> {
     })
 }
 
-/// Restores the defaults.
-pub(super) fn leave(prepared: Prepared<'_>, row: Row) -> Result<()> {
+/// What a row leaves of the testbed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Left {
+    Restored,
+    /// FerroLB is gone; the next row needs a new testbed.
+    Spent,
+}
+
+/// Restores the defaults, where that is quicker than a new testbed.
+pub(super) fn leave(prepared: Prepared<'_>, row: Row) -> Result<Left> {
     let testbed = prepared.environment.testbed;
     drop(prepared.keepalived);
     if let Some(stranger) = prepared.stranger {
         stranger.stop();
     }
     match row.setup() {
-        Setup::Default | Setup::Flood | Setup::Keepalived(_) => Ok(()),
-        Setup::Fast => profile(testbed, "FERROLB_PROFILE-"),
-        Setup::SecondNic => unplug(testbed),
-        Setup::SecondNetwork => one_network(testbed),
+        Setup::Default | Setup::Flood | Setup::Keepalived(_) => {}
+        Setup::Fast => profile(testbed, "FERROLB_PROFILE-")?,
+        Setup::SecondNic => unplug(testbed)?,
+        Setup::SecondNetwork => one_network(testbed)?,
         Setup::WithoutApi => {
             testbed.lab.restart("api")?;
-            testbed.wait_until_ready()
+            testbed.wait_until_ready()?;
         }
+        Setup::Metallb => return Ok(Left::Spent),
     }
+    Ok(Left::Restored)
 }
 
 /// What the stranger sends: the Service's IP and those that follow it, in requests, since claims

@@ -18,7 +18,9 @@ use crate::wire::observed;
 use crate::wire::watcher::Watcher;
 
 /// How long to wait for another owner.
-const TIMEOUT: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(30);
+/// How long MetalLB may take to return an address: its speakers try to rejoin once a minute.
+const REJOIN: Duration = Duration::from_secs(120);
 /// How many more requests the successor has to answer, 200 ms of them, so that
 /// flapping shows.
 const FURTHER: usize = 100;
@@ -34,8 +36,19 @@ pub(super) struct Environment<'a> {
     pub(super) target: SocketAddr,
     /// Requests the same IP by ARP; none for IPv6.
     pub(super) watcher: Option<Watcher>,
-    /// Whether the speakers' metrics are read: not if keepalived runs instead.
-    pub(super) speakers: bool,
+    /// What announces the IP.
+    pub(super) announcer: Announcer,
+}
+
+/// The program that announces the IP in a row.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Announcer {
+    Ferrolb,
+    Keepalived,
+    /// With the node that has the IP while all nodes are up.
+    Metallb {
+        elected: u8,
+    },
 }
 
 impl Environment<'_> {
@@ -58,13 +71,28 @@ impl Environment<'_> {
 
     /// Waits until everything is settled; returns the host that answers ARP.
     fn wait_until_settled(&self) -> Result<Option<Mac>> {
-        if self.speakers {
-            self.testbed.wait_until_agreed()?;
+        match self.announcer {
+            Announcer::Ferrolb => self.testbed.wait_until_agreed()?,
+            Announcer::Keepalived => {}
+            Announcer::Metallb { elected } => self.wait_until_owner_is(elected)?,
         }
         let watcher = self.watcher.as_ref();
         watcher
             .map(|watcher| self.testbed.one_answers(watcher))
             .transpose()
+    }
+
+    fn wait_until_owner_is(&self, node: u8) -> Result<()> {
+        let watcher = self.watcher.as_ref().context("there is no watcher")?;
+        let what = format!("{} to answer ARP", plan::node_name(node));
+        wait::until(&what, REJOIN, || {
+            match self.testbed.one_answers(watcher).and_then(node_of) {
+                Ok(owner) if owner == node => Ok(()),
+                Ok(owner) => Err(format!("{} answers", plan::node_name(owner))),
+                Err(error) => Err(format!("{error:#}")),
+            }
+        })?;
+        Ok(())
     }
 
     /// The machine or its network fails, and comes back.
