@@ -33,7 +33,7 @@ const OF_THE_POD: [&str; 7] = [
     "probe",
 ];
 
-fn programs() -> [(&'static str, Command); 2] {
+pub(crate) fn programs() -> [(&'static str, Command); 2] {
     let controller = ferrolb_controller::args::Args::command();
     let speaker = ferrolb_speaker::args::Args::command();
     [("controller", controller), ("speaker", speaker)]

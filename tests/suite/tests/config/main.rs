@@ -12,9 +12,9 @@ mod fields;
 mod flags;
 mod metrics;
 mod monitoring;
-mod pictures;
 mod pods;
 mod reasons;
+mod released;
 mod versions;
 
 use std::fs;
