@@ -22,7 +22,7 @@ TOOLS := target/tools
 
 # The steps of `make test` and of `make test-full`. Each is a target too.
 SHORT := lint unit layers config allocation sim wire api manifests lab
-FULL := docs api-cases lab-tool lab-long migration conformance go-vet kind-check image-check install-check
+FULL := docs sim-large api-cases lab-tool lab-long migration conformance go-vet kind-check image-check install-check
 
 # Scripts that are older than shellcheck in `lint`, and have findings. Add none.
 UNCHECKED_SCRIPTS := tests/engine.sh tests/image/check.sh tests/install/check.sh tests/kind/check.sh \
@@ -181,13 +181,22 @@ release: packages $(TOOLS)/helm ## Build all files of a release in target/assets
 
 .PHONY: $(SHORT) $(FULL)
 
-layers config allocation sim wire manifests:
+layers config allocation wire manifests:
 	$(CARGO_TEST) --test $@
 
 manifests: $(TOOLS)/helm $(TOOLS)/kustomize $(TOOLS)/promtool
 
 unit:
 	$(CARGO_TEST) --lib --bins --test parsers --test former_variables
+
+# The simulations with the most speakers and IPs, which take as long as all others together.
+LARGE_SIMS := a_thousand_ips_of_a_dead_node a_node_at_rest_sends of_two_hundred_speakers
+
+sim:
+	$(CARGO_TEST) --test sim -- $(LARGE_SIMS:%=--skip %)
+
+sim-large:
+	$(CARGO_TEST) --test sim -- $(LARGE_SIMS)
 
 api:
 	$(CARGO_TEST) --test api -- --skip case::
