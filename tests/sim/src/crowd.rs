@@ -13,6 +13,7 @@ use ferrolb_speaker::layer2::announcer::AnnounceOptions;
 use ferrolb_speaker::layer2::gossip_keys::KeyChange;
 use ferrolb_speaker::layer2::wire::hello::HelloAnswer;
 
+use crate::digest::Digest;
 use crate::member::{gossip_address, node_name};
 use crate::scene::{self, DETECTION, INITIAL_PROBE, LINK, MUTE_AFTER};
 
@@ -39,6 +40,7 @@ struct Crowd {
     /// How many questions were asked so far, and keys published.
     asked: usize,
     published: usize,
+    digest: Digest,
 }
 
 impl Crowd {
@@ -67,6 +69,7 @@ impl Crowd {
             agents,
             view,
             has_news: true,
+            digest: Digest::new(0, now),
             answers: Vec::new(),
             asked: 0,
             published: 0,
@@ -102,6 +105,7 @@ impl Crowd {
             };
             agent.poll(self.now);
             for output in agent.take_outputs() {
+                self.digest.add(station, &output, self.now);
                 self.carry_out(station, output);
             }
         }

@@ -14,6 +14,7 @@ mod access_point;
 mod created;
 mod crowd;
 mod detector;
+mod digest;
 mod endpoints;
 mod events;
 mod fault;

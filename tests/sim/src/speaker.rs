@@ -157,6 +157,7 @@ impl World {
             return;
         };
         for output in process.speaker.agent.take_outputs() {
+            self.digest.add(station, &output, self.now);
             self.carry_out_one(station, output);
         }
     }

@@ -19,6 +19,7 @@ use rand::{RngExt, SeedableRng};
 use rand_xorshift::XorShiftRng;
 
 use crate::crowd::{member, set_keys, settings};
+use crate::digest::Digest;
 use crate::member::gossip_address;
 use crate::scene::{self, DETECTION};
 
@@ -52,6 +53,7 @@ struct Site {
     /// Sent in the last step.
     sent: Vec<(u8, Output)>,
     takeovers: usize,
+    digest: Digest,
 }
 
 fn link((station, lan): Port) -> LanLink {
@@ -92,6 +94,7 @@ impl Site {
             rng: XorShiftRng::seed_from_u64(1),
             sent: Vec::new(),
             takeovers: 0,
+            digest: Digest::new(1, now),
         };
         for lan in LANS {
             (0..IPS).for_each(|number| site.add(ip(lan, number)));
@@ -121,6 +124,7 @@ impl Site {
         while self.now < end {
             self.now += STEP;
             for (station, output) in std::mem::take(&mut self.sent) {
+                self.digest.add(station.into(), &output, self.now);
                 self.carry_out(station, output);
             }
             for station in (0..).take(self.nodes.len()) {

@@ -15,6 +15,7 @@ use rand::{RngExt, SeedableRng};
 use rand_xorshift::XorShiftRng;
 
 use crate::access_point::AccessPoint;
+use crate::digest::Digest;
 use crate::fault::Fault;
 use crate::hello::Hello;
 use crate::host::Host;
@@ -137,6 +138,7 @@ pub(crate) struct World {
     /// Every decision so far to announce an IP.
     pub(crate) announced: Vec<(Instant, usize, IpAddr)>,
     log: Vec<(Instant, String)>,
+    pub(super) digest: Digest,
 }
 
 impl World {
@@ -162,6 +164,7 @@ impl World {
             frames: vec![0; size.stations],
             announced: Vec::new(),
             log: Vec::new(),
+            digest: Digest::new(seed, now),
         };
         for station in (0..size.stations).filter(|_| size.closed) {
             world.gossip.put(station, station);
