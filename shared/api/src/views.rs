@@ -111,6 +111,24 @@ pub struct MemberView {
     /// Hellos to it do not come through, so that only ARP or neighbour discovery shows
     /// whether it answers on the LAN, and its failure is noticed later.
     pub hellos_dropped: bool,
+    /// The member's entry in the neighbour table; absent if this speaker does not probe the member.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lan: Option<LanView>,
+}
+
+/// What the probes on the LAN show about a member.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct LanView {
+    /// `init`, `up`, `suspect`, `down` or `restarting`.
+    pub state: String,
+    /// The cause of the last transition, such as `detect_time_expired`.
+    pub cause: String,
+    /// Seconds since the last transition; absent before the first.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub since_seconds: Option<u64>,
+    /// The best probe to which the member replies: `hello`, `arp_hello`, `request` or `unknown`.
+    pub method: String,
 }
 
 /// A network link of the speaker's node.
@@ -160,6 +178,7 @@ mod tests {
                 node: "b".to_owned(),
                 alive: true,
                 hellos_dropped: false,
+                lan: None,
             }],
             links: vec![LinkView {
                 name: "eth0".to_owned(),

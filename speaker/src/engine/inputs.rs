@@ -122,13 +122,14 @@ impl Engine {
             }
             WireEvent::Seen(seen) if seen.kind == FrameKind::Reply => {
                 match members.with_mac(seen.mac) {
-                    Some(node) if state.monitor.is_in_table(node, seen.at) => {
+                    Some(node) if state.monitor.is_cached(node, seen.at) => {
                         answers.table(node, seen.at);
                     }
                     // For the node's own address its kernel answers, also without a speaker.
                     Some(node) if state.candidates.desired().contains_key(&seen.ip) => {
-                        let monitor = state.monitor;
-                        let is_silent = monitor.is_in_doubt(node) || monitor.needs_requests(node);
+                        let session = state.monitor.table.session(node);
+                        let is_silent =
+                            session.is_some_and(|it| it.is_retrying() || it.are_hellos_dropped());
                         answers.reply(node, is_silent, seen.at);
                     }
                     _ => {}

@@ -20,7 +20,7 @@ use crate::kept::KeptState;
 use crate::layer2::agent::{Agent, Settings};
 use crate::layer2::io::port::PortChecks;
 use crate::layer2::io::responder::{Wire, WireEvents};
-use crate::layer2::liveness::restarts::PortAnswer;
+use crate::layer2::liveness::restart::PortAnswer;
 use crate::metrics::SpeakerMetrics;
 
 /// What the engine is made of.

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use crate::layer2::agent::Note;
 use crate::layer2::election::{Action, Cause};
+use crate::layer2::liveness::state::{State, Transition};
 use crate::metrics::{ProbeResult, SpeakerMetrics};
 use crate::report::table_answers::TableAnswers;
 
@@ -114,22 +115,39 @@ impl Recorder {
                     .inc_by(decisions.saturating_sub(before));
             }
             Note::Restarting(node, true) => {
-                self.metrics.restarts.inc();
+                self.metrics.peers.restarts.inc();
                 tracing::info!(node, "speaker is being restarted; its node keeps its IPs");
             }
             Note::Restarting(node, false) => {
                 tracing::info!(node, "restart of the speaker is over, or took too long");
             }
+            Note::Transition(transition) => self.transition(transition),
             Note::OwnerFailed(node) => {
-                self.metrics.silent_members.inc();
+                self.metrics.peers.silent.inc();
                 tracing::warn!(
                     node,
                     "member stopped answering on the LAN although this node's link works"
                 );
             }
-            Note::PathFailed(..) => self.metrics.silent_members.inc(),
+            Note::PathFailed(..) => self.metrics.peers.silent.inc(),
             Note::Isolated(isolated) => log_isolation(*isolated),
             Note::LinksChanged(names) => log_links(names),
+        }
+    }
+
+    /// Transitions to and from `down` are rare and matter; a lossy LAN causes many of the others.
+    fn transition(&self, transition: &Transition) {
+        let (peer, cause) = (&transition.peer, transition.cause.label());
+        let (from, to) = (transition.from.label(), transition.to.label());
+        self.metrics
+            .peers
+            .transitions
+            .with_label_values(&[to])
+            .inc();
+        if [transition.from, transition.to].contains(&State::Down) {
+            tracing::info!(peer, from, to, cause, "peer changed state on the LAN");
+        } else {
+            tracing::debug!(peer, from, to, cause, "peer changed state on the LAN");
         }
     }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use ferrolb_api::views::{IpView, MemberView, SpeakerState};
+use ferrolb_api::views::{IpView, LanView, MemberView, SpeakerState};
 use ferrolb_core::ineligible::Unannounced;
 use ferrolb_core::key::NodeName;
 use ferrolb_runtime::state_page::StateRequest;
@@ -11,6 +11,7 @@ use ferrolb_runtime::state_page::StateRequest;
 use super::Engine;
 use super::report::ReportSources;
 use crate::eligibility::DesiredIp;
+use crate::layer2::liveness::session::Session;
 use crate::report::unannounced::ReasonSources;
 
 /// How many IPs are added to the page in one turn: anybody who reaches the port can
@@ -67,10 +68,14 @@ impl Engine {
     fn state(&self, ips: Vec<IpView>) -> SpeakerState {
         let shown = self.agent.state();
         let others = shown.peers.members().iter();
-        let members = others.map(|(node, member)| MemberView {
-            node: node.clone(),
-            alive: member.alive,
-            hellos_dropped: shown.monitor.needs_requests(node),
+        let members = others.map(|(node, member)| {
+            let session = shown.monitor.table.session(node);
+            MemberView {
+                node: node.clone(),
+                alive: member.alive,
+                hellos_dropped: session.is_some_and(Session::are_hellos_dropped),
+                lan: session.map(lan_view),
+            }
         });
         SpeakerState {
             node: self.reporter.node().clone(),
@@ -104,5 +109,15 @@ impl Engine {
         }
         let claims = state.peers.members().claims_on(ip);
         claims.best.map(|(_, node)| node.clone())
+    }
+}
+
+fn lan_view(session: &Session) -> LanView {
+    let status = session.status;
+    LanView {
+        state: status.state.label().to_owned(),
+        cause: status.cause.label().to_owned(),
+        since_seconds: status.since.map(|since| since.elapsed().as_secs()),
+        method: session.method().label().to_owned(),
     }
 }

@@ -2,7 +2,7 @@
 //! machine, whether or not its speaker runs.
 
 use ferrolb_core::key::NodeName;
-use ferrolb_speaker::layer2::liveness::restarts::{PortAnswer, PortState};
+use ferrolb_speaker::layer2::liveness::restart::{PortAnswer, PortState};
 
 use crate::member::node_name;
 use crate::world::{Event, World};

@@ -57,7 +57,7 @@ pub fn api_server_fails(agent: &mut Agent, fails: bool, now: Instant) {
 
 /// The API server shows that the speakers at these addresses have ended, so their nodes live.
 pub fn speakers_ended(agent: &mut Agent, speakers: BTreeSet<SocketAddr>) {
-    agent.monitoring.restarts.ended = speakers;
+    agent.monitoring.restarts.exited = speakers;
 }
 
 impl Access {

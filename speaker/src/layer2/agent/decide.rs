@@ -18,6 +18,7 @@ use crate::layer2::candidates::LiveLan;
 use crate::layer2::election::{Action, Cause, Election, ElectionInput, KeptClaims, Members};
 use crate::layer2::gossip_keys;
 use crate::layer2::links::reserved;
+use crate::layer2::liveness::monitor::Loss;
 use crate::layer2::liveness::targets::choose_targets;
 use crate::layer2::peers::Peers;
 
@@ -48,8 +49,8 @@ impl Agent {
 
     /// Brings everything up to date that the election decides on.
     pub(super) fn refresh(&mut self, now: Instant) {
-        let restarts = &mut self.monitoring.restarts;
-        let restarting = restarts.update(&self.peers, now, &mut self.outputs);
+        let (restarts, monitor) = (&mut self.monitoring.restarts, &mut self.monitoring.monitor);
+        let restarting = restarts.update(&mut monitor.table, &self.peers, now, &mut self.outputs);
         self.changes.peers(self.peers.set_restarting(restarting));
         if std::mem::take(&mut self.changes.links) {
             let lan = live_lan(&self.node, &self.peers, &self.links);
@@ -98,7 +99,7 @@ impl Agent {
             preferring: self.candidates.preferring(),
             unserved: self.candidates.unserved(),
             informed_since: self.membership.informed_since(now),
-            lan: self.monitoring.lan(),
+            lan: &self.monitoring.lan,
             draining: self.membership.is_draining() || self.membership.access.is_left_behind(),
             outdated: self.membership.access.is_outdated(),
         };
@@ -107,8 +108,8 @@ impl Agent {
         self.apply(actions, now);
         let answers = Helping {
             node: &self.node,
-            able: self.membership.is_running() && !self.monitoring.lan().isolated,
-            lan: self.monitoring.lan(),
+            able: self.membership.is_running() && !self.monitoring.lan.isolated,
+            lan: &self.monitoring.lan,
             links: self.links.in_use(),
             peers: &self.peers,
             election: &self.election,
@@ -156,7 +157,7 @@ impl Agent {
     /// Stops answering until it is certain that no other node has taken over. `gap` is for
     /// how long this node may have missed that.
     pub(super) fn confirm(&mut self, gap: Duration, now: Instant) {
-        self.monitoring.forget();
+        self.monitoring.monitor.discard_misses(Loss::Stall);
         self.election.start_over(now);
         if self.election.held() > 0 {
             let all = self.peers.members().running().count();
@@ -226,7 +227,8 @@ fn last_sign(action: &Action, peers: &Peers, monitoring: &Monitoring) -> Option<
     };
     let member = peers.view().members.get(from);
     let gossip = member.and_then(|member| member.silent_since);
-    let answer = monitoring.last_answer(from);
+    let session = monitoring.monitor.table.session(from);
+    let answer = session.and_then(|it| it.last_reply);
     gossip.into_iter().chain(answer).max()
 }
 

@@ -12,7 +12,7 @@ use super::published::OnBehalf;
 use crate::layer2::candidates::CandidateTable;
 use crate::layer2::election::{Election, LanState, Reachability, Touched};
 use crate::layer2::links::LanLink;
-use crate::layer2::liveness::targets::{helper_of, ways};
+use crate::layer2::liveness::targets::{adjacencies, helper_of};
 use crate::layer2::peers::Peers;
 
 /// What decides for whom this node answers.
@@ -83,8 +83,10 @@ impl Helping<'_> {
         let links = self.candidates.lan().links.get(owner);
         let mut links = links.cloned().unwrap_or_default();
         links.retain(|link| indices.contains(&link.index));
-        let ways = ways(self.links, &links).into_iter();
-        let mut answers: Vec<(u32, Mac)> = ways.map(|way| (way.link, way.mac)).collect();
+        let adjacencies = adjacencies(self.links, &links).into_iter();
+        let mut answers: Vec<(u32, Mac)> = adjacencies
+            .map(|adjacency| (adjacency.link, adjacency.mac))
+            .collect();
         // One answer on each link, also where the owner has two.
         answers.sort_unstable();
         answers.dedup_by_key(|(link, _)| *link);

@@ -19,10 +19,10 @@ mod hold_down;
 mod links;
 mod membership;
 mod monitoring;
-mod others_restarts;
 mod output;
+mod probe_frames;
 mod published;
-mod questions;
+mod restart_reports;
 mod stall;
 mod state;
 #[cfg(test)]
@@ -46,7 +46,8 @@ use crate::layer2::candidates::CandidateTable;
 use crate::layer2::election::{Action, Election, Epoch, KeptClaims, Timing, Touched, break_tie};
 use crate::layer2::gossip_keys::{self, KeyChange};
 use crate::layer2::links::LanLink;
-use crate::layer2::liveness::restarts::PortAnswer;
+use crate::layer2::liveness::monitor::Loss;
+use crate::layer2::liveness::restart::PortAnswer;
 use crate::layer2::peers::Peers;
 use crate::layer2::wire::frame::FrameKind;
 use crate::layer2::wire::hello::HelloAnswer;
@@ -146,7 +147,7 @@ impl Agent {
     pub fn poll(&mut self, now: Instant) {
         match self.stall.poll(now) {
             Gap::Short => {}
-            Gap::Long => self.monitoring.hellos_lost(),
+            Gap::Long => self.monitoring.monitor.discard_misses(Loss::Hellos),
             Gap::Stall { gap, mute } => {
                 self.outputs.note(Note::Stalled { gap, mute });
                 self.confirm(gap, now);
@@ -166,7 +167,7 @@ impl Agent {
         self.settle(now);
         self.refresh(now);
         self.decide(&KeptClaims::default(), now);
-        let isolated = self.monitoring.lan().isolated;
+        let isolated = self.monitoring.lan.isolated;
         self.published.isolated(isolated, &mut self.outputs);
         let mute = self.is_confirming(now);
         self.send_due(mute, now);
@@ -199,8 +200,9 @@ impl Agent {
 
     /// The gossip view changed.
     pub fn view_changed(&mut self, view: Arc<View>) {
-        let view = self.monitoring.last_seen.complete(view, self.peers.view());
-        self.monitoring.restarts.view_changed(&view);
+        let table = &mut self.monitoring.monitor.table;
+        let view = table.complete(view, self.peers.view());
+        table.view_changed(&view);
         self.changes.peers(self.peers.update(view));
     }
 
@@ -241,10 +243,10 @@ impl Agent {
 
     /// Messages from the LAN were lost, hellos or only others: silence proves nothing.
     pub fn events_dropped(&mut self, hellos: bool) {
-        match hellos {
-            true => self.monitoring.hellos_lost(),
-            false => self.monitoring.forget_requests(),
-        }
+        self.monitoring.monitor.discard_misses(match hellos {
+            true => Loss::Hellos,
+            false => Loss::ArpReplies,
+        });
     }
 
     /// Another host claimed an IP on the LAN. Whichever IP that is, the port at the other end
@@ -281,7 +283,7 @@ impl Agent {
         let (announced, links) = (self.election.answers(ip), self.links.in_use());
         self.monitoring.observe(seen, announced, &self.peers, links);
         let was_probing = self.election.is_probing(ip);
-        let lan = self.monitoring.lan();
+        let lan = &self.monitoring.lan;
         let host = ForeignHost { mac, tests };
         let mut actions = self.election.claim_seen(ip, host, members, lan, now);
         if is_foreign && self.transmissions.defend(seen, self.published.on_behalf()) {
@@ -320,7 +322,7 @@ impl Agent {
 
     /// The kernel of a member answered the check of its speaker's port.
     pub fn port_answered(&mut self, answer: &PortAnswer) {
-        self.monitoring.restarts.answered(answer);
+        self.monitoring.monitor.table.port_answered(answer);
     }
 
     /// The API server's lists are complete, and contain these peers.

@@ -1,4 +1,5 @@
-//! The monitor, fed with the answers received on the LAN; its questions become frames.
+//! Connects the neighbour table to the agent: feeds it the frames from the LAN, turns its probes
+//! into outputs, and derives the election's view of the LAN.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -9,107 +10,96 @@ use ferrolb_core::mac::Mac;
 
 use super::Settings;
 use super::confirmation::{Confirmation, Confirmed};
-use super::others_restarts::OthersRestarts;
-use super::output::{Note, Outputs};
-use super::questions::{hello, is_answer, is_unasked, request, request_for};
+use super::output::{Note, Output, Outputs};
+use super::probe_frames::{self, is_reply, is_unsolicited};
+use super::restart_reports::RestartReports;
 use super::unheard::Unheard;
 use crate::layer2::election::{FailedOn, LanState, Reachability};
 use crate::layer2::gossip_keys;
 use crate::layer2::links::LanLink;
-use crate::layer2::liveness::last_seen::LastSeen;
-use crate::layer2::liveness::monitor::{Monitor, Question};
-use crate::layer2::liveness::paths::Paths;
-use crate::layer2::liveness::targets::{Reason, Targets};
+use crate::layer2::liveness::monitor::Monitor;
+use crate::layer2::liveness::state::State;
+use crate::layer2::liveness::targets::{Role, Targets};
 use crate::layer2::peers::Peers;
-use crate::layer2::wire::hello::{HelloAnswer, HelloForm};
+use crate::layer2::wire::hello::HelloAnswer;
 use crate::layer2::wire::sightings::Sighting;
 
-/// A member that had failed does not return within this time and take IPs over.
-const AWAY: Duration = Duration::from_secs(1);
+/// A peer that was down cannot return and take IPs over within a stall of this length.
+const SHORT_STALL: Duration = Duration::from_secs(1);
 
-/// The members that are asked, and the result.
+/// The agent's side of failure detection.
 #[derive(Debug)]
 pub(super) struct Monitoring {
     node: NodeName,
-    monitor: Monitor,
-    paths: Paths,
-    /// The links that had IPs when the members were chosen.
+    pub(super) monitor: Monitor,
+    /// The links that had IPs when the targets were chosen.
     pub(super) used_links: BTreeSet<u32>,
-    lan: LanState,
-    /// The live members that have failed, on all links or on some.
-    failed: BTreeSet<NodeName>,
-    /// Their own addresses: answers for these are reported too.
+    /// The state of the LAN at the last update.
+    pub(super) lan: LanState,
+    /// The peers that we report as failed: alive in gossip, but down on all or some links.
+    reported: BTreeSet<NodeName>,
+    /// The targets' own addresses. The responder reports frames for these too.
     addresses: BTreeSet<IpAddr>,
-    /// While this node has to make sure that nobody took its IPs over.
+    /// Present while we verify that no peer took our IPs over.
     confirmation: Option<Confirmation>,
-    /// Hosts whose claims count for nothing.
+    /// Hosts whose claims we ignore.
     pub(super) ignored_hosts: BTreeSet<Mac>,
     pub(super) unheard: Unheard,
-    pub(super) restarts: OthersRestarts,
-    pub(super) last_seen: LastSeen,
+    pub(super) restarts: RestartReports,
 }
 
 impl Monitoring {
-    /// Asks nobody yet.
     pub(super) fn new(settings: &Settings) -> Self {
         Self {
             node: settings.node.clone(),
             monitor: Monitor::new(settings.nonce, settings.announce.refresh),
-            paths: Paths::default(),
             used_links: BTreeSet::new(),
             lan: LanState::default(),
-            failed: BTreeSet::new(),
+            reported: BTreeSet::new(),
             addresses: BTreeSet::new(),
             confirmation: None,
             ignored_hosts: settings.ignored_hosts.clone(),
             unheard: Unheard::new(!settings.nonce),
-            restarts: OthersRestarts::new(settings.restart_limit),
-            last_seen: LastSeen::default(),
+            restarts: RestartReports::new(settings.restart_limit),
         }
     }
 
-    /// Asks these members from now on.
+    /// Probes these peers from now on.
     pub(super) fn set(&mut self, targets: Targets, peers: &Peers, outputs: &mut Outputs) {
-        self.restarts.watch(&targets, peers);
-        let ways = targets.values().flat_map(|target| &target.ways);
-        let addresses: BTreeSet<IpAddr> = ways.filter_map(|way| way.address).collect();
+        let ports = self.restarts.ports(&targets, peers);
+        self.monitor.table.watch_ports(&ports, peers.view());
+        let adjacencies = targets.values().flat_map(|target| &target.adjacencies);
+        let addresses: BTreeSet<IpAddr> = adjacencies.filter_map(|it| it.address).collect();
         let gone = self.addresses.difference(&addresses).map(|ip| (*ip, false));
         let new = addresses.difference(&self.addresses).map(|ip| (*ip, true));
         outputs.watch(gone.chain(new).collect());
         self.addresses = addresses;
-        self.paths.set(&targets);
-        self.monitor.set(targets);
-        self.monitor.retain(|node| peers.get(node).is_some());
+        let is_member = |node: &NodeName| peers.get(node).is_some();
+        self.monitor.set_targets(targets, is_member);
     }
 
-    /// Updates the state of the LAN; true if that concerns any IP.
+    /// Polls the neighbour table. Returns true if the election's view of the LAN has changed.
     pub(super) fn update(&mut self, peers: &Peers, now: Instant, outputs: &mut Outputs) -> bool {
-        self.last_seen.forget(now);
-        let targets = self.monitor.targets();
-        let is_dead = |node: &NodeName| {
-            let target = targets.get(node);
-            target.is_some_and(|target| target.reason == Reason::Dead)
-        };
+        let transitions = self.monitor.poll(now).into_iter();
+        outputs.extend(transitions.map(|it| Output::Note(Note::Transition(it))));
         let (mut dead, mut failed) = (BTreeMap::new(), BTreeMap::new());
-        for (node, reachability) in self.monitor.reachability(now) {
-            if is_dead(node) {
-                dead.insert(node.clone(), reachability);
-            } else if reachability == Reachability::Failed {
-                failed.insert(node.clone(), reachability);
+        for (node, session) in self.monitor.table.sessions() {
+            let state = session.status.state;
+            if session.target.role == Role::GossipDead {
+                dead.insert(node.clone(), state.reachability());
+            } else if state == State::Down {
+                failed.insert(node.clone(), state.reachability());
             }
         }
-        for (node, _) in dead.iter().filter(|(_, it)| **it == Reachability::Failed) {
-            self.restarts.died(node, now);
-        }
-        let failed_on = self.paths.failed();
+        let failed_on = self.monitor.failed_paths();
         note_paths(&failed_on, &self.lan, outputs);
-        // Alone, this node cannot tell its own dead port from a LAN that is down, or drops hellos.
+        // Only a peer's report tells our own dead port from a LAN that is down or drops hellos.
         let isolated_on = match peers.reported_failures().any(|node| *node == self.node) {
-            true => self.paths.silent_links(),
+            true => self.monitor.silent_links(),
             false => BTreeSet::new(),
         };
         let in_part = failed_on.keys().filter(|node| !dead.contains_key(*node));
-        let new = failed.keys().filter(|node| !self.failed.contains(*node));
+        let new = failed.keys().filter(|node| !self.reported.contains(*node));
         new.for_each(|node| outputs.note(Note::OwnerFailed(node.clone())));
         self.report(failed.keys().chain(in_part).cloned().collect(), outputs);
         let lan = LanState {
@@ -124,18 +114,13 @@ impl Monitoring {
         changed
     }
 
-    /// The state of the LAN at the last update.
-    pub(super) fn lan(&self) -> &LanState {
-        &self.lan
-    }
-
-    /// Whether an IP is the own address of a member that is asked.
+    /// Whether an IP is a target's own address.
     pub(super) fn watches(&self, ip: IpAddr) -> bool {
         self.addresses.contains(&ip)
     }
 
-    /// Another host claimed an IP, which this node may announce, too; an answer of a member shows
-    /// that it is alive.
+    /// Another host claimed an IP; `announced` says whether we announce that IP too. A frame with a
+    /// peer's MAC address may show that the peer is alive.
     pub(super) fn observe(
         &mut self,
         seen: &Sighting,
@@ -146,86 +131,59 @@ impl Monitoring {
         let Some(node) = peers.members().with_mac(seen.mac) else {
             return;
         };
-        // Without a speaker, too, a node has its own address, and asks for others from there.
+        // Frames from the node's own address come from its kernel and do not prove a speaker.
         if !self.watches(seen.ip) {
-            // In the name of one that has failed, a table answers or another host.
+            // Frames in the name of a peer that is down come from a cache or another host.
             if self.lan.of(node) != Reachability::Failed {
-                self.last_seen.saw(node, peers.members(), seen.at);
+                self.saw(node, peers, seen.at);
             }
-            if is_unasked(seen, announced) {
-                self.monitor.spoke(node);
+            if is_unsolicited(seen, announced) {
+                self.monitor.unsolicited_seen(node);
             }
         }
-        if is_answer(seen, links) && !self.paths.request_answered(node, seen.link, seen.at) {
-            self.monitor.request_answered(node, seen.link, seen.at);
+        if is_reply(seen, links) {
+            self.monitor.request_replied(node, seen.link, seen.at);
         }
         self.monitor.claim_seen(node, seen.link, seen.at);
     }
 
-    /// A member answered a hello.
+    /// A peer replied to a hello.
     pub(super) fn hello_answered(&mut self, answer: &HelloAnswer, peers: &Peers) {
-        let (node, link) = (&answer.node, answer.link);
-        let hello = (answer.form, answer.nonce);
-        let valid = self.monitor.hello_answered(node, link, hello, answer.at);
-        if answer.form == HelloForm::Plain || self.has_only_arp(node) {
-            self.paths.hello_answered(node, link, answer.at);
-        }
-        if valid {
-            self.last_seen.saw(node, peers.members(), answer.at);
-        }
-        if let Some(confirmation) = self.confirmation.as_mut().filter(|_| valid) {
-            confirmation.answered(node, answer.revision);
+        let (node, hello) = (&answer.node, (answer.form, answer.nonce));
+        if (self.monitor).hello_replied(node, answer.link, hello, answer.at) {
+            self.saw(node, peers, answer.at);
+            if let Some(confirmation) = &mut self.confirmation {
+                confirmation.answered(node, answer.revision);
+            }
         }
     }
 
-    /// Whether neither gossip nor plain hellos reach a member. Its paths are then tested in ARP, which
-    /// would be too much of it for all members.
-    fn has_only_arp(&self, node: &str) -> bool {
-        let reason = self.monitor.targets().get(node).map(|it| it.reason);
-        reason == Some(Reason::Dead) && self.monitor.needs_requests(node)
+    fn saw(&mut self, node: &NodeName, peers: &Peers, at: Instant) {
+        if peers.members().get(node).is_some_and(|it| !it.alive) {
+            self.monitor.table.saw(node, at);
+        }
     }
 
-    pub(super) fn last_answer(&self, node: &str) -> Option<Instant> {
-        self.monitor.last_answer(node)
-    }
-
-    /// This node may have missed answers: unanswered questions do not count.
-    pub(super) fn forget(&mut self) {
-        self.monitor.forget(false);
-        self.restarts.forget();
-    }
-
-    /// Hellos were lost, perhaps in a flood of forged ones. The answers of kernels come another way.
-    pub(super) fn hellos_lost(&mut self) {
-        self.monitor.forget(true);
-        self.paths.forget();
-    }
-
-    /// The same, but it missed no answer to a hello.
-    pub(super) fn forget_requests(&mut self) {
-        self.monitor.forget_requests();
-    }
-
-    /// Asks every member that may have taken something over during the last `gap`; zero is one
-    /// of unknown length. There are `live` of them.
+    /// Probes every peer that may have taken an IP over during a stall of length `gap`; zero means an
+    /// unknown length. Gossip shows `live` peers running.
     pub(super) fn confirm(&mut self, live: usize, gap: Duration, now: Instant) {
-        let mut asked = self.monitor.ask_all(live, gap, now);
-        let had_failed = |node: &NodeName| self.lan.of(node) == Reachability::Failed;
-        let is_short = !gap.is_zero() && gap <= AWAY;
-        // Where all had failed, this node may be the one that was cut off.
-        if let Some(asked) = asked.as_mut().filter(|_| is_short)
-            && !asked.iter().all(had_failed)
+        let mut awaited = self.monitor.probe_all(live, gap, now);
+        let was_down = |node: &NodeName| self.lan.of(node) == Reachability::Failed;
+        let is_short = !gap.is_zero() && gap <= SHORT_STALL;
+        // If all peers were down, we may have been cut off ourselves.
+        if let Some(awaited) = awaited.as_mut().filter(|_| is_short)
+            && !awaited.iter().all(was_down)
         {
-            asked.retain(|node| !had_failed(node));
+            awaited.retain(|node| !was_down(node));
         }
-        self.confirmation = Some(Confirmation::new(asked, now));
+        self.confirmation = Some(Confirmation::new(awaited, now));
     }
 
     pub(super) fn is_confirming(&self) -> bool {
         self.confirmation.is_some()
     }
 
-    /// The result of that, when there is one.
+    /// The result of the confirmation, once there is a result.
     pub(super) fn confirmed(&mut self, peers: &Peers, now: Instant) -> Option<Confirmed> {
         let confirmed = self.confirmation.as_mut()?.poll(peers, now)?;
         self.confirmation = None;
@@ -234,20 +192,11 @@ impl Monitoring {
 
     pub(super) fn next_timeout(&self) -> Option<Instant> {
         let confirmation = self.confirmation.as_ref().map(Confirmation::next_timeout);
-        let all = [
-            self.monitor.next_timeout(),
-            self.paths.next_timeout(),
-            confirmation,
-            self.restarts.next_timeout(),
-        ];
-        all.into_iter().flatten().min()
+        let both = [self.monitor.next_timeout(), confirmation];
+        both.into_iter().flatten().min()
     }
 
-    pub(super) fn monitor(&self) -> &Monitor {
-        &self.monitor
-    }
-
-    /// Asks the questions that are due.
+    /// Sends the probes and port checks that are due.
     pub(super) fn send_due(
         &mut self,
         peers: &Peers,
@@ -255,47 +204,25 @@ impl Monitoring {
         now: Instant,
         outputs: &mut Outputs,
     ) {
-        for (node, way, question) in self.monitor.due(now) {
-            match question {
-                Question::Hello(form, nonce) => {
-                    self.paths.asked(&node, way.link);
-                    outputs.push(hello(&self.node, node, way, (form, nonce)));
-                }
-                Question::Request => outputs.extend(request(&node, way, peers, links)),
-            }
-        }
-        for (node, way, question) in self.paths.due(self.monitor.targets(), now) {
-            if let Question::Hello(_, nonce) = question
-                && self.has_only_arp(&node)
-            {
-                outputs.push(hello(
-                    &self.node,
-                    node.clone(),
-                    way,
-                    (HelloForm::Arp, nonce),
-                ));
-            }
-            outputs.extend(match question {
-                Question::Hello(form, nonce) => Some(hello(&self.node, node, way, (form, nonce))),
-                Question::Request => way.address.and_then(|ip| request_for(ip, way, links)),
-            });
-        }
-        self.restarts.send_due(&self.monitor, now, outputs);
+        let probes = self.monitor.due(now).into_iter();
+        outputs.extend(probes.filter_map(|it| probe_frames::output(&self.node, it, peers, links)));
+        let checks = self.monitor.table.due_port_checks(now).into_iter();
+        outputs.extend(checks.map(|(node, address)| Output::CheckPort { node, address }));
     }
 
-    /// Tells the others which live members have failed.
+    /// Publishes which peers have failed although they are alive in gossip.
     fn report(&mut self, failed: BTreeSet<NodeName>, outputs: &mut Outputs) {
-        for node in failed.difference(&self.failed) {
+        for node in failed.difference(&self.reported) {
             outputs.publish(vec![gossip_keys::failed(node, true)]);
         }
-        for node in self.failed.difference(&failed) {
+        for node in self.reported.difference(&failed) {
             outputs.publish(vec![gossip_keys::failed(node, false)]);
         }
-        self.failed = failed;
+        self.reported = failed;
     }
 }
 
-/// Notes the paths that had not failed `before`.
+/// Notes the paths that have failed since `before`.
 fn note_paths(failed_on: &FailedOn, before: &LanState, outputs: &mut Outputs) {
     let none = BTreeSet::new();
     for (node, links) in failed_on {
@@ -304,7 +231,7 @@ fn note_paths(failed_on: &FailedOn, before: &LanState, outputs: &mut Outputs) {
     }
 }
 
-/// Since when each of the members that are `dead` in gossip is back on the LAN, after it had failed.
+/// For each peer that is `dead` in gossip and has recovered on the LAN: when it recovered.
 fn returned(
     dead: &BTreeMap<NodeName, Reachability>,
     failed_on: &FailedOn,
@@ -327,7 +254,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_member_that_gossip_has_lost_is_back_since_it_no_longer_fails() {
+    fn gossip_dead_peer_has_returned_once_it_leaves_down() {
         let (start, mut lan) = (Instant::now(), LanState::default());
         let at = |seconds| start + Duration::from_secs(seconds);
         let steps = [

@@ -8,6 +8,7 @@ use ferrolb_core::key::NodeName;
 
 use crate::layer2::election::Action;
 use crate::layer2::gossip_keys::KeyChange;
+use crate::layer2::liveness::state::Transition;
 use crate::layer2::wire::frame::Frame;
 use crate::layer2::wire::hello::HelloRequest;
 use ferrolb_core::mac::Mac;
@@ -101,6 +102,8 @@ pub enum Note {
     /// The speaker of this node is being restarted, and its IPs stay where they are; or that is
     /// over.
     Restarting(NodeName, bool),
+    /// A peer changed its state in the neighbour table.
+    Transition(Transition),
     /// A live member does not answer on the LAN, although this node's link works.
     OwnerFailed(NodeName),
     /// A member answers on other links, but not on the one with this kernel index.

@@ -41,7 +41,7 @@ impl Agent {
             peers: &self.peers,
             candidates: &self.candidates,
             election: &self.election,
-            monitor: self.monitoring.monitor(),
+            monitor: &self.monitoring.monitor,
         }
     }
 }

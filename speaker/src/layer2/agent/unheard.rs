@@ -31,9 +31,9 @@ pub fn speaker_met(agent: &mut Agent, ip: IpAddr, met: (&NodeName, ForeignHost),
 
 /// Whether this speaker hears no other one in gossip, and by hellos neither, if it knows any.
 fn is_cut_off(agent: &Agent) -> bool {
-    let (members, monitor) = (agent.peers.members(), agent.monitoring.monitor());
+    let (members, table) = (agent.peers.members(), &agent.monitoring.monitor.table);
     let knows_none = members.iter().next().is_none();
-    let hellos_dropped = || members.iter().any(|(node, _)| monitor.needs_requests(node));
+    let hellos_dropped = || table.sessions().any(|(_, it)| it.are_hellos_dropped());
     members.live().next().is_none() && (knows_none || hellos_dropped())
 }
 

@@ -14,7 +14,7 @@ use tokio::sync::mpsc::{self, Receiver, Sender};
 use tokio_util::sync::CancellationToken;
 
 use super::counters::WireCounters;
-use crate::layer2::liveness::restarts::{PortAnswer, PortState};
+use crate::layer2::liveness::restart::{PortAnswer, PortState};
 
 /// How long an answer is waited for. On a LAN it takes less than a millisecond.
 const TIMEOUT: Duration = Duration::from_millis(250);
@@ -105,7 +105,7 @@ mod tests {
     use tokio_util::sync::CancellationToken;
 
     use super::{PACE, PortChecks, open, serve};
-    use crate::layer2::liveness::restarts::PortState;
+    use crate::layer2::liveness::restart::PortState;
 
     fn opened() -> (TcpListener, SocketAddr) {
         let port = open(0).unwrap();

@@ -1,63 +1,47 @@
-//! Whether members answer on one of this node's links. Pure.
+//! Whether peers reply on one of our own links. Pure.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-/// After questions on a link that nobody answered for longer than this, it is trusted again only
-/// when it has worked for a while.
-const PAUSE: Duration = Duration::from_millis(200);
-const STEADY: Duration = Duration::from_millis(100);
-/// Of two questions within this time, one may have been answered before the link failed.
-const TOGETHER: Duration = Duration::from_millis(10);
-/// Time and questions without an answer from any live member after which a link is
-/// isolated.
-const ISOLATED_AFTER: Duration = Duration::from_millis(500);
-const ISOLATED_MISSED: u32 = 4;
+use super::timers::{
+    ISOLATION_MULT, ISOLATION_TIME, LINK_HOLD_DOWN, LINK_OUTAGE, Misses, WITNESS_MARGIN,
+};
 
-/// One of this node's links.
+/// One of our links.
 #[derive(Debug, Default)]
 pub(super) struct LinkHealth {
-    /// When the last question that a member answered on it had been sent.
-    pub(super) asked: Option<Instant>,
-    /// Since when there were answers without a pause; none if nobody ever answered.
-    pub(super) steady_since: Option<Instant>,
-    /// Since when, and how often, live members were asked on it without an answer.
-    pub(super) silent_since: Option<Instant>,
-    pub(super) missed: u32,
+    /// When we sent the latest probe that got a reply on this link.
+    last_proven: Option<Instant>,
+    /// When the last outage ended; none if no peer has ever replied.
+    up_since: Option<Instant>,
+    /// The probes to live peers since any peer last replied.
+    pub(super) misses: Misses,
 }
 
 impl LinkHealth {
-    /// A live member is asked on it.
-    pub(super) fn asked(&mut self, now: Instant) {
-        self.silent_since.get_or_insert(now);
-        self.missed = self.missed.saturating_add(1);
-    }
-
-    /// A member answered a question on it that was sent at `asked`; true if that was after a
-    /// pause in which others did not.
-    pub(super) fn answered(&mut self, asked: Instant, now: Instant) -> bool {
-        // Time in which nobody was asked is no pause: a node that watches no owner asks rarely, and
-        // has to replace one as soon as any other does.
-        let was_silent = self.silent_since.is_some_and(|since| now > since + PAUSE);
-        let paused = was_silent || self.steady_since.is_none();
-        let others_missed = self.missed > 1;
-        if paused {
-            self.steady_since = Some(now);
+    /// A peer replied to a probe from `sent`. Returns true if that ends an outage in which other
+    /// probes were lost.
+    pub(super) fn replied(&mut self, sent: Instant, now: Instant) -> bool {
+        // Time without probes is no outage. A node that watches no owner probes rarely, but must
+        // confirm a failure as quickly as any other node.
+        let was_silent = self.misses.since.is_some_and(|at| now > at + LINK_OUTAGE);
+        let was_down = was_silent || self.up_since.is_none();
+        let lost_others = self.misses.count > 1;
+        if was_down {
+            self.up_since = Some(now);
         }
-        self.asked = self.asked.max(Some(asked));
-        (self.silent_since, self.missed) = (None, 0);
-        paused && others_missed
+        self.last_proven = self.last_proven.max(Some(sent));
+        self.misses.reset();
+        was_down && lost_others
     }
 
-    /// Whether it has worked since then: a member answered a question that was sent later,
-    /// and there were answers for some time.
+    /// Whether a witness has shown that the link worked after `since`.
     pub(super) fn has_worked_since(&self, since: Instant, now: Instant) -> bool {
-        self.asked.is_some_and(|asked| asked > since + TOGETHER)
-            && self.steady_since.is_some_and(|from| now >= from + STEADY)
+        self.last_proven > Some(since + WITNESS_MARGIN)
+            && self.up_since.is_some_and(|up| now >= up + LINK_HOLD_DOWN)
     }
 
-    /// Whether no live member answers on it.
+    /// Whether no live peer replies on the link.
     pub(super) fn is_isolated(&self, now: Instant) -> bool {
-        let long = |since| now >= since + ISOLATED_AFTER;
-        self.missed >= ISOLATED_MISSED && self.silent_since.is_some_and(long)
+        self.misses.reached(ISOLATION_MULT, ISOLATION_TIME, now)
     }
 }

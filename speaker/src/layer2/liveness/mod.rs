@@ -1,13 +1,29 @@
-//! Whether the other speakers are alive on the LAN: whom to ask, and what their silence
-//! means. Pure.
+//! Failure detection on the LAN: a neighbour table with one record and one state machine per
+//! peer, in the manner of BFD (RFC 5880). Pure.
+//!
+//! Gossip shows that a peer's process runs. It does not show that the peer's LAN port works,
+//! because gossip often uses another network. So we probe peers on the LAN itself.
+//!
+//! | module | job |
+//! | --- | --- |
+//! | `targets` | chooses the peers to probe, and the role of each |
+//! | `table` | holds the records; the only map by peer |
+//! | `session` | schedules the probes to one peer and counts its misses |
+//! | `method` | chooses the frames of a probe: hello, hello in ARP, or ARP/NDP request |
+//! | `state` | the states of a peer and the transition function |
+//! | `paths` | detects a peer that fails on only one of several links |
+//! | `restart` | tells a speaker that has exited from a node that has failed |
+//! | `link_health` | tracks whether our own links work |
+//! | `monitor` | takes replies and time, returns probes and transitions |
+//! | `timers` | all intervals and thresholds |
 
-mod arp_hellos;
-mod excuses;
-mod health;
-pub mod last_seen;
 mod link_health;
+pub mod method;
 pub mod monitor;
-pub mod paths;
-pub mod restarts;
-mod tables;
+mod paths;
+pub mod restart;
+pub mod session;
+pub mod state;
+pub mod table;
 pub mod targets;
+pub mod timers;

@@ -1,386 +1,369 @@
-//! Asks other members on the LAN whether they are alive, one question for a member and
-//! all its IPs, and judges their silence. Pure.
+//! Drives the neighbour table: takes replies and time, returns probes and transitions. Pure.
 //!
-//! Gossip shows that a process is alive; it does not show that its port on the LAN
-//! works, and often the two use different networks. A question is a hello, which only a
-//! living speaker can answer. Where hellos never come through, because a switch or a
-//! hypervisor drops frames of that type, they go in ARP frames. An ARP request or neighbour
-//! solicitation for one of the member's IPs is the last resort; it is also tried before a
-//! member that gossips is judged, so that a filter which appears later fails nobody.
-//!
-//! An unanswered question is repeated quickly. The member has failed when it was silent
-//! for longer than its `patience`, but only if another host answered this node on that
-//! link meanwhile: otherwise this node's own port may be the problem.
+//! One probe covers a peer and all of its IPs. A silent peer is down only if something shows that
+//! our own port works: a witness that replies on the same link, or gossip that has lost the peer too.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use ferrolb_core::key::NodeName;
 
-use super::arp_hellos::ArpHellos;
-use super::excuses::Excuses;
-pub use super::health::Question;
-use super::health::{EVERY, EVERY_REFERENCE, Health, RequestTurns, pause};
 use super::link_health::LinkHealth;
-use super::tables::OnlyAnswers;
-use super::targets::{Reason, Target, Targets, Way};
-use crate::layer2::election::Reachability;
+use super::method::{Probe, RequestTurns};
+use super::paths::{self, Rounds};
+use super::session::Session;
+use super::state::{Corroboration, State, Transition};
+use super::table::Neighbours;
+use super::targets::{Adjacency, Role, Targets};
+use super::timers::SLOW_INTERVAL;
+use crate::layer2::election::FailedOn;
 use crate::layer2::wire::hello::HelloForm;
 
-/// Asks members, and judges their silence.
+/// Replies that we may have lost ourselves.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Loss {
+    /// Any reply: the process stalled, or a link flapped.
+    Stall,
+    /// Hellos, perhaps in a flood of forged ones. Port checks use other sockets.
+    Hellos,
+    /// Only ARP or NDP replies. A flood of ARP must not hide that an owner misses hellos.
+    ArpReplies,
+}
+
+/// Probes peers and judges their silence.
 #[derive(Debug)]
 pub struct Monitor {
-    targets: Targets,
-    members: BTreeMap<NodeName, Health>,
+    /// The records of the peers.
+    pub table: Neighbours,
     links: BTreeMap<u32, LinkHealth>,
+    rounds: Rounds,
     request_turns: RequestTurns,
-    only_answers: OnlyAnswers,
-    excuses: Excuses,
-    /// Those whose plain hellos do not come through, and that are not asked now.
-    lacking_hellos: BTreeMap<NodeName, ArpHellos>,
-    /// Of the next question. Starts at a number that no earlier process used, so that an
-    /// answer which somebody recorded is of no use.
+    /// How long we trust a peer that is dead in gossip and only replies to requests; none is for ever.
+    cached_arp_limit: Option<Duration>,
+    /// The nonce of the last probe. No earlier process used it, so a replayed reply does not count.
     nonce: u64,
 }
 
 impl Monitor {
-    /// Asks nobody yet. `nonce` is random; owners repeat their announcements after `refresh`.
+    /// Probes no peer yet. Owners repeat their announcements every `refresh`.
     #[must_use]
     pub fn new(nonce: u64, refresh: Option<Duration>) -> Self {
         Self {
-            targets: Targets::new(),
-            members: BTreeMap::new(),
+            table: Neighbours::default(),
             links: BTreeMap::new(),
+            rounds: Rounds::default(),
             request_turns: RequestTurns::default(),
-            only_answers: OnlyAnswers::new(refresh),
-            excuses: Excuses::default(),
-            lacking_hellos: BTreeMap::new(),
+            // One announcement may be lost.
+            cached_arp_limit: refresh.map(|refresh| refresh.saturating_mul(5) / 2),
             nonce,
         }
     }
 
-    /// Asks these members from now on; what is known of those that stay is kept. Of the others, whom
-    /// this node reaches no more while it has no link, one thing is: a member that gossip has lost
-    /// cannot show again that its hellos do not come through.
-    pub fn set(&mut self, targets: Targets) {
-        let gone = self.members.iter();
-        let gone =
-            gone.filter(|(node, it)| it.arp_hellos.are_needed && !targets.contains_key(*node));
-        self.lacking_hellos
-            .extend(gone.map(|(node, it)| (node.clone(), it.arp_hellos)));
-        self.members.retain(|node, _| targets.contains_key(node));
-        self.only_answers.retain_dead(&targets);
-        self.excuses.retain_dead(&targets);
-        for (node, target) in &targets {
-            let member = self.members.entry(node.clone()).or_default();
-            if let Some(arp_hellos) = self.lacking_hellos.remove(node) {
-                member.arp_hellos = arp_hellos;
-            }
-            let before = self.targets.get(node).map(|before| before.reason);
-            member.asked_for(target.reason, before);
-        }
-        let ways = targets.values().flat_map(|target| &target.ways);
-        let links: BTreeSet<u32> = ways.map(|way| way.link).collect();
+    /// Probes these peers from now on. `is_member` says which other peers gossip still knows.
+    pub fn set_targets(&mut self, targets: Targets, is_member: impl Fn(&NodeName) -> bool) {
+        let adjacencies = targets.values().flat_map(|target| &target.adjacencies);
+        let links: BTreeSet<u32> = adjacencies.map(|it| it.link).collect();
+        self.table.set_targets(targets, links.len() > 1, is_member);
         self.links.retain(|link, _| links.contains(link));
         for link in links {
             self.links.entry(link).or_default();
         }
-        self.targets = targets;
     }
 
-    /// Forgets everything about members that are not `known` any more.
-    pub fn retain(&mut self, known: impl Fn(&NodeName) -> bool) {
-        self.lacking_hellos.retain(|node, _| known(node));
-    }
-
-    /// The members that are asked.
-    #[must_use]
-    pub fn targets(&self) -> &Targets {
-        &self.targets
-    }
-
-    /// This node may have missed answers: unanswered questions do not count. If only frames were
-    /// `lost`, that is so for a limited time.
-    pub fn forget(&mut self, lost: bool) {
-        for (node, member) in &mut self.members {
-            if !lost || self.excuses.hold(node, member, &self.targets) {
-                member.forget();
+    /// Discards the misses that our own `loss` of frames could explain.
+    pub fn discard_misses(&mut self, loss: Loss) {
+        for (_, session) in self.table.sessions_mut() {
+            match loss {
+                Loss::Stall => session.discard_misses(),
+                Loss::Hellos if session.grant_grace() => session.discard_misses(),
+                Loss::ArpReplies if !session.fallback.uses_hellos() && session.grant_grace() => {
+                    session.misses.reset();
+                }
+                Loss::Hellos | Loss::ArpReplies => {}
             }
         }
-        for link in self.links.values_mut() {
-            (link.silent_since, link.missed) = (None, 0);
+        match loss {
+            Loss::Stall => (self.table.watches_mut()).for_each(|(_, it)| it.discard_misses()),
+            Loss::Hellos => self.rounds.discard_current(&mut self.table),
+            Loss::ArpReplies => return,
         }
+        self.links.values_mut().for_each(|link| link.misses.reset());
     }
 
-    /// The same, but it missed no answer to a hello: only members that do not answer those
-    /// are concerned. A flood of ARP must not hide that an owner is silent.
-    pub fn forget_requests(&mut self) {
-        for (node, member) in &mut self.members {
-            if !member.hellos_work && self.excuses.hold(node, member, &self.targets) {
-                (member.silent_since, member.missed) = (None, 0);
-            }
-        }
-    }
-
-    /// Asks all members at once, of which `live` are alive in gossip. Returns those that
-    /// answered at any time since `gap` ago; none if it is not certain that nobody else could
-    /// have taken something over.
-    pub fn ask_all(&mut self, live: usize, gap: Duration, now: Instant) -> Option<Vec<NodeName>> {
-        let alive = self.targets.values();
-        let alive = alive.filter(|target| target.reason.is_expected());
-        let mut certain = alive.count() >= live;
-        let mut asked = Vec::new();
-        for (node, target) in &self.targets {
-            // While its speaker is being restarted, a node takes nothing over.
-            let restarts = target.reason == Reason::Restarting;
-            let Some(member) = self.members.get_mut(node).filter(|_| !restarts) else {
+    /// Probes all peers at once after a stall of length `gap`; gossip shows `live` peers running.
+    /// Returns the peers whose hellos will tell whether they took an IP over, or none if hellos
+    /// cannot tell that for every peer.
+    pub fn probe_all(&mut self, live: usize, gap: Duration, now: Instant) -> Option<Vec<NodeName>> {
+        let mut is_complete = self.live_sessions().count() >= live;
+        let mut awaited = Vec::new();
+        for (node, session) in self.table.sessions_mut() {
+            // A node takes nothing over while its speaker restarts.
+            if session.target.role == Role::Restarting {
                 continue;
+            }
+            session.schedule.next = None;
+            // With requests only, the last probe may be older than the stall.
+            let is_current = |reply: Instant| {
+                session.schedule.last_sent() <= Some(reply)
+                    || now <= reply + gap + SLOW_INTERVAL * 2
             };
-            member.next = None;
-            let answers = |answered: Instant| {
-                // Where only requests work, the last question may be longer ago.
-                let to_the_last = member.asked <= Some(answered);
-                to_the_last || now <= answered + gap + EVERY_REFERENCE * 2
-            };
-            if member.answered.is_some_and(answers) {
-                certain &= member.hellos_work;
-                asked.push(node.clone());
+            if session.last_reply.is_some_and(is_current) {
+                is_complete &= session.fallback.uses_hellos();
+                awaited.push(node.clone());
             } else {
-                // In a long time a member can have come back.
-                certain &= gap <= EVERY_REFERENCE;
+                // A silent peer can have returned during a long stall.
+                is_complete &= gap <= SLOW_INTERVAL;
             }
         }
-        certain.then_some(asked)
+        is_complete.then_some(awaited)
     }
 
-    /// A member answered a hello on a link. False if nobody asked that.
-    pub fn hello_answered(
+    /// A peer replied to a hello on `link`. Returns false if the nonce is not of a recent probe.
+    pub fn hello_replied(
         &mut self,
         node: &str,
         link: u32,
         (form, nonce): (HelloForm, u64),
         now: Instant,
     ) -> bool {
-        let known = self.members.get(node);
-        let question = known.and_then(|it| it.nonces.iter().find(|(it, _)| *it == nonce));
-        let Some((_, asked)) = question.copied() else {
+        let session = self.table.session(node);
+        let sent = session.and_then(|it| it.schedule.sent_at(nonce));
+        let was_awaited = session.is_some_and(|it| it.misses.count > 0);
+        if let Some(sent) = sent {
+            // The link first: an outage of our own port must not count as the peer's delay.
+            self.link_replied(link, sent, now);
+        }
+        let peers = self.table.sessions().count();
+        let Some(session) = self.table.session_mut(node) else {
             return false;
         };
-        let is_open = known.is_some_and(|member| member.missed > 0);
-        // First, as a pause of this node's own port is no delay of the member.
-        self.link_answered(link, asked, now);
-        let Some(member) = self.members.get_mut(node) else {
-            return false;
+        match (sent, form) {
+            (Some(sent), HelloForm::Plain) => session.hello_replied(sent, now),
+            (Some(_), HelloForm::Arp) if was_awaited || !session.fallback.uses_hellos() => {
+                session.fallback.arp_hello_replied();
+                session.gossip_loss.replies_only_since = None;
+                if was_awaited {
+                    session.fallback_replied(|it| self.request_turns.book(it, peers, now), now);
+                }
+            }
+            _ => {}
+        }
+        if form == HelloForm::Plain || has_only_arp(session) {
+            session.paths.hello_replied(link, now);
+        }
+        sent.is_some()
+    }
+
+    /// An ARP or NDP reply with a peer's MAC address arrived on `link`. Switches, access points and
+    /// other hosts can send such replies too. So for a peer that is dead in gossip, the reply counts
+    /// only where hellos are filtered, and only for a limited time.
+    pub fn request_replied(&mut self, node: &str, link: u32, now: Instant) {
+        let peers = self.table.sessions().count();
+        let mut session = self.table.session_mut(node);
+        if (session.as_mut()).is_some_and(|it| it.paths.request_replied(link, peers, now)) {
+            return;
+        }
+        let misses = session.map(|it| it.misses).unwrap_or_default();
+        self.link_replied(link, misses.since.unwrap_or(now), now);
+        let may_be_filtered = self.may_be_filtered(node, link);
+        let Some(session) = self.table.session_mut(node) else {
+            return;
         };
-        if form == HelloForm::Plain {
-            member.answered_hello(asked, now, self.targets.get(node).map_or(EVERY, pause));
-        } else if is_open || !member.hellos_work {
-            member.arp_hellos.answered();
-            self.only_answers.end(node);
-            self.answered_otherwise(node, is_open, now);
-        }
-        true
-    }
-
-    /// A member answered a request on a link. Of a member that is dead in gossip, that proves
-    /// nothing unless its hellos do not come through: fabrics and access points answer such
-    /// requests from tables, and any host can. Even then it does not if it only answers for long.
-    pub fn request_answered(&mut self, node: &str, link: u32, now: Instant) {
-        let member = self.members.get(node);
-        let asked = member.and_then(|member| member.silent_since);
-        // Otherwise the hello that was sent with it has been answered already.
-        let is_open = member.is_some_and(|member| member.missed > 0);
-        self.link_answered(link, asked.unwrap_or(now), now);
-        let reason = self.targets.get(node).map(|target| target.reason);
-        let dead = reason.is_none_or(|reason| reason == Reason::Dead);
-        let counts =
-            !dead || (self.may_lack_hellos(node, link) && self.only_answers.believe(node, now));
-        if let Some(member) = self.members.get_mut(node).filter(|_| !dead && is_open) {
-            member.arp_hellos.replaced();
-        }
-        self.answered_otherwise(node, counts && is_open, now);
-    }
-
-    fn answered_otherwise(&mut self, node: &str, counts: bool, now: Instant) {
-        let (members, target) = (self.members.len(), self.targets.get(node));
-        if let Some((member, target)) = self.members.get_mut(node).zip(target).filter(|_| counts) {
-            let turn = |is_reference| self.request_turns.next(is_reference, members, now);
-            member.answered_otherwise(target.reason, now, turn);
+        let is_dead = session.target.role == Role::GossipDead;
+        let is_trusted = !is_dead || {
+            let loss = &mut session.gossip_loss;
+            loss.replies_only_since = loss.replies_only_since.or(may_be_filtered.then_some(now));
+            may_be_filtered && !loss.is_cached(self.cached_arp_limit, now)
+        };
+        // Without a miss, the peer has already replied to the hello of the same probe.
+        if is_trusted && misses.count > 0 {
+            if !is_dead {
+                session.fallback.spend_credit();
+            }
+            session.fallback_replied(|it| self.request_turns.book(it, peers, now), now);
         }
     }
 
-    /// A member sent something that nobody had asked for, as no table does.
-    pub fn spoke(&mut self, node: &str) {
-        let member = self.members.get_mut(node).filter(|it| it.missed > 0);
-        if self.only_answers.end(node)
-            && let Some(member) = member
+    /// A peer sent an unsolicited frame, which an ARP cache never does.
+    pub fn unsolicited_seen(&mut self, node: &str) {
+        if let Some(session) = self.table.session_mut(node)
+            && session.gossip_loss.replies_only_since.take().is_some()
+            && session.misses.count > 0
         {
-            member.excuse();
+            session.start_over();
         }
     }
 
-    /// Somebody claims an IP in the name of a member. One that is dead in gossip may be back,
-    /// which a hello shows.
+    /// A frame on `link` claims an IP with a peer's MAC address.
     pub fn claim_seen(&mut self, node: &str, link: u32, now: Instant) {
-        if let Some((member, target)) = self.members.get_mut(node).zip(self.targets.get(node)) {
-            member.claim_seen(target, link, now);
+        if let Some(session) = self.table.session_mut(node) {
+            session.claim_seen(link, now);
         }
     }
 
-    /// The questions to send now, each with the member and the way to it.
-    pub fn due(&mut self, now: Instant) -> Vec<(NodeName, Way, Question)> {
-        let mut questions = Vec::new();
-        let alarmed = self.links_in_doubt(now);
-        let any_due = self.members.values().any(|it| it.is_due(false, now));
-        for (node, target) in &self.targets {
-            let Some(member) = self.members.get_mut(node) else {
-                continue;
+    /// Runs the state machine of every peer, and returns the transitions.
+    pub fn poll(&mut self, now: Instant) -> Vec<Transition> {
+        let (mut transitions, mut dead) = (Vec::new(), Vec::new());
+        for (node, session) in self.table.sessions_mut() {
+            let is_dead = session.target.role == Role::GossipDead;
+            let links = session.target.adjacencies.iter();
+            let mut links = links.filter_map(|it| self.links.get(&it.link));
+            let corroboration = |since| match is_dead {
+                true if session.gossip_loss.is_cached(self.cached_arp_limit, now) => {
+                    Corroboration::GossipDespiteCachedArp
+                }
+                true => Corroboration::Gossip,
+                false if links.any(|it| it.has_worked_since(since, now)) => Corroboration::Witness,
+                false => Corroboration::None,
             };
-            let near = target.ways.iter().any(|way| alarmed.contains(&way.link));
-            let hurry = near && target.reason == Reason::Reference;
-            // Each time costs a wake-up, so whoever is due soon is asked with the others.
-            let is_early = any_due && member.missed == 0 && target.reason != Reason::Reference;
-            let until = match is_early {
-                true => now + pause(target) / 2,
+            let evidence = session.evidence(corroboration, now);
+            if let Some(next) = session.status.next(evidence, now) {
+                transitions.push(Transition {
+                    peer: node.clone(),
+                    from: std::mem::replace(&mut session.status, next).state,
+                    to: next.state,
+                    cause: next.cause,
+                });
+            }
+            if is_dead && session.status.state == State::Down {
+                dead.push(node.clone());
+            }
+        }
+        dead.iter().for_each(|node| self.table.peer_died(node, now));
+        self.table.expire(now);
+        transitions
+    }
+
+    /// The probes to send now.
+    pub fn due(&mut self, now: Instant) -> Vec<(NodeName, Adjacency, Probe)> {
+        let mut probes = Vec::new();
+        let doubtful = self.doubtful_links(now);
+        let is_any_due = (self.table.sessions()).any(|(_, it)| it.schedule.is_due(false, now));
+        for (node, session) in self.table.sessions_mut() {
+            let target = &session.target;
+            let is_witness = target.role == Role::Witness;
+            let is_urgent = is_witness && doubtful.iter().any(|link| target.is_on(*link));
+            // Each moment of sending costs a wake-up, so probes that are due soon go out early.
+            let horizon = match is_any_due && session.misses.count == 0 && !is_witness {
+                true => now + target.hello_interval() / 2,
                 false => now,
             };
-            if !member.is_due(hurry, until) {
+            if !session.schedule.is_due(is_urgent, horizon) {
                 continue;
-            }
-            let Some(way) = member.next_way(target) else {
-                continue;
-            };
-            if target.reason.is_expected()
-                && let Some(link) = self.links.get_mut(&way.link)
-            {
-                link.asked(now);
             }
             self.nonce = self.nonce.wrapping_add(1);
-            let asked = member.ask(self.nonce, target, now);
-            questions.extend(asked.map(|question| (node.clone(), way, question)));
+            let Some((adjacency, frames)) = session.probe(self.nonce, now) else {
+                continue;
+            };
+            session.paths.hello_sent(adjacency.link);
+            if session.target.role.expects_reply()
+                && let Some(link) = self.links.get_mut(&adjacency.link)
+            {
+                link.misses.probe_sent(now);
+            }
+            let frames = frames.into_iter().flatten();
+            probes.extend(frames.map(|frame| (node.clone(), adjacency, frame)));
         }
-        questions
+        for (node, adjacency, probe) in self.rounds.due(&mut self.table, now) {
+            if let Probe::Hello(_, nonce) = probe
+                && self.table.session(&node).is_some_and(has_only_arp)
+            {
+                probes.push((node.clone(), adjacency, Probe::Hello(HelloForm::Arp, nonce)));
+            }
+            probes.push((node, adjacency, probe));
+        }
+        probes
     }
 
-    /// When to look at the answers, and then to call [`due`](Self::due), at the latest.
+    /// When to poll and send probes again at the latest.
     #[must_use]
     pub fn next_timeout(&self) -> Option<Instant> {
-        let members = self.members.iter();
-        let looks = members.filter_map(|(node, it)| it.next_look(self.targets.get(node)?));
-        looks.min()
+        let sessions = self.table.sessions().map(|(_, it)| it.next_timeout());
+        let others = [
+            self.rounds.next_timeout(&self.table),
+            self.table.next_port_check(),
+        ];
+        sessions.chain(others).flatten().min()
     }
 
-    /// Whether the last questions to a member were not answered at once.
+    /// The peers that are down on only some of our links, with those links.
     #[must_use]
-    pub fn is_in_doubt(&self, node: &str) -> bool {
-        let member = self.members.get(node);
-        member.is_some_and(|member| member.missed > 1)
+    pub fn failed_paths(&self) -> FailedOn {
+        paths::failed(&self.table)
     }
 
-    /// The reachability of each member that is asked, except references and those whose speaker
-    /// is being restarted.
-    pub fn reachability(&self, now: Instant) -> impl Iterator<Item = (&NodeName, Reachability)> {
-        let targets = self.targets.iter();
-        let judged = targets
-            .filter(|(_, target)| !matches!(target.reason, Reason::Reference | Reason::Restarting));
-        judged.filter_map(move |(node, target)| {
-            let member = self.members.get(node)?;
-            Some((node, member.judge(target, &self.links, now)))
-        })
+    /// Our links on which no peer replies, although peers reply on our other links.
+    #[must_use]
+    pub fn silent_links(&self) -> BTreeSet<u32> {
+        paths::silent_links(&self.table)
     }
 
-    /// Whether a failure would be noticed without gossip: all live members answer hellos at once, and
-    /// if one stops, another one shows that its link works.
+    /// Whether hellos alone would detect a failure: all live peers reply promptly, and each link has
+    /// two of them, so that one can be the witness for the other.
     #[must_use]
     pub fn needs_no_gossip(&self) -> bool {
-        // Both maps have the same keys.
-        let all = self.targets.values().zip(self.members.values());
-        let mut live = all.filter(|(target, _)| target.reason.is_expected());
-        let has_witness = |link: &u32| {
-            let is_near = |target: &Target| target.ways.iter().any(|way| way.link == *link);
-            live.clone().filter(|(target, _)| is_near(target)).count() >= 2
-        };
+        let mut live = self.live_sessions();
+        let has_witness = |link: &u32| live.clone().filter(|it| it.target.is_on(*link)).count() > 1;
         let have_witnesses = !self.links.is_empty() && self.links.keys().all(has_witness);
-        have_witnesses && live.all(|(_, it)| it.hellos_work && it.missed <= 1)
+        have_witnesses && live.all(|it| it.fallback.uses_hellos() && !it.is_retrying())
     }
 
-    /// When a member last answered.
+    /// Whether an ARP cache replies for a peer that is dead in gossip.
     #[must_use]
-    pub fn last_answer(&self, node: &str) -> Option<Instant> {
-        self.members.get(node)?.answered
+    pub fn is_cached(&self, node: &str, now: Instant) -> bool {
+        let session = self.table.session(node);
+        session.is_some_and(|it| it.gossip_loss.is_cached(self.cached_arp_limit, now))
     }
 
-    /// Whether only requests work with a member, because its hellos do not come through.
-    #[must_use]
-    pub fn needs_requests(&self, node: &str) -> bool {
-        let member = self.members.get(node);
-        member.is_some_and(|member| !member.hellos_work && member.answered.is_some())
-    }
-
-    /// Whether a table answers requests in the name of a member that is dead in gossip.
-    #[must_use]
-    pub fn is_in_table(&self, node: &str, now: Instant) -> bool {
-        self.only_answers.are_from_table(node, now)
-    }
-
-    /// Whether no other member answers this node on any link, although gossip knows
-    /// members there: its port on the LAN does not work.
+    /// Whether our own LAN ports are dead: gossip shows live peers, but none replies on any link.
     #[must_use]
     pub fn is_isolated(&self, now: Instant) -> bool {
-        let alive = self.targets.values();
-        let alive = alive.filter(|target| target.reason.is_expected());
-        let mut ways = alive.flat_map(|target| &target.ways).peekable();
-        let is_isolated = |way: &Way| {
-            let link = self.links.get(&way.link);
-            link.is_some_and(|link| link.is_isolated(now))
-        };
-        ways.peek().is_some() && ways.all(is_isolated)
+        let adjacencies = self.live_sessions().flat_map(|it| &it.target.adjacencies);
+        let mut links = adjacencies.map(|it| self.links.get(&it.link)).peekable();
+        links.peek().is_some() && links.all(|link| link.is_some_and(|it| it.is_isolated(now)))
     }
 
-    /// Whether no hellos of a member may come through on a link: they did not while gossip
-    /// heard it; or it was not asked then, and no other member there answers any.
-    fn may_lack_hellos(&self, node: &str, link: u32) -> bool {
-        let near = |target: &Target| target.ways.iter().any(|way| way.link == link);
-        let mut near = self.targets.iter().filter(|(_, target)| near(target));
-        let others_answer = near.any(|(node, _)| {
-            let member = self.members.get(node);
-            member.is_some_and(|member| member.hellos_work)
-        });
-        self.members.get(node).is_some_and(|member| {
-            let lacks =
-                member.arp_hellos.are_needed || (member.hello_answered.is_none() && !others_answer);
-            lacks && !member.arp_hellos.work()
+    fn live_sessions(&self) -> impl Iterator<Item = &Session> + Clone {
+        let sessions = self.table.sessions().map(|(_, session)| session);
+        sessions.filter(|it| it.target.role.expects_reply())
+    }
+
+    /// Whether a filter may drop all hellos to a peer on `link`. Either we saw that while the peer was
+    /// alive in gossip, or neither this peer nor any other on the link has replied to a hello.
+    fn may_be_filtered(&self, node: &str, link: u32) -> bool {
+        let mut sessions = self.table.sessions();
+        let pass = sessions.any(|(_, it)| it.target.is_on(link) && it.fallback.uses_hellos());
+        self.table.session(node).is_some_and(|session| {
+            let fallback = &session.fallback;
+            let is_untested = fallback.last_hello_reply.is_none() && !pass;
+            (fallback.is_filtered || is_untested) && !fallback.uses_arp_hellos()
         })
     }
 
-    fn link_answered(&mut self, link: u32, asked: Instant, now: Instant) {
+    /// Records a reply on `link`. If that ends an outage of the link, earlier misses prove nothing.
+    fn link_replied(&mut self, link: u32, sent: Instant, now: Instant) {
         let health = self.links.get_mut(&link);
-        if health.is_some_and(|health| health.answered(asked, now)) {
-            self.ask_again_on(link);
-        }
-    }
-
-    /// After a pause of this node's own port, earlier silence proves nothing.
-    fn ask_again_on(&mut self, link: u32) {
-        for (node, target) in &self.targets {
-            let near = target.ways.iter().any(|way| way.link == link);
-            if let Some(member) = self.members.get_mut(node).filter(|_| near)
-                && member.missed > 0
-            {
-                member.excuse();
+        if health.is_some_and(|health| health.replied(sent, now)) {
+            for (_, session) in self.table.sessions_mut() {
+                if session.target.is_on(link) && session.misses.count > 0 {
+                    session.start_over();
+                }
             }
         }
     }
 
-    /// The links on which a live member did not answer at once. Others are asked there, to
-    /// show whether the link works.
-    fn links_in_doubt(&self, now: Instant) -> BTreeSet<u32> {
-        let late = self.members.iter().filter(|(_, it)| it.is_late(now));
-        let targets = late.filter_map(|(node, _)| self.targets.get(node));
-        let doubtful = targets.filter(|target| target.reason.is_expected());
-        let ways = doubtful.flat_map(|target| &target.ways);
-        ways.map(|way| way.link).collect()
+    /// The links on which a live peer is late. We probe the witnesses there to test the link.
+    fn doubtful_links(&self, now: Instant) -> BTreeSet<u32> {
+        let late = self.live_sessions().filter(|it| it.is_late(now));
+        let adjacencies = late.flat_map(|it| &it.target.adjacencies);
+        adjacencies.map(|it| it.link).collect()
     }
+}
+
+/// Whether neither gossip nor plain hellos reach a peer. Only then do we test its paths with hellos
+/// in ARP; doing that for all peers would send too much ARP.
+fn has_only_arp(session: &Session) -> bool {
+    session.target.role == Role::GossipDead && session.are_hellos_dropped()
 }
 
 #[cfg(test)]

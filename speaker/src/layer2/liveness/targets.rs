@@ -1,8 +1,8 @@
-//! Which members this node asks on the LAN whether they are alive, and how. Pure.
+//! Chooses the peers that we probe on the LAN, and the role of each. Pure.
 //!
-//! Each owner is watched by a few members, chosen by rendezvous hash among those that
-//! share a link with it, so that the cost does not grow with the square of the cluster.
-//! They publish whom they found to have failed; the others then ask for themselves.
+//! A few watchers probe each owner at full rate. They are chosen by rendezvous hash among the nodes
+//! that share a link with the owner, so the cost grows linearly with the cluster. A watcher publishes
+//! a failure in gossip, and the other nodes then confirm it with probes of their own.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,143 +13,161 @@ use ferrolb_core::key::NodeName;
 use ferrolb_core::mac::Mac;
 use ipnet::IpNet;
 
+use super::timers::{CONFIRM_TIME, HELLO_INTERVAL, SLOW_INTERVAL};
 use crate::gossip::LEAST_SILENCE;
 use crate::layer2::election::pair_rank;
 use crate::layer2::links::{Lan, LanLink};
 use crate::layer2::peers::Peers;
 
-/// How many members watch each owner.
+/// The number of watchers per owner.
 const WATCHERS: usize = 3;
-/// The most members that are asked.
+/// The most peers that we probe.
 const TARGETS: usize = 32;
-/// How long a member that others already found silent may leave questions unanswered.
-const CONFIRMATION: Duration = Duration::from_millis(30);
 
-/// One of this node's links, and the member's hardware address and own address there.
+/// One of our links, and a peer's addresses on that link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Way {
-    /// Kernel index of this node's link.
+pub struct Adjacency {
+    /// Kernel index of our link.
     pub link: u32,
-    /// The member's hardware address.
+    /// The peer's MAC address.
     pub mac: Mac,
-    /// The member's own address on the link.
+    /// The peer's own IP address.
     pub address: Option<IpAddr>,
 }
 
-/// Why a member is asked.
+/// Why we probe a peer; in order of priority.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Reason {
-    /// It owns IPs, and this node watches it.
+pub enum Role {
+    /// The peer owns IPs, and we are one of its watchers.
     Watched,
-    /// Another member reports that it has failed.
+    /// A watcher reports that the peer has failed.
     Reported,
-    /// Gossip considers it dead.
-    Dead,
-    /// Its speaker is being restarted; only the answers of the next one are of interest.
+    /// The peer is dead in gossip.
+    GossipDead,
+    /// The peer's speaker is restarting; only the next speaker will reply.
     Restarting,
-    /// To see whether this node's own link works.
-    Reference,
+    /// The peer's replies show that our own link works.
+    Witness,
 }
 
-impl Reason {
-    /// Whether a speaker is expected to answer, so that its silence says something.
+impl Role {
+    /// Whether a speaker should be running, so that silence says something about our link.
+    pub(super) const fn expects_reply(self) -> bool {
+        !matches!(self, Self::GossipDead | Self::Restarting)
+    }
+
+    /// Whether we probe the peer often enough to declare it down.
     #[must_use]
-    pub const fn is_expected(self) -> bool {
-        !matches!(self, Self::Dead | Self::Restarting)
+    pub const fn is_judged(self) -> bool {
+        !matches!(self, Self::Restarting | Self::Witness)
     }
 }
 
-/// A member to ask.
+/// A peer to probe.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Target {
-    /// Where it can be asked; never empty.
-    pub ways: Vec<Way>,
-    /// Why it is asked.
-    pub reason: Reason,
-    /// How long it may be silent before it has failed. Longer than it may answer after a
-    /// stall, so that a taken IP has one owner.
-    pub patience: Duration,
-    /// The same once it has answered, so that whoever said it was dead was wrong.
-    pub usual: Duration,
+    /// Where we can reach the peer; never empty.
+    pub adjacencies: Vec<Adjacency>,
+    /// Why we probe the peer.
+    pub role: Role,
+    /// How long the peer may be silent. A stalled peer mutes itself sooner than that, so an IP that
+    /// we take over has one owner.
+    pub detect_time: Duration,
+    /// The detect time until the peer first replies in this role. It is short if gossip or a
+    /// watcher has already waited.
+    pub first_detect_time: Duration,
 }
 
-/// The members to ask, by name.
+impl Target {
+    pub(super) fn is_on(&self, link: u32) -> bool {
+        self.adjacencies.iter().any(|it| it.link == link)
+    }
+
+    /// The interval between hellos while the peer replies. A short detect time needs more hellos.
+    pub(super) fn hello_interval(&self) -> Duration {
+        match self.role {
+            Role::Witness => SLOW_INTERVAL,
+            _ => HELLO_INTERVAL.min(self.detect_time * 2 / 5),
+        }
+    }
+}
+
+/// The peers to probe, by node name.
 pub type Targets = BTreeMap<NodeName, Target>;
 
-/// Chooses whom node `me` asks on `own_links`; `lan` has the links of the live nodes.
+/// Chooses the targets of node `me` on `own_links`; `lan` has the links of the live nodes.
 #[must_use]
 pub fn choose_targets(me: &NodeName, peers: &Peers, own_links: &[LanLink], lan: &Lan) -> Targets {
     let reported: BTreeSet<&NodeName> = peers.reported_failures().collect();
     let mut targets: Vec<(NodeName, Target)> = Vec::new();
     for (node, peer) in peers.iter() {
-        let ways = ways(own_links, &peer.links);
-        if ways.is_empty() {
+        let adjacencies = adjacencies(own_links, &peer.links);
+        if adjacencies.is_empty() {
             continue;
         }
-        let reason = reason(me, node, peers, lan, &reported);
-        let usual = peer.mute_after * 5 / 4;
-        let patience = match reason {
-            Reason::Watched | Reason::Restarting | Reason::Reference => usual,
-            Reason::Dead if usual > LEAST_SILENCE => usual,
-            Reason::Reported | Reason::Dead => CONFIRMATION,
+        let role = role(me, node, peers, lan, &reported);
+        let detect_time = peer.mute_after * 5 / 4;
+        let first_detect_time = match role {
+            Role::Watched | Role::Restarting | Role::Witness => detect_time,
+            Role::GossipDead if detect_time > LEAST_SILENCE => detect_time,
+            Role::Reported | Role::GossipDead => CONFIRM_TIME,
         };
         let target = Target {
-            ways,
-            reason,
-            patience,
-            usual,
+            adjacencies,
+            role,
+            first_detect_time,
+            detect_time,
         };
         targets.push((node.clone(), target));
     }
     targets.sort_by_cached_key(|(node, target)| {
         let owns_none = peers.members().held(node) == 0;
-        // One with a dead port has lost its IPs, and must not seem well because nobody asks it.
-        let urgency = (target.reason, !reported.contains(node), owns_none);
+        // A peer with a dead port has lost its IPs, but we must keep probing it to keep it down.
+        let urgency = (target.role, !reported.contains(node), owns_none);
         (urgency, Reverse(pair_rank(node, me)))
     });
     targets.truncate(TARGETS);
     targets.into_iter().collect()
 }
 
-fn reason(
+fn role(
     me: &NodeName,
     node: &NodeName,
     peers: &Peers,
     lan: &Lan,
     reported: &BTreeSet<&NodeName>,
-) -> Reason {
+) -> Role {
     let members = peers.members();
     if !members.get(node).is_some_and(|member| member.alive) {
-        return Reason::Dead;
+        return Role::GossipDead;
     }
     if peers.restarting().contains(node) {
-        return Reason::Restarting;
+        return Role::Restarting;
     }
     if members.held(node) == 0 {
-        return Reason::Reference;
+        return Role::Witness;
     }
     if is_watcher(me, node, peers, lan) {
-        return Reason::Watched;
+        return Role::Watched;
     }
     match reported.contains(node) {
-        true => Reason::Reported,
-        false => Reason::Reference,
+        true => Role::Reported,
+        false => Role::Witness,
     }
 }
 
-/// Whether `me` is among the members that watch `node`. Those whose speaker is being restarted
-/// cannot.
+/// Whether `me` is a watcher of `node`. A node whose speaker is restarting cannot watch.
 fn is_watcher(me: &NodeName, node: &NodeName, peers: &Peers, lan: &Lan) -> bool {
     let mine = pair_rank(node, me);
     let others = neighbours(node, lan).filter(|other| *other != me);
     let others = others.filter(|other| !peers.restarting().contains(*other));
     let first = others.filter(|other| pair_rank(node, other) > mine);
-    // In a large cluster most need not be looked at.
+    // Stops early, which matters in a large cluster.
     first.take(WATCHERS).count() < WATCHERS
 }
 
-/// The one of the nodes on a link with `node` that answers for its IPs while its speaker is
-/// being restarted, of those that are `able` to: the first of those that watch it.
+/// The helper of `node`, which answers for the node's IPs during a restart: the highest ranked
+/// watcher that is `able` to.
 pub fn helper_of<'a>(
     node: &NodeName,
     lan: &'a Lan,
@@ -164,19 +182,19 @@ fn neighbours<'a>(node: &NodeName, lan: &'a Lan) -> impl Iterator<Item = &'a Nod
     let links_of = |node: &NodeName| lan.get(node).map(Vec::as_slice).unwrap_or_default();
     let theirs = links_of(node);
     let others = lan.keys().filter(move |other| *other != node);
-    others.filter(move |other| !ways(links_of(other), theirs).is_empty())
+    others.filter(move |other| !adjacencies(links_of(other), theirs).is_empty())
 }
 
-/// From each of `own` links to each of `theirs` on the same network. Links without any
-/// address can be on any network.
-pub fn ways(own: &[LanLink], theirs: &[LanLink]) -> Vec<Way> {
+/// Pairs each of our `own` links with each of `theirs` on the same network. Two links without
+/// addresses may be on the same network.
+pub fn adjacencies(own: &[LanLink], theirs: &[LanLink]) -> Vec<Adjacency> {
     let pairs = own
         .iter()
         .flat_map(|own| theirs.iter().map(move |it| (own, it)));
     let near = pairs.filter_map(|(own, other)| {
         let address = other.subnets.iter().find(|subnet| is_near(own, subnet));
         let unknown = !has_network(own) && !has_network(other);
-        (address.is_some() || unknown).then(|| Way {
+        (address.is_some() || unknown).then(|| Adjacency {
             link: own.index,
             mac: other.mac,
             address: address.map(IpNet::addr),

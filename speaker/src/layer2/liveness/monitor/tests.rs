@@ -11,35 +11,39 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
 use std::time::{Duration, Instant};
 
-use super::{HelloForm, Monitor, Question, Reason, Target, Targets, Way};
+use super::{Adjacency, HelloForm, Loss, Monitor, Probe, Role, Session, State, Targets};
 use crate::layer2::election::Reachability;
+use crate::layer2::liveness::state::Cause;
+use crate::layer2::liveness::targets::Target;
 use ferrolb_core::key::NodeName;
 use ferrolb_core::mac::Mac;
 
 const LINK: u32 = 2;
-const PATIENCE: Duration = Duration::from_millis(100);
+const DETECT_TIME: Duration = Duration::from_millis(100);
 const TICK: Duration = Duration::from_millis(1);
 const REFRESH: Option<Duration> = Some(Duration::from_secs(60));
 
-fn target(number: u8, reason: Reason) -> Target {
+fn target(number: u8, role: Role) -> Target {
     Target {
-        ways: vec![Way {
+        adjacencies: vec![Adjacency {
             link: LINK,
             mac: Mac([2, 0, 0, 0, 0, number]),
             address: Some(IpAddr::V4(Ipv4Addr::new(192, 0, 2, number))),
         }],
-        reason,
-        patience: match reason {
-            Reason::Dead | Reason::Reported => Duration::from_millis(30),
-            _ => PATIENCE,
+        role,
+        first_detect_time: match role {
+            Role::GossipDead | Role::Reported => Duration::from_millis(30),
+            _ => DETECT_TIME,
         },
-        usual: PATIENCE,
+        detect_time: DETECT_TIME,
     }
 }
 
-fn b(monitor: &Monitor, now: Instant) -> Reachability {
-    let judged = monitor.reachability(now).find(|(node, _)| *node == "b");
-    judged.map(|(_, it)| it).unwrap_or_default()
+fn b(monitor: &mut Monitor, now: Instant) -> Reachability {
+    monitor.poll(now);
+    let session = monitor.table.session("b");
+    let state = session.map(|it| it.status.state.reachability());
+    state.unwrap_or_default()
 }
 
 /// `b` owns IPs, and `c` is there too.
@@ -51,11 +55,11 @@ struct Scene {
     hellos: BTreeSet<NodeName>,
     in_arp: BTreeSet<NodeName>,
     requests: BTreeSet<NodeName>,
-    sent: Vec<(NodeName, Question)>,
+    sent: Vec<(NodeName, Probe)>,
 }
 
 impl Scene {
-    fn new(b: Reason) -> Self {
+    fn new(b: Role) -> Self {
         let all = || ["b", "c"].map(str::to_owned).into();
         let now = Instant::now();
         let mut scene = Self {
@@ -71,41 +75,48 @@ impl Scene {
         scene
     }
 
-    fn set(&mut self, b: Reason) {
-        let targets = [("b", target(2, b)), ("c", target(3, Reason::Reference))];
+    fn set(&mut self, b: Role) {
+        let targets = [("b", target(2, b)), ("c", target(3, Role::Witness))];
         let targets = targets.map(|(node, target)| (node.to_owned(), target));
-        self.monitor.set(Targets::from(targets));
+        self.monitor.set_targets(Targets::from(targets), |_| true);
     }
 
     /// Lets time pass; members that answer do so at once.
     fn pass(&mut self, time: u64) -> Reachability {
         self.sent.clear();
-        for _ in 0..time {
-            for (node, way, question) in self.monitor.due(self.now) {
-                let answers = |form| match form {
-                    HelloForm::Plain => self.hellos.contains(&node),
-                    HelloForm::Arp => self.in_arp.contains(&node),
-                };
-                match question {
-                    Question::Hello(form, nonce) if answers(form) => {
-                        let (link, now) = (way.link, self.now);
-                        assert!(self.monitor.hello_answered(&node, link, (form, nonce), now));
-                    }
-                    Question::Request if self.requests.contains(&node) => {
-                        self.monitor.request_answered(&node, way.link, self.now);
-                        self.monitor.claim_seen(&node, way.link, self.now);
-                    }
-                    _ => {}
-                }
-                self.sent.push((node, question));
-            }
-            self.now += TICK;
-        }
+        (0..time).for_each(|_| self.tick());
         self.b()
     }
 
-    fn b(&self) -> Reachability {
-        b(&self.monitor, self.now)
+    fn tick(&mut self) {
+        for (node, adjacency, probe) in self.monitor.due(self.now) {
+            let answers = |form| match form {
+                HelloForm::Plain => self.hellos.contains(&node),
+                HelloForm::Arp => self.in_arp.contains(&node),
+            };
+            match probe {
+                Probe::Hello(form, nonce) if answers(form) => {
+                    let (link, now) = (adjacency.link, self.now);
+                    assert!(self.monitor.hello_replied(&node, link, (form, nonce), now));
+                }
+                Probe::Request if self.requests.contains(&node) => {
+                    self.monitor
+                        .request_replied(&node, adjacency.link, self.now);
+                    self.monitor.claim_seen(&node, adjacency.link, self.now);
+                }
+                _ => {}
+            }
+            self.sent.push((node, probe));
+        }
+        self.now += TICK;
+    }
+
+    fn session(&self) -> &Session {
+        self.monitor.table.session("b").unwrap()
+    }
+
+    fn b(&mut self) -> Reachability {
+        b(&mut self.monitor, self.now)
     }
 
     fn silence(&mut self, nodes: &[&str]) {
@@ -116,13 +127,13 @@ impl Scene {
         }
     }
 
-    fn questions_to(&self, node: &str) -> usize {
+    fn probes_to(&self, node: &str) -> usize {
         self.sent.iter().filter(|(to, _)| to == node).count()
     }
 
     fn requests(&self) -> usize {
         let requests = self.sent.iter();
-        requests.filter(|(_, it)| *it == Question::Request).count()
+        requests.filter(|(_, it)| *it == Probe::Request).count()
     }
 
     /// Milliseconds until `b` has failed.
@@ -137,17 +148,17 @@ impl Scene {
 
 #[test]
 fn an_owner_that_answers_is_asked_often_and_others_once_a_second() {
-    let mut scene = Scene::new(Reason::Watched);
+    let mut scene = Scene::new(Role::Watched);
     scene.pass(1_000);
     assert_eq!(scene.pass(1_000), Reachability::Reachable);
-    assert!((24..=25).contains(&scene.questions_to("b")));
-    assert!(scene.questions_to("c") <= 1);
+    assert!((24..=25).contains(&scene.probes_to("b")));
+    assert!(scene.probes_to("c") <= 1);
     assert_eq!(scene.requests(), 0, "ARP stays quiet");
 }
 
 #[test]
 fn a_silent_owner_has_failed_after_its_patience_if_another_member_answers() {
-    let mut scene = Scene::new(Reason::Watched);
+    let mut scene = Scene::new(Role::Watched);
     scene.pass(1_000);
     scene.silence(&["b"]);
     let time = scene.fails_after().unwrap();
@@ -156,7 +167,7 @@ fn a_silent_owner_has_failed_after_its_patience_if_another_member_answers() {
 
 #[test]
 fn a_member_whose_answers_were_late_is_given_more_time_for_a_minute() {
-    let mut scene = Scene::new(Reason::Watched);
+    let mut scene = Scene::new(Role::Watched);
     scene.pass(1_000);
     let hellos = scene.hellos.clone();
     let requests = scene.requests.clone();
@@ -176,7 +187,7 @@ fn a_member_whose_answers_were_late_is_given_more_time_for_a_minute() {
 #[test]
 fn a_member_that_is_back_after_a_failure_of_either_side_is_given_no_more_time() {
     for silent in [&["b"][..], &["b", "c"]] {
-        let mut scene = Scene::new(Reason::Watched);
+        let mut scene = Scene::new(Role::Watched);
         scene.pass(1_000);
         let (hellos, requests) = (scene.hellos.clone(), scene.requests.clone());
         scene.silence(silent);
@@ -191,13 +202,13 @@ fn a_member_that_is_back_after_a_failure_of_either_side_is_given_no_more_time() 
 
 #[test]
 fn two_lost_frames_do_not_matter() {
-    let mut scene = Scene::new(Reason::Reported);
+    let mut scene = Scene::new(Role::Reported);
     scene.pass(1_000);
     let hellos = std::mem::take(&mut scene.hellos);
-    while scene.questions_to("b") < 2 {
+    while scene.probes_to("b") < 2 {
         scene.pass(1);
         scene.sent.clear();
-        if scene.monitor.members["b"].missed == 2 {
+        if scene.session().misses.count == 2 {
             break;
         }
     }
@@ -208,7 +219,7 @@ fn two_lost_frames_do_not_matter() {
 
 #[test]
 fn where_no_member_answers_no_live_one_has_failed() {
-    let mut scene = Scene::new(Reason::Watched);
+    let mut scene = Scene::new(Role::Watched);
     scene.pass(1_000);
     scene.silence(&["b", "c"]);
     assert_eq!(scene.fails_after(), None);
@@ -216,50 +227,50 @@ fn where_no_member_answers_no_live_one_has_failed() {
 
 #[test]
 fn a_member_that_gossip_considers_dead_fails_at_once_also_where_no_other_is_left() {
-    let mut scene = Scene::new(Reason::Watched);
+    let mut scene = Scene::new(Role::Watched);
     scene.pass(1_000);
     scene.silence(&["b", "c"]);
     scene.pass(150);
-    scene.set(Reason::Dead);
+    scene.set(Role::GossipDead);
     assert_eq!(scene.b(), Reachability::Failed);
-    let mut scene = Scene::new(Reason::Dead);
+    let mut scene = Scene::new(Role::GossipDead);
     scene.silence(&["b", "c"]);
     assert!(scene.fails_after().unwrap() <= 100, "it was never heard");
 }
 
 #[test]
 fn an_answer_just_before_the_link_failed_does_not_show_that_it_works() {
-    let mut scene = Scene::new(Reason::Watched);
+    let mut scene = Scene::new(Role::Watched);
     scene.pass(1_010);
     scene.silence(&["b"]);
-    while !scene.monitor.is_in_doubt("b") {
+    while !scene.session().is_retrying() {
         scene.pass(1);
     }
     scene.pass(1);
-    assert_eq!(scene.questions_to("c"), 1);
+    assert_eq!(scene.probes_to("c"), 1);
     scene.silence(&["c"]);
     assert_eq!(scene.fails_after(), None);
 }
 
 #[test]
 fn a_member_that_gossip_hears_again_is_asked_at_once() {
-    let mut scene = Scene::new(Reason::Watched);
+    let mut scene = Scene::new(Role::Watched);
     scene.pass(1_000);
     let hellos = scene.hellos.clone();
     scene.silence(&["b", "c"]);
     scene.pass(200);
-    scene.set(Reason::Dead);
+    scene.set(Role::GossipDead);
     scene.pass(3_000);
-    scene.set(Reason::Watched);
+    scene.set(Role::Watched);
     scene.hellos = hellos;
     scene.hellos.remove("c");
     assert_eq!(scene.pass(1), Reachability::Reachable);
-    assert_eq!(scene.questions_to("b"), 1);
+    assert_eq!(scene.probes_to("b"), 1);
 }
 
 #[test]
 fn the_first_answer_after_this_nodes_own_port_was_dead_fails_nobody() {
-    let mut scene = Scene::new(Reason::Watched);
+    let mut scene = Scene::new(Role::Watched);
     scene.pass(1_000);
     let (hellos, requests) = (scene.hellos.clone(), scene.requests.clone());
     scene.silence(&["b", "c"]);
@@ -272,11 +283,11 @@ fn the_first_answer_after_this_nodes_own_port_was_dead_fails_nobody() {
 
 #[test]
 fn a_stall_of_this_node_is_not_held_against_anybody() {
-    let mut scene = Scene::new(Reason::Watched);
+    let mut scene = Scene::new(Role::Watched);
     scene.pass(1_000);
     scene.monitor.due(scene.now);
     scene.now += Duration::from_secs(5);
-    scene.monitor.forget(false);
+    scene.monitor.discard_misses(Loss::Stall);
     assert_eq!(scene.b(), Reachability::Reachable);
     assert_eq!(scene.pass(100), Reachability::Reachable);
 }
@@ -284,14 +295,14 @@ fn a_stall_of_this_node_is_not_held_against_anybody() {
 #[test]
 fn lost_arp_hides_the_silence_only_of_members_that_answer_nothing_else() {
     for (hellos, fails) in [(true, true), (false, false)] {
-        let mut scene = Scene::new(Reason::Watched);
+        let mut scene = Scene::new(Role::Watched);
         if !hellos {
             scene.hellos.remove("b");
         }
         scene.pass(2_000);
         scene.silence(&["b"]);
         let failed = (0..500).any(|_| {
-            scene.monitor.forget_requests();
+            scene.monitor.discard_misses(Loss::ArpReplies);
             scene.pass(1) == Reachability::Failed
         });
         assert_eq!(failed, fails, "answers hellos: {hellos}");
@@ -300,7 +311,7 @@ fn lost_arp_hides_the_silence_only_of_members_that_answer_nothing_else() {
 
 #[test]
 fn a_node_that_no_member_answers_is_isolated_until_one_does() {
-    let mut scene = Scene::new(Reason::Watched);
+    let mut scene = Scene::new(Role::Watched);
     scene.pass(1_000);
     let hellos = scene.hellos.clone();
     scene.silence(&["b", "c"]);
@@ -318,8 +329,8 @@ fn a_node_without_live_members_around_is_not_isolated() {
     let mut monitor = Monitor::new(0, REFRESH);
     assert!(!monitor.is_isolated(Instant::now()));
     assert_eq!(monitor.next_timeout(), None);
-    let dead = [("b".to_owned(), target(2, Reason::Dead))];
-    monitor.set(Targets::from(dead));
+    let dead = [("b".to_owned(), target(2, Role::GossipDead))];
+    monitor.set_targets(Targets::from(dead), |_| true);
     let start = Instant::now();
     for ms in 0..2_000 {
         monitor.due(start + TICK * ms);
@@ -329,10 +340,10 @@ fn a_node_without_live_members_around_is_not_isolated() {
 
 #[test]
 fn where_hellos_are_dropped_requests_show_who_is_alive() {
-    let mut scene = Scene::new(Reason::Watched);
+    let mut scene = Scene::new(Role::Watched);
     scene.hellos.clear();
     scene.pass(2_000);
-    assert!(scene.monitor.needs_requests("b"));
+    assert!(scene.session().are_hellos_dropped());
     assert_eq!(scene.pass(5_000), Reachability::Reachable);
     scene.silence(&["b"]);
     assert!((0..2_500).any(|_| scene.pass(1) == Reachability::Failed));
@@ -340,7 +351,7 @@ fn where_hellos_are_dropped_requests_show_who_is_alive() {
 
 #[test]
 fn a_filter_that_appears_later_fails_nobody() {
-    let mut scene = Scene::new(Reason::Watched);
+    let mut scene = Scene::new(Role::Watched);
     scene.pass(1_000);
     scene.hellos.clear();
     assert_eq!(scene.fails_after(), None);
@@ -348,7 +359,7 @@ fn a_filter_that_appears_later_fails_nobody() {
 
 #[test]
 fn a_dead_member_in_whose_name_somebody_claims_an_ip_is_asked_at_once() {
-    let mut scene = Scene::new(Reason::Dead);
+    let mut scene = Scene::new(Role::GossipDead);
     scene.silence(&["b"]);
     scene.pass(5_000);
     scene.hellos.insert("b".to_owned());
@@ -358,15 +369,15 @@ fn a_dead_member_in_whose_name_somebody_claims_an_ip_is_asked_at_once() {
 
 #[test]
 fn an_answer_that_nobody_asked_for_proves_nothing() {
-    let mut scene = Scene::new(Reason::Watched);
+    let mut scene = Scene::new(Role::Watched);
     scene.pass(100);
-    let recorded = scene.sent.iter().find_map(|(_, question)| match question {
-        Question::Hello(form, nonce) => Some((*form, *nonce)),
-        Question::Request => None,
+    let recorded = scene.sent.iter().find_map(|(_, probe)| match probe {
+        Probe::Hello(form, nonce) => Some((*form, *nonce)),
+        Probe::Request | Probe::KernelRequest => None,
     });
     scene.pass(1_000);
     let monitor = &mut scene.monitor;
-    assert!(!monitor.hello_answered("b", LINK, recorded.unwrap(), scene.now));
-    assert!(!monitor.hello_answered("x", LINK, recorded.unwrap(), scene.now));
+    assert!(!monitor.hello_replied("b", LINK, recorded.unwrap(), scene.now));
+    assert!(!monitor.hello_replied("x", LINK, recorded.unwrap(), scene.now));
     assert!(scene.now > scene.start);
 }

@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{Reason, Targets, WATCHERS, choose_targets};
+use super::{Role, Targets, WATCHERS, choose_targets};
 use crate::gossip::{Member, View};
 use crate::layer2::gossip_keys;
 use crate::layer2::links::{Lan, LanLink};
@@ -80,9 +80,11 @@ fn a_member_is_asked_on_the_links_that_share_a_network() {
     let far = [link(2, 3, &["fe80::3/64", "10.8.0.3/24"])];
     let members = [member("b", &b, true, &[]), member("far", &far, true, &[])];
     let targets = targets("a", &own, &members);
-    let ways = targets["b"].ways.iter();
-    let ways: Vec<(u32, u8)> = ways.map(|way| (way.link, way.mac.0[5])).collect();
-    assert_eq!(ways, [(2, 22), (3, 2)]);
+    let adjacencies = targets["b"].adjacencies.iter();
+    let adjacencies: Vec<(u32, u8)> = adjacencies
+        .map(|adjacency| (adjacency.link, adjacency.mac.0[5]))
+        .collect();
+    assert_eq!(adjacencies, [(2, 22), (3, 2)]);
     assert!(!targets.contains_key("far"));
 }
 
@@ -91,7 +93,10 @@ fn links_without_any_address_may_share_a_network() {
     let own = [link(2, 1, &["fe80::1/64"])];
     let b = [link(2, 2, &["fe80::2/64"]), link(3, 3, &["10.7.0.2/24"])];
     let targets = targets("a", &own, &[member("b", &b, true, &[])]);
-    let macs = targets["b"].ways.iter().map(|way| way.mac.0[5]);
+    let macs = targets["b"]
+        .adjacencies
+        .iter()
+        .map(|adjacency| adjacency.mac.0[5]);
     assert_eq!(macs.collect::<Vec<_>>(), [2]);
 }
 
@@ -100,21 +105,21 @@ fn each_owner_is_watched_by_a_few_members_and_the_others_wait_for_their_report()
     let links = |number: u8| [link(2, number, &[&format!("10.7.0.{number}/24")])];
     let names: Vec<String> = (1..=9).map(|number| "n".repeat(number)).collect();
     let watching = |failed: &[&str]| {
-        let mut reasons = BTreeMap::<Reason, usize>::new();
+        let mut roles = BTreeMap::<Role, usize>::new();
         for me in &names[1..] {
             let others = names.iter().filter(|name| *name != me);
             let others: Vec<Member> = others
                 .map(|name| member(name, &links(name.len() as u8), name == "n", failed))
                 .collect();
-            let reason = targets(me, &links(me.len() as u8), &others)["n"].reason;
-            *reasons.entry(reason).or_default() += 1;
+            let role = targets(me, &links(me.len() as u8), &others)["n"].role;
+            *roles.entry(role).or_default() += 1;
         }
-        reasons
+        roles
     };
     let rest = names.len() - 1 - WATCHERS;
-    let quiet = BTreeMap::from([(Reason::Watched, WATCHERS), (Reason::Reference, rest)]);
+    let quiet = BTreeMap::from([(Role::Watched, WATCHERS), (Role::Witness, rest)]);
     assert_eq!(watching(&[]), quiet);
-    let alarm = BTreeMap::from([(Reason::Watched, WATCHERS), (Reason::Reported, rest)]);
+    let alarm = BTreeMap::from([(Role::Watched, WATCHERS), (Role::Reported, rest)]);
     assert_eq!(watching(&["n"]), alarm);
 }
 
@@ -129,7 +134,7 @@ fn watchers_whose_speakers_are_being_restarted_are_replaced_by_others() {
                 .map(|name| member(name, &links(name.len() as u8), name == "n", &[]))
                 .collect();
             let own = links(me.len() as u8);
-            targets_during(restarting, me, &own, &others)["n"].reason == Reason::Watched
+            targets_during(restarting, me, &own, &others)["n"].role == Role::Watched
         };
         let able = names[1..].iter().filter(|name| !restarting.contains(*name));
         able.filter(watches).cloned().collect()
@@ -150,16 +155,13 @@ fn each_owner_may_be_silent_for_longer_than_it_answers_after_a_stall() {
     };
     let owners = [promising("bb", 40), promising("ccc", 400)];
     let targets = targets("a", &links(1), &owners);
-    let patience = ["bb", "ccc"].map(|node| targets[node].patience.as_millis());
-    assert_eq!(patience, [50, 500]);
+    let detect_times = ["bb", "ccc"].map(|node| targets[node].detect_time.as_millis());
+    assert_eq!(detect_times, [50, 500]);
 }
 
 #[test]
 fn members_that_own_nothing_are_references() {
     let links = |number: u8| [link(2, number, &[&format!("10.7.0.{number}/24")])];
     let idle = member("b", &links(2), false, &[]);
-    assert_eq!(
-        targets("a", &links(1), &[idle])["b"].reason,
-        Reason::Reference
-    );
+    assert_eq!(targets("a", &links(1), &[idle])["b"].role, Role::Witness);
 }

@@ -4,7 +4,7 @@ use super::*;
 
 /// `b` owns IPs, and its plain hellos have been dropped for so many milliseconds.
 fn filtered_for(time: u64) -> Scene {
-    let mut scene = Scene::new(Reason::Watched);
+    let mut scene = Scene::new(Role::Watched);
     scene.in_arp = scene.hellos.clone();
     scene.pass(1_000);
     scene.hellos.remove("b");
@@ -13,7 +13,7 @@ fn filtered_for(time: u64) -> Scene {
 }
 
 fn sent_in_arp(scene: &Scene) -> usize {
-    let in_arp = |it: &Question| matches!(it, Question::Hello(HelloForm::Arp, _));
+    let in_arp = |it: &Probe| matches!(it, Probe::Hello(HelloForm::Arp, _));
     scene.sent.iter().filter(|(_, it)| in_arp(it)).count()
 }
 
@@ -21,7 +21,7 @@ fn sent_in_arp(scene: &Scene) -> usize {
 fn a_member_that_loses_gossip_soon_after_plain_hellos_has_not_failed() {
     for time in [0, 100, 1_000, 10_000] {
         let mut scene = filtered_for(time);
-        scene.set(Reason::Dead);
+        scene.set(Role::GossipDead);
         assert_eq!(scene.fails_after(), None, "after {time} ms");
         assert_eq!(scene.pass(300_000), Reachability::Reachable);
     }
@@ -29,12 +29,12 @@ fn a_member_that_loses_gossip_soon_after_plain_hellos_has_not_failed() {
 
 #[test]
 fn a_table_does_not_save_a_dead_member_that_had_answered_hellos_in_arp() {
-    // Gossip notices the death before the next question, or after it.
+    // Gossip notices the death before the next probe, or after it.
     for time in [0, 2_000] {
         let mut scene = filtered_for(10_000);
         scene.in_arp.remove("b");
         scene.pass(time);
-        scene.set(Reason::Dead);
+        scene.set(Role::GossipDead);
         assert!(scene.fails_after().unwrap() <= 135);
     }
 }
@@ -42,9 +42,9 @@ fn a_table_does_not_save_a_dead_member_that_had_answered_hellos_in_arp() {
 #[test]
 fn that_they_work_is_remembered_while_this_node_has_no_link() {
     let mut scene = filtered_for(10_000);
-    scene.monitor.set(Targets::new());
+    scene.monitor.set_targets(Targets::new(), |_| true);
     scene.in_arp.remove("b");
-    scene.set(Reason::Dead);
+    scene.set(Role::GossipDead);
     assert!(scene.fails_after().is_some(), "a table answers for it");
 }
 
@@ -53,7 +53,7 @@ fn requests_count_again_when_hellos_in_arp_are_dropped_too_while_gossip_works() 
     let mut scene = filtered_for(10_000);
     scene.in_arp.clear();
     assert_eq!(scene.pass(10_000), Reachability::Reachable);
-    scene.set(Reason::Dead);
+    scene.set(Role::GossipDead);
     assert_eq!(scene.fails_after(), None);
 }
 
@@ -72,7 +72,7 @@ fn they_take_the_place_of_requests_and_end_when_plain_ones_pass_again() {
 fn claims_in_the_name_of_a_failed_member_cause_few_and_these_show_if_it_is_back() {
     let mut scene = filtered_for(0);
     scene.silence(&["b"]);
-    scene.set(Reason::Dead);
+    scene.set(Role::GossipDead);
     assert_eq!(scene.pass(5_000), Reachability::Failed);
     let claim = |scene: &mut Scene| {
         scene.monitor.claim_seen("b", LINK, scene.now);

@@ -12,10 +12,10 @@ fn looks(monitor: &mut Monitor, now: &mut Instant, silent: &str) -> usize {
     while *now < end {
         looks += 1;
         for (node, nonce, at) in std::mem::take(&mut answers) {
-            monitor.hello_answered(&node, LINK, (HelloForm::Plain, nonce), at);
+            monitor.hello_replied(&node, LINK, (HelloForm::Plain, nonce), at);
         }
-        for (node, _, question) in monitor.due(*now) {
-            if let Question::Hello(HelloForm::Plain, nonce) = question
+        for (node, _, probe) in monitor.due(*now) {
+            if let Probe::Hello(HelloForm::Plain, nonce) = probe
                 && node != silent
             {
                 answers.push((node, nonce, *now + TICK));
@@ -33,10 +33,13 @@ fn looks(monitor: &mut Monitor, now: &mut Instant, silent: &str) -> usize {
 #[test]
 fn fifty_looks_a_second_are_enough_to_notice_the_failure_of_an_owner_in_time() {
     let (mut monitor, mut now) = (Monitor::new(0, REFRESH), Instant::now());
-    monitor.set(Targets::from([
-        ("b".to_owned(), target(2, Reason::Watched)),
-        ("c".to_owned(), target(3, Reason::Reference)),
-    ]));
+    monitor.set_targets(
+        Targets::from([
+            ("b".to_owned(), target(2, Role::Watched)),
+            ("c".to_owned(), target(3, Role::Witness)),
+        ]),
+        |_| true,
+    );
     looks(&mut monitor, &mut now, "");
     let at_rest = looks(&mut monitor, &mut now, "");
     assert!((49..=52).contains(&at_rest), "{at_rest}");
@@ -48,13 +51,13 @@ fn fifty_looks_a_second_are_enough_to_notice_the_failure_of_an_owner_in_time() {
 
 #[test]
 fn a_look_is_due_at_the_moment_when_the_patience_ends() {
-    let mut scene = Scene::new(Reason::Watched);
+    let mut scene = Scene::new(Role::Watched);
     scene.pass(1_000);
     scene.silence(&["b"]);
-    while scene.questions_to("b") != 1 {
+    while scene.probes_to("b") != 1 {
         scene.pass(1);
     }
-    let end = scene.now - TICK + PATIENCE;
+    let end = scene.now - TICK + DETECT_TIME;
     scene.pass(99);
     assert_eq!(scene.monitor.next_timeout(), Some(end));
 }
@@ -68,13 +71,15 @@ fn gossip_is_not_needed_while_two_live_members_answer_hellos_and_none_fails_to()
         scene.pass(60);
         scene.monitor.needs_no_gossip()
     };
-    assert!(needs_none(Reason::Watched, |_| ()));
-    assert!(!needs_none(Reason::Dead, |_| ()), "there is no witness");
-    assert!(!needs_none(Reason::Watched, |it| it.silence(&["b"])));
-    assert!(!needs_none(Reason::Watched, |it| it.hellos.clear()));
-    assert!(!needs_none(Reason::Watched, |it| {
-        let mut targets = it.monitor.targets().clone();
-        targets.get_mut("c").unwrap().ways[0].link += 1;
-        it.monitor.set(targets);
+    assert!(needs_none(Role::Watched, |_| ()));
+    assert!(!needs_none(Role::GossipDead, |_| ()), "there is no witness");
+    assert!(!needs_none(Role::Watched, |it| it.silence(&["b"])));
+    assert!(!needs_none(Role::Watched, |it| it.hellos.clear()));
+    assert!(!needs_none(Role::Watched, |it| {
+        let sessions = it.monitor.table.sessions();
+        let targets = sessions.map(|(node, it)| (node.clone(), it.target.clone()));
+        let mut targets: Targets = targets.collect();
+        targets.get_mut("c").unwrap().adjacencies[0].link += 1;
+        it.monitor.set_targets(targets, |_| true);
     }));
 }

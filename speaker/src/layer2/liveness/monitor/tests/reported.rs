@@ -5,9 +5,9 @@ use super::*;
 /// Asks both members once a second, the last time half a second ago, and hears now that `b` has
 /// failed.
 fn told() -> Scene {
-    let mut scene = Scene::new(Reason::Reference);
+    let mut scene = Scene::new(Role::Witness);
     scene.pass(2_500);
-    scene.set(Reason::Reported);
+    scene.set(Role::Reported);
     scene
 }
 

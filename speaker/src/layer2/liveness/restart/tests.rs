@@ -7,9 +7,13 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::{EVERY, MISSED, PortAnswer, PortState, Restarts, SILENCE, UNCONFIRMED, UNPROVEN};
+use super::{
+    DETECT_MULT, KERNEL_DETECT_TIME, PORT_BACKOFF, PortAnswer, PortState, RETRY_INTERVAL,
+    RestartWatch, UNCONFIRMED_RESTART,
+};
 use crate::gossip::{Member, View};
 use crate::layer2::gossip_keys::{self, KeyChange};
+use crate::layer2::liveness::table::Neighbours;
 
 const LIMIT: Duration = Duration::from_secs(300);
 const ADDRESS: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 9618);
@@ -36,17 +40,17 @@ fn view(generation: u64, keys: Vec<KeyChange>) -> View {
 
 /// What one node knows of `b`.
 struct Watcher {
-    restarts: Restarts,
+    table: Neighbours,
     now: Instant,
 }
 
 impl Watcher {
     /// Watches `b`, whose port has not accepted a connection yet.
     fn unproven() -> Self {
-        let mut restarts = Restarts::new(LIMIT);
-        restarts.watch(&[("b".to_owned(), ADDRESS)].into(), &view(1, Vec::new()));
+        let mut table = Neighbours::default();
+        table.watch_ports(&[("b".to_owned(), ADDRESS)].into(), &view(1, Vec::new()));
         let now = Instant::now();
-        Self { restarts, now }
+        Self { table, now }
     }
 
     /// This node has started after `b` ended, which had published this.
@@ -55,10 +59,10 @@ impl Watcher {
         let b = Arc::make_mut(ended.members.get_mut("b").unwrap());
         b.alive = false;
         let b = b.clone();
-        let mut restarts = Restarts::new(LIMIT);
-        restarts.watch(&[("b".to_owned(), ADDRESS)].into(), &ended);
+        let mut table = Neighbours::default();
+        table.watch_ports(&[("b".to_owned(), ADDRESS)].into(), &ended);
         let now = Instant::now();
-        (Self { restarts, now }, b)
+        (Self { table, now }, b)
     }
 
     fn new() -> Self {
@@ -69,33 +73,50 @@ impl Watcher {
     }
 
     fn answer(&mut self, state: PortState) {
-        self.restarts.answered(&PortAnswer {
+        self.table.port_answered(&PortAnswer {
             node: "b".to_owned(),
             state,
             at: self.now,
         });
     }
 
-    fn checks(&mut self, in_doubt: bool) -> usize {
-        self.restarts.due(|_| in_doubt, self.now).len()
+    fn watch(&mut self) -> &mut RestartWatch {
+        self.table.watch_mut("b").unwrap()
+    }
+
+    fn checks(&mut self, is_retrying: bool) -> usize {
+        let now = self.now;
+        self.watch().check(is_retrying, now).iter().count()
+    }
+
+    fn report(&mut self, is_reported: bool) {
+        let now = self.now;
+        self.watch().set_reported(is_reported, now);
+    }
+
+    fn dismiss_if_forged(&mut self, last_reply: Option<Instant>) {
+        let now = self.now;
+        self.watch().dismiss_if_forged(last_reply, now);
     }
 
     fn is_restarting(&mut self) -> bool {
-        self.restarts.poll(self.now);
-        self.restarts.own().contains("b")
+        self.table.watch_mut("b").is_some_and(|watch| {
+            watch.poll(LIMIT, self.now);
+            watch.is_restarting(self.now)
+        })
     }
 
     /// Checks for a while, with this answer to each, if any.
     fn pass(&mut self, time: Duration, answer: Option<PortState>) {
         let end = self.now + time;
         while self.now < end {
-            self.now += EVERY;
+            self.now += RETRY_INTERVAL;
             if self.checks(false) > 0
                 && let Some(state) = answer
             {
                 self.answer(state);
             }
-            self.restarts.poll(self.now);
+            self.is_restarting();
         }
     }
 }
@@ -111,29 +132,28 @@ fn a_port_that_is_closed_after_it_was_open_shows_that_the_speaker_has_ended() {
 #[test]
 fn a_restart_that_others_report_is_checked_and_remembered_when_they_are_gone() {
     let mut watcher = Watcher::new();
-    watcher.now += EVERY;
+    watcher.now += RETRY_INTERVAL;
     assert_eq!(watcher.checks(false), 0, "nobody is in doubt");
-    let node = "b".to_owned();
-    watcher.restarts.reported(&[&node].into(), watcher.now);
+    watcher.report(true);
     assert_eq!(watcher.checks(false), 1);
     watcher.answer(PortState::Closed);
-    watcher.restarts.reported(&[].into(), watcher.now);
+    watcher.report(false);
     assert!(watcher.is_restarting());
 }
 
 #[test]
 fn a_node_that_has_died_has_not_only_lost_its_speaker_if_its_next_kernel_refuses_connections() {
-    for (silence, is_restarting) in [(Duration::ZERO, true), (SILENCE, false)] {
+    for (silence, is_restarting) in [(Duration::ZERO, true), (KERNEL_DETECT_TIME, false)] {
         let mut watcher = Watcher::new();
-        watcher.now += UNPROVEN.0;
+        watcher.now += PORT_BACKOFF.0;
         let end = watcher.now + silence;
         while watcher.checks(true) == 1 && watcher.now < end {
-            watcher.now += EVERY;
+            watcher.now += RETRY_INTERVAL;
         }
-        watcher.restarts.died("b", watcher.now);
+        watcher.table.peer_died("b", watcher.now);
         watcher.answer(PortState::Closed);
         let next = view(2, vec![gossip_keys::starting(true)]);
-        watcher.restarts.view_changed(&next);
+        watcher.table.view_changed(&next);
         assert_eq!(watcher.is_restarting(), is_restarting);
     }
 }
@@ -144,7 +164,7 @@ fn the_next_speaker_of_a_node_that_was_never_seen_alive_shows_no_restart() {
     let (mut watcher, _) = Watcher::late(Vec::new());
     watcher.answer(PortState::Listening);
     let next = view(2, vec![gossip_keys::starting(true)]);
-    watcher.restarts.view_changed(&next);
+    watcher.table.view_changed(&next);
     assert!(!watcher.is_restarting());
 }
 
@@ -155,7 +175,7 @@ fn a_port_that_was_never_open_shows_nothing() {
     assert!(!watcher.is_restarting());
     // Nor do other signs count where nobody can tell whether the node goes on.
     watcher
-        .restarts
+        .table
         .view_changed(&view(1, vec![gossip_keys::restarting(true)]));
     assert!(!watcher.is_restarting());
 }
@@ -163,7 +183,7 @@ fn a_port_that_was_never_open_shows_nothing() {
 #[test]
 fn a_frozen_speaker_is_not_being_restarted() {
     let mut watcher = Watcher::new();
-    watcher.pass(SILENCE * 9, Some(PortState::Listening));
+    watcher.pass(KERNEL_DETECT_TIME * 9, Some(PortState::Listening));
     assert!(!watcher.is_restarting());
 }
 
@@ -175,25 +195,25 @@ fn a_speaker_that_says_so_or_appears_again_is_being_restarted_until_it_is_ready(
     ];
     for sign in signs {
         let mut watcher = Watcher::new();
-        watcher.restarts.view_changed(&sign);
+        watcher.table.view_changed(&sign);
         assert!(watcher.is_restarting());
         watcher
-            .restarts
+            .table
             .view_changed(&view(2, vec![gossip_keys::starting(true)]));
         assert!(watcher.is_restarting());
-        watcher.restarts.view_changed(&view(2, Vec::new()));
+        watcher.table.view_changed(&view(2, Vec::new()));
         assert!(!watcher.is_restarting());
     }
 }
 
 #[test]
 fn a_speaker_that_ends_before_anybody_has_reached_its_port_is_being_restarted_again() {
-    // Those of release 0.1.0 have no port.
+    // A speaker with graceful restart turned off has no port.
     for (keys, has_port) in [(vec![gossip_keys::helper()], true), (Vec::new(), false)] {
         let mut watcher = Watcher::new();
         watcher.answer(PortState::Closed);
         assert!(watcher.is_restarting());
-        watcher.restarts.view_changed(&view(2, keys));
+        watcher.table.view_changed(&view(2, keys));
         assert!(!watcher.is_restarting());
         watcher.answer(PortState::Closed);
         assert_eq!(watcher.is_restarting(), has_port);
@@ -204,7 +224,7 @@ fn a_speaker_that_ends_before_anybody_has_reached_its_port_is_being_restarted_ag
 fn a_speaker_that_hands_its_ips_over_is_not_being_restarted() {
     let mut watcher = Watcher::new();
     watcher
-        .restarts
+        .table
         .view_changed(&view(1, vec![gossip_keys::draining(true)]));
     watcher.answer(PortState::Closed);
     assert!(!watcher.is_restarting());
@@ -214,20 +234,23 @@ fn a_speaker_that_hands_its_ips_over_is_not_being_restarted() {
 fn a_node_that_falls_silent_meanwhile_has_failed_until_its_next_speaker_is_ready() {
     let mut watcher = Watcher::new();
     watcher.answer(PortState::Closed);
-    watcher.pass(SILENCE * 9, Some(PortState::Closed));
+    watcher.pass(KERNEL_DETECT_TIME * 9, Some(PortState::Closed));
     assert!(watcher.is_restarting());
-    watcher.pass(SILENCE + EVERY * (MISSED + 1), None);
-    assert!(!watcher.is_restarting() && watcher.restarts.has_failed("b"));
+    watcher.pass(
+        KERNEL_DETECT_TIME + RETRY_INTERVAL * (DETECT_MULT + 1),
+        None,
+    );
+    assert!(!watcher.is_restarting() && watcher.table.has_restart_failed("b"));
     watcher.answer(PortState::Closed);
     assert!(!watcher.is_restarting(), "the others have its IPs by now");
-    watcher.restarts.view_changed(&view(2, Vec::new()));
-    assert!(!watcher.restarts.has_failed("b"));
+    watcher.table.view_changed(&view(2, Vec::new()));
+    assert!(!watcher.table.has_restart_failed("b"));
 }
 
 #[test]
 fn a_speaker_that_ends_just_after_its_port_was_first_reached_is_checked_at_once() {
     let mut watcher = Watcher::new();
-    watcher.now += EVERY;
+    watcher.now += RETRY_INTERVAL;
     assert_eq!(watcher.checks(true), 1);
 }
 
@@ -235,13 +258,16 @@ fn a_speaker_that_ends_just_after_its_port_was_first_reached_is_checked_at_once(
 fn a_node_that_others_still_reach_has_not_failed_for_one_that_was_cut_off() {
     let mut watcher = Watcher::new();
     watcher.answer(PortState::Closed);
-    watcher.pass(SILENCE * 3, None);
+    watcher.pass(KERNEL_DETECT_TIME * 3, None);
     let b = "b".to_owned();
-    assert!(watcher.restarts.has_failed(&b));
-    watcher.restarts.reported(&[&b].into(), watcher.now);
-    watcher.pass(EVERY * 2, None);
-    assert!(watcher.restarts.has_failed(&b), "they may not know it yet");
-    watcher.pass(EVERY * 2, Some(PortState::Closed));
+    assert!(watcher.table.has_restart_failed(&b));
+    watcher.report(true);
+    watcher.pass(RETRY_INTERVAL * 2, None);
+    assert!(
+        watcher.table.has_restart_failed(&b),
+        "they may not know it yet"
+    );
+    watcher.pass(RETRY_INTERVAL * 2, Some(PortState::Closed));
     assert!(watcher.is_restarting());
 }
 
@@ -250,9 +276,9 @@ fn answers_that_this_node_missed_itself_prove_nothing() {
     let mut watcher = Watcher::new();
     watcher.answer(PortState::Closed);
     assert!(watcher.is_restarting());
-    watcher.pass(SILENCE - EVERY, None);
-    watcher.restarts.forget();
-    watcher.pass(SILENCE - EVERY, None);
+    watcher.pass(KERNEL_DETECT_TIME - RETRY_INTERVAL, None);
+    watcher.watch().discard_misses();
+    watcher.pass(KERNEL_DETECT_TIME - RETRY_INTERVAL, None);
     assert!(watcher.is_restarting());
 }
 
@@ -261,82 +287,83 @@ fn a_restart_that_takes_too_long_has_failed() {
     let mut watcher = Watcher::new();
     watcher.answer(PortState::Closed);
     assert!(watcher.is_restarting());
-    watcher.restarts.confirm(|_| true);
+    watcher.watch().confirm();
     watcher.now += LIMIT;
-    assert!(!watcher.is_restarting() && watcher.restarts.has_failed("b"));
+    assert!(!watcher.is_restarting() && watcher.table.has_restart_failed("b"));
 }
 
 #[test]
 fn a_restart_that_others_saw_earlier_is_given_no_more_time() {
     let mut watcher = Watcher::new();
-    let b = "b".to_owned();
-    watcher.restarts.reported(&[&b].into(), watcher.now);
+    watcher.report(true);
     watcher.now += LIMIT / 2;
-    watcher.restarts.reported(&[&b].into(), watcher.now);
+    watcher.report(true);
     watcher.answer(PortState::Closed);
-    watcher.restarts.confirm(|_| true);
+    watcher.watch().confirm();
     assert!(watcher.is_restarting());
     watcher.now += LIMIT / 2;
-    assert!(!watcher.is_restarting() && watcher.restarts.has_failed("b"));
+    assert!(!watcher.is_restarting() && watcher.table.has_restart_failed("b"));
 }
 
 #[test]
 fn a_restart_whose_reporters_have_ended_too_goes_on_while_the_kernel_answers() {
     let mut watcher = Watcher::unproven();
     let ended = view(1, vec![gossip_keys::restarting(true)]);
-    watcher.restarts.adopt(&ended.members["b"]);
+    watcher.table.adopt_restart(&ended.members["b"]);
     // The speaker said so itself, so no kubelet has to confirm it.
-    watcher.pass(UNCONFIRMED * 2, Some(PortState::Closed));
+    watcher.pass(UNCONFIRMED_RESTART * 2, Some(PortState::Closed));
     assert!(watcher.is_restarting());
-    watcher.pass(SILENCE + EVERY * (MISSED + 1), None);
-    assert!(!watcher.is_restarting() && watcher.restarts.has_failed("b"));
+    watcher.pass(
+        KERNEL_DETECT_TIME + RETRY_INTERVAL * (DETECT_MULT + 1),
+        None,
+    );
+    assert!(!watcher.is_restarting() && watcher.table.has_restart_failed("b"));
 }
 
 #[test]
 fn a_restart_that_ended_reporters_saw_goes_on_until_the_next_speaker_is_ready() {
     let (mut watcher, last) = Watcher::late(vec![gossip_keys::restarting(true)]);
-    watcher.restarts.adopt(&last);
+    watcher.table.adopt_restart(&last);
     assert!(watcher.is_restarting());
     let next = view(2, vec![gossip_keys::starting(true)]);
-    watcher.restarts.view_changed(&next);
+    watcher.table.view_changed(&next);
     assert!(watcher.is_restarting());
-    watcher.restarts.view_changed(&view(2, Vec::new()));
+    watcher.table.view_changed(&view(2, Vec::new()));
     assert!(!watcher.is_restarting());
 }
 
 #[test]
 fn a_restart_whose_reporters_have_ended_too_is_given_no_more_time() {
     let mut watcher = Watcher::unproven();
-    let b = "b".to_owned();
-    watcher.restarts.reported(&[&b].into(), watcher.now);
+    watcher.report(true);
     watcher.now += LIMIT / 2;
     let ended = view(1, vec![gossip_keys::restarting(true)]);
-    watcher.restarts.adopt(&ended.members["b"]);
+    watcher.table.adopt_restart(&ended.members["b"]);
     assert!(watcher.is_restarting());
     watcher.now += LIMIT / 2;
     // Any host can refuse in the name of a node that is dead.
     watcher.answer(PortState::Closed);
-    assert!(!watcher.is_restarting() && watcher.restarts.has_failed("b"));
+    assert!(!watcher.is_restarting() && watcher.table.has_restart_failed("b"));
 }
 
 #[test]
 fn a_port_is_checked_seldom_unless_its_speaker_is_in_doubt() {
     let mut unproven = Watcher::unproven();
     let mut checks = 0;
-    for _ in 0..60_000 / EVERY.as_millis() {
+    for _ in 0..60_000 / RETRY_INTERVAL.as_millis() {
         let due = unproven.checks(false);
         if due > 0 {
             unproven.answer(PortState::Closed);
         }
         checks += due;
-        unproven.now += EVERY;
+        unproven.now += RETRY_INTERVAL;
     }
     assert_eq!(
         checks, 9,
         "in the first minute, of a speaker without a port"
     );
     let mut proven = Watcher::new();
-    proven.now += UNPROVEN.1;
+    proven.now += PORT_BACKOFF.1;
     assert_eq!((proven.checks(false), proven.checks(true)), (0, 1));
 }
 
@@ -345,20 +372,13 @@ fn a_speaker_whose_node_has_another_address_is_checked_there() {
     let mut watcher = Watcher::new();
     let address = SocketAddr::from((Ipv4Addr::new(192, 0, 2, 2), 9618));
     let nodes = BTreeMap::from([("b".to_owned(), address)]);
-    watcher.restarts.watch(&nodes, &view(1, Vec::new()));
-    let due = watcher.restarts.due(|_| false, watcher.now);
+    watcher.table.watch_ports(&nodes, &view(1, Vec::new()));
+    let due = watcher.table.due_port_checks(watcher.now);
     assert_eq!(due, [("b".to_owned(), address)]);
     watcher.answer(PortState::Closed);
     assert!(!watcher.is_restarting(), "it was never open there");
     watcher.answer(PortState::Listening);
-    watcher.restarts.watch(&nodes, &view(1, Vec::new()));
+    watcher.table.watch_ports(&nodes, &view(1, Vec::new()));
     watcher.answer(PortState::Closed);
     assert!(watcher.is_restarting());
-}
-
-#[test]
-fn a_limit_of_zero_watches_nobody() {
-    let mut restarts = Restarts::new(Duration::ZERO);
-    restarts.watch(&[("b".to_owned(), ADDRESS)].into(), &view(1, Vec::new()));
-    assert!(restarts.due(|_| true, Instant::now()).is_empty());
 }

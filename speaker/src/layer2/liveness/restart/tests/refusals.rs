@@ -7,13 +7,18 @@ fn refusals_alone_count_for_seconds_since_any_host_can_make_them() {
     for confirmed in [false, true] {
         let mut watcher = Watcher::new();
         watcher.answer(PortState::Closed);
-        watcher.pass(UNCONFIRMED - EVERY, Some(PortState::Closed));
+        watcher.pass(
+            UNCONFIRMED_RESTART - RETRY_INTERVAL,
+            Some(PortState::Closed),
+        );
         assert!(watcher.is_restarting());
-        watcher.restarts.confirm(|_| confirmed);
-        watcher.pass(EVERY * 2, Some(PortState::Closed));
+        if confirmed {
+            watcher.watch().confirm();
+        }
+        watcher.pass(RETRY_INTERVAL * 2, Some(PortState::Closed));
         assert_eq!(watcher.is_restarting(), confirmed);
         // The kubelets of other nodes may have told others.
-        assert!(!watcher.restarts.has_failed("b"));
+        assert!(!watcher.table.has_restart_failed("b"));
     }
 }
 
@@ -23,15 +28,15 @@ fn a_speaker_that_gossip_and_the_lan_still_hear_has_not_ended_whoever_refuses_in
         let mut watcher = Watcher::new();
         let mut shown = view(1, Vec::new());
         Arc::make_mut(shown.members.get_mut("b").unwrap()).alive = alive;
-        watcher.restarts.view_changed(&shown);
+        watcher.table.view_changed(&shown);
         watcher.answer(PortState::Closed);
-        watcher.pass(LIMIT + EVERY * 2, Some(PortState::Closed));
+        watcher.pass(LIMIT + RETRY_INTERVAL * 2, Some(PortState::Closed));
         let last_answer = answers.then_some(watcher.now);
-        watcher.restarts.end_false(|_| last_answer, watcher.now);
+        watcher.dismiss_if_forged(last_answer);
         let goes_on = alive && answers;
-        assert_eq!(watcher.restarts.has_failed("b"), !goes_on);
+        assert_eq!(watcher.table.has_restart_failed("b"), !goes_on);
         let ending = view(1, vec![gossip_keys::restarting(true)]);
-        watcher.restarts.view_changed(&ending);
+        watcher.table.view_changed(&ending);
         assert_eq!(watcher.is_restarting(), goes_on, "now it ends");
     }
 }
@@ -42,13 +47,13 @@ fn refusals_delay_the_failover_of_a_node_whose_port_on_the_lan_has_failed_once()
     let mut watcher = Watcher::new();
     let (last_answer, mut delay) = (Some(watcher.now), Duration::ZERO);
     watcher.answer(PortState::Closed);
-    for _ in 0..UNCONFIRMED.as_millis() * 4 / EVERY.as_millis() {
-        watcher.now += EVERY;
-        watcher.restarts.end_false(|_| last_answer, watcher.now);
+    for _ in 0..UNCONFIRMED_RESTART.as_millis() * 4 / RETRY_INTERVAL.as_millis() {
+        watcher.now += RETRY_INTERVAL;
+        watcher.dismiss_if_forged(last_answer);
         if watcher.checks(true) > 0 {
             watcher.answer(PortState::Closed);
         }
-        delay += EVERY * u32::from(watcher.is_restarting());
+        delay += RETRY_INTERVAL * u32::from(watcher.is_restarting());
     }
-    assert_eq!(delay, UNCONFIRMED);
+    assert_eq!(delay, UNCONFIRMED_RESTART);
 }

@@ -1,0 +1,364 @@
+//! The probes to one peer: when to send the next, which were missed, and what that shows. Pure.
+
+use std::collections::VecDeque;
+use std::time::{Duration, Instant};
+
+use super::method::{Fallback, Method, Probe};
+use super::paths::Paths;
+use super::state::{Corroboration, Evidence, Status};
+use super::targets::{Adjacency, Role, Target};
+use super::timers::{
+    DELAY_MEMORY, DETECT_MULT, FALLBACK_DETECT_MULT, FAST_RETRIES, FAST_RETRY_INTERVAL,
+    FIRST_REQUEST_AFTER, HELLO_INTERVAL, MAX_ADAPTED_DETECT_TIME, MAX_LOSS_GRACE, Misses,
+    OPEN_PROBES, RECHECK_INTERVAL, REQUEST_AFTER, REQUEST_EVERY, RETRIES, RETRY_INTERVAL,
+    SLOW_INTERVAL, WITNESS_REQUEST_INTERVAL,
+};
+use crate::layer2::wire::hello::HelloForm;
+
+/// A peer that we probe.
+#[derive(Debug)]
+pub struct Session {
+    /// Where and why we probe the peer.
+    pub target: Target,
+    /// The result at the last poll.
+    pub status: Status,
+    /// When the peer last replied.
+    pub last_reply: Option<Instant>,
+    pub(super) schedule: Schedule,
+    pub(super) misses: Misses,
+    pub(super) fallback: Fallback,
+    pub(super) paths: Paths,
+    pub(super) gossip_loss: GossipLoss,
+    /// The longest recent silence that ended with a reply, and when it ended.
+    longest_delay: Option<(Duration, Instant)>,
+    /// The peer has replied in its current role, so its full detect time applies.
+    has_replied_in_role: bool,
+}
+
+/// The probes that were sent, and the next one.
+#[derive(Debug, Default)]
+pub(super) struct Schedule {
+    /// When to send the next probe; none means at once.
+    pub(super) next: Option<Instant>,
+    /// The index of the adjacency for the next probe.
+    turn: usize,
+    /// The nonce and time of the latest probes, oldest first.
+    sent: VecDeque<(u64, Instant)>,
+}
+
+/// Timers that run only while the peer is dead in gossip.
+#[derive(Debug, Default)]
+pub(super) struct GossipLoss {
+    /// Since when the peer has replied to requests without sending anything unsolicited.
+    pub(super) replies_only_since: Option<Instant>,
+    /// Since when frames that we dropped have postponed the verdict.
+    grace_since: Option<Instant>,
+}
+
+impl Schedule {
+    pub(super) fn last_sent(&self) -> Option<Instant> {
+        self.sent.back().map(|(_, at)| *at)
+    }
+
+    /// When the probe with this nonce was sent, if a reply to it still counts.
+    pub(super) fn sent_at(&self, nonce: u64) -> Option<Instant> {
+        let probe = self.sent.iter().find(|(sent, _)| *sent == nonce);
+        probe.map(|(_, at)| *at)
+    }
+
+    /// Whether a probe is due at `at`. An urgent probe waits only for the retry interval.
+    pub(super) fn is_due(&self, is_urgent: bool, at: Instant) -> bool {
+        (is_urgent && self.may_retry(at)) || self.next.is_none_or(|next| next <= at)
+    }
+
+    fn may_retry(&self, now: Instant) -> bool {
+        self.last_sent().is_none_or(|it| now >= it + RETRY_INTERVAL)
+    }
+}
+
+impl GossipLoss {
+    /// Whether the replies come from a switch's cache. A cache never sends unsolicited frames, but a
+    /// running owner announces its IPs at least once within `limit`; none means no limit.
+    pub(super) fn is_cached(&self, limit: Option<Duration>, now: Instant) -> bool {
+        let both = self.replies_only_since.zip(limit);
+        both.is_some_and(|(since, limit)| now.saturating_duration_since(since) >= limit)
+    }
+}
+
+impl Session {
+    pub(super) fn new(target: Target, fallback: Fallback) -> Self {
+        Self {
+            target,
+            status: Status::default(),
+            last_reply: None,
+            schedule: Schedule::default(),
+            misses: Misses::default(),
+            fallback,
+            paths: Paths::default(),
+            gossip_loss: GossipLoss::default(),
+            longest_delay: None,
+            has_replied_in_role: false,
+        }
+    }
+
+    /// The best kind of probe to which the peer replies.
+    #[must_use]
+    pub const fn method(&self) -> Method {
+        self.fallback.method
+    }
+
+    /// Whether the peer replies, but not to plain hellos.
+    #[must_use]
+    pub fn are_hellos_dropped(&self) -> bool {
+        !self.fallback.uses_hellos() && self.last_reply.is_some()
+    }
+
+    /// Whether we had to repeat the current probe.
+    #[must_use]
+    pub const fn is_retrying(&self) -> bool {
+        self.misses.count > 1
+    }
+
+    /// Takes a new target for the same peer.
+    pub(super) fn retarget(&mut self, target: Target) {
+        let (old, new) = (self.target.role, target.role);
+        // A failure report does not shorten the detect time if we already probe at full rate.
+        let was_at_full_rate = self.fallback.uses_hellos() && old.is_judged();
+        self.has_replied_in_role &= old == new || was_at_full_rate;
+        let was_probed_rarely = old == Role::Witness && new != Role::Witness;
+        let has_returned = !old.expects_reply() && new.expects_reply();
+        if was_probed_rarely || has_returned {
+            self.misses.reset();
+        }
+        if was_probed_rarely || has_returned || (old != new && new == Role::GossipDead) {
+            self.schedule.next = None;
+        }
+        if new != Role::GossipDead {
+            self.gossip_loss = GossipLoss::default();
+        }
+        self.target = target;
+    }
+
+    /// The peer replied to a plain hello from `sent`. The next hello is timed from `sent`, so that
+    /// the hellos to all peers stay in step.
+    pub(super) fn hello_replied(&mut self, sent: Instant, now: Instant) {
+        let interval = self.target.hello_interval();
+        self.fallback.hello_replied(now);
+        self.replied(interval, now);
+        self.schedule.next = Some(now.max(sent + interval));
+    }
+
+    /// The peer replied to a hello in ARP or to a request. `book_turn` books the next request; its
+    /// argument says whether the peer is a witness.
+    pub(super) fn fallback_replied(
+        &mut self,
+        book_turn: impl FnOnce(bool) -> Duration,
+        now: Instant,
+    ) {
+        let role = self.target.role;
+        let had_hellos = self.fallback.fall_back(role.expects_reply(), now);
+        let interval = match role {
+            Role::Witness => book_turn(true),
+            _ if had_hellos => RECHECK_INTERVAL,
+            _ => book_turn(false),
+        };
+        self.replied(interval, now);
+    }
+
+    fn replied(&mut self, interval: Duration, now: Instant) {
+        if let Some(since) = self.misses.since.filter(|_| interval <= HELLO_INTERVAL) {
+            let delay = now.saturating_duration_since(since);
+            // A longer silence was an outage, not a busy peer.
+            if (self.recent_delay(now)..=MAX_ADAPTED_DETECT_TIME / 2).contains(&delay) {
+                self.longest_delay = Some((delay, now));
+            }
+        }
+        (self.last_reply, self.has_replied_in_role) = (Some(now), true);
+        self.misses.reset();
+        self.schedule.next = Some(now + interval);
+    }
+
+    /// A frame on `link` claims an IP with the peer's MAC address. If the peer is dead in gossip, it
+    /// may be back; if it misses plain hellos, a hello in ARP may work.
+    pub(super) fn claim_seen(&mut self, link: u32, now: Instant) {
+        let is_dead = self.target.role == Role::GossipDead;
+        let misses_hellos = (is_dead && self.is_retrying()) || self.are_hellos_dropped();
+        if misses_hellos && self.fallback.schedule_trial(now) {
+            // The peer's other ports may be dead.
+            let adjacencies = &self.target.adjacencies;
+            let on_link = adjacencies.iter().position(|it| it.link == link);
+            self.schedule.turn = on_link.unwrap_or(self.schedule.turn);
+        }
+        if is_dead && self.schedule.may_retry(now) {
+            self.schedule.next = None;
+        }
+    }
+
+    /// When to look for a reply and send the next probe. An owner almost always replies to a hello
+    /// at once, so we save a wake-up and first look after half the hello interval.
+    pub(super) fn next_timeout(&self) -> Option<Instant> {
+        let is_watched = self.target.role == Role::Watched && self.fallback.uses_hellos();
+        let first_probe = self.schedule.last_sent();
+        let first_probe = first_probe.filter(|_| is_watched && self.misses.count == 1);
+        let halfway = first_probe.map(|sent| sent + self.target.hello_interval() / 2);
+        self.schedule.next.max(halfway)
+    }
+
+    /// Whether we have repeated the current probe, or should have by now.
+    pub(super) fn is_late(&self, now: Instant) -> bool {
+        let next = self.schedule.next.filter(|_| self.fallback.uses_hellos());
+        let is_retry_overdue = next.is_some_and(|next| now >= next + FAST_RETRY_INTERVAL);
+        self.is_retrying() || (self.misses.count == 1 && is_retry_overdue)
+    }
+
+    /// Discards the silence so far and probes at once. A peer that has never replied keeps enough
+    /// misses for the next probe to include a request.
+    pub(super) fn start_over(&mut self) {
+        let count = match self.last_reply {
+            Some(_) => 0,
+            None => self.misses.count.min(FIRST_REQUEST_AFTER),
+        };
+        self.misses = Misses { since: None, count };
+        self.schedule.next = None;
+    }
+
+    /// Discards the misses. After many misses the next probe is far off, so it moves up.
+    pub(super) fn discard_misses(&mut self) {
+        if self.misses.count > RETRIES {
+            self.schedule.next = None;
+        }
+        self.misses.reset();
+    }
+
+    /// We dropped frames: returns whether that may still postpone the verdict about this peer.
+    pub(super) fn grant_grace(&mut self) -> bool {
+        let last_sent = self.schedule.last_sent();
+        let Some(sent) = last_sent.filter(|_| self.target.role == Role::GossipDead) else {
+            return true;
+        };
+        // If a failed peer seemed to be back, we could yield its former IPs to an impostor.
+        if self.has_expired(sent) {
+            return false;
+        }
+        let since = self.gossip_loss.grace_since.get_or_insert(sent);
+        if self.last_reply >= Some(*since) {
+            *since = sent;
+        }
+        sent < *since + MAX_LOSS_GRACE
+    }
+
+    /// The input of the state machine. `corroboration` gets the time of the first missed probe.
+    pub(super) fn evidence(
+        &self,
+        corroboration: impl FnOnce(Instant) -> Corroboration,
+        now: Instant,
+    ) -> Evidence {
+        let last_reply = self.last_reply;
+        let since = self.misses.since;
+        match (self.target.role, since) {
+            (Role::Restarting, _) => Evidence::Restarting,
+            (role, Some(since)) if role.is_judged() && self.has_expired(now) => {
+                Evidence::Expired(corroboration(since))
+            }
+            (_, Some(_)) if self.misses.count >= self.detect_mult() => Evidence::Missing,
+            _ => Evidence::Quiet { last_reply },
+        }
+    }
+
+    fn detect_mult(&self) -> u32 {
+        match self.fallback.uses_hellos() {
+            true => DETECT_MULT,
+            false => FALLBACK_DETECT_MULT,
+        }
+    }
+
+    fn has_expired(&self, now: Instant) -> bool {
+        let (count, time) = (self.detect_mult(), self.detect_time(now));
+        self.misses.reached(count, time, now)
+    }
+
+    fn detect_time(&self, now: Instant) -> Duration {
+        let configured = match self.has_replied_in_role {
+            true => self.target.detect_time,
+            false => self.target.first_detect_time,
+        };
+        configured.max((self.recent_delay(now) * 2).min(MAX_ADAPTED_DETECT_TIME))
+    }
+
+    fn recent_delay(&self, now: Instant) -> Duration {
+        let recent = self.longest_delay.filter(|it| now < it.1 + DELAY_MEMORY);
+        recent.map(|(delay, _)| delay).unwrap_or_default()
+    }
+
+    /// Counts a probe that is sent now. Returns its adjacency and its frames.
+    pub(super) fn probe(
+        &mut self,
+        nonce: u64,
+        now: Instant,
+    ) -> Option<(Adjacency, [Option<Probe>; 3])> {
+        let adjacencies = &self.target.adjacencies;
+        let turn = self.schedule.turn.checked_rem(adjacencies.len())?;
+        let adjacency = *adjacencies.get(turn)?;
+        self.schedule.turn = turn + 1;
+        self.schedule.sent.push_back((nonce, now));
+        if self.schedule.sent.len() > OPEN_PROBES {
+            self.schedule.sent.pop_front();
+        }
+        let needs_fallback = self.needs_fallback(now);
+        let (arp_hello, request) = self.fallback_frames(needs_fallback);
+        let is_judged = self.target.role.is_judged();
+        let interval = match self.misses.count {
+            _ if !is_judged && needs_fallback => WITNESS_REQUEST_INTERVAL,
+            _ if !is_judged => SLOW_INTERVAL,
+            0..FAST_RETRIES => FAST_RETRY_INTERVAL,
+            FAST_RETRIES..RETRIES => RETRY_INTERVAL,
+            _ => SLOW_INTERVAL,
+        };
+        // The verdict needs a poll, so a probe is due when the detect time expires.
+        let expiry = self.misses.probe_sent(now) + self.detect_time(now);
+        self.schedule.next = Some(match is_judged && now < expiry {
+            true => expiry.min(now + interval),
+            false => now + interval,
+        });
+        // The responder drops a reply that follows the reply to a later hello, so the preferred
+        // plain hello goes second.
+        let frames = [
+            arp_hello.then_some(Probe::Hello(HelloForm::Arp, nonce)),
+            Some(Probe::Hello(HelloForm::Plain, nonce)),
+            request.then_some(Probe::Request),
+        ];
+        Some((adjacency, frames))
+    }
+
+    /// Whether the next probe includes a hello in ARP, and whether it includes a request.
+    fn fallback_frames(&mut self, needs_fallback: bool) -> (bool, bool) {
+        let is_dead = self.target.role == Role::GossipDead;
+        if self.fallback.uses_arp_hellos() {
+            let suffices = is_dead || self.misses.count < REQUEST_AFTER;
+            return (needs_fallback && suffices, needs_fallback && !suffices);
+        }
+        // The detect time may expire before a reply to the request could trigger a trial.
+        let is_last_chance = is_dead && needs_fallback && self.misses.count == REQUEST_AFTER;
+        (self.fallback.take_trial() || is_last_chance, needs_fallback)
+    }
+
+    /// Whether the next probe needs more than a plain hello. Peers that are gone get few ARP frames,
+    /// also after our own stall, when we probe all of them afresh.
+    fn needs_fallback(&self, now: Instant) -> bool {
+        let (missed, uses_hellos) = (self.misses.count, self.fallback.uses_hellos());
+        let is_gone = match self.target.role {
+            // An owner that is alive in gossip may be back at any moment.
+            Role::Watched | Role::Reported => false,
+            // Only a hello can revive this peer. A single request reveals an ARP cache.
+            Role::GossipDead if uses_hellos && missed < RETRIES => return missed == REQUEST_AFTER,
+            Role::GossipDead => self.has_expired(now),
+            Role::Restarting | Role::Witness => missed >= RETRIES,
+        };
+        let first = match uses_hellos {
+            true => REQUEST_AFTER,
+            false if self.last_reply.is_some() || self.fallback.is_filtered => 0,
+            false => FIRST_REQUEST_AFTER,
+        };
+        missed >= first && (!is_gone || missed.is_multiple_of(REQUEST_EVERY))
+    }
+}

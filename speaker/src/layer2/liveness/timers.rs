@@ -1,0 +1,132 @@
+//! All intervals and thresholds of failure detection, and the counter of missed probes. Pure.
+
+use std::time::{Duration, Instant};
+
+use crate::layer2::wire::rate::Rate;
+
+const fn ms(milliseconds: u64) -> Duration {
+    Duration::from_millis(milliseconds)
+}
+
+// Probes to a peer that replies.
+
+/// The longest interval between hellos to an owner.
+pub(super) const HELLO_INTERVAL: Duration = ms(45);
+/// The interval between hellos to a witness, and to a peer that has long been down.
+pub(super) const SLOW_INTERVAL: Duration = ms(1_000);
+/// Where hellos are dropped: the interval between requests to all owners together. With its other
+/// traffic, a port then sends fewer than five ARP or NDP frames a second.
+pub(super) const REQUEST_INTERVAL: Duration = ms(2_000);
+/// Where hellos are dropped: the interval between requests to all witnesses together.
+pub(super) const WITNESS_REQUEST_INTERVAL: Duration = ms(10_000);
+/// The interval between requests to a peer that has just stopped replying to hellos. The peer may
+/// be dead, with a switch replying from its ARP cache.
+pub(super) const RECHECK_INTERVAL: Duration = ms(250);
+
+// Probes to a peer that misses them.
+
+/// The first `FAST_RETRIES` missed probes are repeated after this interval.
+pub(super) const FAST_RETRY_INTERVAL: Duration = ms(8);
+pub(super) const FAST_RETRIES: u32 = 16;
+/// Further missed probes, up to `RETRIES` in all, are repeated after this interval. Path checks,
+/// port checks and probes to witnesses during a suspected failure use it too.
+pub(super) const RETRY_INTERVAL: Duration = ms(25);
+pub(super) const RETRIES: u32 = 60;
+/// Missed hellos after which we add a request, if the peer has replied to hellos.
+pub(super) const REQUEST_AFTER: u32 = 2;
+/// Missed hellos after which we add a request, if the peer has never replied.
+pub(super) const FIRST_REQUEST_AFTER: u32 = 6;
+/// A peer or path that is down gets a request with only one in this many probes.
+pub(super) const REQUEST_EVERY: u32 = 10;
+/// We accept a reply to any of this many latest probes.
+pub(super) const OPEN_PROBES: usize = 16;
+
+// The verdict about a peer.
+
+/// Missed probes that make a peer suspect, if it replies to hellos.
+pub(super) const DETECT_MULT: u32 = 3;
+/// Missed probes that make a peer suspect, if it does not reply to hellos.
+pub(super) const FALLBACK_DETECT_MULT: u32 = 9;
+/// The detect time for a peer that gossip or another peer has already found silent.
+pub(super) const CONFIRM_TIME: Duration = ms(30);
+/// After a late reply, the peer's detect time is at least twice the delay for this long.
+pub(super) const DELAY_MEMORY: Duration = ms(60_000);
+/// The most that late replies can raise a detect time to.
+pub(super) const MAX_ADAPTED_DETECT_TIME: Duration = ms(1_000);
+/// How long frames that we drop can postpone the verdict about a peer that is dead in gossip.
+/// Without a limit, any host could prevent a failover by flooding our sockets.
+pub(super) const MAX_LOSS_GRACE: Duration = ms(1_000);
+/// How long we remember a peer that is dead in gossip after its last frame on the LAN. Gossip
+/// remembers a dead peer equally long.
+pub(super) const PEER_MEMORY: Duration = ms(600_000);
+
+// The fallback from hellos.
+
+/// A peer that replies only to requests for this long is behind a filter for hellos. Gossip detects
+/// a death sooner, and until then a switch may reply for a dead peer.
+pub(super) const FILTER_DETECT_TIME: Duration = ms(5_000);
+/// How often we try a hello in ARP with a peer that replies to none. Any host can trigger a try.
+pub(super) const ARP_HELLO_TRIES: Rate = Rate {
+    gap: ms(10_000),
+    burst: 3,
+};
+/// We give up hellos in ARP after this many replies to requests instead. A single reply may come
+/// from a switch's cache.
+pub(super) const ARP_HELLO_CREDIT: u8 = 2;
+
+// Our own links.
+
+/// A link on which no peer replied for longer than this had an outage.
+pub(super) const LINK_OUTAGE: Duration = ms(200);
+/// After an outage, a link must work for this long before silence on it counts against a peer.
+pub(super) const LINK_HOLD_DOWN: Duration = ms(100);
+/// A witness proves a link only with a probe sent this long after the suspect's first miss. The
+/// link may have failed between two probes that are closer together.
+pub(super) const WITNESS_MARGIN: Duration = ms(10);
+/// A link is isolated after this time and this many probes without a reply from any live peer.
+pub(super) const ISOLATION_TIME: Duration = ms(500);
+pub(super) const ISOLATION_MULT: u32 = 4;
+
+// Paths, where we probe on several links.
+
+/// Conclusive rounds after which a path is down.
+pub(super) const PATH_DETECT_MULT: u32 = 6;
+/// Conclusive rounds after which each round includes a request.
+pub(super) const PATH_REQUEST_AFTER: u32 = 3;
+/// This many rounds use `RETRY_INTERVAL` even if none is conclusive.
+pub(super) const PATH_FAST_ROUNDS: u32 = 40;
+
+// The TCP port of a peer's speaker.
+
+/// Until the port accepts a connection, the interval between checks doubles within this range.
+pub(super) const PORT_BACKOFF: (Duration, Duration) = (ms(250), ms(16_000));
+/// A kernel that ignores `DETECT_MULT` checks for this long is down.
+pub(super) const KERNEL_DETECT_TIME: Duration = ms(100);
+/// How long refused connections alone prove a restart. A kubelet notices an exited container within
+/// a second, and restarts it at once the first time.
+pub(super) const UNCONFIRMED_RESTART: Duration = ms(5_000);
+
+/// The probes sent since the last reply.
+#[derive(Debug, Default, Clone, Copy)]
+pub(super) struct Misses {
+    /// When the first of these probes was sent.
+    pub(super) since: Option<Instant>,
+    pub(super) count: u32,
+}
+
+impl Misses {
+    /// Counts a probe that is sent now, and returns when the silence began.
+    pub(super) fn probe_sent(&mut self, now: Instant) -> Instant {
+        self.count = self.count.saturating_add(1);
+        *self.since.get_or_insert(now)
+    }
+
+    pub(super) fn reset(&mut self) {
+        *self = Self::default();
+    }
+
+    /// Whether at least `count` probes were missed, over at least `time`.
+    pub(super) fn reached(&self, count: u32, time: Duration, now: Instant) -> bool {
+        self.count >= count && self.since.is_some_and(|since| now >= since + time)
+    }
+}
