@@ -1,38 +1,31 @@
 //! When to look again at Services whose status could not be written: once at each, however
 //! often it has changed meanwhile.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::future::pending;
 
+use ferrolb_core::deadlines::Deadlines;
 use ferrolb_core::key::ObjectKey;
 use tokio::time::{Instant, sleep_until};
 
 /// The Services that wait.
 #[derive(Debug, Default)]
-pub(super) struct Retries {
-    by_key: BTreeMap<ObjectKey, Instant>,
-    by_time: BTreeSet<(Instant, ObjectKey)>,
-}
+pub(super) struct Retries(Deadlines<ObjectKey, Instant>);
 
 impl Retries {
     /// A Service is due then, and not before.
     pub(super) fn add(&mut self, key: ObjectKey, at: Instant) {
-        if let Some(before) = self.by_key.insert(key.clone(), at) {
-            self.by_time.remove(&(before, key.clone()));
-        }
-        self.by_time.insert((at, key));
+        self.0.set(key, at);
     }
 
     /// The next Service when it is due; pending while none waits.
     pub(super) async fn next(&mut self) -> ObjectKey {
-        if let Some((at, _)) = self.by_time.first() {
-            sleep_until(*at).await;
+        if let Some(at) = self.0.next_timeout() {
+            sleep_until(at).await;
+            if let Some(key) = self.0.pop_due(at) {
+                return key;
+            }
         }
-        let Some((_, key)) = self.by_time.pop_first() else {
-            return pending().await;
-        };
-        self.by_key.remove(&key);
-        key
+        pending().await
     }
 
     /// Nothing waits any more.

@@ -2,9 +2,10 @@
 //! they are written again, a few times at once and then after growing pauses: two
 //! controllers that answer each other at once would load the API server without end. Pure.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
+use ferrolb_core::deadlines::Deadlines;
 use ferrolb_core::key::ObjectKey;
 
 use crate::decide::{ConditionChange, Decision, list};
@@ -37,7 +38,7 @@ pub(super) struct Dispute {
 #[derive(Debug, Default)]
 pub(super) struct Disputes {
     by_service: BTreeMap<ObjectKey, Dispute>,
-    due: BTreeSet<(Duration, ObjectKey)>,
+    due: Deadlines<ObjectKey, Duration>,
 }
 
 impl Disputes {
@@ -51,9 +52,7 @@ impl Disputes {
     ) -> Option<&Dispute> {
         let writer = writer.unwrap_or("unknown");
         let known = self.by_service.remove(key);
-        if let Some(known) = &known {
-            self.due.remove(&(known.until, key.clone()));
-        }
+        self.due.remove(key);
         let known = known.filter(|known| known.last + OVER > now);
         let rounds = known.map_or(0, |known| known.rounds).saturating_add(1);
         let pause = match rounds.checked_sub(AT_ONCE + 1) {
@@ -65,7 +64,7 @@ impl Disputes {
         };
         let until = now + pause;
         if !pause.is_zero() {
-            self.due.insert((until, key.clone()));
+            self.due.set(key.clone(), until);
         }
         let dispute = self.by_service.entry(key.clone()).or_insert(Dispute {
             writer: writer.to_owned(),
@@ -84,23 +83,18 @@ impl Disputes {
 
     /// The Service is gone.
     pub(super) fn end(&mut self, key: &ObjectKey) {
-        if let Some(dispute) = self.by_service.remove(key) {
-            self.due.remove(&(dispute.until, key.clone()));
-        }
+        self.by_service.remove(key);
+        self.due.remove(key);
     }
 
     /// The Services whose pause is over, each once.
     pub(super) fn take_due(&mut self, now: Duration) -> Vec<ObjectKey> {
-        let mut keys = Vec::new();
-        while self.due.first().is_some_and(|(until, _)| *until <= now) {
-            keys.extend(self.due.pop_first().map(|(_, key)| key));
-        }
-        keys
+        self.due.take_due(now)
     }
 
     /// When the next pause ends.
     pub(super) fn next_timeout(&self) -> Option<Duration> {
-        self.due.first().map(|(due, _)| *due)
+        self.due.next_timeout()
     }
 }
 

@@ -1,9 +1,10 @@
 //! How long the addresses of each Service have been unannounced. Pure.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::Duration;
 
+use ferrolb_core::deadlines::Deadlines;
 use ferrolb_core::key::ObjectKey;
 
 /// How long an address must be unannounced before the condition reports it: a
@@ -17,7 +18,7 @@ pub(super) struct GracePeriods {
     length: Duration,
     periods: BTreeMap<ObjectKey, Period>,
     /// When the grace of each ends that has not ended yet.
-    due: BTreeSet<(Duration, ObjectKey)>,
+    due: Deadlines<ObjectKey, Duration>,
 }
 
 /// The grace of one Service.
@@ -40,7 +41,7 @@ impl GracePeriods {
         Self {
             length,
             periods: BTreeMap::new(),
-            due: BTreeSet::new(),
+            due: Deadlines::default(),
         }
     }
 
@@ -66,7 +67,7 @@ impl GracePeriods {
             let period = Period { ips, since, length };
             self.periods.insert(key.clone(), period);
             if since + length > now {
-                self.due.insert((since + length, key.clone()));
+                self.due.set(key.clone(), since + length);
             }
         }
         since + length <= now
@@ -74,23 +75,18 @@ impl GracePeriods {
 
     /// Notes that there is no such address.
     pub(super) fn end(&mut self, key: &ObjectKey) {
-        if let Some(Period { since, length, .. }) = self.periods.remove(key) {
-            self.due.remove(&(since + length, key.clone()));
-        }
+        self.periods.remove(key);
+        self.due.remove(key);
     }
 
     /// The Services whose grace has ended, each once.
     pub(super) fn take_due(&mut self, now: Duration) -> Vec<ObjectKey> {
-        let mut keys = Vec::new();
-        while self.due.first().is_some_and(|(due, _)| *due <= now) {
-            keys.extend(self.due.pop_first().map(|(_, key)| key));
-        }
-        keys
+        self.due.take_due(now)
     }
 
     /// When the next one ends.
     pub(super) fn next_timeout(&self) -> Option<Duration> {
-        self.due.first().map(|(due, _)| *due)
+        self.due.next_timeout()
     }
 }
 

@@ -1,7 +1,9 @@
 //! Which objects of the speakers were left behind. Pure.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
+
+use ferrolb_core::deadlines::Deadlines;
 
 /// How long an object may be outdated before it is considered left behind by its
 /// speaker. A live speaker updates its objects in seconds.
@@ -10,49 +12,37 @@ pub(super) const LEFT_BEHIND: Duration = Duration::from_secs(30);
 /// When each outdated object is considered left behind.
 #[derive(Debug, Default)]
 pub(super) struct Orphans {
-    by_name: BTreeMap<String, Duration>,
-    by_time: BTreeSet<(Duration, String)>,
+    outdated: BTreeSet<String>,
+    due: Deadlines<String, Duration>,
 }
 
 impl Orphans {
     /// Notes whether an object is outdated now.
     pub(super) fn set(&mut self, name: &str, outdated: bool, now: Duration) {
-        match self.by_name.get(name) {
-            None if outdated => self.insert(name.to_owned(), now + LEFT_BEHIND),
-            Some(due) if !outdated => {
-                self.by_time.remove(&(*due, name.to_owned()));
-                self.by_name.remove(name);
-            }
-            _ => {}
+        if !outdated {
+            self.outdated.remove(name);
+            self.due.remove(name);
+        } else if self.outdated.insert(name.to_owned()) {
+            self.due.set(name.to_owned(), now + LEFT_BEHIND);
         }
-    }
-
-    fn insert(&mut self, name: String, due: Duration) {
-        self.by_time.insert((due, name.clone()));
-        self.by_name.insert(name, due);
     }
 
     /// Those left behind; each is returned once until [`Orphans::done`].
     pub(super) fn take_due(&mut self, now: Duration) -> Vec<String> {
-        let mut names = Vec::new();
-        while self.by_time.first().is_some_and(|(due, _)| *due <= now) {
-            names.extend(self.by_time.pop_first().map(|(_, name)| name));
-        }
-        names
+        self.due.take_due(now)
     }
 
     /// Nothing is being done any more about one that was returned. If it is not gone, it is due
     /// again later.
     pub(super) fn done(&mut self, name: &str, now: Duration) {
-        if let Some(due) = self.by_name.get(name) {
-            self.by_time.remove(&(*due, name.to_owned()));
-            self.insert(name.to_owned(), now + LEFT_BEHIND);
+        if self.outdated.contains(name) {
+            self.due.set(name.to_owned(), now + LEFT_BEHIND);
         }
     }
 
     /// When the next one will have been left behind.
     pub(super) fn next_timeout(&self) -> Option<Duration> {
-        self.by_time.first().map(|(due, _)| *due)
+        self.due.next_timeout()
     }
 }
 

@@ -9,6 +9,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use ferrolb_core::announcement::ForeignHost;
+use ferrolb_core::deadlines::Deadlines;
 use ferrolb_core::key::ObjectKey;
 
 use crate::allocator::Allocator;
@@ -27,8 +28,7 @@ const MOST_OF_A_POOL: usize = 16;
 #[derive(Debug, Default)]
 pub(super) struct Quarantine {
     /// Until when.
-    until: BTreeMap<IpAddr, Duration>,
-    by_time: BTreeSet<(Duration, IpAddr)>,
+    until: Deadlines<IpAddr, Duration>,
     /// The addresses by the hardware address of the host that uses them.
     hosts: BTreeMap<String, BTreeSet<IpAddr>>,
     /// Hosts that answer for many addresses, and until when they are known as such.
@@ -52,19 +52,18 @@ impl Quarantine {
             let Some(pool) = allocator.pool_of(ip) else {
                 continue;
             };
-            let known = self.until.contains_key(&ip);
+            let known = self.until.contains(&ip);
             if known || self.is_proxy(&mac, ip, allocator, now) {
                 continue;
             }
-            let missing = self.until.keys();
-            let missing = missing.filter(|ip| allocator.pool_of(**ip) == Some(pool));
+            let missing = self.until.iter();
+            let missing = missing.filter(|(ip, _)| allocator.pool_of(**ip) == Some(pool));
             if missing.count() >= MOST_OF_A_POOL {
                 continue;
             }
             self.hosts.entry(mac).or_default().insert(ip);
             holders.extend(allocator.quarantine(ip, host));
-            self.until.insert(ip, now + QUARANTINE);
-            self.by_time.insert((now + QUARANTINE, ip));
+            self.until.set(ip, now + QUARANTINE);
         }
         holders
     }
@@ -100,9 +99,7 @@ impl Quarantine {
     }
 
     fn end(&mut self, ip: IpAddr, allocator: &mut Allocator) {
-        if let Some(until) = self.until.remove(&ip) {
-            self.by_time.remove(&(until, ip));
-        }
+        self.until.remove(&ip);
         let mac = allocator.foreign_host(ip).map(|host| host.mac.to_string());
         let mac = mac.unwrap_or_default();
         if let Some(ips) = self.hosts.get_mut(&mac) {
@@ -116,22 +113,19 @@ impl Quarantine {
 
     /// Ends those that have lasted long enough.
     pub(super) fn end_due(&mut self, allocator: &mut Allocator, now: Duration) {
-        while let Some((until, ip)) = self.by_time.first().copied() {
-            if until > now {
-                break;
-            }
+        for ip in self.until.take_due(now) {
             self.end(ip, allocator);
         }
     }
 
     /// When the next one ends.
     pub(super) fn next_timeout(&self) -> Option<Duration> {
-        self.by_time.first().map(|(until, _)| *until)
+        self.until.next_timeout()
     }
 
     /// The addresses, and until when each is in quarantine.
     pub(super) fn iter(&self) -> impl Iterator<Item = (IpAddr, Duration)> {
-        self.until.iter().map(|(ip, until)| (*ip, *until))
+        self.until.iter().map(|(ip, until)| (*ip, until))
     }
 }
 

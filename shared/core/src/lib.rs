@@ -7,6 +7,7 @@
 pub mod announcement;
 pub mod change;
 pub mod config;
+pub mod deadlines;
 pub mod epoch;
 pub mod ineligible;
 pub mod key;

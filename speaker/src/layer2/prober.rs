@@ -1,9 +1,11 @@
 //! When an IP is asked for: four times, evenly spread over the time until the decision, so
 //! that one lost frame does not decide it; or once, where nothing depends on it. Pure.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
+
+use ferrolb_core::deadlines::Deadlines;
 
 /// Probes for one decision.
 const PROBES: u32 = 4;
@@ -13,13 +15,12 @@ const LATEST: Duration = Duration::from_secs(1);
 /// The IPs being probed.
 #[derive(Debug, Default)]
 pub struct Prober {
-    queue: BTreeSet<(Instant, IpAddr)>,
+    queue: Deadlines<IpAddr, Instant>,
     open: BTreeMap<IpAddr, Probe>,
 }
 
 #[derive(Debug)]
 struct Probe {
-    next: Instant,
     gap: Duration,
     until: Instant,
 }
@@ -28,44 +29,33 @@ impl Prober {
     /// Probes an IP from `from` until `until`.
     pub fn start(&mut self, ip: IpAddr, from: Instant, until: Instant) {
         let gap = until.saturating_duration_since(from) / PROBES;
-        let next = from;
-        self.plan(ip, Probe { next, gap, until });
+        self.plan(ip, from, Probe { gap, until });
     }
 
     /// Asks for an IP once.
     pub fn ask(&mut self, ip: IpAddr, next: Instant) {
         let (gap, until) = (LATEST, next + LATEST);
-        self.plan(ip, Probe { next, gap, until });
+        self.plan(ip, next, Probe { gap, until });
     }
 
-    fn plan(&mut self, ip: IpAddr, probe: Probe) {
-        self.stop(ip);
-        self.queue.insert((probe.next, ip));
+    fn plan(&mut self, ip: IpAddr, next: Instant, probe: Probe) {
+        self.queue.set(ip, next);
         self.open.insert(ip, probe);
     }
 
     /// Ends the probing of an IP, because another host answered.
     pub fn stop(&mut self, ip: IpAddr) {
-        if let Some(probe) = self.open.remove(&ip) {
-            self.queue.remove(&(probe.next, ip));
-        }
+        self.open.remove(&ip);
+        self.queue.remove(&ip);
     }
 
     /// The IPs to probe now.
     pub fn due(&mut self, now: Instant) -> Vec<IpAddr> {
         let mut due = Vec::new();
-        while let Some((at, ip)) = self.queue.first().copied()
-            && at <= now
-        {
-            self.queue.pop_first();
-            let Some(mut probe) = self.open.remove(&ip) else {
-                continue;
-            };
-            if now < probe.until {
+        for ip in self.queue.take_due(now) {
+            if let Some(probe) = self.open.remove(&ip).filter(|probe| now < probe.until) {
                 due.push(ip);
-                probe.next = now + probe.gap.max(Duration::from_millis(1));
-                self.queue.insert((probe.next, ip));
-                self.open.insert(ip, probe);
+                self.plan(ip, now + probe.gap.max(Duration::from_millis(1)), probe);
             }
         }
         due
@@ -74,7 +64,7 @@ impl Prober {
     /// When [`due`](Self::due) will next have something.
     #[must_use]
     pub fn next_timeout(&self) -> Option<Instant> {
-        self.queue.first().map(|(at, _)| *at)
+        self.queue.next_timeout()
     }
 }
 

@@ -2,9 +2,11 @@
 //! them while the owner's speaker is being restarted: at once, and once more, since some equipment
 //! ignores a second change of a neighbour entry within one second. Pure.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
+
+use ferrolb_core::deadlines::Deadlines;
 
 use crate::layer2::wire::frame::Form;
 
@@ -14,7 +16,7 @@ const GAP: Duration = Duration::from_millis(1100);
 /// The announcements still to be made.
 #[derive(Debug, Default)]
 pub(super) struct Defences {
-    queue: BTreeSet<(Instant, IpAddr)>,
+    queue: Deadlines<IpAddr, Instant>,
     ips: BTreeMap<IpAddr, Defence>,
 }
 
@@ -33,7 +35,7 @@ impl Defences {
     pub(super) fn begin(&mut self, ip: IpAddr, now: Instant) {
         let known = self.ips.get(&ip).map(|defence| defence.forms);
         if known.is_none() {
-            self.queue.insert((now, ip));
+            self.queue.set(ip, now);
         }
         let forms = known.filter(|forms| !forms.is_empty());
         let defence = Defence {
@@ -50,7 +52,7 @@ impl Defences {
 
     /// Takes the next frame: the IP, and the form. There is none for an IP whose last gap is over.
     pub(super) fn next_frame(&mut self, now: Instant) -> Option<(IpAddr, Form)> {
-        let (_, ip) = self.queue.pop_first()?;
+        let ip = self.queue.pop_due(now)?;
         let defence = self.ips.remove(&ip)?;
         let (form, rest) = defence.forms.split_first()?;
         let is_over = rest.is_empty();
@@ -63,12 +65,12 @@ impl Defences {
         };
         self.ips.insert(ip, next);
         let gap = if is_over { GAP } else { Duration::ZERO };
-        self.queue.insert((now + gap, ip));
+        self.queue.set(ip, now + gap);
         Some((ip, *form))
     }
 
     /// When the next frame is due.
     pub(super) fn next_timeout(&self) -> Option<Instant> {
-        self.queue.first().map(|(at, _)| *at)
+        self.queue.next_timeout()
     }
 }

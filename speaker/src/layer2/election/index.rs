@@ -1,9 +1,11 @@
-//! What is derived from the states of all IPs, kept up to date when one of them changes,
-//! so that no step looks at all of them.
+//! Totals and timers over all IPs. They are updated when one IP changes, so that no step has to
+//! visit every IP.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::time::Instant;
+
+use ferrolb_core::deadlines::Deadlines;
 
 use super::Timing;
 use super::ip_state::{IpState, Published};
@@ -11,29 +13,29 @@ use super::ip_state::{IpState, Published};
 /// Derived from the states of the IPs.
 #[derive(Debug, Default)]
 pub(super) struct Index {
-    /// When each IP is to be stepped at the latest.
-    timeouts: BTreeSet<(Instant, IpAddr)>,
-    /// The number of IPs that this node claims.
+    /// The next timer of each IP's state machine.
+    timeouts: Deadlines<IpAddr, Instant>,
+    /// IPs to step again at once, because our own claim decides whether they need an owner.
+    rechecks: Deadlines<IpAddr, Instant>,
+    /// The number of IPs that we claim.
     pub(super) held: usize,
-    /// The number of IPs that are being probed.
+    /// The number of IPs that we probe.
     pub(super) probing: usize,
-    /// How often the situation of an IP was looked at.
+    /// How often we have stepped an IP.
     pub(super) decisions: u64,
-    /// The IPs about which others have to be told something new.
+    /// The IPs whose published state has changed.
     pub(super) changed: BTreeSet<IpAddr>,
 }
 
 /// The state of one IP before a change.
 pub(super) struct Before {
-    timeout: Option<Instant>,
     is_probing: bool,
     published: Published,
 }
 
 impl Before {
-    pub(super) fn of(state: &IpState, timing: &Timing) -> Self {
+    pub(super) fn of(state: &IpState) -> Self {
         Self {
-            timeout: state.timeout(timing),
             is_probing: state.is_probing() && !state.answers(),
             published: state.published(),
         }
@@ -41,7 +43,7 @@ impl Before {
 }
 
 impl Index {
-    /// An IP was in state `before`, and is now in this one.
+    /// Records that an IP has changed from `before` to `state`.
     pub(super) fn update(
         &mut self,
         ip: IpAddr,
@@ -50,11 +52,11 @@ impl Index {
         timing: &Timing,
         now: Instant,
     ) {
-        let after = Before::of(state, timing);
-        if let Some(at) = before.timeout {
-            self.timeouts.remove(&(at, ip));
+        let after = Before::of(state);
+        match state.timeout(timing) {
+            Some(at) => self.timeouts.set(ip, at),
+            None => self.timeouts.remove(&ip),
         }
-        self.timeouts.extend(after.timeout.map(|at| (at, ip)));
         self.probing += usize::from(after.is_probing);
         self.probing -= usize::from(before.is_probing);
         if after.published == before.published {
@@ -63,23 +65,19 @@ impl Index {
         self.held += usize::from(after.published.epoch.is_some());
         self.held -= usize::from(before.published.epoch.is_some());
         self.changed.insert(ip);
-        // Whether it still needs an owner depends on this node's own claim.
-        self.timeouts.insert((now, ip));
+        if !self.rechecks.contains(&ip) {
+            self.rechecks.set(ip, now);
+        }
     }
 
-    /// The IPs whose time has come.
+    /// Removes and returns the IPs that are due.
     pub(super) fn take_due(&mut self, now: Instant) -> BTreeSet<IpAddr> {
-        let mut due = BTreeSet::new();
-        while let Some((at, ip)) = self.timeouts.first().copied()
-            && at <= now
-        {
-            self.timeouts.pop_first();
-            due.insert(ip);
-        }
-        due
+        let due = self.timeouts.take_due(now).into_iter();
+        due.chain(self.rechecks.take_due(now)).collect()
     }
 
     pub(super) fn next_timeout(&self) -> Option<Instant> {
-        self.timeouts.first().map(|(at, _)| *at)
+        let both = [self.timeouts.next_timeout(), self.rechecks.next_timeout()];
+        both.into_iter().flatten().min()
     }
 }

@@ -312,7 +312,7 @@ impl Election {
         let timing = self.timing;
         let may_probe = self.index.probing < timing.probes_at_once;
         let state: &mut IpState = self.ips.entry(ip).or_default();
-        let before = Before::of(state, &timing);
+        let before = Before::of(state);
         let mut ctx = Context::new(ip, now, timing, may_probe, actions);
         change(state, &mut ctx);
         self.index.update(ip, &before, state, &timing, now);
