@@ -6,7 +6,6 @@ use std::time::Instant;
 use super::{Engine, local_links};
 use crate::host::interfaces::Links;
 use crate::k8s::Update;
-use crate::layer2::agent::{api_server_fails, speakers_ended};
 use crate::layer2::election::Touched;
 use crate::layer2::gossip_keys;
 use crate::layer2::io::responder::WireEvent;
@@ -21,7 +20,7 @@ impl Engine {
                 log_access(answers);
                 self.agent.api_server_answers(answers, Instant::now());
             }
-            Update::Failing(fails) => api_server_fails(&mut self.agent, fails, Instant::now()),
+            Update::Failing(fails) => self.agent.api_server_fails(fails, Instant::now()),
             _ => {}
         }
         let concerns_peers = matches!(update, Update::Pod(_));
@@ -33,7 +32,7 @@ impl Engine {
         if concerns_peers {
             self.gossip.set_format_1(self.cluster.format_1_speakers());
             self.gossip.set_peers(self.cluster.peers());
-            speakers_ended(&mut self.agent, self.cluster.ended_speakers());
+            self.agent.speakers_exited(self.cluster.ended_speakers());
         }
         if self.cluster.knows_config() {
             self.guards.configured = None;

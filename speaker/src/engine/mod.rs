@@ -26,7 +26,7 @@ use self::report::ReportSources;
 pub use self::report::Reporter;
 use self::state::StatePage;
 use crate::gossip::Gossip;
-use crate::layer2::agent::{Agent, Leaving, newer_key_heard, unannounced_since};
+use crate::layer2::agent::{Agent, Leaving};
 use crate::layer2::io::port::PortChecks;
 use crate::layer2::io::responder::Wire;
 
@@ -161,7 +161,7 @@ impl Engine {
     async fn turn(&mut self, now: Instant) {
         self.follow_cluster(now);
         if self.gossip.take_newer_keys() {
-            newer_key_heard(&mut self.agent, now);
+            self.agent.newer_key_heard(now);
         }
         if was_suspended(self.wire.is_mute(), Instant::now(), self.renewed_until) {
             // As after a carrier that was lost: another node may have taken over.
@@ -172,7 +172,7 @@ impl Engine {
         let is_at_rest = self.agent.state().monitor.needs_no_gossip();
         self.gossip.set_at_rest(is_at_rest);
         self.guards.check_joined(&self.agent, &self.cluster);
-        if may_report(unannounced_since(&self.agent), now) {
+        if may_report(self.agent.state().unannounced_since, now) {
             self.report(now);
         }
         self.continue_page();

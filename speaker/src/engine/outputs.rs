@@ -9,7 +9,7 @@ use ferrolb_core::announcement::ForeignHost;
 use super::Engine;
 use super::recorder::gauge;
 use crate::host::neighbours::neighbours;
-use crate::layer2::agent::{Note, Output, speaker_met, was_requested};
+use crate::layer2::agent::{Note, Output};
 use crate::layer2::election::{Action, Cause};
 use crate::layer2::io::responder::WireError;
 use crate::report::{table_answers, unheard};
@@ -66,7 +66,7 @@ impl Engine {
                 if let Action::TakeOver { ip, .. } = action
                     && let Some(at) = self.wire.last_request(*ip)
                 {
-                    was_requested(&mut self.agent, *ip, at);
+                    self.agent.was_requested(*ip, at);
                 }
                 let services = |ip: IpAddr| self.cluster.services_of(ip).join(",");
                 if self.recorder.action(action, *silence, services, now) {
@@ -107,7 +107,7 @@ impl Engine {
         // Whoever has the address of a node that is down is not its speaker.
         if self.cluster.eligibility.why_node_goes(&node).is_none() {
             let host = ForeignHost { mac, tests };
-            speaker_met(&mut self.agent, ip, (&node, host), now);
+            self.agent.speaker_met(ip, (&node, host), now);
         }
         true
     }

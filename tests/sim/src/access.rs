@@ -4,8 +4,6 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::time::Duration;
 
-use ferrolb_speaker::layer2::agent::newer_key_heard;
-
 use crate::fault::Fault;
 use crate::one_owner::GOSSIP;
 use crate::replay::{ensure, on_seeds, picked, within};
@@ -70,7 +68,7 @@ fn a_node_that_missed_a_change_of_gossip_keys_takes_nothing_while_the_others_liv
         for _ in 0..20 {
             let now = world.now;
             if let Some(process) = world.hosts[station].awake() {
-                newer_key_heard(&mut process.speaker.agent, now);
+                process.speaker.agent.newer_key_heard(now);
             }
             world.run(Duration::from_secs(1));
         }

@@ -8,7 +8,7 @@ use std::time::Instant;
 
 use ferrolb_speaker::eligibility::DesiredIps;
 use ferrolb_speaker::gossip::View;
-use ferrolb_speaker::layer2::agent::{Agent, Note, Output, Settings, speaker_met};
+use ferrolb_speaker::layer2::agent::{Agent, Note, Output, Settings};
 use ferrolb_speaker::layer2::announcer::AnnounceOptions;
 use ferrolb_speaker::layer2::election::Action;
 use ferrolb_speaker::layer2::gossip_keys::{self, KeyChange};
@@ -234,7 +234,7 @@ impl World {
         {
             let host = ForeignHost { mac, tests };
             let met = (&node_name(other), host);
-            speaker_met(&mut process.speaker.agent, ip, met, now);
+            process.speaker.agent.speaker_met(ip, met, now);
         }
     }
 

@@ -6,11 +6,8 @@
 //! Such a speaker does not learn new gossip keys either. Once the others use these alone, gossip
 //! and hellos show it nobody, although all are there. What it cannot open shows that they live.
 
-use std::collections::BTreeSet;
-use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-use super::Agent;
 use super::output::Outputs;
 use crate::layer2::election::Members;
 use crate::layer2::gossip_keys;
@@ -43,23 +40,6 @@ pub(super) struct Access {
     back_at: Option<Instant>,
 }
 
-/// Another speaker was heard that seals gossip with a newer key than this node has. Anybody can
-/// pretend that, so it counts only while the API server is lost.
-pub fn newer_key_heard(agent: &mut Agent, now: Instant) {
-    agent.membership.access.newer_key_heard(now);
-}
-
-/// Requests to the API server fail, or are answered again. That shows an outage sooner than its
-/// silence does.
-pub fn api_server_fails(agent: &mut Agent, fails: bool, now: Instant) {
-    agent.membership.access.set_failing(fails, now);
-}
-
-/// The API server shows that the speakers at these addresses have ended, so their nodes live.
-pub fn speakers_ended(agent: &mut Agent, speakers: BTreeSet<SocketAddr>) {
-    agent.monitoring.restarts.exited = speakers;
-}
-
 impl Access {
     /// The API server answers, or does not.
     pub(super) fn set(&mut self, answers: bool, now: Instant, outputs: &mut Outputs) {
@@ -70,7 +50,7 @@ impl Access {
         }
     }
 
-    fn set_failing(&mut self, fails: bool, now: Instant) {
+    pub(super) fn set_failing(&mut self, fails: bool, now: Instant) {
         let since = std::mem::replace(&mut self.failing_since, fails.then_some(now));
         if since.is_some_and(|since| now >= since + OUTAGE) {
             self.back_at = Some(now);
@@ -84,7 +64,7 @@ impl Access {
         if is_down { Some(now) } else { self.back_at }
     }
 
-    fn newer_key_heard(&mut self, now: Instant) {
+    pub(super) fn newer_key_heard(&mut self, now: Instant) {
         if self.even_at.is_some() {
             self.newer_key_at = Some(now);
         }

@@ -16,6 +16,7 @@ mod confirmation;
 mod decide;
 mod helping;
 mod hold_down;
+mod inputs;
 mod links;
 mod membership;
 mod monitoring;
@@ -31,31 +32,19 @@ mod transmissions;
 mod unheard;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::{IpAddr, SocketAddr};
-use std::sync::Arc;
+use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-use ferrolb_core::announcement::ForeignHost;
 use ferrolb_core::key::NodeName;
 use ferrolb_core::mac::Mac;
 
-use crate::eligibility::DesiredIp;
-use crate::gossip::View;
 use crate::layer2::announcer::AnnounceOptions;
 use crate::layer2::candidates::CandidateTable;
-use crate::layer2::election::{Action, Election, Epoch, KeptClaims, Timing, Touched, break_tie};
+use crate::layer2::election::{Election, Epoch, KeptClaims, Timing, Touched};
 use crate::layer2::gossip_keys::{self, KeyChange};
-use crate::layer2::links::LanLink;
 use crate::layer2::liveness::monitor::Loss;
-use crate::layer2::liveness::restart::PortAnswer;
 use crate::layer2::peers::Peers;
-use crate::layer2::wire::frame::FrameKind;
-use crate::layer2::wire::hello::HelloAnswer;
-use crate::layer2::wire::sightings::Sighting;
-pub use access::{api_server_fails, newer_key_heard, speakers_ended};
 use changes::Changes;
-use decide::is_new;
-use hold_down::REPORTED_WITHIN;
 use links::OwnLinks;
 pub use membership::Leaving;
 use membership::Membership;
@@ -66,8 +55,6 @@ use published::Published;
 use stall::{Gap, StallDetector};
 pub use state::AgentState;
 use transmissions::Transmissions;
-pub use transmissions::{unannounced_since, was_requested};
-pub use unheard::speaker_met;
 
 /// Settings that do not change while a speaker runs.
 #[derive(Debug, Clone)]
@@ -198,144 +185,6 @@ impl Agent {
         timeouts.fold(self.stall.next_timeout(), Instant::min)
     }
 
-    /// The gossip view changed.
-    pub fn view_changed(&mut self, view: Arc<View>) {
-        let table = &mut self.monitoring.monitor.table;
-        let view = table.complete(view, self.peers.view());
-        table.view_changed(&view);
-        self.changes.peers(self.peers.update(view));
-    }
-
-    /// These IPs are to be announced, by these nodes, or no longer.
-    pub fn desired_changed(&mut self, changes: Vec<(IpAddr, Option<Arc<DesiredIp>>)>) {
-        let known = self.candidates.desired();
-        let is_new = |(ip, desired): &(IpAddr, Option<Arc<DesiredIp>>)| {
-            let now = desired.is_some();
-            (known.contains_key(ip) != now).then_some((*ip, now))
-        };
-        let watched = changes.iter().filter_map(is_new).collect();
-        self.outputs.watch(watched);
-        for (ip, desired) in changes {
-            self.changes.ip(ip);
-            self.candidates.set(ip, desired, self.published.answering());
-            let links = self.candidates.links().get(&ip);
-            let is_new = |link| !self.monitoring.used_links.contains(link);
-            self.changes.targets |= links.is_some_and(|links| links.iter().any(is_new));
-        }
-    }
-
-    /// These are the suitable links with carrier.
-    pub fn links_changed(&mut self, links: Vec<LanLink>, now: Instant) {
-        let live = self.peers.live_addresses();
-        let heard = self.peers.addresses_heard(REPORTED_WITHIN, now);
-        let outputs = &mut self.outputs;
-        if self.links.update(links, &live, &heard, now, outputs) {
-            self.changes.links = true;
-        }
-    }
-
-    /// A link lost its carrier and has it again; the loss was not noticed in between,
-    /// so another node may have taken over.
-    pub fn carrier_flapped(&mut self, now: Instant) {
-        self.outputs.note(Note::CarrierFlapped);
-        self.confirm(Duration::ZERO, now);
-    }
-
-    /// Messages from the LAN were lost, hellos or only others: silence proves nothing.
-    pub fn events_dropped(&mut self, hellos: bool) {
-        self.monitoring.monitor.discard_misses(match hellos {
-            true => Loss::Hellos,
-            false => Loss::ArpReplies,
-        });
-    }
-
-    /// Another host claimed an IP on the LAN. Whichever IP that is, the port at the other end
-    /// of the link forwards.
-    pub fn observe(&mut self, seen: &Sighting) {
-        let (ip, mac, now) = (seen.ip, seen.mac, seen.at);
-        self.links.received(seen.link, now);
-        let is_watched = self.candidates.desired().contains_key(&ip) || self.monitoring.watches(ip);
-        if !is_watched || self.monitoring.ignored_hosts.contains(&mac) {
-            return;
-        }
-        let members = self.peers.members();
-        let is_foreign = members.with_mac(mac).is_none();
-        if is_foreign {
-            let question = self.monitoring.unheard.ask(&self.node, seen);
-            self.outputs.extend(question);
-        }
-        let tests = matches!(seen.kind, FrameKind::ArpProbe | FrameKind::DadProbe);
-        // A foreign host that tests an address at the same time as this node may take it (RFC
-        // 5227 §2.1.1). Of two members, one gives way. Clients that have no address
-        // ask for one in use in the same form.
-        let tests_too =
-            tests && self.election.is_probing(ip) && is_new(ip, members, &self.election);
-        let rival = members.with_mac(mac).filter(|_| tests_too);
-        if rival.is_some_and(|node| break_tie(&mut self.election, ip, node, now)) {
-            self.transmissions.stop_probing(ip);
-        }
-        if tests && !(is_foreign && tests_too) {
-            if is_foreign && seen.kind == FrameKind::DadProbe && self.election.answers(ip) {
-                self.apply(vec![Action::Tested { ip, mac }], now);
-            }
-            return;
-        }
-        let (announced, links) = (self.election.answers(ip), self.links.in_use());
-        self.monitoring.observe(seen, announced, &self.peers, links);
-        let was_probing = self.election.is_probing(ip);
-        let lan = &self.monitoring.lan;
-        let host = ForeignHost { mac, tests };
-        let mut actions = self.election.claim_seen(ip, host, members, lan, now);
-        if is_foreign && self.transmissions.defend(seen, self.published.on_behalf()) {
-            actions.push(Action::Conflict { ip, mac });
-        }
-        if was_probing && !self.election.is_probing(ip) {
-            self.transmissions.stop_probing(ip);
-            self.outputs.note(Note::ProbeAnswered);
-        }
-        self.apply(actions, now);
-    }
-
-    /// A member answered a hello, or a speaker that gossip does not show.
-    pub fn hello_answered(&mut self, answer: &HelloAnswer) {
-        self.monitoring.hello_answered(answer, &self.peers);
-        let seen = self.monitoring.unheard.answered(answer);
-        let own = self.links.in_use().iter();
-        let mut own = own.filter(|link| link.index == answer.link);
-        if let (Some(seen), Some(link)) = (seen, own.next()) {
-            let theirs = LanLink {
-                mac: answer.mac,
-                subnets: link.networks().collect(),
-                ..link.clone()
-            };
-            let changes = self.peers.found(&answer.node, &theirs);
-            self.changes.peers(changes);
-            // A speaker whose gossip does not name this link would be asked again at once.
-            if self.peers.members().with_mac(answer.mac).is_some() {
-                self.observe(&Sighting {
-                    at: answer.at,
-                    ..seen
-                });
-            }
-        }
-    }
-
-    /// The kernel of a member answered the check of its speaker's port.
-    pub fn port_answered(&mut self, answer: &PortAnswer) {
-        self.monitoring.monitor.table.port_answered(answer);
-    }
-
-    /// The API server's lists are complete, and contain these peers.
-    pub fn expect_peers(&mut self, peers: BTreeSet<SocketAddr>) {
-        self.membership.expect_peers(peers);
-    }
-
-    /// Whether the API server answers this node.
-    pub fn api_server_answers(&mut self, answers: bool, now: Instant) {
-        let access = &mut self.membership.access;
-        access.set(answers, now, &mut self.outputs);
-    }
-
     /// Begins to leave. If it is to be restarted and the others can answer for its IPs
     /// meanwhile, these stay where they are; otherwise the others take them over while this
     /// node still answers.
@@ -361,9 +210,7 @@ impl Agent {
     pub fn take_touched(&mut self) -> Touched {
         std::mem::take(&mut self.changes.reports)
     }
-}
 
-impl Agent {
     /// Whether its IPs have been handed over, or others answer for them, or it has waited
     /// long enough.
     #[must_use]

@@ -1,5 +1,7 @@
 //! What others read of an agent. Pure.
 
+use std::time::Instant;
+
 use super::Agent;
 use crate::layer2::candidates::{AnsweredOn, CandidateTable};
 use crate::layer2::election::Election;
@@ -27,6 +29,8 @@ pub struct AgentState<'a> {
     pub election: &'a Election,
     /// How the other speakers answer on the LAN.
     pub monitor: &'a Monitor,
+    /// Since when an IP that we took over has waited for its first announcement.
+    pub unannounced_since: Option<Instant>,
 }
 
 impl Agent {
@@ -42,6 +46,7 @@ impl Agent {
             candidates: &self.candidates,
             election: &self.election,
             monitor: &self.monitoring.monitor,
+            unannounced_since: self.transmissions.announcer.waiting_since(),
         }
     }
 }

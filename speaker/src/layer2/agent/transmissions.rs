@@ -4,7 +4,6 @@
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-use super::Agent;
 use super::output::{Output, Outputs};
 use super::published::{OnBehalf, Published};
 use crate::layer2::announcer::{AnnounceOptions, Announcer};
@@ -24,21 +23,9 @@ const PROXY_CHECK: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub(super) struct Transmissions {
     prober: Prober,
-    announcer: Announcer,
+    pub(super) announcer: Announcer,
     /// When a new IP was last to be asked for.
     proxy_checked: Option<Instant>,
-}
-
-/// Since when clients cannot reach an IP, because others that were taken over with it are announced
-/// first.
-#[must_use]
-pub fn unannounced_since(agent: &Agent) -> Option<Instant> {
-    agent.transmissions.announcer.waiting_since()
-}
-
-/// A client asked for an IP before this node took it over: it is announced before others that wait.
-pub fn was_requested(agent: &mut Agent, ip: IpAddr, at: Instant) {
-    agent.transmissions.announcer.requested(ip, at);
 }
 
 impl Transmissions {

@@ -1,41 +1,17 @@
 //! Speakers that gossip does not show, because a firewall drops it: a host that claims an IP
 //! is asked by a hello, which only a speaker answers. One question at a time, so that a flood
 //! of made-up hosts costs little.
-//!
-//! Where hellos are dropped too, only the API server knows who such a host is.
 
-use std::net::IpAddr;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use ferrolb_core::announcement::ForeignHost;
 use ferrolb_core::key::NodeName;
 
-use super::Agent;
 use super::output::Output;
-use crate::layer2::election::settle_apart;
 use crate::layer2::wire::hello::{ANYONE, HelloAnswer, HelloForm, HelloRequest};
 use crate::layer2::wire::sightings::Sighting;
 
 /// For how long an answer is waited for.
 const PATIENCE: Duration = Duration::from_millis(50);
-
-/// A host that has an IP or tests it has the address of the speaker on a node, according to the API
-/// server. Any host can take that address, so it counts only where nobody else can tell this speaker
-/// who has the IP: it is cut off, and knows nothing of that node.
-pub fn speaker_met(agent: &mut Agent, ip: IpAddr, met: (&NodeName, ForeignHost), now: Instant) {
-    if is_cut_off(agent) && agent.peers.members().get(met.0).is_none() {
-        let actions = settle_apart(&mut agent.election, ip, met, now);
-        agent.apply(actions, now);
-    }
-}
-
-/// Whether this speaker hears no other one in gossip, and by hellos neither, if it knows any.
-fn is_cut_off(agent: &Agent) -> bool {
-    let (members, table) = (agent.peers.members(), &agent.monitoring.monitor.table);
-    let knows_none = members.iter().next().is_none();
-    let hellos_dropped = || table.sessions().any(|(_, it)| it.are_hellos_dropped());
-    members.live().next().is_none() && (knows_none || hellos_dropped())
-}
 
 /// The host that is being asked.
 #[derive(Debug)]

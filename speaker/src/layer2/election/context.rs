@@ -26,7 +26,7 @@ pub(super) struct Situation {
     /// The dead member that claimed it last.
     pub(super) last_owner: Option<NodeName>,
     /// What the questions to its previous owner show.
-    pub(super) questions: Questions,
+    pub(super) owner_state: OwnerState,
     /// Another node reports that a foreign host uses it.
     pub(super) held_by_foreign_host: bool,
     /// The foreign host that this node found has turned out to be a speaker.
@@ -50,20 +50,25 @@ pub(super) enum Others {
     OutOfReach,
 }
 
-/// What is known of an owner that may be dead. It is asked on the LAN, once for all its
-/// IPs, before any of them is taken.
+/// What the LAN shows about an IP's previous owner. One verdict covers all IPs of that owner.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(super) enum Questions {
-    /// There was nobody to ask, or the answer does not settle it: another speaker that
-    /// gossip does not show may own the IP. So the IP itself is probed.
+pub(super) enum OwnerState {
+    /// We cannot probe the owner, or a peer that is dead in gossip may have taken the IP. We have to
+    /// probe the IP itself.
     #[default]
-    Useless,
-    /// It still answers.
-    Answered,
-    /// It has not been asked often enough.
-    Open,
-    /// It does not answer.
-    Unanswered,
+    Unknown,
+    /// The owner replies.
+    Up,
+    /// The verdict about the owner, or about another peer that gossip has lost, is still open.
+    Undecided,
+    /// The owner has failed.
+    Down,
+}
+
+impl OwnerState {
+    pub(super) const fn may_be_up(self) -> bool {
+        matches!(self, Self::Up | Self::Undecided)
+    }
 }
 
 /// Another live member that claims the IP.
@@ -102,6 +107,14 @@ pub(super) enum ClaimSource {
 }
 
 impl ClaimSource {
+    /// The node, if the source is a speaker.
+    pub(super) fn node(self) -> Option<NodeName> {
+        match self {
+            Self::Member(node) | Self::DeadMember { node, .. } => Some(node),
+            Self::ForeignHost => None,
+        }
+    }
+
     /// Whether it can have taken an IP, given whether any node has announced that one before:
     /// an address in use is never lost to what some host says on the LAN.
     pub(super) const fn can_own(&self, was_announced: bool) -> bool {

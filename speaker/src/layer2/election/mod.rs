@@ -11,9 +11,7 @@
 //! only if that can matter to it.
 
 mod action;
-mod apart;
 mod balance;
-mod candidacy;
 mod context;
 mod eligible;
 mod index;
@@ -24,10 +22,10 @@ mod orphans;
 mod rank;
 mod resume;
 mod returned;
+mod sightings;
 mod situation;
 #[cfg(test)]
 mod tests;
-mod tie;
 mod unclaimed;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,9 +33,8 @@ use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 pub use action::{Action, Cause};
-pub use apart::settle_apart;
 use balance::Balance;
-use context::{ClaimSource, Context};
+use context::Context;
 use eligible::EligibleSets;
 use ferrolb_core::announcement::ForeignHost;
 use ferrolb_core::key::NodeName;
@@ -46,7 +43,7 @@ pub use inputs::{
     Candidates, ElectionInput, FLAP_LIMIT, FailedOn, LanState, Preference, RESERVE, Reachability,
     Timing, Touched,
 };
-use ip_state::{IpState, is_known, is_undecided};
+use ip_state::IpState;
 pub use members::{Claims, Epoch, MemberState, Members};
 use members::{DeadMembers, YIELDING};
 use orphans::Orphans;
@@ -54,7 +51,6 @@ pub use rank::{pair_rank, rank};
 pub use resume::KeptClaims;
 use returned::ReturnedMembers;
 use situation::loads;
-pub use tie::break_tie;
 use unclaimed::Unclaimed;
 
 /// The IPs of one node.
@@ -146,8 +142,8 @@ impl Election {
     /// that did not answer on the LAN.
     #[must_use]
     pub fn forced_takeovers(&self, ip: IpAddr) -> Option<u32> {
-        let state = self.ips.get(&ip);
-        state.and_then(|state| state.forced_takeovers())
+        let (_, times) = self.ips.get(&ip)?.history.forced()?;
+        Some(times)
     }
 
     /// Whether probing an IP can still change a decision.
@@ -183,8 +179,8 @@ impl Election {
         let is_met_again = self.returned.update(input.lan, now);
         let mut due = self.index.take_due(now);
         for ip in &touched.ips {
-            if let Some(state) = self.ips.get_mut(ip) {
-                state.candidacy.changed_at = Some(now);
+            if let Some(candidate) = self.ips.get_mut(ip).and_then(|it| it.candidate_mut()) {
+                candidate.changed_at = Some(now);
             }
         }
         due.extend(touched.ips);
@@ -220,55 +216,9 @@ impl Election {
         }
         if let Some(chosen) = self.next_preemption(input, now) {
             self.change(chosen.ip, now, &mut actions, |state, ctx| {
-                state.preempt(chosen.cause, chosen.from, ctx);
+                state.take_over(chosen.cause, Some(chosen.from), true, ctx);
             });
         }
-        actions
-    }
-
-    /// Another host answered for an IP, announced it, or tests it as this node does.
-    pub fn claim_seen(
-        &mut self,
-        ip: IpAddr,
-        host: ForeignHost,
-        members: &Members,
-        lan: &LanState,
-        now: Instant,
-    ) -> Vec<Action> {
-        let mut actions = Vec::new();
-        if !self.ips.contains_key(&ip) {
-            return actions;
-        }
-        let node = members.with_mac(host.mac);
-        let member = node.and_then(|node| Some((node, members.get(node)?)));
-        let source = match member {
-            None => ClaimSource::ForeignHost,
-            Some((node, other)) if other.alive => {
-                let claims = members.has_claimed(ip, node);
-                match self.unclaimed.seen(ip, claims, now) {
-                    true => ClaimSource::ForeignHost,
-                    false => ClaimSource::Member(node.clone()),
-                }
-            }
-            Some((node, other)) => {
-                let failed = lan.of(node) == Reachability::Failed;
-                let is_firm = self.epoch(ip) != Some(YIELDING);
-                // One that was found on the LAN alone has no number of its start.
-                let was_heard = other.generation > 0;
-                // Whoever takes an IP from an owner that he knows was cut off from the LAN, too.
-                let was_away = self.ips.get(&ip).is_some_and(|it| is_known(it, now))
-                    || lan.may_return(node, now);
-                ClaimSource::DeadMember {
-                    node: node.clone(),
-                    failed,
-                    yields: failed || (is_firm && rank(ip, node) < rank(ip, &self.me)),
-                    may_return: is_firm && was_heard && was_away,
-                }
-            }
-        };
-        self.change(ip, now, &mut actions, |state, ctx| {
-            state.claim_seen(host, source, ctx);
-        });
         actions
     }
 
@@ -288,16 +238,20 @@ impl Election {
         }
         actions
     }
-}
 
-impl Election {
     /// This node stalled: what it has found out about IPs that it may take proves nothing.
     pub fn start_over(&mut self, now: Instant) {
-        let undecided = self.ips.iter().filter(|(_, state)| is_undecided(state));
-        let undecided: Vec<IpAddr> = undecided.map(|(ip, _)| *ip).collect();
-        for ip in undecided {
-            let start_over = |state: &mut IpState, ctx: &mut Context<'_>| state.start_over(ctx);
-            self.change(ip, now, &mut Vec::new(), start_over);
+        let undecided = self.ips.iter().filter(|(_, state)| {
+            let candidate = state.candidate();
+            candidate.is_some_and(|it| it.is_undecided(state.history.is_fresh()))
+        });
+        for ip in undecided.map(|(ip, _)| *ip).collect::<Vec<_>>() {
+            self.change(ip, now, &mut Vec::new(), |state, _| {
+                let is_fresh = state.history.is_fresh();
+                if let Some(candidate) = state.candidate_mut() {
+                    candidate.start_over(is_fresh, now);
+                }
+            });
         }
     }
 

@@ -7,10 +7,10 @@ use std::sync::Arc;
 
 use ferrolb_core::key::NodeName;
 
-use super::context::{Others, Questions, Rival, Situation};
+use super::context::{Others, OwnerState, Rival, Situation};
 use super::eligible::{Eligible, EligibleSets};
 use super::inputs::LanOfIp;
-use super::ip_state::{IpState, is_at_rest};
+use super::ip_state::IpState;
 use super::members::{Claims, beats};
 use super::orphans::Loads;
 use super::{Candidates, Election, ElectionInput, FLAP_LIMIT, MemberState, Reachability};
@@ -75,7 +75,7 @@ impl Election {
         let keeps_it = || input.links.contains_key(&ip) && others(ip, input) == Others::Alive;
         let stays = owner.is_eligible && (!owner.is_me || keeps_it());
         let state = known.state.filter(|_| stays);
-        !state.is_some_and(|state| is_at_rest(state, &owner.claims))
+        !state.is_some_and(|state| state.is_at_rest(&owner.claims))
     }
 
     pub(super) fn situation(&mut self, ip: IpAddr, input: &ElectionInput<'_>) -> Situation {
@@ -84,7 +84,9 @@ impl Election {
         let owner = self.owner(&known, &eligible, input);
         let rival = owner.claims.best.map(|(_, node)| node);
         let last_owner = owner.claims.last.map(|(_, node)| node);
-        let held_by = known.state.and_then(|state| state.held_by());
+        let held_by = known
+            .state
+            .and_then(|state| state.candidate()?.held_by.as_ref());
         let foreign = known.state.and_then(|state| state.foreign_host());
         let found = foreign.and_then(|host| input.members.with_mac(host.mac));
         let lan = input.lan_of(ip);
@@ -103,7 +105,7 @@ impl Election {
                 forced_takeovers: forced_takeovers(node, ip, input),
             }),
             last_owner: last_owner.cloned(),
-            questions: questions(rival.or(held_by).or(last_owner), lan),
+            owner_state: owner_state(rival.or(held_by).or(last_owner), lan),
             held_by_foreign_host: owner.claims.reported,
             held_by_speaker: found.is_some() && !self.unclaimed.is_foreign(ip),
             position: self.orphans.position(ip),
@@ -155,20 +157,20 @@ pub(super) fn loads(me: &NodeName, own: usize, input: &ElectionInput<'_>) -> Loa
 
 /// What the questions to an owner show. While a member that is dead in gossip answers on
 /// the LAN, gossip is partitioned, and that member may have taken any IP over.
-fn questions(owner: Option<&NodeName>, lan: LanOfIp<'_>) -> Questions {
+fn owner_state(owner: Option<&NodeName>, lan: LanOfIp<'_>) -> OwnerState {
     match owner.map(|node| lan.of(node)) {
-        None | Some(Reachability::Unknown) => return Questions::Useless,
-        Some(Reachability::Reachable) => return Questions::Answered,
-        Some(Reachability::Probing) => return Questions::Open,
+        None | Some(Reachability::Unknown) => return OwnerState::Unknown,
+        Some(Reachability::Reachable) => return OwnerState::Up,
+        Some(Reachability::Probing) => return OwnerState::Undecided,
         Some(Reachability::Failed) => {}
     }
     let any = |of| lan.all().any(|it| it == of);
     if any(Reachability::Reachable) {
-        Questions::Useless
+        OwnerState::Unknown
     } else if any(Reachability::Probing) {
-        Questions::Open
+        OwnerState::Undecided
     } else {
-        Questions::Unanswered
+        OwnerState::Down
     }
 }
 

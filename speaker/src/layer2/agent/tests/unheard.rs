@@ -1,7 +1,6 @@
 //! Claims about speakers that gossip does not show, because a firewall drops it.
 
 use super::*;
-use crate::layer2::agent::speaker_met;
 use crate::layer2::election::rank;
 use crate::layer2::wire::hello::ANYONE;
 
@@ -169,7 +168,7 @@ fn a_speaker_that_is_cut_off_takes_no_ip_from_a_node_that_it_has_never_heard() {
             ..sighting(FrameKind::Reply, now)
         });
         agent.observe(&sighting(FrameKind::Reply, now));
-        speaker_met(&mut agent, IP, (&new.unwrap(), FOREIGN_MAC.into()), now);
+        agent.speaker_met(IP, (&new.unwrap(), FOREIGN_MAC.into()), now);
         run(&mut agent, now, PROBE_TIME * 2);
         assert_eq!(agent.state().election.held(), 0);
     }
@@ -184,7 +183,7 @@ fn a_speaker_that_hears_no_other_leaves_an_ip_to_one_with_a_lower_rank_that_goes
     let (mut agent, _) = owner(start);
     for (milliseconds, held) in [(0, 1), (50, 1), (690, 1), (710, 0)] {
         let now = start + Duration::from_millis(milliseconds);
-        speaker_met(&mut agent, IP, (&lower, FOREIGN_MAC.into()), now);
+        agent.speaker_met(IP, (&lower, FOREIGN_MAC.into()), now);
         assert_eq!(agent.state().election.held(), held, "{milliseconds} ms");
     }
 }
@@ -199,7 +198,7 @@ fn only_a_speaker_that_hears_no_other_leaves_an_ip_to_a_host_with_the_address_of
         if hears_b {
             agent.view_changed(seeing(member_b()));
         }
-        speaker_met(&mut agent, IP, (&higher, FOREIGN_MAC.into()), now);
+        agent.speaker_met(IP, (&higher, FOREIGN_MAC.into()), now);
         agent.poll(now);
         assert_eq!(agent.state().election.held(), held);
     }

@@ -12,8 +12,6 @@ const DISPUTE: Duration = Duration::from_secs(1);
 /// The state of a dispute.
 #[derive(Debug, Default)]
 pub(super) struct Dispute {
-    /// Another live node claims it too, with a lower claim.
-    pub(super) contested: bool,
     /// When a claim seen on the LAN was last answered with an announcement.
     defended_at: Option<Instant>,
     /// When a speaker that is dead in gossip was first seen to have it too.

@@ -12,7 +12,7 @@ const KNOWN_AFTER: Duration = Duration::from_secs(2);
 
 /// What is remembered of one IP.
 #[derive(Debug, Default)]
-pub(super) struct History {
+pub(in super::super) struct History {
     /// The last other node seen to own it.
     previous: Option<NodeName>,
     /// The highest epoch ever seen. Claims that were deleted count too.
@@ -77,12 +77,12 @@ impl History {
     }
 
     /// How often in quick succession it was taken by force, and when last.
-    pub(super) fn forced(&self) -> Option<(Instant, u32)> {
+    pub(in super::super) fn forced(&self) -> Option<(Instant, u32)> {
         self.forced.as_ref().map(|it| (it.at, it.times))
     }
 
     /// Whether no other node was ever seen to own it.
-    pub(super) fn is_fresh(&self) -> bool {
+    pub(in super::super) fn is_fresh(&self) -> bool {
         self.previous.is_none()
     }
 
@@ -129,7 +129,7 @@ impl History {
     }
 
     /// Whether this node's claim is known to the others, unless it yields.
-    pub(super) fn is_known(&self, now: Instant) -> bool {
+    pub(in super::super) fn is_known(&self, now: Instant) -> bool {
         self.known_since
             .is_some_and(|since| now >= since + KNOWN_AFTER)
     }

@@ -1,35 +1,36 @@
-//! An owned IP whose Services have no endpoints. Often their pods are unready for a moment only, and
-//! established connections to them go on. An IP that is withdrawn meanwhile may return on another
-//! node, which breaks them. While the API server is down nobody can say that they are ready again.
+//! Keeps an owned IP for a while when its Services have no endpoints.
+//!
+//! Pods are often unready for only a moment, and their connections continue. An IP that we withdrew
+//! could return on another node, which would break those connections. The timer does not run while
+//! the API server is down, because the API server cannot report then that a pod is ready again.
 
 use std::time::{Duration, Instant};
 
 use super::super::context::Situation;
 
-/// For how long such an IP stays. By default, readiness probes are ten seconds apart, and so are a
-/// kubelet's corrections of what others have written about its pods.
-const PATIENCE: Duration = Duration::from_secs(15);
+/// How long we keep the IP. By default, readiness probes are ten seconds apart, and a kubelet
+/// corrects a pod's status equally often.
+const HOLD_TIME: Duration = Duration::from_secs(15);
 
-/// How long the owner waits for endpoints.
+/// The beginning and the end of the wait for an endpoint; none while there are endpoints.
 #[derive(Debug, Default)]
-pub(super) struct Unserved {
-    /// Since when there are none.
-    since: Option<Instant>,
-    /// Until then, if there are none.
-    pub(super) until: Option<Instant>,
-}
+pub(super) struct Unserved(Option<(Instant, Instant)>);
 
 impl Unserved {
-    /// Whether the owner goes on answering. While another node can serve the IP, it does so until
-    /// the other's claim is seen (make before break).
+    pub(super) fn until(&self) -> Option<Instant> {
+        self.0.map(|(_, until)| until)
+    }
+
+    /// Whether we keep answering. If another node can serve the IP, we answer until we see that
+    /// node's claim (make before break).
     pub(super) fn keeps(&mut self, situation: &Situation, now: Instant) -> bool {
         let Some(informed) = situation.unserved.filter(|_| !situation.eligible) else {
-            *self = Self::default();
+            self.0 = None;
             return situation.eligible;
         };
-        let since = *self.since.get_or_insert(now);
-        let until = since.max(informed) + PATIENCE;
-        self.until = Some(until);
+        let since = self.0.map_or(now, |(since, _)| since);
+        let until = since.max(informed) + HOLD_TIME;
+        self.0 = Some((since, until));
         now < until
     }
 }

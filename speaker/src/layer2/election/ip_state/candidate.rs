@@ -1,0 +1,231 @@
+//! An IP that we do not claim: when to probe it, and when to take it over.
+
+use std::time::{Duration, Instant};
+
+use ferrolb_core::announcement::ForeignHost;
+use ferrolb_core::key::NodeName;
+
+use super::super::context::{ClaimSource, Context, OwnerState, Situation};
+use super::super::{Action, Cause};
+
+/// After a change to an IP, its owner may give it up within this time. The API server does not
+/// reach all nodes at the same moment.
+const CHANGE_WINDOW: Duration = Duration::from_secs(2);
+/// If a former owner replies to hellos for this long without a claim that we know of, we probe the
+/// IP itself.
+const REPROBE_AFTER: Duration = Duration::from_secs(30);
+/// The wait before we try again when too many IPs are being probed.
+const PROBE_BACKOFF: Duration = Duration::from_millis(100);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+enum Phase {
+    /// Nothing is scheduled.
+    #[default]
+    Idle,
+    /// We try again at `until`.
+    Waiting { until: Instant },
+    /// We probe the IP, and take it at `until` unless a host replies.
+    Probing { until: Instant, cause: Cause },
+}
+
+/// What we know as a possible successor.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(in super::super) struct Candidate {
+    phase: Phase,
+    /// Since when the IP has had no eligible owner.
+    orphan_since: Option<Instant>,
+    /// At the last step, the former owner was not yet down on the LAN.
+    was_owner_up: bool,
+    /// When another host last replied for the IP.
+    replied_at: Option<Instant>,
+    /// The peer that replied to our last probe although it is dead in gossip.
+    pub(in super::super) held_by: Option<NodeName>,
+    /// The foreign host that replied to our last probe, or probes the IP too.
+    pub(super) foreign: Option<ForeignHost>,
+    /// When the IP's endpoints, policy or claims last changed.
+    pub(in super::super) changed_at: Option<Instant>,
+}
+
+impl Candidate {
+    /// A candidate that has just seen another host use the IP.
+    pub(super) fn after_reply(foreign: Option<ForeignHost>, now: Instant) -> Self {
+        Self {
+            foreign,
+            replied_at: Some(now),
+            ..Self::default()
+        }
+    }
+
+    pub(super) const fn is_probing(&self) -> bool {
+        matches!(self.phase, Phase::Probing { .. })
+    }
+
+    pub(super) const fn timeout(&self) -> Option<Instant> {
+        match self.phase {
+            Phase::Idle => None,
+            Phase::Waiting { until } | Phase::Probing { until, .. } => Some(until),
+        }
+    }
+
+    /// Returns a cause if we are to take the IP now. `is_fresh` says that no peer ever owned it.
+    pub(super) fn step(
+        &mut self,
+        situation: &Situation,
+        is_fresh: bool,
+        ctx: &mut Context<'_>,
+    ) -> Option<Cause> {
+        let Some(position) = situation.position else {
+            if !situation.desired || situation.rival.is_some() {
+                *self = Self::default();
+            }
+            (self.phase, self.orphan_since) = (Phase::Idle, None);
+            return None;
+        };
+        let defers = situation.held_by_foreign_host && position > 0;
+        if situation.held_by_speaker || defers {
+            // The host is a speaker, or the first successor watches the host.
+            self.foreign = None;
+        }
+        let turn = self.turn(situation, position, ctx);
+        // A probe before our turn is void: another node has moved ahead of us.
+        if let Phase::Probing { until, cause } = self.phase
+            && ctx.now >= turn
+        {
+            return (ctx.now >= until).then_some(cause);
+        }
+        let timing = ctx.timing;
+        let retry = match (defers, self.foreign) {
+            (true, _) => Some(ctx.now + timing.conflict_retry_delay),
+            (false, Some(_)) => self.replied_at.map(|at| at + timing.conflict_retry_delay),
+            (false, None) => self.replied_at.map(|at| at + timing.retry_delay),
+        };
+        let until = retry.map_or(turn, |retry| retry.max(turn));
+        if ctx.now < until {
+            self.phase = Phase::Waiting { until };
+            return None;
+        }
+        self.attempt(situation, is_fresh, ctx)
+    }
+
+    /// When the successor at `position` may take the IP.
+    fn turn(&mut self, situation: &Situation, position: usize, ctx: &Context<'_>) -> Instant {
+        // Gossip may lose an owner long before the owner fails. The turns count from the failure, or
+        // all successors would be due at once.
+        let is_owner_up = situation.owner_state.may_be_up();
+        if std::mem::replace(&mut self.was_owner_up, is_owner_up) && !is_owner_up {
+            self.orphan_since = None;
+        }
+        let since = *self.orphan_since.get_or_insert(ctx.now);
+        let rival = situation.rival.as_ref();
+        let hold_down = match rival.is_some_and(|rival| rival.isolated && !rival.failed) {
+            true => ctx.timing.isolation,
+            false => Duration::ZERO,
+        };
+        let rank = u32::try_from(position).unwrap_or(u32::MAX);
+        since + hold_down + ctx.timing.rank_backoff.saturating_mul(rank)
+    }
+
+    /// It is our turn. Returns a cause if no other host can have the IP; otherwise finds out.
+    fn attempt(
+        &mut self,
+        situation: &Situation,
+        is_fresh: bool,
+        ctx: &mut Context<'_>,
+    ) -> Option<Cause> {
+        if situation.rival.as_ref().is_some_and(|rival| !rival.failed) {
+            // The owner is alive and gives the IP up.
+            return Some(Cause::HandOver);
+        }
+        let (timing, owner) = (ctx.timing, situation.owner_state);
+        // An IP without any claim may belong to a speaker that only hellos reach.
+        let is_new = is_fresh && !(owner.may_be_up() && self.held_by.is_some());
+        self.phase = match owner {
+            _ if is_new && timing.initial_probe.is_zero() => return Some(Cause::Fresh),
+            _ if is_new => probe(Cause::Fresh, timing.initial_probe, ctx),
+            OwnerState::Down => return Some(Cause::Failover),
+            OwnerState::Unknown => probe(Cause::Failover, timing.probe_time, ctx),
+            OwnerState::Up | OwnerState::Undecided => self.await_verdict(owner, ctx),
+        };
+        None
+    }
+
+    /// Waits for the former owner to go down. An owner that stays up may still have given this IP up,
+    /// so we eventually probe the IP.
+    fn await_verdict(&self, owner: OwnerState, ctx: &mut Context<'_>) -> Phase {
+        let until = self.replied_at.or(self.orphan_since).unwrap_or(ctx.now) + REPROBE_AFTER;
+        // An owner that sees no successor withdraws as soon as it is no longer eligible.
+        let has_changed = self
+            .changed_at
+            .is_some_and(|at| ctx.now < at + CHANGE_WINDOW);
+        match ctx.now >= until || (owner == OwnerState::Up && has_changed) {
+            true => probe(Cause::Failover, ctx.timing.probe_time, ctx),
+            false => Phase::Waiting { until },
+        }
+    }
+
+    /// A host that can own the IP answered for it or announced it.
+    pub(super) fn claim_seen(&mut self, host: ForeignHost, source: ClaimSource, ctx: &Context<'_>) {
+        if self.is_probing() {
+            self.back_off((source == ClaimSource::ForeignHost).then_some(host), ctx);
+            if let ClaimSource::DeadMember { node, .. } = source {
+                self.held_by = Some(node);
+            }
+        }
+    }
+
+    /// Leaves a new IP to a peer that probes it too. Returns false unless we were probing a new IP.
+    /// We probe again unless the peer takes the IP or reports a foreign host.
+    pub(in super::super) fn give_way(&mut self, ctx: &Context<'_>) -> bool {
+        let is_new = matches!(self.phase, Phase::Probing { cause, .. } if cause == Cause::Fresh);
+        if is_new {
+            self.back_off(None, ctx);
+        }
+        is_new
+    }
+
+    fn back_off(&mut self, foreign: Option<ForeignHost>, ctx: &Context<'_>) {
+        let until = ctx.now + ctx.timing.retry_delay;
+        self.phase = Phase::Waiting { until };
+        (self.foreign, self.replied_at) = (foreign, Some(ctx.now));
+    }
+
+    /// Forgets the other hosts and all timers, except for a probe in progress.
+    pub(super) fn forget_obstacles(&mut self) {
+        let phase = if self.is_probing() {
+            self.phase
+        } else {
+            Phase::Idle
+        };
+        *self = Self {
+            phase,
+            ..Self::default()
+        };
+    }
+
+    /// Whether a stall invalidates our progress: we probe the IP, or wait for our turn for a fresh IP.
+    pub(in super::super) const fn is_undecided(&self, is_fresh: bool) -> bool {
+        self.is_probing() || (is_fresh && self.orphan_since.is_some())
+    }
+
+    /// We stalled, and may have lost probes or replies. The earlier successors for a fresh IP may
+    /// have stalled too, so their turns begin again.
+    pub(in super::super) const fn start_over(&mut self, is_fresh: bool, now: Instant) {
+        if is_fresh {
+            self.orphan_since = Some(now);
+        }
+        if self.is_probing() {
+            self.phase = Phase::Waiting { until: now };
+        }
+    }
+}
+
+/// Begins to probe the IP for `time`, unless too many IPs are being probed.
+fn probe(cause: Cause, time: Duration, ctx: &mut Context<'_>) -> Phase {
+    if !ctx.may_probe {
+        let until = ctx.now + PROBE_BACKOFF;
+        return Phase::Waiting { until };
+    }
+    let (ip, from, until) = (ctx.ip, ctx.now, ctx.now + time);
+    ctx.act(Action::Probe { ip, from, until });
+    Phase::Probing { until, cause }
+}

@@ -1,0 +1,87 @@
+//! Frames in which another host claims or probes one of the desired IPs.
+
+use std::net::IpAddr;
+use std::time::Instant;
+
+use ferrolb_core::announcement::ForeignHost;
+use ferrolb_core::key::NodeName;
+
+use super::context::ClaimSource;
+use super::{Action, Election, LanState, Members, Reachability, YIELDING, rank};
+
+impl Election {
+    /// Another host answered for an IP, announced it, or probes it while we do.
+    pub fn claim_seen(
+        &mut self,
+        ip: IpAddr,
+        host: ForeignHost,
+        members: &Members,
+        lan: &LanState,
+        now: Instant,
+    ) -> Vec<Action> {
+        let mut actions = Vec::new();
+        let Some(state) = self.ips.get(&ip) else {
+            return actions;
+        };
+        let node = members.with_mac(host.mac);
+        let source = match node.and_then(|node| Some((node, members.get(node)?))) {
+            None => ClaimSource::ForeignHost,
+            Some((node, peer)) if peer.alive => {
+                match self.unclaimed.seen(ip, members.has_claimed(ip, node), now) {
+                    true => ClaimSource::ForeignHost,
+                    false => ClaimSource::Member(node.clone()),
+                }
+            }
+            Some((node, peer)) => {
+                let failed = lan.of(node) == Reachability::Failed;
+                let is_firm = state.epoch() != Some(YIELDING);
+                // A peer that only hellos have found has no generation.
+                let was_in_gossip = peer.generation > 0;
+                // If the peer knew our claim and still took the IP, it must have lost the LAN as
+                // well as gossip.
+                let was_cut_off = state.history.is_known(now) || lan.may_return(node, now);
+                ClaimSource::DeadMember {
+                    node: node.clone(),
+                    failed,
+                    yields: failed || (is_firm && rank(ip, node) < rank(ip, &self.me)),
+                    may_return: is_firm && was_in_gossip && was_cut_off,
+                }
+            }
+        };
+        self.change(ip, now, &mut actions, |state, ctx| {
+            state.claim_seen(host, source, ctx);
+        });
+        actions
+    }
+
+    /// The peer `node` probes a new IP while we do. Returns true if we give way.
+    ///
+    /// While Services arrive, two nodes can see different sets of IPs without an owner, and both find
+    /// that they come first. Preference and rank do not depend on those sets, so they break the tie.
+    pub fn break_tie(&mut self, ip: IpAddr, node: &str, now: Instant) -> bool {
+        let order = |node: &str| Some((self.orphans.preference(ip, node)?, rank(ip, node)));
+        let mut gave_way = false;
+        if order(node) > order(&self.me) {
+            self.change(ip, now, &mut Vec::new(), |state, ctx| {
+                gave_way = state.candidate_mut().is_some_and(|it| it.give_way(ctx));
+            });
+        }
+        gave_way
+    }
+
+    /// A foreign host that claims or probes an IP is the speaker of a node that neither gossip nor
+    /// hellos reach.
+    pub fn unheard_peer_seen(
+        &mut self,
+        ip: IpAddr,
+        peer: (&NodeName, ForeignHost),
+        now: Instant,
+    ) -> Vec<Action> {
+        let is_outranked = rank(ip, peer.0) > rank(ip, &self.me);
+        let mut actions = Vec::new();
+        self.change(ip, now, &mut actions, |state, ctx| {
+            state.unheard_peer_seen(peer, is_outranked, ctx);
+        });
+        actions
+    }
+}
