@@ -1039,15 +1039,6 @@ rules:
   - list
   - watch
 - apiGroups:
-  - apps
-  resourceNames:
-  - ferrolb-speaker
-  resources:
-  - daemonsets
-  verbs:
-  - list
-  - watch
-- apiGroups:
   - metallb.io
   resources:
   - servicel2statuses

@@ -40,9 +40,8 @@ spec:
       message: this object is about another node
     - expression: object == null || variables.label.matches(variables.labels)
       message: the label metallb.io/node must be the speaker's own node
-    # Speakers of release 0.1.0 write l2 in place of the label.
     - expression: >-
-        object == null || object.metadata.name.matches('^l2-[0-9a-f]{32}$') ||
+        object == null ||
         (object.metadata.name.startsWith(variables.label + '-') &&
         object.metadata.name.size() == variables.label.size() + 33)
       message: the name must be the label metallb.io/node and a hash

@@ -54,13 +54,7 @@ rules:
     resources: [configmaps]
     resourceNames: [ferrolb-accepted]
     verbs: [list, watch]
-  # Whether the next speakers are of release 0.1.0, to which its IPs cannot be left.
-  - apiGroups: [apps]
-    resources: [daemonsets]
-    resourceNames: [ferrolb-speaker]
-    verbs: [list, watch]
-  # Its status objects; watched, so that one that somebody deletes is written again. Speakers of
-  # release 0.1.0 get single ones, and the gossip key.
+  # Its status objects; watched, so that one that somebody deletes is written again.
   - apiGroups: [metallb.io]
     resources: [servicel2statuses]
     verbs: [get, list, watch, create, patch, delete]
@@ -70,7 +64,7 @@ rules:
   - apiGroups: [""]
     resources: [secrets]
     resourceNames: [ferrolb-gossip]
-    verbs: [get, list, watch]
+    verbs: [list, watch]
   # Its uid, without which a copy of the gossip keys opens nothing. In a Role, this one alone.
   - apiGroups: [""]
     resources: [namespaces]

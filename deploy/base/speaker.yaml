@@ -24,7 +24,7 @@ spec:
     metadata:
       labels: *labels
       annotations:
-        # Without it, the other speakers take this one for one of release 0.1.0.
+        # Speakers of the previous release look for this on their peers during a rollout.
         ferrolb.io/gossip-format: "2"
     spec:
       serviceAccountName: ferrolb-speaker

@@ -53,7 +53,7 @@ impl StartKeys {
         };
         let is_late = tokio::select! {
             biased;
-            _ = secret.wait_for(|found| !found.keys.is_empty()) => false,
+            _ = secret.wait_for(|found| !found.is_empty()) => false,
             () = away => true,
         };
         let (mut held, now) = (HeldKeys::default(), Instant::now());
@@ -61,7 +61,7 @@ impl StartKeys {
             tracing::warn!("no answer from the API server; using the gossip keys that were kept");
             held.read(&kept, now);
         }
-        held.read(&secret.borrow().keys, now);
+        held.read(&secret.borrow(), now);
         let keyring = held.keyring(node, &View::default(), now);
         Ok(Self {
             keyring: keyring.ok_or(Error::NoKey)?,

@@ -38,9 +38,6 @@ pub const GOSSIP_SECRET_PREVIOUS: &str = "previous";
 /// Annotation of [`GOSSIP_SECRET`]: since when the gossip key is in use.
 pub const GOSSIP_KEY_SINCE: &str = "ferrolb.io/key-since";
 
-/// Annotation of speaker pods: the newest format of gossip that they understand.
-pub const GOSSIP_FORMAT: &str = "ferrolb.io/gossip-format";
-
 /// Length of the gossip key in bytes.
 pub const GOSSIP_KEY_LENGTH: usize = 32;
 

@@ -16,7 +16,6 @@ pub(super) struct ClusterState {
     pub(super) eligibility: Eligibility,
     gossip_port: u16,
     pods: BTreeMap<ObjectKey, SpeakerPod>,
-    next_is_format_1: bool,
     synced: Synced,
 }
 
@@ -37,7 +36,6 @@ impl ClusterState {
             eligibility: Eligibility::new(node_filter),
             gossip_port,
             pods: BTreeMap::new(),
-            next_is_format_1: false,
             synced: Synced::default(),
         }
     }
@@ -107,21 +105,6 @@ impl ClusterState {
         pods.filter_map(speaker).collect()
     }
 
-    /// The addresses of those that understand format 1 of gossip alone.
-    pub(super) fn format_1_speakers(&self) -> BTreeSet<IpAddr> {
-        let pods = self.pods.values().filter(|pod| pod.is_format_1);
-        pods.map(|pod| pod.ip).collect()
-    }
-
-    /// Why the IPs of a node have to go when its speaker ends, as far as the API server shows;
-    /// none if the next speaker there goes on with them.
-    pub(super) fn why_ips_go(&self, node: &str) -> Option<&'static str> {
-        let some_say = self.pods.values().any(|pod| !pod.is_format_1);
-        let is_rollback = some_say && self.next_is_format_1;
-        let why = is_rollback.then_some("the next speaker is of release 0.1.0");
-        self.eligibility.why_node_goes(node).or(why)
-    }
-
     /// The Services that have an IP.
     pub(super) fn services_of(&self, ip: IpAddr) -> Vec<String> {
         let services = self.eligibility.services_of(ip);
@@ -158,9 +141,6 @@ impl ClusterState {
             },
             // They concern the agent alone.
             Update::Access(_) | Update::Failing(_) => {}
-            Update::NextFormat1(change) => {
-                self.next_is_format_1 = change.single().unwrap_or_default();
-            }
             Update::Pod(change) => match change {
                 Change::Apply((key, pod)) => drop(self.pods.insert(key, pod)),
                 Change::Delete(key) => drop(self.pods.remove(&key)),
@@ -225,7 +205,6 @@ mod tests {
             let pod = SpeakerPod {
                 ip: IpAddr::from([192, 0, 2, last]),
                 node: Some(name.to_owned()),
-                is_format_1: false,
                 has_ended: false,
             };
             cluster.apply(Update::Node(Change::Apply(node)));
@@ -233,27 +212,5 @@ mod tests {
         }
         let a = SocketAddr::from(([192, 0, 2, 1], 9618));
         assert_eq!(cluster.running_speakers(), [a].into());
-    }
-
-    #[test]
-    fn ips_are_handed_over_before_a_rollback_to_speakers_that_know_nothing_of_restarts() {
-        let mut cluster = ClusterState::new(NodeFilter::default(), 9618);
-        let mut show = |name: &str, is_format_1| {
-            let key = ObjectKey::new("ferrolb-system", name);
-            let ip = IpAddr::from([192, 0, 2, 1]);
-            let pod = SpeakerPod {
-                ip,
-                node: None,
-                is_format_1,
-                has_ended: false,
-            };
-            cluster.apply(Update::NextFormat1(Change::Apply(is_format_1)));
-            cluster.apply(Update::Pod(Change::Apply((key, pod))));
-            cluster.why_ips_go("node").is_some()
-        };
-        // No pod says which format it understands: somebody wrote the manifests.
-        assert!(!show("a", true));
-        assert!(!show("b", false));
-        assert!(show("c", true));
     }
 }

@@ -30,7 +30,6 @@ impl Engine {
             self.wire.set_networks(self.cluster.eligibility.networks());
         }
         if concerns_peers {
-            self.gossip.set_format_1(self.cluster.format_1_speakers());
             self.gossip.set_peers(self.cluster.peers());
             self.agent.speakers_exited(self.cluster.ended_speakers());
         }

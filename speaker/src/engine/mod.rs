@@ -197,7 +197,7 @@ impl Engine {
 
     fn leave(&mut self) {
         let owned = self.agent.state().answering.len();
-        let how = match self.cluster.why_ips_go(self.reporter.node()) {
+        let how = match self.cluster.eligibility.why_node_goes(self.reporter.node()) {
             None => {
                 tracing::info!(
                     owned,

@@ -31,8 +31,8 @@ pub(super) const DELETED_FOR: Duration = Duration::from_secs(3600);
 /// The last key of each change. Keys arrive in the order of their versions, so whoever has
 /// this one has all.
 const COMPLETE: &str = "complete";
-/// The first key, with the newest format that a speaker understands. Those of format 1 have
-/// none, and no [`COMPLETE`] either: their keys arrive together.
+/// The first key, with the newest format that a speaker understands. Without it, older speakers
+/// would not wait for [`COMPLETE`].
 const FORMAT: (&str, &str) = ("format", "2");
 
 /// What a change of own keys comes to.
@@ -176,14 +176,13 @@ fn observation(
         keys.map(|(key, value)| (key.to_owned(), value.to_owned()))
             .collect()
     };
-    let is_format_1 = !state.contains_key(FORMAT.0) && state.key_values().next().is_some();
     Observation {
         beat: state.heartbeat().into(),
         version,
         alive: false,
         faded: false,
         behind: false,
-        complete: state.contains_key(COMPLETE) || is_format_1,
+        complete: state.contains_key(COMPLETE),
         state: (known(&who) != Some(version)).then(keys),
         who,
     }

@@ -28,18 +28,11 @@ pub async fn follow_keys(
 ) {
     let node = &gossip.own.node;
     let mut current: Option<Keyring> = None;
-    let mut format_1 = gossip.link.format_1.subscribe();
     loop {
         let now = Instant::now();
-        let found = secret.borrow_and_update().clone();
-        held.read(&found.keys, now);
+        held.read(&secret.borrow_and_update(), now);
         let view = gossip.view.borrow().clone();
-        let mut ring = held.keyring(node, &view, now);
-        if let Some(ring) = &mut ring
-            && !format_1.borrow_and_update().is_empty()
-        {
-            ring.accept.extend(found.format_1);
-        }
+        let ring = held.keyring(node, &view, now);
         if let Some(ring) = ring.filter(|ring| current.as_ref() != Some(ring)) {
             info!(
                 seals_with = ring.send.id(),
@@ -59,7 +52,6 @@ pub async fn follow_keys(
         }
         tokio::select! {
             Ok(()) = secret.changed() => {}
-            Ok(()) = format_1.changed() => {}
             () = sleep(INTERVAL) => {}
         }
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use thiserror::Error;
@@ -202,11 +202,6 @@ impl Gossip {
     /// Whether hellos show that the other members live. A small cluster gossips less then.
     pub fn set_at_rest(&self, is_at_rest: bool) {
         self.publisher.signals.set_at_rest(is_at_rest);
-    }
-
-    /// Addresses of the speakers that understand format 1 alone, according to the API server.
-    pub fn set_format_1(&self, speakers: BTreeSet<IpAddr>) {
-        self.publisher.link.set_format_1(speakers);
     }
 
     /// Whether another speaker was heard since the last call that seals with a key which this one

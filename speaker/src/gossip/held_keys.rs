@@ -23,13 +23,7 @@ const OPENS_FOR: Duration = Duration::from_secs(60);
 const MOST: usize = 8;
 
 /// The keys in the Secret, the newest first.
-#[derive(Clone, Default)]
-pub struct SecretKeys {
-    /// As speakers use them.
-    pub keys: Vec<KeyBytes>,
-    /// As speakers use them that understand format 1 alone.
-    pub format_1: Vec<Key>,
-}
+pub type SecretKeys = Vec<KeyBytes>;
 
 /// The keys of a speaker, the newest first, and those that are no longer in the Secret last.
 #[derive(Default)]
@@ -121,8 +115,7 @@ impl HeldKeys {
     }
 }
 
-/// A speaker that has just started has not published its keys yet; it has those of the Secret. One of
-/// format 1 publishes none, and gets datagrams of its own.
+/// A speaker that has just started has not published its keys yet; it has those of the Secret.
 pub(super) fn holds(member: &Member, key: &Key) -> bool {
     let ids = member.state.get(SEALING_KEYS);
     ids.is_none_or(|ids| ids.split(',').any(|id| id == key.id()))

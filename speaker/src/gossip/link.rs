@@ -16,7 +16,6 @@ use ferrolb_core::text::Chain;
 use thiserror::Error;
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
-use tokio::sync::watch;
 use tracing::warn;
 
 use super::counters::{DropReason, GossipCounters};
@@ -25,8 +24,6 @@ use super::message::Message;
 use super::seal::{self, Key, Keyring, NONCE_LEN, OpenError, Purpose, SealError};
 use super::session::{self, Sessions, Stamp, Start, Verdict};
 use super::udp;
-
-mod format_1;
 
 /// Whether datagrams to and from an address pass. In production all pass; tests
 /// partition the network with it, or lose some.
@@ -60,8 +57,6 @@ pub(super) enum Received {
         /// A part of a message. Empty if the sender did not accept what was sent to it, and
         /// will now.
         fragment: Vec<u8>,
-        /// The message is in format 1.
-        is_format_1: bool,
     },
 }
 
@@ -73,8 +68,6 @@ pub(super) struct Link {
     keyring: ArcSwap<Keyring>,
     counters: Arc<GossipCounters>,
     filter: Filter,
-    /// Where the speakers are that understand format 1 alone.
-    pub(super) format_1: watch::Sender<BTreeSet<IpAddr>>,
     state: Mutex<State>,
 }
 
@@ -111,7 +104,6 @@ impl Link {
             keyring: ArcSwap::from_pointee(keyring),
             counters,
             filter,
-            format_1: watch::Sender::default(),
             state: Mutex::new(State {
                 sessions: sessions()?,
                 messages: 0,
@@ -142,14 +134,12 @@ impl Link {
 
     /// Sends a message to each of `receivers`, in as many datagrams as it takes.
     pub(super) fn send(&self, receivers: impl IntoIterator<Item = SocketAddr>, message: Message) {
-        let whole = self.in_format_1(&message);
         let parts = message.split();
         let parts: Vec<Vec<u8>> = parts.iter().map(Message::pack).collect();
         // The start of this speaker before the present one had the same address.
         let others = receivers.into_iter().filter(|to| *to != self.own);
         for to in others.filter(|to| (self.filter)(*to)) {
-            let sent = self.send_parts(to, &parts);
-            if let Err(error) = sent.and(self.send_in_format_1(to, &whole)) {
+            if let Err(error) = self.send_parts(to, &parts) {
                 self.counters.count_send_error();
                 if self.may_log() {
                     warn!(%to, error = %Chain(&error), "cannot send gossip datagram");
@@ -182,12 +172,8 @@ impl Link {
         let plain = [&session::write_header(stamp.to, self.own)[..], fragment].concat();
         let keyring = self.keyring.load();
         let datagram = keyring.seal(Purpose::Gossip, &plain, sessions.nonce(&stamp))?;
-        self.send_sealed(&datagram, to)
-    }
-
-    /// Does not wait for room in the kernel: that would delay the beats to all others.
-    fn send_sealed(&self, datagram: &[u8], to: SocketAddr) -> Result<(), SendError> {
-        let bytes = self.socket.get_ref().send_to(datagram, to)?;
+        // Does not wait for room in the kernel: that would delay the beats to all others.
+        let bytes = self.socket.get_ref().send_to(&datagram, to)?;
         self.counters.count_sent(bytes);
         Ok(())
     }
@@ -220,7 +206,7 @@ impl Link {
         }
         self.counters.count_received(length);
         let datagram = buffer.get(..length).unwrap_or_default();
-        let opened = self.open(datagram, from);
+        let opened = self.open(datagram);
         Ok(opened.unwrap_or_else(|reason| {
             if reason == DropReason::UnknownKey {
                 self.state().note_other_key(from, datagram);
@@ -230,16 +216,9 @@ impl Link {
         }))
     }
 
-    fn open(&self, datagram: &[u8], source: SocketAddr) -> Result<Received, DropReason> {
+    fn open(&self, datagram: &[u8]) -> Result<Received, DropReason> {
         let plain = self.keyring.load().open(Purpose::Gossip, datagram);
         let plain = plain.map_err(drop_reason)?;
-        if format_1::is_in(datagram) {
-            return Ok(Received::Part {
-                from: source,
-                fragment: plain,
-                is_format_1: true,
-            });
-        }
         let (to, from, fragment) = session::read_header(&plain).ok_or(DropReason::Malformed)?;
         let stamp = stamp(datagram, to).ok_or(DropReason::Malformed)?;
         let mut state = self.state();
@@ -252,7 +231,6 @@ impl Link {
             Verdict::Accept => Ok(Received::Part {
                 from,
                 fragment: fragment.to_vec(),
-                is_format_1: false,
             }),
             Verdict::Refuse => Err(DropReason::Replayed),
             Verdict::Greet => {

@@ -5,7 +5,7 @@
 //!
 //! | offset | length | what |
 //! |---|---|---|
-//! | 0 | 1 | version of this layout: 2, or 1 with keys of `link::format_1` |
+//! | 0 | 1 | version of this layout: 2 |
 //! | 1 | 4 | key id: the first bytes of SHA-256 over a fixed text and the key |
 //! | 5 | 24 | nonce |
 //! | 29 | message + 16 | ciphertext, then the Poly1305 tag |
@@ -117,8 +117,6 @@ pub enum OpenError {
 /// One shared key. Of it, only the id can be printed.
 #[derive(Clone)]
 pub struct Key {
-    /// The version of the messages that it seals and opens.
-    pub(super) version: u8,
     id: [u8; ID_LEN],
     cipher: XChaCha20Poly1305,
 }
@@ -140,7 +138,6 @@ impl Key {
             .chain_update(bytes)
             .finalize();
         Self {
-            version: VERSION,
             id: std::array::from_fn(|index| digest[index]),
             cipher: XChaCha20Poly1305::new(&bytes.into()),
         }
@@ -155,7 +152,7 @@ impl Key {
     /// What a message that it seals begins with.
     fn head(&self) -> [u8; 1 + ID_LEN] {
         let [a, b, c, d] = self.id;
-        [self.version, a, b, c, d]
+        [VERSION, a, b, c, d]
     }
 
     /// Seals a message. A nonce must never be used twice with one key.
@@ -261,7 +258,7 @@ impl Keyring {
         }
         let (header, sealed) = datagram.split_at(HEADER_LEN);
         let found = header[0];
-        if self.accept.iter().all(|key| key.version != found) {
+        if found != VERSION {
             return Err(OpenError::Version { found });
         }
         let id = std::array::from_fn(|index| header[1 + index]);

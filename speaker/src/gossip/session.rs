@@ -17,7 +17,7 @@
 //! sender receives gossip. All answers go there and none to the UDP source, which anybody
 //! can forge.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::time::{Duration, Instant};
 
@@ -84,16 +84,6 @@ impl Sessions {
     /// restart. To forget some of them would let their datagrams in again.
     pub(super) fn are_full(&self) -> bool {
         self.heard.len() > STARTS_MAX || self.at.len() > STARTS_MAX
-    }
-
-    /// Whether the speaker that receives there has been heard.
-    pub(super) fn know(&self, receiver: SocketAddr) -> bool {
-        self.at.contains_key(&receiver)
-    }
-
-    /// There are other speakers at these addresses now.
-    pub(super) fn forget(&mut self, addresses: &BTreeSet<IpAddr>) {
-        self.at.retain(|at, _| !addresses.contains(&at.ip()));
     }
 
     /// The stamp of the next datagram to `receiver`, made for `start`, or for the one that

@@ -15,7 +15,6 @@ use super::{
     DropReason, Filter, Gossip, GossipCounters, GossipError, GossipOptions, Interval, Keyring, View,
 };
 
-mod format_1;
 mod sealed;
 
 const DEADLINE: Duration = Duration::from_secs(30);

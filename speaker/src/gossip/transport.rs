@@ -151,15 +151,11 @@ impl SealedSocket {
             match self.parts.link.receive(&mut self.buffer)? {
                 Received::Nothing => return Ok(true),
                 Received::Dropped => {}
-                Received::Part { from, fragment, .. } if fragment.is_empty() => {
+                Received::Part { from, fragment } if fragment.is_empty() => {
                     self.parts.signals.greeted(from);
                 }
-                Received::Part {
-                    from,
-                    fragment,
-                    is_format_1,
-                } => {
-                    if let Err(reason) = self.add(from, &fragment, is_format_1) {
+                Received::Part { from, fragment } => {
+                    if let Err(reason) = self.add(from, &fragment) {
                         self.parts.link.reject(from, reason);
                     }
                 }
@@ -169,21 +165,12 @@ impl SealedSocket {
     }
 
     /// Adds the message that a fragment completes, if any, to those that wait.
-    fn add(
-        &mut self,
-        from: SocketAddr,
-        fragment: &[u8],
-        is_format_1: bool,
-    ) -> Result<(), DropReason> {
+    fn add(&mut self, from: SocketAddr, fragment: &[u8]) -> Result<(), DropReason> {
         let whole = self.reassembler.add(from, fragment);
         let Some(whole) = whole.map_err(|_| DropReason::Malformed)? else {
             return Ok(());
         };
-        let message = match is_format_1 {
-            true => Message::read_format_1(&whole),
-            false => Message::unpack(&whole),
-        };
-        let mut message = message.map_err(|_| DropReason::Malformed)?;
+        let mut message = Message::unpack(&whole).map_err(|_| DropReason::Malformed)?;
         let excessive = self.parts.signals.restrict(from, &mut message);
         if self.inbox.add(from, message) || excessive {
             return Err(DropReason::Excessive);

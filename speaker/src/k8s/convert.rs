@@ -4,9 +4,9 @@ use std::net::IpAddr;
 
 use ferrolb_core::config::{Config, Faults};
 use ferrolb_core::key::{NodeName, ObjectKey};
-use ferrolb_core::names::{CONFIG_KEY, GOSSIP_FORMAT};
+use ferrolb_core::names::CONFIG_KEY;
 use ferrolb_runtime::kube::object_key;
-use ferrolb_runtime::kube::objects::{self, DaemonSet, EndpointSlice, Node, Pod, Service};
+use ferrolb_runtime::kube::objects::{self, EndpointSlice, Node, Pod, Service};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt;
 
@@ -29,8 +29,6 @@ pub struct SpeakerPod {
     pub ip: IpAddr,
     /// Its node.
     pub node: Option<NodeName>,
-    /// It does not say which format of gossip it understands, so that is format 1.
-    pub is_format_1: bool,
     /// Its kubelet reports that its container does not run.
     pub has_ended: bool,
 }
@@ -130,15 +128,8 @@ pub(super) fn speaker(pod: &Pod) -> Option<SpeakerPod> {
     Some(SpeakerPod {
         ip: pod.status.pod_ip.as_ref()?.parse().ok()?,
         node: pod.spec.node_name.clone(),
-        is_format_1: !pod.annotations().contains_key(GOSSIP_FORMAT),
         has_ended: states.any(|state| state.running.is_none()),
     })
-}
-
-/// Whether the speakers that a DaemonSet starts from now on understand format 1 alone.
-pub(super) fn next_is_format_1(set: &DaemonSet) -> bool {
-    let annotations = set.spec.template.metadata.annotations.as_ref();
-    annotations.is_none_or(|annotations| !annotations.contains_key(GOSSIP_FORMAT))
 }
 
 #[cfg(test)]
@@ -147,7 +138,7 @@ mod not_ready;
 mod tests {
     use serde_json::{Value, json};
 
-    use super::{Endpoint, GOSSIP_FORMAT, config, next_is_format_1, node, service, slice, speaker};
+    use super::{Endpoint, config, node, service, slice, speaker};
 
     fn parse<K: serde::de::DeserializeOwned>(value: Value) -> K {
         serde_json::from_value(value).unwrap()
@@ -246,18 +237,6 @@ mod tests {
         assert!(shuts_down("False", &both));
         assert!(!shuts_down("False", network));
         assert!(!shuts_down("True", "kubelet is posting ready status"));
-    }
-
-    #[test]
-    fn speakers_that_do_not_say_so_understand_format_1_alone() {
-        let says = json!({"annotations": {GOSSIP_FORMAT: "2"}});
-        for (metadata, is_format_1) in [(says, false), (json!({"name": "a"}), true)] {
-            let pod = json!({"metadata": &metadata, "status": {"podIP": "192.0.2.1"}});
-            assert_eq!(speaker(&parse(pod)).unwrap().is_format_1, is_format_1);
-            let spec = json!({"selector": {}, "template": {"metadata": &metadata}});
-            let set = json!({"metadata": {"name": "ferrolb-speaker"}, "spec": spec});
-            assert_eq!(next_is_format_1(&parse(set)), is_format_1);
-        }
     }
 
     #[test]

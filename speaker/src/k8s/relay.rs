@@ -38,11 +38,9 @@ impl Relay {
                 let changes = self.nodes.differences(change, node_key).into_iter();
                 changes.map(Update::Node).collect()
             }
-            Update::Pod(_)
-            | Update::NextFormat1(_)
-            | Update::Config(_)
-            | Update::Access(_)
-            | Update::Failing(_) => vec![update],
+            Update::Pod(_) | Update::Config(_) | Update::Access(_) | Update::Failing(_) => {
+                vec![update]
+            }
         }
     }
 

@@ -11,7 +11,7 @@ use k8s_openapi::api::core::v1::{Namespace, Secret};
 use kube::{Api, Client};
 use tokio::sync::watch::Sender;
 
-use crate::gossip::{Key, SecretKeys, cluster_key};
+use crate::gossip::{SecretKeys, cluster_key};
 
 /// The first and the longest pause between attempts.
 const PAUSE: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(1));
@@ -30,7 +30,7 @@ pub async fn follow_gossip_keys(
     let view = |secret: Secret| Some(read(&secret, &uid));
     let sink = |change: Change<SecretKeys>| {
         match change.single() {
-            Some(found) if !found.keys.is_empty() => drop(keys.send_replace(found)),
+            Some(found) if !found.is_empty() => drop(keys.send_replace(found)),
             _ => tracing::info!(
                 secret = GOSSIP_SECRET,
                 "waiting for the controller to create a gossip key"
@@ -62,9 +62,8 @@ fn read(secret: &Secret, uid: &str) -> SecretKeys {
         let key = cluster_key(bytes, uid).inspect_err(|error| {
             tracing::warn!(secret = GOSSIP_SECRET, entry, %error, "cannot use a gossip key");
         });
-        Some((key.ok()?, Key::format_1(bytes).ok()?))
+        key.ok()
     };
     let entries = [GOSSIP_SECRET_KEY, GOSSIP_SECRET_PREVIOUS];
-    let (keys, format_1) = entries.into_iter().filter_map(key).unzip();
-    SecretKeys { keys, format_1 }
+    entries.into_iter().filter_map(key).collect()
 }

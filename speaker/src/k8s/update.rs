@@ -17,8 +17,6 @@ pub enum Update {
     Node(Change<NodeView>),
     /// A speaker's pod, by name.
     Pod(Change<(ObjectKey, SpeakerPod)>),
-    /// The speakers' DaemonSet: whether the next speakers understand format 1 of gossip alone.
-    NextFormat1(Change<bool>),
     /// The configuration that the controller has accepted.
     Config(Change<Accepted>),
     /// Whether the API server answers. If it hangs, that shows after a while only.

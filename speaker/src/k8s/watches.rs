@@ -5,8 +5,8 @@ use std::convert::identity;
 use std::fmt::Debug;
 
 use ferrolb_core::change::Change;
-use ferrolb_core::names::{ACCEPTED_CONFIG_MAP, SPEAKER};
-use ferrolb_runtime::kube::objects::{DaemonSet, EndpointSlice, Node, Pod, Service};
+use ferrolb_core::names::ACCEPTED_CONFIG_MAP;
+use ferrolb_runtime::kube::objects::{EndpointSlice, Node, Pod, Service};
 use ferrolb_runtime::kube::{LastAnswers, Limit, Selection, object_key, watch_within};
 use ferrolb_runtime::memory;
 use ferrolb_runtime::metrics::IntGaugeVec;
@@ -93,14 +93,6 @@ impl Watches<'_> {
         };
         let pod = |object: Pod| Some((object_key(&object), convert::speaker(&object)?));
         self.watch(tasks, &seen, pods, pod, Update::Pod);
-        let next = Watched {
-            what: "speaker DaemonSet",
-            api: Api::namespaced(self.client.clone(), namespace),
-            selection: Selection::all().fields(&format!("metadata.name={SPEAKER}")),
-            size: None,
-        };
-        let is_format_1 = |set: DaemonSet| Some(convert::next_is_format_1(&set));
-        self.watch(tasks, &seen, next, is_format_1, Update::NextFormat1);
         // Holds back readiness until its list is in; the engine waits for the
         // first configuration.
         let accepted = Watched {

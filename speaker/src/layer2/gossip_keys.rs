@@ -21,8 +21,6 @@
 //! | `links-down` | the same of its links with addresses that are down; none is no key |
 //! | `addresses` | its node's addresses on all interfaces with neighbours, comma-separated |
 //! | `sealing-keys` | ids of the keys it may seal with, comma-separated (`gossip/held_keys.rs`) |
-//!
-//! Release 0.1.0 has `seized/IP` in place of `forced/IP`, one key for each IP.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -256,7 +254,7 @@ pub fn read_all_links(state: &Keys) -> Vec<LanLink> {
     [read_links(LINKS, state), read_links(LINKS_DOWN, state)].concat()
 }
 
-/// Reads a member's addresses. Release 0.1.0 publishes only those of its links.
+/// Reads a member's addresses.
 #[must_use]
 pub fn read_addresses(state: &Keys) -> Vec<IpNet> {
     let text = state.get(ADDRESSES);

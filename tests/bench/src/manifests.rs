@@ -1,6 +1,5 @@
 //! The objects of a LAN of speakers without kubelets. Pure.
 
-use ferrolb_core::names::GOSSIP_FORMAT;
 use ferrolb_lab::plan::{self, Network};
 use serde_json::{Value, json};
 
@@ -52,7 +51,7 @@ pub(crate) fn pods(count: u8) -> Value {
             "metadata": {"name": name(member), "namespace": SYSTEM, "labels": {
                 "app.kubernetes.io/name": "ferrolb",
                 "app.kubernetes.io/component": "speaker",
-            }, "annotations": {GOSSIP_FORMAT: "2"}},
+            }},
             "spec": {
                 "schedulingGates": [{"name": "ferrolb.local/runs-elsewhere"}],
                 "containers": [{"name": "speaker", "image": "ferrolb.local/none"}],

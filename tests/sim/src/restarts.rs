@@ -167,8 +167,8 @@ fn a_speaker_that_returns_after_all_others_were_replaced_keeps_its_ips() {
     });
 }
 
-/// Speakers of release 0.1.0 know nothing of restarts. Before the first one is replaced by such a
-/// speaker, the API server shows that.
+/// Speakers with a restart limit of zero do not help with restarts. A speaker that is replaced by such
+/// a speaker hands its IPs over.
 #[test]
 fn an_upgrade_from_release_0_1_0_and_a_rollback_leave_each_ip_one_owner() {
     on_seeds(8, |seed| {

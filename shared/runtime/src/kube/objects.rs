@@ -115,33 +115,6 @@ pub struct ContainerState {
     pub running: Option<IgnoredAny>,
 }
 
-/// A DaemonSet. The code that reads a whole one, with every kind of volume, takes megabytes.
-#[derive(Resource, Debug, Clone, Default, Deserialize)]
-#[resource(inherit = "k8s_openapi::api::apps::v1::DaemonSet")]
-pub struct DaemonSet {
-    /// Without annotations of others.
-    #[serde(deserialize_with = "metadata")]
-    pub metadata: ObjectMeta,
-    /// What it should be like.
-    #[serde(default)]
-    pub spec: DaemonSetSpec,
-}
-
-/// `spec` of a DaemonSet.
-#[derive(Debug, Clone, Default, Deserialize)]
-pub struct DaemonSetSpec {
-    /// The pods that it starts from now on.
-    pub template: PodTemplate,
-}
-
-/// What the pods of a workload have in common.
-#[derive(Debug, Clone, Default, Deserialize)]
-pub struct PodTemplate {
-    /// Without annotations of others.
-    #[serde(default, deserialize_with = "metadata")]
-    pub metadata: ObjectMeta,
-}
-
 /// An EndpointSlice.
 #[derive(Resource, Debug, Clone, Default, Deserialize)]
 #[resource(inherit = "k8s_openapi::api::discovery::v1::EndpointSlice")]

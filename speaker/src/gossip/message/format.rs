@@ -139,14 +139,6 @@ impl Message {
         };
         is_part.then_some(message).ok_or(MalformedMessage)
     }
-
-    /// Reads a message of format 1, which is neither packed nor split.
-    ///
-    /// # Errors
-    /// When it is malformed or beyond the limits.
-    pub(in crate::gossip) fn read_format_1(bytes: &[u8]) -> Read<Self> {
-        Self::read(bytes, UNPACKED_MAX)
-    }
 }
 
 struct Reader<'a>(&'a [u8]);

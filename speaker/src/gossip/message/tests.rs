@@ -105,7 +105,7 @@ fn each_part_fits_into_one_datagram_and_follows_on_the_one_before() {
 }
 
 #[test]
-fn more_news_than_a_speaker_sends_at_once_are_refused_except_in_format_1() {
+fn more_news_than_a_speaker_sends_at_once_are_refused() {
     let whole = Message::Ack {
         news: vec![news(1, 12, 450)],
     };
@@ -113,7 +113,6 @@ fn more_news_than_a_speaker_sends_at_once_are_refused_except_in_format_1() {
         assert_eq!(Message::unpack(&part.pack()), Ok(part));
     }
     assert_eq!(Message::unpack(&whole.pack()), Err(MalformedMessage));
-    assert_eq!(Message::read_format_1(&whole.write()), Ok(whole));
 }
 
 #[test]

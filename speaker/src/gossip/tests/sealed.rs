@@ -95,7 +95,7 @@ async fn filtered_follower(
 ) -> (Gossip, watch::Sender<SecretKeys>) {
     let (secret, changes) = watch::channel(bytes(keys));
     let mut held = HeldKeys::default();
-    held.read(&changes.borrow().keys, Instant::now());
+    held.read(&changes.borrow(), Instant::now());
     let keyring = held.keyring(&options.node, &View::default(), Instant::now());
     options.keyring = keyring.unwrap();
     let gossip = start_filtered(options, Arc::default(), filter).await;
@@ -104,10 +104,7 @@ async fn filtered_follower(
 }
 
 fn bytes(keys: &[u8]) -> SecretKeys {
-    SecretKeys {
-        keys: keys.iter().map(|key| [*key; 32]).collect(),
-        ..SecretKeys::default()
-    }
+    keys.iter().map(|key| [*key; 32]).collect()
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -252,15 +252,13 @@ impl Shared {
         let sockets = self.sockets.load();
         let socket = sockets.get(link, Protocol::Hello(request.form));
         let socket: &LinkSocket = socket.ok_or(WireError::NotOpen(link))?;
-        let frames = self.hellos.request(socket.mac(), mac, request)?;
+        let frame = self.hellos.request(socket.mac(), mac, request)?;
         let counters = &self.counters.hello;
-        for frame in frames {
-            if let Err(source) = socket.send(&frame) {
-                counters.send_errors.increment();
-                return Err(WireError::Send { link, source });
-            }
-            counters.requests_sent.increment();
+        if let Err(source) = socket.send(&frame) {
+            counters.send_errors.increment();
+            return Err(WireError::Send { link, source });
         }
+        counters.requests_sent.increment();
         Ok(())
     }
 }

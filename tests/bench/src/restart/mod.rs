@@ -26,9 +26,8 @@ pub(crate) struct RestartArgs {
     /// Seconds for which clients are watched after a node has returned.
     #[arg(long, default_value_t = 60)]
     stay: u64,
-    /// Tag or commit of the release to upgrade from. The default is v0.1.0, whose tag is not in every
-    /// clone.
-    #[arg(long, default_value = "dc8051be588f9e594eb615a21342c2c4dc1e96d7")]
+    /// Tag or commit of the release to upgrade from. The default is the previous release.
+    #[arg(long, default_value = "5ea7a53d05da44950b1299bcb3cffe7f9a132025")]
     from: String,
 }
 

@@ -4,10 +4,9 @@
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::Result;
 use ferrolb_lab::lab::Lab;
 use ferrolb_lab::progress::Stderr;
-use ferrolb_lab::run;
 use ferrolb_lab::tools::{self, Release};
 
 use super::results::Outcome;
@@ -33,18 +32,7 @@ pub(super) fn upgraded(scene: &Scene, tag: &str) -> Result<Outcome> {
     kubectl(lab, "apply", "-k", &release.manifests)?;
     scene.settle()?;
     pause(READY)?;
-    scene.observe(|| apply_one_by_one(lab, &present))
-}
-
-/// Applies manifests as docs/operate.md tells those who come from 0.1.0: one speaker is replaced at
-/// a time.
-fn apply_one_by_one(lab: &Lab, manifests: &Path) -> Result<()> {
-    const SHARE: &str = "maxUnavailable: 34%";
-    let objects = lab.kubectl(["kustomize", &manifests.display().to_string()])?;
-    ensure!(objects.contains(SHARE), "no {SHARE} in the manifests");
-    let objects = objects.replace(SHARE, "maxUnavailable: 1");
-    run::with_input(lab.kubectl_command().args(["apply", "-f", "-"]), &objects)?;
-    Ok(())
+    scene.observe(|| kubectl(lab, "apply", "-k", &present))
 }
 
 /// This version is replaced by the release with this tag.

@@ -13,9 +13,6 @@ use crate::Outcome;
 
 const ACCOUNTS: &str = "system:serviceaccount:ferrolb-system:ferrolb-";
 
-/// Used by speakers of release 0.1.0 alone, which may start again during an upgrade.
-const FORMER: [(&str, &str, &str, &str); 1] = [("speaker", "", "secrets", "get")];
-
 /// Account, API group, resource with its subresource, and verb.
 type Right = (String, String, String, String);
 
@@ -66,11 +63,7 @@ impl AuditLog {
     /// Fails if a right that is shipped was never used.
     pub(crate) fn every_right_was_used(&self, folder: &Path) -> Outcome {
         let shipped = shipped(folder)?;
-        let former = FORMER.map(|(account, group, resource, verb)| {
-            [account, group, resource, verb].map(str::to_owned).into()
-        });
-        let used = self.used.union(&former.into()).cloned().collect();
-        let unused: Vec<_> = shipped.difference(&used).collect();
+        let unused: Vec<_> = shipped.difference(&self.used).collect();
         match unused.is_empty() && !shipped.is_empty() {
             true => Ok(()),
             false => Err(format!("config/rbac grants what no claim uses: {unused:?}").into()),

@@ -97,7 +97,7 @@ async fn follows_the_gossip_keys(
     let secrets = cluster.in_system::<Secret>();
     let previous = json!({"data": {GOSSIP_SECRET_PREVIOUS: ByteString(vec![8; 32])}});
     for count in [1, 2] {
-        let read = keys.wait_for(|found| found.keys.len() == count);
+        let read = keys.wait_for(|found| found.len() == count);
         timeout(Duration::from_secs(30), read).await??;
         let (params, patch) = (PatchParams::default(), Patch::Merge(&previous));
         secrets.patch(GOSSIP_SECRET, &params, &patch).await?;

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use ferrolb_core::mac::Mac;
 use ferrolb_core::range::Family;
 use ferrolb_lab::{netns, run};
-use ferrolb_speaker::gossip::{Key, Keyring};
+use ferrolb_speaker::gossip::Keyring;
 use ferrolb_speaker::layer2::io::responder::WireEvent;
 use ferrolb_speaker::layer2::wire::hello::{HelloAnswer, HelloForm, HelloRequest, TYPE_HELLO};
 
@@ -122,33 +122,6 @@ pub(crate) fn answers_only_hellos_to_itself_that_bear_a_key_it_knows() {
     both.send = keyring(KEY + 1).send;
     peer.wire.set_keyring(PEER.to_owned(), both);
     ask(&mut peer, mac, 5);
-}
-
-/// The peer is a speaker of release 0.1.0.
-pub(crate) fn asks_and_answers_a_speaker_that_understands_format_1_alone() {
-    let lan = Lan::new();
-    let (mut speaker, mut peer) = both(&lan);
-    let old = Key::format_1(&[KEY; 32]).unwrap();
-    let mut ring = keyring(KEY);
-    ring.accept.push(old.clone());
-    speaker.wire.set_keyring(SPEAKER.to_owned(), ring);
-    let ring = Keyring {
-        send: old.clone(),
-        accept: vec![old],
-    };
-    peer.wire.set_keyring(PEER.to_owned(), ring);
-    ask(&mut peer, speaker.link("eth0").mac, 1);
-    let (link, mac) = (speaker.link("eth0").index, peer.link("eth0").mac);
-    let request = HelloRequest {
-        form: HelloForm::Plain,
-        from: SPEAKER.to_owned(),
-        to: PEER.to_owned(),
-        nonce: 2,
-    };
-    speaker.act_until(
-        |speaker| speaker.wire.send_hello(link, mac, &request).unwrap(),
-        |event| matches!(event, WireEvent::Hello(it) if it.nonce == 2),
-    );
 }
 
 /// A stranger has recorded a request and its answer, and repeats them.

@@ -25,7 +25,7 @@ use libtest_mimic::{Arguments, Failed, Trial};
 /// A claim; it panics if it does not hold.
 type Claim = fn();
 
-const CLAIMS: [(&str, Claim); 44] = [
+const CLAIMS: [(&str, Claim); 43] = [
     (
         "answers_arping_only_for_owned_ips",
         answering::answers_arping_only_for_owned_ips,
@@ -170,10 +170,6 @@ const CLAIMS: [(&str, Claim); 44] = [
     (
         "answers_only_hellos_to_itself_that_bear_a_key_it_knows",
         greeting::answers_only_hellos_to_itself_that_bear_a_key_it_knows,
-    ),
-    (
-        "asks_and_answers_a_speaker_that_understands_format_1_alone",
-        greeting::asks_and_answers_a_speaker_that_understands_format_1_alone,
     ),
     (
         "repeated_and_reflected_hellos_change_nothing",

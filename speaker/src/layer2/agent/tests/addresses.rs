@@ -100,7 +100,7 @@ fn run_beside_b(agent: &mut Agent, from: Instant, time: Duration) {
     }
 }
 
-/// Node `b` claims it and two others, as a speaker of 0.1.0 may although its node has the address.
+/// Node `b` claims it and two others, although its node has the address.
 #[test]
 fn neither_balance_nor_preference_nor_a_hand_over_moves_the_address_of_a_member() {
     for (rebalance, score, draining) in [(true, 0, false), (false, 100, false), (false, 0, true)] {

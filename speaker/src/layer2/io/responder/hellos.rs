@@ -2,7 +2,6 @@
 //! what arrives, answers requests and passes answers on. `wire::hello` has the format,
 //! `wire::repeats` decides what is new.
 
-use std::iter;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
@@ -77,14 +76,13 @@ impl Hellos {
         self.revision.store(revision, Ordering::Release);
     }
 
-    /// The frames with a request to `mac`, which has a new stamp: one, and another one for
-    /// speakers that understand format 1 alone, if there are any.
+    /// The frame of a request to `mac`, with a new stamp.
     pub(super) fn request(
         &self,
         from: Mac,
         mac: Mac,
         request: &HelloRequest,
-    ) -> Result<Vec<Vec<u8>>, MakeHelloError> {
+    ) -> Result<Vec<u8>, MakeHelloError> {
         let identity = self.identity.load();
         let identity = identity.as_ref().ok_or(MakeHelloError::NoKey)?;
         let HelloRequest {
@@ -100,10 +98,7 @@ impl Hellos {
             nonce,
             stamp: self.next_stamp(),
         };
-        let keyring = &identity.keyring;
-        let keys = iter::once(&keyring.send).chain(keyring.format_1());
-        keys.map(|key| seal(key, form, [from, mac], &hello))
-            .collect()
+        seal(&identity.keyring.send, form, [from, mac], &hello)
     }
 
     /// The time, and always later than the last one, even if the clock was set back.
@@ -240,13 +235,13 @@ mod tests {
             to: ANYONE.to_owned(),
             nonce: 1,
         };
-        let frames = hellos.request(Mac([2; 6]), Mac([4; 6]), &request).unwrap();
+        let frame = hellos.request(Mac([2; 6]), Mac([4; 6]), &request).unwrap();
         for (node, is_refused) in [("a", true), ("b", false)] {
             let identity = Identity {
                 node: node.to_owned(),
                 keyring: keyring.clone(),
             };
-            assert_eq!(identity.open(&frames[0]).is_none(), is_refused, "{node}");
+            assert_eq!(identity.open(&frame).is_none(), is_refused, "{node}");
         }
     }
 
