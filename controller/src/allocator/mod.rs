@@ -31,14 +31,11 @@ use crate::service::Claimant;
 use holdings::Holdings;
 use index::Index;
 use pool::PoolState;
-use quarantine::exhausted;
-use reserved::{Availability, Reserved, availability, is_withheld};
+use reserved::{Availability, Reserved};
 
-pub use named::{exceeding, label_namespace};
 pub use pool::Usage;
-pub use quarantine::allocate_disputed;
 pub use refusal::{ClaimRefusal, Opening, PoolRefusal, WithheldAddresses};
-pub use reserved::{Reservation, Source, reserved_in};
+pub use reserved::{Reservation, Source};
 pub use role::Role;
 pub use sharing::Conflict;
 
@@ -85,7 +82,7 @@ impl Allocator {
         for (ip, claimant) in before.holdings.claims() {
             let _outside = self.claim(claimant, ip);
         }
-        named::update_all(self);
+        self.update_all_named();
     }
 
     /// Whether a Service may hold a certain address besides the Services that hold it
@@ -178,7 +175,7 @@ impl Allocator {
     ) -> Result<IpAddr, PoolRefusal> {
         let quota = quota(&self.pools[pool], claimant.key, family);
         let (shared, refusal) =
-            first_shared(self, claimant, pool, family, quota.is_ok(), is_withheld);
+            self.first_shared(claimant, pool, family, quota.is_ok(), Self::is_withheld);
         if let (Err(quota), None) = (&quota, shared) {
             return Err(quota.clone());
         }
@@ -189,7 +186,7 @@ impl Allocator {
                 family,
                 refusal: Box::new(refusal),
             },
-            None => exhausted(self, pool, family),
+            None => self.exhausted(pool, family),
         })
     }
 
@@ -299,7 +296,7 @@ impl Allocator {
             }
         }
         self.holdings.insert(claimant, ip);
-        named::update(self, &key.namespace);
+        self.update_named(&key.namespace);
         let sharing = claimant.terms.map(|terms| Opening::Key(terms.key.clone()));
         self.openings.extend(sharing);
     }
@@ -316,7 +313,7 @@ impl Allocator {
             return;
         };
         let family = Family::of(ip);
-        let availability = availability(self, ip);
+        let availability = self.availability(ip);
         let pool = &mut self.pools[pool];
         let name = || pool.config.name.clone();
         let freed = !self.holdings.is_held(ip);
@@ -331,7 +328,36 @@ impl Allocator {
         if freed {
             pool.give_back(ip, availability);
         }
-        named::update(self, &key.namespace);
+        self.update_named(&key.namespace);
+    }
+
+    /// The first address held under the Service's sharing key that it may hold too and that is not
+    /// withheld, else why the first candidate cannot be shared.
+    fn first_shared(
+        &self,
+        claimant: Claimant<'_>,
+        pool: usize,
+        family: Family,
+        more: bool,
+        withheld: fn(&Allocator, IpAddr) -> bool,
+    ) -> (Option<IpAddr>, Option<ClaimRefusal>) {
+        let here = |ip: &IpAddr| Family::of(*ip) == family && self.pool_of(*ip) == Some(pool);
+        let usable = |ip: &IpAddr| here(ip) && !withheld(self, *ip);
+        let namespace = &claimant.key.namespace;
+        let counted = |ip: &IpAddr| more || self.holdings.in_namespace(namespace, *ip);
+        let state = &self.pools[pool];
+        let mut refusal = None;
+        let mut best: Option<IpAddr> = None;
+        let addresses = claimant.terms.map(|terms| self.holdings.shared(&terms.key));
+        let addresses = addresses.into_iter().flatten();
+        for ip in addresses.filter(usable).filter(counted) {
+            match self.check(claimant, ip) {
+                Ok(()) if best.is_none_or(|b| state.place(ip) < state.place(b)) => best = Some(ip),
+                Ok(()) => {}
+                Err(error) => refusal = refusal.or(Some(error)),
+            }
+        }
+        (best, refusal)
     }
 }
 
@@ -345,35 +371,4 @@ fn quota(pool: &PoolState, key: &ObjectKey, family: Family) -> Result<(), PoolRe
             most,
         }),
     }
-}
-
-/// The first address held under the Service's sharing key that it may hold too and that is not
-/// withheld, else why the first candidate cannot be shared.
-fn first_shared(
-    allocator: &Allocator,
-    claimant: Claimant<'_>,
-    pool: usize,
-    family: Family,
-    more: bool,
-    withheld: fn(&Allocator, IpAddr) -> bool,
-) -> (Option<IpAddr>, Option<ClaimRefusal>) {
-    let here = |ip: &IpAddr| Family::of(*ip) == family && allocator.pool_of(*ip) == Some(pool);
-    let usable = |ip: &IpAddr| here(ip) && !withheld(allocator, *ip);
-    let namespace = &claimant.key.namespace;
-    let counted = |ip: &IpAddr| more || allocator.holdings.in_namespace(namespace, *ip);
-    let state = &allocator.pools[pool];
-    let mut refusal = None;
-    let mut best: Option<IpAddr> = None;
-    let addresses = claimant
-        .terms
-        .map(|terms| allocator.holdings.shared(&terms.key));
-    let addresses = addresses.into_iter().flatten();
-    for ip in addresses.filter(usable).filter(counted) {
-        match allocator.check(claimant, ip) {
-            Ok(()) if best.is_none_or(|b| state.place(ip) < state.place(b)) => best = Some(ip),
-            Ok(()) => {}
-            Err(error) => refusal = refusal.or(Some(error)),
-        }
-    }
-    (best, refusal)
 }

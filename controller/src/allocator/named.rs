@@ -113,87 +113,89 @@ impl Named {
     }
 }
 
-/// Notes the labels of a namespace, by which pools admit it; `None` once it is gone.
-pub fn label_namespace(allocator: &mut Allocator, namespace: &str, labels: Option<&Labels>) {
-    let all = &mut allocator.reserved.named.labels;
-    match labels {
-        Some(labels) => all.insert(namespace.to_owned(), labels.clone()),
-        None => all.remove(namespace),
-    };
-    update(allocator, namespace);
-}
-
-/// Withholds of each pool the first addresses that a namespace names, as many as it might still
-/// be assigned. To be called when it names others, holds more or fewer, or has other labels.
-pub(super) fn update(allocator: &mut Allocator, namespace: &str) {
-    let named = &allocator.reserved.named;
-    let Some(names) = named.by_namespace.get(namespace) else {
-        return;
-    };
-    let withheld = withheld_for(allocator, namespace, names);
-    let changed = names.withheld.symmetric_difference(&withheld);
-    let changed: Vec<IpAddr> = changed.copied().collect();
-    let is_gone = names.addresses.is_empty();
-    let all = &mut allocator.reserved.named.by_namespace;
-    if is_gone {
-        all.remove(namespace);
-    } else if let Some(names) = all.get_mut(namespace) {
-        names.withheld = withheld;
+impl Allocator {
+    /// Notes the labels of a namespace, by which pools admit it; `None` once it is gone.
+    pub fn label_namespace(&mut self, namespace: &str, labels: Option<&Labels>) {
+        let all = &mut self.reserved.named.labels;
+        match labels {
+            Some(labels) => all.insert(namespace.to_owned(), labels.clone()),
+            None => all.remove(namespace),
+        };
+        self.update_named(namespace);
     }
-    for ip in changed {
-        allocator.reserved.changed = true;
-        allocator.update_free(ip);
-    }
-}
 
-/// The first addresses of each pool that a namespace names.
-fn withheld_for(allocator: &Allocator, namespace: &str, names: &Names) -> BTreeSet<IpAddr> {
-    let unlabelled = Labels::new();
-    let labels = allocator.reserved.named.labels.get(namespace);
-    let labels = labels.unwrap_or(&unlabelled);
-    let mut withheld = BTreeSet::new();
-    for pool in &allocator.pools {
-        let allocation = pool.config.service_allocation.as_ref();
-        if allocation.is_some_and(|its| !its.admits_namespace(namespace, labels)) {
-            continue;
+    /// Withholds of each pool the first addresses that a namespace names, as many as it might still
+    /// be assigned. To be called when it names others, holds more or fewer, or has other labels.
+    pub(super) fn update_named(&mut self, namespace: &str) {
+        let named = &self.reserved.named;
+        let Some(names) = named.by_namespace.get(namespace) else {
+            return;
+        };
+        let withheld = self.withheld_for(namespace, names);
+        let changed = names.withheld.symmetric_difference(&withheld);
+        let changed: Vec<IpAddr> = changed.copied().collect();
+        let is_gone = names.addresses.is_empty();
+        let all = &mut self.reserved.named.by_namespace;
+        if is_gone {
+            all.remove(namespace);
+        } else if let Some(names) = all.get_mut(namespace) {
+            names.withheld = withheld;
         }
-        for family in [Family::V4, Family::V6] {
-            let ranges = pool.config.ranges.iter();
-            let ranges = ranges.filter(|range| range.family() == family);
-            let named = ranges.flat_map(|range| names.within(range));
-            // One that the namespace holds is not one more.
-            let others = named.filter(|ip| !allocator.holdings.in_namespace(namespace, *ip));
-            let most = pool.room(namespace, family).unwrap_or(MOST);
-            withheld.extend(others.take(most as usize));
+        for ip in changed {
+            self.reserved.changed = true;
+            self.update_free(ip);
         }
     }
-    withheld
-}
 
-/// Does the same for all namespaces after the pools have changed.
-pub(super) fn update_all(allocator: &mut Allocator) {
-    let named = &allocator.reserved.named;
-    let namespaces: Vec<String> = named.by_namespace.keys().cloned().collect();
-    let addresses: BTreeSet<IpAddr> = named.by_address.iter().map(|(ip, _)| *ip).collect();
-    for namespace in namespaces {
-        update(allocator, &namespace);
+    /// The first addresses of each pool that a namespace names.
+    fn withheld_for(&self, namespace: &str, names: &Names) -> BTreeSet<IpAddr> {
+        let unlabelled = Labels::new();
+        let labels = self.reserved.named.labels.get(namespace);
+        let labels = labels.unwrap_or(&unlabelled);
+        let mut withheld = BTreeSet::new();
+        for pool in &self.pools {
+            let allocation = pool.config.service_allocation.as_ref();
+            if allocation.is_some_and(|its| !its.admits_namespace(namespace, labels)) {
+                continue;
+            }
+            for family in [Family::V4, Family::V6] {
+                let ranges = pool.config.ranges.iter();
+                let ranges = ranges.filter(|range| range.family() == family);
+                let named = ranges.flat_map(|range| names.within(range));
+                // One that the namespace holds is not one more.
+                let others = named.filter(|ip| !self.holdings.in_namespace(namespace, *ip));
+                let most = pool.room(namespace, family).unwrap_or(MOST);
+                withheld.extend(others.take(most as usize));
+            }
+        }
+        withheld
     }
-    for ip in addresses {
-        allocator.update_free(ip);
-    }
-}
 
-/// The namespaces that name more addresses of a pool than are withheld.
-#[must_use]
-pub fn exceeding(allocator: &Allocator, pool: usize) -> Vec<&str> {
-    let ranges = &allocator.pools[pool].config.ranges;
-    let all = allocator.reserved.named.by_namespace.iter();
-    let exceeding = all.filter(|(namespace, names)| {
-        let named = ranges.iter().flat_map(|range| names.within(range));
-        let mut others = named.filter(|ip| !allocator.holdings.in_namespace(namespace, *ip));
-        others.any(|ip| allocator.reserved.role(ip, None).is_none())
-    });
-    exceeding.map(|(namespace, _)| namespace.as_str()).collect()
+    /// Does the same for all namespaces after the pools have changed.
+    pub(super) fn update_all_named(&mut self) {
+        let named = &self.reserved.named;
+        let namespaces: Vec<String> = named.by_namespace.keys().cloned().collect();
+        let addresses: BTreeSet<IpAddr> = named.by_address.iter().map(|(ip, _)| *ip).collect();
+        for namespace in namespaces {
+            self.update_named(&namespace);
+        }
+        for ip in addresses {
+            self.update_free(ip);
+        }
+    }
+
+    /// The namespaces that name more addresses of a pool than are withheld.
+    #[must_use]
+    pub fn exceeding(&self, pool: usize) -> Vec<&str> {
+        let ranges = &self.pools[pool].config.ranges;
+        let all = self.reserved.named.by_namespace.iter();
+        let exceeding = all.filter(|(namespace, names)| {
+            let named = ranges.iter().flat_map(|range| names.within(range));
+            let mut others = named.filter(|ip| !self.holdings.in_namespace(namespace, *ip));
+            others.any(|ip| self.reserved.role(ip, None).is_none())
+        });
+        exceeding.map(|(namespace, _)| namespace.as_str()).collect()
+    }
 }
 
 #[cfg(test)]
@@ -203,7 +205,6 @@ mod tests {
     use ferrolb_core::range::Family::V4;
     use ferrolb_core::range::IpRange;
 
-    use super::{exceeding, label_namespace};
     use crate::allocator::{Allocator, Reservation, Role, Source};
     use crate::service::Claimant;
     use crate::tests::{allocator, config, ip, key};
@@ -249,12 +250,12 @@ mod tests {
                 allocator.reserve([service]);
             }
             assert_eq!(others(&allocator), [8, 5, 6, 7]);
-            assert_eq!(exceeding(&allocator, 0), ["shop"]);
+            assert_eq!(allocator.exceeding(0), ["shop"]);
             allocator.reconfigure(&config(LAN));
             assert_eq!(others(&allocator), [8, 5, 6, 7]);
             allocator.reserve([naming("shop/b", &[1])]);
             assert_eq!(others(&allocator), [2, 3, 4, 7, 8]);
-            assert_eq!(exceeding(&allocator, 0), [""; 0]);
+            assert_eq!(allocator.exceeding(0), [""; 0]);
         }
     }
 
@@ -282,9 +283,9 @@ mod tests {
         allocator.reserve([naming("shop/a", &[1, 2])]);
         assert_eq!(others(&allocator), [3, 1, 2]);
         let labels = [("team".to_owned(), "a".to_owned())].into();
-        label_namespace(&mut allocator, "shop", Some(&labels));
+        allocator.label_namespace("shop", Some(&labels));
         assert_eq!(others(&allocator), [3]);
-        label_namespace(&mut allocator, "shop", None);
+        allocator.label_namespace("shop", None);
         assert_eq!(others(&allocator), [3, 1, 2]);
     }
 }

@@ -8,8 +8,7 @@ use ferrolb_core::key::ObjectKey;
 use ferrolb_core::range::{Family, IpRange};
 
 use super::refusal::{Foreign, WithheldAddresses};
-use super::reserved::{has_role, reserved_in};
-use super::{Allocator, PoolRefusal, first_shared, quota};
+use super::{Allocator, PoolRefusal, quota};
 use crate::service::Claimant;
 
 impl Allocator {
@@ -34,61 +33,61 @@ impl Allocator {
     pub fn foreign_host(&self, ip: IpAddr) -> Option<ForeignHost> {
         self.quarantine.get(&ip).copied()
     }
-}
 
-/// Gives a Service one address of each family from the pool with this index, or none, as
-/// [`Allocator::allocate`] does; where none is free, one in quarantine.
-pub fn allocate_disputed(
-    allocator: &mut Allocator,
-    claimant: Claimant<'_>,
-    pool: usize,
-    families: &[Family],
-) -> Option<Vec<IpAddr>> {
-    let choice = families.iter().map(|family| {
-        let free = allocator.first(claimant, pool, *family).ok();
-        free.or_else(|| first_disputed(allocator, claimant, pool, *family))
-    });
-    let choice = choice.collect::<Option<Vec<_>>>()?;
-    for &ip in &choice {
-        allocator.hold(claimant, ip);
+    /// Gives a Service one address of each family from the pool with this index, or none, as
+    /// [`Allocator::allocate`] does; where none is free, one in quarantine.
+    pub fn allocate_disputed(
+        &mut self,
+        claimant: Claimant<'_>,
+        pool: usize,
+        families: &[Family],
+    ) -> Option<Vec<IpAddr>> {
+        let choice = families.iter().map(|family| {
+            let free = self.first(claimant, pool, *family).ok();
+            free.or_else(|| self.first_disputed(claimant, pool, *family))
+        });
+        let choice = choice.collect::<Option<Vec<_>>>()?;
+        for &ip in &choice {
+            self.hold(claimant, ip);
+        }
+        Some(choice)
     }
-    Some(choice)
-}
 
-/// The first address in quarantine that can be shared on the Service's terms, else the first that
-/// no Service holds.
-fn first_disputed(
-    allocator: &Allocator,
-    claimant: Claimant<'_>,
-    pool: usize,
-    family: Family,
-) -> Option<IpAddr> {
-    let more = quota(&allocator.pools[pool], claimant.key, family).is_ok();
-    let (shared, _) = first_shared(allocator, claimant, pool, family, more, has_role);
-    let unheld = allocator.pools[pool].first_disputed(family);
-    shared.or(unheld.filter(|_| more))
-}
-
-/// Why a pool has no free address of a family.
-pub(super) fn exhausted(allocator: &Allocator, pool: usize, family: Family) -> PoolRefusal {
-    let usage = allocator.pools[pool].usage().into_iter();
-    let mut usage = usage.filter(|usage| usage.family == family);
-    let count = usage.next().map_or(0, |usage| usage.withheld);
-    if count == 0 {
-        return PoolRefusal::Exhausted(family);
+    /// The first address in quarantine that can be shared on the Service's terms, else the first that
+    /// no Service holds.
+    fn first_disputed(
+        &self,
+        claimant: Claimant<'_>,
+        pool: usize,
+        family: Family,
+    ) -> Option<IpAddr> {
+        let more = quota(&self.pools[pool], claimant.key, family).is_ok();
+        let (shared, _) = self.first_shared(claimant, pool, family, more, Self::has_role);
+        let unheld = self.pools[pool].first_disputed(family);
+        shared.or(unheld.filter(|_| more))
     }
-    let here = |ip: &IpAddr| Family::of(*ip) == family && allocator.pool_of(*ip) == Some(pool);
-    let idle = |ip: &IpAddr| here(ip) && !allocator.holdings.is_held(*ip);
-    let hosts = allocator.quarantine.iter().filter(|(ip, _)| idle(ip));
-    let hosts =
-        hosts.map(|(ip, host)| WithheldAddresses::new(IpRange::single(*ip), &Foreign(*host)));
-    let reserved = reserved_in(allocator, pool).into_iter();
-    let reserved = reserved.filter(|some| some.range.family() == family);
-    let named = hosts.chain(reserved).take(WithheldAddresses::NAMED);
-    PoolRefusal::Withheld {
-        family,
-        count,
-        named: named.collect(),
+
+    /// Why a pool has no free address of a family.
+    pub(super) fn exhausted(&self, pool: usize, family: Family) -> PoolRefusal {
+        let usage = self.pools[pool].usage().into_iter();
+        let mut usage = usage.filter(|usage| usage.family == family);
+        let count = usage.next().map_or(0, |usage| usage.withheld);
+        if count == 0 {
+            return PoolRefusal::Exhausted(family);
+        }
+        let here = |ip: &IpAddr| Family::of(*ip) == family && self.pool_of(*ip) == Some(pool);
+        let idle = |ip: &IpAddr| here(ip) && !self.holdings.is_held(*ip);
+        let hosts = self.quarantine.iter().filter(|(ip, _)| idle(ip));
+        let hosts =
+            hosts.map(|(ip, host)| WithheldAddresses::new(IpRange::single(*ip), &Foreign(*host)));
+        let reserved = self.reserved_in(pool).into_iter();
+        let reserved = reserved.filter(|some| some.range.family() == family);
+        let named = hosts.chain(reserved).take(WithheldAddresses::NAMED);
+        PoolRefusal::Withheld {
+            family,
+            count,
+            named: named.collect(),
+        }
     }
 }
 
@@ -100,7 +99,6 @@ mod tests {
 
     use ferrolb_core::range::Family::V4;
 
-    use super::allocate_disputed;
     use crate::allocator::Allocator;
     use crate::service::{Claimant, Protocol, Terms};
     use crate::tests::{allocator, config, key};
@@ -155,7 +153,7 @@ mod tests {
                 key: &key,
                 terms: Some(&terms),
             };
-            allocate_disputed(&mut allocator, claimant, 0, &[V4])
+            allocator.allocate_disputed(claimant, 0, &[V4])
         };
         assert_eq!(given("a", 80), Some(vec![ip(1)]));
         assert_eq!(given("b", 443), Some(vec![ip(1)]));

@@ -15,7 +15,7 @@ use ferrolb_core::range::{Family, IpRange};
 use ferrolb_core::special_use::{self, SpecialUse, special_use};
 use ipnet::IpNet;
 
-use super::named::{self, Named};
+use super::named::Named;
 use super::refusal::WithheldAddresses;
 use super::role::Role;
 use super::{Allocator, Opening};
@@ -248,7 +248,7 @@ impl Allocator {
         for (source, reservations) in changes {
             let (changed, with_range) = self.reserved.set(&source, reservations);
             if let Some(namespace) = source.namespace().filter(|_| !changed.is_empty()) {
-                named::update(self, namespace);
+                self.update_named(namespace);
             }
             addresses.extend(changed);
             has_range |= with_range;
@@ -285,7 +285,7 @@ impl Allocator {
             return;
         };
         self.revision += 1;
-        let availability = availability(self, ip);
+        let availability = self.availability(ip);
         if !self.holdings.is_held(ip) {
             self.pools[pool].set(ip, availability);
         }
@@ -295,71 +295,71 @@ impl Allocator {
             self.openings.insert(Opening::Address(ip));
         }
     }
-}
 
-/// Whether Services that request no address in particular are not assigned this one, unless they
-/// would have none.
-pub(super) fn is_withheld(allocator: &Allocator, ip: IpAddr) -> bool {
-    allocator.quarantine.contains_key(&ip) || has_role(allocator, ip)
-}
-
-/// Whether an address has another role, so that no Service gets it that does not have it.
-pub(super) fn has_role(allocator: &Allocator, ip: IpAddr) -> bool {
-    allocator.reserved.role(ip, None).is_some()
-}
-
-/// When an address is assigned to Services that request none in particular.
-pub(super) fn availability(allocator: &Allocator, ip: IpAddr) -> Availability {
-    if has_role(allocator, ip) {
-        Availability::Withheld
-    } else if allocator.quarantine.contains_key(&ip) {
-        Availability::Disputed
-    } else if allocator.reserved.named.contains(ip) {
-        Availability::Last
-    } else {
-        Availability::Free
+    /// Whether Services that request no address in particular are not assigned this one, unless they
+    /// would have none.
+    pub(super) fn is_withheld(&self, ip: IpAddr) -> bool {
+        self.quarantine.contains_key(&ip) || self.has_role(ip)
     }
-}
 
-/// Which addresses of a pool have another role and are not held, a few of them, in the
-/// order of the pool.
-#[must_use]
-pub fn reserved_in(allocator: &Allocator, pool: usize) -> Vec<WithheldAddresses> {
-    let ranges = allocator.pools[pool].config.ranges.iter();
-    let all = ranges.flat_map(|range| reserved_within(allocator, range));
-    all.take(WithheldAddresses::NAMED + 1).collect()
-}
+    /// Whether an address has another role, so that no Service gets it that does not have it.
+    pub(super) fn has_role(&self, ip: IpAddr) -> bool {
+        self.reserved.role(ip, None).is_some()
+    }
 
-fn reserved_within<'a>(
-    allocator: &'a Allocator,
-    range: &'a IpRange,
-) -> impl Iterator<Item = WithheldAddresses> {
-    let reserved = &allocator.reserved;
-    let ranges = reserved.ranges().iter();
-    let ranges = ranges.filter_map(|(other, role)| Some((other.intersection(range)?, role)));
-    let ranges = ranges.map(|(range, role)| WithheldAddresses::new(range, role));
-    let ends = BTreeSet::from([range.first(), range.last()]).into_iter();
-    let anycast = ends.filter_map(|ip| match special_use(ip)? {
-        special @ (SpecialUse::SubnetRouter | SpecialUse::SubnetAnycast) => {
-            Some(WithheldAddresses::new(IpRange::single(ip), &special))
+    /// When an address is assigned to Services that request none in particular.
+    pub(super) fn availability(&self, ip: IpAddr) -> Availability {
+        if self.has_role(ip) {
+            Availability::Withheld
+        } else if self.quarantine.contains_key(&ip) {
+            Availability::Disputed
+        } else if self.reserved.named.contains(ip) {
+            Availability::Last
+        } else {
+            Availability::Free
         }
-        _ => None,
-    });
-    let in_range = |ip| {
-        reserved
-            .ranges()
-            .iter()
-            .any(|(range, _)| range.contains(ip))
-    };
-    let single = reserved.addresses_in(range);
-    let single = single.filter(move |(ip, _)| !allocator.holdings.is_held(*ip) && !in_range(*ip));
-    let single = single.map(|(ip, role)| WithheldAddresses::new(IpRange::single(ip), role));
-    let named = reserved.named.withheld_in(range).into_iter();
-    let named = named.filter(move |ip| !allocator.holdings.is_held(*ip));
-    let named = named.filter_map(move |ip| {
-        let role = reserved.role(ip, None)?;
-        let is_new = role.namespace().is_some();
-        is_new.then(|| WithheldAddresses::new(IpRange::single(ip), &role))
-    });
-    ranges.chain(anycast).chain(single).chain(named)
+    }
+
+    /// Which addresses of a pool have another role and are not held, a few of them, in the
+    /// order of the pool.
+    #[must_use]
+    pub fn reserved_in(&self, pool: usize) -> Vec<WithheldAddresses> {
+        let ranges = self.pools[pool].config.ranges.iter();
+        let all = ranges.flat_map(|range| self.reserved_within(range));
+        all.take(WithheldAddresses::NAMED + 1).collect()
+    }
+
+    fn reserved_within<'a>(
+        &'a self,
+        range: &'a IpRange,
+    ) -> impl Iterator<Item = WithheldAddresses> {
+        let reserved = &self.reserved;
+        let ranges = reserved.ranges().iter();
+        let ranges = ranges.filter_map(|(other, role)| Some((other.intersection(range)?, role)));
+        let ranges = ranges.map(|(range, role)| WithheldAddresses::new(range, role));
+        let ends = BTreeSet::from([range.first(), range.last()]).into_iter();
+        let anycast = ends.filter_map(|ip| match special_use(ip)? {
+            special @ (SpecialUse::SubnetRouter | SpecialUse::SubnetAnycast) => {
+                Some(WithheldAddresses::new(IpRange::single(ip), &special))
+            }
+            _ => None,
+        });
+        let in_range = |ip| {
+            reserved
+                .ranges()
+                .iter()
+                .any(|(range, _)| range.contains(ip))
+        };
+        let single = reserved.addresses_in(range);
+        let single = single.filter(move |(ip, _)| !self.holdings.is_held(*ip) && !in_range(*ip));
+        let single = single.map(|(ip, role)| WithheldAddresses::new(IpRange::single(ip), role));
+        let named = reserved.named.withheld_in(range).into_iter();
+        let named = named.filter(move |ip| !self.holdings.is_held(*ip));
+        let named = named.filter_map(move |ip| {
+            let role = reserved.role(ip, None)?;
+            let is_new = role.namespace().is_some();
+            is_new.then(|| WithheldAddresses::new(IpRange::single(ip), &role))
+        });
+        ranges.chain(anycast).chain(single).chain(named)
+    }
 }

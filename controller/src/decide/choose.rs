@@ -13,7 +13,7 @@ use ferrolb_core::range::Family;
 use super::admit::{self, Candidate, Context};
 use super::families;
 use super::refusal::{Missing, Refusal};
-use crate::allocator::{Allocator, ClaimRefusal, Opening, PoolRefusal, Role, allocate_disputed};
+use crate::allocator::{Allocator, ClaimRefusal, Opening, PoolRefusal, Role};
 use crate::service::{FamilyPolicy, Request, ServiceView};
 
 /// The addresses of a Service, why it does not get more, and what would help.
@@ -276,7 +276,7 @@ impl Chooser<'_> {
         for families in std::iter::once(all).chain(single) {
             for (pool, _) in candidates.iter().filter(|(_, verdict)| verdict.is_ok()) {
                 let claimant = self.view.claimant();
-                let given = allocate_disputed(self.allocator, claimant, *pool, families);
+                let given = self.allocator.allocate_disputed(claimant, *pool, families);
                 if given.is_some() {
                     return given;
                 }

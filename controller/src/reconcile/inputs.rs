@@ -12,7 +12,7 @@ use super::cluster::{self, ClusterChange};
 use super::pools::PoolObject;
 use super::role::List;
 use super::{Gauges, Reconciler};
-use crate::allocator::{Source, label_namespace};
+use crate::allocator::Source;
 use crate::decide::assigned;
 use crate::service::ServiceView;
 
@@ -116,7 +116,7 @@ impl Reconciler {
         let all = matches!(change, Change::Reset(_));
         for name in self.scope.apply(change) {
             let labels = self.scope.context().namespaces.get(&name);
-            label_namespace(&mut self.allocator, &name, labels);
+            self.allocator.label_namespace(&name, labels);
             let keys = self.services.in_namespace(&name);
             keys.iter().for_each(|key| self.reconcile(key));
         }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::allocator::{Allocator, WithheldAddresses, exceeding, reserved_in};
+use crate::allocator::{Allocator, WithheldAddresses};
 
 /// A pool, and the reason of an Event about it.
 type Subject = (String, &'static str);
@@ -22,11 +22,11 @@ impl WithheldWarnings {
         let mut warnings = BTreeMap::new();
         for (index, pool) in allocator.pools().enumerate() {
             let name = &pool.name;
-            if let Some(list) = shortened(&reserved_in(allocator, index)) {
+            if let Some(list) = shortened(&allocator.reserved_in(index)) {
                 let text = format!("Pool {name} contains addresses that no Service gets: {list}");
                 warnings.insert((name.clone(), "AddressesWithheld"), text);
             }
-            if let Some(list) = shortened(&exceeding(allocator, index)) {
+            if let Some(list) = shortened(&allocator.exceeding(index)) {
                 let text = format!(
                     "Services and EndpointSlices name more addresses of pool {name} than are withheld \
                      for their namespaces: {list}. Further ones are assigned when no other is free, \

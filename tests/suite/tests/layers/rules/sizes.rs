@@ -15,8 +15,21 @@ pub(crate) const MAX_METHODS: usize = 25;
 /// the API and the command line.
 const SCHEMAS: [&str; 4] = ["Args", "CustomResource", "JsonSchema", "Parser"];
 
-/// Larger for a reason.
-const LARGE: [(&str, &str); 3] = [
+/// Types that may exceed the limits for fields and methods, each with its reason. Add a type here if it
+/// has no natural seam; do not turn its methods into free functions.
+const LARGE: [(&str, &str); 6] = [
+    (
+        "ferrolb_controller::allocator::Allocator",
+        "pools, holdings, quarantine and reserved addresses must change together; one file each",
+    ),
+    (
+        "ferrolb_speaker::layer2::agent::Agent",
+        "one method for each message of the engine; the parts of the agent do the work",
+    ),
+    (
+        "ferrolb_speaker::layer2::election::Election",
+        "the only way to the states of the IPs, so that their index stays correct",
+    ),
     (
         "ferrolb_core::config::bgp::BgpPeer",
         "a schema: the fields of the resource BGPPeer",
