@@ -9,12 +9,12 @@ use ferrolb_core::mac::Mac;
 use ferrolb_runtime::args::CommonArgs;
 use ferrolb_runtime::version;
 
-use crate::eligibility::NodeFilter;
 use crate::gossip::Interval;
 use crate::kept::KeptState;
 use crate::layer2::agent::Settings;
 use crate::layer2::announcer::AnnounceOptions;
 use crate::report::l2_status::writer::Author;
+use ferrolb_eligibility::NodeFilter;
 
 /// Taints of nodes that are shut down, or about to be removed by an autoscaler. A cordon
 /// (`node.kubernetes.io/unschedulable`) does not count: it does not concern pods that run

@@ -8,12 +8,13 @@ use ferrolb_core::change::Change;
 use ferrolb_core::key::{NodeName, ObjectKey};
 use ferrolb_core::names::ACCEPTED_CONFIG_MAP;
 
-use crate::eligibility::{Eligibility, NodeFilter};
 use crate::k8s::{Accepted, SpeakerPod, Update};
+use crate::layer2::policy::Policy;
+use ferrolb_eligibility::NodeFilter;
 
 /// The state of the watches.
 pub(super) struct ClusterState {
-    pub(super) eligibility: Eligibility,
+    pub(super) policy: Policy,
     gossip_port: u16,
     pods: BTreeMap<ObjectKey, SpeakerPod>,
     synced: Synced,
@@ -33,7 +34,7 @@ impl ClusterState {
     /// Nothing is known yet.
     pub(super) fn new(node_filter: NodeFilter, gossip_port: u16) -> Self {
         Self {
-            eligibility: Eligibility::new(node_filter),
+            policy: Policy::new(node_filter),
             gossip_port,
             pods: BTreeMap::new(),
             synced: Synced::default(),
@@ -88,7 +89,7 @@ impl ClusterState {
     /// The same of those that run and can be heard. The kubelet of a node that is down reports no
     /// end.
     pub(super) fn running_speakers(&self) -> BTreeSet<SocketAddr> {
-        let is_up = |node: &NodeName| self.eligibility.why_node_goes(node).is_none();
+        let is_up = |node: &NodeName| self.policy.eligibility.why_node_goes(node).is_none();
         let pods = self.pods.values().filter(|pod| !pod.has_ended);
         let pods = pods.filter(|pod| pod.node.as_ref().is_none_or(is_up));
         pods.map(|pod| SocketAddr::new(pod.ip, self.gossip_port))
@@ -107,7 +108,7 @@ impl ClusterState {
 
     /// The Services that have an IP.
     pub(super) fn services_of(&self, ip: IpAddr) -> Vec<String> {
-        let services = self.eligibility.services_of(ip);
+        let services = self.policy.eligibility.services_of(ip);
         services.map(|service| service.key.to_string()).collect()
     }
 
@@ -116,26 +117,26 @@ impl ClusterState {
         match update {
             Update::Config(change) => self.apply_config(change),
             Update::Service(change) => match change {
-                Change::Apply(service) => self.eligibility.apply_service(service),
-                Change::Delete(key) => self.eligibility.delete_service(&key),
+                Change::Apply(service) => self.policy.eligibility.apply_service(service),
+                Change::Delete(key) => self.policy.eligibility.delete_service(&key),
                 Change::Reset(all) => {
-                    self.eligibility.reset_services(all);
+                    self.policy.eligibility.reset_services(all);
                     self.synced.services = true;
                 }
             },
             Update::Slice(change) => match change {
-                Change::Apply(slice) => self.eligibility.apply_slice(slice),
-                Change::Delete(key) => self.eligibility.delete_slice(&key),
+                Change::Apply(slice) => self.policy.eligibility.apply_slice(slice),
+                Change::Delete(key) => self.policy.eligibility.delete_slice(&key),
                 Change::Reset(all) => {
-                    self.eligibility.reset_slices(all);
+                    self.policy.eligibility.reset_slices(all);
                     self.synced.slices = true;
                 }
             },
             Update::Node(change) => match change {
-                Change::Apply(node) => self.eligibility.apply_node(node),
-                Change::Delete(key) => self.eligibility.delete_node(&key.name),
+                Change::Apply(node) => self.policy.eligibility.apply_node(node),
+                Change::Delete(key) => self.policy.eligibility.delete_node(&key.name),
                 Change::Reset(all) => {
-                    self.eligibility.reset_nodes(all);
+                    self.policy.eligibility.reset_nodes(all);
                     self.synced.nodes = true;
                 }
             },
@@ -155,7 +156,7 @@ impl ClusterState {
     /// The last configuration that could be read stays active.
     fn apply_config(&mut self, change: Change<Accepted>) {
         let accepted = change.single();
-        let consequence = match self.eligibility.is_configured() {
+        let consequence = match self.policy.is_configured() {
             true => "the last one stays active",
             false => "nothing is announced until there is one",
         };
@@ -164,7 +165,7 @@ impl ClusterState {
             Some(Ok(config)) => {
                 self.synced.config = true;
                 let (pools, advertisements) = (config.pools.len(), config.l2_advertisements.len());
-                if self.eligibility.configure(*config) {
+                if self.policy.configure(*config) {
                     tracing::info!(pools, advertisements, "configuration active");
                 }
             }
@@ -187,7 +188,7 @@ impl ClusterState {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::eligibility::NodeView;
+    use ferrolb_eligibility::NodeView;
 
     #[test]
     fn a_speaker_on_a_node_that_is_down_is_not_expected_to_be_heard() {

@@ -27,7 +27,7 @@ impl Engine {
         let concerns_pools = matches!(update, Update::Config(_));
         self.cluster.apply(update);
         if concerns_pools {
-            self.wire.set_networks(self.cluster.eligibility.networks());
+            self.wire.set_networks(self.cluster.policy.networks());
         }
         if concerns_peers {
             self.gossip.set_peers(self.cluster.peers());

@@ -8,9 +8,9 @@ use tokio::sync::watch;
 
 use super::cluster::ClusterState;
 use super::{Engine, KeptStates};
-use crate::eligibility::DesiredIp;
 use crate::kept::{KeptState, Schedule};
 use crate::layer2::agent::AgentState;
+use crate::layer2::policy::DesiredIp;
 
 /// The kept state on its way in and out.
 pub(super) struct Kept {
@@ -55,9 +55,9 @@ impl Kept {
                 .map(|(ip, it)| (*ip, Some(Arc::clone(it))))
                 .collect();
         }
-        let mut changes = cluster.eligibility.update(now);
+        let mut changes = cluster.policy.update(now);
         if let Some(former) = self.former.take().filter(|_| self.used) {
-            let desired = cluster.eligibility.desired();
+            let desired = cluster.policy.desired();
             let gone = former.desired.into_keys();
             changes.extend(
                 gone.filter(|ip| !desired.contains_key(ip))
@@ -99,8 +99,8 @@ impl Kept {
         let state = KeptState {
             written: seconds(),
             peers: cluster.peers(),
-            networks: cluster.eligibility.networks(),
-            desired: cluster.eligibility.desired().clone(),
+            networks: cluster.policy.networks(),
+            desired: cluster.policy.desired().clone(),
             claims: agent.election.claims(all[0], all[1]).collect(),
         };
         self.keep.send_replace(Some(state));
@@ -163,8 +163,8 @@ mod tests {
     use tokio::sync::watch;
 
     use super::{ClusterState, Kept, KeptState, KeptStates};
-    use crate::eligibility::NodeFilter;
     use crate::k8s::Update;
+    use ferrolb_eligibility::NodeFilter;
 
     /// What the speaker before this one has kept, and an API server that is waited for.
     fn begin(patient_until: Instant) -> (Kept, ClusterState) {

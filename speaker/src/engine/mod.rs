@@ -197,7 +197,12 @@ impl Engine {
 
     fn leave(&mut self) {
         let owned = self.agent.state().answering.len();
-        let how = match self.cluster.eligibility.why_node_goes(self.reporter.node()) {
+        let how = match self
+            .cluster
+            .policy
+            .eligibility
+            .why_node_goes(self.reporter.node())
+        {
             None => {
                 tracing::info!(
                     owned,

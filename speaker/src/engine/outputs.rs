@@ -105,7 +105,13 @@ impl Engine {
             return false;
         };
         // Whoever has the address of a node that is down is not its speaker.
-        if self.cluster.eligibility.why_node_goes(&node).is_none() {
+        if self
+            .cluster
+            .policy
+            .eligibility
+            .why_node_goes(&node)
+            .is_none()
+        {
             let host = ForeignHost { mac, tests };
             self.agent.speaker_met(ip, (&node, host), now);
         }

@@ -12,7 +12,6 @@ use tokio::sync::{mpsc, watch};
 
 use super::cluster::ClusterState;
 use super::report::Reporter;
-use crate::eligibility::NodeFilter;
 use crate::gossip::{Gossip, View};
 use crate::host::interfaces::{Links, Patterns};
 use crate::k8s::Update;
@@ -22,6 +21,7 @@ use crate::layer2::io::port::PortChecks;
 use crate::layer2::io::responder::{Wire, WireEvents};
 use crate::layer2::liveness::restart::PortAnswer;
 use crate::metrics::SpeakerMetrics;
+use ferrolb_eligibility::NodeFilter;
 
 /// What the engine is made of.
 pub struct Parts {

@@ -105,7 +105,7 @@ impl ReportSources<'_> {
         let down = self.links.down().iter().cloned().chain(held_down);
         ReasonSources::new(
             node,
-            self.cluster.eligibility.nodes(),
+            self.cluster.policy.eligibility.nodes().keys(),
             (state.peers, state.candidates),
             state.leaving,
             down.collect(),
@@ -216,8 +216,8 @@ impl Reporter {
             };
             (status != IpStatus::default()).then_some(status)
         };
-        let eligibility = &sources.cluster.eligibility;
-        let changes = self.reported.update(&self.node, &ips, eligibility, status);
+        let policy = &sources.cluster.policy;
+        let changes = self.reported.update(&self.node, &ips, policy, status);
         let changes = L2StatusChanges {
             complete,
             ..changes
@@ -278,7 +278,7 @@ impl Reporter {
                 | Action::Tested { ip, .. } => *ip,
                 Action::Probe { .. } | Action::Resume { .. } | Action::Announce { .. } => continue,
             };
-            for service in cluster.eligibility.services_of(ip) {
+            for service in cluster.policy.eligibility.services_of(ip) {
                 if let Some(note) = events::of_action(&action, &self.node, service) {
                     self.events.send(note);
                 }
@@ -290,7 +290,7 @@ impl Reporter {
     fn report_no_common_node(&mut self, ips: &[IpAddr], sources: &ReportSources<'_>, now: Instant) {
         let cluster = sources.cluster;
         for ip in ips {
-            let desired = cluster.eligibility.desired().get(ip);
+            let desired = cluster.policy.desired().get(ip);
             if !desired.is_some_and(|desired| desired.no_common_node) {
                 self.no_common_node.remove(ip);
                 continue;
@@ -308,7 +308,7 @@ impl Reporter {
             if !sources.agent.state().peers.members().is_first(&self.node) {
                 continue;
             }
-            for service in cluster.eligibility.services_of(*ip) {
+            for service in cluster.policy.eligibility.services_of(*ip) {
                 let note = events::no_common_node(*ip, service, &services);
                 self.events.send(note);
             }

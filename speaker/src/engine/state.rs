@@ -10,8 +10,8 @@ use ferrolb_runtime::state_page::StateRequest;
 
 use super::Engine;
 use super::report::ReportSources;
-use crate::eligibility::DesiredIp;
 use crate::layer2::liveness::session::Session;
+use crate::layer2::policy::DesiredIp;
 use crate::report::unannounced::ReasonSources;
 
 /// How many IPs are added to the page in one turn: anybody who reaches the port can
@@ -51,7 +51,7 @@ impl Engine {
             metrics: &self.recorder.metrics,
         };
         let reasons = report.reasons(self.reporter.node());
-        let desired = self.cluster.eligibility.desired();
+        let desired = self.cluster.policy.desired();
         let some = page.rest.len().saturating_sub(BATCH);
         let ips = page.rest.split_off(some).into_iter();
         let views = ips.filter_map(|ip| Some(self.ip(ip, desired.get(&ip)?, &reasons)));

@@ -10,7 +10,7 @@ use ferrolb_runtime::kube::objects::{self, EndpointSlice, Node, Pod, Service};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt;
 
-use crate::eligibility::{Endpoint, NodeView, ServiceView, SliceView};
+use ferrolb_eligibility::{Endpoint, NodeView, ServiceView, SliceView};
 
 /// Well-known label: the Service an EndpointSlice belongs to.
 const SERVICE_LABEL: &str = "kubernetes.io/service-name";

@@ -7,7 +7,7 @@ use std::ops::Bound;
 
 use ferrolb_core::key::ObjectKey;
 
-use crate::eligibility::{Endpoint, SliceView};
+use ferrolb_eligibility::{Endpoint, SliceView};
 
 /// The slices.
 #[derive(Debug, Default)]

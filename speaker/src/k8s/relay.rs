@@ -11,7 +11,7 @@ use ferrolb_core::key::ObjectKey;
 
 use super::other_slices::OtherSlices;
 use super::update::Update;
-use crate::eligibility::{NodeView, ServiceView, SliceView};
+use ferrolb_eligibility::{NodeView, ServiceView, SliceView};
 
 /// What the engine knows.
 #[derive(Debug, Default)]

@@ -4,7 +4,7 @@ use ferrolb_core::change::Change;
 use ferrolb_core::key::ObjectKey;
 
 use super::convert::{Accepted, SpeakerPod};
-use crate::eligibility::{NodeView, ServiceView, SliceView};
+use ferrolb_eligibility::{NodeView, ServiceView, SliceView};
 
 /// A change in what the API server holds.
 #[derive(Debug)]

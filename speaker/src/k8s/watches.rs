@@ -21,7 +21,7 @@ use tokio_util::sync::CancellationToken;
 use super::relay::Relay;
 use super::update::Update;
 use super::{access, convert};
-use crate::eligibility::{ServiceView, SliceView};
+use ferrolb_eligibility::{ServiceView, SliceView};
 
 /// Selects the speaker's pods.
 const SPEAKER_PODS: &str = "app.kubernetes.io/name=ferrolb,app.kubernetes.io/component=speaker";

@@ -14,8 +14,8 @@ use ipnet::IpNet;
 use serde::ser::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::eligibility::{DesiredIp, DesiredIps};
 use crate::layer2::election::Epoch;
+use crate::layer2::policy::{DesiredIp, DesiredIps};
 
 /// The shortest time between two versions.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -102,8 +102,8 @@ mod tests {
     use std::time::{Duration, Instant};
 
     use super::{KeptState, PAUSE, Schedule};
-    use crate::eligibility::{DesiredIp, Ineligible, Interfaces, NodeEligibility};
     use crate::host::interfaces::Patterns;
+    use crate::layer2::policy::{DesiredIp, Ineligible, Interfaces, NodeEligibility};
 
     fn ip(number: u32) -> IpAddr {
         Ipv4Addr::from_bits(0x0a4d_0000 + number).into()

@@ -9,9 +9,9 @@ use ferrolb_core::key::NodeName;
 use ferrolb_core::special_use::{SpecialUse, special_use};
 use ipnet::IpNet;
 
-use crate::eligibility::{DesiredIp, Ineligible, NodeEligibility};
 use crate::layer2::election::{Candidates, Preference, RESERVE, Touched};
 use crate::layer2::links::{Lan, LanLink, Reserved, links_for};
+use crate::layer2::policy::{DesiredIp, Ineligible, NodeEligibility};
 
 /// The links on which this node answers for each IP, in order. Most IPs have the same, and share
 /// their memory.

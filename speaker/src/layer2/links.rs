@@ -10,7 +10,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 
-use crate::eligibility::{EligibilityByNode, Ineligible, Interfaces};
+use crate::layer2::policy::{EligibilityByNode, Ineligible, Interfaces};
 use crate::layer2::wire::frame::Sender;
 use ferrolb_core::key::NodeName;
 use ferrolb_core::mac::Mac;
@@ -151,8 +151,8 @@ pub fn link_reason(
 #[cfg(test)]
 mod tests {
     use super::{Lan, LanLink, links_for, reserved};
-    use crate::eligibility::{EligibilityByNode, Interfaces, NodeEligibility};
     use crate::host::interfaces::Patterns;
+    use crate::layer2::policy::{EligibilityByNode, Interfaces, NodeEligibility};
     use ferrolb_core::mac::Mac;
 
     fn link(index: u32, subnet: &str) -> LanLink {

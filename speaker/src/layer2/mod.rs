@@ -13,5 +13,6 @@ pub mod io;
 pub mod links;
 pub mod liveness;
 pub mod peers;
+pub mod policy;
 pub mod prober;
 pub mod wire;

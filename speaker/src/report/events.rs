@@ -5,8 +5,8 @@ use std::net::IpAddr;
 
 use ferrolb_runtime::kube::events::{EventNote, reference};
 
-use crate::eligibility::ServiceView;
 use crate::layer2::election::{Action, Cause};
+use ferrolb_eligibility::ServiceView;
 
 /// The Event about an action, if it deserves one, for one of the Services that
 /// have the IP.
@@ -105,10 +105,10 @@ mod tests {
     use std::net::{IpAddr, Ipv4Addr};
 
     use super::{no_common_node, of_action};
-    use crate::eligibility::ServiceView;
     use crate::layer2::election::{Action, Cause};
     use ferrolb_core::key::ObjectKey;
     use ferrolb_core::mac::Mac;
+    use ferrolb_eligibility::ServiceView;
 
     const IP: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 1));
 

@@ -8,12 +8,12 @@ use std::time::{Duration, Instant};
 use ferrolb_core::ineligible::{Ineligible, Unannounced};
 use ferrolb_core::key::NodeName;
 
-use crate::eligibility::DesiredIp;
 use crate::layer2::candidates::CandidateTable;
 use crate::layer2::election::rank;
 use crate::layer2::gossip_keys;
 use crate::layer2::links::{Lan, LanLink, link_reason};
 use crate::layer2::peers::Peers;
+use crate::layer2::policy::DesiredIp;
 
 /// An IP is reported once it has had no eligible node for this long: a fresh
 /// Service waits for its endpoints, and a restarted speaker for its peers.

@@ -9,12 +9,12 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use ferrolb_core::mac::Mac;
-use ferrolb_speaker::eligibility::{DesiredIp, NodeEligibility};
 use ferrolb_speaker::gossip::{Member, View};
 use ferrolb_speaker::layer2::agent::{Agent, Settings};
 use ferrolb_speaker::layer2::announcer::AnnounceOptions;
 use ferrolb_speaker::layer2::gossip_keys;
 use ferrolb_speaker::layer2::links::LanLink;
+use ferrolb_speaker::layer2::policy::{DesiredIp, NodeEligibility};
 use ferrolb_speaker::layer2::wire::frame::FrameKind;
 use ferrolb_speaker::layer2::wire::sightings::Sighting;
 

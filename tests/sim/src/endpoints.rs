@@ -10,9 +10,8 @@ use ferrolb_core::change::Change;
 use ferrolb_core::config::{Config, Kind, Object};
 use ferrolb_core::key::ObjectKey;
 use ferrolb_core::names::NAMESPACE;
-use ferrolb_speaker::eligibility::{
-    Eligibility, Endpoint, NodeFilter, NodeView, ServiceView, SliceView,
-};
+use ferrolb_eligibility::{Endpoint, NodeFilter, NodeView, ServiceView, SliceView};
+use ferrolb_speaker::layer2::policy::Policy;
 use serde_json::{Value, json};
 
 use crate::fault::Fault;
@@ -48,21 +47,21 @@ fn service(name: &str, ip: IpAddr) -> ServiceView {
 
 /// The policy of three nodes for Services with these names, which share an IP and have no
 /// endpoints.
-fn sharing<const N: usize>(ip: IpAddr, names: [&str; N]) -> Eligibility {
-    let mut policy = Eligibility::new(NodeFilter::default());
+fn sharing<const N: usize>(ip: IpAddr, names: [&str; N]) -> Policy {
+    let mut policy = Policy::new(NodeFilter::default());
     let pool = format!("pools: [{{name: lan, addresses: [{ip}/32]}}]");
     policy.configure(Config::from_yaml(&pool).expect("a valid configuration"));
-    policy.reset_nodes((0..3).map(node).collect());
+    policy.eligibility.reset_nodes((0..3).map(node).collect());
     for name in names {
-        policy.apply_service(service(name, ip));
+        policy.eligibility.apply_service(service(name, ip));
     }
     policy
 }
 
 /// The endpoint of a Service is on this station, or there is none.
-fn place(policy: &mut Eligibility, service: &str, station: Option<usize>) {
+fn place(policy: &mut Policy, service: &str, station: Option<usize>) {
     let endpoint = |station| Endpoint::new(Some(&node_name(station)), false);
-    policy.apply_slice(SliceView {
+    policy.eligibility.apply_slice(SliceView {
         key: key(service),
         service: key(service),
         ipv6: false,
@@ -71,7 +70,7 @@ fn place(policy: &mut Eligibility, service: &str, station: Option<usize>) {
 }
 
 /// The API server shows that to all speakers.
-fn show(world: &mut World, policy: &mut Eligibility) {
+fn show(world: &mut World, policy: &mut Policy) {
     policy.update(world.now);
     world.desired.clone_from(policy.desired());
     let desired = world.shared_desired();
@@ -153,7 +152,7 @@ fn the_first_endpoint_that_is_ready_again_gets_the_ip_at_once_if_the_policy_is_l
         let owner = world.owners(ip)[0];
         let next = (owner + 1) % 3;
         let mut policy = sharing(ip, ["web"]);
-        policy.apply_service(ServiceView {
+        policy.eligibility.apply_service(ServiceView {
             local: true,
             ..service("web", ip)
         });
@@ -177,7 +176,7 @@ fn endpoints_on_windows_nodes_alone_are_reached_through_the_others_unless_the_po
         let mut policy = sharing(ip, ["web"]);
         place(&mut policy, "web", Some(2));
         for (local, expected) in [(false, 1), (true, 0), (false, 1)] {
-            policy.apply_service(ServiceView {
+            policy.eligibility.apply_service(ServiceView {
                 local,
                 ..service("web", ip)
             });
@@ -199,7 +198,7 @@ fn a_node_that_is_back_before_its_network_announces_nothing_until_that_is_ready(
         let mut policy = sharing(ip, ["web"]);
         place(&mut policy, "web", Some(2));
         world.apply(Fault::Off(rebooted));
-        policy.apply_node(NodeView {
+        policy.eligibility.apply_node(NodeView {
             network_unavailable: true,
             ..node(rebooted)
         });
@@ -211,7 +210,7 @@ fn a_node_that_is_back_before_its_network_announces_nothing_until_that_is_ready(
         world.run(Duration::from_secs(40));
         let silent = answers(&mut world, ip) == 0;
         ensure(&world, silent, "it announces before its network is ready")?;
-        policy.apply_node(node(rebooted));
+        policy.eligibility.apply_node(node(rebooted));
         show(&mut world, &mut policy);
         world.run(Duration::from_secs(1));
         let answered = answers(&mut world, ip) == 1;
@@ -235,7 +234,7 @@ fn object(kind: Kind, name: &str, spec: Value) -> ConfigObject {
 }
 
 /// The speakers follow the configuration that the controller accepts.
-fn follow(world: &mut World, policy: &mut Eligibility, sources: &ConfigSources) {
+fn follow(world: &mut World, policy: &mut Policy, sources: &ConfigSources) {
     let accepted = sources.accepted_write().expect("a configuration");
     let config = Config::from_accepted(&accepted.text);
     policy.configure(config.expect("a valid configuration"));

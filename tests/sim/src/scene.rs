@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ferrolb_core::mac::Mac;
-use ferrolb_speaker::eligibility::{DesiredIp, DesiredIps, Ineligible, NodeEligibility};
 use ferrolb_speaker::layer2::links::LanLink;
+use ferrolb_speaker::layer2::policy::{DesiredIp, DesiredIps, Ineligible, NodeEligibility};
 
 use crate::member::node_name;
 

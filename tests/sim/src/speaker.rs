@@ -6,12 +6,12 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Instant;
 
-use ferrolb_speaker::eligibility::DesiredIps;
 use ferrolb_speaker::gossip::View;
 use ferrolb_speaker::layer2::agent::{Agent, Note, Output, Settings};
 use ferrolb_speaker::layer2::announcer::AnnounceOptions;
 use ferrolb_speaker::layer2::election::Action;
 use ferrolb_speaker::layer2::gossip_keys::{self, KeyChange};
+use ferrolb_speaker::layer2::policy::DesiredIps;
 use ferrolb_speaker::layer2::wire::frame::Purpose;
 
 use ferrolb_core::announcement::ForeignHost;

@@ -7,9 +7,9 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use ferrolb_speaker::eligibility::DesiredIps;
 use ferrolb_speaker::layer2::election::{Action, Cause, Election};
 use ferrolb_speaker::layer2::liveness::restart::PortState;
+use ferrolb_speaker::layer2::policy::DesiredIps;
 use ferrolb_speaker::layer2::wire::frame::Frame;
 use rand::{RngExt, SeedableRng};
 use rand_xorshift::XorShiftRng;

@@ -6,8 +6,8 @@ use ferrolb_core::change::Change::{self, Apply, Delete, Reset};
 use ferrolb_core::key::ObjectKey;
 
 use super::Relay;
-use crate::eligibility::{Endpoint, NodeView, ServiceView, SliceView};
 use crate::k8s::Update;
+use ferrolb_eligibility::{Endpoint, NodeView, ServiceView, SliceView};
 
 pub(in crate::k8s) fn key(name: &str) -> ObjectKey {
     ObjectKey::new("default", name)

@@ -6,11 +6,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::{Agent, Leaving, Note, Output, Settings};
-use crate::eligibility::{DesiredIp, NodeEligibility};
 use crate::gossip::{Member, View};
 use crate::layer2::announcer::AnnounceOptions;
 use crate::layer2::gossip_keys;
 use crate::layer2::links::LanLink;
+use crate::layer2::policy::{DesiredIp, NodeEligibility};
 use crate::layer2::wire::frame::{FrameKind, Purpose};
 use crate::layer2::wire::hello::{HelloAnswer, HelloForm};
 use crate::layer2::wire::sightings::Sighting;

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use ferrolb_core::mac::Mac;
 
 use super::{AnsweredOn, CandidateTable, LiveLan};
-use crate::eligibility::{DesiredIp, NodeEligibility};
 use crate::layer2::links::LanLink;
+use crate::layer2::policy::{DesiredIp, NodeEligibility};
 
 #[test]
 fn an_address_that_the_standards_reserve_has_no_candidate_and_its_role_is_named() {

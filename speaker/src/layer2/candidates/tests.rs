@@ -4,10 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
 
 use super::{AnsweredOn, CandidateTable, LiveLan, candidates};
-use crate::eligibility::{DesiredIp, EligibilityByNode, Ineligible, Interfaces, NodeEligibility};
 use crate::host::interfaces::Patterns;
 use crate::layer2::election::{RESERVE, Touched};
 use crate::layer2::links::LanLink;
+use crate::layer2::policy::{
+    DesiredIp, EligibilityByNode, Ineligible, Interfaces, NodeEligibility,
+};
 use ferrolb_core::mac::Mac;
 
 const IP: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 100));

@@ -16,8 +16,8 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 use sha2::{Digest, Sha256};
 
-use crate::eligibility::Eligibility;
 use crate::layer2::election::Epoch;
+use crate::layer2::policy::Policy;
 use ferrolb_core::announcement::{ForeignHost, networks_name};
 use ferrolb_core::ineligible::Unannounced;
 use ferrolb_core::key::ObjectKey;
@@ -100,14 +100,14 @@ impl Reported {
         &mut self,
         node: &str,
         ips: &[IpAddr],
-        eligibility: &Eligibility,
+        policy: &Policy,
         status: impl Fn(IpAddr) -> Option<IpStatus>,
     ) -> L2StatusChanges {
         let mut changes = L2StatusChanges::default();
         let mut services = BTreeSet::new();
         for &ip in ips {
             let is_reported = status(ip).is_some();
-            let now = eligibility.services_of(ip).filter(|_| is_reported);
+            let now = policy.eligibility.services_of(ip).filter(|_| is_reported);
             let now: Box<[ObjectKey]> = now.map(|service| service.key.clone()).collect();
             services.extend(now.iter().cloned());
             let before = match now.is_empty() {
@@ -117,7 +117,7 @@ impl Reported {
             services.extend(before.into_iter().flatten());
         }
         for service in services {
-            let ips = eligibility.service(&service).into_iter();
+            let ips = policy.eligibility.service(&service).into_iter();
             let ips = ips.flat_map(|service| &service.ips);
             let content = l2_status(&service, ips.filter_map(|ip| Some((*ip, status(*ip)?))));
             changes.own.insert(name(&service, node), content);

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
 use super::{IpStatus, L2StatusChanges, Reported, label, name};
-use crate::eligibility::{Eligibility, ServiceView};
+use crate::layer2::policy::Policy;
 use ferrolb_core::ineligible::Unannounced;
 use ferrolb_core::key::ObjectKey;
 use ferrolb_core::mac::Mac;
+use ferrolb_eligibility::ServiceView;
 
 const MAC: Mac = Mac([2, 0, 0, 0, 0, 9]);
 
@@ -20,10 +21,10 @@ fn key(name: &str) -> ObjectKey {
 }
 
 /// `web` holds .2 and .1, `dns` shares .2, `mail` holds .3.
-fn cluster() -> Eligibility {
-    let mut cluster = Eligibility::default();
+fn cluster() -> Policy {
+    let mut cluster = Policy::default();
     for (name, ips) in [("web", &[2, 1][..]), ("dns", &[2]), ("mail", &[3])] {
-        cluster.apply_service(ServiceView {
+        cluster.eligibility.apply_service(ServiceView {
             key: key(name),
             uid: String::new(),
             labels: BTreeMap::new(),

@@ -9,13 +9,13 @@ use ferrolb_core::ineligible::{Ineligible, Unannounced, UnannouncedReason};
 use ferrolb_core::mac::Mac;
 
 use super::{ReasonSources, Reporters, UnannouncedIps};
-use crate::eligibility::{DesiredIp, DesiredIps, Interfaces, NodeEligibility};
 use crate::gossip::{Member, View};
 use crate::host::interfaces::Patterns;
 use crate::layer2::candidates::{AnsweredOn, CandidateTable, LiveLan};
 use crate::layer2::gossip_keys;
 use crate::layer2::links::LanLink;
 use crate::layer2::peers::Peers;
+use crate::layer2::policy::{DesiredIp, DesiredIps, Interfaces, NodeEligibility};
 
 const IP: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 100));
 

@@ -1,8 +1,8 @@
 //! Claims about Services that get another IP, and about links without an address.
 
 use super::*;
-use crate::eligibility::Interfaces;
 use crate::host::interfaces::Patterns;
+use crate::layer2::policy::Interfaces;
 
 /// The IPs that are announced, each with the link.
 fn announced(outputs: &[Output]) -> BTreeSet<(u32, IpAddr)> {

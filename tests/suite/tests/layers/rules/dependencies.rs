@@ -9,9 +9,10 @@ use crate::workspace::Workspace;
 
 /// Which of our crates each crate may depend on; those that are not listed are tests
 /// and tools, which may depend on all.
-const MAY_DEPEND: [(&str, &[&str]); 8] = [
+const MAY_DEPEND: [(&str, &[&str]); 9] = [
     ("ferrolb-core", &[]),
     ("ferrolb-api", &["ferrolb-core"]),
+    ("ferrolb-eligibility", &["ferrolb-core"]),
     ("ferrolb-runtime", &["ferrolb-core"]),
     (
         "ferrolb-controller",
@@ -19,7 +20,12 @@ const MAY_DEPEND: [(&str, &[&str]); 8] = [
     ),
     (
         "ferrolb-speaker",
-        &["ferrolb-api", "ferrolb-core", "ferrolb-runtime"],
+        &[
+            "ferrolb-api",
+            "ferrolb-core",
+            "ferrolb-eligibility",
+            "ferrolb-runtime",
+        ],
     ),
     ("ferrolb-echo", &[]),
     ("ferrolb-image", &[]),

@@ -64,13 +64,15 @@ const READS_CLOCK: &str = "elapsed";
 
 /// Modules that are pure by design. They must say so, so that nobody takes the word
 /// out of a head to get past the rule.
-const MUST_BE_PURE: [&str; 9] = [
+const MUST_BE_PURE: [&str; 11] = [
     "shared/core/src/lib.rs",
     "controller/src/allocator/mod.rs",
     "controller/src/decide/mod.rs",
     "controller/src/lease.rs",
     "controller/src/reconcile/mod.rs",
-    "speaker/src/eligibility/mod.rs",
+    "shared/eligibility/src/lib.rs",
+    "speaker/src/layer2/liveness/mod.rs",
+    "speaker/src/layer2/policy/mod.rs",
     "speaker/src/layer2/agent/mod.rs",
     "speaker/src/layer2/election/mod.rs",
     "speaker/src/layer2/wire/mod.rs",

@@ -1,23 +1,23 @@
 //! Claims about Services that share an IP: it lives as long as any of them has an endpoint.
 
 use super::{
-    Eligibility, IP, Ineligible, SliceView, candidates, desired, drained, draining, key, node,
-    service, slice, three_nodes, three_nodes_with,
+    IP, Ineligible, Policy, SliceView, candidates, desired, drained, draining, key, node, service,
+    slice, three_nodes, three_nodes_with,
 };
 
 /// A Service by name, whether its policy is `Local`, and the nodes of its endpoints; `None`
 /// without any EndpointSlice.
 type Shared<'a> = (&'a str, bool, Option<&'a [&'a str]>);
 
-fn sharing(services: &[Shared<'_>]) -> Eligibility {
-    let mut eligibility = three_nodes();
+fn sharing(services: &[Shared<'_>]) -> Policy {
+    let mut policy = three_nodes();
     for (name, local, endpoints) in services {
-        eligibility.apply_service(service(name, *local));
+        policy.eligibility.apply_service(service(name, *local));
         if let Some(nodes) = endpoints {
-            eligibility.apply_slice(slice(name, nodes));
+            policy.eligibility.apply_slice(slice(name, nodes));
         }
     }
-    eligibility
+    policy
 }
 
 const ALL: &[&str] = &["a", "b", "c"];
@@ -93,46 +93,46 @@ fn what_one_service_lacks_takes_the_ip_from_no_other() {
 
 #[test]
 fn the_ip_follows_endpoints_that_come_and_go() {
-    let mut eligibility = sharing(&[("web", true, Some(&["a"])), ("dns", true, Some(&["a"]))]);
-    assert_eq!(candidates(&mut eligibility), ["a"]);
-    eligibility.apply_slice(slice("dns", &[]));
-    assert_eq!(candidates(&mut eligibility), ["a"]);
-    eligibility.delete_slice(&key("web-slice"));
-    assert!(candidates(&mut eligibility).is_empty());
-    eligibility.apply_slice(slice("dns", &["c"]));
-    assert_eq!(candidates(&mut eligibility), ["c"]);
-    eligibility.delete_service(&key("web"));
-    assert_eq!(candidates(&mut eligibility), ["c"]);
+    let mut policy = sharing(&[("web", true, Some(&["a"])), ("dns", true, Some(&["a"]))]);
+    assert_eq!(candidates(&mut policy), ["a"]);
+    policy.eligibility.apply_slice(slice("dns", &[]));
+    assert_eq!(candidates(&mut policy), ["a"]);
+    policy.eligibility.delete_slice(&key("web-slice"));
+    assert!(candidates(&mut policy).is_empty());
+    policy.eligibility.apply_slice(slice("dns", &["c"]));
+    assert_eq!(candidates(&mut policy), ["c"]);
+    policy.eligibility.delete_service(&key("web"));
+    assert_eq!(candidates(&mut policy), ["c"]);
 }
 
 #[test]
 fn endpoints_of_the_other_family_are_none() {
-    let mut eligibility = sharing(&[("web", false, Some(&["a"])), ("dns", true, None)]);
-    eligibility.apply_slice(SliceView {
+    let mut policy = sharing(&[("web", false, Some(&["a"])), ("dns", true, None)]);
+    policy.eligibility.apply_slice(SliceView {
         ipv6: true,
         ..slice("dns", &["b"])
     });
-    assert_eq!(candidates(&mut eligibility), ["a", "b", "c"]);
+    assert_eq!(candidates(&mut policy), ["a", "b", "c"]);
 }
 
 #[test]
 fn an_excluded_node_announces_for_none_of_them() {
-    let mut eligibility = sharing(&[("web", true, Some(&["a"])), ("dns", true, Some(&["b"]))]);
+    let mut policy = sharing(&[("web", true, Some(&["a"])), ("dns", true, Some(&["b"]))]);
     let mut unavailable = node("a");
     unavailable.network_unavailable = true;
-    eligibility.apply_node(unavailable);
-    assert_eq!(candidates(&mut eligibility), ["b"]);
-    let reason = &desired(&mut eligibility)[&IP].nodes["a"].ineligible;
+    policy.eligibility.apply_node(unavailable);
+    assert_eq!(candidates(&mut policy), ["b"]);
+    let reason = &desired(&mut policy)[&IP].nodes["a"].ineligible;
     assert_eq!(*reason, Some(Ineligible::NetworkUnavailable));
 }
 
 #[test]
 fn a_drained_node_goes_on_while_it_serves_one_of_them() {
-    let mut eligibility = three_nodes_with(draining(), "");
-    eligibility.reset_nodes(vec![drained("a")]);
-    eligibility.apply_service(service("dns", true));
-    eligibility.apply_service(service("web", true));
-    eligibility.apply_slice(slice("web", &["a"]));
-    let reason = &desired(&mut eligibility)[&IP].nodes["a"].ineligible;
+    let mut policy = three_nodes_with(draining(), "");
+    policy.eligibility.reset_nodes(vec![drained("a")]);
+    policy.eligibility.apply_service(service("dns", true));
+    policy.eligibility.apply_service(service("web", true));
+    policy.eligibility.apply_slice(slice("web", &["a"]));
+    let reason = &desired(&mut policy)[&IP].nodes["a"].ineligible;
     assert!(matches!(reason, Some(Ineligible::Draining { .. })));
 }

@@ -9,8 +9,8 @@ use std::net::IpAddr;
 use ferrolb_core::config::{Config, L2Advertisement};
 use ferrolb_core::key::NodeName;
 use ferrolb_core::selector::{LabelSelector, Labels, any_matches};
+use ferrolb_eligibility::NodeView;
 
-use super::NodeView;
 use super::node::{EligibilityByNode, Interfaces, NodeEligibility};
 use crate::host::interfaces::Patterns;
 

@@ -5,11 +5,10 @@ use std::net::IpAddr;
 use std::time::Instant;
 
 use ferrolb_core::config::Config;
+use ferrolb_core::key::ObjectKey;
+use ferrolb_eligibility::{Endpoint, NodeFilter, NodeView, ServiceView, SliceView};
 
-use super::{
-    DesiredIps, Eligibility, Endpoint, Ineligible, NodeFilter, NodeView, ObjectKey, ServiceView,
-    SliceView,
-};
+use super::{DesiredIps, Ineligible, Policy};
 
 mod advertisements;
 mod newcomers;
@@ -71,64 +70,66 @@ fn drained(name: &str) -> NodeView {
 
 /// Three nodes and a pool that covers the IP; `advertisements` is YAML, the list of
 /// advertisements, or empty.
-fn three_nodes_with(filter: NodeFilter, advertisements: &str) -> Eligibility {
-    let mut eligibility = Eligibility::new(filter);
+fn three_nodes_with(filter: NodeFilter, advertisements: &str) -> Policy {
+    let mut policy = Policy::new(filter);
     let pools = "pools: [{name: lan, addresses: [192.0.2.0/28, 2001:db8::/120]}]";
     let config = Config::from_yaml(&format!("{pools}\n{advertisements}")).unwrap();
-    eligibility.configure(config);
-    eligibility.reset_nodes(vec![node("a"), node("b"), node("c")]);
-    eligibility
+    policy.configure(config);
+    policy
+        .eligibility
+        .reset_nodes(vec![node("a"), node("b"), node("c")]);
+    policy
 }
 
-fn three_nodes() -> Eligibility {
+fn three_nodes() -> Policy {
     three_nodes_with(NodeFilter::default(), "")
 }
 
 /// The desired IPs, brought up to date.
-fn desired(eligibility: &mut Eligibility) -> &DesiredIps {
-    eligibility.update(Instant::now());
-    eligibility.desired()
+fn desired(policy: &mut Policy) -> &DesiredIps {
+    policy.update(Instant::now());
+    policy.desired()
 }
 
-fn candidates(eligibility: &mut Eligibility) -> Vec<String> {
-    let nodes = desired(eligibility)[&IP].nodes.iter();
+fn candidates(policy: &mut Policy) -> Vec<String> {
+    let nodes = desired(policy)[&IP].nodes.iter();
     let eligible = nodes.filter(|(_, it)| it.ineligible.is_none());
     eligible.map(|(node, _)| node.clone()).collect()
 }
 
 #[test]
 fn with_policy_cluster_any_node_may_announce_if_one_endpoint_serves() {
-    let mut eligibility = three_nodes();
-    eligibility.apply_service(service("web", false));
-    eligibility.apply_slice(slice("web", &["b"]));
-    assert_eq!(candidates(&mut eligibility), ["a", "b", "c"]);
+    let mut policy = three_nodes();
+    policy.eligibility.apply_service(service("web", false));
+    policy.eligibility.apply_slice(slice("web", &["b"]));
+    assert_eq!(candidates(&mut policy), ["a", "b", "c"]);
 }
 
 #[test]
 fn without_a_serving_endpoint_no_node_may_announce() {
-    let mut eligibility = three_nodes();
-    eligibility.apply_service(service("web", false));
-    eligibility.apply_slice(slice("web", &[]));
-    assert!(candidates(&mut eligibility).is_empty());
+    let mut policy = three_nodes();
+    policy.eligibility.apply_service(service("web", false));
+    policy.eligibility.apply_slice(slice("web", &[]));
+    assert!(candidates(&mut policy).is_empty());
 }
 
 #[test]
 fn with_policy_local_only_nodes_with_an_endpoint_may_announce() {
-    let mut eligibility = three_nodes();
-    eligibility.apply_service(service("web", true));
-    eligibility.apply_slice(slice("web", &["a", "c"]));
-    assert_eq!(candidates(&mut eligibility), ["a", "c"]);
+    let mut policy = three_nodes();
+    policy.eligibility.apply_service(service("web", true));
+    policy.eligibility.apply_slice(slice("web", &["a", "c"]));
+    assert_eq!(candidates(&mut policy), ["a", "c"]);
 }
 
 #[test]
 fn endpoints_of_the_other_family_do_not_count() {
-    let mut eligibility = three_nodes();
-    eligibility.apply_service(service("web", false));
-    eligibility.apply_slice(SliceView {
+    let mut policy = three_nodes();
+    policy.eligibility.apply_service(service("web", false));
+    policy.eligibility.apply_slice(SliceView {
         ipv6: true,
         ..slice("web", &["a"])
     });
-    assert!(candidates(&mut eligibility).is_empty());
+    assert!(candidates(&mut policy).is_empty());
 }
 
 #[test]
@@ -151,13 +152,13 @@ fn each_reason_of_a_node_is_named() {
         ..draining()
     };
     for ignore in [false, true] {
-        let mut eligibility = three_nodes_with(filter(ignore), "");
-        eligibility.apply_service(service("web", false));
-        eligibility.apply_slice(slice("web", &["a"]));
+        let mut policy = three_nodes_with(filter(ignore), "");
+        policy.eligibility.apply_service(service("web", false));
+        policy.eligibility.apply_slice(slice("web", &["a"]));
         for view in [&excluded, &unavailable, &drained] {
-            eligibility.apply_node(view.clone());
+            policy.eligibility.apply_node(view.clone());
         }
-        let nodes = &desired(&mut eligibility)[&IP].nodes;
+        let nodes = &desired(&mut policy)[&IP].nodes;
         assert_eq!(
             nodes["a"].ineligible,
             (!ignore).then_some(Ineligible::Excluded)
@@ -174,11 +175,13 @@ fn each_reason_of_a_node_is_named() {
 
 #[test]
 fn a_drained_node_without_an_endpoint_is_one_without_an_endpoint() {
-    let mut eligibility = three_nodes_with(draining(), "");
-    eligibility.reset_nodes(vec![drained("a"), drained("b")]);
-    eligibility.apply_service(service("web", true));
-    eligibility.apply_slice(slice("web", &["b"]));
-    let nodes = &desired(&mut eligibility)[&IP].nodes;
+    let mut policy = three_nodes_with(draining(), "");
+    policy
+        .eligibility
+        .reset_nodes(vec![drained("a"), drained("b")]);
+    policy.eligibility.apply_service(service("web", true));
+    policy.eligibility.apply_slice(slice("web", &["b"]));
+    let nodes = &desired(&mut policy)[&IP].nodes;
     assert_eq!(nodes["a"].ineligible, Some(Ineligible::NoEndpoint));
     let taint = "going".to_owned();
     assert_eq!(nodes["b"].ineligible, Some(Ineligible::Draining { taint }));
@@ -186,31 +189,31 @@ fn a_drained_node_without_an_endpoint_is_one_without_an_endpoint() {
 
 #[test]
 fn a_node_whose_object_is_deleted_may_not_announce() {
-    let mut eligibility = three_nodes();
-    eligibility.apply_service(service("web", false));
-    eligibility.apply_slice(slice("web", &["a"]));
-    assert_eq!(candidates(&mut eligibility), ["a", "b", "c"]);
-    eligibility.delete_node("b");
-    assert_eq!(candidates(&mut eligibility), ["a", "c"]);
+    let mut policy = three_nodes();
+    policy.eligibility.apply_service(service("web", false));
+    policy.eligibility.apply_slice(slice("web", &["a"]));
+    assert_eq!(candidates(&mut policy), ["a", "b", "c"]);
+    policy.eligibility.delete_node("b");
+    assert_eq!(candidates(&mut policy), ["a", "c"]);
 }
 
 #[test]
 fn a_deleted_service_is_no_longer_announced() {
-    let mut eligibility = three_nodes();
-    eligibility.apply_service(service("web", false));
-    eligibility.delete_service(&key("web"));
-    assert!(desired(&mut eligibility).is_empty());
+    let mut policy = three_nodes();
+    policy.eligibility.apply_service(service("web", false));
+    policy.eligibility.delete_service(&key("web"));
+    assert!(desired(&mut policy).is_empty());
 }
 
 #[test]
 fn a_changed_ip_replaces_the_old_one() {
-    let mut eligibility = three_nodes();
-    eligibility.apply_service(service("web", false));
+    let mut policy = three_nodes();
+    policy.eligibility.apply_service(service("web", false));
     let other: IpAddr = "192.0.2.2".parse().unwrap();
-    eligibility.apply_service(ServiceView {
+    policy.eligibility.apply_service(ServiceView {
         ips: vec![other],
         ..service("web", false)
     });
-    let desired: BTreeSet<IpAddr> = desired(&mut eligibility).keys().copied().collect();
+    let desired: BTreeSet<IpAddr> = desired(&mut policy).keys().copied().collect();
     assert_eq!(desired, BTreeSet::from([other]));
 }

@@ -1,0 +1,102 @@
+//! The verdict about each node for one IP of one Service. Pure.
+
+use std::collections::BTreeMap;
+
+use ferrolb_core::ineligible::Ineligible;
+use ferrolb_core::key::NodeName;
+
+use super::{Endpoint, NodeFilter, NodeView};
+
+/// Whether one node may serve the IP.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Verdict {
+    /// Why the node may not serve the IP; none if it may.
+    pub ineligible: Option<Ineligible>,
+    /// The policy is `Local`, and all endpoints on the node are terminating.
+    pub is_terminating: bool,
+}
+
+/// Judges nodes for one IP of one Service.
+#[derive(Debug)]
+pub struct Verdicts<'a> {
+    nodes: &'a BTreeMap<NodeName, NodeView>,
+    filter: &'a NodeFilter,
+    policy: Policy,
+}
+
+/// The endpoints, as far as `externalTrafficPolicy` makes them matter.
+#[derive(Debug)]
+enum Policy {
+    /// The best endpoint anywhere.
+    Cluster(Served),
+    /// The best endpoint on each Node, by the Node's hash.
+    Local(BTreeMap<Endpoint, Served>),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Served {
+    No,
+    Terminating,
+    Yes,
+}
+
+impl<'a> Verdicts<'a> {
+    pub(super) fn new<'e>(
+        nodes: &'a BTreeMap<NodeName, NodeView>,
+        filter: &'a NodeFilter,
+        is_local: bool,
+        mut endpoints: impl Iterator<Item = &'e Endpoint>,
+    ) -> Self {
+        let policy = match is_local {
+            true => Policy::Local(by_node(nodes, endpoints)),
+            false => Policy::Cluster(endpoints.next().map_or(Served::No, |_| Served::Yes)),
+        };
+        Self {
+            nodes,
+            filter,
+            policy,
+        }
+    }
+
+    /// The verdict about the node with this name.
+    #[must_use]
+    pub fn of(&self, name: &str) -> Verdict {
+        let served = match &self.policy {
+            Policy::Cluster(served) => Some(served),
+            Policy::Local(by_node) => by_node.get(&Endpoint::new(Some(name), false)),
+        };
+        let served = served.copied().unwrap_or(Served::No);
+        let node = self.nodes.get(name);
+        let ineligible = match node.map_or(Some(Ineligible::NoNode), |it| self.filter.check(it)) {
+            // A node that is about to go can bridge the time only if it has an endpoint to use.
+            None | Some(Ineligible::Draining { .. } | Ineligible::ShuttingDown)
+                if served == Served::No =>
+            {
+                Some(Ineligible::NoEndpoint)
+            }
+            of_node => of_node,
+        };
+        Verdict {
+            ineligible,
+            is_terminating: served == Served::Terminating,
+        }
+    }
+}
+
+/// A tenant can write a million endpoints on nodes that do not exist, so only Nodes get an entry.
+fn by_node<'e>(
+    nodes: &BTreeMap<NodeName, NodeView>,
+    endpoints: impl Iterator<Item = &'e Endpoint>,
+) -> BTreeMap<Endpoint, Served> {
+    let hashes = nodes.keys().map(|name| Endpoint::new(Some(name), false));
+    let mut by_node: BTreeMap<Endpoint, Served> = hashes.map(|it| (it, Served::No)).collect();
+    for endpoint in endpoints {
+        if let Some(best) = by_node.get_mut(&endpoint.ready()) {
+            *best = (*best).max(match endpoint.is_terminating() {
+                true => Served::Terminating,
+                false => Served::Yes,
+            });
+        }
+    }
+    by_node
+}

@@ -1,0 +1,146 @@
+//! Which IPs to announce on layer 2, and which nodes may own each by policy. Pure.
+//!
+//! `ferrolb_eligibility` judges each node for each Service. This module adds the L2 advertisements,
+//! and the rule that all Services on one IP need one common owner. Links and liveness come later, in
+//! `candidates` and `election`.
+
+mod advertisements;
+mod newcomers;
+mod node;
+
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use ferrolb_core::config::Config;
+use ferrolb_core::range::IpRange;
+use ferrolb_eligibility::{Eligibility, NodeFilter, ServiceView};
+use ipnet::IpNet;
+
+use advertisements::Advertisements;
+pub use ferrolb_core::ineligible::Ineligible;
+use newcomers::Newcomers;
+pub use node::{DesiredIp, DesiredIps, EligibilityByNode, Interfaces, NodeEligibility};
+
+/// The layer 2 policy, according to what the API server last reported.
+#[derive(Debug, Default)]
+pub struct Policy {
+    /// The Services, EndpointSlices and Nodes.
+    pub eligibility: Eligibility,
+    /// Nothing is announced before the first configuration.
+    config: Option<Config>,
+    /// None from a change of the configuration until the next update.
+    advertisements: Option<Advertisements>,
+    desired: DesiredIps,
+    /// The value that was computed last.
+    last: Arc<DesiredIp>,
+    newcomers: Newcomers,
+    kube_proxy_lag: Duration,
+}
+
+impl Policy {
+    /// No Services yet; this filter excludes Nodes.
+    #[must_use]
+    pub fn new(node_filter: NodeFilter) -> Self {
+        Self {
+            kube_proxy_lag: node_filter.kube_proxy_lag,
+            eligibility: Eligibility::new(node_filter),
+            ..Self::default()
+        }
+    }
+
+    /// This configuration is active; true if it differs from the last one.
+    pub fn configure(&mut self, config: Config) -> bool {
+        let config = Some(config);
+        let changed = self.config != config;
+        if changed {
+            self.config = config;
+            self.advertisements = None;
+        }
+        changed
+    }
+
+    /// Whether a configuration is active.
+    #[must_use]
+    pub fn is_configured(&self) -> bool {
+        self.config.is_some()
+    }
+
+    /// The networks of all pools.
+    #[must_use]
+    pub fn networks(&self) -> Vec<IpNet> {
+        let pools = self.config.iter().flat_map(|config| &config.pools);
+        let ranges = pools.flat_map(|pool| &pool.ranges);
+        ranges.flat_map(IpRange::networks).collect()
+    }
+
+    /// Brings the desired IPs up to date, and returns those that have changed.
+    pub fn update(&mut self, now: Instant) -> Vec<(IpAddr, Option<Arc<DesiredIp>>)> {
+        let stale = self.eligibility.take_stale();
+        let mut ips = stale.ips;
+        ips.extend(self.newcomers.take_due(now));
+        if let Some(config) = &self.config
+            && (stale.everything || self.advertisements.is_none())
+        {
+            self.advertisements = Some(Advertisements::new(config, self.eligibility.nodes()));
+            ips.extend(self.eligibility.ips());
+            ips.extend(self.desired.keys());
+        }
+        let changes = ips.into_iter().filter_map(|ip| self.update_ip(ip, now));
+        changes.collect()
+    }
+
+    /// Every IP to announce, with the nodes that the advertisements select, as of the last
+    /// [`update`](Self::update). An IP that no pool contains is missing: another provider
+    /// assigned it.
+    #[must_use]
+    pub fn desired(&self) -> &DesiredIps {
+        &self.desired
+    }
+
+    fn update_ip(&mut self, ip: IpAddr, now: Instant) -> Option<(IpAddr, Option<Arc<DesiredIp>>)> {
+        let mut after = self.desired_ip(ip);
+        let before = self.desired.get(&ip).map(Arc::as_ref);
+        let lag = self.kube_proxy_lag;
+        self.newcomers.hold(ip, before, after.as_mut(), lag, now);
+        if after.as_ref() == before {
+            return None;
+        }
+        let Some(after) = after else {
+            self.desired.remove(&ip);
+            return Some((ip, None));
+        };
+        // Most IPs are like the one before, and share its memory.
+        if *self.last != after {
+            self.last = Arc::new(after);
+        }
+        self.desired.insert(ip, Arc::clone(&self.last));
+        Some((ip, Some(Arc::clone(&self.last))))
+    }
+
+    fn desired_ip(&self, ip: IpAddr) -> Option<DesiredIp> {
+        let services = self.eligibility.services_of(ip);
+        let of_services: Vec<EligibilityByNode> = services
+            .filter_map(|service| self.nodes_for(service, ip))
+            .collect();
+        (!of_services.is_empty()).then(|| DesiredIp::shared(of_services))
+    }
+
+    /// The nodes that the advertisements select for one Service, each with the
+    /// reason of its Node or endpoints that makes it ineligible.
+    fn nodes_for(&self, service: &ServiceView, ip: IpAddr) -> Option<EligibilityByNode> {
+        let mut nodes = self
+            .advertisements
+            .as_ref()?
+            .nodes_for(ip, &service.labels)?;
+        let verdicts = self.eligibility.verdicts(service, ip);
+        for (name, node) in &mut nodes {
+            let verdict = verdicts.of(name);
+            (node.ineligible, node.reserve) = (verdict.ineligible, verdict.is_terminating);
+        }
+        Some(nodes)
+    }
+}
+
+#[cfg(test)]
+mod tests;
