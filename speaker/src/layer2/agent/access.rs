@@ -1,10 +1,12 @@
-//! Whether the API server answers this node. A speaker that it no longer answers knows old
-//! Services and endpoints, and so does kube-proxy on its node: it yields its IPs. But only
-//! while another member is better off, and has been for a while: if the API server is down for
-//! all, nothing moves, neither when the nodes notice that nor when they notice its return.
+//! Decides what to do when we cannot reach the API server.
 //!
-//! Such a speaker does not learn new gossip keys either. Once the others use these alone, gossip
-//! and hellos show it nobody, although all are there. What it cannot open shows that they live.
+//! Without the API server, our Services and endpoints go stale, and so do kube-proxy's rules on
+//! this node. We then yield our IPs, but only after a peer has had access for a while. If the API
+//! server is down for all nodes, no IP moves, neither at the beginning of the outage nor at its
+//! end.
+//!
+//! We also miss new gossip keys. Once the peers use only a new key, gossip and hellos show no peer
+//! at all. Datagrams that we cannot open then prove that the peers are alive.
 
 use std::time::{Duration, Instant};
 
@@ -12,39 +14,39 @@ use super::output::Outputs;
 use crate::layer2::election::Members;
 use crate::layer2::gossip_keys;
 
-/// For how long another member must have been better off without a break before this node
-/// yields. Some nodes notice a loss 95 seconds later than others, because an idle watch is
-/// answered once a minute, and a return 40 seconds later.
+/// How long a peer must have had access, without a break, before we yield. Nodes notice an outage
+/// up to 95 seconds apart, because an idle watch is answered once a minute, and a recovery up to 40
+/// seconds apart.
 const YIELDS_AFTER: Duration = Duration::from_secs(100);
 
-/// For how long speakers with newer keys count as alive. When the API server is back, this node
-/// reads these keys within that time, also if its first request hangs.
+/// How long a datagram with a newer key proves that peers are alive. Once the API server is back,
+/// we read the new key within this time, even if our first request hangs.
 const LIVE_FOR: Duration = Duration::from_secs(60);
 
-/// Requests that fail for a shorter time are no outage: one of several instances was restarted, or
-/// is down for long, and the next attempt reaches another one.
+/// A shorter run of failed requests is no outage: one of several API servers is down, and our next
+/// attempt reaches another.
 const OUTAGE: Duration = Duration::from_secs(5);
 
-/// The access of this node.
+/// Our access to the API server.
 #[derive(Debug, Default)]
 pub(super) struct Access {
-    /// Since the API server is lost: when no other member was better off for the last time.
-    even_at: Option<Instant>,
+    /// While we cannot reach the API server: the last time when no peer could either.
+    no_peer_had_api_at: Option<Instant>,
     outdated: bool,
-    /// When a speaker with a newer key was last heard while the API server was lost.
+    /// When we last heard a speaker with a newer key while we had no access.
     newer_key_at: Option<Instant>,
     left_behind: bool,
     /// Since when requests to the API server fail.
     failing_since: Option<Instant>,
-    /// When its last outage ended.
+    /// When the last outage ended.
     back_at: Option<Instant>,
 }
 
 impl Access {
-    /// The API server answers, or does not.
+    /// Records whether the API server answers, and publishes a change.
     pub(super) fn set(&mut self, answers: bool, now: Instant, outputs: &mut Outputs) {
-        if answers == self.even_at.is_some() {
-            self.even_at = (!answers).then_some(now);
+        if answers == self.no_peer_had_api_at.is_some() {
+            self.no_peer_had_api_at = (!answers).then_some(now);
             self.back_at = Some(now);
             outputs.publish(vec![gossip_keys::api_lost(!answers)]);
         }
@@ -57,39 +59,42 @@ impl Access {
         }
     }
 
-    /// Since when the API server has answered without an outage: `now`, if it does not answer; none
-    /// if there was no outage.
+    /// When the last outage ended: `now` during an outage, and none if there was no outage.
     pub(super) fn answers_since(&self, now: Instant) -> Option<Instant> {
-        let is_down = self.failing_since.is_some() || self.even_at.is_some();
+        let is_down = self.failing_since.is_some() || self.no_peer_had_api_at.is_some();
         if is_down { Some(now) } else { self.back_at }
     }
 
     pub(super) fn newer_key_heard(&mut self, now: Instant) {
-        if self.even_at.is_some() {
+        if self.no_peer_had_api_at.is_some() {
             self.newer_key_at = Some(now);
         }
     }
 
-    /// Whether this node must not own anything: others do, and it cannot understand them.
+    /// Whether we must not own any IP, because our peers use a gossip key that we lack.
     pub(super) fn is_left_behind(&self) -> bool {
         self.left_behind
     }
 
-    /// Whether this node yields.
+    /// Whether we yield our IPs because our view of the cluster is stale.
     pub(super) fn is_outdated(&self) -> bool {
         self.outdated
     }
 
-    /// Decides whether to yield; true if that has changed.
+    /// Decides whether to yield, and returns true if the decision has changed.
     pub(super) fn poll(&mut self, members: &Members, now: Instant, outputs: &mut Outputs) -> bool {
         let is_heard = self.newer_key_at.is_some_and(|at| now < at + LIVE_FOR);
-        // Only if others were better off before: of nodes with different keys one has to go on.
+        // Only a node that already yields is left behind. Of two nodes with different keys, one has
+        // to keep its IPs.
         let left_behind = is_heard && (self.outdated || self.left_behind);
         let mut others = members.running();
-        if self.even_at.is_some() && !others.any(|(_, it)| !it.api_lost && !it.starting) {
-            self.even_at = Some(now);
+        if self.no_peer_had_api_at.is_some() && !others.any(|(_, it)| !it.api_lost && !it.starting)
+        {
+            self.no_peer_had_api_at = Some(now);
         }
-        let outdated = self.even_at.is_some_and(|at| now >= at + YIELDS_AFTER);
+        let outdated = self
+            .no_peer_had_api_at
+            .is_some_and(|at| now >= at + YIELDS_AFTER);
         let changed = (outdated, left_behind) != (self.outdated, self.left_behind);
         if outdated != self.outdated {
             outputs.publish(vec![gossip_keys::outdated(outdated)]);
@@ -107,7 +112,7 @@ mod tests {
     use crate::layer2::agent::output::Outputs;
     use crate::layer2::election::{MemberState, Members};
 
-    /// Node `b` alone, whether it has lost the API server, too.
+    /// The only peer `b`, with or without access to the API server.
     fn beside(api_lost: bool) -> Members {
         let mut members = Members::default();
         let b = MemberState {
@@ -120,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_yields_after_a_while_if_another_still_reaches_the_api_server() {
+    fn node_yields_after_a_while_if_another_still_reaches_the_api_server() {
         let (mut access, mut outputs, now) =
             (Access::default(), Outputs::default(), Instant::now());
         access.set(true, now, &mut outputs);
@@ -138,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn an_outage_ends_when_requests_are_answered_and_the_silence_is_over() {
+    fn outage_ends_when_requests_are_answered_and_the_silence_is_over() {
         let (mut access, mut outputs, now) =
             (Access::default(), Outputs::default(), Instant::now());
         access.set_failing(true, now);
@@ -156,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_yields_is_left_behind_while_it_hears_speakers_with_newer_keys() {
+    fn node_that_yields_is_left_behind_while_it_hears_speakers_with_newer_keys() {
         let (mut access, mut outputs, now) =
             (Access::default(), Outputs::default(), Instant::now());
         let nobody = Members::default();
@@ -184,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_yields_if_all_have_lost_the_api_server() {
+    fn no_node_yields_if_all_lost_the_api_server() {
         let (mut access, mut outputs, now) =
             (Access::default(), Outputs::default(), Instant::now());
         access.set(false, now, &mut outputs);
@@ -199,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_notices_the_end_of_an_outage_later_than_others_does_not_yield() {
+    fn node_that_notices_the_end_of_an_outage_later_than_others_does_not_yield() {
         let (mut access, mut outputs, now) =
             (Access::default(), Outputs::default(), Instant::now());
         access.set(false, now, &mut outputs);

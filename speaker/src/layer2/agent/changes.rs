@@ -1,4 +1,4 @@
-//! What has changed since the agent last decided, and since somebody last reported.
+//! Tracks what has changed since the last election step and the last report.
 
 use std::net::IpAddr;
 
@@ -8,13 +8,13 @@ use crate::layer2::peers::PeerChanges;
 /// What is out of date.
 #[derive(Debug, Default)]
 pub(super) struct Changes {
-    /// What the election has to look at.
+    /// Changes that the election has not seen.
     pub(super) election: Touched,
-    /// What reports have to look at.
+    /// Changes that have not been reported.
     pub(super) reports: Touched,
-    /// The links of live nodes.
+    /// The links of a live node have changed.
     pub(super) links: bool,
-    /// Whom to ask on the LAN.
+    /// The peers to probe have to be chosen again.
     pub(super) targets: bool,
 }
 
@@ -24,13 +24,13 @@ impl Changes {
         self.reports.ips.insert(ip);
     }
 
-    /// Something that concerns all IPs.
+    /// Records a change that affects all IPs.
     pub(super) fn nodes(&mut self) {
         self.election.nodes = true;
         self.reports.nodes = true;
     }
 
-    /// Something that concerns these IPs, or all.
+    /// Records a change that affects the `touched` IPs.
     pub(super) fn touched(&mut self, touched: Touched) {
         touched.ips.into_iter().for_each(|ip| self.ip(ip));
         if touched.nodes {

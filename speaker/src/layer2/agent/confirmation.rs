@@ -1,7 +1,8 @@
-//! After a stall this node does not know whether its IPs were taken over. It stays mute
-//! until every member that could have done so was asked: each answers with the revision of
-//! its claims, and if gossip has shown that revision already, there is nothing that this
-//! node does not know. One question for each member, however many IPs there are.
+//! Verifies after a stall that no peer has taken our IPs over.
+//!
+//! We stay mute and send one hello to each peer that could have taken an IP. The reply carries the
+//! revision of the peer's claims. Once gossip shows that revision for every peer, we know all
+//! claims, however many IPs there are.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -10,31 +11,31 @@ use ferrolb_core::key::NodeName;
 
 use crate::layer2::peers::Peers;
 
-/// For how long answers are waited for before the IPs themselves are probed: the others may
-/// be as busy as this node.
-const PATIENCE: Duration = Duration::from_millis(200);
-/// The same for gossip, once all members have answered.
-const GOSSIP_PATIENCE: Duration = Duration::from_millis(500);
+/// How long we wait for replies before we probe the IPs themselves. The peers may be as busy as we
+/// were.
+const REPLY_TIMEOUT: Duration = Duration::from_millis(200);
+/// How long we wait for gossip to deliver the claims, once all peers have replied.
+const GOSSIP_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// The members that have not confirmed yet.
+/// The peers whose claims we do not know yet.
 #[derive(Debug)]
 pub(super) struct Confirmation {
     since: Instant,
-    /// The revision that each of them answered with; none if they cannot all be asked.
+    /// The revision in each peer's reply; none if hellos cannot reach all peers.
     open: Option<BTreeMap<NodeName, Option<u64>>>,
 }
 
-/// How the questions ended, and how long that took.
+/// The result of a confirmation, and how long it took.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Confirmed {
-    /// Everything that the members did is known.
+    /// We know the claims of all peers.
     Yes(Duration),
-    /// A member did not answer, or gossip did not bring its claims in time.
+    /// A peer did not reply, or gossip did not deliver its claims in time.
     No(Duration),
 }
 
 impl Confirmation {
-    /// These members are asked now.
+    /// Begins to wait for replies from `members`.
     pub(super) fn new(members: Option<Vec<NodeName>>, now: Instant) -> Self {
         let open = |members: Vec<NodeName>| members.into_iter().map(|node| (node, None)).collect();
         Self {
@@ -43,7 +44,7 @@ impl Confirmation {
         }
     }
 
-    /// A member has answered.
+    /// A peer replied with this revision of its claims.
     pub(super) fn answered(&mut self, node: &str, revision: u64) {
         let open = self.open.as_mut().and_then(|open| open.get_mut(node));
         if let Some(open) = open {
@@ -51,14 +52,14 @@ impl Confirmation {
         }
     }
 
-    /// The result, once there is one.
+    /// The result, once it is known.
     pub(super) fn poll(&mut self, peers: &Peers, now: Instant) -> Option<Confirmed> {
         let time = now - self.since;
         let Some(open) = &mut self.open else {
             return Some(Confirmed::No(time));
         };
         open.retain(|node, answered| {
-            // The claims of a member that gossip still considers dead do not count yet.
+            // The election ignores the claims of a peer that is still dead in gossip.
             let alive = peers.members().get(node).is_some_and(|it| it.alive);
             let known = peers.get(node).map(|peer| peer.revision);
             let known = known.filter(|_| alive);
@@ -75,9 +76,9 @@ impl Confirmation {
         let all_answered = open.all(|(_, answered)| answered.is_some());
         self.since
             + if all_answered {
-                GOSSIP_PATIENCE
+                GOSSIP_TIMEOUT
             } else {
-                PATIENCE
+                REPLY_TIMEOUT
             }
     }
 }
@@ -89,7 +90,7 @@ mod tests {
     use std::sync::Arc;
     use std::time::{Duration, Instant};
 
-    use super::{Confirmation, Confirmed, PATIENCE};
+    use super::{Confirmation, Confirmed, REPLY_TIMEOUT};
     use crate::gossip::{Member, View};
     use crate::layer2::gossip_keys;
     use crate::layer2::peers::Peers;
@@ -115,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn a_member_whose_claims_are_known_confirms_at_once() {
+    fn peer_whose_claims_are_known_confirms_at_once() {
         let now = Instant::now();
         let mut confirmation = Confirmation::new(Some(vec!["b".to_owned()]), now);
         assert_eq!(confirmation.poll(&peers(7), now), None);
@@ -125,21 +126,24 @@ mod tests {
     }
 
     #[test]
-    fn a_member_that_claimed_something_meanwhile_is_waited_for_until_gossip_shows_it() {
+    fn confirmation_waits_for_newer_claims_in_gossip() {
         let now = Instant::now();
         let mut confirmation = Confirmation::new(Some(vec!["b".to_owned()]), now);
         confirmation.answered("b", 8);
         assert_eq!(confirmation.poll(&peers(7), now), None);
-        let confirmed = Some(Confirmed::Yes(PATIENCE / 2));
-        assert_eq!(confirmation.poll(&peers(8), now + PATIENCE / 2), confirmed);
+        let confirmed = Some(Confirmed::Yes(REPLY_TIMEOUT / 2));
+        assert_eq!(
+            confirmation.poll(&peers(8), now + REPLY_TIMEOUT / 2),
+            confirmed
+        );
     }
 
     #[test]
-    fn without_an_answer_in_time_or_where_not_all_can_be_asked_nothing_is_confirmed() {
+    fn confirmation_fails_without_all_replies() {
         let now = Instant::now();
         let mut confirmation = Confirmation::new(Some(vec!["b".to_owned()]), now);
-        let late = confirmation.poll(&peers(7), now + PATIENCE);
-        assert_eq!(late, Some(Confirmed::No(PATIENCE)));
+        let late = confirmation.poll(&peers(7), now + REPLY_TIMEOUT);
+        assert_eq!(late, Some(Confirmed::No(REPLY_TIMEOUT)));
         let mut uncertain = Confirmation::new(None, now);
         let not = Some(Confirmed::No(Duration::ZERO));
         assert_eq!(uncertain.poll(&peers(7), now), not);

@@ -1,5 +1,5 @@
-//! The order of work within a poll: what has changed is brought up to date, the election
-//! decides, and what follows is passed on.
+//! The order of work in a poll: refresh what has changed, run the election, and carry out its
+//! actions.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -23,7 +23,7 @@ use crate::layer2::liveness::targets::choose_targets;
 use crate::layer2::peers::Peers;
 
 impl Agent {
-    /// Settles if it is time, and goes on with what this node owned before.
+    /// Ends the start-up phase if possible, and resumes the claims of this node's previous speaker.
     pub(super) fn settle(&mut self, now: Instant) {
         if self.membership.is_settled() {
             return;
@@ -43,11 +43,12 @@ impl Agent {
         });
         let own = self.membership.take_kept_claims();
         self.decide(&kept.unwrap_or(own), now);
-        // After the claims: until then the others keep those of the speaker before this one.
+        // Publish this after the claims. Until then, our peers keep the claims of the previous
+        // speaker.
         self.outputs.publish(vec![gossip_keys::starting(false)]);
     }
 
-    /// Brings everything up to date that the election decides on.
+    /// Refreshes all inputs of the election.
     pub(super) fn refresh(&mut self, now: Instant) {
         let (restarts, monitor) = (&mut self.monitoring.restarts, &mut self.monitoring.monitor);
         let restarting = restarts.update(&mut monitor.table, &self.peers, now, &mut self.outputs);
@@ -59,7 +60,8 @@ impl Agent {
             self.changes.touched(touched);
         }
         if std::mem::take(&mut self.changes.targets) {
-            // A dead port on the LAN of the IPs must not be hidden by another network.
+            // Probe only on links that carry IPs, or a reply on another network would hide a dead
+            // port.
             let used = self.candidates.used_links();
             let mut links = self.links.in_use().to_vec();
             links.retain(|link| used.is_empty() || used.contains(&link.index));
@@ -73,8 +75,8 @@ impl Agent {
         }
     }
 
-    /// Lets the election run if anything changed that it decides on, or one of its timeouts
-    /// passed. First it goes on with the claims in `kept`.
+    /// Resumes the `kept` claims, then steps the election if an input has changed or a timer has
+    /// expired.
     pub(super) fn decide(&mut self, kept: &KeptClaims, now: Instant) {
         let touched = std::mem::take(&mut self.changes.election);
         if touched.any() {
@@ -128,15 +130,15 @@ impl Agent {
             let there = answering.iter().filter(|(_, links)| has_new(links));
             moved.extend(there.map(|(ip, _)| *ip));
         }
-        // Neighbours send to the hardware address that they know.
+        // The IP has a new MAC address, so neighbours must update their caches.
         for ip in moved.into_iter().filter(|ip| answering.contains_key(ip)) {
             self.transmissions
                 .apply(&Action::Announce { ip }, None, now);
         }
     }
 
-    /// Starts what follows from the election's actions: first the responder's table, then
-    /// the claims in gossip; frames follow when they are due.
+    /// Carries out the election's actions: first the responder's table, then the claims in gossip.
+    /// Frames follow when they are due.
     pub(super) fn apply(&mut self, actions: Vec<Action>, now: Instant) {
         for action in actions {
             let last_sign = last_sign(&action, &self.peers, &self.monitoring);
@@ -154,8 +156,7 @@ impl Agent {
         }
     }
 
-    /// Stops answering until it is certain that no other node has taken over. `gap` is for
-    /// how long this node may have missed that.
+    /// Mutes the responder until we know that no peer took an IP over during the last `gap`.
     pub(super) fn confirm(&mut self, gap: Duration, now: Instant) {
         self.monitoring.monitor.discard_misses(Loss::Stall);
         self.election.start_over(now);
@@ -166,7 +167,7 @@ impl Agent {
         }
     }
 
-    /// Whether this node still has to be mute.
+    /// Advances the confirmation, and returns whether we must stay mute.
     pub(super) fn is_confirming(&mut self, now: Instant) -> bool {
         match self.monitoring.confirmed(&self.peers, now) {
             None => self.monitoring.is_confirming(),
@@ -199,7 +200,7 @@ impl Agent {
     }
 }
 
-/// Whether no node is known to have announced an IP: it is tested before it is used (RFC 5227).
+/// Whether no node is known to have announced an IP. We probe such an IP before use (RFC 5227).
 pub(super) fn is_new(ip: IpAddr, members: &Members, election: &Election) -> bool {
     let claims = members.claims_on(ip);
     let known = claims.best.or(claims.last).is_some();
@@ -216,8 +217,7 @@ fn is_failover(action: &Action) -> bool {
     )
 }
 
-/// When the previous owner of an IP that is taken over was last heard, in gossip or on
-/// the LAN.
+/// For a takeover: when we last heard the previous owner, in gossip or on the LAN.
 fn last_sign(action: &Action, peers: &Peers, monitoring: &Monitoring) -> Option<Instant> {
     let Action::TakeOver {
         from: Some(from), ..
@@ -232,7 +232,7 @@ fn last_sign(action: &Action, peers: &Peers, monitoring: &Monitoring) -> Option<
     gossip.into_iter().chain(answer).max()
 }
 
-/// The links of dead nodes do not show where the LAN is now.
+/// The links of all live nodes. A dead node's links may no longer match the network.
 fn live_lan(node: &NodeName, peers: &Peers, links: &OwnLinks) -> LiveLan {
     let held_down = links.held_down();
     let live = peers.members().live();

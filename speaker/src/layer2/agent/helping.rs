@@ -1,6 +1,7 @@
-//! Answers on behalf of nodes whose speaker is being restarted. Their kernels go on
-//! forwarding; only the answers to ARP and neighbour discovery are missing. One node, the
-//! helper, gives them with the hardware address of the owner, so that nothing moves.
+//! Answers ARP and NDP for a node whose speaker is restarting.
+//!
+//! The node's kernel keeps forwarding, so only the answers are missing. One peer, the helper,
+//! answers with the owner's MAC address, and no IP moves.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -15,10 +16,10 @@ use crate::layer2::links::LanLink;
 use crate::layer2::liveness::targets::{adjacencies, helper_of};
 use crate::layer2::peers::Peers;
 
-/// What decides for whom this node answers.
+/// The inputs that decide which nodes we help.
 pub(super) struct Helping<'a> {
     pub(super) node: &'a NodeName,
-    /// This node runs, and is not isolated.
+    /// We are running and not isolated.
     pub(super) able: bool,
     pub(super) lan: &'a LanState,
     pub(super) links: &'a [LanLink],
@@ -28,8 +29,8 @@ pub(super) struct Helping<'a> {
 }
 
 impl Helping<'_> {
-    /// What this node answers on behalf of others, for the IPs that were `touched`; `before` is
-    /// what it answers now.
+    /// Our new answers on behalf of peers for the `touched` IPs; `before` holds the current
+    /// answers.
     pub(super) fn answers(&mut self, touched: &Touched, before: &OnBehalf) -> OnBehalf {
         let owners = self.owners();
         if owners.is_empty() && before.is_empty() {
@@ -46,7 +47,7 @@ impl Helping<'_> {
         answers.collect()
     }
 
-    /// The nodes whose helper is this one.
+    /// The nodes whose helper we are.
     fn owners(&self) -> BTreeSet<NodeName> {
         let restarting = self.peers.restarting();
         let lan = &self.candidates.lan().links;
@@ -61,8 +62,8 @@ impl Helping<'_> {
         if node == self.node {
             return self.able;
         }
-        // Gossip takes longer to notice that a helper has died. Two of them give the same
-        // answers, so a report that is wrong does no harm.
+        // Hellos detect a dead helper sooner than gossip does. A false report is harmless, because
+        // two helpers give the same answers.
         if self.lan.of(node) == Reachability::Failed || reported.contains(node) {
             return false;
         }
@@ -72,7 +73,7 @@ impl Helping<'_> {
             && !self.peers.restarting().contains(node)
     }
 
-    /// The links on which this node answers for an IP, each with the address that it gives.
+    /// The links on which we answer for an IP, each with the owner's MAC address there.
     fn answer(&mut self, ip: IpAddr, owners: &BTreeSet<NodeName>) -> Vec<(u32, Mac)> {
         let best = self.peers.members().claims_on(ip).best;
         let owner = best.filter(|(_, node)| owners.contains(*node));
@@ -87,7 +88,7 @@ impl Helping<'_> {
         let mut answers: Vec<(u32, Mac)> = adjacencies
             .map(|adjacency| (adjacency.link, adjacency.mac))
             .collect();
-        // One answer on each link, also where the owner has two.
+        // One answer per link, even if the owner has two ports on that link.
         answers.sort_unstable();
         answers.dedup_by_key(|(link, _)| *link);
         answers
@@ -117,7 +118,7 @@ mod tests {
         }
     }
 
-    /// A speaker that helps others, and reports that this node has failed.
+    /// A speaker that offers help, and reports `failed` as down.
     fn speaker(node: &NodeName, failed: Option<&NodeName>) -> Arc<Member> {
         let reports = failed.map(|node| gossip_keys::failed(node, true));
         let keys = reports.into_iter().chain([gossip_keys::helper()]);
@@ -135,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn a_helper_that_another_node_reports_to_have_failed_is_replaced() {
+    fn helper_that_another_node_reports_to_have_failed_is_replaced() {
         let names = ["a", "b", "c", "d"].map(str::to_owned);
         let links = names.iter().zip(1..);
         let lan: Lan = links

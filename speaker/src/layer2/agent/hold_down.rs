@@ -1,14 +1,12 @@
-//! Links that lost their carrier are held down: used again only when this node
-//! hears the members that it heard before. Carrier comes before the switch, or the
-//! kernel, forwards frames, and a node that hears no member would take every IP. A
-//! spanning tree keeps a port closed for half a minute.
+//! Holds a link down after it lost carrier, until we hear our earlier peers again.
 //!
-//! If some of those members are gone for good, a frame of any other station shows that
-//! the port forwards.
+//! Carrier returns before the switch or the kernel forwards frames: spanning tree blocks a port for
+//! half a minute. A node that hears no peer during that time would take every IP. If an earlier
+//! peer is gone for good, a frame from any other station shows that the port forwards.
 //!
-//! A link without carrier still shows that its network exists. Without it, the IPs there would
-//! be announced on any other network, as those of routed pools are. The other nodes may lose
-//! the same network, so only a node that is alone forgets it.
+//! We remember a link without carrier, because it shows that its network exists. Otherwise we would
+//! announce that network's IPs on any link, as we do for routed pools. All nodes may lose the same
+//! network, so we forget it only when we have no peers.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -18,16 +16,16 @@ use ferrolb_core::special_use::special_use;
 
 use crate::layer2::links::LanLink;
 
-/// Linux reports a change of carrier up to a second late. By then gossip may have lost the members
-/// that were heard over the link, so those count that were heard within this time.
+/// Linux reports a carrier change up to a second late, when gossip may already have lost the peers
+/// on that link. So peers that we heard within this time count as earlier peers.
 pub(super) const REPORTED_WITHIN: Duration = Duration::from_secs(2);
-/// For how long members are waited for once the carrier is back, although the port forwards.
+/// How long we wait for earlier peers after carrier returns, if the port forwards.
 const HOLD_TIME: Duration = Duration::from_secs(2);
-/// For how long the port must have forwarded by then, so that gossip has had time to arrive.
+/// How long the port must have forwarded by then, so that gossip has had time to arrive.
 pub(super) const GOSSIP_TIME: Duration = Duration::from_millis(250);
 /// By then every port forwards: listening and learning take 15 seconds each (IEEE 802.1D).
 /// A link that has no carrier for longer may be gone for good.
-pub(super) const LONGEST: Duration = Duration::from_secs(35);
+pub(super) const MAX_HOLD_DOWN: Duration = Duration::from_secs(35);
 
 /// The links that lost their carrier and are not used again yet.
 #[derive(Debug, Default)]
@@ -36,18 +34,18 @@ pub(super) struct HeldDownLinks(Vec<HeldDown>);
 #[derive(Debug)]
 struct HeldDown {
     link: LanLink,
-    /// The members that were heard until the carrier was lost, this one included.
+    /// The speakers, including us, that we heard until carrier was lost.
     heard: BTreeSet<SocketAddr>,
     has_carrier: bool,
     /// When the carrier last came or went.
     since: Instant,
-    /// When the first frame of another station was received since then.
+    /// When the first frame from another station arrived after that.
     forwards_since: Option<Instant>,
 }
 
 impl HeldDownLinks {
-    /// The links with carrier were `before` and are `now`; `heard` are the members that were alive
-    /// until lately.
+    /// The links with carrier have changed from `before` to `now`. `heard` holds the speakers that
+    /// were alive recently.
     pub(super) fn update(
         &mut self,
         before: &[LanLink],
@@ -58,7 +56,7 @@ impl HeldDownLinks {
         for held in &mut self.0 {
             let link = now.iter().find(|it| is_same(it, &held.link));
             if let Some(link) = link {
-                // One that was created again has another index.
+                // A link that was deleted and created again has a new index.
                 held.link.index = link.index;
             }
             if link.is_some() != held.has_carrier {
@@ -88,8 +86,8 @@ impl HeldDownLinks {
         }
     }
 
-    /// Releases the links that may be used again, and those that are gone for good; true if
-    /// there were any.
+    /// Releases the links that may be used again or are gone for good. Returns true if there were
+    /// any.
     pub(super) fn release(&mut self, heard: &BTreeSet<SocketAddr>, now: Instant) -> bool {
         let before = self.0.len();
         self.0.retain(|held| !held.is_over(heard, now));
@@ -100,13 +98,13 @@ impl HeldDownLinks {
         self.0.iter().any(|held| is_same(&held.link, link))
     }
 
-    /// Whether [`release`](Self::release) may find any.
+    /// Whether [`release`](Self::release) may find a link.
     pub(super) fn any_is_due(&self, now: Instant) -> bool {
         let mut all = self.0.iter();
-        all.any(|held| held.has_carrier || now - held.since > LONGEST)
+        all.any(|held| held.has_carrier || now - held.since > MAX_HOLD_DOWN)
     }
 
-    /// The links, as they were.
+    /// The held-down links, as they were when they lost carrier.
     pub(super) fn links(&self) -> Vec<LanLink> {
         self.0.iter().map(|held| held.link.clone()).collect()
     }
@@ -119,15 +117,15 @@ impl HeldDown {
         if self.has_carrier {
             let forwards = self.forwards_since;
             let forwards = forwards.is_some_and(|since| now >= since + GOSSIP_TIME);
-            return hears_all || (forwards && time > HOLD_TIME) || time > LONGEST;
+            return hears_all || (forwards && time > HOLD_TIME) || time > MAX_HOLD_DOWN;
         }
         let is_alone = heard.len() <= 1;
-        hears_all && time > LONGEST && (is_alone || !has_network(&self.link))
+        hears_all && time > MAX_HOLD_DOWN && (is_alone || !has_network(&self.link))
     }
 }
 
-/// Whether a link has an address on a network of several hosts. Those of pods have none, and
-/// come and go.
+/// Whether a link has an address in a subnet with several hosts. The links of pods have no such
+/// address, and come and go.
 fn has_network(link: &LanLink) -> bool {
     let mut shared = link.subnets.iter();
     shared.any(|net| net.prefix_len() < net.max_prefix_len() && special_use(net.addr()).is_none())
@@ -137,7 +135,7 @@ fn has(links: &[LanLink], link: &LanLink) -> bool {
     links.iter().any(|it| is_same(it, link))
 }
 
-/// A link that is renamed keeps its index, one that is created again its name.
+/// A renamed link keeps its index, and a re-created link keeps its name.
 fn is_same(one: &LanLink, other: &LanLink) -> bool {
     one.index == other.index || one.name == other.name
 }

@@ -30,7 +30,7 @@ impl Agent {
         self.changes.peers(self.peers.update(view));
     }
 
-    /// These IPs are to be announced, by these nodes, or no longer.
+    /// The eligible nodes of these IPs have changed; none means that an IP is no longer desired.
     pub fn desired_changed(&mut self, changes: Vec<(IpAddr, Option<Arc<DesiredIp>>)>) {
         let known = self.candidates.desired();
         let is_new = |(ip, desired): &(IpAddr, Option<Arc<DesiredIp>>)| {
@@ -58,14 +58,14 @@ impl Agent {
         }
     }
 
-    /// A link lost its carrier and has it again; the loss was not noticed in between,
-    /// so another node may have taken over.
+    /// A link lost carrier and regained it before we noticed, so a peer may have taken our IPs
+    /// over.
     pub fn carrier_flapped(&mut self, now: Instant) {
         self.outputs.note(Note::CarrierFlapped);
         self.confirm(Duration::ZERO, now);
     }
 
-    /// Messages from the LAN were lost, hellos or only others: silence proves nothing.
+    /// We dropped frames from the LAN: `hellos`, or only ARP and NDP.
     pub fn events_dropped(&mut self, hellos: bool) {
         self.monitoring.monitor.discard_misses(match hellos {
             true => Loss::Hellos,
@@ -73,8 +73,8 @@ impl Agent {
         });
     }
 
-    /// Another host claimed an IP on the LAN. Whichever IP that is, the port at the other end
-    /// of the link forwards.
+    /// Another host claimed an IP on the LAN. Any such frame also shows that our switch port
+    /// forwards.
     pub fn observe(&mut self, seen: &Sighting) {
         let (ip, mac, now) = (seen.ip, seen.mac, seen.at);
         self.links.received(seen.link, now);
@@ -85,13 +85,13 @@ impl Agent {
         let members = self.peers.members();
         let is_foreign = members.with_mac(mac).is_none();
         if is_foreign {
-            let question = self.monitoring.unheard.ask(&self.node, seen);
-            self.outputs.extend(question);
+            let hello = self.monitoring.unheard.ask(&self.node, seen);
+            self.outputs.extend(hello);
         }
         let tests = matches!(seen.kind, FrameKind::ArpProbe | FrameKind::DadProbe);
-        // A foreign host that tests an address at the same time as this node may take it (RFC
-        // 5227 §2.1.1). Of two members, one gives way. Clients that have no address
-        // ask for one in use in the same form.
+        // A foreign host that probes an address while we do may take it (RFC 5227 §2.1.1); of two
+        // speakers, one gives way. Clients without an address use the same form to resolve an IP
+        // that is in use.
         let tests_too =
             tests && self.election.is_probing(ip) && is_new(ip, members, &self.election);
         let rival = members.with_mac(mac).filter(|_| tests_too);
@@ -120,7 +120,7 @@ impl Agent {
         self.apply(actions, now);
     }
 
-    /// A member answered a hello, or a speaker that gossip does not show.
+    /// A speaker replied to a hello. Gossip may not know that speaker.
     pub fn hello_answered(&mut self, answer: &HelloAnswer) {
         self.monitoring.hello_answered(answer, &self.peers);
         let seen = self.monitoring.unheard.answered(answer);
@@ -134,7 +134,8 @@ impl Agent {
             };
             let changes = self.peers.found(&answer.node, &theirs);
             self.changes.peers(changes);
-            // A speaker whose gossip does not name this link would be asked again at once.
+            // If the peer's gossip does not list this link, the sighting would only trigger another
+            // hello.
             if self.peers.members().with_mac(answer.mac).is_some() {
                 self.observe(&Sighting {
                     at: answer.at,
@@ -144,7 +145,7 @@ impl Agent {
         }
     }
 
-    /// The kernel of a member answered the check of its speaker's port.
+    /// A peer's kernel responded to a port check.
     pub fn port_answered(&mut self, answer: &PortAnswer) {
         self.monitoring.monitor.table.port_answered(answer);
     }

@@ -1,5 +1,4 @@
-//! The links on which this node announces: the suitable ones with carrier, except
-//! those that are held down.
+//! The links on which we announce: suitable, with carrier, and not held down.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -15,16 +14,16 @@ use crate::layer2::links::LanLink;
 pub(super) struct OwnLinks {
     /// The suitable links with carrier.
     carrier: Vec<LanLink>,
-    /// Those of them that are used.
+    /// The links with carrier that are not held down.
     in_use: Vec<LanLink>,
     held_down: HeldDownLinks,
-    /// Those that got another hardware address, until it is announced.
+    /// Links whose new MAC address we have not announced yet.
     new_macs: BTreeSet<u32>,
 }
 
 impl OwnLinks {
-    /// These are now the suitable links with carrier, the live members, and those that were `heard`
-    /// until lately. True if anything changed: losing a link matters even before another is used.
+    /// Takes the suitable links with `carrier`, the `live` speakers, and the speakers `heard`
+    /// recently. Returns true if the links have changed.
     pub(super) fn update(
         &mut self,
         carrier: Vec<LanLink>,
@@ -48,8 +47,7 @@ impl OwnLinks {
         self.held_down.received(link, at);
     }
 
-    /// Uses links again that need not be held down any longer, and forgets those that are
-    /// gone; true if there are any.
+    /// Ends the hold-downs that are over. Returns true if there were any.
     pub(super) fn release(
         &mut self,
         members: impl FnOnce() -> BTreeSet<SocketAddr>,
@@ -67,7 +65,7 @@ impl OwnLinks {
         &self.in_use
     }
 
-    /// The links that have another hardware address than at the last call.
+    /// The links whose MAC address has changed since the last call.
     pub(super) fn take_new_macs(&mut self) -> BTreeSet<u32> {
         std::mem::take(&mut self.new_macs)
     }
@@ -104,7 +102,7 @@ mod tests {
     use std::time::{Duration, Instant};
 
     use super::OwnLinks;
-    use crate::layer2::agent::hold_down::{GOSSIP_TIME, LONGEST};
+    use crate::layer2::agent::hold_down::{GOSSIP_TIME, MAX_HOLD_DOWN};
     use crate::layer2::agent::output::Outputs;
     use crate::layer2::links::LanLink;
     use ferrolb_core::mac::Mac;
@@ -132,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn a_returning_link_is_used_when_the_peers_are_heard_again() {
+    fn returning_link_is_used_when_the_peers_are_heard_again() {
         let (now, peer) = (Instant::now(), (Ipv4Addr::LOCALHOST, 9618).into());
         let mut links = returned(peer, now);
         let mut outputs = Outputs::default();
@@ -143,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn a_returning_link_is_used_after_two_seconds_if_a_frame_shows_that_the_port_forwards() {
+    fn returning_link_is_used_after_two_seconds_if_a_frame_shows_that_the_port_forwards() {
         let (now, peer) = (Instant::now(), (Ipv4Addr::LOCALHOST, 9618).into());
         let mut links = returned(peer, now);
         let later = now + Duration::from_millis(2001);
@@ -156,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn a_returning_link_whose_port_forwards_late_is_used_once_gossip_had_time_to_arrive() {
+    fn returning_link_whose_port_forwards_late_is_used_once_gossip_had_time_to_arrive() {
         let (now, peer) = (Instant::now(), (Ipv4Addr::LOCALHOST, 9618).into());
         let mut links = returned(peer, now);
         let opened = now + Duration::from_secs(30);
@@ -168,22 +166,22 @@ mod tests {
     }
 
     #[test]
-    fn a_returning_link_on_which_nothing_is_received_is_used_when_every_port_forwards() {
+    fn returning_link_on_which_nothing_is_received_is_used_when_every_port_forwards() {
         let (now, peer) = (Instant::now(), (Ipv4Addr::LOCALHOST, 9618).into());
         let mut links = returned(peer, now);
         let mut release = |at| links.release(BTreeSet::new, at, &mut Outputs::default());
-        assert!(!release(now + LONGEST));
-        assert!(release(now + LONGEST + Duration::from_millis(1)));
+        assert!(!release(now + MAX_HOLD_DOWN));
+        assert!(release(now + MAX_HOLD_DOWN + Duration::from_millis(1)));
     }
 
     #[test]
-    fn a_link_that_does_not_return_is_forgotten_unless_this_node_is_cut_off() {
+    fn link_that_does_not_return_is_forgotten_unless_this_node_is_cut_off() {
         let (now, peer) = (Instant::now(), (Ipv4Addr::LOCALHOST, 9618).into());
         let mut links = returned(peer, now);
         let (outputs, none) = (&mut Outputs::default(), BTreeSet::new());
         links.update(Vec::new(), &none, &none, now, outputs);
-        let later = now + LONGEST + Duration::from_millis(1);
-        assert!(!links.release(|| [peer].into(), now + LONGEST, outputs));
+        let later = now + MAX_HOLD_DOWN + Duration::from_millis(1);
+        assert!(!links.release(|| [peer].into(), now + MAX_HOLD_DOWN, outputs));
         assert!(!links.release(BTreeSet::new, later, outputs));
         let other = (Ipv4Addr::LOCALHOST, 9619).into();
         assert!(links.release(|| [peer, other].into(), later, outputs));

@@ -1,6 +1,5 @@
-//! A speaker's time as a member, from start to leaving: it settles before it owns
-//! anything. Before it leaves it hands its IPs over, or makes sure that another node answers
-//! for them until the next speaker on this node goes on.
+//! The life cycle of this speaker. It settles before it owns any IP. Before it exits, it either
+//! hands its IPs over or finds a helper that answers until the next speaker is ready.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
@@ -10,13 +9,13 @@ use super::access::Access;
 use super::output::{Note, Outputs};
 use crate::layer2::election::{Epoch, KeptClaims};
 
-/// How long a starting speaker waits for the peers that the API server lists. One
-/// that sees no member would take every IP.
+/// How long a starting speaker waits for the peers that the API server lists. A speaker that sees
+/// no peer would take every IP.
 const SETTLE_LIMIT: Duration = Duration::from_secs(2);
 
 /// How long a leaving speaker waits for its successors.
 const DRAIN_LIMIT: Duration = Duration::from_secs(5);
-/// How long one that is being restarted waits for a helper before it hands over instead.
+/// How long a restarting speaker waits for a helper before it hands its IPs over instead.
 const HELPER_LIMIT: Duration = Duration::from_millis(500);
 
 /// How a speaker leaves.
@@ -32,8 +31,8 @@ pub enum Leaving {
 #[derive(Debug)]
 pub(super) struct Membership {
     started: Instant,
-    /// The peers to see before anything is taken; none before the API server's
-    /// lists are complete.
+    /// The peers that we must hear before we take an IP; none until the API server's lists are
+    /// complete.
     peers: Option<BTreeSet<SocketAddr>>,
     settled: bool,
     leaving: Option<(Leaving, Instant)>,
@@ -42,7 +41,7 @@ pub(super) struct Membership {
 }
 
 impl Membership {
-    /// A speaker that starts now; the one before it had `kept_claims`.
+    /// A speaker that starts now; `kept_claims` are the claims of the previous speaker.
     pub(super) fn new(kept_claims: BTreeMap<IpAddr, Epoch>, now: Instant) -> Self {
         Self {
             started: now,
@@ -59,7 +58,7 @@ impl Membership {
         self.peers = Some(peers);
     }
 
-    /// Since when the API server has shown every change to this node: `now`, if it does not answer.
+    /// Since when we have seen every change on the API server; `now` during an outage.
     pub(super) fn informed_since(&self, now: Instant) -> Instant {
         self.access.answers_since(now).unwrap_or(self.started)
     }
@@ -69,13 +68,13 @@ impl Membership {
         self.settled
     }
 
-    /// Whether it may own IPs, and does not leave.
+    /// Whether this speaker has settled and is not leaving.
     pub(super) fn is_running(&self) -> bool {
         self.settled && self.leaving.is_none()
     }
 
-    /// Settles if all expected peers are alive and have told what this node owned before, or
-    /// were waited for long enough; true at the moment when it does.
+    /// Settles once all expected peers are alive and we know our earlier claims, or after a
+    /// timeout. Returns true at that moment only.
     pub(super) fn settle(
         &mut self,
         live: impl FnOnce() -> BTreeSet<SocketAddr>,
@@ -99,7 +98,7 @@ impl Membership {
         self.settled
     }
 
-    /// The claims that this node itself has kept, once. Nobody has answered for them.
+    /// Takes the claims that the previous speaker stored. No helper has answered for these IPs.
     pub(super) fn take_kept_claims(&mut self) -> KeptClaims {
         KeptClaims {
             claims: std::mem::take(&mut self.kept_claims),
@@ -124,14 +123,14 @@ impl Membership {
         self.is_leaving() && !self.is_draining()
     }
 
-    /// Whether it has waited for a helper for so long that it hands over instead.
+    /// Whether the wait for a helper has timed out.
     pub(super) fn has_no_helper(&self, now: Instant) -> bool {
         self.leaving
             .is_some_and(|(how, since)| how == Leaving::ToRestart && now - since > HELPER_LIMIT)
     }
 
-    /// Whether a leaving speaker may go: its IPs are handed over, or a helper answers for
-    /// them; or it has waited long enough.
+    /// Whether a leaving speaker may exit: its IPs are `cared_for` by successors or a helper, or
+    /// the wait has timed out.
     pub(super) fn has_left(&self, cared_for: bool, now: Instant) -> bool {
         self.leaving
             .is_some_and(|(_, since)| cared_for || now - since > DRAIN_LIMIT)
@@ -185,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn a_speaker_that_finds_no_helper_before_its_restart_hands_over() {
+    fn speaker_that_finds_no_helper_before_its_restart_hands_over() {
         let now = Instant::now();
         let mut membership = Membership::new(BTreeMap::new(), now);
         membership.leave(Leaving::ToRestart, now);

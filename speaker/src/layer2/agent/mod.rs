@@ -1,14 +1,17 @@
-//! The agent: everything that one speaker decides, from messages to outputs. Pure:
-//! it has no socket, channel, clock or log. It leaves behind [`Output`]s in the order
-//! in which they must be carried out; that order is part of the protocol. The engine
-//! carries them out on the LAN and in gossip, the simulation in its own networks, so
-//! that both run this code. A poll costs what has changed since the last one.
+//! The agent makes all decisions of one speaker. Pure: it has no socket, channel, clock or log.
 //!
-//! The parts own their fields: `membership` the time from start to leaving, `links` and
-//! `hold_down` this node's links, `monitoring` the members that it asks on the LAN,
-//! `transmissions` its probes and announcements, `published` what others know of its IPs,
-//! `stall` and `confirmation` its own health, `changes` what is out of date. This file
-//! joins them with the peers, the candidates and the election.
+//! The agent takes messages and returns [`Output`]s, whose order is part of the protocol. The
+//! engine carries the outputs out on the LAN and in gossip; the simulation does so in virtual
+//! networks. The cost of a poll is proportional to what has changed.
+//!
+//! - `inputs` receives messages, and `changes` tracks what they made out of date.
+//! - `decide` runs the election.
+//! - `membership` and `access` hold the speaker's life cycle and its access to the API server.
+//! - `links` and `hold_down` choose the links to use.
+//! - `monitoring` connects the neighbour table.
+//! - `transmissions` schedules probes and announcements for IPs.
+//! - `published` tracks what gossip and the responder know.
+//! - `stall` and `confirmation` guard against our own delays.
 
 mod access;
 mod changes;
@@ -61,21 +64,20 @@ use transmissions::Transmissions;
 pub struct Settings {
     /// This node.
     pub node: NodeName,
-    /// How soon it stops answering after a stall. The others wait longer than that before
-    /// they take its IPs over.
+    /// A stall of this length mutes the responder. Peers wait longer than that before they take our
+    /// IPs over.
     pub mute_after: Duration,
-    /// How it announces its IPs.
+    /// How we announce IPs.
     pub announce: AnnounceOptions,
-    /// For how long an IP that no node announced before is probed.
+    /// How long we probe an IP that no node has announced before.
     pub initial_probe: Duration,
-    /// Whether it takes IPs from nodes that hold more than it does.
+    /// Whether we take IPs from nodes that hold more than we do.
     pub rebalance: bool,
-    /// How long the IPs of a node stay where they are while its speaker is being restarted;
-    /// zero hands them over at once.
+    /// How long a node keeps its IPs while its speaker restarts; zero hands them over at once.
     pub restart_limit: Duration,
-    /// What this node claimed before this start, as far as it knows itself.
+    /// The claims that the previous speaker on this node stored.
     pub kept_claims: BTreeMap<IpAddr, Epoch>,
-    /// Hosts on the LAN whose claims count for nothing.
+    /// Hosts on the LAN whose claims we ignore.
     pub ignored_hosts: BTreeSet<Mac>,
     /// A random number, different at each start.
     pub nonce: u64,
@@ -129,7 +131,7 @@ impl Agent {
         }
     }
 
-    /// Decides on everything that changed. To be called after each message, and at
+    /// Acts on all changes. Call this after each message, and at
     /// [`next_timeout`](Self::next_timeout).
     pub fn poll(&mut self, now: Instant) {
         match self.stall.poll(now) {
@@ -144,7 +146,7 @@ impl Agent {
             self.leave(Leaving::ForGood, now);
         }
         let (peers, outputs) = (&self.peers, &mut self.outputs);
-        self.published.mute_after(self.stall.promise(), outputs);
+        self.published.mute_after(self.stall.mute_time(), outputs);
         if self.membership.access.poll(peers.members(), now, outputs) {
             self.changes.nodes();
         }
@@ -158,7 +160,7 @@ impl Agent {
         self.published.isolated(isolated, &mut self.outputs);
         let mute = self.is_confirming(now);
         self.send_due(mute, now);
-        // A mute node says that it is alive, too.
+        // Renew even while mute, so that the responder knows that the engine runs.
         let until = if mute {
             now
         } else {
@@ -185,15 +187,15 @@ impl Agent {
         timeouts.fold(self.stall.next_timeout(), Instant::min)
     }
 
-    /// Begins to leave. If it is to be restarted and the others can answer for its IPs
-    /// meanwhile, these stay where they are; otherwise the others take them over while this
-    /// node still answers.
+    /// Begins to leave. For a restart, the IPs stay if all peers can act as helpers. Otherwise the
+    /// peers take the IPs over while we still answer.
     pub fn leave(&mut self, how: Leaving, now: Instant) {
         let mut others = self.peers.members().live();
         let helps = |node: &NodeName| self.peers.get(node).is_some_and(|peer| peer.helps);
         let helped = self.monitoring.restarts.are_enabled() && others.all(|(node, _)| helps(node));
         let restarts = how == Leaving::ToRestart && helped;
-        // Whoever owns nothing yet must not end what the others keep for the next speaker.
+        // Still starting: do not publish `draining`, or peers would discard the claims that they
+        // hold for this node.
         if how == Leaving::ToRestart && !self.membership.is_settled() {
             return self.membership.leave(how, now);
         }
@@ -206,13 +208,13 @@ impl Agent {
         ]);
     }
 
-    /// The IPs about which a report may say something new since the last call.
+    /// The IPs whose reports may have changed since the last call.
     pub fn take_touched(&mut self) -> Touched {
         std::mem::take(&mut self.changes.reports)
     }
 
-    /// Whether its IPs have been handed over, or others answer for them, or it has waited
-    /// long enough.
+    /// Whether we may exit: successors have our IPs, a helper answers for them, or the wait has
+    /// timed out.
     #[must_use]
     pub fn has_left(&self, now: Instant) -> bool {
         let is_alone = self.peers.members().live().next().is_none();
@@ -221,8 +223,8 @@ impl Agent {
         self.membership.has_left(cared_for, now)
     }
 
-    /// The last keys to publish when leaving: claims that no node took over. None if the next
-    /// speaker on this node will go on with them.
+    /// The last gossip changes before we exit, which delete the claims that no peer took over. None
+    /// if the next speaker on this node continues the claims.
     #[must_use]
     pub fn retire(&self) -> Option<Vec<KeyChange>> {
         let for_good = self.membership.is_draining();

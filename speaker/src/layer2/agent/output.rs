@@ -1,4 +1,4 @@
-//! What the agent wants done, as values.
+//! The outputs of the agent.
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -18,33 +18,32 @@ use ferrolb_core::mac::Mac;
 pub enum Output {
     /// Publish these keys in gossip, and send them to all live members at once.
     Publish(Vec<KeyChange>),
-    /// From now on the responder answers for each of these IPs on these links; without
-    /// links, no longer.
+    /// Sets the links on which the responder answers for each IP; no links removes the IP.
     Answer(Vec<(IpAddr, Arc<[u32]>)>),
-    /// From now on the responder answers for each of these IPs on behalf of its owner: on
-    /// these links, with these hardware addresses; without links, no longer.
+    /// Sets the links and MAC addresses with which the responder answers for each IP of a
+    /// restarting peer; no links removes the IP.
     AnswerOnBehalf(Vec<(IpAddr, Vec<(u32, Mac)>)>),
-    /// From now on the responder reports claims on each of these IPs, or no longer.
+    /// Turns the responder's reports of claims on or off for each IP.
     Watch(Vec<(IpAddr, bool)>),
     /// Send a frame on the link with this kernel index.
     Send(u32, Frame),
-    /// Ask a member whether it is alive.
+    /// Send a hello to a peer.
     Hello {
         /// Kernel index of the link.
         link: u32,
-        /// The member's hardware address there.
+        /// The peer's MAC address on that link.
         mac: Mac,
-        /// The question.
+        /// The hello.
         request: HelloRequest,
     },
     /// Connect to the port of a speaker, to see whether its process and its kernel live.
     CheckPort {
-        /// Its node.
+        /// The speaker's node.
         node: NodeName,
         /// The node's address on the LAN, and the port.
         address: SocketAddr,
     },
-    /// The responder answers hellos with this revision of the claims from now on.
+    /// Sets the revision of our claims that the responder puts into hello replies.
     Revision(u64),
     /// The responder may answer until then.
     Renew(Instant),
@@ -59,33 +58,32 @@ pub enum Note {
     Action {
         /// The action.
         action: Action,
-        /// For a failover from a known owner: how long that owner was silent.
+        /// For a failover from a known owner: how long that owner had been silent.
         silence: Option<Duration>,
     },
     /// Another host answered for an IP that was being probed.
     ProbeAnswered,
     /// This process stalled.
     Stalled {
-        /// For how long.
+        /// The length of the stall.
         gap: Duration,
-        /// For how much of that it did not answer.
+        /// The part of the stall in which the responder was mute.
         mute: Duration,
     },
-    /// A link lost its carrier and has it again; the loss was not noticed in between.
+    /// A link lost carrier and regained it before we noticed.
     CarrierFlapped,
-    /// This node did not answer, or will not, for so long because it had to make sure that
-    /// no other node had taken over.
+    /// We were mute, or will be, for this long while we verify that no peer took an IP over.
     Mute(Duration),
-    /// This speaker has published how soon it stops answering after a stall.
+    /// We published the length of a stall that mutes us.
     MuteAfter {
-        /// After a stall of this length.
+        /// The new value.
         time: Duration,
-        /// What it had published before; nothing at its start.
+        /// The previous value; none at start-up.
         before: Option<Duration>,
     },
     /// This speaker knows enough to own IPs.
     Settled {
-        /// The number of members it sees.
+        /// The number of members that it sees.
         members: usize,
     },
     /// The members or the desired IPs changed.
@@ -94,21 +92,20 @@ pub enum Note {
         live: usize,
         /// The desired IPs.
         desired: usize,
-        /// How often the situation of an IP was looked at so far.
+        /// How often we have stepped an IP so far.
         decisions: u64,
     },
     /// The links to announce on are now these, by name.
     LinksChanged(Vec<String>),
-    /// The speaker of this node is being restarted, and its IPs stay where they are; or that is
-    /// over.
+    /// A peer's graceful restart has begun (true) or ended (false).
     Restarting(NodeName, bool),
     /// A peer changed its state in the neighbour table.
     Transition(Transition),
-    /// A live member does not answer on the LAN, although this node's link works.
+    /// A peer that is alive in gossip is down on the LAN.
     OwnerFailed(NodeName),
-    /// A member answers on other links, but not on the one with this kernel index.
+    /// A peer replies on other links, but not on the link with this kernel index.
     PathFailed(NodeName, u32),
-    /// Whether no other member answers this node on the LAN.
+    /// Whether we are isolated: no peer replies on the LAN.
     Isolated(bool),
 }
 

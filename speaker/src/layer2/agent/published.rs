@@ -1,5 +1,4 @@
-//! What gossip and the responder were last given about this node's IPs, so that each gets
-//! only what has changed.
+//! What we last gave to gossip and to the responder, so that both get only the differences.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -13,11 +12,10 @@ use crate::layer2::candidates::AnsweredOn;
 use crate::layer2::election::Election;
 use crate::layer2::gossip_keys::{self, KeyChange};
 
-/// The IPs that this node answers for on behalf of others: the links, and the hardware address
-/// that it gives on each.
+/// The IPs that we answer for as a helper, each with its links and the owner's MAC address there.
 pub(super) type OnBehalf = BTreeMap<IpAddr, Vec<(u32, Mac)>>;
 
-/// The state that the others know.
+/// The state that peers and the responder know.
 #[derive(Debug, Default)]
 pub(super) struct Published {
     keys: BTreeMap<String, String>,
@@ -30,8 +28,7 @@ pub(super) struct Published {
 }
 
 impl Published {
-    /// Nothing is published yet. Revisions begin at a number that no earlier process on
-    /// this node reached.
+    /// Nothing is published yet. No earlier speaker on this node has reached `revision`.
     pub(super) fn new(revision: u64) -> Self {
         Self {
             revision,
@@ -39,9 +36,9 @@ impl Published {
         }
     }
 
-    /// Publishes what has changed about these IPs; `links` are those on which this node can
-    /// announce each. First the responder's table, then the claims: whoever sees a claim
-    /// gets an answer, and a neighbour never gets two.
+    /// Publishes the changes to these IPs; `links` holds the links on which we can announce each
+    /// IP. The responder's table changes before the claims, so an IP is answered for by the time a
+    /// peer sees our claim.
     pub(super) fn update(
         &mut self,
         ips: &BTreeSet<IpAddr>,
@@ -53,11 +50,12 @@ impl Published {
         let (mut changes, others): (Vec<KeyChange>, Vec<KeyChange>) =
             changes.partition(|(key, _)| gossip_keys::is_claims(key));
         if !changes.is_empty() {
-            // Before anything is answered for, so that a former owner that comes back to
-            // itself never hears the old number from a node that has taken over.
+            // Raise the revision before we answer. A former owner that recovers from a stall must
+            // not get the old revision from us.
             self.revision += 1;
             outputs.push(Output::Revision(self.revision));
-            // Keys arrive in this order, and a node that has stalled waits for the revision.
+            // Keys arrive in order, and a stalled peer waits for the revision, so the revision goes
+            // last.
             changes.push(gossip_keys::revision(self.revision));
         }
         self.relink(ips, election, links, outputs);
@@ -67,8 +65,8 @@ impl Published {
         }
     }
 
-    /// Gives the responder the links on which it answers for these IPs now; returns those for
-    /// which that has changed.
+    /// Updates the links on which the responder answers for these IPs, and returns the IPs that
+    /// changed.
     pub(super) fn relink(
         &mut self,
         ips: &BTreeSet<IpAddr>,
@@ -86,7 +84,7 @@ impl Published {
         changed
     }
 
-    /// Gives the responder what it answers on behalf of others for these IPs now.
+    /// Updates the responder's answers on behalf of peers.
     pub(super) fn help(&mut self, answers: OnBehalf, outputs: &mut Outputs) {
         let known = |ip: &IpAddr| self.on_behalf.get(ip).map_or(&[][..], Vec::as_slice);
         let changed = answers.into_iter().filter(|(ip, it)| known(ip) != it);
@@ -102,12 +100,12 @@ impl Published {
         }
     }
 
-    /// What the responder answers on behalf of others.
+    /// The responder's answers on behalf of peers.
     pub(super) fn on_behalf(&self) -> &OnBehalf {
         &self.on_behalf
     }
 
-    /// Publishes whether no other member answers this node on the LAN.
+    /// Publishes whether we are isolated on the LAN.
     pub(super) fn isolated(&mut self, isolated: bool, outputs: &mut Outputs) {
         if isolated == self.isolated {
             return;
@@ -117,7 +115,7 @@ impl Published {
         outputs.publish(vec![gossip_keys::isolated(isolated)]);
     }
 
-    /// Publishes how soon this node stops answering after a stall.
+    /// Publishes the length of a stall that mutes us.
     pub(super) fn mute_after(&mut self, time: Duration, outputs: &mut Outputs) {
         let before = self.mute_after.replace(time);
         if before != Some(time) {
@@ -131,12 +129,12 @@ impl Published {
         &self.answering
     }
 
-    /// Whether the others know of no IP that this node has anything to do with.
+    /// Whether we have published no key about any IP.
     pub(super) fn is_empty(&self) -> bool {
         self.keys.is_empty()
     }
 
-    /// What to publish so that nothing about IPs remains.
+    /// The changes that delete all of our keys about IPs.
     pub(super) fn retraction(&self) -> Vec<KeyChange> {
         self.keys.keys().map(|key| (key.clone(), None)).collect()
     }
@@ -157,7 +155,7 @@ impl Published {
         changed
     }
 
-    /// The links on which this node now answers for an IP, if they have changed.
+    /// The links on which we answer for an IP, if they have changed.
     fn answer(
         &mut self,
         ip: IpAddr,

@@ -1,44 +1,44 @@
-//! Notices that this process stalled: it was not polled for so long that another
-//! node may have taken over its IPs.
+//! Detects a stall: a gap between polls so long that a peer may have taken our IPs over.
 //!
-//! How long that is, it promises to the others, who wait longer before they take anything.
-//! On a node without a spare processor stalls are frequent. A speaker that was mute after each of
-//! them would serve nobody, and a longer one would move its IPs. So after a long gap it asks for
-//! half as long again: the longer promise is published first and used later, a shorter one the other
-//! way round. While it holds, the others need that much longer to replace this node if it fails.
+//! We publish the gap that mutes us, the mute time, and peers wait longer than that before a
+//! takeover. A node without a spare CPU stalls often. It would be mute much of the time, and longer
+//! stalls would move its IPs. So after a long gap we raise the mute time to one and a half times
+//! that gap, which also delays a real failover. We publish a higher value before we use it, and use
+//! a lower value before we publish it.
 
 use std::time::{Duration, Instant};
 
-/// How long after the promise was published it is used: gossip takes a few milliseconds.
+/// The delay between publishing a higher mute time and using it. Gossip takes a few milliseconds.
 const ADOPTED_AFTER: Duration = Duration::from_secs(1);
-/// The usual promise holds again when there was no long gap for this time. It doubles with each
-/// further one, up to so many times; after the longest time without any it begins anew.
+/// The configured mute time returns after this long without a long gap. Each further long gap
+/// doubles the wait, up to `DOUBLINGS` times. After the longest wait, the count of gaps starts
+/// again.
 const CALM_AFTER: Duration = Duration::from_secs(60);
 const DOUBLINGS: u32 = 3;
-/// The longest promise, in multiples of the usual one.
-const LONGEST: u32 = 8;
+/// The highest mute time, as a multiple of the configured one.
+const MAX_FACTOR: u32 = 8;
 
 /// What the time since the last poll means.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Gap {
-    /// Nothing.
+    /// The gap is normal.
     Short,
-    /// This node may have asked the others too rarely to judge them.
+    /// We may have probed our peers too rarely to judge them.
     Long,
-    /// The responder was `mute`, so another node may have taken over.
+    /// The responder was `mute` for part of the gap, so a peer may have taken over.
     Stall { gap: Duration, mute: Duration },
 }
 
-/// When the agent was last polled.
+/// Measures the gaps between polls.
 #[derive(Debug)]
 pub(super) struct StallDetector {
     last_poll: Instant,
     usual: Duration,
     /// A longer gap between polls is a stall.
     limit: Duration,
-    /// The next limit, and from when on.
+    /// A higher limit that we have published, and when it takes effect.
     next: Option<(Duration, Instant)>,
-    /// The number of long gaps lately, and when the last one ended.
+    /// The number of recent long gaps, and when the last one ended.
     long_gaps: Option<(u32, Instant)>,
 }
 
@@ -72,29 +72,29 @@ impl StallDetector {
         }
     }
 
-    /// A gap was close to the usual limit or longer. A single one that no promise covers shows a
-    /// machine that was paused; only more of them show a busy one.
+    /// Handles a gap near or above the configured mute time. A single gap beyond the highest mute
+    /// time means a paused machine; only repeated gaps mean a busy one.
     fn long_gap(&mut self, gap: Duration, now: Instant) {
         let before = self.long_gaps.map_or(0, |(count, _)| count);
         self.long_gaps = Some((before + 1, now));
-        let longest = self.usual * LONGEST;
+        let longest = self.usual * MAX_FACTOR;
         if before == 0 && gap > longest {
             return;
         }
-        // In steps, since each promise is published.
+        // Round up to a step, because each new value is published.
         let step = self.usual / 2;
         let steps = (gap * 3 / 2)
             .min(longest)
             .as_micros()
             .div_ceil(step.as_micros().max(1));
         let needed = step * u32::try_from(steps).unwrap_or(1);
-        if needed > self.promise() {
+        if needed > self.mute_time() {
             self.next = Some((needed, now + ADOPTED_AFTER));
         }
     }
 
-    /// There was no long gap for this time after so many. That there were some is remembered for
-    /// longer than what follows from them, or else a stall every two minutes would never be expected.
+    /// `calm` has passed since the last of `gaps` long gaps. We remember the count for longer than
+    /// the raised mute time, or a stall every two minutes would always surprise us.
     fn calm_down(&mut self, gaps: u32, calm: Duration) {
         if calm >= CALM_AFTER * 2_u32.pow((gaps - 1).min(DOUBLINGS)) {
             (self.limit, self.next) = (self.usual, None);
@@ -104,8 +104,8 @@ impl StallDetector {
         }
     }
 
-    /// How soon this node is mute after a stall, as the others are to know it.
-    pub(super) fn promise(&self) -> Duration {
+    /// The mute time to publish.
+    pub(super) fn mute_time(&self) -> Duration {
         self.next.map_or(self.limit, |(limit, _)| limit)
     }
 
@@ -114,7 +114,7 @@ impl StallDetector {
         self.last_poll + self.limit
     }
 
-    /// When to poll at the latest, so that the responder goes on answering.
+    /// When to poll at the latest, so that the responder keeps answering.
     pub(super) fn next_timeout(&self) -> Instant {
         self.last_poll + self.usual / 4
     }
@@ -124,7 +124,7 @@ impl StallDetector {
 mod tests {
     use std::time::{Duration, Instant};
 
-    use super::{ADOPTED_AFTER, CALM_AFTER, DOUBLINGS, Gap, LONGEST, StallDetector};
+    use super::{ADOPTED_AFTER, CALM_AFTER, DOUBLINGS, Gap, MAX_FACTOR, StallDetector};
 
     const LIMIT: Duration = Duration::from_millis(80);
     const MOMENT: Duration = Duration::from_millis(1);
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn a_gap_over_the_limit_is_a_stall_and_mute_from_the_limit_on() {
+    fn gap_over_the_limit_is_a_stall_and_mute_from_the_limit_on() {
         let mut now = Instant::now();
         let mut stall = StallDetector::new(LIMIT, now);
         assert_eq!(after(&mut stall, &mut now, LIMIT), Gap::Short);
@@ -155,38 +155,38 @@ mod tests {
     }
 
     #[test]
-    fn after_a_stall_half_as_long_again_is_promised_before_it_is_used() {
+    fn raised_mute_time_is_published_before_use() {
         let mut now = Instant::now();
         let mut stall = StallDetector::new(LIMIT, now);
         after(&mut stall, &mut now, Duration::from_millis(160));
-        assert_eq!(stall.promise(), Duration::from_millis(240));
+        assert_eq!(stall.mute_time(), Duration::from_millis(240));
         assert_eq!(stall.renewed_until(), now + LIMIT, "not used yet");
         run(&mut stall, &mut now, ADOPTED_AFTER);
         let gap = after(&mut stall, &mut now, Duration::from_millis(235));
-        // It may have missed what the others sent, but they waited for it.
+        // The node may have missed frames, but its peers waited.
         assert_eq!(gap, Gap::Long);
     }
 
     #[test]
-    fn a_longer_promise_has_an_end_and_holds_longer_where_stalls_are_frequent() {
+    fn raised_mute_time_lasts_longer_after_frequent_stalls() {
         let start = Instant::now();
         for (stalls, calm) in [(1, 1), (2, 2), (3, 4), (99, 1 << DOUBLINGS)] {
             let (mut now, mut stall) = (start, StallDetector::new(LIMIT, start));
             for _ in 0..stalls {
-                after(&mut stall, &mut now, LIMIT * LONGEST);
-                assert_eq!(stall.promise(), LIMIT * LONGEST);
+                after(&mut stall, &mut now, LIMIT * MAX_FACTOR);
+                assert_eq!(stall.mute_time(), LIMIT * MAX_FACTOR);
             }
             run(&mut stall, &mut now, CALM_AFTER * calm - LIMIT);
-            assert_eq!(stall.promise(), LIMIT * LONGEST, "{stalls} stalls");
+            assert_eq!(stall.mute_time(), LIMIT * MAX_FACTOR, "{stalls} stalls");
             run(&mut stall, &mut now, LIMIT * 2);
-            assert_eq!(stall.promise(), LIMIT);
+            assert_eq!(stall.mute_time(), LIMIT);
             assert_eq!(stall.renewed_until(), now + LIMIT);
         }
     }
 
     #[test]
-    fn a_node_that_stalls_now_and_then_soon_promises_enough_for_the_next_time() {
-        for gap in [LIMIT * 2, LIMIT * LONGEST] {
+    fn occasional_stalls_keep_mute_time_raised() {
+        for gap in [LIMIT * 2, LIMIT * MAX_FACTOR] {
             let mut now = Instant::now();
             let mut stall = StallDetector::new(LIMIT, now);
             let stalls = (0..8).filter(|_| {
@@ -198,13 +198,13 @@ mod tests {
     }
 
     #[test]
-    fn a_machine_that_was_paused_once_gets_no_more_time_and_a_busy_one_does() {
+    fn single_pause_does_not_raise_mute_time() {
         let mut now = Instant::now();
         let mut stall = StallDetector::new(LIMIT, now);
-        let pause = LIMIT * LONGEST + MOMENT;
+        let pause = LIMIT * MAX_FACTOR + MOMENT;
         after(&mut stall, &mut now, pause);
-        assert_eq!(stall.promise(), LIMIT);
+        assert_eq!(stall.mute_time(), LIMIT);
         after(&mut stall, &mut now, pause);
-        assert_eq!(stall.promise(), LIMIT * LONGEST);
+        assert_eq!(stall.mute_time(), LIMIT * MAX_FACTOR);
     }
 }

@@ -1,4 +1,4 @@
-//! What others read of an agent. Pure.
+//! A read-only view of the agent, for reports and `/state`. Pure.
 
 use std::time::Instant;
 
@@ -9,7 +9,7 @@ use crate::layer2::links::LanLink;
 use crate::layer2::liveness::monitor::Monitor;
 use crate::layer2::peers::Peers;
 
-/// What others read of an agent.
+/// A read-only view of the agent.
 #[derive(Debug, Clone, Copy)]
 pub struct AgentState<'a> {
     /// The IPs this node answers for, and on which links.
@@ -27,14 +27,14 @@ pub struct AgentState<'a> {
     pub candidates: &'a CandidateTable,
     /// Claims and conflicts.
     pub election: &'a Election,
-    /// How the other speakers answer on the LAN.
+    /// The neighbour table.
     pub monitor: &'a Monitor,
     /// Since when an IP that we took over has waited for its first announcement.
     pub unannounced_since: Option<Instant>,
 }
 
 impl Agent {
-    /// What it knows and does.
+    /// A read-only view of the agent.
     #[must_use]
     pub fn state(&self) -> AgentState<'_> {
         AgentState {

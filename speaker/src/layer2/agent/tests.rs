@@ -1,4 +1,4 @@
-//! Claims about the outputs of one speaker, and their order.
+//! Tests of the outputs of one speaker, and their order.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
@@ -94,7 +94,7 @@ fn desired_on<const N: usize>(nodes: [&str; N]) -> Arc<DesiredIp> {
     Arc::new(desired)
 }
 
-/// The same after it took the IP, with the outputs of that.
+/// Node `a` alone after it took the IP, with the outputs of that takeover.
 fn owner(now: Instant) -> (Agent, Vec<Output>) {
     let mut agent = alone(now);
     agent.expect_peers(BTreeSet::new());
@@ -183,13 +183,13 @@ fn sighting(kind: FrameKind, at: Instant) -> Sighting {
 }
 
 #[test]
-fn an_ip_is_answered_for_before_it_is_claimed_and_claimed_before_it_is_announced() {
+fn ip_is_answered_for_before_it_is_claimed_and_claimed_before_it_is_announced() {
     let (_, outputs) = owner(Instant::now());
     assert_eq!(order(&outputs), ["answer", "claim", "announce", "renew"]);
 }
 
 #[test]
-fn a_withdrawn_ip_is_no_longer_answered_for_when_its_claim_is_deleted() {
+fn withdrawn_ip_is_no_longer_answered_for_when_its_claim_is_deleted() {
     let now = Instant::now();
     let (mut agent, _) = owner(now);
     agent.desired_changed(vec![(IP, None)]);
@@ -219,7 +219,7 @@ fn missing_peers_are_waited_for_for_a_limited_time() {
 }
 
 #[test]
-fn a_stalled_owner_without_peers_answers_again_at_once_unless_it_slept_for_long() {
+fn lone_owner_resumes_at_once_after_short_stall() {
     let now = Instant::now();
     let (mut agent, _) = owner(now);
     let late = now + STALL_LIMIT + Duration::from_millis(40);
@@ -266,7 +266,7 @@ fn answer(agent: &mut Agent, outputs: &[Output], revision: u64, at: Instant) {
 }
 
 #[test]
-fn a_stalled_owner_answers_again_as_soon_as_its_peers_confirm_that_they_took_nothing() {
+fn stalled_owner_resumes_when_peers_confirm() {
     let now = Instant::now();
     let mut agent = owner_beside_b(7, now);
     let late = now + STALL_LIMIT + Duration::from_millis(40);
@@ -283,7 +283,7 @@ fn a_stalled_owner_answers_again_as_soon_as_its_peers_confirm_that_they_took_not
 }
 
 #[test]
-fn a_stalled_owner_waits_for_claims_that_gossip_has_not_brought_yet() {
+fn stalled_owner_waits_for_claims_that_gossip_has_not_brought_yet() {
     let now = Instant::now();
     let mut agent = owner_beside_b(7, now);
     let late = now + STALL_LIMIT + Duration::from_millis(40);
@@ -301,7 +301,7 @@ fn a_stalled_owner_waits_for_claims_that_gossip_has_not_brought_yet() {
 }
 
 #[test]
-fn an_owner_that_lost_carrier_briefly_is_mute_until_probes_show_no_other_owner() {
+fn owner_that_lost_carrier_briefly_is_mute_until_probes_show_no_other_owner() {
     let now = Instant::now();
     let mut agent = owner_without_hellos(now);
     agent.carrier_flapped(now);
@@ -327,7 +327,7 @@ fn seeing(member: Member) -> Arc<View> {
 }
 
 #[test]
-fn the_probing_after_a_stall_counts_as_mute() {
+fn probing_after_a_stall_counts_as_mute() {
     let now = Instant::now();
     let late = STALL_LIMIT + Duration::from_millis(40);
     let mut agent = owner_without_hellos(now);
@@ -340,7 +340,7 @@ fn the_probing_after_a_stall_counts_as_mute() {
 }
 
 #[test]
-fn a_gap_within_the_limit_is_not_a_stall() {
+fn gap_within_the_limit_is_not_a_stall() {
     let now = Instant::now();
     let (mut agent, _) = owner(now);
     agent.poll(now + STALL_LIMIT);
@@ -349,7 +349,7 @@ fn a_gap_within_the_limit_is_not_a_stall() {
 }
 
 #[test]
-fn the_same_links_again_change_nothing() {
+fn same_links_again_change_nothing() {
     let now = Instant::now();
     let mut agent = alone(now);
     agent.take_outputs();
@@ -358,7 +358,7 @@ fn the_same_links_again_change_nothing() {
 }
 
 #[test]
-fn a_leaving_node_waits_for_its_successor_and_then_deletes_its_claims() {
+fn leaving_node_waits_for_its_successor_and_then_deletes_its_claims() {
     let now = Instant::now();
     let (mut agent, _) = owner(now);
     agent.view_changed(seeing(member_b()));
@@ -376,7 +376,7 @@ fn a_leaving_node_waits_for_its_successor_and_then_deletes_its_claims() {
 }
 
 #[test]
-fn a_speaker_that_is_stopped_before_it_is_ready_leaves_what_the_others_keep_for_it() {
+fn unsettled_speaker_exits_without_draining() {
     let now = Instant::now();
     let mut agent = alone(now);
     agent.take_outputs();
@@ -386,7 +386,7 @@ fn a_speaker_that_is_stopped_before_it_is_ready_leaves_what_the_others_keep_for_
 }
 
 #[test]
-fn a_leaving_node_without_ips_has_left_at_once() {
+fn leaving_node_without_ips_has_left_at_once() {
     let now = Instant::now();
     let (mut agent, _) = owner(now);
     agent.leave(Leaving::ForGood, now);

@@ -1,5 +1,5 @@
-//! The probes and announcements for IPs that follow from the election's actions, and from claims of
-//! foreign hosts on IPs that this node answers for on behalf of their owners.
+//! Schedules the probes and announcements for IPs. They follow from the election's actions, and
+//! from foreign claims on IPs that we answer for as a helper.
 
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
@@ -15,16 +15,16 @@ use crate::layer2::wire::frame::{Form, Frame};
 use crate::layer2::wire::sightings::Sighting;
 use ferrolb_core::mac::Mac;
 
-/// How long after it is first announced a new IP is asked for, and the shortest time between
-/// two of these questions.
+/// The delay from a new IP's first announcement to the check for proxy ARP, and the shortest
+/// interval between such checks.
 const PROXY_CHECK: Duration = Duration::from_secs(1);
 
-/// When to send what for which IP.
+/// The schedule of frames for IPs.
 #[derive(Debug)]
 pub(super) struct Transmissions {
     prober: Prober,
     pub(super) announcer: Announcer,
-    /// When a new IP was last to be asked for.
+    /// When we last scheduled a check for proxy ARP.
     proxy_checked: Option<Instant>,
 }
 
@@ -38,8 +38,8 @@ impl Transmissions {
         }
     }
 
-    /// Starts or stops what an action asks for. `last_sign` is when the previous
-    /// owner of an IP that is taken over was last heard.
+    /// Starts or stops the frames for an action. For a takeover, `last_sign` is when we last heard
+    /// the previous owner.
     pub(super) fn apply(&mut self, action: &Action, last_sign: Option<Instant>, now: Instant) {
         match action {
             Action::Probe { ip, from, until } => self.prober.start(*ip, *from, *until),
@@ -59,9 +59,9 @@ impl Transmissions {
         }
     }
 
-    /// A router with proxy ARP may answer clients and no probe, because a probe has no sender.
-    /// So a new IP is asked for once more, like any other. Such a router answers for all
-    /// addresses, so it is found although many IPs are announced at once.
+    /// A router with proxy ARP may ignore probes, which have no sender address, and still answer
+    /// clients. So we send one ordinary request for a new IP. Such a router answers for all
+    /// addresses, so a sample of the new IPs is enough.
     fn check_for_proxy(&mut self, ip: IpAddr, now: Instant) {
         let last = self.proxy_checked;
         if last.is_none_or(|last| now >= last + PROXY_CHECK) {
@@ -70,11 +70,11 @@ impl Transmissions {
         }
     }
 
-    /// A foreign host claimed an IP. If this node answers for it `on_behalf` of its owner, it
-    /// announces it, too, since nobody else does; returns whether that is so.
+    /// A foreign host claimed an IP. If we answer for the IP `on_behalf` of its owner, we defend it
+    /// and return true.
     pub(super) fn defend(&mut self, seen: &Sighting, on_behalf: &OnBehalf) -> bool {
-        // Whoever gives the owner's address is right, even if gossip does not show whose it is:
-        // otherwise two helpers would answer each other without an end.
+        // A frame with the owner's MAC address is correct, even if gossip does not know the sender.
+        // Otherwise two helpers would answer each other for ever.
         let is_wrong = |(_, owner): &(u32, Mac)| *owner != seen.mac;
         let answers = on_behalf.get(&seen.ip);
         let is_false = answers.is_some_and(|answers| answers.iter().all(is_wrong));
@@ -88,15 +88,15 @@ impl Transmissions {
         self.prober.stop(ip);
     }
 
-    /// When something is due; a mute node does not announce.
+    /// When the next frame is due. We do not announce while `mute`.
     pub(super) fn next_timeout(&self, mute: bool) -> Option<Instant> {
         let announcer = self.announcer.next_timeout().filter(|_| !mute);
         let both = [self.prober.next_timeout(), announcer];
         both.into_iter().flatten().min()
     }
 
-    /// Sends the probes that are due. An address that a node has announced is asked for like
-    /// any other: the form without a sender is for tests of new ones (RFC 5227).
+    /// Sends the probes that are due. Only probes for new IPs use the form without a sender address
+    /// (RFC 5227).
     pub(super) fn send_probes(
         &mut self,
         routes: &Routes<'_>,
@@ -114,8 +114,8 @@ impl Transmissions {
         }
     }
 
-    /// Sends the announcements that are due, only for IPs that this node answers for, and with the
-    /// hardware address that it gives in its answers.
+    /// Sends the announcements that are due, for IPs that the responder answers for, and with the
+    /// MAC address that the responder gives.
     pub(super) fn send_announcements(
         &mut self,
         routes: &Routes<'_>,
@@ -134,7 +134,7 @@ impl Transmissions {
     }
 }
 
-/// The links that are used, and those on which each IP may be announced.
+/// The links in use, and the links on which each IP may be announced.
 pub(super) struct Routes<'a> {
     pub(super) links: &'a [LanLink],
     pub(super) links_of: &'a AnsweredOn,
@@ -151,8 +151,7 @@ impl Routes<'_> {
         }
     }
 
-    /// Announces an IP on each link on which this node answers for it, with its owner's hardware
-    /// address there.
+    /// Announces an IP as a helper, with the owner's MAC address on each link.
     fn announce_on_behalf(
         &self,
         (ip, form): (IpAddr, Form),

@@ -1,6 +1,6 @@
-//! Speakers that gossip does not show, because a firewall drops it: a host that claims an IP
-//! is asked by a hello, which only a speaker answers. One question at a time, so that a flood
-//! of made-up hosts costs little.
+//! Finds speakers whose gossip a firewall drops. We send a hello to an unknown host that claims an
+//! IP, and only a speaker replies. One hello is open at a time, so a flood of forged hosts costs
+//! little.
 
 use std::time::Duration;
 
@@ -10,10 +10,10 @@ use super::output::Output;
 use crate::layer2::wire::hello::{ANYONE, HelloAnswer, HelloForm, HelloRequest};
 use crate::layer2::wire::sightings::Sighting;
 
-/// For how long an answer is waited for.
-const PATIENCE: Duration = Duration::from_millis(50);
+/// How long we wait for a reply.
+const REPLY_TIMEOUT: Duration = Duration::from_millis(50);
 
-/// The host that is being asked.
+/// The open hello to an unknown host.
 #[derive(Debug)]
 pub(super) struct Unheard {
     nonce: u64,
@@ -21,15 +21,15 @@ pub(super) struct Unheard {
 }
 
 impl Unheard {
-    /// Asks nobody yet. `nonce` is random.
+    /// `nonce` is random.
     pub(super) fn new(nonce: u64) -> Self {
         let asked = None;
         Self { nonce, asked }
     }
 
-    /// The question to a host that is no known speaker and claims an IP, in the name of `node`.
+    /// The hello from `node` to an unknown host that claims an IP, unless another hello is open.
     pub(super) fn ask(&mut self, node: &NodeName, seen: &Sighting) -> Option<Output> {
-        let is_waiting = |asked: &Sighting| seen.at < asked.at + PATIENCE;
+        let is_waiting = |asked: &Sighting| seen.at < asked.at + REPLY_TIMEOUT;
         if self.asked.as_ref().is_some_and(is_waiting) {
             return None;
         }
@@ -47,7 +47,7 @@ impl Unheard {
         })
     }
 
-    /// What was seen of the host that answers, if this is the answer.
+    /// If `answer` replies to the open hello, returns the frame that triggered that hello.
     pub(super) fn answered(&mut self, answer: &HelloAnswer) -> Option<Sighting> {
         let is_it = |asked: &mut Sighting| {
             (answer.nonce, answer.link, answer.mac) == (self.nonce, asked.link, asked.mac)
@@ -61,7 +61,7 @@ mod tests {
     use std::net::Ipv4Addr;
     use std::time::Instant;
 
-    use super::{PATIENCE, Unheard};
+    use super::{REPLY_TIMEOUT, Unheard};
     use crate::layer2::agent::output::Output;
     use crate::layer2::wire::frame::FrameKind;
     use crate::layer2::wire::hello::{HelloAnswer, HelloForm};
@@ -69,7 +69,7 @@ mod tests {
     use ferrolb_core::mac::Mac;
 
     #[test]
-    fn one_host_is_asked_at_a_time_and_only_its_own_answer_counts() {
+    fn one_hello_is_open_and_only_its_reply_counts() {
         let seen = |last, at| Sighting {
             link: 2,
             ip: Ipv4Addr::new(192, 0, 2, 1).into(),
@@ -102,7 +102,7 @@ mod tests {
         unheard.ask(&"a".to_owned(), &seen(1, now));
         assert!(
             unheard
-                .ask(&"a".to_owned(), &seen(2, now + PATIENCE))
+                .ask(&"a".to_owned(), &seen(2, now + REPLY_TIMEOUT))
                 .is_some()
         );
     }

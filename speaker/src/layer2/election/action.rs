@@ -1,4 +1,4 @@
-//! The results of the election, as values.
+//! The actions that the election returns.
 
 use std::net::IpAddr;
 use std::time::Instant;
@@ -10,15 +10,15 @@ use ferrolb_core::mac::Mac;
 /// Why this node took an IP; labels the takeover metric.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Cause {
-    /// No node had claimed it before.
+    /// No node had claimed the IP before.
     Fresh,
-    /// Its owner no longer answers.
+    /// The owner has failed.
     Failover,
-    /// Its owner is alive and gives it up.
+    /// The owner is alive and gives the IP up.
     HandOver,
-    /// This node is preferred for it.
+    /// This node is preferred for the IP.
     Preferred,
-    /// Its owner held more than its share.
+    /// The owner held more than its share.
     Rebalance,
 }
 
@@ -68,8 +68,8 @@ pub enum Action {
         /// The previous owner, if known.
         from: Option<NodeName>,
     },
-    /// Answer again for an IP that the speaker before this one on the same node owned. Nobody
-    /// needs to learn anything new.
+    /// Answer again for an IP that the previous speaker on this node owned. Neighbours need no
+    /// announcement.
     Resume {
         /// The IP.
         ip: IpAddr,
@@ -95,7 +95,7 @@ pub enum Action {
         /// That host's MAC.
         mac: Mac,
     },
-    /// A host that is not a speaker tests whether the IP is free. It may take it.
+    /// A host that is not a speaker probes whether the IP is free, and may take it.
     Tested {
         /// The IP.
         ip: IpAddr,

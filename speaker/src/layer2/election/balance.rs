@@ -1,7 +1,8 @@
-//! When this node preempts an owner that is alive and eligible: because this node is
-//! preferred for the IP, or, if the administrator wants it, because the spread is uneven.
-//! One IP at a time, and only after the members were unchanged for a while, so that a
-//! node that comes and goes takes nothing.
+//! Preempts an owner that is alive and eligible: because we are preferred for the IP or, with
+//! rebalancing, because the spread is uneven.
+//!
+//! We take one IP at a time, and only after the membership has been stable for a while, so a
+//! flapping node takes nothing.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -22,7 +23,7 @@ pub(super) struct Preemption {
     pub(super) cause: Cause,
 }
 
-/// The members at the last look, and when the next IP may be taken.
+/// The live peers at the last step, and when we may take the next IP.
 #[derive(Debug, Default)]
 pub(super) struct Balance {
     members: BTreeSet<NodeName>,
@@ -30,12 +31,12 @@ pub(super) struct Balance {
 }
 
 impl Balance {
-    /// When to look again.
+    /// When the next preemption may be due.
     pub(super) fn next_timeout(&self) -> Option<Instant> {
         self.not_before
     }
 
-    /// Whether an IP may be taken now. `wanted` is whether any IP could be.
+    /// Whether we may take an IP now. `wanted` says whether any IP could qualify.
     fn is_due(
         &mut self,
         wanted: bool,
@@ -61,8 +62,7 @@ impl Balance {
     }
 }
 
-/// The order of candidates: more preference first, then the greater difference in load,
-/// then this node's rank for the IP.
+/// Orders the IPs to take: by gain in preference, then by difference in load, then by our rank.
 type Merit = (Preference, usize, u64);
 
 impl Election {
@@ -125,9 +125,8 @@ impl Election {
     }
 }
 
-/// The one eligible node to take the IP: the most preferred, of these the least loaded,
-/// of these the first by name. So two nodes never take it at once, and of IPs that all
-/// nodes may have, one moves at a time.
+/// The single eligible node that may preempt: the most preferred, then the least loaded, then the
+/// first by name. So two nodes never take an IP at once.
 fn taker(eligible: &Eligible, load: impl Fn(&str) -> usize) -> Option<&NodeName> {
     let all = eligible.iter();
     let best = all.max_by_key(|(node, preference)| (**preference, Reverse((load(node), *node))));

@@ -1,4 +1,4 @@
-//! What the state machine of one IP decides on, and where its actions go.
+//! The inputs of one IP's state machine, and the sink for its actions.
 
 use std::net::IpAddr;
 use std::time::Instant;
@@ -10,43 +10,42 @@ use super::{Action, Epoch, Timing};
 /// The situation of one IP at one moment.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Situation {
-    /// Some Service wants it announced.
+    /// A Service wants the IP announced.
     pub(super) desired: bool,
-    /// This node has a link with carrier for it.
+    /// We have a link with carrier for the IP.
     pub(super) reachable: bool,
-    /// A live node may announce it, this one or another.
+    /// At least one live node may announce the IP.
     pub(super) eligible: bool,
-    /// This node could announce it if there were an endpoint anywhere, which the API server would
-    /// have shown since then.
+    /// We lack only an endpoint to announce the IP, and the API server would have shown an endpoint
+    /// since this time.
     pub(super) unserved: Option<Instant>,
-    /// Whether any other node is alive in gossip.
+    /// Whether we hear any peer.
     pub(super) others: Others,
-    /// The other live member with the highest claim.
+    /// The live peer with the highest claim.
     pub(super) rival: Option<Rival>,
-    /// The dead member that claimed it last.
+    /// The dead peer that claimed the IP last.
     pub(super) last_owner: Option<NodeName>,
-    /// What the questions to its previous owner show.
+    /// What the LAN shows about the previous owner.
     pub(super) owner_state: OwnerState,
-    /// Another node reports that a foreign host uses it.
+    /// A peer reports that a foreign host uses the IP.
     pub(super) held_by_foreign_host: bool,
-    /// The foreign host that this node found has turned out to be a speaker.
+    /// The foreign host that we found has turned out to be a speaker.
     pub(super) held_by_speaker: bool,
-    /// This node's position in the order of its successors; none while its owner is
-    /// eligible.
+    /// Our position in the order of successors; none while the owner is eligible.
     pub(super) position: Option<usize>,
-    /// The highest epoch known for it.
+    /// The highest known epoch of the IP.
     pub(super) top_epoch: Epoch,
 }
 
-/// Whether this node hears others.
+/// Whether we hear any peer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) enum Others {
-    /// One at least is alive in gossip.
+    /// At least one peer is alive in gossip.
     Alive,
-    /// There is none.
+    /// No peer is alive in gossip.
     #[default]
     Absent,
-    /// None of several answers, probably because this node is cut off.
+    /// Several peers are all down, so we are probably cut off.
     OutOfReach,
 }
 
@@ -71,17 +70,17 @@ impl OwnerState {
     }
 }
 
-/// Another live member that claims the IP.
+/// A live peer that claims the IP.
 #[derive(Debug, Clone)]
 pub(super) struct Rival {
     pub(super) node: NodeName,
-    /// Its claim is higher than this node's, or this node has none.
+    /// The peer's claim is higher than ours, or we have no claim.
     pub(super) outranks: bool,
-    /// It does not answer on the LAN.
+    /// The peer is down on the LAN.
     pub(super) failed: bool,
-    /// Nobody answers it there, as it says itself; and it does not leave.
+    /// The peer reports that it is isolated on the LAN, and is not leaving.
     pub(super) isolated: bool,
-    /// How often in quick succession the IP was taken by force, by the rival last.
+    /// The IP's count of forced takeovers in quick succession, as the peer publishes it.
     pub(super) forced_takeovers: u32,
 }
 
@@ -90,18 +89,18 @@ pub(super) struct Rival {
 pub(super) enum ClaimSource {
     /// A host that is not a speaker.
     ForeignHost,
-    /// The speaker of this node, which is alive in gossip.
+    /// A peer that is alive in gossip.
     Member(NodeName),
-    /// A speaker that is dead in gossip. Of two owners that see each other on the LAN
-    /// only, the one whose claim yields anyway does so, or the one with the lower rank.
+    /// A peer that is dead in gossip. If two owners see each other only on the LAN, the owner with
+    /// a yielding claim withdraws, or else the owner with the lower rank.
     DeadMember {
-        /// Its node.
+        /// The peer's node.
         node: NodeName,
-        /// It answers no hellos either, so that another host speaks in its name.
+        /// The peer is down on the LAN too, so another host uses its MAC address.
         failed: bool,
-        /// Whether that one is to yield.
+        /// The peer is the one that has to withdraw.
         yields: bool,
-        /// Gossip has heard it before, and may show in a moment who is to yield.
+        /// Gossip knows the peer, and may shortly settle who withdraws.
         may_return: bool,
     },
 }
@@ -115,8 +114,8 @@ impl ClaimSource {
         }
     }
 
-    /// Whether it can have taken an IP, given whether any node has announced that one before:
-    /// an address in use is never lost to what some host says on the LAN.
+    /// Whether the source can be the IP's owner. Once any node has announced an IP, we never give
+    /// it up to a foreign host.
     pub(super) const fn can_own(&self, was_announced: bool) -> bool {
         match self {
             Self::ForeignHost => !was_announced,

@@ -1,5 +1,5 @@
-//! The candidates that may take an IP now: alive, reachable on the LAN, neither starting
-//! nor leaving. Many IPs have the same candidates and share one set.
+//! The candidates that may take an IP now: alive, not down on the LAN, and neither starting nor
+//! leaving. IPs with the same candidates share one set.
 
 use std::collections::{BTreeMap, HashMap};
 use std::net::IpAddr;
@@ -15,13 +15,13 @@ const SETS: usize = 1024;
 /// The nodes that may take an IP, each with its preference.
 pub(super) type Eligible = BTreeMap<NodeName, Preference>;
 
-/// The sets, by the address of the candidates that they were made from. These are kept
-/// with them, so that no other candidates get the same address.
+/// A cache of sets, keyed by the memory address of their candidates. Each entry keeps its
+/// candidates alive, so that the address is not reused.
 #[derive(Debug, Default)]
 pub(super) struct EligibleSets(HashMap<usize, (Arc<Candidates>, Arc<Eligible>)>);
 
 impl EligibleSets {
-    /// Another set of nodes is available.
+    /// Empties the cache after a change of nodes.
     pub(super) fn clear(&mut self) {
         self.0.clear();
     }
@@ -47,8 +47,8 @@ impl EligibleSets {
     }
 }
 
-/// Outdated nodes count only if there is no other, those in reserve after these, and isolated
-/// ones last.
+/// Keeps only the best class of available nodes. From best to worst: healthy, outdated, in reserve,
+/// isolated.
 fn eligible(ip: IpAddr, candidates: &Candidates, me: &str, input: &ElectionInput<'_>) -> Eligible {
     let available = candidates.iter();
     let available = available.filter(|(node, _)| is_available(node, ip, me, input));

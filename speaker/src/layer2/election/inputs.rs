@@ -20,48 +20,48 @@ pub const RESERVE: Preference = -1;
 /// one map of them.
 pub type Candidates = BTreeMap<NodeName, Preference>;
 
-/// Whether a watched member answers on the LAN; the states of neighbour unreachability
-/// detection (RFC 4861 §7.3).
+/// Whether a peer replies on the LAN, in the terms of neighbour unreachability detection (RFC 4861
+/// §7.3).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Reachability {
-    /// Not watched: there is no way to ask it.
+    /// We do not probe the peer.
     #[default]
     Unknown,
-    /// It answers.
+    /// The peer replies.
     Reachable,
-    /// It did not answer the last questions, or was not asked often enough.
+    /// The peer missed recent probes, or has not replied yet.
     Probing,
-    /// It does not answer, although this node's link works.
+    /// The peer is down.
     Failed,
 }
 
-/// Members, each with the kernel indices of this node's links on which it does not answer.
+/// Peers, each with the kernel indices of our links on which it is down.
 pub type FailedOn = BTreeMap<NodeName, BTreeSet<u32>>;
 
-/// How long gossip may take to show a member that was cut off, and what it claims.
+/// How long gossip may take to show a returning peer and its claims.
 pub(super) const RETURN: Duration = Duration::from_millis(700);
 
-/// What this node's own questions show of the LAN.
+/// What our own probes show about the LAN.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct LanState {
-    /// The watched members that are dead in gossip, and the live ones that have failed.
-    /// What a live member does as long as it has not failed concerns no IP.
+    /// The probed peers that are dead in gossip, and the live peers that are down. Other states of
+    /// a live peer affect no IP.
     pub reachability: BTreeMap<NodeName, Reachability>,
-    /// Since when each of them that is dead in gossip is back on the LAN, after it had failed.
+    /// For each peer that is dead in gossip and has recovered on the LAN: when it recovered.
     pub returned: BTreeMap<NodeName, Instant>,
-    /// No other speaker answers this node.
+    /// No peer replies to us.
     pub isolated: bool,
-    /// The members that have failed on some links only.
+    /// The peers that are down on only some links.
     pub failed_on: FailedOn,
-    /// This node's links on which it has failed itself, while others work.
+    /// Our links on which our own port is dead, while other links work.
     pub isolated_on: BTreeSet<u32>,
 }
 
-/// The same for one IP: a node has failed if it has on each link of the IP.
+/// The state of the LAN for one IP. A peer counts as down if it is down on all links of that IP.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct LanOfIp<'a> {
     lan: &'a LanState,
-    /// This node's links for the IP, if they make a difference.
+    /// Our links for the IP; none if no path has failed.
     links: Option<&'a [u32]>,
 }
 
@@ -74,12 +74,12 @@ impl LanOfIp<'_> {
         }
     }
 
-    /// That of each member in [`LanState::reachability`].
+    /// The reachability of each peer in [`LanState::reachability`].
     pub(super) fn all(self) -> impl ExactSizeIterator<Item = Reachability> {
         self.lan.reachability.keys().map(move |node| self.of(node))
     }
 
-    /// Whether no other speaker answers this node.
+    /// Whether we are isolated on the links of the IP.
     pub(super) fn is_isolated(self) -> bool {
         self.lan.isolated || self.is_within(&self.lan.isolated_on)
     }
@@ -97,8 +97,8 @@ impl LanState {
         self.reachability.get(node).copied().unwrap_or_default()
     }
 
-    /// Whether gossip may be about to show a member that it considers dead: the member was cut off
-    /// from the LAN, too, until lately, or still is.
+    /// Whether a peer that is dead in gossip may be about to return there, because it is or
+    /// recently was cut off from the LAN too.
     pub(super) fn may_return(&self, node: &str, now: Instant) -> bool {
         let returned = self.returned.get(node);
         let is_back = returned.is_some_and(|at| now < *at + RETURN);
@@ -111,31 +111,30 @@ impl LanState {
 pub struct ElectionInput<'a> {
     /// The other members.
     pub members: &'a Members,
-    /// For each desired IP the nodes that may announce it, dead or alive, this one
-    /// included, each with its preference (0 is none).
+    /// For each desired IP: all nodes that may announce it, dead or alive, with their preferences
+    /// (0 is none).
     pub candidates: &'a BTreeMap<IpAddr, Arc<Candidates>>,
-    /// This node's links with carrier on which each of them can be announced; none is no
-    /// entry.
+    /// For each desired IP that we can announce: our links with carrier.
     pub links: &'a BTreeMap<IpAddr, Arc<[u32]>>,
     /// The desired IPs for which some node is preferred.
     pub preferring: &'a BTreeSet<IpAddr>,
-    /// The desired IPs that this node could announce if there were an endpoint anywhere.
+    /// The desired IPs for which we lack only an endpoint.
     pub unserved: &'a BTreeSet<IpAddr>,
-    /// Since when the API server would have shown an endpoint: now, if it does not answer.
+    /// Since when we have seen every change on the API server; the current time during an outage.
     pub informed_since: Instant,
-    /// What answers on the LAN.
+    /// What our probes show about the LAN.
     pub lan: &'a LanState,
     /// This node is leaving.
     pub draining: bool,
-    /// This node yields, because the API server does not answer it.
+    /// We yield our IPs, because we cannot reach the API server.
     pub outdated: bool,
 }
 
 impl<'a> ElectionInput<'a> {
-    /// What answers on the links of an IP.
+    /// The state of the LAN on the links of an IP.
     pub(super) fn lan_of(&self, ip: IpAddr) -> LanOfIp<'a> {
         let lan = self.lan;
-        // This is asked for thousands of IPs when a node fails.
+        // Skip the lookup if possible: a node failure calls this for thousands of IPs.
         let links = match lan.failed_on.is_empty() && lan.isolated_on.is_empty() {
             true => None,
             false => self.links.get(&ip).map(|links| &**links),
@@ -147,9 +146,9 @@ impl<'a> ElectionInput<'a> {
 /// What has changed in the input since the last step.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Touched {
-    /// What is known of these IPs.
+    /// The IPs whose claims or candidates have changed.
     pub ips: BTreeSet<IpAddr>,
-    /// Which nodes can take IPs. That concerns all IPs.
+    /// The set of available nodes has changed, which affects all IPs.
     pub nodes: bool,
 }
 
@@ -174,13 +173,13 @@ pub struct Timing {
     /// How long the second successor waits for the first to claim; the third waits
     /// twice as long.
     pub rank_backoff: Duration,
-    /// How long an owner has to be isolated before it is replaced because of that. Others may
-    /// notice the same outage later, or its end.
+    /// How long an owner must report isolation before we replace it. Nodes notice the beginning and
+    /// the end of a LAN outage at different times.
     pub isolation: Duration,
-    /// How long this node waits before it probes again, when another host answered.
+    /// The wait before we probe again after another speaker replied.
     pub retry_delay: Duration,
-    /// The same for an IP that a foreign host uses; also the shortest time between two
-    /// defences of an owned IP (RFC 5227 §2.4).
+    /// The wait before we probe again after a foreign host replied. Also the shortest interval
+    /// between two defences of an owned IP (RFC 5227 §2.4).
     pub conflict_retry_delay: Duration,
     /// The most IPs that are probed at once; others wait.
     pub probes_at_once: usize,
@@ -188,7 +187,7 @@ pub struct Timing {
     /// After [`FLAP_LIMIT`] of them the IP stays where it is for `suppress_time`:
     /// on a partitioned LAN with working gossip it would otherwise flap indefinitely.
     pub flap_window: Duration,
-    /// See `flap_window`.
+    /// How long flap damping keeps an IP in place.
     pub suppress_time: Duration,
     /// For how long the members must be unchanged before this node preempts an owner.
     pub stabilization_window: Duration,

@@ -1,5 +1,4 @@
-//! The other members, and their claims by IP. Changed where gossip shows a difference,
-//! never built again as a whole.
+//! The peers' states and claims. Updated with each difference in gossip, and never rebuilt.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -20,26 +19,26 @@ pub(super) const YIELDING: Epoch = 0;
 /// IP, in [`Members`].
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct MemberState {
-    /// The number of its speaker's start.
+    /// Identifies one start of the peer's speaker.
     pub generation: u64,
-    /// The failure detector considers it alive.
+    /// The peer is alive in gossip.
     pub alive: bool,
-    /// It is leaving, and its IPs are to be taken over.
+    /// The peer is leaving and hands its IPs over.
     pub draining: bool,
-    /// It does not know yet which IPs there are to own.
+    /// The peer has not settled yet.
     pub starting: bool,
-    /// No other speaker answers it on the LAN.
+    /// No speaker replies to the peer on the LAN.
     pub isolated: bool,
-    /// The API server does not answer it.
+    /// The peer cannot reach the API server.
     pub api_lost: bool,
-    /// It yields its IPs because of that, while other members are better off.
+    /// The peer yields its IPs, because other nodes can reach the API server and it cannot.
     pub outdated: bool,
-    /// The IPs that it took from live members that did not answer on the LAN, and
-    /// how often in quick succession each was taken so.
+    /// The IPs that the peer took by force, each with its count of forced takeovers in quick
+    /// succession.
     pub forced_takeovers: BTreeMap<IpAddr, u32>,
-    /// The IPs that it found in use by foreign hosts.
+    /// The IPs that the peer found in use by foreign hosts.
     pub conflicts: BTreeSet<IpAddr>,
-    /// The MACs of its links, by which frames are attributed to it.
+    /// The MAC addresses of the peer's links, by which we recognise its frames.
     pub macs: BTreeSet<Mac>,
 }
 
@@ -48,23 +47,23 @@ pub struct MemberState {
 pub struct Members {
     states: BTreeMap<NodeName, MemberState>,
     claims: BTreeMap<(IpAddr, NodeName), Epoch>,
-    /// The number of IPs that each of them claims; none is no entry.
+    /// The number of claims of each peer that has any.
     held: BTreeMap<NodeName, usize>,
     node_of: BTreeMap<Mac, NodeName>,
-    /// Those that found IPs in use by foreign hosts.
+    /// The peers that report conflicts with foreign hosts.
     reporting: BTreeSet<NodeName>,
-    /// Those without a speaker at the moment: they keep their IPs, and take none.
+    /// The nodes whose speaker is restarting. They keep their IPs and take no new ones.
     restarting: BTreeSet<NodeName>,
 }
 
 /// What the other members published about one IP.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Claims<'a> {
-    /// The live member with the highest claim.
+    /// The live peer with the highest claim.
     pub best: Option<(Epoch, &'a NodeName)>,
-    /// The dead member that claimed it last.
+    /// The dead peer with the highest claim.
     pub last: Option<(Epoch, &'a NodeName)>,
-    /// A live member found that a foreign host uses it.
+    /// A live peer reports that a foreign host uses the IP.
     pub reported: bool,
 }
 
@@ -87,7 +86,7 @@ impl Members {
         self.live().filter(|(node, _)| !self.is_restarting(node))
     }
 
-    /// Whether a node has no speaker at the moment.
+    /// Whether a node's speaker is restarting.
     #[must_use]
     pub fn is_restarting(&self, node: &str) -> bool {
         self.restarting.contains(node)
@@ -105,7 +104,7 @@ impl Members {
         self.states.insert(node.clone(), state);
     }
 
-    /// A member claims an IP with this epoch, or no longer.
+    /// Sets or deletes a peer's claim on an IP.
     pub fn claim(&mut self, ip: IpAddr, node: &NodeName, epoch: Option<Epoch>) {
         let key = (ip, node.clone());
         let held = self.held.entry(node.clone()).or_default();
@@ -130,24 +129,23 @@ impl Members {
         self.states.remove(node);
     }
 
-    /// All of them, by name.
+    /// All peers, by name.
     pub fn iter(&self) -> impl Iterator<Item = (&NodeName, &MemberState)> {
         self.states.iter()
     }
 
-    /// The live ones.
+    /// The peers that are alive in gossip.
     pub fn live(&self) -> impl Iterator<Item = (&NodeName, &MemberState)> {
         self.iter().filter(|(_, member)| member.alive)
     }
 
-    /// One of them.
+    /// The state of one peer.
     #[must_use]
     pub fn get(&self, node: &str) -> Option<&MemberState> {
         self.states.get(node)
     }
 
-    /// The number of IPs that a member claims; of a dead one, claimed when it was last
-    /// heard.
+    /// The number of IPs that a peer claims. For a dead peer, the number when we last heard it.
     #[must_use]
     pub fn held(&self, node: &str) -> usize {
         self.held.get(node).copied().unwrap_or_default()
@@ -186,13 +184,13 @@ impl Members {
     }
 }
 
-/// The members that are dead in gossip, with the starts of their speakers.
+/// The peers that are dead in gossip, each with its generation.
 #[derive(Debug, Default)]
 pub(super) struct DeadMembers(BTreeMap<NodeName, u64>);
 
 impl DeadMembers {
-    /// Records who is dead now. True if a speaker that was dead is heard again; one that
-    /// was started again does not count, because it owned nothing meanwhile.
+    /// Records the dead peers, and returns true if one has come back. A restarted speaker does not
+    /// count, because it owned nothing meanwhile.
     pub(super) fn update(&mut self, members: &Members) -> bool {
         let is_back = |(node, generation): (&NodeName, &u64)| {
             let member = members.get(node);
@@ -207,8 +205,8 @@ impl DeadMembers {
     }
 }
 
-/// Whether one claim on an IP is higher than another: by epoch, if equal by
-/// rank. A rank costs a hash, and equal epochs are rare.
+/// Whether one claim on an IP is higher than another: by epoch, then by rank. The rank costs a
+/// hash, so we compute it only for equal epochs.
 pub(super) fn beats(ip: IpAddr, one: (Epoch, &NodeName), other: (Epoch, &NodeName)) -> bool {
     let by_rank = || rank(ip, one.1).cmp(&rank(ip, other.1));
     epoch::compare(one.0, other.0).then_with(by_rank).is_gt()

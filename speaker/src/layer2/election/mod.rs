@@ -1,14 +1,13 @@
-//! Which IPs this node owns: claims with epochs, one small state machine per IP.
-//! Pure: input and time in, actions out.
+//! Decides which IPs we own, with one small state machine per IP. Pure: inputs and time in, actions
+//! out.
 //!
-//! The owner of an IP is the live claimant with the highest (epoch, rank). Without
-//! one, the first successor is the same for all nodes that see the same input. It claims
-//! the IP with the next epoch and announces it, once the former owner does not answer any
-//! more. A claimant that sees a higher claim withdraws.
+//! The owner of an IP is the live claimant with the highest (epoch, rank). If there is no owner,
+//! all nodes with the same input compute the same first successor. Once the former owner is down,
+//! that successor claims the IP with the next epoch and announces it. A claimant that sees a higher
+//! claim withdraws.
 //!
-//! A step costs what has changed: the IPs that were touched, those whose time has come,
-//! and those that have no owner. When nodes come or go, each IP is sorted anew, and looked at
-//! only if that can matter to it.
+//! A step visits only the IPs that changed, are due, or have no owner. When a node comes or goes,
+//! we classify every IP, and step only the affected ones.
 
 mod action;
 mod balance;
@@ -58,7 +57,7 @@ use unclaimed::Unclaimed;
 pub struct Election {
     me: NodeName,
     timing: Timing,
-    /// Boxed: the map has room for more states than there are.
+    /// Boxed, because the map has spare capacity.
     ips: BTreeMap<IpAddr, Box<IpState>>,
     index: Index,
     eligible: EligibleSets,
@@ -113,7 +112,7 @@ impl Election {
         self.index.held
     }
 
-    /// How often the situation of an IP was looked at, for whatever reason.
+    /// How often we have stepped an IP.
     #[must_use]
     pub fn decisions(&self) -> u64 {
         self.index.decisions
@@ -138,8 +137,8 @@ impl Election {
         state.and_then(|state| state.foreign_host())
     }
 
-    /// How often in quick succession this node took an IP, not long ago, from live members
-    /// that did not answer on the LAN.
+    /// Our count of recent forced takeovers of an IP in quick succession. A takeover is forced if
+    /// the owner is down on the LAN but alive in gossip.
     #[must_use]
     pub fn forced_takeovers(&self, ip: IpAddr) -> Option<u32> {
         let (_, times) = self.ips.get(&ip)?.history.forced()?;
@@ -152,7 +151,7 @@ impl Election {
         self.ips.get(&ip).is_some_and(|state| state.is_probing())
     }
 
-    /// The IPs for which any of this has changed since the last call.
+    /// The IPs whose claim, conflict or forced takeovers have changed since the last call.
     pub fn take_changed(&mut self) -> BTreeSet<IpAddr> {
         std::mem::take(&mut self.index.changed)
     }
@@ -168,7 +167,7 @@ impl Election {
         all.into_iter().flatten().min()
     }
 
-    /// Decides on every IP for which something has changed, or whose time has come.
+    /// Steps every IP that has changed or is due.
     pub fn step(
         &mut self,
         input: &ElectionInput<'_>,
@@ -188,7 +187,7 @@ impl Election {
             self.eligible.clear();
             let known = self.ips.keys().chain(input.candidates.keys());
             let mut all: Vec<IpAddr> = due.iter().chain(known).copied().collect();
-            // Stable sorting is quick where parts are in order.
+            // The stable sort is fast on input that is partly sorted.
             all.sort();
             all.dedup();
             due.extend(all.into_iter().filter(|ip| self.sort(*ip, input)));
@@ -210,7 +209,7 @@ impl Election {
             self.forget(ip, situation.desired);
         }
         if is_heard_again || is_met_again {
-            // An IP whose claim yields may belong to a member that is about to return.
+            // An IP with a yielding claim may belong to a peer that is about to return.
             let firm = |ip: &IpAddr| self.epoch(*ip) != Some(YIELDING);
             announce_again(self.answering().filter(firm), &mut actions);
         }
@@ -222,8 +221,8 @@ impl Election {
         actions
     }
 
-    /// This node may have lost its IPs without noticing: it stops answering, and probes
-    /// each of them before it answers again. Only so many are probed at once.
+    /// We may have lost our IPs without noticing. Stops answering for each IP until probes show no
+    /// other owner. The probes go out in batches.
     pub fn verify(&mut self, now: Instant) -> Vec<Action> {
         let mut actions = Vec::new();
         let ips: Vec<IpAddr> = self.ips.keys().copied().collect();
@@ -239,7 +238,7 @@ impl Election {
         actions
     }
 
-    /// This node stalled: what it has found out about IPs that it may take proves nothing.
+    /// We stalled: discards our progress towards the IPs that we may take.
     pub fn start_over(&mut self, now: Instant) {
         let undecided = self.ips.iter().filter(|(_, state)| {
             let candidate = state.candidate();
@@ -255,7 +254,7 @@ impl Election {
         }
     }
 
-    /// Changes the state of one IP, and everything that is derived from it.
+    /// Changes the state of one IP, and updates the index.
     fn change(
         &mut self,
         ip: IpAddr,
@@ -272,7 +271,7 @@ impl Election {
         self.index.update(ip, &before, state, &timing, now);
     }
 
-    /// The state of an IP that is no longer desired goes once nothing depends on it.
+    /// Drops the state of an IP that is idle and no longer desired.
     fn forget(&mut self, ip: IpAddr, desired: bool) {
         let state = self.ips.get(&ip);
         if !desired && state.is_some_and(|state| state.is_idle()) {
@@ -282,8 +281,8 @@ impl Election {
     }
 }
 
-/// A member that was cut off may have owned an IP of this node too, and withdrawn before that
-/// was seen: its neighbours still send to it.
+/// A peer that was cut off may have announced one of our IPs and withdrawn before we noticed. Its
+/// neighbours would keep sending to that peer.
 fn announce_again(answering: impl Iterator<Item = IpAddr>, actions: &mut Vec<Action>) {
     let announced: BTreeSet<IpAddr> = actions.iter().filter_map(announced).collect();
     let silent = answering.filter(|ip| !announced.contains(ip));

@@ -1,6 +1,7 @@
-//! The desired IPs without an eligible owner, and the order in which nodes may take
-//! them: the most preferred first, of these the ones that exceed their share least, of these
-//! the highest rendezvous rank. Pure; the same on all nodes that see the same input.
+//! The orphans, desired IPs without an eligible owner, and the order of their successors. Pure.
+//!
+//! Successors are ordered by preference, then by how little they exceed their share, then by
+//! rendezvous rank. All nodes with the same input compute the same order.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -20,20 +21,20 @@ pub(super) struct Orphans(BTreeMap<IpAddr, Orphan>);
 #[derive(Debug)]
 struct Orphan {
     eligible: Arc<Eligible>,
-    /// The rank of each of them, in the same order.
+    /// The rank of each eligible node, in the order of `eligible`.
     ranks: Vec<u64>,
-    /// This node's position among them.
+    /// Our position among the successors.
     position: Option<usize>,
 }
 
-/// The nodes that may take some of the IPs.
+/// A set of nodes that are eligible for the same orphans.
 #[derive(Debug)]
 struct Group {
-    /// The place of each among the loads, and its preference; in the order of their names.
+    /// Each node's index in the loads and its preference, in name order.
     nodes: Vec<(usize, Preference)>,
-    /// This node's place among them.
+    /// Our index in `nodes`.
     me: Option<usize>,
-    /// What each of them holds at least once the IPs are spread evenly.
+    /// The least number of IPs that each node holds after an even spread.
     share: usize,
 }
 
@@ -102,8 +103,8 @@ impl Orphans {
         changed
     }
 
-    /// The nodes that may take each IP, by the address of their set. All of them are among the
-    /// loads afterwards.
+    /// The group of each set of eligible nodes, keyed by the set's memory address. Adds all of
+    /// these nodes to `loads`.
     fn groups(&self, me: &str, loads: &mut Loads) -> BTreeMap<*const Eligible, Group> {
         let mut sets: BTreeMap<*const Eligible, (&Eligible, usize)> = BTreeMap::new();
         for orphan in self.0.values() {
@@ -146,14 +147,15 @@ impl Loads {
         self.0.get(node).copied().unwrap_or_default()
     }
 
-    /// What the most preferred of these nodes hold at least once this many more IPs are spread
-    /// evenly over them.
+    /// The least number of IPs that each of the most preferred `nodes` holds after `ips` more are
+    /// spread evenly over them.
     fn share(&self, nodes: &Eligible, ips: usize) -> usize {
         let most = nodes.values().max();
         let preferred = nodes.iter().filter(|(_, it)| Some(*it) == most);
         let mut held: Vec<usize> = preferred.map(|(node, _)| self.held(node)).collect();
         held.sort_unstable();
-        // A node that holds more gets none and does not count: the average is least without it.
+        // A node above the share gets no IP and must not count. The lowest average excludes such
+        // nodes.
         let mut all = ips;
         let averages = held.into_iter().enumerate().map(|(before, held)| {
             all += held;
@@ -163,8 +165,8 @@ impl Loads {
     }
 }
 
-/// By how many IPs a node that holds so many would exceed its share with one more. Below that all
-/// are equal, so that the order of many IPs does not change with each that is taken.
+/// How far one more IP would take a node above its share. All nodes below their share are equal, so
+/// that the order stays stable while many IPs are taken.
 fn excess(held: usize, share: usize) -> usize {
     (held + 1).saturating_sub(share)
 }
@@ -218,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn who_takes_orphans_ends_with_at_most_one_more_than_any_other() {
+    fn successor_ends_with_at_most_one_ip_more_than_any_node() {
         for (held, ips) in [
             ([0, 0, 0], 20),
             ([0, 5, 4], 4),
@@ -237,7 +239,7 @@ mod tests {
 
     /// Otherwise two nodes would take one IP until they see each other's claims.
     #[test]
-    fn a_node_that_has_taken_its_ips_comes_first_for_no_other() {
+    fn node_that_has_taken_its_ips_comes_first_for_no_other() {
         let (eligible, held) = (Arc::new(nodes(3)), [7, 0, 2]);
         for (place, me) in eligible.keys().enumerate() {
             let mut orphans = Orphans::default();
@@ -254,13 +256,13 @@ mod tests {
     }
 
     #[test]
-    fn a_full_node_still_takes_what_no_other_may_have() {
+    fn full_node_still_takes_what_no_other_may_have() {
         let loads = Loads::new(BTreeMap::from([("node-1".into(), 9)]));
         assert_eq!(orders(&loads, 1, &nodes(1)), [["node-1"]]);
     }
 
     #[test]
-    fn a_preferred_node_goes_first_even_when_it_is_full() {
+    fn preferred_node_goes_first_even_when_it_is_full() {
         let mut eligible = nodes(3);
         eligible.insert("node-2".into(), 10);
         let loads = loads([0, 9, 0]);

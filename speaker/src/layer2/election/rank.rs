@@ -12,7 +12,7 @@ pub fn rank(ip: IpAddr, node: &str) -> u64 {
     Ranker::new(ip).rank(node)
 }
 
-/// Rank of a node for another node; the highest ones watch it.
+/// Rank of a watcher for a watched node; the highest ranks watch.
 #[must_use]
 pub fn pair_rank(watched: &str, watcher: &str) -> u64 {
     let mut hash = Sha256::new();

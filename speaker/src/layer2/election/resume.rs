@@ -1,4 +1,4 @@
-//! A speaker that was started again goes on with the IPs of the one before it.
+//! Lets a restarted speaker continue the claims of the previous speaker.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -7,20 +7,19 @@ use std::time::Instant;
 use super::members::beats;
 use super::{Action, Election, ElectionInput, Epoch, YIELDING};
 
-/// What the speaker before this one on the same node claimed.
+/// The claims of the previous speaker on this node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct KeptClaims {
-    /// Its claims.
+    /// The claimed IPs, with their epochs.
     pub claims: BTreeMap<IpAddr, Epoch>,
-    /// Others have answered for these IPs meanwhile, so that nobody can have taken them.
-    /// Otherwise they are probed first.
+    /// A helper has answered for these IPs, so no peer can have taken them. Otherwise we probe the
+    /// IPs first.
     pub is_certain: bool,
 }
 
 impl Election {
-    /// Goes on with these claims, with the same epochs, so that nothing changes for anybody.
-    /// Those that another member has outdone meanwhile are left, and so are the IPs that this
-    /// node can no longer announce.
+    /// Continues these claims with their old epochs, so that nothing changes for peers or
+    /// neighbours. Skips an IP if a peer has a higher claim, or if we can no longer announce it.
     pub fn resume(
         &mut self,
         kept: &KeptClaims,
@@ -38,7 +37,7 @@ impl Election {
                     || input.unserved.contains(ip));
             let best = input.members.claims_on(*ip).best;
             let highest = best.is_none_or(|best| beats(*ip, (*epoch, &self.me), best));
-            // While nobody answered for this node, even a claim that yields was the only one.
+            // Without a helper, even a peer with a yielding claim has been serving the IP.
             let replaced = !kept.is_certain && best.is_some_and(|(epoch, _)| epoch == YIELDING);
             if able && highest && !replaced {
                 self.change(*ip, now, &mut actions, |state, ctx| {

@@ -1,21 +1,21 @@
-//! Members that are back on the LAN while gossip still does not show them. Each side may have taken
-//! IPs of the other meanwhile, and nothing but their announcements shows that. Pure.
+//! Times peers that are back on the LAN but still dead in gossip. Each side may have taken IPs of
+//! the other, and only announcements can reveal that. Pure.
 
 use std::time::Instant;
 
 use super::inputs::{LanState, RETURN};
 
-/// When the next of them will have been back for as long as gossip may take.
+/// When the next such peer will have been back for `RETURN`.
 #[derive(Debug, Default)]
 pub(super) struct ReturnedMembers(Option<Instant>);
 
 impl ReturnedMembers {
-    /// Takes the state of the LAN. True once for each of them that gossip does not show in time.
+    /// Returns true once for each peer that gossip does not show in time.
     pub(super) fn update(&mut self, lan: &LanState, now: Instant) -> bool {
         let times = || lan.returned.values().map(|at| *at + RETURN);
         let next = times().filter(|at| *at > now).min();
         let before = std::mem::replace(&mut self.0, next);
-        // The one that was next may have been heard meanwhile, and another one's time have come.
+        // Gossip may have shown the awaited peer meanwhile, while another peer's timer has expired.
         before.is_some_and(|before| times().any(|at| (before..=now).contains(&at)))
     }
 
@@ -32,7 +32,7 @@ mod tests {
     use super::{LanState, RETURN, ReturnedMembers};
 
     #[test]
-    fn a_member_that_gossip_does_not_show_counts_once_also_if_another_one_was_just_heard() {
+    fn returned_peer_times_out_once_although_another_is_back_in_gossip() {
         let (start, moment) = (Instant::now(), Duration::from_millis(5));
         let mut lan = LanState {
             returned: [("b".to_owned(), start), ("c".to_owned(), start + moment)].into(),

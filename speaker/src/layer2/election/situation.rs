@@ -1,5 +1,4 @@
-//! The situation of one IP: what the members claim, who may have it, and what is known of
-//! its owner.
+//! Derives the situation of one IP: its claims, its eligible nodes, and the state of its owner.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -15,7 +14,7 @@ use super::members::{Claims, beats};
 use super::orphans::Loads;
 use super::{Candidates, Election, ElectionInput, FLAP_LIMIT, MemberState, Reachability};
 
-/// What is stored about an IP. When nodes come or go, it is looked up for each of thousands.
+/// The stored data of one IP. We look it up once, because a node change visits thousands of IPs.
 struct Known<'a> {
     ip: IpAddr,
     candidates: Option<&'a Arc<Candidates>>,
@@ -31,7 +30,7 @@ impl<'a> Known<'a> {
         }
     }
 
-    /// The nodes that may take it now.
+    /// The nodes that may take the IP now.
     fn eligible(
         &self,
         sets: &mut EligibleSets,
@@ -48,9 +47,9 @@ struct Owner<'a> {
     claims: Claims<'a>,
     /// This node's claim is the highest.
     is_me: bool,
-    /// Flap damping: the owner keeps the IP although it does not answer this node.
+    /// Flap damping: the owner keeps the IP although it is down on the LAN.
     is_protected: bool,
-    /// There is an owner, and it may keep the IP.
+    /// The IP has an owner, and that owner may keep it.
     is_eligible: bool,
 }
 
@@ -61,8 +60,7 @@ impl Election {
         known.eligible(&mut self.eligible, &self.me, input)
     }
 
-    /// Keeps the list of IPs without an eligible owner up to date. Returns whether there may be
-    /// something to decide on this one.
+    /// Adds the IP to the orphans or removes it. Returns whether the IP needs a step.
     pub(super) fn sort(&mut self, ip: IpAddr, input: &ElectionInput<'_>) -> bool {
         let known = Known::of(ip, &self.ips, input);
         let eligible = known.eligible(&mut self.eligible, &self.me, input);
@@ -132,7 +130,7 @@ impl Election {
         let is_protected = candidate.is_some_and(|node| is_flap_protected(node, ip, input));
         let is_eligible = match rival {
             _ if is_me => eligible.contains_key(&self.me),
-            // While its speaker is being restarted, the node goes on.
+            // A node keeps its IPs while its speaker restarts.
             Some(node) => {
                 let is_restarting = candidate.is_some() && input.members.is_restarting(node);
                 is_protected || eligible.contains_key(node) || is_restarting
@@ -148,15 +146,15 @@ impl Election {
     }
 }
 
-/// What each live node holds; this one, `me`, holds `own`.
+/// The number of IPs that each live node holds; we, `me`, hold `own`.
 pub(super) fn loads(me: &NodeName, own: usize, input: &ElectionInput<'_>) -> Loads {
     let live = input.members.live();
     let held = live.map(|(node, _)| (node.clone(), input.members.held(node)));
     Loads::new(held.chain([(me.clone(), own)]).collect())
 }
 
-/// What the questions to an owner show. While a member that is dead in gossip answers on
-/// the LAN, gossip is partitioned, and that member may have taken any IP over.
+/// What the LAN shows about an owner. If a peer that is dead in gossip replies on the LAN, gossip
+/// is partitioned, and that peer may have taken any IP over.
 fn owner_state(owner: Option<&NodeName>, lan: LanOfIp<'_>) -> OwnerState {
     match owner.map(|node| lan.of(node)) {
         None | Some(Reachability::Unknown) => return OwnerState::Unknown,
@@ -174,8 +172,8 @@ fn owner_state(owner: Option<&NodeName>, lan: LanOfIp<'_>) -> OwnerState {
     }
 }
 
-/// A node that reaches none of several others, by gossip or on the LAN, is more likely cut off than
-/// the last one alive. With a single other node there is no telling.
+/// If we reach none of several peers, we are more likely cut off than the last node alive. With a
+/// single peer we cannot tell.
 fn others(ip: IpAddr, input: &ElectionInput<'_>) -> Others {
     let on_lan = || input.lan_of(ip).all();
     let all_failed = || on_lan().all(|it| it == Reachability::Failed);
@@ -186,27 +184,28 @@ fn others(ip: IpAddr, input: &ElectionInput<'_>) -> Others {
     }
 }
 
-/// Whether policy lets an owner keep an IP: one in reserve only if the others are too.
+/// Whether policy lets an owner keep an IP. An owner in reserve may keep it only if all eligible
+/// nodes are in reserve.
 fn is_candidate(node: &str, known: &Known<'_>, eligible: &Eligible) -> bool {
     let preference = known.candidates.and_then(|all| all.get(node));
     preference.is_some_and(|it| *it >= 0 || eligible.values().all(|other| *other < 0))
 }
 
-/// Whether a member says that nobody answers it on the LAN, and does not leave.
+/// Whether a peer reports that it is isolated on the LAN, and is not leaving.
 fn is_isolated(node: &str, input: &ElectionInput<'_>) -> bool {
     let other = input.members.get(node);
     other.is_some_and(|other| other.isolated && !other.draining)
 }
 
-/// How often in quick succession an IP was taken by force, by `node` last.
+/// The IP's count of forced takeovers in quick succession, as `node` publishes it.
 fn forced_takeovers(node: &str, ip: IpAddr, input: &ElectionInput<'_>) -> u32 {
     let other = input.members.get(node);
     let times = other.and_then(|other| other.forced_takeovers.get(&ip));
     times.copied().unwrap_or(0)
 }
 
-/// Whether `node` keeps an IP that was taken back and forth, although it does not answer
-/// this node. Whether it is isolated it knows itself.
+/// Whether flap damping lets `node` keep an IP although the node is down on the LAN. A node that
+/// reports its own isolation is not protected.
 fn is_flap_protected(node: &str, ip: IpAddr, input: &ElectionInput<'_>) -> bool {
     let is_well = |it: &MemberState| it.alive && !it.draining && !it.isolated;
     forced_takeovers(node, ip, input) >= FLAP_LIMIT && input.members.get(node).is_some_and(is_well)

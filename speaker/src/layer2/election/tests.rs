@@ -1,4 +1,4 @@
-//! Claims about the decisions of one node, one situation each.
+//! Tests of the decisions of one node, one situation each.
 
 mod endpoints;
 mod foreign_hosts;
@@ -143,7 +143,7 @@ impl World {
             .claim_seen(IP, mac.into(), members, lan, self.now)
     }
 
-    /// What questions to `b` show from now on.
+    /// Sets what our probes show about `b`.
     fn see_b(&mut self, reachability: Reachability) {
         self.lan.reachability.insert("b".to_owned(), reachability);
     }
@@ -154,7 +154,7 @@ impl World {
 }
 
 #[test]
-fn a_suspects_ip_is_taken_only_after_probing() {
+fn suspects_ip_is_taken_only_after_probing() {
     let mut world = World::owned_by_b();
     world.b(|b| b.alive = false);
     let probed = world.step();
@@ -172,7 +172,7 @@ fn a_suspects_ip_is_taken_only_after_probing() {
 }
 
 #[test]
-fn a_suspect_that_answers_on_the_lan_keeps_its_ip() {
+fn suspect_that_answers_on_the_lan_keeps_its_ip() {
     let mut world = World::owned_by_b();
     world.b(|b| b.alive = false);
     world.step();
@@ -187,7 +187,7 @@ fn a_suspect_that_answers_on_the_lan_keeps_its_ip() {
 }
 
 #[test]
-fn all_ips_of_an_owner_that_does_not_answer_are_taken_without_a_probe_for_each() {
+fn ips_of_down_owner_are_taken_without_probes() {
     for ips in [1u32, 100, 1_000] {
         let mut world = World::new();
         world.desire(IP, nodes(["a", "b"]));
@@ -215,7 +215,7 @@ fn is_takeover(action: &Action) -> bool {
 }
 
 #[test]
-fn a_higher_claim_makes_the_owner_withdraw() {
+fn higher_claim_makes_the_owner_withdraw() {
     let mut world = World::owning();
     world.b_claims(Some(2));
     let to = Some("b".to_owned());
@@ -224,7 +224,7 @@ fn a_higher_claim_makes_the_owner_withdraw() {
 }
 
 #[test]
-fn a_lower_claim_is_answered_by_announcing_again_and_once_more_when_it_is_gone() {
+fn owner_announces_when_lower_claim_appears_and_disappears() {
     let mut world = World::owning();
     world.b_claims(Some(0));
     assert_eq!(world.step(), [Action::Announce { ip: IP }]);
@@ -235,7 +235,7 @@ fn a_lower_claim_is_answered_by_announcing_again_and_once_more_when_it_is_gone()
 }
 
 #[test]
-fn an_owner_announces_again_when_a_member_returns_that_may_have_owned_the_ip_too() {
+fn owner_announces_again_when_peer_returns() {
     let mut world = World::owning();
     world.b(|b| b.alive = false);
     assert_eq!(world.step(), []);
@@ -245,7 +245,7 @@ fn an_owner_announces_again_when_a_member_returns_that_may_have_owned_the_ip_too
 }
 
 #[test]
-fn the_next_owner_outdoes_whatever_epoch_a_member_claimed() {
+fn next_owner_exceeds_any_claimed_epoch() {
     for claimed in [Epoch::MAX / 2 - 1, Epoch::MAX / 2, Epoch::MAX] {
         let mut world = World::new();
         world.b_claims(Some(claimed));
@@ -261,7 +261,7 @@ fn the_next_owner_outdoes_whatever_epoch_a_member_claimed() {
 }
 
 #[test]
-fn a_draining_owner_answers_until_its_successor_has_claimed() {
+fn draining_owner_answers_until_its_successor_has_claimed() {
     let mut world = World::owning();
     world.draining = true;
     assert_eq!(world.step(), []);
@@ -272,7 +272,7 @@ fn a_draining_owner_answers_until_its_successor_has_claimed() {
 }
 
 #[test]
-fn the_successor_of_a_draining_owner_does_not_probe() {
+fn successor_of_a_draining_owner_does_not_probe() {
     let mut world = World::owned_by_b();
     world.b(|b| b.draining = true);
     let taken = world.step();
@@ -290,7 +290,7 @@ fn the_successor_of_a_draining_owner_does_not_probe() {
 }
 
 #[test]
-fn no_node_waits_for_one_that_is_only_starting() {
+fn successor_does_not_wait_for_starting_peer() {
     let mut world = World::new();
     world.election = Election::new("c".to_owned(), Timing::default());
     world.desire(IP, nodes(["b", "c"]));
@@ -300,7 +300,7 @@ fn no_node_waits_for_one_that_is_only_starting() {
 }
 
 #[test]
-fn a_node_without_a_speaker_keeps_its_ips_and_takes_none() {
+fn node_without_a_speaker_keeps_its_ips_and_takes_none() {
     let mut world = World::owned_by_b();
     world.members.set_restarting(["b".to_owned()].into());
     assert_eq!(world.step(), []);
@@ -314,7 +314,7 @@ fn a_node_without_a_speaker_keeps_its_ips_and_takes_none() {
 }
 
 #[test]
-fn a_node_that_no_longer_comes_first_stops_probing() {
+fn node_that_no_longer_comes_first_stops_probing() {
     let mut world = World::new();
     world.election = Election::new("c".to_owned(), Timing::default());
     world.desire(IP, nodes(["b", "c"]));
@@ -328,14 +328,14 @@ fn a_node_that_no_longer_comes_first_stops_probing() {
 }
 
 #[test]
-fn an_ip_without_an_eligible_node_is_withdrawn() {
+fn ip_without_an_eligible_node_is_withdrawn() {
     let mut world = World::owning();
     world.desire(IP, Arc::default());
     assert_eq!(world.step(), [Action::Withdraw { ip: IP, to: None }]);
 }
 
 #[test]
-fn a_deleted_ip_is_withdrawn() {
+fn deleted_ip_is_withdrawn() {
     let mut world = World::owning();
     world.candidates.clear();
     world.links.clear();
@@ -377,7 +377,7 @@ fn after_a_stall_an_ip_that_another_host_answers_for_is_withdrawn() {
 }
 
 #[test]
-fn the_second_successor_acts_when_the_first_does_not() {
+fn second_successor_acts_when_the_first_does_not() {
     let mut world = World::owned_by_b();
     world.candidates().insert("c".to_owned(), 0);
     world.member("c", |c| c.alive = true);

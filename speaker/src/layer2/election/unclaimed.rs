@@ -1,45 +1,50 @@
-//! IPs that a live member has according to the LAN, and not according to gossip. For a moment
-//! gossip may be late. After that somebody speaks in the member's name, or the kernel there
-//! answers for the IP; either way it is a foreign host that has it. Pure.
+//! Detects IPs that are claimed on the LAN with a live peer's MAC address, but not in that peer's
+//! gossip. Gossip may lag briefly. After that, either a host forges the address or the peer's
+//! kernel answers for the IP, and we treat both as a foreign host. Pure.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-/// How late gossip may be. After a longer pause it may be late once more.
-const LATE: Duration = Duration::from_secs(2);
-/// The same pause once a foreign host has the IP: a new one is tested again sooner than that.
-const PAUSE: Duration = Duration::from_secs(15);
-/// Gossip that seems to be late so often, without a pause of that length, is not: a host that
-/// speaks in a member's name only now and then would never be answered.
-const OFTEN: u32 = 4;
-const FORGOTTEN: Duration = Duration::from_secs(600);
+/// The longest lag of gossip. A longer pause between frames starts a new episode.
+const GOSSIP_LAG: Duration = Duration::from_secs(2);
+/// The pause that ends an episode once we know of a foreign host. We probe a new IP more often than
+/// that.
+const FOREIGN_PAUSE: Duration = Duration::from_secs(15);
+/// This many episodes prove a foreign host too. Otherwise we would never defend an IP against a
+/// host that forges frames only occasionally.
+const MAX_EPISODES: u32 = 4;
+const MEMORY: Duration = Duration::from_secs(600);
 
-/// How each of them was seen so.
+/// The sightings of each such IP.
 #[derive(Debug, Default)]
 pub(super) struct Unclaimed(BTreeMap<IpAddr, Seen>);
 
 #[derive(Debug)]
 struct Seen {
-    /// Since when without a pause, and when last.
+    /// The first and the latest frame of the current episode.
     since: Instant,
     last: Instant,
-    /// After how many pauses, the first time included.
+    /// The number of episodes.
     times: u32,
 }
 
 impl Unclaimed {
-    /// A frame gives the hardware address of a live member for an IP, which that one `claims` in
-    /// gossip or not. Whether gossip would have shown the claim by now.
+    /// A frame claims an IP with a live peer's MAC address; `claims` says whether the peer claims
+    /// the IP in gossip too. Returns whether the frame counts as foreign.
     pub(super) fn seen(&mut self, ip: IpAddr, claims: bool, now: Instant) -> bool {
         let last = self.0.get(&ip).map(|seen| seen.last);
-        if claims || last.is_some_and(|last| now > last + FORGOTTEN) {
+        if claims || last.is_some_and(|last| now > last + MEMORY) {
             self.forget(ip);
         }
         if claims {
             return false;
         }
-        let pause = if self.is_foreign(ip) { PAUSE } else { LATE };
+        let pause = if self.is_foreign(ip) {
+            FOREIGN_PAUSE
+        } else {
+            GOSSIP_LAG
+        };
         let seen = self.0.entry(ip).or_insert(Seen {
             since: now,
             last: now,
@@ -52,10 +57,10 @@ impl Unclaimed {
         self.is_foreign(ip)
     }
 
-    /// Whether that was so when the last one came.
+    /// Whether the latest frame for the IP counted as foreign.
     pub(super) fn is_foreign(&self, ip: IpAddr) -> bool {
         let seen = self.0.get(&ip);
-        seen.is_some_and(|seen| seen.last >= seen.since + LATE || seen.times >= OFTEN)
+        seen.is_some_and(|seen| seen.last >= seen.since + GOSSIP_LAG || seen.times >= MAX_EPISODES)
     }
 
     /// The IP is no longer of interest.
@@ -69,43 +74,54 @@ mod tests {
     use std::net::{IpAddr, Ipv4Addr};
     use std::time::{Duration, Instant};
 
-    use super::{FORGOTTEN, LATE, OFTEN, PAUSE, Unclaimed};
+    use super::{FOREIGN_PAUSE, GOSSIP_LAG, MAX_EPISODES, MEMORY, Unclaimed};
 
     #[test]
-    fn only_what_goes_on_without_a_claim_is_foreign() {
+    fn only_persistent_frames_without_claim_are_foreign() {
         let (ip, start) = (IpAddr::V4(Ipv4Addr::LOCALHOST), Instant::now());
         let mut unclaimed = Unclaimed::default();
         let mut seen = |claims, after: Duration| unclaimed.seen(ip, claims, start + after);
         assert!(!seen(false, Duration::ZERO));
-        assert!(seen(false, LATE));
-        assert!(!seen(true, LATE));
-        assert!(!seen(false, LATE));
-        assert!(!seen(false, LATE * 2 + PAUSE), "long after the last one");
-        assert!(seen(false, LATE * 3 + PAUSE));
-        assert!(seen(false, LATE * 3 + PAUSE * 2), "it was tested again");
+        assert!(seen(false, GOSSIP_LAG));
+        assert!(!seen(true, GOSSIP_LAG));
+        assert!(!seen(false, GOSSIP_LAG));
+        assert!(
+            !seen(false, GOSSIP_LAG * 2 + FOREIGN_PAUSE),
+            "long after the last one"
+        );
+        assert!(seen(false, GOSSIP_LAG * 3 + FOREIGN_PAUSE));
+        assert!(
+            seen(false, GOSSIP_LAG * 3 + FOREIGN_PAUSE * 2),
+            "it was tested again"
+        );
     }
 
     #[test]
     fn gossip_that_is_late_twice_shows_no_foreign_host() {
         let (ip, start) = (IpAddr::V4(Ipv4Addr::LOCALHOST), Instant::now());
         let mut unclaimed = Unclaimed::default();
-        for after in [Duration::ZERO, PAUSE / 2, PAUSE] {
+        for after in [Duration::ZERO, FOREIGN_PAUSE / 2, FOREIGN_PAUSE] {
             assert!(!unclaimed.seen(ip, false, start + after));
         }
     }
 
     #[test]
-    fn a_host_that_speaks_in_a_members_name_now_and_then_is_found() {
+    fn occasional_forged_frames_are_foreign() {
         let (ip, start) = (IpAddr::V4(Ipv4Addr::LOCALHOST), Instant::now());
         for (gap, is_found) in [
-            (LATE + Duration::from_millis(100), true),
-            (FORGOTTEN, true),
-            (FORGOTTEN + LATE, false),
+            (GOSSIP_LAG + Duration::from_millis(100), true),
+            (MEMORY, true),
+            (MEMORY + GOSSIP_LAG, false),
         ] {
             let mut unclaimed = Unclaimed::default();
-            let seen = (0..OFTEN * 2).map(|time| unclaimed.seen(ip, false, start + gap * time));
+            let seen =
+                (0..MAX_EPISODES * 2).map(|time| unclaimed.seen(ip, false, start + gap * time));
             let first = seen.collect::<Vec<_>>().iter().position(|seen| *seen);
-            assert_eq!(first, is_found.then_some(OFTEN as usize - 1), "{gap:?}");
+            assert_eq!(
+                first,
+                is_found.then_some(MAX_EPISODES as usize - 1),
+                "{gap:?}"
+            );
         }
     }
 }

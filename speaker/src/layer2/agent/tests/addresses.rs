@@ -1,4 +1,4 @@
-//! Claims about addresses that nodes have themselves: no node announces them.
+//! Tests of addresses that nodes have themselves: no node announces them.
 
 use super::*;
 
@@ -16,7 +16,7 @@ fn b_with_the_ip(alive: bool) -> Member {
     }
 }
 
-/// The same on an interface on which it announces nothing.
+/// Node `b`, which has the IP on an interface that it does not announce on.
 fn b_with_the_ip_elsewhere() -> Member {
     let mut b = member_b();
     let address = "192.0.2.100/24".parse().unwrap();
@@ -26,7 +26,7 @@ fn b_with_the_ip_elsewhere() -> Member {
 }
 
 #[test]
-fn an_owner_withdraws_the_address_of_a_member_at_once() {
+fn owner_withdraws_the_address_of_a_peer_at_once() {
     let now = Instant::now();
     let (mut agent, _) = owner(now);
     agent.view_changed(seeing(b_with_the_ip(true)));
@@ -39,7 +39,7 @@ fn an_owner_withdraws_the_address_of_a_member_at_once() {
 }
 
 #[test]
-fn an_owner_withdraws_an_address_that_any_node_gets_on_any_interface() {
+fn owner_withdraws_an_address_that_any_node_gets_on_any_interface() {
     for node in ["a", "b"] {
         let now = Instant::now();
         let (mut agent, _) = owner(now);
@@ -53,7 +53,7 @@ fn an_owner_withdraws_an_address_that_any_node_gets_on_any_interface() {
 }
 
 #[test]
-fn nobody_takes_the_address_of_a_member_whether_it_lives_or_is_preferred() {
+fn peers_own_address_is_never_taken() {
     let preferred = |node: &str| {
         let mut desired = DesiredIp::clone(&desired());
         desired.nodes.get_mut(node).unwrap().score = 100;
@@ -73,7 +73,7 @@ fn nobody_takes_the_address_of_a_member_whether_it_lives_or_is_preferred() {
 }
 
 #[test]
-fn the_address_is_announced_once_the_member_no_longer_has_it() {
+fn address_is_announced_once_the_peer_no_longer_has_it() {
     for b in [b_with_the_ip(true), b_with_the_ip_elsewhere()] {
         let now = Instant::now();
         let mut agent = alone(now);
@@ -102,7 +102,7 @@ fn run_beside_b(agent: &mut Agent, from: Instant, time: Duration) {
 
 /// Node `b` claims it and two others, although its node has the address.
 #[test]
-fn neither_balance_nor_preference_nor_a_hand_over_moves_the_address_of_a_member() {
+fn neither_balance_nor_preference_nor_a_hand_over_moves_the_address_of_a_peer() {
     for (rebalance, score, draining) in [(true, 0, false), (false, 100, false), (false, 0, true)] {
         for (mut b, held) in [(member_b(), 1), (b_with_the_ip(true), 0)] {
             let ips = [100, 101, 102].map(|last| (Ipv4Addr::new(192, 0, 2, last).into(), 1));

@@ -1,4 +1,4 @@
-//! Claims about Services that get another IP, and about links without an address.
+//! Tests of Services that get another IP, and about links without an address.
 
 use super::*;
 use crate::host::interfaces::Patterns;
@@ -16,7 +16,7 @@ fn announced(outputs: &[Output]) -> BTreeSet<(u32, IpAddr)> {
 }
 
 #[test]
-fn a_service_that_gets_another_ip_is_announced_under_it_at_once() {
+fn service_that_gets_another_ip_is_announced_under_it_at_once() {
     let now = Instant::now();
     let (mut agent, _) = owner(now);
     let other: IpAddr = Ipv4Addr::new(192, 0, 2, 101).into();
@@ -28,7 +28,7 @@ fn a_service_that_gets_another_ip_is_announced_under_it_at_once() {
 }
 
 #[test]
-fn a_vlan_without_an_address_carries_the_ips_that_it_is_selected_for() {
+fn vlan_without_an_address_carries_the_ips_that_it_is_selected_for() {
     let now = Instant::now();
     let (mut agent, _) = owner(now);
     let vlan = LanLink {

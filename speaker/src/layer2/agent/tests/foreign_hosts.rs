@@ -1,4 +1,5 @@
-//! Claims about hosts that are not speakers: what they are asked, and what they cannot change.
+//! Tests of hosts that are not speakers: the probes that they get, and the limits of their
+//! influence.
 
 use super::*;
 use crate::layer2::election::Action;
@@ -33,7 +34,7 @@ fn askers(outputs: &[Output]) -> Vec<Ipv4Addr> {
 }
 
 #[test]
-fn a_foreign_hosts_probe_for_an_owned_ip_is_a_conflict_and_moves_nothing() {
+fn foreign_hosts_probe_for_an_owned_ip_is_a_conflict_and_moves_nothing() {
     let now = Instant::now();
     let (mut agent, _) = owner(now);
     agent.observe(&sighting(FrameKind::DadProbe, now));
@@ -47,7 +48,7 @@ fn a_foreign_hosts_probe_for_an_owned_ip_is_a_conflict_and_moves_nothing() {
 }
 
 #[test]
-fn a_foreign_hosts_claim_on_an_owned_ip_is_answered_by_announcing_it() {
+fn foreign_hosts_claim_on_an_owned_ip_is_answered_by_announcing_it() {
     let now = Instant::now();
     let (mut agent, _) = owner(now);
     agent.observe(&sighting(FrameKind::Gratuitous, now));
@@ -60,7 +61,7 @@ fn a_foreign_hosts_claim_on_an_owned_ip_is_answered_by_announcing_it() {
 }
 
 #[test]
-fn a_new_address_that_a_foreign_host_tests_too_is_left_to_it_for_ten_seconds() {
+fn new_address_that_a_foreign_host_tests_too_is_left_to_it_for_ten_seconds() {
     for kind in [FrameKind::ArpProbe, FrameKind::DadProbe] {
         let now = Instant::now();
         let mut agent = testing([], now);
@@ -78,7 +79,7 @@ fn a_new_address_that_a_foreign_host_tests_too_is_left_to_it_for_ten_seconds() {
 }
 
 #[test]
-fn a_host_that_tests_a_new_address_is_told_apart_from_one_that_uses_it() {
+fn host_that_tests_a_new_address_is_told_apart_from_one_that_uses_it() {
     let (ip, mac) = (IP, FOREIGN_MAC);
     for (kind, action) in [
         (FrameKind::ArpProbe, Action::Tested { ip, mac }),
@@ -98,7 +99,7 @@ fn a_host_that_tests_a_new_address_is_told_apart_from_one_that_uses_it() {
 }
 
 #[test]
-fn a_new_address_that_a_member_tests_too_is_taken_by_whoever_comes_first() {
+fn peers_probe_for_new_ip_is_no_conflict() {
     let now = Instant::now();
     let mut agent = testing([], now);
     agent.desired_changed(vec![(IP, Some(desired_on(["a"])))]);
@@ -112,7 +113,7 @@ fn a_new_address_that_a_member_tests_too_is_taken_by_whoever_comes_first() {
 }
 
 #[test]
-fn an_ignored_host_that_answers_for_everything_keeps_no_address_from_being_announced() {
+fn ignored_host_that_answers_for_everything_keeps_no_address_from_being_announced() {
     for (ignored, held) in [(None, 0), (Some(FOREIGN_MAC), 1)] {
         let now = Instant::now();
         let mut agent = testing(ignored, now);
@@ -123,7 +124,7 @@ fn an_ignored_host_that_answers_for_everything_keeps_no_address_from_being_annou
 }
 
 #[test]
-fn a_router_that_answers_clients_and_no_test_is_found_by_one_question() {
+fn one_request_finds_proxy_arp_router() {
     let now = Instant::now();
     let mut agent = testing([], now);
     let more = (101..150).map(|last| (Ipv4Addr::new(192, 0, 2, last).into(), Some(desired())));
@@ -147,7 +148,7 @@ fn a_router_that_answers_clients_and_no_test_is_found_by_one_question() {
 }
 
 #[test]
-fn questions_about_an_address_that_was_announced_carry_the_nodes_own_address() {
+fn probes_for_announced_ip_carry_sender_address() {
     let now = Instant::now();
     let mut agent = owner_without_hellos(now);
     agent.carrier_flapped(now);
@@ -159,7 +160,7 @@ fn questions_about_an_address_that_was_announced_carry_the_nodes_own_address() {
 }
 
 #[test]
-fn a_client_that_asks_in_the_form_of_a_test_while_an_owner_verifies_is_no_conflict() {
+fn clients_probe_during_verification_is_no_conflict() {
     let now = Instant::now();
     let mut agent = owner_without_hellos(now);
     agent.carrier_flapped(now);

@@ -1,4 +1,4 @@
-//! Claims about what a speaker does for an owner whose speaker is being restarted.
+//! Tests of what a speaker does for an owner whose speaker is being restarted.
 
 use super::*;
 use crate::layer2::election::Action;
@@ -54,7 +54,7 @@ fn announced(outputs: &[Output]) -> Vec<(Mac, Mac)> {
 }
 
 #[test]
-fn a_foreign_hosts_claim_is_answered_with_the_owners_address_and_reported() {
+fn foreign_hosts_claim_is_answered_with_the_owners_address_and_reported() {
     let outputs = after_claim_of(FOREIGN_MAC);
     assert_eq!(announced(&outputs), [(link(1).mac, link(2).mac); 2]);
     let (ip, mac) = (IP, FOREIGN_MAC);

@@ -1,4 +1,4 @@
-//! Claims about links that lose their carrier and return.
+//! Tests of links that lose their carrier and return.
 
 use super::*;
 
@@ -21,7 +21,7 @@ fn cut_off(now: Instant) -> Agent {
 }
 
 #[test]
-fn a_node_whose_link_is_back_takes_nothing_before_it_hears_the_members_of_before() {
+fn returning_link_is_held_down_until_earlier_peers_are_heard() {
     let now = Instant::now();
     let mut agent = cut_off(now);
     agent.links_changed(vec![link(1)], now);
@@ -42,7 +42,7 @@ fn a_node_whose_link_is_back_takes_nothing_before_it_hears_the_members_of_before
 }
 
 #[test]
-fn a_link_is_held_down_also_if_gossip_had_lost_the_members_before_the_loss_was_reported() {
+fn late_carrier_report_still_causes_hold_down() {
     let start = Instant::now();
     let (mut agent, _) = owner(start);
     agent.view_changed(seeing(member_b()));
@@ -65,7 +65,7 @@ fn a_link_is_held_down_also_if_gossip_had_lost_the_members_before_the_loss_was_r
 }
 
 #[test]
-fn a_node_whose_link_is_back_takes_nothing_while_the_switch_may_keep_the_port_closed() {
+fn hold_down_outlasts_spanning_tree() {
     let now = Instant::now();
     let mut agent = cut_off(now);
     agent.links_changed(vec![link(1)], now);
@@ -79,7 +79,7 @@ fn a_node_whose_link_is_back_takes_nothing_while_the_switch_may_keep_the_port_cl
 }
 
 #[test]
-fn the_question_of_a_client_shows_that_the_port_forwards() {
+fn client_request_shows_that_port_forwards() {
     let now = Instant::now();
     let mut agent = cut_off(now);
     agent.links_changed(vec![link(1)], now);
@@ -98,7 +98,7 @@ fn the_question_of_a_client_shows_that_the_port_forwards() {
 }
 
 #[test]
-fn an_owner_that_lost_carrier_briefly_keeps_an_ip_that_a_foreign_host_claims() {
+fn owner_that_lost_carrier_briefly_keeps_an_ip_that_a_foreign_host_claims() {
     let now = Instant::now();
     let mut agent = owner_without_hellos(now);
     agent.carrier_flapped(now);
@@ -121,7 +121,7 @@ fn announced_at(agent: &mut Agent) -> BTreeSet<Mac> {
 }
 
 #[test]
-fn a_link_that_is_renamed_is_the_same_link() {
+fn link_that_is_renamed_is_the_same_link() {
     let now = Instant::now();
     let (mut agent, _) = owner(now);
     agent.view_changed(seeing(member_b()));
@@ -137,7 +137,7 @@ fn a_link_that_is_renamed_is_the_same_link() {
 }
 
 #[test]
-fn a_link_that_was_renamed_while_it_was_down_is_used_again() {
+fn link_that_was_renamed_while_it_was_down_is_used_again() {
     let now = Instant::now();
     let mut agent = cut_off(now);
     let renamed = LanLink {
@@ -152,7 +152,7 @@ fn a_link_that_was_renamed_while_it_was_down_is_used_again() {
 }
 
 #[test]
-fn a_link_that_was_created_again_is_used_again_under_its_new_index() {
+fn link_that_was_created_again_is_used_again_under_its_new_index() {
     let now = Instant::now();
     let mut agent = cut_off(now);
     let again = LanLink {
@@ -187,7 +187,7 @@ fn another_hardware_address_is_announced_at_once() {
 }
 
 #[test]
-fn an_ip_whose_subnet_moves_to_another_nic_is_announced_there_at_once() {
+fn ip_whose_subnet_moves_to_another_nic_is_announced_there_at_once() {
     let now = Instant::now();
     let (mut agent, _) = owner(now);
     let bare = LanLink {
@@ -224,7 +224,7 @@ fn half_cut_off(now: Instant) -> Agent {
 }
 
 #[test]
-fn a_node_without_a_link_on_an_ips_subnet_does_not_take_it_on_another() {
+fn node_without_a_link_on_an_ips_subnet_does_not_take_it_on_another() {
     let now = Instant::now();
     let mut agent = half_cut_off(now);
     for after in [2100, 2200, 5000, 60_000] {
@@ -235,7 +235,7 @@ fn a_node_without_a_link_on_an_ips_subnet_does_not_take_it_on_another() {
 }
 
 #[test]
-fn a_link_that_is_back_beside_another_is_held_down_too() {
+fn link_that_is_back_beside_another_is_held_down_too() {
     let now = Instant::now();
     let mut agent = half_cut_off(now);
     let back = now + Duration::from_secs(5);
@@ -248,7 +248,7 @@ fn a_link_that_is_back_beside_another_is_held_down_too() {
 }
 
 #[test]
-fn a_link_over_which_no_member_was_heard_is_used_as_soon_as_it_is_back() {
+fn link_over_which_no_peer_was_heard_is_used_as_soon_as_it_is_back() {
     let now = Instant::now();
     let (mut agent, _) = owner(now);
     agent.links_changed(vec![link(1), spare()], now);
@@ -261,7 +261,7 @@ fn a_link_over_which_no_member_was_heard_is_used_as_soon_as_it_is_back() {
 }
 
 #[test]
-fn a_node_that_was_alone_takes_its_ips_back_as_soon_as_its_link_is_back() {
+fn node_that_was_alone_takes_its_ips_back_as_soon_as_its_link_is_back() {
     let now = Instant::now();
     let (mut agent, _) = owner(now);
     agent.links_changed(Vec::new(), now);
@@ -272,7 +272,7 @@ fn a_node_that_was_alone_takes_its_ips_back_as_soon_as_its_link_is_back() {
 }
 
 #[test]
-fn an_ip_whose_nic_is_gone_for_good_is_announced_on_another_one() {
+fn ip_whose_nic_is_gone_for_good_is_announced_on_another_one() {
     let now = Instant::now();
     let (mut agent, _) = owner(now);
     agent.links_changed(vec![link(1), spare()], now);
@@ -331,7 +331,7 @@ fn is_soon_announced_on(back: &LanLink) -> bool {
 }
 
 #[test]
-fn whatever_a_link_comes_back_as_its_ips_are_announced_there_within_two_seconds() {
+fn changed_link_announces_its_ips_within_two_seconds() {
     let renamed = LanLink {
         name: "lan0".to_owned(),
         ..link(1)

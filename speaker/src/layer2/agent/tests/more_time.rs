@@ -1,4 +1,4 @@
-//! Claims about a speaker that was delayed, and that the others therefore replace later.
+//! Tests of a speaker that was delayed, and that the others therefore replace later.
 
 use super::*;
 
@@ -13,7 +13,7 @@ fn noted(outputs: &[Output]) -> Vec<(Duration, Option<Duration>)> {
 
 /// Such a delay is no stall, so nothing else shows why a failover is slower.
 #[test]
-fn a_speaker_says_when_it_asks_for_more_time_and_when_that_ends() {
+fn raised_and_restored_mute_time_are_noted() {
     let start = Instant::now();
     let (mut agent, outputs) = owner(start);
     assert_eq!(noted(&outputs), [(STALL_LIMIT, None)]);

@@ -1,4 +1,4 @@
-//! Claims about a new IP that two members test at the same time.
+//! Tests of a new IP that two members test at the same time.
 
 use super::*;
 use crate::layer2::election::rank;
@@ -39,12 +39,12 @@ fn takes(b_outranks: bool, desired: Arc<DesiredIp>) -> [bool; 2] {
 }
 
 #[test]
-fn the_lower_rank_waits_and_takes_it_only_if_the_other_does_not() {
+fn lower_rank_takes_new_ip_only_if_peer_does_not() {
     assert_eq!(takes(true, desired()), [false, true]);
 }
 
 #[test]
-fn the_higher_rank_goes_on() {
+fn higher_rank_keeps_probing() {
     assert_eq!(takes(false, desired()), [true, true]);
 }
 
@@ -59,6 +59,6 @@ fn preference_goes_before_rank() {
 }
 
 #[test]
-fn probes_in_the_name_of_a_member_that_may_not_take_it_delay_nothing() {
+fn probes_of_ineligible_peer_cause_no_delay() {
     assert_eq!(takes(true, desired_on(["a"])), [true, true]);
 }

@@ -1,4 +1,4 @@
-//! Claims about speakers that gossip does not show, because a firewall drops it.
+//! Tests of speakers that gossip does not show, because a firewall drops it.
 
 use super::*;
 use crate::layer2::election::rank;
@@ -14,7 +14,7 @@ fn second_link(number: u8) -> LanLink {
     }
 }
 
-/// The numbers of the questions to hosts that are no known speakers.
+/// The nonces of the hellos to unknown hosts.
 fn questions(agent: &mut Agent) -> Vec<u64> {
     let outputs = agent.take_outputs().into_iter();
     let questions = outputs.filter_map(|output| match output {
@@ -24,8 +24,7 @@ fn questions(agent: &mut Agent) -> Vec<u64> {
     questions.collect()
 }
 
-/// The speaker of `b` claims the IP on this link; the questions that follow when it has said
-/// who it is.
+/// The speaker of `b` claims the IP on this link. Returns the hellos that follow its reply.
 fn introduce_b(agent: &mut Agent, theirs: &LanLink, now: Instant) -> Vec<u64> {
     agent.observe(&Sighting {
         link: theirs.index,
@@ -46,7 +45,7 @@ fn introduce_b(agent: &mut Agent, theirs: &LanLink, now: Instant) -> Vec<u64> {
 }
 
 #[test]
-fn a_speaker_that_only_hellos_show_is_known_on_each_of_its_links() {
+fn speaker_that_only_hellos_show_is_known_on_each_of_its_links() {
     let now = Instant::now();
     let (mut agent, _) = owner(now);
     agent.links_changed(vec![link(1), second_link(1)], now);
@@ -61,7 +60,7 @@ fn a_speaker_that_only_hellos_show_is_known_on_each_of_its_links() {
 }
 
 #[test]
-fn a_speaker_whose_gossip_does_not_name_a_link_is_not_asked_again_at_once() {
+fn unlisted_link_of_peer_causes_no_hello_loop() {
     let now = Instant::now();
     let (mut agent, _) = owner(now);
     agent.view_changed(seeing(member_b()));
@@ -71,7 +70,7 @@ fn a_speaker_whose_gossip_does_not_name_a_link_is_not_asked_again_at_once() {
 
 /// A node whose speaker was removed goes on, and asks and answers for its own address.
 #[test]
-fn a_member_that_gossip_forgets_is_remembered_only_if_it_was_seen_with_an_ip_of_a_service() {
+fn forgotten_peer_is_kept_only_if_seen_with_service_ip() {
     let now = Instant::now();
     let own = Ipv4Addr::new(192, 0, 2, 2).into();
     for (ip, is_remembered) in [(IP, true), (own, false)] {
@@ -93,7 +92,7 @@ fn a_member_that_gossip_forgets_is_remembered_only_if_it_was_seen_with_an_ip_of_
 }
 
 #[test]
-fn a_member_that_has_failed_is_not_remembered_because_a_table_answers_in_its_name() {
+fn arp_cache_does_not_keep_down_peer_in_table() {
     let now = Instant::now();
     let (mut agent, _) = owner(now);
     agent.view_changed(seeing(Member {
@@ -113,7 +112,7 @@ fn a_member_that_has_failed_is_not_remembered_because_a_table_answers_in_its_nam
 /// The network drops hellos, and a switch answers ARP in the name of `b`, which had the IP. The
 /// kernel there goes on, and asks for its neighbours.
 #[test]
-fn an_ip_leaves_a_node_without_a_speaker_although_a_table_answers_and_its_kernel_asks() {
+fn ip_leaves_speakerless_node_despite_arp_cache_and_kernel_arp() {
     let own = Ipv4Addr::new(192, 0, 2, 2).into();
     let mut now = Instant::now();
     let mut agent = alone(now);
@@ -140,7 +139,7 @@ fn an_ip_leaves_a_node_without_a_speaker_although_a_table_answers_and_its_kernel
 
 /// `b` and `c` were members before. `b` answers no hellos, and `c`, which had the IP, nothing.
 #[test]
-fn a_speaker_that_is_cut_off_takes_no_ip_from_a_node_that_it_has_never_heard() {
+fn speaker_that_is_cut_off_takes_no_ip_from_a_node_that_it_has_never_heard() {
     let now = Instant::now();
     for is_outranked in [true, false] {
         let mut names = (0..).map(|number| format!("node-{number}"));
@@ -174,9 +173,9 @@ fn a_speaker_that_is_cut_off_takes_no_ip_from_a_node_that_it_has_never_heard() {
     }
 }
 
-/// The other one hears others, and looks up nobody's address.
+/// The peer hears other speakers, so it never backs off.
 #[test]
-fn a_speaker_that_hears_no_other_leaves_an_ip_to_one_with_a_lower_rank_that_goes_on_with_it() {
+fn cut_off_speaker_yields_to_persistent_lower_rank() {
     let start = Instant::now();
     let mut names = (0..).map(|number| format!("node-{number}"));
     let lower = names.find(|node| rank(IP, node) < rank(IP, "a")).unwrap();
@@ -189,7 +188,7 @@ fn a_speaker_that_hears_no_other_leaves_an_ip_to_one_with_a_lower_rank_that_goes
 }
 
 #[test]
-fn only_a_speaker_that_hears_no_other_leaves_an_ip_to_a_host_with_the_address_of_one() {
+fn only_cut_off_speaker_yields_to_host_with_speakers_address() {
     let now = Instant::now();
     let mut names = (0..).map(|number| format!("node-{number}"));
     let higher = names.find(|node| rank(IP, node) > rank(IP, "a")).unwrap();

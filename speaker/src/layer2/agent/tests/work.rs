@@ -1,4 +1,4 @@
-//! Claims about the work that one change causes, with few and with many IPs.
+//! Tests of the work that one change causes, with few and with many IPs.
 
 use super::*;
 use crate::layer2::election::Action;
@@ -70,7 +70,7 @@ fn works(change: impl Fn(&mut Agent, u32, Instant)) -> [Work; 3] {
 }
 
 #[test]
-fn the_work_for_one_ip_does_not_grow_with_the_number_of_ips() {
+fn work_for_one_ip_does_not_grow_with_the_number_of_ips() {
     let new_service = works(|agent, ips, _| {
         agent.desired_changed(vec![(ip(ips), Some(desired()))]);
     });
@@ -92,7 +92,7 @@ fn the_work_for_one_ip_does_not_grow_with_the_number_of_ips() {
 }
 
 #[test]
-fn a_member_that_owns_nothing_concerns_no_ips_when_it_comes() {
+fn joining_peer_without_claims_steps_no_ips() {
     let works = works(|agent, ips, _| {
         let c = Member {
             node: "c".to_owned(),
@@ -110,7 +110,7 @@ fn a_member_that_owns_nothing_concerns_no_ips_when_it_comes() {
 }
 
 #[test]
-fn other_addresses_of_a_node_concern_no_ips_but_these() {
+fn changed_node_addresses_step_only_those_ips() {
     let works = works(|agent, ips, _| {
         let mut on_lan = link(2);
         on_lan.subnets = vec!["192.0.2.22/24".parse().unwrap()];
@@ -130,7 +130,7 @@ fn other_addresses_of_a_node_concern_no_ips_but_these() {
 }
 
 #[test]
-fn a_frame_from_a_foreign_host_concerns_its_ip_only() {
+fn frame_from_a_foreign_host_concerns_its_ip_only() {
     let works = works(|agent, _, now| {
         let ip = ip(0);
         agent.observe(&Sighting {
@@ -145,7 +145,7 @@ fn a_frame_from_a_foreign_host_concerns_its_ip_only() {
 }
 
 #[test]
-fn all_ips_of_a_dead_owner_are_taken_with_a_bounded_number_of_questions() {
+fn failover_of_all_ips_needs_bounded_probes() {
     for ips in [100, 1_000, 10_000] {
         let start = Instant::now();
         let mut agent = half_of(ips, start);

@@ -1,4 +1,4 @@
-//! Other claims on an IP that this node owns.
+//! Handles other hosts that claim one of our IPs on the LAN.
 
 use std::time::{Duration, Instant};
 
@@ -6,20 +6,20 @@ use super::super::Action;
 use super::super::context::Context;
 use super::super::inputs::RETURN;
 
-/// A dispute is over when the other owner was not seen for this time.
-const DISPUTE: Duration = Duration::from_secs(1);
+/// A dispute that began this long ago is over; another frame starts a new dispute.
+const DISPUTE_TIME: Duration = Duration::from_secs(1);
 
 /// The state of a dispute.
 #[derive(Debug, Default)]
 pub(super) struct Dispute {
-    /// When a claim seen on the LAN was last answered with an announcement.
+    /// When we last defended the IP with an announcement.
     defended_at: Option<Instant>,
-    /// When a speaker that is dead in gossip was first seen to have it too.
+    /// When we first saw a peer that is dead in gossip claim the IP.
     begun_at: Option<Instant>,
 }
 
 impl Dispute {
-    /// Whether a speaker that is dead in gossip was seen to have it too.
+    /// Whether we have seen a peer that is dead in gossip claim the IP.
     pub(super) const fn has_begun(&self) -> bool {
         self.begun_at.is_some()
     }
@@ -33,17 +33,18 @@ impl Dispute {
         }
     }
 
-    /// A speaker that is dead in gossip has the IP too, and `yields` or not. Whether this node has
-    /// to yield; not at once to one that `may_return`, because then gossip settles it.
+    /// A peer that is dead in gossip claims the IP too; `yields` says whether that peer has to
+    /// withdraw. Returns whether we have to. If the peer `may_return`, we first wait for gossip to
+    /// settle the dispute.
     pub(super) fn is_lost(
         &mut self,
         yields: bool,
         may_return: bool,
         ctx: &mut Context<'_>,
     ) -> bool {
-        let begun = self.begun_at.filter(|at| ctx.now < *at + DISPUTE);
+        let begun = self.begun_at.filter(|at| ctx.now < *at + DISPUTE_TIME);
         let Some(begun) = begun else {
-            // It may be a frame sent before this node took over: probe once more.
+            // The frame may predate our takeover, so probe once more.
             self.begun_at = Some(ctx.now);
             probe(ctx.now, ctx);
             return false;

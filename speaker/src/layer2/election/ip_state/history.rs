@@ -1,4 +1,4 @@
-//! The former owners of an IP, as far as they matter for the next decision.
+//! What we remember about an IP's former owners and epochs.
 
 use std::time::{Duration, Instant};
 
@@ -6,39 +6,39 @@ use super::super::context::{Context, Others, Rival, Situation};
 use super::super::{Claims, Epoch, Timing, YIELDING};
 use ferrolb_core::key::NodeName;
 
-/// A claim that was made so long before this node was cut off is known to the others. Gossip
-/// does not lose all of them at the same moment.
+/// Peers know a claim that we made this long before we were cut off. Gossip does not lose all peers
+/// at the same moment.
 const KNOWN_AFTER: Duration = Duration::from_secs(2);
 
 /// What is remembered of one IP.
 #[derive(Debug, Default)]
 pub(in super::super) struct History {
-    /// The last other node seen to own it.
+    /// The last peer that we saw own the IP.
     previous: Option<NodeName>,
     /// The highest epoch ever seen. Claims that were deleted count too.
     highest: Epoch,
-    /// Boxed, because it is rare.
+    /// Boxed, because forced takeovers are rare.
     forced: Option<Box<Forced>>,
-    /// The live member that claims it, and since when.
+    /// The live peer that claims the IP, and since when.
     rival_since: Option<(NodeName, Instant)>,
-    /// Since when this node has owned it beside another live one.
+    /// Since when we have owned the IP while a peer was alive.
     known_since: Option<Instant>,
 }
 
-/// This node took an IP by force: from a live member that did not answer on the LAN.
+/// We took the IP by force: from a peer that was down on the LAN but alive in gossip.
 #[derive(Debug)]
 pub(super) struct Forced {
     from: NodeName,
     at: Instant,
-    /// How often that happened in quick succession.
+    /// The count of forced takeovers in quick succession.
     times: u32,
 }
 
 impl History {
-    /// Of an IP that this node owned before its speaker was started again.
+    /// The history of an IP that the previous speaker on this node owned.
     pub(super) fn resumed(epoch: Epoch) -> Self {
         Self {
-            // It was announced, even if its claim yields.
+            // The IP was announced, even if the claim was a yielding one.
             highest: epoch.max(1),
             ..Self::default()
         }
@@ -53,14 +53,14 @@ impl History {
         if self.rival_since.as_ref().map(|(node, _)| node) != rival {
             self.rival_since = rival.cloned().map(|node| (node, now));
         }
-        // Gossip has lost the former owner, too: it has failed as a whole, which hellos showed sooner,
-        // and will not take the IP back.
+        // Once gossip has lost the former owner too, the takeover was no flap: the whole node
+        // failed.
         let has_failed = |it: &Forced| situation.last_owner.as_ref() == Some(&it.from);
         self.forced = self.forced.take().filter(|it| !has_failed(it));
     }
 
-    /// Whether [`record`](Self::record) would learn nothing from these claims of others, and
-    /// [`weigh`](Self::weigh) nothing about an owned IP.
+    /// Whether these claims would change nothing in [`record`](Self::record) or, for an owned IP,
+    /// in [`weigh`](Self::weigh).
     pub(super) fn knows(&self, claims: &Claims<'_>, is_owned: bool) -> bool {
         let rival = claims.best.map(|(_, node)| node);
         let owner = rival.or(claims.last.map(|(_, node)| node));
@@ -76,17 +76,17 @@ impl History {
         self.forced = self.forced.take().filter(|it| now < it.at + memory);
     }
 
-    /// How often in quick succession it was taken by force, and when last.
+    /// The time of the last forced takeover, and the count in quick succession.
     pub(in super::super) fn forced(&self) -> Option<(Instant, u32)> {
         self.forced.as_ref().map(|it| (it.at, it.times))
     }
 
-    /// Whether no other node was ever seen to own it.
+    /// Whether we never saw a peer own the IP.
     pub(in super::super) fn is_fresh(&self) -> bool {
         self.previous.is_none()
     }
 
-    /// Whether any node has owned it, this one included.
+    /// Whether any node, including us, has owned the IP.
     pub(super) fn was_announced(&self) -> bool {
         self.highest > 0 || !self.is_fresh()
     }
@@ -128,15 +128,15 @@ impl History {
         (highest, history)
     }
 
-    /// Whether this node's claim is known to the others, unless it yields.
+    /// Whether our claim has had time to reach the peers.
     pub(in super::super) fn is_known(&self, now: Instant) -> bool {
         self.known_since
             .is_some_and(|since| now >= since + KNOWN_AFTER)
     }
 
-    /// The epoch of this node's claim from now on. If it is cut off, the others may have an owner
-    /// whose connections must not break when they meet again: a claim that they cannot know
-    /// yields, until this node has been back for a while and nobody else has the IP.
+    /// The new epoch of our claim. While we are cut off, the peers may have an owner whose
+    /// connections must survive our return. So a claim that the peers cannot know yields, until we
+    /// have been back for a while.
     pub(super) fn weigh(
         &mut self,
         epoch: Epoch,
@@ -160,7 +160,7 @@ impl History {
         self.highest
     }
 
-    /// When a claim that yields is to become one like any other.
+    /// When a yielding claim becomes a firm one.
     pub(super) fn firm_at(&self, epoch: Epoch, timing: &Timing) -> Option<Instant> {
         let since = self.known_since.filter(|_| epoch == YIELDING);
         since.map(|since| since + timing.stabilization_window)

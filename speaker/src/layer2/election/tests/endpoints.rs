@@ -1,4 +1,4 @@
-//! Claims about endpoints that move, under the policy `Local`: another node is the only
+//! Tests of endpoints that move, under the policy `Local`: another node is the only
 //! candidate from then on, or the only one that is not in reserve. And about IPs without any.
 
 use super::*;
@@ -18,7 +18,7 @@ fn serve(world: &mut World, served: bool) -> Vec<Action> {
 }
 
 #[test]
-fn an_ip_without_endpoints_is_withdrawn_unless_they_return_soon() {
+fn ip_without_endpoints_is_withdrawn_unless_they_return_soon() {
     let mut world = World::owning();
     for _ in 0..2 {
         assert_eq!(serve(&mut world, false), []);
@@ -33,7 +33,7 @@ fn an_ip_without_endpoints_is_withdrawn_unless_they_return_soon() {
 }
 
 #[test]
-fn an_ip_without_endpoints_stays_while_the_api_server_is_down_and_for_a_while_after_that() {
+fn ip_without_endpoints_stays_while_the_api_server_is_down_and_for_a_while_after_that() {
     let mut world = World::owning();
     serve(&mut world, false);
     world.informed_since = None;
@@ -48,7 +48,7 @@ fn an_ip_without_endpoints_stays_while_the_api_server_is_down_and_for_a_while_af
 }
 
 #[test]
-fn a_node_that_leaves_does_not_wait_for_endpoints() {
+fn node_that_leaves_does_not_wait_for_endpoints() {
     let mut world = World::owning();
     serve(&mut world, false);
     world.draining = true;
@@ -56,7 +56,7 @@ fn a_node_that_leaves_does_not_wait_for_endpoints() {
 }
 
 #[test]
-fn the_node_with_the_new_endpoint_takes_the_ip_at_once_without_probing() {
+fn node_with_the_new_endpoint_takes_the_ip_at_once_without_probing() {
     let mut world = World::owned_by_b();
     world.desire(IP, nodes(["a"]));
     let expected = Action::TakeOver {
@@ -70,7 +70,7 @@ fn the_node_with_the_new_endpoint_takes_the_ip_at_once_without_probing() {
 }
 
 #[test]
-fn the_node_that_lost_its_endpoint_answers_until_the_next_one_has_claimed() {
+fn owner_without_endpoint_answers_until_successor_claims() {
     let mut world = World::owning();
     world.desire(IP, nodes(["b"]));
     assert_eq!(world.step(), []);
@@ -81,7 +81,7 @@ fn the_node_that_lost_its_endpoint_answers_until_the_next_one_has_claimed() {
 }
 
 #[test]
-fn an_owner_in_reserve_yields_at_once_also_while_its_speaker_is_restarted() {
+fn owner_in_reserve_yields_at_once_also_while_its_speaker_is_restarted() {
     for restarting in [None, Some("b".to_owned())] {
         let mut world = World::owned_by_b();
         world.candidates().insert("b".to_owned(), RESERVE);
@@ -93,7 +93,7 @@ fn an_owner_in_reserve_yields_at_once_also_while_its_speaker_is_restarted() {
 }
 
 #[test]
-fn an_owner_in_reserve_keeps_the_ip_while_no_other_node_can_take_it() {
+fn owner_in_reserve_keeps_the_ip_while_no_other_node_can_take_it() {
     let mut world = World::owning();
     world.candidates().insert("a".to_owned(), RESERVE);
     world.members.set_restarting(["b".to_owned()].into());

@@ -1,9 +1,9 @@
-//! Claims about hosts that are not speakers.
+//! Tests of hosts that are not speakers.
 
 use super::*;
 
 #[test]
-fn an_ip_that_a_foreign_host_answers_for_is_not_announced() {
+fn ip_that_a_foreign_host_answers_for_is_not_announced() {
     let mut world = World::new();
     world.members.remove("b");
     world.step();
@@ -19,7 +19,7 @@ fn an_ip_that_a_foreign_host_answers_for_is_not_announced() {
 }
 
 #[test]
-fn a_host_that_answers_for_everything_stops_no_failover() {
+fn host_that_answers_for_everything_stops_no_failover() {
     for reachability in [Reachability::Unknown, Reachability::Failed] {
         let mut world = World::owned_by_b();
         world.b(|b| b.alive = false);
@@ -35,7 +35,7 @@ fn a_host_that_answers_for_everything_stops_no_failover() {
 }
 
 #[test]
-fn an_owner_that_verifies_loses_no_ip_to_a_foreign_host() {
+fn owner_that_verifies_loses_no_ip_to_a_foreign_host() {
     let mut world = World::owning();
     world.election.verify(world.now);
     let (ip, mac) = (IP, FOREIGN_MAC);
@@ -46,7 +46,7 @@ fn an_owner_that_verifies_loses_no_ip_to_a_foreign_host() {
 }
 
 #[test]
-fn an_owner_whose_link_is_back_gets_its_ip_again_whoever_claims_it() {
+fn returning_owner_retakes_ip_despite_foreign_claim() {
     let mut world = World::owning();
     world.desire(IP, nodes(["a"]));
     let links = std::mem::take(&mut world.links);
@@ -60,7 +60,7 @@ fn an_owner_whose_link_is_back_gets_its_ip_again_whoever_claims_it() {
 }
 
 #[test]
-fn a_host_that_claims_ips_in_the_name_of_a_dead_owner_stops_no_failover() {
+fn forged_mac_of_dead_owner_does_not_stop_failover() {
     let mut world = World::owned_by_b();
     world.member("c", |c| c.alive = false);
     world.b(|b| b.alive = false);
@@ -74,7 +74,7 @@ fn a_host_that_claims_ips_in_the_name_of_a_dead_owner_stops_no_failover() {
 }
 
 #[test]
-fn a_host_that_claims_ips_in_the_name_of_a_dead_owner_takes_none_from_the_next_one() {
+fn forged_mac_of_dead_owner_does_not_displace_successor() {
     let mut world = World::new();
     world.election = Election::new("c".to_owned(), Timing::default());
     world.desire(IP, nodes(["b", "c"]));
@@ -91,7 +91,7 @@ fn a_host_that_claims_ips_in_the_name_of_a_dead_owner_takes_none_from_the_next_o
 }
 
 #[test]
-fn a_host_that_answers_for_a_new_ip_in_the_name_of_a_live_member_is_reported() {
+fn forged_mac_of_live_peer_is_reported() {
     let mut world = World::new();
     world.desire(IP, nodes(["a"]));
     world.step();
@@ -107,7 +107,7 @@ fn a_host_that_answers_for_a_new_ip_in_the_name_of_a_live_member_is_reported() {
 }
 
 #[test]
-fn a_host_that_speaks_in_the_name_of_a_live_member_keeps_an_ip_from_its_owner_for_seconds_only() {
+fn forged_mac_of_live_peer_blocks_ip_for_seconds_only() {
     let mut world = World::owning();
     world.desire(IP, nodes(["a"]));
     world.step();
@@ -122,7 +122,7 @@ fn a_host_that_speaks_in_the_name_of_a_live_member_keeps_an_ip_from_its_owner_fo
 }
 
 #[test]
-fn a_foreign_hosts_claim_on_an_owned_ip_is_answered_at_a_limited_rate() {
+fn foreign_hosts_claim_on_an_owned_ip_is_answered_at_a_limited_rate() {
     let mut world = World::owning();
     let conflict = Action::Conflict {
         ip: IP,
@@ -145,7 +145,7 @@ fn a_foreign_hosts_claim_on_an_owned_ip_is_answered_at_a_limited_rate() {
 }
 
 #[test]
-fn the_foreign_host_is_named_until_the_ip_is_taken() {
+fn foreign_host_is_named_until_the_ip_is_taken() {
     let mut world = World::new();
     world.members.remove("b");
     world.step();
@@ -171,7 +171,7 @@ fn only_the_first_successor_probes_an_ip_that_a_foreign_host_uses() {
 }
 
 #[test]
-fn a_host_that_turns_out_to_be_a_speaker_is_no_longer_reported_as_foreign() {
+fn host_that_turns_out_to_be_a_speaker_is_no_longer_reported_as_foreign() {
     let mut world = World::new();
     world.members.remove("b");
     world.step();
@@ -185,7 +185,7 @@ fn a_host_that_turns_out_to_be_a_speaker_is_no_longer_reported_as_foreign() {
 }
 
 #[test]
-fn a_new_ip_that_a_speaker_unknown_to_gossip_has_is_rarely_asked_for() {
+fn ip_of_unheard_speaker_is_probed_rarely() {
     let mut world = World::new();
     world.b(|b| b.alive = false);
     world.see_b(Reachability::Reachable);

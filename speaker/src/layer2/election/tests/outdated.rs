@@ -1,9 +1,9 @@
-//! Claims about nodes that the API server does not answer any longer.
+//! Tests of nodes that the API server does not answer any longer.
 
 use super::*;
 
 #[test]
-fn an_outdated_owner_hands_its_ip_over_and_answers_until_then() {
+fn outdated_owner_hands_its_ip_over_and_answers_until_then() {
     let mut world = World::owning();
     world.outdated = true;
     assert_eq!(world.step(), []);
@@ -14,7 +14,7 @@ fn an_outdated_owner_hands_its_ip_over_and_answers_until_then() {
 }
 
 #[test]
-fn the_ip_of_an_outdated_owner_is_taken_without_probing_and_not_given_back() {
+fn ip_of_an_outdated_owner_is_taken_without_probing_and_not_given_back() {
     let mut world = World::owned_by_b();
     world.b(|b| b.outdated = true);
     let taken = world.step();
@@ -40,7 +40,7 @@ fn among_outdated_nodes_alone_nothing_moves() {
 }
 
 #[test]
-fn an_outdated_owner_keeps_its_ip_beside_an_isolated_node() {
+fn outdated_owner_keeps_its_ip_beside_an_isolated_node() {
     let mut world = World::owned_by_b();
     world.b(|b| b.outdated = true);
     world.lan.isolated = true;

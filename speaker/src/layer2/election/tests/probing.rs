@@ -1,9 +1,9 @@
-//! Claims about what questions on the LAN show: failed and isolated owners.
+//! Tests of owners that are down or isolated on the LAN.
 
 use super::*;
 
 #[test]
-fn an_owner_that_answers_keeps_its_ip_although_it_is_dead_in_gossip() {
+fn owner_that_answers_keeps_its_ip_although_it_is_dead_in_gossip() {
     let mut world = World::owned_by_b();
     world.b(|b| b.alive = false);
     for reachability in [Reachability::Probing, Reachability::Reachable] {
@@ -15,7 +15,7 @@ fn an_owner_that_answers_keeps_its_ip_although_it_is_dead_in_gossip() {
 }
 
 #[test]
-fn an_ip_that_its_former_owner_gave_up_unseen_is_taken_after_half_a_minute() {
+fn silently_withdrawn_ip_is_taken_after_half_a_minute() {
     for answers in [true, false] {
         let mut world = World::owned_by_b();
         world.b(|b| b.alive = false);
@@ -32,7 +32,7 @@ fn an_ip_that_its_former_owner_gave_up_unseen_is_taken_after_half_a_minute() {
 }
 
 #[test]
-fn an_ip_that_its_former_owner_gives_up_unseen_after_a_change_is_taken_at_once() {
+fn silently_withdrawn_ip_is_taken_at_once_after_change() {
     let mut world = World::owned_by_b();
     world.b(|b| b.alive = false);
     world.see_b(Reachability::Reachable);
@@ -50,7 +50,7 @@ fn an_ip_that_its_former_owner_gives_up_unseen_after_a_change_is_taken_at_once()
 }
 
 #[test]
-fn an_owner_that_goes_on_after_a_change_is_soon_asked_rarely_again() {
+fn probes_slow_down_if_owner_keeps_ip_after_change() {
     let mut world = World::owned_by_b();
     world.b(|b| b.alive = false);
     world.see_b(Reachability::Reachable);
@@ -67,7 +67,7 @@ fn an_owner_that_goes_on_after_a_change_is_soon_asked_rarely_again() {
 }
 
 #[test]
-fn an_owner_that_failed_on_the_lan_loses_its_ip_although_it_gossips() {
+fn owner_that_failed_on_the_lan_loses_its_ip_although_it_gossips() {
     let mut world = World::owned_by_b();
     world.see_b(Reachability::Failed);
     let taken = world.step();
@@ -98,7 +98,7 @@ fn while_gossip_is_partitioned_each_ip_is_probed_before_it_is_taken() {
 }
 
 #[test]
-fn an_ip_that_a_member_behind_the_partition_took_over_is_left_to_it() {
+fn ip_that_a_peer_behind_the_partition_took_over_is_left_to_it() {
     let mac_of_c = Mac([2, 0, 0, 0, 0, 3]);
     let mut world = World::owned_by_b();
     world.member("c", |c| c.macs = BTreeSet::from([mac_of_c]));
@@ -113,7 +113,7 @@ fn an_ip_that_a_member_behind_the_partition_took_over_is_left_to_it() {
 }
 
 #[test]
-fn the_second_successor_waits_also_if_gossip_has_lost_the_owner_long_before_it_fails() {
+fn rank_backoff_starts_when_owner_goes_down() {
     // It answers meanwhile, or has been given more time since it stalled.
     for meanwhile in [Reachability::Reachable, Reachability::Probing] {
         let (mut world, first) = (World::owned_by_b(), higher());
@@ -131,7 +131,7 @@ fn the_second_successor_waits_also_if_gossip_has_lost_the_owner_long_before_it_f
 }
 
 #[test]
-fn an_owner_that_stays_isolated_is_replaced_without_probing() {
+fn owner_that_stays_isolated_is_replaced_without_probing() {
     let mut world = World::owned_by_b();
     world.b(|b| b.isolated = true);
     assert_eq!(world.step(), []);
@@ -148,9 +148,9 @@ fn an_owner_that_stays_isolated_is_replaced_without_probing() {
     );
 }
 
-/// The other one of two nodes is, until the first one that returns has answered.
+/// In a cluster of two, the peer is isolated until the first node to recover has replied.
 #[test]
-fn an_owner_that_is_isolated_for_a_moment_keeps_its_ip() {
+fn owner_that_is_isolated_for_a_moment_keeps_its_ip() {
     let isolation = Timing::default().isolation;
     let mut world = World::owned_by_b();
     for _ in 0..2 {
@@ -206,7 +206,7 @@ fn disputed(mac: Mac) -> World {
 }
 
 #[test]
-fn an_owner_yields_at_once_to_a_member_that_was_cut_off_from_gossip_alone() {
+fn owner_yields_at_once_to_a_peer_that_was_cut_off_from_gossip_alone() {
     let mac = Mac([2, 0, 0, 0, 0, 4]);
     for was_away in [false, true] {
         let mut world = disputed(mac);
@@ -221,9 +221,9 @@ fn an_owner_yields_at_once_to_a_member_that_was_cut_off_from_gossip_alone() {
     }
 }
 
-/// Of a busy member it expects late answers, and does not notice that it was cut off for a moment.
+/// A node expects late replies from a busy peer, and so misses a short outage.
 #[test]
-fn an_owner_that_the_others_know_does_not_yield_before_gossip_can_return() {
+fn established_owner_waits_for_gossip_before_yielding() {
     let mac = Mac([2, 0, 0, 0, 0, 4]);
     let mut world = disputed(mac);
     let reachable = Reachability::Reachable;
@@ -236,7 +236,7 @@ fn an_owner_that_the_others_know_does_not_yield_before_gossip_can_return() {
 }
 
 #[test]
-fn an_owner_yields_to_a_member_that_was_cut_off_only_if_gossip_does_not_return() {
+fn owner_yields_to_a_peer_that_was_cut_off_only_if_gossip_does_not_return() {
     let mac = Mac([2, 0, 0, 0, 0, 4]);
     let mut world = disputed(mac);
     world.now += Timing::default().probe_time / 2;
@@ -251,7 +251,7 @@ fn an_owner_yields_to_a_member_that_was_cut_off_only_if_gossip_does_not_return()
 }
 
 #[test]
-fn an_owner_announces_its_ip_again_if_gossip_does_not_show_a_member_that_is_back_on_the_lan() {
+fn owner_announces_when_peer_returns_on_lan_only() {
     let time = Duration::from_millis(700);
     for is_heard in [true, false] {
         let mut world = World::owning();
@@ -272,7 +272,7 @@ fn an_owner_announces_its_ip_again_if_gossip_does_not_show_a_member_that_is_back
 }
 
 #[test]
-fn what_a_node_takes_while_it_sees_none_of_several_others_yields_until_it_is_back_for_a_while() {
+fn claim_made_while_cut_off_yields_until_stable() {
     let window = Timing::default().stabilization_window;
     let mut world = World::owned_by_b();
     for node in ["b", "c"] {
@@ -299,7 +299,7 @@ fn what_a_node_takes_while_it_sees_none_of_several_others_yields_until_it_is_bac
 }
 
 #[test]
-fn an_ip_that_was_taken_back_and_forth_stays_where_it_is() {
+fn flap_damping_keeps_ip_in_place() {
     let mut world = World::owned_by_b();
     world.see_b(Reachability::Failed);
     world.step();
@@ -326,7 +326,7 @@ fn an_ip_that_was_taken_back_and_forth_stays_where_it_is() {
 }
 
 #[test]
-fn an_ip_of_an_owner_that_gossip_loses_after_the_takeover_was_not_taken_back_and_forth() {
+fn takeover_from_dead_node_is_no_flap() {
     let mut world = World::owned_by_b();
     world.member("c", |c| c.alive = true);
     world.see_b(Reachability::Failed);
@@ -352,7 +352,7 @@ fn epochs_outlive_a_deleted_claim() {
 }
 
 #[test]
-fn only_so_many_ips_are_probed_at_once() {
+fn concurrent_probes_are_limited() {
     let mut world = World::new();
     let at_once = Timing::default().probes_at_once;
     let ips = u32::try_from(at_once).unwrap() * 2;

@@ -1,4 +1,4 @@
-//! Claims about preference and an even spread.
+//! Tests of preference and an even spread.
 
 use super::*;
 
@@ -17,7 +17,7 @@ fn no_failback_when_a_better_ranked_node_returns() {
 }
 
 #[test]
-fn a_preferred_node_takes_its_ip_back_after_the_stabilization_window() {
+fn preferred_node_takes_its_ip_back_after_the_stabilization_window() {
     let mut world = World::owned_by_b();
     world.candidates().insert("a".to_owned(), 10);
     world.step();
@@ -65,7 +65,7 @@ fn moves(rebalance: bool) -> usize {
 }
 
 #[test]
-fn an_uneven_spread_is_evened_out_only_if_that_is_wanted() {
+fn uneven_spread_is_evened_out_only_if_that_is_wanted() {
     assert_eq!(moves(true), 3);
     assert_eq!(moves(false), 0);
 }

@@ -1,4 +1,4 @@
-//! Claims about how many IPs a change concerns.
+//! Tests of how many IPs a change concerns.
 
 use super::*;
 
@@ -25,7 +25,7 @@ fn looks(others: u32) -> u64 {
 }
 
 #[test]
-fn the_failure_of_an_owner_concerns_its_ips_and_no_others() {
+fn failure_of_an_owner_concerns_its_ips_and_no_others() {
     let looks = [10, 1_000].map(looks);
     assert!(looks[0] <= 11 * 4 && looks[0] == looks[1], "{looks:?}");
 }

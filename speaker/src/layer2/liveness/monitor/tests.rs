@@ -1,4 +1,4 @@
-//! Claims about whom a node asks, and which members have failed.
+//! Tests of the probes that a node sends, and of the resulting states of its peers.
 
 mod in_arp;
 mod looks;
@@ -46,12 +46,12 @@ fn b(monitor: &mut Monitor, now: Instant) -> Reachability {
     state.unwrap_or_default()
 }
 
-/// `b` owns IPs, and `c` is there too.
+/// The peer `b` owns IPs, and `c` is a witness.
 struct Scene {
     monitor: Monitor,
     start: Instant,
     now: Instant,
-    /// Who answers plain hellos, who those in ARP, and who requests.
+    /// The peers that reply to plain hellos, to hellos in ARP, and to requests.
     hellos: BTreeSet<NodeName>,
     in_arp: BTreeSet<NodeName>,
     requests: BTreeSet<NodeName>,
@@ -81,7 +81,7 @@ impl Scene {
         self.monitor.set_targets(Targets::from(targets), |_| true);
     }
 
-    /// Lets time pass; members that answer do so at once.
+    /// Lets `time` milliseconds pass; replies arrive at once.
     fn pass(&mut self, time: u64) -> Reachability {
         self.sent.clear();
         (0..time).for_each(|_| self.tick());
@@ -147,7 +147,7 @@ impl Scene {
 }
 
 #[test]
-fn an_owner_that_answers_is_asked_often_and_others_once_a_second() {
+fn owner_is_probed_often_and_witness_once_a_second() {
     let mut scene = Scene::new(Role::Watched);
     scene.pass(1_000);
     assert_eq!(scene.pass(1_000), Reachability::Reachable);
@@ -157,7 +157,7 @@ fn an_owner_that_answers_is_asked_often_and_others_once_a_second() {
 }
 
 #[test]
-fn a_silent_owner_has_failed_after_its_patience_if_another_member_answers() {
+fn silent_owner_is_down_after_detect_time_with_witness() {
     let mut scene = Scene::new(Role::Watched);
     scene.pass(1_000);
     scene.silence(&["b"]);
@@ -166,7 +166,7 @@ fn a_silent_owner_has_failed_after_its_patience_if_another_member_answers() {
 }
 
 #[test]
-fn a_member_whose_answers_were_late_is_given_more_time_for_a_minute() {
+fn late_replies_raise_detect_time_for_a_minute() {
     let mut scene = Scene::new(Role::Watched);
     scene.pass(1_000);
     let hellos = scene.hellos.clone();
@@ -185,7 +185,7 @@ fn a_member_whose_answers_were_late_is_given_more_time_for_a_minute() {
 }
 
 #[test]
-fn a_member_that_is_back_after_a_failure_of_either_side_is_given_no_more_time() {
+fn outage_does_not_raise_detect_time() {
     for silent in [&["b"][..], &["b", "c"]] {
         let mut scene = Scene::new(Role::Watched);
         scene.pass(1_000);
@@ -218,7 +218,7 @@ fn two_lost_frames_do_not_matter() {
 }
 
 #[test]
-fn where_no_member_answers_no_live_one_has_failed() {
+fn live_peer_is_not_down_without_witness() {
     let mut scene = Scene::new(Role::Watched);
     scene.pass(1_000);
     scene.silence(&["b", "c"]);
@@ -226,7 +226,7 @@ fn where_no_member_answers_no_live_one_has_failed() {
 }
 
 #[test]
-fn a_member_that_gossip_considers_dead_fails_at_once_also_where_no_other_is_left() {
+fn gossip_dead_peer_needs_no_witness() {
     let mut scene = Scene::new(Role::Watched);
     scene.pass(1_000);
     scene.silence(&["b", "c"]);
@@ -239,7 +239,7 @@ fn a_member_that_gossip_considers_dead_fails_at_once_also_where_no_other_is_left
 }
 
 #[test]
-fn an_answer_just_before_the_link_failed_does_not_show_that_it_works() {
+fn reply_just_before_link_failure_is_no_witness() {
     let mut scene = Scene::new(Role::Watched);
     scene.pass(1_010);
     scene.silence(&["b"]);
@@ -253,7 +253,7 @@ fn an_answer_just_before_the_link_failed_does_not_show_that_it_works() {
 }
 
 #[test]
-fn a_member_that_gossip_hears_again_is_asked_at_once() {
+fn peer_back_in_gossip_is_probed_at_once() {
     let mut scene = Scene::new(Role::Watched);
     scene.pass(1_000);
     let hellos = scene.hellos.clone();
@@ -269,7 +269,7 @@ fn a_member_that_gossip_hears_again_is_asked_at_once() {
 }
 
 #[test]
-fn the_first_answer_after_this_nodes_own_port_was_dead_fails_nobody() {
+fn first_reply_after_own_outage_condemns_no_peer() {
     let mut scene = Scene::new(Role::Watched);
     scene.pass(1_000);
     let (hellos, requests) = (scene.hellos.clone(), scene.requests.clone());
@@ -282,7 +282,7 @@ fn the_first_answer_after_this_nodes_own_port_was_dead_fails_nobody() {
 }
 
 #[test]
-fn a_stall_of_this_node_is_not_held_against_anybody() {
+fn own_stall_is_no_silence_of_peers() {
     let mut scene = Scene::new(Role::Watched);
     scene.pass(1_000);
     scene.monitor.due(scene.now);
@@ -293,7 +293,7 @@ fn a_stall_of_this_node_is_not_held_against_anybody() {
 }
 
 #[test]
-fn lost_arp_hides_the_silence_only_of_members_that_answer_nothing_else() {
+fn dropped_arp_affects_only_peers_without_hellos() {
     for (hellos, fails) in [(true, true), (false, false)] {
         let mut scene = Scene::new(Role::Watched);
         if !hellos {
@@ -310,7 +310,7 @@ fn lost_arp_hides_the_silence_only_of_members_that_answer_nothing_else() {
 }
 
 #[test]
-fn a_node_that_no_member_answers_is_isolated_until_one_does() {
+fn node_is_isolated_while_no_peer_replies() {
     let mut scene = Scene::new(Role::Watched);
     scene.pass(1_000);
     let hellos = scene.hellos.clone();
@@ -325,7 +325,7 @@ fn a_node_that_no_member_answers_is_isolated_until_one_does() {
 }
 
 #[test]
-fn a_node_without_live_members_around_is_not_isolated() {
+fn node_without_live_peers_around_is_not_isolated() {
     let mut monitor = Monitor::new(0, REFRESH);
     assert!(!monitor.is_isolated(Instant::now()));
     assert_eq!(monitor.next_timeout(), None);
@@ -339,7 +339,7 @@ fn a_node_without_live_members_around_is_not_isolated() {
 }
 
 #[test]
-fn where_hellos_are_dropped_requests_show_who_is_alive() {
+fn requests_replace_filtered_hellos() {
     let mut scene = Scene::new(Role::Watched);
     scene.hellos.clear();
     scene.pass(2_000);
@@ -350,7 +350,7 @@ fn where_hellos_are_dropped_requests_show_who_is_alive() {
 }
 
 #[test]
-fn a_filter_that_appears_later_fails_nobody() {
+fn new_hello_filter_causes_no_failure() {
     let mut scene = Scene::new(Role::Watched);
     scene.pass(1_000);
     scene.hellos.clear();
@@ -358,7 +358,7 @@ fn a_filter_that_appears_later_fails_nobody() {
 }
 
 #[test]
-fn a_dead_member_in_whose_name_somebody_claims_an_ip_is_asked_at_once() {
+fn claim_with_dead_peers_mac_triggers_probe() {
     let mut scene = Scene::new(Role::GossipDead);
     scene.silence(&["b"]);
     scene.pass(5_000);
@@ -368,7 +368,7 @@ fn a_dead_member_in_whose_name_somebody_claims_an_ip_is_asked_at_once() {
 }
 
 #[test]
-fn an_answer_that_nobody_asked_for_proves_nothing() {
+fn replayed_hello_reply_is_ignored() {
     let mut scene = Scene::new(Role::Watched);
     scene.pass(100);
     let recorded = scene.sent.iter().find_map(|(_, probe)| match probe {

@@ -1,4 +1,4 @@
-//! Claims about what counts as a restart, and when it has failed.
+//! Tests of the evidence for a restart, and of its failure.
 
 mod refusals;
 
@@ -53,7 +53,7 @@ impl Watcher {
         Self { table, now }
     }
 
-    /// This node has started after `b` ended, which had published this.
+    /// A watcher that started after `b` had published `keys` and exited.
     fn late(keys: Vec<KeyChange>) -> (Self, Member) {
         let mut ended = view(1, keys);
         let b = Arc::make_mut(ended.members.get_mut("b").unwrap());
@@ -122,7 +122,7 @@ impl Watcher {
 }
 
 #[test]
-fn a_port_that_is_closed_after_it_was_open_shows_that_the_speaker_has_ended() {
+fn refusal_after_accept_means_restart() {
     let mut watcher = Watcher::new();
     assert!(!watcher.is_restarting());
     watcher.answer(PortState::Closed);
@@ -130,7 +130,7 @@ fn a_port_that_is_closed_after_it_was_open_shows_that_the_speaker_has_ended() {
 }
 
 #[test]
-fn a_restart_that_others_report_is_checked_and_remembered_when_they_are_gone() {
+fn reported_restart_is_verified_and_outlives_report() {
     let mut watcher = Watcher::new();
     watcher.now += RETRY_INTERVAL;
     assert_eq!(watcher.checks(false), 0, "nobody is in doubt");
@@ -142,7 +142,7 @@ fn a_restart_that_others_report_is_checked_and_remembered_when_they_are_gone() {
 }
 
 #[test]
-fn a_node_that_has_died_has_not_only_lost_its_speaker_if_its_next_kernel_refuses_connections() {
+fn refusal_from_rebooted_kernel_is_no_restart() {
     for (silence, is_restarting) in [(Duration::ZERO, true), (KERNEL_DETECT_TIME, false)] {
         let mut watcher = Watcher::new();
         watcher.now += PORT_BACKOFF.0;
@@ -160,7 +160,7 @@ fn a_node_that_has_died_has_not_only_lost_its_speaker_if_its_next_kernel_refuses
 
 /// Its port is open because `b` is back.
 #[test]
-fn the_next_speaker_of_a_node_that_was_never_seen_alive_shows_no_restart() {
+fn next_speaker_of_a_node_that_was_never_seen_alive_shows_no_restart() {
     let (mut watcher, _) = Watcher::late(Vec::new());
     watcher.answer(PortState::Listening);
     let next = view(2, vec![gossip_keys::starting(true)]);
@@ -169,7 +169,7 @@ fn the_next_speaker_of_a_node_that_was_never_seen_alive_shows_no_restart() {
 }
 
 #[test]
-fn a_port_that_was_never_open_shows_nothing() {
+fn refusal_without_earlier_accept_is_no_restart() {
     let mut watcher = Watcher::unproven();
     watcher.answer(PortState::Closed);
     assert!(!watcher.is_restarting());
@@ -181,14 +181,14 @@ fn a_port_that_was_never_open_shows_nothing() {
 }
 
 #[test]
-fn a_frozen_speaker_is_not_being_restarted() {
+fn frozen_speaker_is_not_being_restarted() {
     let mut watcher = Watcher::new();
     watcher.pass(KERNEL_DETECT_TIME * 9, Some(PortState::Listening));
     assert!(!watcher.is_restarting());
 }
 
 #[test]
-fn a_speaker_that_says_so_or_appears_again_is_being_restarted_until_it_is_ready() {
+fn restart_seen_in_gossip_lasts_until_speaker_is_ready() {
     let signs = [
         view(1, vec![gossip_keys::restarting(true)]),
         view(2, vec![gossip_keys::starting(true)]),
@@ -207,7 +207,7 @@ fn a_speaker_that_says_so_or_appears_again_is_being_restarted_until_it_is_ready(
 }
 
 #[test]
-fn a_speaker_that_ends_before_anybody_has_reached_its_port_is_being_restarted_again() {
+fn second_exit_before_first_port_check_is_restart() {
     // A speaker with graceful restart turned off has no port.
     for (keys, has_port) in [(vec![gossip_keys::helper()], true), (Vec::new(), false)] {
         let mut watcher = Watcher::new();
@@ -221,7 +221,7 @@ fn a_speaker_that_ends_before_anybody_has_reached_its_port_is_being_restarted_ag
 }
 
 #[test]
-fn a_speaker_that_hands_its_ips_over_is_not_being_restarted() {
+fn speaker_that_hands_its_ips_over_is_not_being_restarted() {
     let mut watcher = Watcher::new();
     watcher
         .table
@@ -231,7 +231,7 @@ fn a_speaker_that_hands_its_ips_over_is_not_being_restarted() {
 }
 
 #[test]
-fn a_node_that_falls_silent_meanwhile_has_failed_until_its_next_speaker_is_ready() {
+fn silent_kernel_fails_restart_until_next_speaker() {
     let mut watcher = Watcher::new();
     watcher.answer(PortState::Closed);
     watcher.pass(KERNEL_DETECT_TIME * 9, Some(PortState::Closed));
@@ -248,14 +248,14 @@ fn a_node_that_falls_silent_meanwhile_has_failed_until_its_next_speaker_is_ready
 }
 
 #[test]
-fn a_speaker_that_ends_just_after_its_port_was_first_reached_is_checked_at_once() {
+fn speaker_that_ends_just_after_its_port_was_first_reached_is_checked_at_once() {
     let mut watcher = Watcher::new();
     watcher.now += RETRY_INTERVAL;
     assert_eq!(watcher.checks(true), 1);
 }
 
 #[test]
-fn a_node_that_others_still_reach_has_not_failed_for_one_that_was_cut_off() {
+fn restart_resumes_after_own_outage_if_still_reported() {
     let mut watcher = Watcher::new();
     watcher.answer(PortState::Closed);
     watcher.pass(KERNEL_DETECT_TIME * 3, None);
@@ -272,7 +272,7 @@ fn a_node_that_others_still_reach_has_not_failed_for_one_that_was_cut_off() {
 }
 
 #[test]
-fn answers_that_this_node_missed_itself_prove_nothing() {
+fn own_stall_discards_missed_port_checks() {
     let mut watcher = Watcher::new();
     watcher.answer(PortState::Closed);
     assert!(watcher.is_restarting());
@@ -283,7 +283,7 @@ fn answers_that_this_node_missed_itself_prove_nothing() {
 }
 
 #[test]
-fn a_restart_that_takes_too_long_has_failed() {
+fn restart_that_takes_too_long_has_failed() {
     let mut watcher = Watcher::new();
     watcher.answer(PortState::Closed);
     assert!(watcher.is_restarting());
@@ -293,7 +293,7 @@ fn a_restart_that_takes_too_long_has_failed() {
 }
 
 #[test]
-fn a_restart_that_others_saw_earlier_is_given_no_more_time() {
+fn restart_timer_starts_at_first_report() {
     let mut watcher = Watcher::new();
     watcher.report(true);
     watcher.now += LIMIT / 2;
@@ -306,7 +306,7 @@ fn a_restart_that_others_saw_earlier_is_given_no_more_time() {
 }
 
 #[test]
-fn a_restart_whose_reporters_have_ended_too_goes_on_while_the_kernel_answers() {
+fn adopted_restart_lasts_while_kernel_responds() {
     let mut watcher = Watcher::unproven();
     let ended = view(1, vec![gossip_keys::restarting(true)]);
     watcher.table.adopt_restart(&ended.members["b"]);
@@ -321,7 +321,7 @@ fn a_restart_whose_reporters_have_ended_too_goes_on_while_the_kernel_answers() {
 }
 
 #[test]
-fn a_restart_that_ended_reporters_saw_goes_on_until_the_next_speaker_is_ready() {
+fn adopted_restart_ends_when_next_speaker_is_ready() {
     let (mut watcher, last) = Watcher::late(vec![gossip_keys::restarting(true)]);
     watcher.table.adopt_restart(&last);
     assert!(watcher.is_restarting());
@@ -333,7 +333,7 @@ fn a_restart_that_ended_reporters_saw_goes_on_until_the_next_speaker_is_ready() 
 }
 
 #[test]
-fn a_restart_whose_reporters_have_ended_too_is_given_no_more_time() {
+fn adopted_restart_keeps_its_timer() {
     let mut watcher = Watcher::unproven();
     watcher.report(true);
     watcher.now += LIMIT / 2;
@@ -347,7 +347,7 @@ fn a_restart_whose_reporters_have_ended_too_is_given_no_more_time() {
 }
 
 #[test]
-fn a_port_is_checked_seldom_unless_its_speaker_is_in_doubt() {
+fn port_is_checked_rarely_unless_probes_are_missed() {
     let mut unproven = Watcher::unproven();
     let mut checks = 0;
     for _ in 0..60_000 / RETRY_INTERVAL.as_millis() {
@@ -368,7 +368,7 @@ fn a_port_is_checked_seldom_unless_its_speaker_is_in_doubt() {
 }
 
 #[test]
-fn a_speaker_whose_node_has_another_address_is_checked_there() {
+fn speaker_whose_node_has_another_address_is_checked_there() {
     let mut watcher = Watcher::new();
     let address = SocketAddr::from((Ipv4Addr::new(192, 0, 2, 2), 9618));
     let nodes = BTreeMap::from([("b".to_owned(), address)]);

@@ -1,4 +1,4 @@
-//! Claims about whom a node asks, and on which links.
+//! Tests of the choice of targets, roles and adjacencies.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
@@ -40,12 +40,12 @@ fn member(node: &str, links: &[LanLink], owns: bool, failed: &[&str]) -> Member 
     }
 }
 
-/// Whom node `me` asks, given its links and the members.
+/// The targets of node `me`, given its links and the peers.
 fn targets(me: &str, own: &[LanLink], members: &[Member]) -> Targets {
     targets_during(&BTreeSet::new(), me, own, members)
 }
 
-/// The same while these speakers are being restarted.
+/// The targets of node `me` while the speakers of `restarting` restart.
 fn targets_during(
     restarting: &BTreeSet<String>,
     me: &str,
@@ -68,7 +68,7 @@ fn targets_during(
 }
 
 #[test]
-fn a_member_is_asked_on_the_links_that_share_a_network() {
+fn peer_is_probed_on_shared_networks() {
     let own = [
         link(2, 1, &["10.7.0.1/24", "fe80::1/64"]),
         link(3, 11, &["10.9.0.1/24"]),
@@ -101,7 +101,7 @@ fn links_without_any_address_may_share_a_network() {
 }
 
 #[test]
-fn each_owner_is_watched_by_a_few_members_and_the_others_wait_for_their_report() {
+fn only_watchers_probe_owner_until_failure_report() {
     let links = |number: u8| [link(2, number, &[&format!("10.7.0.{number}/24")])];
     let names: Vec<String> = (1..=9).map(|number| "n".repeat(number)).collect();
     let watching = |failed: &[&str]| {
@@ -145,7 +145,7 @@ fn watchers_whose_speakers_are_being_restarted_are_replaced_by_others() {
 }
 
 #[test]
-fn each_owner_may_be_silent_for_longer_than_it_answers_after_a_stall() {
+fn detect_time_exceeds_peers_mute_time() {
     let links = |number: u8| [link(2, number, &[&format!("10.7.0.{number}/24")])];
     let promising = |node: &str, milliseconds: u64| {
         let mut owner = member(node, &links(node.len() as u8), true, &[]);
@@ -160,7 +160,7 @@ fn each_owner_may_be_silent_for_longer_than_it_answers_after_a_stall() {
 }
 
 #[test]
-fn members_that_own_nothing_are_references() {
+fn peers_without_ips_are_witnesses() {
     let links = |number: u8| [link(2, number, &[&format!("10.7.0.{number}/24")])];
     let idle = member("b", &links(2), false, &[]);
     assert_eq!(targets("a", &links(1), &[idle])["b"].role, Role::Witness);

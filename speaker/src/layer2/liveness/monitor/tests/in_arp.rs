@@ -1,4 +1,4 @@
-//! Claims about hellos in ARP frames, where the network drops plain ones.
+//! Tests of hellos in ARP frames, where the network drops plain ones.
 
 use super::*;
 
@@ -18,7 +18,7 @@ fn sent_in_arp(scene: &Scene) -> usize {
 }
 
 #[test]
-fn a_member_that_loses_gossip_soon_after_plain_hellos_has_not_failed() {
+fn arp_hellos_keep_peer_up_without_gossip_and_plain_hellos() {
     for time in [0, 100, 1_000, 10_000] {
         let mut scene = filtered_for(time);
         scene.set(Role::GossipDead);
@@ -28,7 +28,7 @@ fn a_member_that_loses_gossip_soon_after_plain_hellos_has_not_failed() {
 }
 
 #[test]
-fn a_table_does_not_save_a_dead_member_that_had_answered_hellos_in_arp() {
+fn arp_cache_does_not_revive_peer_that_used_arp_hellos() {
     // Gossip notices the death before the next probe, or after it.
     for time in [0, 2_000] {
         let mut scene = filtered_for(10_000);
@@ -40,7 +40,7 @@ fn a_table_does_not_save_a_dead_member_that_had_answered_hellos_in_arp() {
 }
 
 #[test]
-fn that_they_work_is_remembered_while_this_node_has_no_link() {
+fn arp_hello_method_survives_loss_of_own_link() {
     let mut scene = filtered_for(10_000);
     scene.monitor.set_targets(Targets::new(), |_| true);
     scene.in_arp.remove("b");
@@ -58,7 +58,7 @@ fn requests_count_again_when_hellos_in_arp_are_dropped_too_while_gossip_works() 
 }
 
 #[test]
-fn they_take_the_place_of_requests_and_end_when_plain_ones_pass_again() {
+fn arp_hellos_replace_requests_until_plain_hellos_pass() {
     let mut scene = filtered_for(10_000);
     scene.pass(20_000);
     assert_eq!((sent_in_arp(&scene), scene.requests()), (10, 0));
@@ -69,7 +69,7 @@ fn they_take_the_place_of_requests_and_end_when_plain_ones_pass_again() {
 }
 
 #[test]
-fn claims_in_the_name_of_a_failed_member_cause_few_and_these_show_if_it_is_back() {
+fn claims_of_down_peer_trigger_rate_limited_arp_hellos() {
     let mut scene = filtered_for(0);
     scene.silence(&["b"]);
     scene.set(Role::GossipDead);

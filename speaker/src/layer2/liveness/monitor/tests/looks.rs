@@ -1,11 +1,11 @@
-//! Claims about a node that reads answers only when it looks at its members, as the engine does.
+//! Tests of a node that reads replies only when it polls, as the engine does.
 
 use super::*;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Lets a second pass, or less if `b` fails; one member does not answer. Returns how often the node
-/// looked: it does so at least every 20 ms.
+/// Lets a second pass, or less if `b` goes down; the peer `silent` does not reply. Returns the
+/// number of polls, which are at most 20 ms apart.
 fn looks(monitor: &mut Monitor, now: &mut Instant, silent: &str) -> usize {
     let (end, mut looks) = (*now + SECOND, 0);
     let mut answers: Vec<(String, u64, Instant)> = Vec::new();
@@ -31,7 +31,7 @@ fn looks(monitor: &mut Monitor, now: &mut Instant, silent: &str) -> usize {
 }
 
 #[test]
-fn fifty_looks_a_second_are_enough_to_notice_the_failure_of_an_owner_in_time() {
+fn fifty_polls_a_second_detect_failure_in_time() {
     let (mut monitor, mut now) = (Monitor::new(0, REFRESH), Instant::now());
     monitor.set_targets(
         Targets::from([
@@ -50,7 +50,7 @@ fn fifty_looks_a_second_are_enough_to_notice_the_failure_of_an_owner_in_time() {
 }
 
 #[test]
-fn a_look_is_due_at_the_moment_when_the_patience_ends() {
+fn poll_is_due_when_detect_time_expires() {
     let mut scene = Scene::new(Role::Watched);
     scene.pass(1_000);
     scene.silence(&["b"]);
@@ -63,7 +63,7 @@ fn a_look_is_due_at_the_moment_when_the_patience_ends() {
 }
 
 #[test]
-fn gossip_is_not_needed_while_two_live_members_answer_hellos_and_none_fails_to() {
+fn gossip_may_rest_while_two_peers_reply_to_hellos() {
     let needs_none = |b, change: fn(&mut Scene)| {
         let mut scene = Scene::new(b);
         scene.pass(1_000);

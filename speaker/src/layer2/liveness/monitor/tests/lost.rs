@@ -1,4 +1,4 @@
-//! Claims about members that gossip has lost.
+//! Tests of peers that are dead in gossip.
 
 use super::*;
 
@@ -26,7 +26,7 @@ fn dying_owner_passes_through_suspect_and_down_with_causes() {
 }
 
 #[test]
-fn a_watched_member_is_given_the_usual_time_also_if_gossip_loses_it_meanwhile() {
+fn gossip_death_does_not_shorten_watchers_detect_time() {
     for silence in [0, 25] {
         let mut scene = Scene::new(Role::Watched);
         scene.pass(1_000);
@@ -38,9 +38,9 @@ fn a_watched_member_is_given_the_usual_time_also_if_gossip_loses_it_meanwhile() 
     }
 }
 
-/// While that is open, no IP of another one that fails is taken.
+/// While this verdict is open, no IP of another failed peer is taken.
 #[test]
-fn a_member_that_was_dead_before_this_node_stalled_has_soon_failed_again() {
+fn dead_peer_is_down_again_soon_after_own_stall() {
     let mut scene = Scene::new(Role::GossipDead);
     scene.silence(&["b"]);
     assert_eq!(scene.pass(5_000), Reachability::Failed);
@@ -52,7 +52,7 @@ fn a_member_that_was_dead_before_this_node_stalled_has_soon_failed_again() {
 
 /// Any host can fill the socket with forged hellos, for as long as it likes.
 #[test]
-fn lost_hellos_excuse_a_member_that_gossip_has_given_up_for_a_second() {
+fn dropped_hellos_delay_verdict_by_one_second() {
     let fails_after = |role, is_back: bool| {
         let mut scene = Scene::new(Role::Watched);
         scene.pass(1_000);
@@ -75,9 +75,9 @@ fn lost_hellos_excuse_a_member_that_gossip_has_given_up_for_a_second() {
     assert_eq!(fails_after(Role::Watched, false), None);
 }
 
-/// Where hellos do not come through, a flood of ARP has the same effect.
+/// Where hellos are filtered, a flood of ARP can hide a peer's replies.
 #[test]
-fn lost_requests_excuse_a_member_that_gossip_has_given_up_for_a_second() {
+fn dropped_arp_delays_verdict_by_one_second() {
     let mut scene = Scene::new(Role::Watched);
     scene.hellos.clear();
     scene.pass(10_000);
@@ -94,7 +94,7 @@ fn lost_requests_excuse_a_member_that_gossip_has_given_up_for_a_second() {
 }
 
 #[test]
-fn lost_hellos_bring_back_no_member_that_had_failed_before() {
+fn dropped_hellos_do_not_revive_down_peer() {
     let mut scene = Scene::new(Role::Watched);
     scene.pass(1_000);
     scene.silence(&["b"]);

@@ -1,11 +1,11 @@
-//! Claims about what the probes to members cost: ARP, and wake-ups of this node.
+//! Tests of the cost of probes, in ARP frames and wake-ups.
 
 use super::*;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Lets time pass for a node whose members answer requests only, or nothing; returns how many of
-/// these it sends.
+/// Lets time pass for a node whose peers reply only to requests, or not at all. Returns the number
+/// of requests sent.
 fn pass(monitor: &mut Monitor, now: &mut Instant, time: Duration, answer: bool) -> usize {
     let (end, mut requests) = (*now + time, 0);
     while *now < end {
@@ -22,8 +22,8 @@ fn pass(monitor: &mut Monitor, now: &mut Instant, time: Duration, answer: bool) 
     requests
 }
 
-/// A node after three minutes among members that answer requests only, and how many of these it
-/// sent in the last minute.
+/// A node after three minutes among peers that reply only to requests, and the number of requests
+/// in the last minute.
 fn without_hellos(watched: u8, references: u8) -> (Monitor, usize, Instant) {
     let members = (0..watched + references).map(|number| {
         let role = match number < watched {
@@ -40,7 +40,7 @@ fn without_hellos(watched: u8, references: u8) -> (Monitor, usize, Instant) {
 }
 
 #[test]
-fn where_hellos_are_dropped_arp_stays_quiet_with_any_number_of_members() {
+fn where_hellos_are_dropped_arp_stays_quiet_with_any_number_of_peers() {
     for (watched, references) in [(1, 0), (2, 0), (3, 26), (0, 29)] {
         let (_, requests, _) = without_hellos(watched, references);
         assert!((5..=40).contains(&requests), "{requests} in a minute");
@@ -57,7 +57,7 @@ fn where_hellos_are_dropped_an_outage_of_the_lan_is_over_for_all_within_a_second
 }
 
 #[test]
-fn members_that_showed_that_a_link_works_are_asked_again_as_soon_as_before() {
+fn urgent_probes_do_not_postpone_witness_turns() {
     let mut scene = Scene::new(Role::Watched);
     scene.hellos.clear();
     scene.pass(5_000);
@@ -71,13 +71,13 @@ fn members_that_showed_that_a_link_works_are_asked_again_as_soon_as_before() {
 }
 
 #[test]
-fn members_that_are_asked_rarely_can_have_taken_something_over() {
+fn peers_without_hellos_cannot_confirm_after_stall() {
     let (mut monitor, _, now) = without_hellos(0, 2);
     assert_eq!(monitor.probe_all(2, TICK * 100, now), None);
 }
 
 #[test]
-fn a_member_that_is_gone_costs_hardly_any_arp() {
+fn peer_that_is_gone_costs_hardly_any_arp() {
     let mut scene = Scene::new(Role::GossipDead);
     scene.silence(&["b"]);
     scene.pass(10_000);
@@ -85,10 +85,10 @@ fn a_member_that_is_gone_costs_hardly_any_arp() {
     assert!(scene.requests() <= 3, "{} in 20 s", scene.requests());
 }
 
-/// A node without a spare processor stalls every few seconds. Where hellos are dropped, only
-/// requests show again that the member is gone.
+/// A node without a spare CPU stalls every few seconds. Where hellos are filtered, it needs
+/// requests to find the peer down again.
 #[test]
-fn a_member_that_was_gone_before_this_node_stalled_gets_few_requests_afterwards() {
+fn down_peer_gets_few_requests_after_own_stall() {
     for (hellos_work, most) in [(true, 2), (false, 18)] {
         let mut scene = Scene::new(Role::Watched);
         if !hellos_work {
@@ -106,8 +106,8 @@ fn a_member_that_was_gone_before_this_node_stalled_gets_few_requests_afterwards(
     }
 }
 
-/// How many probes two owners get within a second, and at how many moments. The second owner is
-/// found a while after the first; both may be silent for this time.
+/// The probes to two owners in one second, and the number of moments at which they are sent. The
+/// second owner appears a little after the first.
 fn asked(detect_time: Duration) -> (usize, usize) {
     let owner = |node: &str, number| {
         let target = target(number, Role::Watched);
@@ -143,7 +143,7 @@ fn asked(detect_time: Duration) -> (usize, usize) {
 }
 
 #[test]
-fn all_owners_are_asked_at_the_same_moments_and_more_often_if_they_may_be_silent_for_less() {
+fn hellos_are_batched_and_follow_detect_time() {
     assert_eq!(asked(DETECT_TIME), (50, 25));
     assert_eq!(asked(DETECT_TIME / 2), (100, 50));
     assert_eq!(asked(DETECT_TIME * 5), (44, 22));

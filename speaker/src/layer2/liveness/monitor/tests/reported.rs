@@ -1,8 +1,8 @@
-//! Claims about a node that watches no owner, and is told that one has failed.
+//! Tests of a node that watches no owner and receives a failure report.
 
 use super::*;
 
-/// Asks both members once a second, the last time half a second ago, and hears now that `b` has
+/// A node that last probed both peers half a second ago, and now receives a report that `b` has
 /// failed.
 fn told() -> Scene {
     let mut scene = Scene::new(Role::Witness);
@@ -12,7 +12,7 @@ fn told() -> Scene {
 }
 
 #[test]
-fn a_node_that_watches_no_owner_confirms_at_once_that_one_has_failed() {
+fn non_watcher_confirms_failure_report_at_once() {
     let mut scene = told();
     scene.silence(&["b"]);
     let time = scene.fails_after().unwrap();
@@ -20,7 +20,7 @@ fn a_node_that_watches_no_owner_confirms_at_once_that_one_has_failed() {
 }
 
 #[test]
-fn it_does_not_while_its_own_port_is_dead_nor_with_the_first_answer_after_that() {
+fn failure_report_is_not_confirmed_during_own_outage() {
     let mut scene = told();
     scene.silence(&["b", "c"]);
     assert_ne!(scene.pass(300), Reachability::Failed);

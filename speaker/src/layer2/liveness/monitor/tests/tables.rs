@@ -1,9 +1,9 @@
-//! Claims about tables that answer in the name of dead members.
+//! Tests of ARP caches that reply for dead peers.
 
 use super::*;
 
-/// What becomes of `b` in three minutes for which gossip does not hear it, if it answers requests,
-/// and speaks first once a minute or never.
+/// Three minutes in which `b` is dead in gossip and replies to requests. If it `speaks`, it
+/// announces its IPs once a minute.
 fn without_gossip(speaks: bool) -> Scene {
     let mut scene = Scene::new(Role::Watched);
     scene.hellos.clear();
@@ -20,7 +20,7 @@ fn without_gossip(speaks: bool) -> Scene {
 }
 
 #[test]
-fn a_dead_member_that_only_answers_requests_has_failed_after_a_while() {
+fn gossip_dead_peer_with_only_arp_replies_goes_down() {
     let mut scene = without_gossip(false);
     assert_eq!(scene.b(), Reachability::Failed);
     assert_eq!(scene.session().status.cause, Cause::CachedArpOnly);
@@ -28,9 +28,9 @@ fn a_dead_member_that_only_answers_requests_has_failed_after_a_while() {
     assert_eq!(scene.pass(1), Reachability::Reachable, "it lives");
 }
 
-/// Other members do answer hellos, so that this one would look dead.
+/// Other peers reply to hellos, so `b` would look dead if we forgot its filter.
 #[test]
-fn that_hellos_do_not_come_through_from_a_member_is_remembered_while_this_node_has_no_link() {
+fn known_hello_filter_survives_loss_of_own_link() {
     for is_known in [true, false] {
         let mut scene = Scene::new(Role::Watched);
         scene.hellos.remove("b");
@@ -48,14 +48,14 @@ fn that_hellos_do_not_come_through_from_a_member_is_remembered_while_this_node_h
 }
 
 #[test]
-fn a_member_that_announces_its_ips_has_not_failed_although_gossip_and_hellos_are_dropped() {
+fn announcements_keep_peer_up_without_gossip_and_hellos() {
     let mut scene = without_gossip(true);
     assert_eq!(scene.pass(60_000), Reachability::Reachable);
     assert!(!scene.monitor.is_cached("b", scene.now));
 }
 
 #[test]
-fn whoever_answers_requests_in_the_name_of_a_dead_member_does_not_save_it() {
+fn arp_reply_does_not_revive_dead_peer() {
     let mut scene = Scene::new(Role::Watched);
     scene.pass(1_000);
     scene.hellos.clear();
@@ -64,7 +64,7 @@ fn whoever_answers_requests_in_the_name_of_a_dead_member_does_not_save_it() {
 }
 
 #[test]
-fn whoever_answers_in_the_name_of_a_member_before_gossip_notices_its_death_does_not_save_it() {
+fn arp_reply_before_gossip_death_does_not_revive_peer() {
     let mut scene = Scene::new(Role::Watched);
     scene.pass(1_000);
     scene.hellos.remove("b");
@@ -74,14 +74,14 @@ fn whoever_answers_in_the_name_of_a_member_before_gossip_notices_its_death_does_
 }
 
 #[test]
-fn whoever_answers_in_the_name_of_a_dead_member_that_was_never_asked_does_not_save_it() {
+fn arp_reply_does_not_revive_unprobed_dead_peer() {
     let mut scene = Scene::new(Role::GossipDead);
     scene.hellos.remove("b");
     assert!(scene.fails_after().is_some(), "`c` answers hellos");
 }
 
 #[test]
-fn where_hellos_never_came_through_a_dead_member_that_answers_requests_has_not_failed() {
+fn arp_replies_count_where_hellos_never_passed() {
     let mut unknown = Scene::new(Role::GossipDead);
     unknown.hellos.clear();
     assert_eq!(unknown.fails_after(), None);

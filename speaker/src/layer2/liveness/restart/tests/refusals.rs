@@ -1,9 +1,9 @@
-//! Claims about connections that any host can refuse in the name of a node.
+//! Tests of connections that any host can refuse in the name of a node.
 
 use super::*;
 
 #[test]
-fn refusals_alone_count_for_seconds_since_any_host_can_make_them() {
+fn unconfirmed_refusals_count_for_seconds_only() {
     for confirmed in [false, true] {
         let mut watcher = Watcher::new();
         watcher.answer(PortState::Closed);
@@ -23,7 +23,7 @@ fn refusals_alone_count_for_seconds_since_any_host_can_make_them() {
 }
 
 #[test]
-fn a_speaker_that_gossip_and_the_lan_still_hear_has_not_ended_whoever_refuses_in_its_name() {
+fn forged_refusals_are_dismissed_while_speaker_replies() {
     for (alive, answers) in [(true, true), (true, false), (false, true)] {
         let mut watcher = Watcher::new();
         let mut shown = view(1, Vec::new());
@@ -43,7 +43,7 @@ fn a_speaker_that_gossip_and_the_lan_still_hear_has_not_ended_whoever_refuses_in
 
 /// Gossip takes another network, and some host has taken the node's address.
 #[test]
-fn refusals_delay_the_failover_of_a_node_whose_port_on_the_lan_has_failed_once() {
+fn forged_refusals_delay_failover_only_once() {
     let mut watcher = Watcher::new();
     let (last_answer, mut delay) = (Some(watcher.now), Duration::ZERO);
     watcher.answer(PortState::Closed);
