@@ -83,7 +83,7 @@ impl Controller {
         serde_json::from_str(body).map_err(|error| format!("{error}: {answer}").into())
     }
 
-    async fn get(&self, path: &str) -> std::io::Result<String> {
+    pub(crate) async fn get(&self, path: &str) -> std::io::Result<String> {
         let mut stream = TcpStream::connect(self.http).await?;
         let request = format!("GET {path} HTTP/1.1\r\nHost: test\r\nConnection: close\r\n\r\n");
         stream.write_all(request.as_bytes()).await?;

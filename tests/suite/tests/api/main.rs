@@ -17,6 +17,7 @@ mod leadership;
 mod pools;
 mod ports;
 mod readers;
+mod released;
 mod reporting;
 mod resources;
 mod rights;
@@ -136,6 +137,8 @@ fn trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
         configuration::starts_before_the_api_server_does,
         configuration::the_gossip_key_is_made_once_and_never_overwritten,
         configuration::a_deleted_gossip_key_is_replaced_and_stays_beside_the_new_one,
+        released::released_routes_still_answer,
+        released::objects_of_the_first_release_open_unchanged,
         resources::resources_installed_later_are_read,
         resources::the_api_server_rejects_most_faults,
         resources::long_lists_are_accepted,

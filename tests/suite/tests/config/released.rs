@@ -1,4 +1,5 @@
-//! No flag, variable or metric of a release vanishes. `released.txt` lists them by program.
+//! No flag, variable or metric of a release vanishes. `released.txt` lists them by program; the suite
+//! `api` checks its routes.
 
 use std::collections::BTreeSet;
 
@@ -33,6 +34,7 @@ fn present() -> BTreeSet<String> {
 fn released_flags_variables_and_metrics_still_exist() {
     let present = present();
     let released = include_str!("released.txt").lines();
-    let gone = released.filter(|line| !line.starts_with('#') && !present.contains(*line));
+    let released = released.filter(|line| !line.starts_with('#') && !line.starts_with("route "));
+    let gone = released.filter(|line| !present.contains(*line));
     assert_eq!(gone.collect::<Vec<_>>(), [""; 0]);
 }
