@@ -147,6 +147,8 @@ impl Sightings {
                 }
             }
         }
+        // The order of the map is random, and the simulation has to be repeatable.
+        passed.sort_by_key(|it| (it.at, it.link, it.ip, it.mac));
         self.sources.retain(|_, used| !used.is_unused(now));
         self.opened = (!passed.is_empty()).then_some(now);
         passed
