@@ -1062,7 +1062,6 @@ rules:
   resources:
   - secrets
   verbs:
-  - get
   - list
   - watch
 - apiGroups:
@@ -1544,9 +1543,8 @@ spec:
     message: this object is about another node
   - expression: object == null || variables.label.matches(variables.labels)
     message: the label metallb.io/node must be the speaker's own node
-  - expression: object == null || object.metadata.name.matches('^l2-[0-9a-f]{32}$')
-      || (object.metadata.name.startsWith(variables.label + '-') && object.metadata.name.size()
-      == variables.label.size() + 33)
+  - expression: object == null || (object.metadata.name.startsWith(variables.label
+      + '-') && object.metadata.name.size() == variables.label.size() + 33)
     message: the name must be the label metallb.io/node and a hash
   - expression: object == null || !has(object.status) || !has(object.status.node)
       || object.status.node == variables.node

@@ -27,7 +27,7 @@ pub(crate) fn check(input: &str) {
     };
     let (_, peer) = read(&member);
     assert!(
-        peer.mute_after.as_secs() <= 1,
+        peer.mute_after.as_secs() <= 4,
         "dead members keep their IPs"
     );
     let _ = read_links_down(&member.state);

@@ -13,6 +13,7 @@ use crate::gossip::Interval;
 use crate::kept::KeptState;
 use crate::layer2::agent::Settings;
 use crate::layer2::announcer::AnnounceOptions;
+use crate::layer2::liveness::timers;
 use crate::report::l2_status::writer::Author;
 use ferrolb_eligibility::NodeFilter;
 
@@ -69,6 +70,11 @@ pub struct Args {
     /// Failure detection profile. Each speaker tells the others how soon it can be replaced.
     #[arg(long, env = "FERROLB_PROFILE", value_enum, default_value_t = Profile::Default)]
     pub profile: Profile,
+
+    /// Milliseconds of silence after which other nodes take this node's IPs, 50 to 5000. Overrides
+    /// `--profile`. Without either flag it is 112, or 1000 on a node with a bond.
+    #[arg(long, env = "FERROLB_DETECT_TIME_MS", value_parser = value_parser!(u64).range(50..=5_000))]
+    pub detect_time_ms: Option<u64>,
 
     /// Gossip interval in milliseconds; the same on every node. 0 follows the number of
     /// speakers: 50 up to 5 speakers, 100 up to 50, 200 beyond.
@@ -152,10 +158,6 @@ pub struct Args {
     pub rebalance: bool,
 }
 
-/// How soon a speaker is mute after a stall, with each profile.
-const MUTE_AFTER: Duration = Duration::from_millis(90);
-const MUTE_AFTER_FAST: Duration = Duration::from_millis(40);
-
 impl Args {
     /// The gossip interval.
     #[must_use]
@@ -166,16 +168,24 @@ impl Args {
         }
     }
 
+    /// The length of a stall that mutes this speaker. The detect time follows from it.
+    #[must_use]
+    pub fn mute_after(&self, has_bond: bool) -> Duration {
+        match (self.detect_time_ms, self.profile) {
+            (Some(chosen), _) => timers::mute_after(Duration::from_millis(chosen)),
+            (None, Profile::Fast) => timers::FAST_MUTE_AFTER,
+            (None, Profile::Default) if has_bond => timers::mute_after(timers::BOND_DETECT_TIME),
+            (None, Profile::Default) => timers::DEFAULT_MUTE_AFTER,
+        }
+    }
+
     /// The settings of the agent; `generation` is the number of this start, and `former` what
     /// the speaker before it has kept.
     #[must_use]
-    pub fn agent(&self, generation: u64, former: Option<&KeptState>) -> Settings {
+    pub fn agent(&self, generation: u64, former: Option<&KeptState>, has_bond: bool) -> Settings {
         Settings {
             node: self.node_name.clone(),
-            mute_after: match self.profile {
-                Profile::Default => MUTE_AFTER,
-                Profile::Fast => MUTE_AFTER_FAST,
-            },
+            mute_after: self.mute_after(has_bond),
             announce: AnnounceOptions {
                 refresh: (self.announce_refresh_seconds > 0)
                     .then(|| Duration::from_secs(self.announce_refresh_seconds)),
@@ -239,9 +249,24 @@ mod tests {
     }
 
     #[test]
+    fn detect_time_follows_the_flag_then_the_profile_then_the_bond() {
+        let cases: [(&[&str], bool, u128); 5] = [
+            (&[], false, 112),
+            (&[], true, 1_000),
+            (&["--profile=fast"], true, 50),
+            (&["--detect-time-ms=200"], true, 200),
+            (&["--profile=fast", "--detect-time-ms=5000"], false, 5_000),
+        ];
+        for (flags, has_bond, expected) in cases {
+            let time = super::timers::detect_time(args(flags).mute_after(has_bond));
+            assert_eq!(time.as_millis(), expected, "{flags:?}, bond: {has_bond}");
+        }
+    }
+
+    #[test]
     fn hosts_to_ignore_are_hardware_addresses() {
         let chosen = args(&["--ignore-macs=02:00:00:00:00:99,02:00:00:00:00:98"]);
-        let ignored = chosen.agent(1, None).ignored_hosts.into_iter();
+        let ignored = chosen.agent(1, None, false).ignored_hosts.into_iter();
         assert_eq!(
             ignored.map(|mac| mac.0[5]).collect::<Vec<_>>(),
             [0x98, 0x99]

@@ -27,7 +27,7 @@ use crate::args::Args;
 use crate::engine::{Engine, Guards, Inputs, KeptStates, Parts, Reporter};
 use crate::error::Error;
 use crate::gossip::{Gossip, GossipCounters, GossipOptions, SecretKeys};
-use crate::host::interfaces::{Links, Patterns};
+use crate::host::interfaces::{Links, Patterns, active_bond};
 use crate::host::links;
 use crate::host::strict_arp_watch::{self, SETTINGS};
 use crate::k8s::{self, Update, Watches};
@@ -124,9 +124,7 @@ async fn start(
     let (wire, wire_events) = open_wire(metrics)?;
     give_way_to_started_threads();
     let exclude = Patterns::with_defaults(&args.exclude_interfaces);
-    let (link_sender, links) = watch::channel(Arc::default());
-    let watching = links::watch(link_sender, exclude.clone(), done.clone());
-    tasks.spawn_on(engine_runtime, "links", watching);
+    let links = watch_links(&exclude, engine_runtime, tasks, done);
 
     let answers = LastAnswers::register(SPEAKER, metrics, readiness)?;
     let updates = spawn_watches(process, &answers, tasks)?;
@@ -142,6 +140,7 @@ async fn start(
     let gossip = join(process, keys, (&wire, events), engine_runtime, tasks).await?;
     let (port_checks, port_answers) = PortChecks::new(wire.counters());
     open_port(args.gossip_port, tasks, done);
+    let has_bond = has_bond(links.clone(), &exclude).await;
     let inputs = Inputs {
         updates,
         view: gossip.view(),
@@ -152,7 +151,7 @@ async fn start(
     };
     let kept = kept_states(storage, patient_until, tasks, done);
     let engine = Engine::new(Parts {
-        settings: args.agent(generation(), kept.former.as_ref()),
+        settings: args.agent(generation(), kept.former.as_ref(), has_bond),
         kept,
         gossip_port: args.gossip_port,
         gossip,
@@ -165,6 +164,34 @@ async fn start(
         guards,
     });
     Ok((engine, inputs))
+}
+
+fn watch_links(
+    exclude: &Patterns,
+    runtime: &Handle,
+    tasks: &mut Tasks,
+    done: &CancellationToken,
+) -> watch::Receiver<Arc<Links>> {
+    let (sender, links) = watch::channel(Arc::default());
+    let watching = links::watch(sender, exclude.clone(), done.clone());
+    tasks.spawn_on(runtime, "links", watching);
+    links
+}
+
+/// Whether the node has a bond, according to the first list of its links.
+async fn has_bond(mut links: watch::Receiver<Arc<Links>>, exclude: &Patterns) -> bool {
+    // The engine reports it if the watch has ended.
+    let Ok(links) = links.wait_for(|links| !links.is_empty()).await else {
+        return false;
+    };
+    let bond = active_bond(&links, exclude);
+    if let Some(bond) = bond {
+        tracing::info!(
+            bond,
+            "this node has a bond, so the default of --detect-time-ms is 1000"
+        );
+    }
+    bond.is_some()
 }
 
 /// Others wait for the engine and the responder, while this thread reads long lists.

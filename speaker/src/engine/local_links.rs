@@ -150,6 +150,7 @@ mod tests {
             carrier_changes: 1,
             loopback: false,
             noarp: false,
+            bond: false,
             master: None,
             addresses: addresses.clone(),
         });

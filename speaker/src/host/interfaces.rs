@@ -33,6 +33,8 @@ pub struct Link {
     pub loopback: bool,
     /// `IFF_NOARP`: tunnels and the like.
     pub noarp: bool,
+    /// It is a bond or a team, and keeps its carrier while it changes to another cable.
+    pub bond: bool,
     /// Index of the bridge or bond that this link is a port of. A VRF does not
     /// count: its members keep their own addresses.
     pub master: Option<u32>,
@@ -162,6 +164,15 @@ pub fn suitable(link: &Link, exclude: &Patterns) -> Result<(), Unsuitable> {
     }
 }
 
+/// The name of a bond in use. The bond itself need not be suitable: it often carries VLANs, or is a
+/// port of a bridge.
+#[must_use]
+pub fn active_bond<'a>(links: &'a Links, exclude: &Patterns) -> Option<&'a str> {
+    let bonds = links.values().filter(|link| link.bond && link.carrier);
+    let mut names = bonds.map(|link| link.name.as_str());
+    names.find(|name| exclude.matching(name).is_none())
+}
+
 /// Links on which proxies of Services put the IPs of the Services.
 const SERVICE_LINKS: [&str; 2] = ["kube-dummy-if", "kube-ipvs0"];
 
@@ -213,6 +224,7 @@ mod tests {
             carrier_changes: 1,
             loopback: false,
             noarp: false,
+            bond: false,
             master: None,
             addresses: Vec::new(),
         }

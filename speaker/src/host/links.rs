@@ -199,6 +199,7 @@ fn read_link(message: &LinkMessage) -> Link {
         carrier_changes: 0,
         loopback: has(LinkFlags::Loopback),
         noarp: has(LinkFlags::Noarp),
+        bond: infos(message).any(is_bond),
         master: None,
         addresses: Vec::new(),
     };
@@ -214,17 +215,24 @@ fn read_link(message: &LinkMessage) -> Link {
             _ => {}
         }
     }
-    if in_vrf(message) {
+    if infos(message).any(|info| matches!(info, LinkInfo::PortKind(link::InfoPortKind::Vrf))) {
         link.master = None;
     }
     link
 }
 
-fn in_vrf(message: &LinkMessage) -> bool {
-    let vrf = |info: &LinkInfo| matches!(info, LinkInfo::PortKind(link::InfoPortKind::Vrf));
-    message.attributes.iter().any(
-        |attribute| matches!(attribute, LinkAttribute::LinkInfo(infos) if infos.iter().any(vrf)),
-    )
+fn infos(message: &LinkMessage) -> impl Iterator<Item = &LinkInfo> {
+    message
+        .attributes
+        .iter()
+        .flat_map(|attribute| match attribute {
+            LinkAttribute::LinkInfo(infos) => infos.as_slice(),
+            _ => &[],
+        })
+}
+
+fn is_bond(info: &LinkInfo) -> bool {
+    matches!(info, LinkInfo::Kind(kind) if ["bond", "team"].contains(&kind.to_string().as_str()))
 }
 
 fn set_address(links: &mut Links, message: &AddressMessage, present: bool) {

@@ -81,6 +81,7 @@ mod tests {
             carrier_changes: 0,
             loopback: false,
             noarp: true,
+            bond: false,
             master: None,
             addresses: Vec::new(),
         }

@@ -58,8 +58,9 @@ const ADDRESSES: &str = "addresses";
 /// What a speaker promises that does not say it.
 const USUAL_MUTE_AFTER: Duration = Duration::from_millis(125);
 
-/// A member that promises less would keep its IPs for too long when it is dead.
-const LONGEST_MUTE_AFTER: Duration = Duration::from_secs(1);
+/// The longest mute time that a speaker can be configured with. A longer one is cut to this, or a
+/// dead peer could keep its IPs for any length of time.
+const LONGEST_MUTE_AFTER: Duration = Duration::from_secs(4);
 
 /// A key to set, or to delete where there is no value.
 pub type KeyChange = (String, Option<String>);

@@ -11,6 +11,7 @@
 
 mod access;
 mod access_point;
+mod bonds;
 mod created;
 mod crowd;
 mod detector;

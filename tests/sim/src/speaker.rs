@@ -11,6 +11,7 @@ use ferrolb_speaker::layer2::agent::{Agent, Note, Output, Settings};
 use ferrolb_speaker::layer2::announcer::AnnounceOptions;
 use ferrolb_speaker::layer2::election::Action;
 use ferrolb_speaker::layer2::gossip_keys::{self, KeyChange};
+use ferrolb_speaker::layer2::liveness::timers;
 use ferrolb_speaker::layer2::policy::DesiredIps;
 use ferrolb_speaker::layer2::wire::frame::Purpose;
 
@@ -61,9 +62,14 @@ impl Speaker {
     ) -> Self {
         let mut announce = AnnounceOptions::default();
         announce.refresh.take_if(|_| !size.refresh);
+        let (bonded, detect_time) = size.bonded;
+        let mute_after = match (0..bonded).any(|station| node_name(station) == node) {
+            true => timers::mute_after(detect_time),
+            false => MUTE_AFTER,
+        };
         let settings = Settings {
             node,
-            mute_after: MUTE_AFTER,
+            mute_after,
             announce,
             initial_probe: INITIAL_PROBE,
             rebalance: size.rebalance,

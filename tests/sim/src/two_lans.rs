@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use ferrolb_core::mac::Mac;
 use ferrolb_speaker::gossip::{Member, View};
-use ferrolb_speaker::layer2::agent::{Agent, Note, Output};
+use ferrolb_speaker::layer2::agent::{Agent, Note, Output, Settings};
 use ferrolb_speaker::layer2::election::Action;
 use ferrolb_speaker::layer2::links::LanLink;
 use ferrolb_speaker::layer2::wire::answer::answer;
@@ -73,9 +73,19 @@ fn ip(lan: u8, number: u8) -> IpAddr {
 impl Site {
     /// At rest. The second LAN got its IPs when each node had some on the first.
     fn new(stations: u8, dead: &[Port]) -> Self {
+        Self::with_mute_time(stations, dead, crate::scene::MUTE_AFTER)
+    }
+
+    fn with_mute_time(stations: u8, dead: &[Port], mute_after: Duration) -> Self {
         let now = Instant::now();
         let node = |station: u8| {
-            let mut agent = Agent::new(settings(station.into()), now);
+            let mut agent = Agent::new(
+                Settings {
+                    mute_after,
+                    ..settings(station.into())
+                },
+                now,
+            );
             agent.expect_peers((0..stations.into()).map(gossip_address).collect());
             agent.links_changed(LANS.map(|lan| link((station, lan))).into(), now);
             Node {
@@ -298,4 +308,14 @@ fn nothing_moves_where_some_hellos_are_lost_or_a_port_begins_to_drop_all() {
         site.loss = loss;
         assert_eq!(site.run(SECOND * 60), 0);
     }
+}
+
+#[test]
+fn one_port_may_be_dead_for_a_raised_detect_time() {
+    let mut site = Site::with_mute_time(3, &[], SECOND * 4 / 5);
+    let owner = site.owners(2)[0];
+    site.set_dead(&[(owner, 2)]);
+    assert_eq!(site.run(SECOND * 9 / 10), 0);
+    site.run(SECOND);
+    assert!(!site.owners(2).contains(&owner));
 }

@@ -91,6 +91,8 @@ pub(crate) struct Size {
     pub(crate) closed: bool,
     /// How long a restart may take; zero for speakers that know nothing of restarts.
     pub(crate) restart_limit: Duration,
+    /// This many first stations have this longer detect time.
+    pub(crate) bonded: (usize, Duration),
 }
 
 impl Size {
@@ -104,6 +106,7 @@ impl Size {
             refresh: true,
             closed: false,
             restart_limit: scene::RESTART_LIMIT,
+            bonded: (0, Duration::ZERO),
         }
     }
 }

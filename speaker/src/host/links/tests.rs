@@ -158,3 +158,30 @@ fn links_are_queried_often_only_while_the_kernel_may_report_a_change_late() {
     assert_eq!(recheck_after(second), RECHECK);
     assert_eq!(recheck_after(second * 2), RECHECK_AT_REST);
 }
+
+#[test]
+fn only_a_bond_with_carrier_that_is_not_excluded_counts() {
+    use crate::host::interfaces::active_bond;
+    let running = LinkFlags::Up | LinkFlags::LowerUp;
+    let cases = [
+        (LinkInfo::Kind(InfoKind::Bond), running, "", true),
+        (
+            LinkInfo::Kind(InfoKind::Other("team".into())),
+            running,
+            "",
+            true,
+        ),
+        (LinkInfo::Kind(InfoKind::Bond), LinkFlags::Up, "", false),
+        (LinkInfo::Kind(InfoKind::Bond), running, "eth0", false),
+        (LinkInfo::Kind(InfoKind::Bridge), running, "", false),
+    ];
+    for (info, flags, excluded, counts) in cases {
+        let (mut links, mut message) = (Links::new(), nic(flags));
+        message
+            .attributes
+            .push(LinkAttribute::LinkInfo(vec![info.clone()]));
+        set_link(&mut links, &message);
+        let bond = active_bond(&links, &Patterns::new([excluded.to_owned()]));
+        assert_eq!(bond.is_some(), counts, "{info:?}, {flags:?}, {excluded:?}");
+    }
+}

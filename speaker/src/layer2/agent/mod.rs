@@ -46,6 +46,7 @@ use crate::layer2::candidates::CandidateTable;
 use crate::layer2::election::{Election, Epoch, KeptClaims, Timing, Touched};
 use crate::layer2::gossip_keys::{self, KeyChange};
 use crate::layer2::liveness::monitor::Loss;
+use crate::layer2::liveness::timers::tolerated_outage;
 use crate::layer2::peers::Peers;
 use changes::Changes;
 use links::OwnLinks;
@@ -107,6 +108,8 @@ impl Agent {
         let timing = Timing {
             initial_probe: settings.initial_probe,
             rebalance: settings.rebalance,
+            // An outage of our own port isolates our only peer too, and that peer reports it sooner.
+            isolation: Timing::default().isolation + tolerated_outage(settings.mute_after),
             ..Timing::default()
         };
         let mut outputs = Outputs::default();

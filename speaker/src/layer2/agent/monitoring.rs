@@ -52,7 +52,11 @@ impl Monitoring {
     pub(super) fn new(settings: &Settings) -> Self {
         Self {
             node: settings.node.clone(),
-            monitor: Monitor::new(settings.nonce, settings.announce.refresh),
+            monitor: Monitor::new(
+                settings.nonce,
+                settings.announce.refresh,
+                settings.mute_after,
+            ),
             used_links: BTreeSet::new(),
             lan: LanState::default(),
             reported: BTreeSet::new(),

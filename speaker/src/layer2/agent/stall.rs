@@ -17,6 +17,10 @@ const CALM_AFTER: Duration = Duration::from_secs(60);
 const DOUBLINGS: u32 = 3;
 /// The highest mute time, as a multiple of the configured one.
 const MAX_FACTOR: u32 = 8;
+/// Stalls never raise the mute time above this.
+const MAX_RAISED: Duration = Duration::from_secs(1);
+/// The longest interval between polls. Timers elsewhere in the agent rely on regular polls.
+const MAX_POLL_INTERVAL: Duration = Duration::from_millis(25);
 
 /// What the time since the last poll means.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -77,7 +81,7 @@ impl StallDetector {
     fn long_gap(&mut self, gap: Duration, now: Instant) {
         let before = self.long_gaps.map_or(0, |(count, _)| count);
         self.long_gaps = Some((before + 1, now));
-        let longest = self.usual * MAX_FACTOR;
+        let longest = (self.usual * MAX_FACTOR).min(MAX_RAISED);
         if before == 0 && gap > longest {
             return;
         }
@@ -87,7 +91,7 @@ impl StallDetector {
             .min(longest)
             .as_micros()
             .div_ceil(step.as_micros().max(1));
-        let needed = step * u32::try_from(steps).unwrap_or(1);
+        let needed = (step * u32::try_from(steps).unwrap_or(1)).min(longest);
         if needed > self.mute_time() {
             self.next = Some((needed, now + ADOPTED_AFTER));
         }
@@ -116,7 +120,7 @@ impl StallDetector {
 
     /// When to poll at the latest, so that the responder keeps answering.
     pub(super) fn next_timeout(&self) -> Instant {
-        self.last_poll + self.usual / 4
+        self.last_poll + MAX_POLL_INTERVAL.min(self.usual / 4)
     }
 }
 
@@ -194,6 +198,18 @@ mod tests {
                 matches!(after(&mut stall, &mut now, gap), Gap::Stall { .. })
             });
             assert_eq!(stalls.count(), 3, "{gap:?}");
+        }
+    }
+
+    #[test]
+    fn stalls_do_not_multiply_a_long_configured_mute_time() {
+        for (configured, raised) in [(800, 1_000), (4_000, 4_000)] {
+            let (mut now, configured) = (Instant::now(), Duration::from_millis(configured));
+            let mut stall = StallDetector::new(configured, now);
+            for _ in 0..3 {
+                after(&mut stall, &mut now, configured * 2);
+            }
+            assert_eq!(stall.mute_time(), Duration::from_millis(raised));
         }
     }
 

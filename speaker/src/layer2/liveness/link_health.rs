@@ -1,6 +1,6 @@
 //! Whether peers reply on one of our own links. Pure.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use super::timers::{
     ISOLATION_MULT, ISOLATION_TIME, LINK_HOLD_DOWN, LINK_OUTAGE, Misses, WITNESS_MARGIN,
@@ -40,8 +40,9 @@ impl LinkHealth {
             && self.up_since.is_some_and(|up| now >= up + LINK_HOLD_DOWN)
     }
 
-    /// Whether no live peer replies on the link.
-    pub(super) fn is_isolated(&self, now: Instant) -> bool {
-        self.misses.reached(ISOLATION_MULT, ISOLATION_TIME, now)
+    /// Whether no live peer replies on the link, and that has lasted for longer than we `tolerate`.
+    pub(super) fn is_isolated(&self, tolerate: Duration, now: Instant) -> bool {
+        self.misses
+            .reached(ISOLATION_MULT, ISOLATION_TIME.max(tolerate), now)
     }
 }

@@ -11,7 +11,7 @@
 //! | `session` | schedules the probes to one peer and counts its misses |
 //! | `method` | chooses the frames of a probe: hello, hello in ARP, or ARP/NDP request |
 //! | `state` | the states of a peer and the transition function |
-//! | `paths` | detects a peer that fails on only one of several links |
+//! | `paths`, `rounds` | detect a peer that fails on only one of several links |
 //! | `restart` | tells a speaker that has exited from a node that has failed |
 //! | `link_health` | tracks whether our own links work |
 //! | `monitor` | takes replies and time, returns probes and transitions |
@@ -22,6 +22,7 @@ pub mod method;
 pub mod monitor;
 mod paths;
 pub mod restart;
+mod rounds;
 pub mod session;
 pub mod state;
 pub mod table;

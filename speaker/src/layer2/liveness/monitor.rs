@@ -10,12 +10,12 @@ use ferrolb_core::key::NodeName;
 
 use super::link_health::LinkHealth;
 use super::method::{Probe, RequestTurns};
-use super::paths::{self, Rounds};
+use super::rounds::{self, Rounds};
 use super::session::Session;
 use super::state::{Corroboration, State, Transition};
 use super::table::Neighbours;
 use super::targets::{Adjacency, Role, Targets};
-use super::timers::SLOW_INTERVAL;
+use super::timers::{SLOW_INTERVAL, tolerated_outage};
 use crate::layer2::election::FailedOn;
 use crate::layer2::wire::hello::HelloForm;
 
@@ -40,14 +40,17 @@ pub struct Monitor {
     request_turns: RequestTurns,
     /// How long we trust a peer that is dead in gossip and only replies to requests; none is for ever.
     cached_arp_limit: Option<Duration>,
+    /// During an outage of our own port all peers seem dead, so we give each peer at least this long.
+    tolerated_outage: Duration,
     /// The nonce of the last probe. No earlier process used it, so a replayed reply does not count.
     nonce: u64,
 }
 
 impl Monitor {
-    /// Probes no peer yet. Owners repeat their announcements every `refresh`.
+    /// Probes no peer yet. Owners repeat their announcements every `refresh`; `mute_after` is our
+    /// own configured mute time.
     #[must_use]
-    pub fn new(nonce: u64, refresh: Option<Duration>) -> Self {
+    pub fn new(nonce: u64, refresh: Option<Duration>, mute_after: Duration) -> Self {
         Self {
             table: Neighbours::default(),
             links: BTreeMap::new(),
@@ -55,12 +58,16 @@ impl Monitor {
             request_turns: RequestTurns::default(),
             // One announcement may be lost.
             cached_arp_limit: refresh.map(|refresh| refresh.saturating_mul(5) / 2),
+            tolerated_outage: tolerated_outage(mute_after),
             nonce,
         }
     }
 
     /// Probes these peers from now on. `is_member` says which other peers gossip still knows.
-    pub fn set_targets(&mut self, targets: Targets, is_member: impl Fn(&NodeName) -> bool) {
+    pub fn set_targets(&mut self, mut targets: Targets, is_member: impl Fn(&NodeName) -> bool) {
+        for target in targets.values_mut() {
+            target.raise_detect_time(self.tolerated_outage);
+        }
         let adjacencies = targets.values().flat_map(|target| &target.adjacencies);
         let links: BTreeSet<u32> = adjacencies.map(|it| it.link).collect();
         self.table.set_targets(targets, links.len() > 1, is_member);
@@ -289,13 +296,13 @@ impl Monitor {
     /// The peers that are down on only some of our links, with those links.
     #[must_use]
     pub fn failed_paths(&self) -> FailedOn {
-        paths::failed(&self.table)
+        rounds::failed(&self.table)
     }
 
     /// Our links on which no peer replies, although peers reply on our other links.
     #[must_use]
     pub fn silent_links(&self) -> BTreeSet<u32> {
-        paths::silent_links(&self.table)
+        rounds::silent_links(&self.table)
     }
 
     /// Whether hellos alone would detect a failure: all live peers reply promptly, and each link has
@@ -320,7 +327,8 @@ impl Monitor {
     pub fn is_isolated(&self, now: Instant) -> bool {
         let adjacencies = self.live_sessions().flat_map(|it| &it.target.adjacencies);
         let mut links = adjacencies.map(|it| self.links.get(&it.link)).peekable();
-        links.peek().is_some() && links.all(|link| link.is_some_and(|it| it.is_isolated(now)))
+        let is_isolated = |link: &LinkHealth| link.is_isolated(self.tolerated_outage, now);
+        links.peek().is_some() && links.all(|link| link.is_some_and(is_isolated))
     }
 
     fn live_sessions(&self) -> impl Iterator<Item = &Session> + Clone {

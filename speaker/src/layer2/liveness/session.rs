@@ -314,10 +314,11 @@ impl Session {
             FAST_RETRIES..RETRIES => RETRY_INTERVAL,
             _ => SLOW_INTERVAL,
         };
-        // The verdict needs a poll, so a probe is due when the detect time expires.
+        // The verdict needs a poll, so a probe is due when the detect time expires. Until then we
+        // keep retrying, however long that time is.
         let expiry = self.misses.probe_sent(now) + self.detect_time(now);
         self.schedule.next = Some(match is_judged && now < expiry {
-            true => expiry.min(now + interval),
+            true => expiry.min(now + interval.min(RETRY_INTERVAL)),
             false => now + interval,
         });
         // The responder drops a reply that follows the reply to a later hello, so the preferred

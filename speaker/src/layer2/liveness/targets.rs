@@ -13,7 +13,7 @@ use ferrolb_core::key::NodeName;
 use ferrolb_core::mac::Mac;
 use ipnet::IpNet;
 
-use super::timers::{CONFIRM_TIME, HELLO_INTERVAL, SLOW_INTERVAL};
+use super::timers::{self, CONFIRM_TIME, HELLO_INTERVAL, SLOW_INTERVAL};
 use crate::gossip::LEAST_SILENCE;
 use crate::layer2::election::pair_rank;
 use crate::layer2::links::{Lan, LanLink};
@@ -83,6 +83,14 @@ impl Target {
         self.adjacencies.iter().any(|it| it.link == link)
     }
 
+    /// Raises the detect times to at least `least`. A watcher's report has already waited that long.
+    pub(super) fn raise_detect_time(&mut self, least: Duration) {
+        self.detect_time = self.detect_time.max(least);
+        if self.role != Role::Reported {
+            self.first_detect_time = self.first_detect_time.max(least);
+        }
+    }
+
     /// The interval between hellos while the peer replies. A short detect time needs more hellos.
     pub(super) fn hello_interval(&self) -> Duration {
         match self.role {
@@ -106,7 +114,7 @@ pub fn choose_targets(me: &NodeName, peers: &Peers, own_links: &[LanLink], lan: 
             continue;
         }
         let role = role(me, node, peers, lan, &reported);
-        let detect_time = peer.mute_after * 5 / 4;
+        let detect_time = timers::detect_time(peer.mute_after);
         let first_detect_time = match role {
             Role::Watched | Role::Restarting | Role::Witness => detect_time,
             Role::GossipDead if detect_time > LEAST_SILENCE => detect_time,

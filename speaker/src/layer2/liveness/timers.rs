@@ -8,6 +8,38 @@ const fn ms(milliseconds: u64) -> Duration {
     Duration::from_millis(milliseconds)
 }
 
+// The setting.
+
+/// A stall of this length mutes a speaker by default.
+pub const DEFAULT_MUTE_AFTER: Duration = ms(90);
+/// The mute time of the profile `fast`.
+pub const FAST_MUTE_AFTER: Duration = ms(40);
+/// The default on a node with a bond. A bond polls its ports every 100 ms, and the switches then have
+/// to learn the node's MAC address on the other port.
+pub const BOND_DETECT_TIME: Duration = ms(1_000);
+
+/// The detect time for a speaker that mutes itself after a stall of `mute_after`. The margin
+/// ensures that the speaker is mute before a peer takes its IPs.
+#[must_use]
+pub fn detect_time(mute_after: Duration) -> Duration {
+    mute_after * 5 / 4
+}
+
+/// The inverse of [`detect_time`].
+#[must_use]
+pub fn mute_after(detect_time: Duration) -> Duration {
+    detect_time * 4 / 5
+}
+
+/// The longest outage of a node's own port that must move no IP; zero unless its mute time is raised.
+#[must_use]
+pub fn tolerated_outage(mute_after: Duration) -> Duration {
+    match mute_after > DEFAULT_MUTE_AFTER {
+        true => detect_time(mute_after),
+        false => Duration::ZERO,
+    }
+}
+
 // Probes to a peer that replies.
 
 /// The longest interval between hellos to an owner.
@@ -89,10 +121,10 @@ pub(super) const ISOLATION_MULT: u32 = 4;
 
 // Paths, where we probe on several links.
 
-/// Conclusive rounds after which a path is down.
+/// Conclusive rounds after which a path is down; more if the detect time is longer.
 pub(super) const PATH_DETECT_MULT: u32 = 6;
-/// Conclusive rounds after which each round includes a request.
-pub(super) const PATH_REQUEST_AFTER: u32 = 3;
+/// This many last rounds before the verdict include a request.
+pub(super) const PATH_REQUEST_ROUNDS: u32 = 3;
 /// This many rounds use `RETRY_INTERVAL` even if none is conclusive.
 pub(super) const PATH_FAST_ROUNDS: u32 = 40;
 

@@ -128,6 +128,7 @@ fn link() -> Result<Link> {
         carrier_changes: 1,
         loopback: false,
         noarp: false,
+        bond: false,
         master: None,
         addresses: Vec::new(),
     })

@@ -15,6 +15,7 @@ use super::{Adjacency, HelloForm, Loss, Monitor, Probe, Role, Session, State, Ta
 use crate::layer2::election::Reachability;
 use crate::layer2::liveness::state::Cause;
 use crate::layer2::liveness::targets::Target;
+use crate::layer2::liveness::timers::DEFAULT_MUTE_AFTER;
 use ferrolb_core::key::NodeName;
 use ferrolb_core::mac::Mac;
 
@@ -63,7 +64,7 @@ impl Scene {
         let all = || ["b", "c"].map(str::to_owned).into();
         let now = Instant::now();
         let mut scene = Self {
-            monitor: Monitor::new(0, REFRESH),
+            monitor: Monitor::new(0, REFRESH, DEFAULT_MUTE_AFTER),
             start: now,
             now,
             hellos: all(),
@@ -326,7 +327,7 @@ fn node_is_isolated_while_no_peer_replies() {
 
 #[test]
 fn node_without_live_peers_around_is_not_isolated() {
-    let mut monitor = Monitor::new(0, REFRESH);
+    let mut monitor = Monitor::new(0, REFRESH, DEFAULT_MUTE_AFTER);
     assert!(!monitor.is_isolated(Instant::now()));
     assert_eq!(monitor.next_timeout(), None);
     let dead = [("b".to_owned(), target(2, Role::GossipDead))];

@@ -32,7 +32,7 @@ fn looks(monitor: &mut Monitor, now: &mut Instant, silent: &str) -> usize {
 
 #[test]
 fn fifty_polls_a_second_detect_failure_in_time() {
-    let (mut monitor, mut now) = (Monitor::new(0, REFRESH), Instant::now());
+    let (mut monitor, mut now) = (Monitor::new(0, REFRESH, DEFAULT_MUTE_AFTER), Instant::now());
     monitor.set_targets(
         Targets::from([
             ("b".to_owned(), target(2, Role::Watched)),

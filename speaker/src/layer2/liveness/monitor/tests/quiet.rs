@@ -32,7 +32,7 @@ fn without_hellos(watched: u8, references: u8) -> (Monitor, usize, Instant) {
         };
         (number.to_string(), target(number, role))
     });
-    let (mut monitor, mut now) = (Monitor::new(0, REFRESH), Instant::now());
+    let (mut monitor, mut now) = (Monitor::new(0, REFRESH, DEFAULT_MUTE_AFTER), Instant::now());
     monitor.set_targets(members.collect(), |_| true);
     pass(&mut monitor, &mut now, SECOND * 120, true);
     let requests = pass(&mut monitor, &mut now, SECOND * 60, true);
@@ -119,7 +119,7 @@ fn asked(detect_time: Duration) -> (usize, usize) {
             },
         )
     };
-    let (mut monitor, start) = (Monitor::new(0, REFRESH), Instant::now());
+    let (mut monitor, start) = (Monitor::new(0, REFRESH, DEFAULT_MUTE_AFTER), Instant::now());
     let (mut probes, mut moments) = (0, 0);
     for ms in 0..2_000 {
         match ms {
