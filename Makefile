@@ -138,11 +138,11 @@ dist-programs:
 ##@ Build
 
 .PHONY: generate reference render
-generate: reference render ## Generate config/crd, deploy/ferrolb.yaml and the book's tables of fields, flags and metrics
+generate: reference render ## Generate config/crd, deploy/ferrolb.yaml, the chart's copies and the book's tables of fields, flags and metrics
 reference:
 	FERROLB_WRITE_DOCS=1 $(CARGO_TEST) --test config -- committed_crds documented_table
 render: $(TOOLS)/kustomize
-	FERROLB_RENDER=1 $(CARGO_TEST) --test manifests rendered_manifest
+	FERROLB_RENDER=1 $(CARGO_TEST) --test manifests the_rendered_
 
 .PHONY: book
 book: $(TOOLS)/mdbook ## Build the book in docs as HTML pages in target/book; warnings are errors

@@ -10,6 +10,7 @@
 
 mod alerts;
 mod chart;
+mod chart_files;
 mod objects;
 mod overlays;
 mod schemas;

@@ -1,0 +1,71 @@
+# Generated from the types in shared/api by `make reference`. Do not edit.
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: bfdprofiles.metallb.io
+spec:
+  group: metallb.io
+  names:
+    kind: BFDProfile
+    plural: bfdprofiles
+    singular: bfdprofile
+  scope: Namespaced
+  versions:
+  - name: v1beta1
+    schema:
+      openAPIV3Schema:
+        description: Auto-generated derived type for BFDProfileSpec via `CustomResource`
+        properties:
+          spec:
+            description: BFDProfile configures failure detection for BGP sessions. It has no effect yet.
+            properties:
+              detectMultiplier:
+                description: Number of missed packets after which the session is down.
+                format: int32
+                maximum: 255.0
+                minimum: 2.0
+                nullable: true
+                type: integer
+              echoInterval:
+                description: Minimum interval between received echo packets, in milliseconds.
+                format: int32
+                maximum: 60000.0
+                minimum: 10.0
+                nullable: true
+                type: integer
+              echoMode:
+                description: Whether echo packets are sent.
+                nullable: true
+                type: boolean
+              minimumTtl:
+                description: Minimum TTL of packets received in multi-hop sessions.
+                format: int32
+                maximum: 254.0
+                minimum: 1.0
+                nullable: true
+                type: integer
+              passiveMode:
+                description: Whether the peer must start the session.
+                nullable: true
+                type: boolean
+              receiveInterval:
+                description: Minimum interval between received packets, in milliseconds.
+                format: int32
+                maximum: 60000.0
+                minimum: 10.0
+                nullable: true
+                type: integer
+              transmitInterval:
+                description: Minimum interval between sent packets, in milliseconds.
+                format: int32
+                maximum: 60000.0
+                minimum: 10.0
+                nullable: true
+                type: integer
+            type: object
+        required:
+        - spec
+        title: BFDProfile
+        type: object
+    served: true
+    storage: true
