@@ -28,6 +28,16 @@ controller:
   affinity: {}
   podAnnotations: {}
   priorityClassName: system-cluster-critical
+  # More variables, as in a container's `env`. Without kube-proxy, set KUBERNETES_SERVICE_HOST
+  # and KUBERNETES_SERVICE_PORT here.
+  extraEnv: []
+  # Each replaces the chart's own unless it is empty. OpenShift assigns the user itself, so use
+  # podSecurityContext: {runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}} there.
+  podSecurityContext: {}
+  securityContext: {}
+  # Lets a drain evict one controller at a time. On a single node, turn it off and set replicas: 1.
+  podDisruptionBudget:
+    enabled: true
   resources:
     requests:
       cpu: 20m
@@ -44,6 +54,12 @@ speaker:
   nodeSelector: {}
   podAnnotations: {}
   priorityClassName: system-node-critical
+  # More variables, as in a container's `env`. Without kube-proxy, set KUBERNETES_SERVICE_HOST
+  # and KUBERNETES_SERVICE_PORT here.
+  extraEnv: []
+  # Each replaces the chart's own unless it is empty. The speaker needs user 0 and NET_RAW.
+  podSecurityContext: {}
+  securityContext: {}
   # Speakers replaced at a time, as a share of the nodes that is rounded up. Nodes that are
   # down count too.
   maxUnavailable: 34%

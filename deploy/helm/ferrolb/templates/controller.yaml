@@ -60,11 +60,15 @@ spec:
           labelSelector:
             matchLabels: *labels
       securityContext:
+        {{- with .Values.controller.podSecurityContext }}
+        {{- toYaml . | nindent 8 }}
+        {{- else }}
         runAsUser: 65532
         runAsGroup: 65532
         runAsNonRoot: true
         seccompProfile:
           type: RuntimeDefault
+        {{- end }}
       containers:
         - name: controller
           image: {{ include "ferrolb.image" . }}
@@ -80,6 +84,9 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
+            {{- with .Values.controller.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           ports:
             - name: http
               containerPort: {{ include "ferrolb.port" (list .Values.controller.flags "http-listen" 9617) }}
@@ -100,10 +107,16 @@ spec:
           resources:
             {{- toYaml .Values.controller.resources | nindent 12 }}
           securityContext:
+            {{- with .Values.controller.securityContext }}
+            {{- toYaml . | nindent 12 }}
+            {{- else }}
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
+            {{- end }}
+{{- /* With --reuse-values, the defaults of newer values are missing. */}}
+{{- if dig "podDisruptionBudget" "enabled" true .Values.controller }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -119,6 +132,7 @@ spec:
     matchLabels:
       app.kubernetes.io/name: ferrolb
       app.kubernetes.io/component: controller
+{{- end }}
 {{- if .Values.networkPolicy.enabled }}
 ---
 apiVersion: networking.k8s.io/v1

@@ -53,11 +53,15 @@ spec:
         {{- toYaml . | nindent 8 }}
       {{- end }}
       securityContext:
+        {{- with .Values.speaker.podSecurityContext }}
+        {{- toYaml . | nindent 8 }}
+        {{- else }}
         # Without privilege escalation, an added capability is effective only for root.
         runAsUser: 0
         runAsGroup: 0
         seccompProfile:
           type: RuntimeDefault
+        {{- end }}
       containers:
         - name: speaker
           image: {{ include "ferrolb.image" . }}
@@ -87,6 +91,9 @@ spec:
                   fieldPath: metadata.namespace
             - name: FERROLB_STATE_DIRECTORY
               value: /run/ferrolb
+            {{- with .Values.speaker.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           ports:
             - name: http
               containerPort: {{ include "ferrolb.port" (list .Values.speaker.flags "http-listen" 9617) }}
@@ -109,11 +116,15 @@ spec:
           resources:
             {{- toYaml .Values.speaker.resources | nindent 12 }}
           securityContext:
+            {{- with .Values.speaker.securityContext }}
+            {{- toYaml . | nindent 12 }}
+            {{- else }}
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
               add: [NET_RAW]
+            {{- end }}
           volumeMounts:
             - name: state
               mountPath: /run/ferrolb

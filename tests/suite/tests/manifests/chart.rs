@@ -189,6 +189,49 @@ fn values_reach_both_programs() {
 }
 
 #[test]
+fn variables_and_security_contexts_reach_each_program() {
+    let variable = json!({ "name": "KUBERNETES_SERVICE_HOST", "value": "192.0.2.1" });
+    let (of_pod, own) = (
+        json!({ "runAsNonRoot": true }),
+        json!({ "privileged": false }),
+    );
+    let values =
+        json!({ "extraEnv": [variable], "podSecurityContext": of_pod, "securityContext": own });
+    let defaults = rendered(&json!({}));
+    for (program, changed, other) in [
+        ("controller", CONTROLLER, SPEAKER),
+        ("speaker", SPEAKER, CONTROLLER),
+    ] {
+        let objects = rendered(&json!({ program: values }));
+        let container = container(&objects, changed);
+        let variables = container["env"].as_array().expect("variables");
+        assert_eq!(variables.last(), Some(&variable));
+        assert_eq!(container["securityContext"], own);
+        let pod = &objects.get(changed)["spec"]["template"]["spec"];
+        assert_eq!(pod["securityContext"], of_pod);
+        assert_eq!(objects.get(other), defaults.get(other));
+    }
+}
+
+#[test]
+fn the_disruption_budget_can_be_turned_off() {
+    let off = json!({ "controller": { "podDisruptionBudget": { "enabled": false } } });
+    let expected = rendered(&json!({})).without("PodDisruptionBudget");
+    assert_eq!(rendered(&off).difference(&expected), [""; 0]);
+}
+
+/// `helm upgrade --reuse-values` renders with the values of the older chart alone.
+#[test]
+fn values_that_an_older_chart_lacked_may_be_missing() {
+    let mut missing =
+        json!({ "extraEnv": null, "podSecurityContext": null, "securityContext": null });
+    let speaker = missing.clone();
+    missing["podDisruptionBudget"] = Value::Null;
+    let objects = rendered(&json!({ "controller": missing, "speaker": speaker }));
+    assert_eq!(objects.difference(&rendered(&json!({}))), [""; 0]);
+}
+
+#[test]
 fn misspelt_values_and_a_cpu_limit_for_speakers_are_refused() {
     for (value, named) in [
         ("speakers.flags=x", "speakers"),
