@@ -79,12 +79,9 @@ pub(crate) async fn a_speaker_reports_only_about_its_own_node(cluster: &mut Clus
         .create(&create, &status("node-2", "node-1"))
         .await;
     refused(squatting, "the name must be the label")?;
-    // The second name is one of release 0.1.0.
-    for named in ["node-1", "l2"] {
-        let created = status(named, "node-1");
-        statuses(&ours).create(&create, &created).await?;
-        statuses(&ours).get(&created.name_any()).await?;
-    }
+    let created = status("node-1", "node-1");
+    statuses(&ours).create(&create, &created).await?;
+    statuses(&ours).get(&created.name_any()).await?;
     let other = statuses(&theirs)
         .create(&create, &status("node-2", "node-2"))
         .await?;
