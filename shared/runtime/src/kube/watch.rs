@@ -15,26 +15,19 @@ use std::time::Duration;
 use ferrolb_core::change::Change;
 use ferrolb_core::key::ObjectKey;
 use ferrolb_core::text::Chain;
-use futures::{AsyncBufReadExt, TryStreamExt};
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::ListMeta;
+use futures::TryStreamExt;
 use kube::api::WatchEvent;
-use kube::core::Request;
 use kube::{Api, Resource, ResourceExt};
-use serde::Deserialize;
 use serde::de::DeserializeOwned;
-use thiserror::Error;
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 
-use super::items::Items;
 use super::last_answers::LastAnswer;
+use super::list::{ANSWER_TIMEOUT, ReadError, read_list, within};
 use super::room::Room;
 use super::selection::{Selection, WATCH_SECONDS};
 use crate::metrics::IntGauge;
 use crate::outage::Outage;
 use crate::retry::{self, Pauses};
-
-/// The longest an answer, or the next part of a list, is waited for.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The longest a watch may be silent: the API server should have ended it before.
 const SILENCE: Duration = Duration::from_secs(WATCH_SECONDS as u64 + 5);
@@ -48,40 +41,6 @@ const SETTLED: Duration = Duration::from_secs(30);
 /// Pauses like client-go's, but capped at three seconds instead of thirty: after an
 /// outage a Service should not wait half a minute for its address.
 const PAUSES: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(3));
-
-/// Why a list or a watch failed.
-#[derive(Debug, Error)]
-enum WatchError {
-    #[error("request failed")]
-    Request(#[from] kube::Error),
-    #[error("cannot read the answer")]
-    Read(#[from] std::io::Error),
-    #[error("cannot understand the answer")]
-    Parse(#[from] serde_json::Error),
-    #[error("no answer within {} s", .0.as_secs())]
-    TimedOut(Duration),
-    #[error("the API server ended the watch at once")]
-    Ended,
-}
-
-impl WatchError {
-    /// The HTTP status with which the API server refused.
-    fn code(&self) -> Option<u16> {
-        match self {
-            Self::Request(kube::Error::Api(status)) => Some(status.code),
-            _ => None,
-        }
-    }
-
-    /// Whether there was no answer at all, or only a part of one.
-    const fn is_silence(&self) -> bool {
-        match self {
-            Self::Request(error) => !matches!(error, kube::Error::Api(_)),
-            Self::Read(_) | Self::TimedOut(_) => true,
-            Self::Parse(_) | Self::Ended => false,
-        }
-    }
-}
 
 /// Namespace and name of an object; the namespace is empty for an object in none.
 #[must_use]
@@ -174,12 +133,6 @@ struct Source<K, V> {
     room: Room,
 }
 
-/// The part of a list that is not its items.
-#[derive(Deserialize)]
-struct ListHead {
-    metadata: ListMeta,
-}
-
 impl<K, V> Source<K, V>
 where
     K: Resource + Clone + DeserializeOwned + Debug + Send + 'static,
@@ -189,7 +142,7 @@ where
         &mut self,
         view: &impl Fn(K) -> Option<V>,
         sink: &mut impl FnMut(Change<V>) -> F,
-    ) -> Result<Infallible, WatchError> {
+    ) -> Result<Infallible, ReadError> {
         loop {
             let limit = self.limit.as_ref();
             let is_free_again = limit.is_some_and(|limit| self.room.is_free_again(limit.bytes));
@@ -201,7 +154,7 @@ where
             let begun = Instant::now();
             self.watch(view, sink).await?;
             if begun.elapsed() < SHORTEST {
-                return Err(WatchError::Ended);
+                return Err(ReadError::Ended);
             }
         }
     }
@@ -210,30 +163,23 @@ where
     async fn list(
         &mut self,
         view: &impl Fn(K) -> Option<V>,
-    ) -> Result<(Vec<V>, String), WatchError> {
+    ) -> Result<(Vec<V>, String), ReadError> {
         let (mut all, mut room) = (BTreeMap::new(), Room::default());
         let limit = self.limit.as_ref();
-        let mut next_page = None;
-        loop {
-            let each = |object: K| {
-                let key = self.key_of(&object);
-                if let Some(view) = view(object) {
-                    let left_out = limit.map(|limit| limit.make_room(&mut room, &key, &view));
-                    all.insert(key, view);
-                    for key in left_out.into_iter().flatten() {
-                        all.remove(&key);
-                    }
+        let each = |object: K| {
+            let key = self.key_of(&object);
+            if let Some(view) = view(object) {
+                let left_out = limit.map(|limit| limit.make_room(&mut room, &key, &view));
+                all.insert(key, view);
+                for key in left_out.into_iter().flatten() {
+                    all.remove(&key);
                 }
-            };
-            let head = self.page(next_page, each).await?;
-            next_page = head.continue_.filter(|token| !token.is_empty());
-            if next_page.is_none() {
-                self.room = room;
-                self.show_left_out();
-                let all = all.into_values().collect();
-                return Ok((all, head.resource_version.unwrap_or_default()));
             }
-        }
+        };
+        let version = read_list(&self.api, &self.selection, each, || self.answer.is_now()).await?;
+        self.room = room;
+        self.show_left_out();
+        Ok((all.into_values().collect(), version))
     }
 
     /// Shows how many objects are left out, and logs when that begins.
@@ -253,41 +199,12 @@ where
         limit.left_out.set(count);
     }
 
-    /// One page of the list; each object is parsed as soon as it is there.
-    async fn page(
-        &self,
-        token: Option<String>,
-        mut each: impl FnMut(K),
-    ) -> Result<ListMeta, WatchError> {
-        let request = Request::new(self.api.resource_url());
-        let request = request.list(&self.selection.list_params(token));
-        let request = request.map_err(kube::Error::BuildRequest)?;
-        let client = self.api.clone().into_client();
-        let answer = within(ANSWER_TIMEOUT, client.request_stream(request)).await??;
-        futures::pin_mut!(answer);
-        let mut items = Items::default();
-        loop {
-            let part = within(ANSWER_TIMEOUT, answer.fill_buf()).await??;
-            if part.is_empty() {
-                let head: ListHead = serde_json::from_slice(items.around())?;
-                return Ok(head.metadata);
-            }
-            items.push(part, |item| {
-                each(serde_json::from_slice(item)?);
-                Ok::<_, serde_json::Error>(())
-            })?;
-            let length = part.len();
-            answer.consume_unpin(length);
-            self.answer.is_now();
-        }
-    }
-
     /// Hands over changes until the API server ends the watch, as it does in time.
     async fn watch<F: Future<Output = ()>>(
         &mut self,
         view: &impl Fn(K) -> Option<V>,
         sink: &mut impl FnMut(Change<V>) -> F,
-    ) -> Result<(), WatchError> {
+    ) -> Result<(), ReadError> {
         let (params, from) = (self.selection.watch_params(), self.version.clone());
         let from = from.unwrap_or_default();
         let events = within(ANSWER_TIMEOUT, self.api.watch(&params, &from)).await??;
@@ -348,7 +265,7 @@ where
     }
 
     /// Logs the first error of an outage, not each retry, and decides how to go on.
-    fn failed(&mut self, error: &WatchError) {
+    fn failed(&mut self, error: &ReadError) {
         let (watch, error_text) = (self.answer.name(), Chain(error));
         if error.code() == Some(403) {
             self.answer.is_refused();
@@ -371,11 +288,6 @@ where
             _ => tracing::debug!(watch, error = %error_text, "watch still failing"),
         }
     }
-}
-
-async fn within<T>(limit: Duration, answer: impl Future<Output = T>) -> Result<T, WatchError> {
-    let answer = timeout(limit, answer).await;
-    answer.map_err(|_| WatchError::TimedOut(limit))
 }
 
 #[cfg(test)]
