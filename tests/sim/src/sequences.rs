@@ -119,8 +119,24 @@ fn play(script: &[(Duration, Fault)], order: u64) -> Result<(), String> {
     let mut world = World::settled(STATIONS, 1, 1);
     world.rng = XorShiftRng::seed_from_u64(order);
     world.play(script);
-    world.run(LIMITS.none + ONE);
-    check(&world, script, LIMITS)
+    let limits = limits(script);
+    world.run(limits.none + ONE);
+    check(&world, script, limits)
+}
+
+/// A link that regains carrier is held down for up to 35 seconds unless gossip works. A station without
+/// gossip cannot tell its peers that it has withdrawn, and it still replies to their hellos. That is a
+/// known limit (docs/limits.md).
+fn limits(script: &[(Duration, Fault)]) -> Limits {
+    let has = |fault: Fault| script.iter().any(|(_, it)| *it == fault);
+    let is_held_down = |it| has(Fault::Gossip(it, it + 1)) && has(Fault::Carrier(it, true));
+    match (0..STATIONS).any(is_held_down) {
+        true => Limits {
+            none: LIMITS.none + Duration::from_secs(35),
+            ..LIMITS
+        },
+        false => LIMITS,
+    }
 }
 
 #[test]
