@@ -76,6 +76,12 @@ pub struct Args {
     #[arg(long, env = "FERROLB_DETECT_TIME_MS", value_parser = value_parser!(u64).range(50..=5_000))]
     pub detect_time_ms: Option<u64>,
 
+    /// Milliseconds for which another node's kernel must be silent before this speaker reports the
+    /// node to the controller, at most 60000. That node's detect time applies if it is longer. 0
+    /// reports no node.
+    #[arg(long, env = "FERROLB_NODE_SILENCE_MS", default_value_t = 250, value_parser = value_parser!(u64).range(..=60_000))]
+    pub node_silence_ms: u64,
+
     /// Gossip interval in milliseconds; the same on every node. 0 follows the number of
     /// speakers: 50 up to 5 speakers, 100 up to 50, 200 beyond.
     #[arg(long, env = "FERROLB_GOSSIP_INTERVAL_MS", default_value_t = 0)]
@@ -166,6 +172,12 @@ impl Args {
             0 => Interval::BySize,
             chosen => Interval::Fixed(Duration::from_millis(chosen)),
         }
+    }
+
+    /// The silence after which another node is reported; none if no node is.
+    #[must_use]
+    pub fn node_silence(&self) -> Option<Duration> {
+        (self.node_silence_ms > 0).then(|| Duration::from_millis(self.node_silence_ms))
     }
 
     /// The length of a stall that mutes this speaker. The detect time follows from it.

@@ -24,7 +24,7 @@ use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
 use crate::args::Args;
-use crate::engine::{Engine, Guards, Inputs, KeptStates, Parts, Reporter};
+use crate::engine::{Engine, Guards, Inputs, KeptStates, Parts, Reporter, SilentNodes};
 use crate::error::Error;
 use crate::gossip::{Gossip, GossipCounters, GossipOptions, SecretKeys};
 use crate::host::interfaces::{Links, Patterns, active_bond};
@@ -112,13 +112,8 @@ async fn start(
     engine_runtime: &Handle,
     tasks: &mut Tasks,
 ) -> Result<(Engine, Inputs), Error> {
-    let Process {
-        args,
-        client,
-        metrics,
-        readiness,
-        done,
-    } = process;
+    let (args, metrics, done) = (process.args, process.metrics, process.done);
+    let (client, readiness) = (process.client, process.readiness);
     let guards = guards(readiness);
     // First, because it fails without the privilege.
     let (wire, wire_events) = open_wire(metrics)?;
@@ -139,6 +134,7 @@ async fn start(
     let patient_until = keys.patient_until;
     let gossip = join(process, keys, (&wire, events), engine_runtime, tasks).await?;
     let (port_checks, port_answers) = PortChecks::new(wire.counters());
+    let (kernel_checks, kernel_answers) = PortChecks::new(wire.counters());
     open_port(args.gossip_port, tasks, done);
     let has_bond = has_bond(links.clone(), &exclude).await;
     let inputs = Inputs {
@@ -147,6 +143,7 @@ async fn start(
         links,
         wire_events,
         port_answers,
+        kernel_answers,
         state_requests,
     };
     let kept = kept_states(storage, patient_until, tasks, done);
@@ -157,6 +154,7 @@ async fn start(
         gossip,
         wire,
         port_checks,
+        silent_nodes: SilentNodes::new(args.node_name.clone(), args.node_silence(), kernel_checks),
         exclude,
         node_filter: args.node_filter(),
         metrics: counters,

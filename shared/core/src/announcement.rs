@@ -15,6 +15,7 @@ use std::str::FromStr;
 use ipnet::IpNet;
 
 use crate::ineligible::Unannounced;
+use crate::key::NodeName;
 use crate::mac::{Mac, MacError};
 use crate::text::is_plain;
 
@@ -60,6 +61,27 @@ pub const NETWORKS: &str = "ferrolb.io/networks";
 #[must_use]
 pub fn networks_name(label: &str) -> String {
     format!("{label}-{:032}", 0)
+}
+
+/// Annotation with the nodes whose kernel replies to none of this speaker's probes: `a,b`.
+pub const SILENT_NODES: &str = "ferrolb.io/silent-nodes";
+
+/// The most nodes that are read from one [`SILENT_NODES`].
+const MAX_SILENT_NODES: usize = 64;
+
+/// The name of the object with [`SILENT_NODES`], given the value of its [`NODE_LABEL`]. The object
+/// exists only while a node is silent.
+#[must_use]
+pub fn silent_nodes_name(label: &str) -> String {
+    format!("{label}-{:032}", 1)
+}
+
+/// Reads [`SILENT_NODES`], without entries that cannot be node names.
+#[must_use]
+pub fn read_silent_nodes(text: &str) -> BTreeSet<NodeName> {
+    let names = text.split(',').filter(|name| is_plain(name));
+    let names = names.filter(|name| !name.is_empty());
+    names.take(MAX_SILENT_NODES).map(str::to_owned).collect()
 }
 
 /// A host on the LAN that is not a speaker and keeps an IP from being announced.

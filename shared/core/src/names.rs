@@ -69,6 +69,9 @@ pub const IP_ALLOCATED_FROM_POOL: &str = "ip-allocated-from-pool";
 /// share an address with this one; they must name this namespace in turn.
 pub const ALLOW_SHARED_IP_NAMESPACES: &str = "ferrolb.io/allow-shared-ip-namespaces";
 
+/// Annotation of a Service, `true` or `false`: whether its pods on a failed node are marked not ready.
+pub const MARK_PODS: &str = "ferrolb.io/mark-pods";
+
 /// Stands among the labels or annotations of an object for those that are too large to be read.
 pub const TOO_LARGE: &str = "ferrolb.io/too-large";
 

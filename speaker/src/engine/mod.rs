@@ -10,6 +10,7 @@ mod outputs;
 mod parts;
 mod recorder;
 mod report;
+mod silent_nodes;
 mod state;
 
 use std::time::{Duration, Instant};
@@ -24,6 +25,7 @@ pub use self::parts::{Guards, Inputs, KeptStates, Parts};
 use self::recorder::Recorder;
 use self::report::ReportSources;
 pub use self::report::Reporter;
+pub use self::silent_nodes::SilentNodes;
 use self::state::StatePage;
 use crate::gossip::Gossip;
 use crate::layer2::agent::{Agent, Leaving};
@@ -61,6 +63,7 @@ pub struct Engine {
     gossip: Gossip,
     wire: Wire,
     port_checks: PortChecks,
+    silent_nodes: SilentNodes,
     recorder: Recorder,
     reporter: Reporter,
     guards: Guards,
@@ -82,6 +85,7 @@ impl Engine {
             gossip: parts.gossip,
             wire: parts.wire,
             port_checks: parts.port_checks,
+            silent_nodes: parts.silent_nodes,
             recorder: Recorder::new(parts.metrics),
             reporter: parts.reporter,
             guards: parts.guards,
@@ -115,7 +119,11 @@ impl Engine {
         inputs: &mut Inputs,
         leave: &CancellationToken,
     ) -> Result<(), EngineError> {
-        let deadline = tokio::time::Instant::from_std(self.agent.next_timeout());
+        let (deadline, next_probe) = (
+            self.agent.next_timeout(),
+            self.silent_nodes.watch.next_timeout(),
+        );
+        let deadline = next_probe.map_or(deadline, |it| it.min(deadline)).into();
         let leaving = self.agent.state().leaving;
         // A mute node waits for hellos to be answered until it may answer again itself. Otherwise
         // they can wait for the next turn.
@@ -148,6 +156,9 @@ impl Engine {
         while let Ok(answer) = inputs.port_answers.try_recv() {
             self.agent.port_answered(&answer);
         }
+        while let Ok(answer) = inputs.kernel_answers.try_recv() {
+            self.silent_nodes.watch.heard(&answer.node, answer.at);
+        }
         for _ in 0..BATCH {
             let Some(event) = inputs.wire_events.try_recv() else {
                 break;
@@ -169,6 +180,7 @@ impl Engine {
         }
         self.agent.poll(now);
         self.carry_out(now).await;
+        (self.silent_nodes).poll(&self.agent, &self.wire, &self.reporter, now);
         let is_at_rest = self.agent.state().monitor.needs_no_gossip();
         self.gossip.set_at_rest(is_at_rest);
         self.guards.check_joined(&self.agent, &self.cluster);

@@ -19,7 +19,7 @@ use crate::metrics::SpeakerMetrics;
 use crate::report::events;
 use crate::report::ip_warnings::{Cause, Example, Group, IpWarnings};
 use crate::report::l2_status::mailbox::ChangeSender;
-use crate::report::l2_status::{IpStatus, L2StatusChanges, Reported};
+use crate::report::l2_status::{IpStatus, L2StatusChanges, Reported, of_silent_nodes};
 use crate::report::unannounced::{ReasonSources, UnannouncedIps};
 use crate::report::unheard::UnheardCheck;
 
@@ -160,6 +160,11 @@ impl Reporter {
     /// Writes an Event that is not about a Service.
     pub(super) fn event(&self, event: EventNote) {
         self.events.send(event);
+    }
+
+    /// Reports at once that these nodes are silent, and no others.
+    pub(super) fn silent_nodes(&self, nodes: BTreeSet<NodeName>) {
+        self.statuses.send(of_silent_nodes(&self.node, nodes));
     }
 
     /// Remembers an action for the next report.

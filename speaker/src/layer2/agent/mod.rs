@@ -55,6 +55,7 @@ use membership::Membership;
 use monitoring::Monitoring;
 use output::Outputs;
 pub use output::{Note, Output};
+pub use probe_frames::kernel_request;
 use published::Published;
 use stall::{Gap, StallDetector};
 pub use state::AgentState;

@@ -23,6 +23,7 @@ pub(super) fn output(
     peers: &Peers,
     links: &[LanLink],
 ) -> Option<Output> {
+    let send = |frame| Output::Send(adjacency.link, frame);
     match probe {
         Probe::Hello(form, nonce) => Some(Output::Hello {
             link: adjacency.link,
@@ -34,14 +35,20 @@ pub(super) fn output(
                 nonce,
             },
         }),
-        Probe::Request => request(&to, adjacency, peers, links),
-        Probe::KernelRequest => request_for(adjacency.address?, adjacency, links),
+        Probe::Request => request(&to, adjacency, peers, links).map(send),
+        Probe::KernelRequest => kernel_request(adjacency, links).map(send),
     }
+}
+
+/// A request for a node's own address, which its kernel answers; none if the node has no address.
+#[must_use]
+pub fn kernel_request(adjacency: Adjacency, links: &[LanLink]) -> Option<Frame> {
+    request_for(adjacency.address?, adjacency, links)
 }
 
 /// A request for one of the peer's IPs, which only its speaker answers. If the peer owns no IP, we
 /// request the node's own address.
-fn request(node: &str, adjacency: Adjacency, peers: &Peers, links: &[LanLink]) -> Option<Output> {
+fn request(node: &str, adjacency: Adjacency, peers: &Peers, links: &[LanLink]) -> Option<Frame> {
     let link = links.iter().find(|link| link.index == adjacency.link)?;
     let ips: Vec<IpAddr> = peers.claimed_by(node).take(IPS).collect();
     let is_near = |ip: &&IpAddr| link.networks().any(|network| network.contains(*ip));
@@ -52,10 +59,9 @@ fn request(node: &str, adjacency: Adjacency, peers: &Peers, links: &[LanLink]) -
     request_for(ip, adjacency, links)
 }
 
-fn request_for(ip: IpAddr, adjacency: Adjacency, links: &[LanLink]) -> Option<Output> {
+fn request_for(ip: IpAddr, adjacency: Adjacency, links: &[LanLink]) -> Option<Frame> {
     let link = links.iter().find(|link| link.index == adjacency.link)?;
-    let frame = Frame::probe_to(ip, link.sender(), adjacency.mac).sent_from(link.address_near(ip));
-    Some(Output::Send(link.index, frame))
+    Some(Frame::probe_to(ip, link.sender(), adjacency.mac).sent_from(link.address_near(ip)))
 }
 
 /// Whether a frame is unsolicited. One form of our IPv4 announcement is a request, and a cache's reply

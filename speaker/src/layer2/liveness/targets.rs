@@ -20,7 +20,7 @@ use crate::layer2::links::{Lan, LanLink};
 use crate::layer2::peers::Peers;
 
 /// The number of watchers per owner.
-const WATCHERS: usize = 3;
+pub(super) const WATCHERS: usize = 3;
 /// The most peers that we probe.
 const TARGETS: usize = 32;
 

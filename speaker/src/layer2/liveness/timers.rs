@@ -138,6 +138,14 @@ pub(super) const KERNEL_DETECT_TIME: Duration = ms(100);
 /// a second, and restarts it at once the first time.
 pub(super) const UNCONFIRMED_RESTART: Duration = ms(5_000);
 
+// The kernel of a node whose speaker is dead in gossip.
+
+/// The interval between probes while the kernel's silence is being timed. Before and after that, it
+/// is `SLOW_INTERVAL`.
+pub(super) const SILENCE_RETRY_INTERVAL: Duration = ms(50);
+/// A silent kernel has missed at least this many probes, so our own stall proves nothing.
+pub(super) const SILENCE_DETECT_MULT: u32 = 3;
+
 /// The probes sent since the last reply.
 #[derive(Debug, Default, Clone, Copy)]
 pub(super) struct Misses {

@@ -1,7 +1,7 @@
 //! The contents of this node's `ServiceL2Status` objects: for each Service the IPs
 //! that the node announces, those that another host uses, and those that it
-//! reports because no node may announce them; and one object about the node's own
-//! addresses. Pure except `writer`, which writes
+//! reports because no node may announce them; one object about the node's own
+//! addresses; and one about silent nodes. Pure except `writer`, which writes
 //! the objects, and `mailbox`, by which it hears of changes.
 
 pub mod mailbox;
@@ -18,9 +18,9 @@ use sha2::{Digest, Sha256};
 
 use crate::layer2::election::Epoch;
 use crate::layer2::policy::Policy;
-use ferrolb_core::announcement::{ForeignHost, networks_name};
+use ferrolb_core::announcement::{ForeignHost, networks_name, silent_nodes_name};
 use ferrolb_core::ineligible::Unannounced;
-use ferrolb_core::key::ObjectKey;
+use ferrolb_core::key::{NodeName, ObjectKey};
 
 /// The longest value of a label.
 const LONGEST_LABEL: usize = 63;
@@ -41,6 +41,8 @@ pub struct L2Status {
     pub interfaces: Box<[String]>,
     /// The node's own addresses with their networks.
     pub networks: BTreeSet<IpNet>,
+    /// The other nodes whose kernel is silent.
+    pub silent_nodes: BTreeSet<NodeName>,
 }
 
 /// This node's objects that may have to be written, by name.
@@ -172,6 +174,19 @@ pub fn of_node(node: &str, networks: BTreeSet<IpNet>) -> L2StatusChanges {
     };
     L2StatusChanges {
         own: [(networks_name(&label(node)), Some(content))].into(),
+        ..L2StatusChanges::default()
+    }
+}
+
+/// The object in which `node` reports silent nodes. Without any, the object is deleted.
+#[must_use]
+pub fn of_silent_nodes(node: &str, silent_nodes: BTreeSet<NodeName>) -> L2StatusChanges {
+    let content = (!silent_nodes.is_empty()).then(|| L2Status {
+        silent_nodes,
+        ..L2Status::default()
+    });
+    L2StatusChanges {
+        own: [(silent_nodes_name(&label(node)), content)].into(),
         ..L2StatusChanges::default()
     }
 }

@@ -7,8 +7,8 @@ use ferrolb_api::l2_status::{
 };
 use ferrolb_core::announcement::{
     ANNOUNCES, CONFLICTS, NETWORKS, NODE_LABEL, SERVICE_NAME_LABEL, SERVICE_NAMESPACE_LABEL,
-    UNANNOUNCED, read_announces, read_conflicts, read_networks, read_unannounced, write,
-    write_networks, write_unannounced,
+    SILENT_NODES, UNANNOUNCED, read_announces, read_conflicts, read_networks, read_silent_nodes,
+    read_unannounced, write, write_networks, write_unannounced,
 };
 use ferrolb_core::key::ObjectKey;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
@@ -50,6 +50,10 @@ pub(super) fn object(name: &str, content: &L2Status, author: &Author) -> Service
     }
     if !content.networks.is_empty() {
         annotations.insert(NETWORKS.to_owned(), write_networks(&content.networks));
+    }
+    if !content.silent_nodes.is_empty() {
+        let nodes: Vec<&str> = content.silent_nodes.iter().map(String::as_str).collect();
+        annotations.insert(SILENT_NODES.to_owned(), nodes.join(","));
     }
     let of_service = content.service.iter().flat_map(|service| {
         [
@@ -102,6 +106,7 @@ pub(super) fn read(object: DynamicObject, author: &Author) -> Option<L2Status> {
     let announces = read_announces(annotation(&object, ANNOUNCES));
     let unannounced = read_unannounced(annotation(&object, UNANNOUNCED));
     let networks = read_networks(annotation(&object, NETWORKS));
+    let silent_nodes = read_silent_nodes(annotation(&object, SILENT_NODES));
     let status = object
         .status
         .filter(|status| status.node.as_ref() == Some(&author.node))?;
@@ -115,6 +120,7 @@ pub(super) fn read(object: DynamicObject, author: &Author) -> Option<L2Status> {
         unannounced,
         interfaces: interfaces.into_iter().collect(),
         networks: networks.into_iter().collect(),
+        silent_nodes,
     })
 }
 
@@ -151,6 +157,7 @@ mod tests {
             unannounced: [(ip(3), Unannounced::new(&reasons))].into(),
             interfaces: ["eth0".to_owned()].into(),
             networks: [].into(),
+            silent_nodes: ["node-2".to_owned(), "node-3".to_owned()].into(),
         }
     }
 

@@ -17,7 +17,11 @@ const SCHEMAS: [&str; 4] = ["Args", "CustomResource", "JsonSchema", "Parser"];
 
 /// Types that may exceed the limits for fields and methods, each with its reason. Add a type here if it
 /// has no natural seam; do not turn its methods into free functions.
-const LARGE: [(&str, &str); 6] = [
+const LARGE: [(&str, &str); 7] = [
+    (
+        "ferrolb_speaker::engine::Engine",
+        "one field for each part that the speaker's only stateful task connects",
+    ),
     (
         "ferrolb_controller::allocator::Allocator",
         "pools, holdings, quarantine and reserved addresses must change together; one file each",

@@ -1,0 +1,61 @@
+//! Sends the probes of the silence watch, and reports silent nodes to the controller.
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use ferrolb_core::key::NodeName;
+
+use super::report::Reporter;
+use crate::layer2::agent::{Agent, kernel_request};
+use crate::layer2::io::port::PortChecks;
+use crate::layer2::io::responder::Wire;
+use crate::layer2::liveness::silence::{KernelProbe, SilenceWatch};
+
+/// The silence watch with its I/O.
+#[derive(Debug)]
+pub struct SilentNodes {
+    pub(super) watch: SilenceWatch,
+    /// Separate from the agent's checks, which would take a refusal for a restart.
+    port_checks: PortChecks,
+    reported: BTreeSet<NodeName>,
+}
+
+impl SilentNodes {
+    /// Node `me` reports the nodes that are silent for `silence_time`; none turns that off.
+    #[must_use]
+    pub const fn new(me: NodeName, silence_time: Option<Duration>, checks: PortChecks) -> Self {
+        Self {
+            watch: SilenceWatch::new(me, silence_time),
+            port_checks: checks,
+            reported: BTreeSet::new(),
+        }
+    }
+
+    /// Sends the probes that are due, and reports any change.
+    pub(super) fn poll(&mut self, agent: &Agent, wire: &Wire, reporter: &Reporter, now: Instant) {
+        let state = agent.state();
+        for probe in self.watch.poll(state.peers, state.links, now) {
+            match probe {
+                KernelProbe::Connect(node, address) => self.port_checks.check(node, address),
+                KernelProbe::Request(adjacency) => {
+                    if let Some(frame) = kernel_request(adjacency, state.links) {
+                        // The responder counts the frames that it cannot send.
+                        let _counted = wire.send(adjacency.link, &frame);
+                    }
+                }
+            }
+        }
+        if self.watch.silent().eq(&self.reported) {
+            return;
+        }
+        let silent: BTreeSet<NodeName> = self.watch.silent().cloned().collect();
+        for node in silent.difference(&self.reported) {
+            tracing::warn!(node, "node is silent on every path; reporting it");
+        }
+        for node in self.reported.difference(&silent) {
+            tracing::info!(node, "no longer reporting node as silent");
+        }
+        reporter.silent_nodes(silent.clone());
+        self.reported = silent;
+    }
+}

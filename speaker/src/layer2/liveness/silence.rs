@@ -1,0 +1,189 @@
+//! Finds nodes whose kernel is silent on every path. Pure.
+//!
+//! A peer is `down` as soon as its speaker stops replying, but its pods may still serve. The
+//! controller needs more than that before it marks pods not ready. So the watchers of a peer that is
+//! dead in gossip probe the peer's kernel, by TCP at each of its addresses and by ARP or NDP on each
+//! shared link. A kernel replies even if its speaker is frozen, has exited or is behind a firewall.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+use std::time::{Duration, Instant};
+
+use ferrolb_core::key::NodeName;
+
+use super::targets::{Adjacency, WATCHERS, adjacencies};
+use super::timers::{
+    Misses, SILENCE_DETECT_MULT, SILENCE_RETRY_INTERVAL, SLOW_INTERVAL, detect_time,
+};
+use crate::layer2::election::pair_rank;
+use crate::layer2::links::LanLink;
+use crate::layer2::peers::Peers;
+use crate::layer2::wire::frame::FrameKind;
+use crate::layer2::wire::sightings::Sighting;
+
+/// One probe of a node's kernel.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum KernelProbe {
+    /// A TCP connection. A refusal is a reply too.
+    Connect(NodeName, SocketAddr),
+    /// An ARP or NDP request for the node's own address.
+    Request(Adjacency),
+}
+
+/// Probes the kernels of the peers that are dead in gossip.
+#[derive(Debug)]
+pub struct SilenceWatch {
+    me: NodeName,
+    /// The least silence that is reported; none turns the watch off.
+    silence_time: Option<Duration>,
+    kernels: BTreeMap<NodeName, Kernel>,
+}
+
+#[derive(Debug)]
+struct Kernel {
+    state: KernelState,
+    next_probe: Instant,
+    /// The requests to which we expect replies.
+    requested: Vec<Adjacency>,
+}
+
+#[derive(Debug, Clone, Copy)]
+enum KernelState {
+    /// The kernel has missed these probes since its last reply.
+    Probing(Misses),
+    Silent,
+}
+
+/// Where a kernel is probed, and how long it may be silent.
+struct Paths {
+    adjacencies: Vec<Adjacency>,
+    ports: BTreeSet<SocketAddr>,
+    detect_time: Duration,
+}
+
+impl Kernel {
+    fn new(next_probe: Instant) -> Self {
+        Self {
+            state: KernelState::Probing(Misses::default()),
+            next_probe,
+            requested: Vec::new(),
+        }
+    }
+
+    /// Counts a round of probes that is sent now. Returns whether the round includes requests. The
+    /// first round does not, so a kernel that replies to TCP causes no ARP traffic.
+    fn probe(&mut self, silence_time: Duration, now: Instant) -> bool {
+        if let KernelState::Probing(misses) = &mut self.state
+            && !misses.reached(SILENCE_DETECT_MULT, silence_time, now)
+        {
+            misses.probe_sent(now);
+            self.next_probe = now + SILENCE_RETRY_INTERVAL;
+            return misses.count > 1;
+        }
+        (self.state, self.next_probe) = (KernelState::Silent, now + SLOW_INTERVAL);
+        true
+    }
+}
+
+impl SilenceWatch {
+    /// The watch of node `me`.
+    #[must_use]
+    pub const fn new(me: NodeName, silence_time: Option<Duration>) -> Self {
+        Self {
+            me,
+            silence_time,
+            kernels: BTreeMap::new(),
+        }
+    }
+
+    /// Follows the peers, and returns the probes to send now on our `links`.
+    pub fn poll(&mut self, peers: &Peers, links: &[LanLink], now: Instant) -> Vec<KernelProbe> {
+        let Some(silence_time) = self.silence_time else {
+            return Vec::new();
+        };
+        let members = peers.members();
+        (self.kernels).retain(|node, _| members.get(node).is_some_and(|it| !it.alive));
+        for (node, _) in members.iter().filter(|(_, it)| !it.alive) {
+            if !self.kernels.contains_key(node) {
+                self.kernels.insert(node.clone(), Kernel::new(now));
+            }
+        }
+        let mut probes = Vec::new();
+        for (node, kernel) in &mut self.kernels {
+            if now < kernel.next_probe {
+                continue;
+            }
+            let Some(paths) = paths(&self.me, node, peers, links) else {
+                *kernel = Kernel::new(now + SLOW_INTERVAL);
+                continue;
+            };
+            if kernel.probe(silence_time.max(paths.detect_time), now) {
+                kernel.requested = paths.adjacencies;
+                probes.extend(kernel.requested.iter().copied().map(KernelProbe::Request));
+            }
+            let connect = |port| KernelProbe::Connect(node.clone(), port);
+            probes.extend(paths.ports.into_iter().map(connect));
+        }
+        probes
+    }
+
+    /// A node replied to a TCP probe or to a hello.
+    pub fn heard(&mut self, node: &str, at: Instant) {
+        if let Some(kernel) = self.kernels.get_mut(node) {
+            kernel.state = KernelState::Probing(Misses::default());
+            kernel.next_probe = at + SLOW_INTERVAL;
+        }
+    }
+
+    /// Takes a frame from the LAN. Returns true if the frame is a kernel's reply to our request. Such
+    /// a reply says nothing about the speaker, so the neighbour table must not get it.
+    pub fn take_reply(&mut self, seen: &Sighting) -> bool {
+        let is_answered = |it: &Adjacency| {
+            seen.kind != FrameKind::Request
+                && (it.link, it.mac, it.address) == (seen.link, seen.mac, Some(seen.ip))
+        };
+        let node = self.kernels.iter_mut().find_map(|(node, kernel)| {
+            let index = kernel.requested.iter().position(is_answered)?;
+            kernel.requested.swap_remove(index);
+            Some(node.clone())
+        });
+        node.inspect(|node| self.heard(node, seen.at)).is_some()
+    }
+
+    /// The nodes to report.
+    pub fn silent(&self) -> impl Iterator<Item = &NodeName> {
+        let kernels = self.kernels.iter();
+        let silent = kernels.filter(|(_, it)| matches!(it.state, KernelState::Silent));
+        silent.map(|(node, _)| node)
+    }
+
+    /// When to poll again at the latest.
+    #[must_use]
+    pub fn next_timeout(&self) -> Option<Instant> {
+        self.kernels.values().map(|it| it.next_probe).min()
+    }
+}
+
+/// The paths to `node`, if `me` is among the highest ranked live nodes that share a link with it.
+fn paths(me: &NodeName, node: &NodeName, peers: &Peers, links: &[LanLink]) -> Option<Paths> {
+    let peer = peers.get(node)?;
+    let own = adjacencies(links, &peer.links);
+    let running = peers.members().running().map(|(other, _)| other);
+    let higher = running.filter(|other| pair_rank(node, other) > pair_rank(node, me));
+    let higher = higher.filter_map(|other| peers.get(other));
+    let mut higher = higher.filter(|other| !adjacencies(&other.links, &peer.links).is_empty());
+    if own.is_empty() || higher.nth(WATCHERS - 1).is_some() {
+        return None;
+    }
+    let gossip = peers.view().members.get(node)?.addr;
+    let on_links = own.iter().filter_map(|it| it.address);
+    let ports = on_links.map(|ip| SocketAddr::new(ip, gossip.port()));
+    Some(Paths {
+        ports: ports.chain([gossip]).collect(),
+        adjacencies: own,
+        detect_time: detect_time(peer.mute_after),
+    })
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,184 @@
+//! The watch in virtual time, against a kernel that replies to chosen probes.
+
+use std::sync::Arc;
+
+use ferrolb_core::mac::Mac;
+
+use super::*;
+use crate::gossip::{Member, View};
+use crate::layer2::gossip_keys;
+
+const SILENCE: Duration = Duration::from_millis(500);
+const STEP: Duration = Duration::from_millis(10);
+
+/// Two links of node `number`, on two LANs.
+fn links(number: u8) -> Vec<LanLink> {
+    let link = |lan: u8| LanLink {
+        index: lan.into(),
+        name: format!("eth{lan}"),
+        mac: Mac([2, 0, 0, 0, lan, number]),
+        subnets: vec![format!("10.0.{lan}.{number}/24").parse().unwrap()],
+    };
+    vec![link(1), link(2)]
+}
+
+/// The peers of `me` among `count` nodes. Node 1 is dead in gossip unless `is_alive`.
+fn peers(me: u8, count: u8, is_alive: bool) -> Peers {
+    let member = |number: u8| {
+        let (key, value) = gossip_keys::links(&links(number));
+        let member = Member {
+            node: format!("n{number}"),
+            generation: 1,
+            addr: ([10, 9, 9, number], 9618).into(),
+            alive: number != 1 || is_alive,
+            deaf: false,
+            silent_since: None,
+            state: [(key, value.unwrap())].into(),
+        };
+        (member.node.clone(), Arc::new(member))
+    };
+    let mut peers = Peers::new(format!("n{me}"));
+    peers.update(Arc::new(View {
+        members: (1..=count).map(member).collect(),
+        ..View::default()
+    }));
+    peers
+}
+
+struct Scene {
+    watch: SilenceWatch,
+    peers: Peers,
+    links: Vec<LanLink>,
+    now: Instant,
+}
+
+impl Scene {
+    fn new(me: u8, count: u8) -> Self {
+        Self {
+            watch: SilenceWatch::new(format!("n{me}"), Some(SILENCE)),
+            peers: peers(me, count, false),
+            links: links(me),
+            now: Instant::now(),
+        }
+    }
+
+    /// Runs for at most `time`. Returns when node 1 became silent, and the probes until then.
+    fn run(
+        &mut self,
+        time: Duration,
+        replies: impl Fn(&KernelProbe) -> bool,
+    ) -> (Option<Duration>, Vec<KernelProbe>) {
+        let (start, mut sent) = (self.now, Vec::new());
+        while self.now < start + time {
+            for probe in self.watch.poll(&self.peers, &self.links, self.now) {
+                match &probe {
+                    _ if !replies(&probe) => {}
+                    KernelProbe::Connect(node, _) => self.watch.heard(node, self.now),
+                    KernelProbe::Request(to) => assert!(self.watch.take_reply(&Sighting {
+                        link: to.link,
+                        ip: to.address.unwrap(),
+                        mac: to.mac,
+                        kind: FrameKind::Reply,
+                        at: self.now,
+                    })),
+                }
+                sent.push(probe);
+            }
+            if self.watch.silent().next().is_some() {
+                return (Some(self.now - start), sent);
+            }
+            self.now += STEP;
+        }
+        (None, sent)
+    }
+}
+
+fn is_request(probe: &KernelProbe) -> bool {
+    matches!(probe, KernelProbe::Request(_))
+}
+
+#[test]
+fn dead_kernel_is_silent_after_the_silence_time_until_it_replies() {
+    let mut scene = Scene::new(2, 2);
+    assert_eq!(scene.run(SILENCE * 9, |_| false).0, Some(SILENCE));
+    scene.watch.heard("n1", scene.now);
+    assert_eq!(scene.watch.silent().count(), 0);
+}
+
+#[test]
+fn kernel_that_replies_on_any_single_path_is_not_silent() {
+    let (_, probes) = Scene::new(2, 3).run(SILENCE, |_| false);
+    let last_round = &probes[probes.len() - 5..];
+    assert_eq!(last_round.iter().filter(|it| is_request(it)).count(), 2);
+    for path in last_round {
+        let (silent, _) = Scene::new(2, 3).run(SILENCE * 20, |probe| probe == path);
+        assert_eq!(silent, None, "{path:?}");
+    }
+}
+
+#[test]
+fn kernel_that_replies_to_tcp_gets_no_arp_and_is_silent_once_it_dies() {
+    let mut scene = Scene::new(2, 3);
+    let (_, probes) = scene.run(SILENCE * 20, |_| true);
+    assert!(!probes.is_empty() && !probes.iter().any(is_request));
+    assert!(
+        scene
+            .run(SLOW_INTERVAL + SILENCE * 2, |_| false)
+            .0
+            .is_some()
+    );
+}
+
+#[test]
+fn neighbour_table_loses_only_one_reply_for_each_request() {
+    let mut scene = Scene::new(2, 3);
+    scene.run(SILENCE, |_| false);
+    let mut take = |kind| {
+        scene.watch.take_reply(&Sighting {
+            link: 1,
+            ip: [10, 0, 1, 1].into(),
+            mac: links(1)[0].mac,
+            kind,
+            at: scene.now,
+        })
+    };
+    let taken = [FrameKind::Request, FrameKind::Reply, FrameKind::Reply].map(&mut take);
+    assert_eq!(taken, [false, true, false]);
+}
+
+#[test]
+fn own_stall_is_not_silence() {
+    let mut scene = Scene::new(2, 3);
+    scene.run(STEP, |_| false);
+    scene.now += SILENCE * 9;
+    assert_eq!(scene.run(SILENCE * 9, |_| true).0, None);
+}
+
+#[test]
+fn nothing_is_sent_at_rest_without_a_link_or_when_turned_off() {
+    let mut scenes = [(); 3].map(|()| Scene::new(2, 3));
+    scenes[0].peers = peers(2, 3, true);
+    scenes[1].links.clear();
+    scenes[2].watch = SilenceWatch::new("n2".to_owned(), None);
+    for mut scene in scenes {
+        assert_eq!(scene.run(SILENCE * 9, |_| false), (None, Vec::new()));
+    }
+}
+
+#[test]
+fn three_nodes_of_a_large_cluster_report_a_silent_node() {
+    let reports = |me: &u8| Scene::new(*me, 20).run(SILENCE * 2, |_| false).0.is_some();
+    assert_eq!((2..=20).filter(reports).count(), 3);
+}
+
+#[test]
+fn peer_with_a_longer_detect_time_may_be_silent_for_that_long() {
+    let mut scene = Scene::new(2, 3);
+    let mut view = scene.peers.view().clone();
+    let (key, value) = gossip_keys::mute_after(Duration::from_millis(800));
+    let member = Arc::make_mut(view.members.get_mut("n1").unwrap());
+    member.state.insert(key, value.unwrap());
+    scene.peers.update(Arc::new(view));
+    let (silent, _) = scene.run(SILENCE * 9, |_| false);
+    assert_eq!(silent, Some(Duration::from_secs(1)));
+}
