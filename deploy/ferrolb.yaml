@@ -1191,6 +1191,28 @@ metadata:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
     app.kubernetes.io/version: 0.1.0
+  name: ferrolb-failed-nodes
+rules:
+- apiGroups:
+  - ""
+  resources:
+  - pods
+  verbs:
+  - list
+- apiGroups:
+  - ""
+  resources:
+  - pods/status
+  verbs:
+  - patch
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  labels:
+    app.kubernetes.io/name: ferrolb
+    app.kubernetes.io/part-of: ferrolb
+    app.kubernetes.io/version: 0.1.0
   name: ferrolb-speaker
 rules:
 - apiGroups:
@@ -1291,6 +1313,23 @@ roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
   name: ferrolb-controller
+subjects:
+- kind: ServiceAccount
+  name: ferrolb-controller
+  namespace: ferrolb-system
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  labels:
+    app.kubernetes.io/name: ferrolb
+    app.kubernetes.io/part-of: ferrolb
+    app.kubernetes.io/version: 0.1.0
+  name: ferrolb-failed-nodes
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: ferrolb-failed-nodes
 subjects:
 - kind: ServiceAccount
   name: ferrolb-controller
@@ -1446,6 +1485,53 @@ metadata:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
     app.kubernetes.io/version: 0.1.0
+  name: ferrolb-failed-nodes
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: request.userInfo.username == 'system:serviceaccount:ferrolb-system:ferrolb-controller'
+    name: by-the-controller
+  matchConstraints:
+    resourceRules:
+    - apiGroups:
+      - ""
+      apiVersions:
+      - v1
+      operations:
+      - UPDATE
+      resources:
+      - pods/status
+  validations:
+  - expression: variables.before.exists(it, it.type == 'Ready' && it.status == 'True')
+      && variables.after.exists(it, it.type == 'Ready') && variables.after.all(it,
+      it.type != 'Ready' || it.status == 'False' && has(it.reason) && it.reason ==
+      'FerroLBNodeSilent')
+    message: FerroLB may only change Ready from True to False, with the reason FerroLBNodeSilent
+  - expression: variables.after.size() == variables.before.size() && variables.before.all(it,
+      it.type == 'Ready' || it in variables.after)
+    message: FerroLB may not change other conditions of a pod
+  - expression: dyn(object.status).size() == dyn(oldObject.status).size() && dyn(oldObject.status).all(key,
+      key == 'conditions' || key in dyn(object.status) && dyn(object.status)[key]
+      == dyn(oldObject.status)[key])
+    message: FerroLB may not change other fields of a pod's status
+  - expression: '[dyn(object.metadata), dyn(oldObject.metadata)].all(metadata, metadata.all(key,
+      key == ''managedFields'' || key in dyn(object.metadata) && key in dyn(oldObject.metadata)
+      && dyn(object.metadata)[key] == dyn(oldObject.metadata)[key]))'
+    message: FerroLB may not change the metadata of a pod
+  variables:
+  - expression: 'has(oldObject.status.conditions) ? oldObject.status.conditions :
+      []'
+    name: before
+  - expression: 'has(object.status.conditions) ? object.status.conditions : []'
+    name: after
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  labels:
+    app.kubernetes.io/name: ferrolb
+    app.kubernetes.io/part-of: ferrolb
+    app.kubernetes.io/version: 0.1.0
   name: ferrolb-gossip-port
 spec:
   failurePolicy: Fail
@@ -1564,6 +1650,19 @@ spec:
       in oldObject.metadata.labels ? oldObject.metadata.labels[''metallb.io/node'']
       : '''''
     name: oldLabel
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  labels:
+    app.kubernetes.io/name: ferrolb
+    app.kubernetes.io/part-of: ferrolb
+    app.kubernetes.io/version: 0.1.0
+  name: ferrolb-failed-nodes
+spec:
+  policyName: ferrolb-failed-nodes
+  validationActions:
+  - Deny
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

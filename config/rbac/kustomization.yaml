@@ -4,4 +4,5 @@ resources:
   - controller.yaml
   - speaker.yaml
   - admission.yaml
+  - failed-nodes.yaml
   - state-reader.yaml

@@ -8,6 +8,7 @@ use ferrolb_runtime::args::CommonArgs;
 use ferrolb_runtime::version;
 
 use crate::config::Namespaces;
+use crate::failed_nodes::marks::Scope;
 use crate::lease::Timing;
 
 /// Allocates external IPs from pools to Services of type LoadBalancer.
@@ -39,6 +40,11 @@ pub struct Args {
     /// Maximum number of status writes in flight.
     #[arg(long, env = "FERROLB_STATUS_WRITES", default_value = "32")]
     pub status_writes: NonZeroUsize,
+
+    /// Whose pods are marked not ready when their node fails: those behind the Services that FerroLB
+    /// serves, those behind all Services, or none.
+    #[arg(long, env = "FERROLB_MARK_PODS", value_enum, default_value_t = Scope::Served)]
+    pub mark_pods: Scope,
 
     /// Days after which the key that seals the speakers' gossip is replaced. 0 keeps it until
     /// the Secret is deleted.

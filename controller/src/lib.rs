@@ -1,8 +1,8 @@
 //! The controller: allocates external IPs from pools to Services of type
 //! LoadBalancer and writes them to their status.
 //!
-//! Decisions are pure and in `allocator`, `decide`, `reconcile`, `lease` and `gossip_keys`;
-//! `k8s` talks to the API server, `engine` joins the two.
+//! Decisions are pure and in `allocator`, `decide`, `reconcile`, `failed_nodes`, `lease` and
+//! `gossip_keys`; `k8s` talks to the API server, `engine` joins the two.
 
 pub mod allocator;
 pub mod args;
@@ -11,6 +11,7 @@ pub mod config_log;
 pub mod decide;
 pub mod engine;
 pub mod error;
+pub mod failed_nodes;
 pub mod gossip_keys;
 pub mod k8s;
 pub mod lease;

@@ -51,10 +51,42 @@ pub struct ControllerMetrics {
     pub decisions: IntCounter,
     /// Reports of speakers for which there is no memory.
     pub ignored_reports: IntGauge,
+    /// Failed nodes and their pods.
+    pub failed_nodes: FailedNodeMetrics,
     refused: IntGaugeVec,
     writes: IntCounterVec,
     events: IntCounterVec,
     pools: PoolMetrics,
+}
+
+/// Failed nodes and their pods. Every replica has its own verdicts.
+#[derive(Debug)]
+pub struct FailedNodeMetrics {
+    /// The nodes that have failed.
+    pub nodes: IntGauge,
+    marks: IntCounterVec,
+}
+
+impl FailedNodeMetrics {
+    fn register(registry: &Metrics) -> Result<Self, MetricsError> {
+        Ok(Self {
+            nodes: registry.gauge(
+                "ferrolb_controller_failed_nodes",
+                "Nodes that reply neither to the speakers nor to this replica",
+            )?,
+            marks: registry.counters(
+                "ferrolb_controller_pod_marks_total",
+                "Writes that mark a failed node's pod not ready, by result",
+                "result",
+                &WriteResult::ALL.map(WriteResult::label),
+            )?,
+        })
+    }
+
+    /// Counts a write to a pod's status.
+    pub fn mark_ended(&self, result: WriteResult) {
+        self.marks.with_label_values(&[result.label()]).inc();
+    }
 }
 
 /// How full the pools are.
@@ -106,6 +138,7 @@ impl ControllerMetrics {
                 "ferrolb_controller_ignored_reports",
                 "ServiceL2Status objects that the controller ignores because it has no memory for so many",
             )?,
+            failed_nodes: FailedNodeMetrics::register(registry)?,
             refused,
             writes: registry.counters(
                 "ferrolb_controller_status_writes_total",

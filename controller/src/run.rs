@@ -1,7 +1,8 @@
 //! Wires the parts of the controller together and runs them until cancelled.
 
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 
+use ferrolb_api::views::SilentNode;
 use ferrolb_core::names::CONTROLLER;
 use ferrolb_runtime::http::{self, Pages};
 use ferrolb_runtime::kube::LastAnswers;
@@ -14,9 +15,11 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use crate::args::Args;
-use crate::engine::Engine;
+use crate::engine::{Engine, StatePage};
 use crate::error::Error;
+use crate::failed_nodes::marks::Scope;
 use crate::k8s::background_writer::BackgroundWriter;
+use crate::k8s::failed_nodes::{FailedNodes, Marker};
 use crate::k8s::lease::Elector;
 use crate::k8s::status::StatusWriter;
 use crate::k8s::{events, secret};
@@ -43,12 +46,16 @@ pub async fn run(args: Args, client: Client, cancel: CancellationToken) -> Resul
         args.timing(),
         readiness.expect("lease"),
     );
-    let namespaces = args.namespaces();
-    let (sender, events) =
-        events::channel(client.clone(), namespaces, &identity, Arc::clone(&metrics));
+    let (sender, events) = events::channel(
+        client.clone(),
+        args.namespaces(),
+        &identity,
+        metrics.clone(),
+    );
     let (idle_since, quiet_periods) = watch::channel(None);
     let events = events.behind(quiet_periods);
-    let (state, state_requests) = state_page::channel();
+    let (state, requests) = state_page::channel();
+    let (verdicts, silent_nodes) = watch::channel(Vec::new());
     let engine = Engine {
         client: client.clone(),
         namespaces: args.namespaces(),
@@ -61,7 +68,10 @@ pub async fn run(args: Args, client: Client, cancel: CancellationToken) -> Resul
         metrics,
         answers: LastAnswers::register(CONTROLLER, &registry, &readiness)?,
         unlisted: Some(readiness.expect("lists")),
-        state_requests,
+        state_page: StatePage {
+            requests,
+            silent_nodes,
+        },
     };
     let quiet = CancellationToken::new();
     let mut tasks = Tasks::default();
@@ -73,14 +83,44 @@ pub async fn run(args: Args, client: Client, cancel: CancellationToken) -> Resul
         client: client.clone(),
     };
     http::start(&args.common, pages, &cancel, &mut tasks)?;
-    tasks.spawn_infallible(
-        "gossip secret",
-        secret::run(client, namespace, args.gossip_key_age(), cancel.clone()),
-    );
+    let secret = secret::run(client, namespace, args.gossip_key_age(), cancel.clone());
+    tasks.spawn_infallible("gossip secret", secret);
+    spawn_failed_nodes(&args, &engine, verdicts, &mut tasks, &cancel);
     tasks.spawn_infallible("lease", elector.run(cancel.clone(), quiet.clone()));
     tasks.spawn_infallible("events", events.run(cancel.clone()));
     tasks.spawn("engine", engine.run(cancel.clone(), quiet));
     tasks.run(&cancel).await.map_err(Error::from)
+}
+
+/// Starts the task that marks the pods of failed nodes, unless that is turned off.
+fn spawn_failed_nodes(
+    args: &Args,
+    engine: &Engine,
+    verdicts: watch::Sender<Vec<SilentNode>>,
+    tasks: &mut Tasks,
+    cancel: &CancellationToken,
+) {
+    if args.mark_pods == Scope::None {
+        return;
+    }
+    let failed_nodes = FailedNodes {
+        marker: Arc::new(Marker {
+            client: engine.client.clone(),
+            scope: args.mark_pods,
+            class: args.load_balancer_class.clone(),
+            events: engine.events.clone(),
+            metrics: Arc::clone(&engine.metrics),
+            leadership: engine.leadership.clone(),
+            warning: Once::new(),
+        }),
+        namespace: args.common.namespace.clone(),
+        answers: engine.answers.clone(),
+        verdicts,
+    };
+    let cancel = cancel.clone();
+    tasks.spawn_infallible("failed nodes", async move {
+        cancel.run_until_cancelled(failed_nodes.run()).await;
+    });
 }
 
 /// A name that no other process has, not even the next one of the same pod.

@@ -8,7 +8,7 @@ mod retries;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use ferrolb_api::views::ControllerState;
+use ferrolb_api::views::{ControllerState, SilentNode};
 use ferrolb_core::key::ObjectKey;
 use ferrolb_runtime::kube::LastAnswers;
 use ferrolb_runtime::ready::Guard;
@@ -55,8 +55,16 @@ pub struct Engine {
     pub answers: LastAnswers,
     /// Dropped once the first lists have arrived.
     pub unlisted: Option<Guard>,
-    /// Requests for `/state`.
-    pub state_requests: mpsc::Receiver<StateRequest<ControllerState>>,
+    /// The page `/state`.
+    pub state_page: StatePage,
+}
+
+/// Requests for `/state`, and the part of the page that the reconciler does not know.
+pub struct StatePage {
+    /// The requests.
+    pub requests: mpsc::Receiver<StateRequest<ControllerState>>,
+    /// The nodes that speakers report as silent.
+    pub silent_nodes: watch::Receiver<Vec<SilentNode>>,
 }
 
 impl Engine {
@@ -130,8 +138,12 @@ impl Running {
                 Wakeup::Written(write, outcome) => self.written(&write, outcome),
                 Wakeup::BackgroundEnded(write, done) => reconciler.background_ended(&write, done),
                 Wakeup::StateRequest(reply) => {
+                    let state = ControllerState {
+                        silent_nodes: self.engine.state_page.silent_nodes.borrow().clone(),
+                        ..reconciler.state()
+                    };
                     // A client that has gone away needs no reply.
-                    let _gone = reply.send(reconciler.state());
+                    let _gone = reply.send(state);
                 }
                 Wakeup::Retry(key) => reconciler.reconcile(&key),
                 Wakeup::Timeout => {}
@@ -156,7 +168,7 @@ impl Running {
             input = self.watches.next() => Wakeup::Input(input?),
             (write, outcome) = self.engine.writer.next() => Wakeup::Written(write, outcome),
             (write, done) = self.engine.background.next() => Wakeup::BackgroundEnded(write, done),
-            Some(reply) = self.engine.state_requests.recv() => Wakeup::StateRequest(reply),
+            Some(reply) = self.engine.state_page.requests.recv() => Wakeup::StateRequest(reply),
             key = self.retries.next() => Wakeup::Retry(key),
             () = timeout => Wakeup::Timeout,
         })

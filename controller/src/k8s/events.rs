@@ -144,7 +144,7 @@ impl EventSender {
         });
     }
 
-    fn send(&self, note: EventNote) {
+    pub(super) fn send(&self, note: EventNote) {
         self.sender.send(note);
     }
 }

@@ -8,6 +8,7 @@ mod cluster_ranges;
 pub mod config_sources;
 mod endpoints;
 pub mod events;
+pub mod failed_nodes;
 mod failure;
 pub mod input;
 pub mod leadership;

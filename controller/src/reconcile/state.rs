@@ -29,6 +29,7 @@ impl Reconciler {
             addresses: addresses(&self.allocator),
             quarantined: quarantined.collect(),
             refused: refused(&self.services),
+            silent_nodes: Vec::new(),
         }
     }
 }

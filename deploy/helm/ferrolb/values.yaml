@@ -11,6 +11,10 @@ imagePullSecrets: []
 # Serve only Services with this spec.loadBalancerClass; empty: those that have none.
 loadBalancerClass: ""
 
+# Whose pods are marked not ready when their node fails: `served` (behind the Services that FerroLB
+# serves), `all` (behind any Service) or `none`, which also drops the right to do so.
+markPods: served
+
 # Contents of the ConfigMap `ferrolb`: pools and l2Advertisements. null creates no ConfigMap:
 # write it yourself, or use MetalLB's resources.
 config: null

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ControllerState {
-    /// Whether this replica allocates addresses; otherwise the rest is empty.
+    /// Whether this replica allocates addresses; otherwise only `silentNodes` has entries.
     pub active: bool,
     /// The pools and how full they are.
     pub pools: Vec<PoolState>,
@@ -21,6 +21,35 @@ pub struct ControllerState {
     pub quarantined: Vec<QuarantinedAddress>,
     /// The Services that do not have what they request.
     pub refused: Vec<RefusedService>,
+    /// The nodes that speakers report as silent.
+    #[serde(default)]
+    pub silent_nodes: Vec<SilentNode>,
+}
+
+/// A node that speakers report as silent.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct SilentNode {
+    /// The node.
+    pub node: NodeName,
+    /// What the controller concludes.
+    pub verdict: Verdict,
+    /// The nodes whose speakers report it.
+    pub reported_by: Vec<NodeName>,
+}
+
+/// What the controller concludes about a node that is reported as silent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Verdict {
+    /// The node has failed, and its pods are marked not ready.
+    Failed,
+    /// A second report or the controller's own probe is missing.
+    Unconfirmed,
+    /// The node replies to the controller.
+    Reachable,
+    /// More than half of the nodes are silent, so the network is the likelier cause.
+    MajoritySilent,
 }
 
 /// How full a pool is in one family. Counts are text, because an IPv6 pool

@@ -161,6 +161,16 @@ fn blank_pools_and_sharing_keys_mean_nothing_and_unknown_annotations_are_named()
 }
 
 #[test]
+fn mark_pods_is_named_only_if_its_value_is_neither_true_nor_false() {
+    let named = |value| {
+        let annotated = json!({"metadata": {"annotations": {"ferrolb.io/mark-pods": value}}});
+        view(annotated).unknown_annotations.concat()
+    };
+    assert_eq!(named("false"), "");
+    assert!(named("never").ends_with("(use true or false)"));
+}
+
+#[test]
 fn another_client_that_wrote_the_addresses_is_named() {
     let entry = |manager: &str, time: &str, fields: serde_json::Value| {
         json!({

@@ -74,7 +74,11 @@ spec:
           image: {{ include "ferrolb.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           command: [/ferrolb-controller]
-          {{- include "ferrolb.args" (list . .Values.controller.flags) | nindent 10 }}
+          {{- $flags := deepCopy (.Values.controller.flags | default dict) }}
+          {{- if ne (.Values.markPods | default "served") "served" }}
+          {{- $_ := set $flags "mark-pods" .Values.markPods }}
+          {{- end }}
+          {{- include "ferrolb.args" (list . $flags) | nindent 10 }}
           env:
             - name: FERROLB_POD_NAME
               valueFrom:

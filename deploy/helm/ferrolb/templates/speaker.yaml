@@ -67,7 +67,11 @@ spec:
           image: {{ include "ferrolb.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           command: [/ferrolb-speaker]
-          {{- include "ferrolb.args" (list . .Values.speaker.flags) | nindent 10 }}
+          {{- $flags := deepCopy (.Values.speaker.flags | default dict) }}
+          {{- if eq (.Values.markPods | default "served") "none" }}
+          {{- $_ := set $flags "node-silence-ms" 0 }}
+          {{- end }}
+          {{- include "ferrolb.args" (list . $flags) | nindent 10 }}
           env:
             - name: FERROLB_NODE_NAME
               valueFrom:

@@ -99,6 +99,19 @@ pub struct PodStatus {
     pub pod_ip: Option<String>,
     /// What its containers do.
     pub container_statuses: Option<Vec<ContainerStatus>>,
+    /// Its conditions.
+    pub conditions: Option<Vec<PodCondition>>,
+}
+
+/// A condition of a Pod.
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(default)]
+pub struct PodCondition {
+    /// Such as `Ready`.
+    #[serde(rename = "type")]
+    pub kind: String,
+    /// `True`, `False` or `Unknown`.
+    pub status: String,
 }
 
 /// What a container does.
@@ -139,6 +152,15 @@ pub struct Endpoint {
     /// Whether it can be used.
     #[serde(default)]
     pub conditions: EndpointConditions,
+    /// Its pod; an endpoint that was entered by hand may have none.
+    pub target_ref: Option<TargetRef>,
+}
+
+/// `targetRef` of an endpoint.
+#[derive(Debug, Clone, Default, Deserialize)]
+pub struct TargetRef {
+    /// `metadata.uid` of the pod.
+    pub uid: Option<String>,
 }
 
 /// `conditions` of an endpoint.

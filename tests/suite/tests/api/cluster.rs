@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 use crate::accounts::{administrator, controller_token};
 use crate::controller::Controller;
 use crate::rights::AuditLog;
-use crate::{resources, speakers, wait};
+use crate::{failed_nodes, resources, speakers, wait};
 
 /// Where the Services of the claims are.
 const SERVICES: &str = "default";
@@ -83,6 +83,7 @@ impl Cluster {
             .await?;
         resources::clear(self).await?;
         speakers::clear(self).await?;
+        failed_nodes::clear(self).await?;
         for namespace in [SERVICES, NAMESPACE] {
             let events: Api<Event> = Api::namespaced(self.admin.clone(), namespace);
             events.delete_collection(&delete, &all).await?;

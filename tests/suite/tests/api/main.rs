@@ -13,6 +13,7 @@ mod cases;
 mod cluster;
 mod configuration;
 mod controller;
+mod failed_nodes;
 mod leadership;
 mod pools;
 mod ports;
@@ -155,6 +156,10 @@ fn trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
         speakers::a_node_that_is_not_ready_makes_its_announcements_uncertain,
         speakers::an_address_that_another_host_uses_is_replaced_unless_it_is_requested,
         speakers::objects_left_behind_by_a_dead_speaker_are_deleted,
+        failed_nodes::a_failed_nodes_pods_are_marked_once_and_without_the_lease,
+        failed_nodes::no_pod_is_marked_on_one_report_or_while_the_node_replies,
+        failed_nodes::without_the_right_to_mark_pods_all_else_works,
+        failed_nodes::the_controller_may_change_nothing_of_a_pod_but_the_mark,
         reporting::the_statuses_of_a_speaker_show_what_it_announces,
         authors::a_speaker_reports_only_about_its_own_node,
         authors::an_event_of_a_speaker_names_its_node,

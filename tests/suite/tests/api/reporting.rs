@@ -74,12 +74,12 @@ impl Speaker {
         })
     }
 
-    fn set(&self, changes: L2StatusChanges) {
+    pub(crate) fn set(&self, changes: L2StatusChanges) {
         self.changes.send(changes);
     }
 
     /// As if it had been killed.
-    fn kill(self) {
+    pub(crate) fn kill(self) {
         self.task.abort();
     }
 

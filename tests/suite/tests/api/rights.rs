@@ -88,8 +88,12 @@ fn right(event: &Value) -> Option<Right> {
 /// The rights of both programs, each once.
 fn shipped(folder: &Path) -> Result<BTreeSet<Right>, Failed> {
     let mut rights = BTreeSet::new();
-    for account in ["controller", "speaker"] {
-        let text = std::fs::read_to_string(folder.join(format!("{account}.yaml")))?;
+    for (account, file) in [
+        ("controller", "controller.yaml"),
+        ("controller", "failed-nodes.yaml"),
+        ("speaker", "speaker.yaml"),
+    ] {
+        let text = std::fs::read_to_string(folder.join(file))?;
         let objects: Vec<Value> = serde_saphyr::from_multiple(&text)?;
         for rule in objects
             .iter()

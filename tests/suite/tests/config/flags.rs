@@ -23,9 +23,10 @@ kubectl -n ferrolb-system set env daemonset/ferrolb-speaker FERROLB_IGNORE_EXCLU
 ";
 
 /// Set by the manifests, or by a value of the chart of its own.
-const OF_THE_POD: [&str; 7] = [
+const OF_THE_POD: [&str; 8] = [
     "gossip-address",
     "load-balancer-class",
+    "mark-pods",
     "namespace",
     "node-name",
     "pod-name",

@@ -151,6 +151,19 @@ fn monitoring_is_the_same_by_chart_and_kustomize() {
 }
 
 #[test]
+fn marking_no_pods_drops_the_right_and_the_speakers_probes() {
+    let wide = rendered(&json!({ "markPods": "all" }));
+    let args = |objects, workload| container(objects, workload)["args"].clone();
+    assert_eq!(args(&wide, CONTROLLER), json!(["--mark-pods=all"]));
+    let none = rendered(&json!({ "markPods": "none" }));
+    assert_eq!(args(&none, CONTROLLER), json!(["--mark-pods=none"]));
+    assert_eq!(args(&none, SPEAKER), json!(["--node-silence-ms=0"]));
+    let has_right = |value| output(template().args(["--set", value])).contains("pods/status");
+    assert!(has_right("markPods=all") && !has_right("markPods=none"));
+    assert!(refusal("markPods=off").contains("none"));
+}
+
+#[test]
 fn values_reach_both_programs() {
     let objects = rendered(&json!({
         "loadBalancerClass": "example.com/lan",

@@ -1,0 +1,192 @@
+//! Decides which nodes have failed, from the speakers' reports and the controller's own probes.
+//!
+//! A node has failed if two other nodes report its kernel silent and it does not reply to the
+//! controller either. In a cluster of two nodes, the controller's probe is the second witness.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ferrolb_api::views::{SilentNode, Verdict};
+use ferrolb_core::change::Change;
+use ferrolb_core::key::NodeName;
+
+/// The number of speakers that must report a node, if the cluster has that many other nodes.
+const WITNESSES: usize = 2;
+
+/// What one status object says about nodes.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NodeReport {
+    /// The name of the object.
+    pub name: String,
+    /// The node whose speaker wrote the object.
+    pub by: NodeName,
+    /// The nodes that the speaker finds silent. An object without any still shows that its node
+    /// runs a speaker.
+    pub silent: BTreeSet<NodeName>,
+}
+
+/// The result of the controller's latest probe of a node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Probe {
+    /// The node's kernel accepted or refused a connection.
+    Replied,
+    /// The node did not reply.
+    Silent,
+}
+
+/// The evidence and the verdicts.
+#[derive(Debug, Default)]
+pub struct Verdicts {
+    reports: BTreeMap<String, NodeReport>,
+    probes: BTreeMap<NodeName, Probe>,
+    nodes: Vec<SilentNode>,
+}
+
+impl Verdicts {
+    /// The speakers' status objects have changed.
+    pub fn reports_changed(&mut self, change: Change<NodeReport, String>) {
+        let by_name = |report: NodeReport| (report.name.clone(), report);
+        match change {
+            Change::Apply(report) => self.reports.extend([by_name(report)]),
+            Change::Delete(name) => drop(self.reports.remove(&name)),
+            Change::Reset(all) => self.reports = all.into_iter().map(by_name).collect(),
+        }
+        self.judge();
+    }
+
+    /// The controller has probed a node.
+    pub fn probed(&mut self, node: NodeName, probe: Probe) {
+        self.probes.insert(node, probe);
+        self.judge();
+    }
+
+    /// Every reported node with its verdict, by name.
+    #[must_use]
+    pub fn nodes(&self) -> &[SilentNode] {
+        &self.nodes
+    }
+
+    fn judge(&mut self) {
+        let speakers: BTreeSet<&NodeName> = self.reports.values().map(|it| &it.by).collect();
+        let mut witnesses: BTreeMap<&NodeName, BTreeSet<&NodeName>> = BTreeMap::new();
+        for report in self.reports.values() {
+            for node in &report.silent {
+                if *node != report.by && speakers.contains(node) {
+                    witnesses.entry(node).or_default().insert(&report.by);
+                }
+            }
+        }
+        self.probes.retain(|node, _| witnesses.contains_key(node));
+        // Nodes that fail together are confirmed one after the other, so unconfirmed nodes count too.
+        let replying = self.probes.values().filter(|it| **it == Probe::Replied);
+        let is_majority = (witnesses.len() - replying.count()) * 2 > speakers.len();
+        let needed = WITNESSES.min(speakers.len().saturating_sub(1));
+        let failed = self.nodes.iter().filter(|it| it.verdict == Verdict::Failed);
+        let failed: BTreeSet<&NodeName> = failed.map(|it| &it.node).collect();
+        let nodes = witnesses.into_iter().map(|(node, by)| SilentNode {
+            node: node.clone(),
+            verdict: match self.probes.get(node) {
+                Some(Probe::Replied) => Verdict::Reachable,
+                // Otherwise one speaker could have the same pods marked again and again.
+                _ if failed.contains(node) => Verdict::Failed,
+                Some(Probe::Silent) if is_majority => Verdict::MajoritySilent,
+                Some(Probe::Silent) if by.len() >= needed => Verdict::Failed,
+                Some(Probe::Silent) | None => Verdict::Unconfirmed,
+            },
+            reported_by: by.into_iter().cloned().collect(),
+        });
+        self.nodes = nodes.collect();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Probe::{Replied, Silent};
+    use super::Verdict::{Failed, MajoritySilent, Reachable, Unconfirmed};
+    use super::*;
+
+    /// Each letter is a node.
+    fn report(by: char, silent: &str) -> NodeReport {
+        NodeReport {
+            name: by.to_string(),
+            by: by.to_string(),
+            silent: silent.chars().map(String::from).collect(),
+        }
+    }
+
+    fn cluster(nodes: &str, reports: &[(char, &str)], probes: &[(char, Probe)]) -> Verdicts {
+        let mut verdicts = Verdicts::default();
+        let all = nodes.chars().map(|node| report(node, ""));
+        verdicts.reports_changed(Change::Reset(all.collect()));
+        for (by, silent) in reports {
+            verdicts.reports_changed(Change::Apply(report(*by, silent)));
+        }
+        for (node, probe) in probes {
+            verdicts.probed(node.to_string(), *probe);
+        }
+        verdicts
+    }
+
+    fn all(verdicts: &Verdicts) -> Vec<Verdict> {
+        verdicts.nodes().iter().map(|it| it.verdict).collect()
+    }
+
+    #[test]
+    fn two_reports_and_a_silent_probe_are_a_failure() {
+        let reports = [('a', "c"), ('b', "c")];
+        assert_eq!(all(&cluster("abc", &reports, &[])), [Unconfirmed]);
+        assert_eq!(all(&cluster("abc", &reports, &[('c', Silent)])), [Failed]);
+        let replied = cluster("abc", &reports, &[('c', Replied)]);
+        assert_eq!(all(&replied), [Reachable]);
+    }
+
+    #[test]
+    fn controller_is_the_second_witness_of_two_nodes() {
+        let with = |probes| all(&cluster("ab", &[('a', "b")], probes));
+        assert_eq!(with(&[]), [Unconfirmed]);
+        assert_eq!(with(&[('b', Replied)]), [Reachable]);
+        assert_eq!(with(&[('b', Silent)]), [Failed]);
+    }
+
+    #[test]
+    fn one_node_cannot_be_two_witnesses_even_if_the_controller_reaches_no_node() {
+        let mut verdicts = cluster("abc", &[('a', "cx"), ('c', "c")], &[('c', Silent)]);
+        verdicts.reports_changed(Change::Apply(NodeReport {
+            name: "another".to_owned(),
+            ..report('a', "c")
+        }));
+        assert_eq!(all(&verdicts), [Unconfirmed]);
+    }
+
+    #[test]
+    fn majority_never_fails() {
+        let probes = [('a', Silent), ('b', Silent), ('c', Silent)];
+        let halves = cluster("ab", &[('a', "b"), ('b', "a")], &probes);
+        assert_eq!(all(&halves), [MajoritySilent; 2]);
+        let most = cluster("abcde", &[('d', "abc"), ('e', "abc")], &probes);
+        assert_eq!(all(&most), [MajoritySilent; 3]);
+        let half = cluster("abcd", &[('c', "ab"), ('d', "ab")], &probes);
+        assert_eq!(all(&half), [Failed; 2]);
+    }
+
+    #[test]
+    fn false_reports_about_reachable_nodes_do_not_hide_a_failure() {
+        let probes = [('a', Replied), ('b', Replied), ('c', Silent)];
+        let verdicts = cluster("abc", &[('a', "c"), ('b', "c"), ('c', "ab")], &probes);
+        assert_eq!(all(&verdicts), [Reachable, Reachable, Failed]);
+    }
+
+    #[test]
+    fn verdict_lasts_until_the_last_report_is_withdrawn_and_the_next_needs_a_new_probe() {
+        let mut verdicts = cluster("abc", &[('a', "c"), ('b', "c")], &[('c', Silent)]);
+        for (by, silent, expected) in [
+            ('a', "bc", &[Unconfirmed, Failed][..]),
+            ('a', "", &[Failed]),
+            ('b', "", &[]),
+            ('a', "c", &[Unconfirmed]),
+            ('b', "c", &[Unconfirmed]),
+        ] {
+            verdicts.reports_changed(Change::Apply(report(by, silent)));
+            assert_eq!(all(&verdicts), expected, "{by}: {silent}");
+        }
+    }
+}

@@ -1,0 +1,134 @@
+//! The task that follows the speakers' reports about silent nodes. It runs a probe for each reported
+//! node, and marks the pods of each failed node. At rest it only holds one quiet watch.
+
+mod pods;
+mod probe;
+mod reports;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use ferrolb_api::views::{SilentNode, Verdict};
+use ferrolb_core::key::NodeName;
+use ferrolb_runtime::kube::LastAnswers;
+use ferrolb_runtime::kube::events::{EventNote, reference};
+use tokio::sync::{mpsc, watch};
+use tokio_util::task::AbortOnDropHandle;
+
+pub use self::pods::Marker;
+use crate::failed_nodes::verdicts::Verdicts;
+
+/// Room for reports and probe results that have not been judged yet.
+const BACKLOG: usize = 64;
+
+/// What the task works with.
+pub struct FailedNodes {
+    /// Marks pods; the task shares its client, Events and metrics.
+    pub marker: Arc<Marker>,
+    /// The namespace of the speakers.
+    pub namespace: String,
+    /// When the API server last answered each watch.
+    pub answers: LastAnswers,
+    /// The verdicts, for `/state` and for the marker.
+    pub verdicts: watch::Sender<Vec<SilentNode>>,
+}
+
+/// One task for each of some nodes.
+#[derive(Default)]
+struct PerNode(BTreeMap<NodeName, AbortOnDropHandle<()>>);
+
+impl PerNode {
+    /// Starts a task for each new one of `nodes`, and aborts the tasks of all other nodes.
+    fn follow<'a, F: Future<Output = ()> + Send + 'static>(
+        &mut self,
+        nodes: impl Iterator<Item = &'a SilentNode>,
+        start: impl Fn(&SilentNode) -> F,
+    ) {
+        let mut running = std::mem::take(&mut self.0);
+        for it in nodes {
+            let spawn = || AbortOnDropHandle::new(tokio::spawn(start(it)));
+            let task = running.remove(&it.node).unwrap_or_else(spawn);
+            self.0.insert(it.node.clone(), task);
+        }
+    }
+}
+
+impl FailedNodes {
+    /// Runs until dropped.
+    pub async fn run(self) {
+        let client = &self.marker.client;
+        let (report, mut reports) = mpsc::channel(BACKLOG);
+        let (result, mut results) = mpsc::channel(BACKLOG);
+        let watching = reports::watch(client.clone(), &self.namespace, &self.answers, report);
+        tokio::pin!(watching);
+        let mut verdicts = Verdicts::default();
+        let (mut probes, mut failures) = (PerNode::default(), PerNode::default());
+        loop {
+            tokio::select! {
+                () = &mut watching => return,
+                Some(change) = reports.recv() => verdicts.reports_changed(change),
+                Some((node, probe)) = results.recv() => verdicts.probed(node, probe),
+            }
+            let nodes = verdicts.nodes();
+            log_changes(&self.verdicts.send_replace(nodes.to_vec()), nodes);
+            probes.follow(nodes.iter(), |it| {
+                probe::run(client.clone(), it.node.clone(), result.clone())
+            });
+            let failed = nodes.iter().filter(|it| it.verdict == Verdict::Failed);
+            failures.follow(failed, |it| self.handle_failure(it));
+            let count = i64::try_from(failures.0.len()).unwrap_or(i64::MAX);
+            self.marker.metrics.failed_nodes.nodes.set(count);
+        }
+    }
+
+    /// Marks the node's pods. Only the active replica writes the Event about the Node, so that there
+    /// is one Event.
+    fn handle_failure(&self, failed: &SilentNode) -> impl Future<Output = ()> + use<> {
+        let (marker, mut leadership) = (Arc::clone(&self.marker), self.marker.leadership.clone());
+        let (node, event) = (failed.node.clone(), event(failed));
+        let verdicts = self.verdicts.subscribe();
+        async move {
+            let report = async {
+                if leadership.wait_for(|it| it.until.is_some()).await.is_ok() {
+                    marker.events.send(event);
+                }
+            };
+            tokio::join!(marker.mark_node(&node, verdicts), report);
+        }
+    }
+}
+
+fn event(failed: &SilentNode) -> EventNote {
+    let (node, witnesses) = (&failed.node, failed.reported_by.join(", "));
+    EventNote {
+        // kubectl describe looks for a Node's Events under its name in place of the uid.
+        regarding: reference("v1", "Node", None, node, node),
+        warning: true,
+        reason: "NodeSilent",
+        action: "Probe",
+        note: format!(
+            "The node does not reply to {witnesses} or to the controller. Check its power and its \
+             network. FerroLB marks its pods not ready (docs/failed-nodes.md)"
+        ),
+    }
+}
+
+fn log_changes(before: &[SilentNode], now: &[SilentNode]) {
+    let with = |nodes: &[SilentNode], verdict: Verdict| -> BTreeSet<NodeName> {
+        let nodes = nodes.iter().filter(|it| it.verdict == verdict);
+        nodes.map(|it| it.node.clone()).collect()
+    };
+    let (had_failed, failed) = (with(before, Verdict::Failed), with(now, Verdict::Failed));
+    for node in failed.difference(&had_failed) {
+        tracing::warn!(node, "node has failed");
+    }
+    for node in had_failed.difference(&failed) {
+        tracing::info!(node, "node no longer counts as failed");
+    }
+    for node in &with(now, Verdict::MajoritySilent) - &with(before, Verdict::MajoritySilent) {
+        tracing::warn!(
+            node,
+            "not marking the pods of this node, because most nodes are silent; check the network"
+        );
+    }
+}

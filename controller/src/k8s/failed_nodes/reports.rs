@@ -1,0 +1,53 @@
+//! Watches the status objects that speakers write about nodes. The many objects about Services are
+//! not selected.
+
+use ferrolb_api::l2_status::ServiceL2Status;
+use ferrolb_core::announcement::{
+    NODE_LABEL, SERVICE_NAME_LABEL, SILENT_NODES, networks_name, read_silent_nodes,
+    silent_nodes_name,
+};
+use ferrolb_core::change::Change;
+use ferrolb_core::text::is_plain;
+use ferrolb_runtime::kube::{self as runtime, Discovery, LastAnswers, Selection};
+use kube::core::DynamicObject;
+use kube::{Api, Client, ResourceExt};
+use tokio::sync::mpsc;
+
+use crate::failed_nodes::verdicts::NodeReport;
+use crate::k8s::{config_sources, status_objects};
+
+/// Watches until dropped, once the API server serves the kind.
+pub(super) async fn watch(
+    client: Client,
+    namespace: &str,
+    answers: &LastAnswers,
+    changes: mpsc::Sender<Change<NodeReport, String>>,
+) {
+    let resource = status_objects::l2_statuses();
+    let kinds = [((), resource.clone())];
+    let mut discovery = Discovery::new(client.clone(), kinds, config_sources::DISCOVERY);
+    while discovery.next().await.is_empty() {}
+    let api: Api<DynamicObject> = Api::namespaced_with(client, namespace, &resource);
+    let about_nodes = Selection::all().labels(&format!("!{SERVICE_NAME_LABEL}"));
+    let send = |change: Change<NodeReport>| {
+        let sent = changes.send(change.by_name());
+        // The receiver outlives this watch.
+        async { drop(sent.await) }
+    };
+    runtime::watch(api, about_nodes, answers.of("node reports"), report, send).await;
+}
+
+/// The admission policy binds an object's name and `status.node` to the node that wrote the object.
+fn report(object: DynamicObject) -> Option<NodeReport> {
+    let object: ServiceL2Status = object.try_parse().ok()?;
+    let (name, label) = (object.name_any(), object.labels().get(NODE_LABEL)?);
+    if name != networks_name(label) && name != silent_nodes_name(label) {
+        return None;
+    }
+    let silent = object.annotations().get(SILENT_NODES);
+    Some(NodeReport {
+        name,
+        silent: silent.map(|it| read_silent_nodes(it)).unwrap_or_default(),
+        by: object.status?.node.filter(|node| is_plain(node))?,
+    })
+}

@@ -1,0 +1,300 @@
+//! Claims about the pods of a failed node: which the controller marks, on whose word, and what else
+//! its right allows. No kubelet runs here, so the claims write what kubelets would.
+
+use std::time::Duration;
+
+use ferrolb_core::names::MARK_PODS;
+use ferrolb_speaker::report::l2_status::{of_node, of_silent_nodes};
+use k8s_openapi::api::core::v1::{Node, Pod, ServiceAccount};
+use k8s_openapi::api::discovery::v1::EndpointSlice;
+use k8s_openapi::api::rbac::v1::ClusterRoleBinding;
+use kube::api::{DeleteParams, ListParams, Patch, PatchParams};
+use kube::{Api, ResourceExt};
+use libtest_mimic::Failed;
+use serde_json::{Value, json};
+
+use crate::authors::refused;
+use crate::cluster::Cluster;
+use crate::controller::Controller;
+use crate::reporting::Speaker;
+use crate::{Outcome, resources, wait};
+
+const REASON: &str = "FerroLBNodeSilent";
+/// The kernel refuses a TCP connection to this address.
+const REPLIES: &str = "127.0.0.1";
+/// A TCP connection to a multicast address fails without sending a packet.
+const SILENT: &str = "224.0.0.9";
+
+fn pods(cluster: &Cluster) -> Api<Pod> {
+    Api::default_namespaced(cluster.admin.clone())
+}
+
+fn force() -> PatchParams {
+    PatchParams::apply("claims").force()
+}
+
+/// Creates or changes the object that `value` names.
+async fn apply<K>(api: &Api<K>, mut value: Value) -> Result<K, Failed>
+where
+    K: kube::Resource<DynamicType = ()> + Clone + serde::de::DeserializeOwned + std::fmt::Debug,
+{
+    (value["apiVersion"], value["kind"]) = (K::api_version(&()).into(), K::kind(&()).into());
+    let name = value["metadata"]["name"].as_str().ok_or("no name")?;
+    Ok(api.patch(name, &force(), &Patch::Apply(&value)).await?)
+}
+
+/// The nodes a, b and c with their speakers. Node c has this address.
+async fn speakers(cluster: &Cluster, address_of_c: &str) -> Result<Vec<Speaker>, Failed> {
+    resources::install(cluster).await?;
+    let (nodes, mut speakers) = (Api::<Node>::all(cluster.admin.clone()), Vec::new());
+    for (node, address) in [("a", REPLIES), ("b", REPLIES), ("c", address_of_c)] {
+        let status = json!({"addresses": [{"type": "InternalIP", "address": address}]});
+        apply(&nodes, json!({"metadata": {"name": node}})).await?;
+        let status = Patch::Merge(json!({ "status": status }));
+        (nodes.patch_status(node, &PatchParams::default(), &status)).await?;
+        let own = of_node(node, ["10.9.0.1/24".parse()?].into());
+        speakers.push(Speaker::start(cluster, node, own).await?);
+    }
+    wait::until("the speakers' objects", async || {
+        let statuses = cluster.in_system::<ferrolb_api::l2_status::ServiceL2Status>();
+        let all = statuses.list(&ListParams::default()).await;
+        let all = all.map_err(|error| error.to_string())?;
+        let complete = all.iter().filter(|it| it.status.is_some()).count();
+        (complete == 3).then_some(()).ok_or(format!("{complete}"))
+    })
+    .await?;
+    Ok(speakers)
+}
+
+/// The speakers of a and b report these nodes.
+fn report(speakers: &[Speaker], silent: &[&str]) {
+    for (speaker, node) in speakers.iter().zip(["a", "b"]) {
+        let silent = silent.iter().map(ToString::to_string).collect();
+        speaker.set(of_silent_nodes(node, silent));
+    }
+}
+
+async fn set_ready(cluster: &Cluster, pod: &str) -> Outcome {
+    let conditions = ["Ready", "ContainersReady"].map(|it| json!({"type": it, "status": "True"}));
+    let status = json!({"status": {"phase": "Running", "conditions": conditions}});
+    let params = PatchParams::default();
+    (pods(cluster).patch_status(pod, &params, &Patch::Merge(status))).await?;
+    Ok(())
+}
+
+/// A Service with one ready pod, named SERVICE-NODE, on each of these nodes.
+async fn service(cluster: &Cluster, name: &str, more: Value, nodes: &[&str]) -> Outcome {
+    let accounts = Api::<ServiceAccount>::default_namespaced(cluster.admin.clone());
+    apply(&accounts, json!({"metadata": {"name": "default"}})).await?;
+    cluster.create(name, more).await?;
+    let mut endpoints = Vec::new();
+    for node in nodes {
+        let pod = format!("{name}-{node}");
+        let spec = json!({"nodeName": node, "containers": [{"name": "web", "image": "web"}]});
+        let object = json!({"metadata": {"name": pod}, "spec": spec});
+        let uid = apply(&pods(cluster), object).await?.uid();
+        set_ready(cluster, &pod).await?;
+        let target = json!({"kind": "Pod", "name": pod, "uid": uid});
+        endpoints.push(json!({"addresses": ["10.8.0.1"], "nodeName": node, "targetRef": target}));
+    }
+    let slice = json!({
+        "metadata": {"name": name, "labels": {"kubernetes.io/service-name": name}},
+        "addressType": "IPv4", "endpoints": endpoints,
+    });
+    let slices = Api::<EndpointSlice>::default_namespaced(cluster.admin.clone());
+    apply(&slices, slice).await.map(drop)
+}
+
+/// Removes the pods and EndpointSlices of these claims.
+pub(crate) async fn clear(cluster: &Cluster) -> Outcome {
+    let (at_once, all) = (
+        DeleteParams::default().grace_period(0),
+        ListParams::default(),
+    );
+    pods(cluster).delete_collection(&at_once, &all).await?;
+    let slices = Api::<EndpointSlice>::default_namespaced(cluster.admin.clone());
+    let ours = all.fields("metadata.name!=kubernetes");
+    slices.delete_collection(&at_once, &ours).await?;
+    Ok(())
+}
+
+/// Waits until exactly these pods are marked.
+async fn marked(cluster: &Cluster, expected: &[&str]) -> Outcome {
+    wait::until(&format!("marks on {expected:?}"), async || {
+        let all = pods(cluster).list(&ListParams::default()).await;
+        let all = all.map_err(|error| error.to_string())?;
+        let is_marked = |pod: &&Pod| json!(pod.status).to_string().contains(REASON);
+        let found: Vec<String> = all.iter().filter(is_marked).map(Pod::name_any).collect();
+        (found == expected)
+            .then_some(())
+            .ok_or(format!("{found:?}"))
+    })
+    .await
+}
+
+/// Waits until `/state` shows this verdict about c, reported by these nodes.
+async fn shows(controller: &Controller, verdict: &str, by: &[&str]) -> Outcome {
+    let expected = match by {
+        [] => json!([]),
+        _ => json!([{"node": "c", "verdict": verdict, "reportedBy": by}]),
+    };
+    wait::until(&expected.to_string(), async || {
+        let state = controller.state().await.map_err(|it| format!("{it:?}"))?;
+        let shown = &state["silentNodes"];
+        (*shown == expected).then_some(()).ok_or(shown.to_string())
+    })
+    .await
+}
+
+/// Longer than two probes of the controller, each of which could lead to a write.
+async fn let_the_controller_act() {
+    tokio::time::sleep(Duration::from_millis(2_500)).await;
+}
+
+pub(crate) async fn a_failed_nodes_pods_are_marked_once_and_without_the_lease(
+    cluster: &mut Cluster,
+) -> Outcome {
+    let speakers = speakers(cluster, SILENT).await?;
+    let internal = json!({"type": "ClusterIP"});
+    let annotated = |value| json!({"annotations": {MARK_PODS: value}});
+    for (name, more, nodes) in [
+        ("web", json!({}), &["a", "c"][..]),
+        ("single", json!({}), &["c"]),
+        ("out", json!({"metadata": annotated("false")}), &["a", "c"]),
+        ("internal", json!({"spec": internal}), &["a", "c"]),
+        (
+            "in",
+            json!({"metadata": annotated("true"), "spec": internal}),
+            &["a", "c"],
+        ),
+    ] {
+        service(cluster, name, more, nodes).await?;
+    }
+    let leader = cluster.controller_with_long_lease().await?;
+    leader.metric("ferrolb_controller_leader", 1).await?;
+    leader.kill();
+    let standby = cluster.controller_with_long_lease().await?;
+    report(&speakers, &["c"]);
+    marked(cluster, &["in-c", "web-c"]).await?;
+    cluster.event("web-c", REASON, &["node c"]).await?;
+    shows(&standby, "failed", &["a", "b"]).await?;
+    standby.metric("ferrolb_controller_failed_nodes", 1).await?;
+    standby.metric("ferrolb_controller_leader", 0).await?;
+
+    set_ready(cluster, "web-c").await?;
+    let_the_controller_act().await;
+    marked(cluster, &["in-c"]).await?;
+
+    report(&speakers, &[]);
+    standby.metric("ferrolb_controller_failed_nodes", 0).await?;
+    report(&speakers, &["c"]);
+    marked(cluster, &["in-c", "web-c"]).await?;
+    speakers.into_iter().for_each(Speaker::kill);
+    Ok(())
+}
+
+pub(crate) async fn no_pod_is_marked_on_one_report_or_while_the_node_replies(
+    cluster: &mut Cluster,
+) -> Outcome {
+    service(cluster, "web", json!({}), &["a", "c"]).await?;
+    let controller = cluster.controller().await?;
+    for (address, witnesses, verdict) in [
+        (SILENT, &["a"][..], "unconfirmed"),
+        (REPLIES, &["a", "b"], "reachable"),
+    ] {
+        let speakers = speakers(cluster, address).await?;
+        report(&speakers[..witnesses.len()], &["c"]);
+        shows(&controller, verdict, witnesses).await?;
+        let_the_controller_act().await;
+        shows(&controller, verdict, witnesses).await?;
+        marked(cluster, &[]).await?;
+        for speaker in speakers {
+            speaker.leave().await?;
+        }
+        shows(&controller, "", &[]).await?;
+    }
+    Ok(())
+}
+
+pub(crate) async fn without_the_right_to_mark_pods_all_else_works(
+    cluster: &mut Cluster,
+) -> Outcome {
+    let speakers = speakers(cluster, SILENT).await?;
+    service(cluster, "web", json!({}), &["a", "c"]).await?;
+    let controller = cluster.controller().await?;
+    report(&speakers, &["c"]);
+    marked(cluster, &["web-c"]).await?;
+    report(&speakers, &[]);
+    shows(&controller, "", &[]).await?;
+    set_ready(cluster, "web-c").await?;
+    cluster.audit.check()?;
+
+    let bindings = Api::<ClusterRoleBinding>::all(cluster.admin.clone());
+    (bindings.delete("ferrolb-failed-nodes", &DeleteParams::default())).await?;
+    let outcome = async {
+        report(&speakers, &["c"]);
+        shows(&controller, "failed", &["a", "b"]).await?;
+        cluster.event("c", "NodeSilent", &["a, b"]).await?;
+        let pools = "pools: [{name: lan, addresses: [10.77.0.240/32]}]";
+        cluster.configure(pools).await?;
+        cluster.shows("web", &["10.77.0.240"]).await?;
+        let_the_controller_act().await;
+        controller.ready().await?;
+        marked(cluster, &[]).await
+    };
+    let outcome = outcome.await;
+    cluster.apply("-k", "config/rbac")?;
+    speakers.into_iter().for_each(Speaker::kill);
+    outcome
+}
+
+pub(crate) async fn the_controller_may_change_nothing_of_a_pod_but_the_mark(
+    cluster: &mut Cluster,
+) -> Outcome {
+    service(cluster, "web", json!({}), &["c"]).await?;
+    let api: Api<Pod> = Api::default_namespaced(cluster.restricted().await?);
+    let patch = async |change: &Value, params: &PatchParams| {
+        let change = Patch::Strategic(change);
+        api.patch_status("web-c", params, &change).await
+    };
+    let (dry_run, for_real) = (PatchParams::default().dry_run(), PatchParams::default());
+    let mark = json!({"type": "Ready", "status": "False", "reason": REASON});
+    let only = |condition: &Value| json!({"status": {"conditions": [condition]}});
+    let other_reason = only(&json!({"type": "Ready", "status": "False"}));
+    // The API server takes a moment to enforce a policy that was just installed.
+    wait::until("the policy", async || {
+        let outcome = patch(&other_reason, &dry_run).await;
+        refused(outcome, "may only change Ready").map_err(|error| format!("{error:?}"))
+    })
+    .await?;
+    let beside = |kind| json!([mark, {"type": kind, "status": "False"}]);
+    let metadata = |change| json!({"metadata": change, "status": {"conditions": [mark]}});
+    for (change, reason) in [
+        (
+            json!({"status": {"conditions": beside("ContainersReady")}}),
+            "other conditions",
+        ),
+        (
+            json!({"status": {"conditions": beside("example.com/New")}}),
+            "other conditions",
+        ),
+        (
+            json!({"status": {"conditions": [mark], "podIP": "10.8.0.9"}}),
+            "other fields",
+        ),
+        (
+            json!({"status": {"conditions": [mark], "phase": "Failed"}}),
+            "other fields",
+        ),
+        (metadata(json!({"labels": {"app": "bank"}})), "the metadata"),
+        (
+            metadata(json!({"finalizers": ["example.com/stay"]})),
+            "the metadata",
+        ),
+    ] {
+        refused(patch(&change, &for_real).await, reason)?;
+    }
+    patch(&only(&mark), &for_real).await?;
+    let ready = only(&json!({"type": "Ready", "status": "True"}));
+    refused(patch(&ready, &for_real).await, "may only change Ready")
+}
