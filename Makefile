@@ -47,11 +47,11 @@ help:
 
 .PHONY: demo
 demo: packages ## Show a failover on a real cluster: an address is assigned, its owner fails, curl keeps working; KEEP=1 leaves it running (root)
-	@$(if $(KEEP),cargo lab up &&) cargo lab demo
+	@$(if $(KEEP),cargo lab up --kubernetes-timing default &&) cargo lab demo
 
 .PHONY: demo-ingress
 demo-ingress: packages ## Show two web sites behind one address, found by DNS, while a node fails; KEEP=1 as above (root)
-	@$(if $(KEEP),cargo lab up &&) cargo lab demo ingress
+	@$(if $(KEEP),cargo lab up --kubernetes-timing default &&) cargo lab demo ingress
 
 .PHONY: up
 up: packages ## Start a lab with FerroLB on it (root)
@@ -115,7 +115,7 @@ fuzz: packages ## Fuzz the readers of annotations, configuration, datagrams, fra
 .PHONY: bench
 bench: bench-$(or $(NAME),help) ## Run the benchmark NAME with the options in BENCH; without NAME, list them (most need root)
 
-BENCHES := $(addprefix bench-,answers assign busy-node engine failover flood gossip help memory rest restart scale)
+BENCHES := $(addprefix bench-,answers assign busy-node engine failover flood gossip help memory requests rest restart scale)
 .PHONY: $(BENCHES) chaos soak
 bench-failover: PACKAGES += keepalived
 bench-assign: PROGRAMS := target/release/ferrolb-controller

@@ -8,7 +8,6 @@ metadata:
   namespace: demo
 spec:
   type: LoadBalancer
-  externalTrafficPolicy: Cluster
   ipFamilyPolicy: PreferDualStack
   selector:
     app.kubernetes.io/name: echo

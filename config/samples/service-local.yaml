@@ -1,9 +1,5 @@
 # A Service whose external IP leads only to pods on the node that announces it
-# (externalTrafficPolicy: Local); the pod sees the client's address. `cargo lab demo`
-# uses this sample: when the node loses its link, its pod is unreachable too, and the
-# client observes only the failover of the announcement. With policy Cluster, some
-# connections would still be sent to the pod on the failed node until Kubernetes marks
-# that node NotReady.
+# (externalTrafficPolicy: Local); the pod sees the client's address.
 apiVersion: v1
 kind: Service
 metadata:

@@ -10,6 +10,8 @@ TRIALS=5
 LIMIT_MS=500
 # A node that the engine stops keeps its network for a while, and keeps its IPs for so long.
 STOP_LIMIT_MS=1000
+# The same for the time in which requests to a Service with the default traffic policy keep failing.
+FAILING_LIMIT_MS=3000
 ENGINE=${ENGINE:-$(command -v docker >/dev/null && echo docker || echo podman)}
 if [ "$(basename "$ENGINE")" = podman ]; then export KIND_EXPERIMENTAL_PROVIDER=podman; fi
 
@@ -29,8 +31,10 @@ pool() {
   echo "$(dotted $((last - 55)))-$(dotted $((last - 5)))"
 }
 
-has_address() { [ -n "$(address)" ]; }
-address() { k -n demo get service echo -o 'jsonpath={.status.loadBalancer.ingress[0].ip}'; }
+# The Service echo-cluster has the default traffic policy. The Service echo has policy Local, so its
+# answers name the node that announces its address.
+has_addresses() { [ -n "$(address echo)" ] && [ -n "$(address echo-cluster)" ]; }
+address() { k -n demo get service "$1" -o 'jsonpath={.status.loadBalancer.ingress[0].ip}'; }
 
 # Waits until a command succeeds; says what it waited for if that takes too long.
 until_true() {
@@ -60,7 +64,7 @@ up() {
   command -v kind >/dev/null || { echo "kind is needed: https://kind.sigs.k8s.io" >&2 && exit 1; }
   say "Create a cluster of three nodes, and build FerroLB meanwhile"
   create &
-  local archives archive
+  local archives archive sample ip
   archives=$(cargo xtask images --quick) || { wait && exit 1; }
   wait $!
   for archive in $archives; do kind load image-archive --name "$CLUSTER" "$archive"; done
@@ -68,17 +72,19 @@ up() {
   k apply -f - <deploy/ferrolb.yaml >/dev/null
   k -n ferrolb-system create configmap ferrolb --dry-run=client -o yaml \
     --from-literal=config.yaml="pools: [{name: kind, addresses: [$(pool)]}]" | k apply -f -
-  cat config/samples/echo.yaml <(echo ---) config/samples/service-local.yaml | k apply -f -
+  for sample in echo service-cluster service-local; do k apply -f - <"config/samples/$sample.yaml"; done
   k -n ferrolb-system rollout status deployment/ferrolb-controller --timeout=180s
   k -n ferrolb-system rollout status daemonset/ferrolb-speaker --timeout=180s
   k -n demo rollout status daemonset/echo --timeout=180s
   # A container on the same network is the client: with Docker Desktop this machine has no route.
   "$ENGINE" rm -f "$CLIENT" >/dev/null 2>&1 || true
   "$ENGINE" run -d --name "$CLIENT" --network kind --entrypoint sleep "$(node_image)" infinity >/dev/null
-  until_true 30 "an external IP" has_address
-  until_true 30 "an answer from $(address)" answering "$(address)"
-  say "curl http://$(address)/"
-  "$ENGINE" exec "$CLIENT" curl -s "http://$(address)/"
+  until_true 30 "external IPs" has_addresses
+  until_true 30 "an answer from $(address echo)" answering "$(address echo)"
+  ip=$(address echo-cluster)
+  until_true 30 "an answer from $ip" answering "$ip"
+  say "curl http://$ip/"
+  "$ENGINE" exec "$CLIENT" curl -s "http://$ip/"
   echo
   echo "Next: make kind-test, or"
   echo "  $ENGINE exec $CLUSTER-control-plane kubectl --kubeconfig /etc/kubernetes/admin.conf get services -A"
@@ -93,17 +99,22 @@ reconnect() {
   "$ENGINE" restart -t 0 "$1"
 }
 
-# Makes the owner fail by one command, and repairs it by another. Adds the outage to `silences`.
+# Makes the owner fail by one command, and repairs it by another. Adds the outage of its address to
+# `silences`, and the time in which requests to the default Service failed to `failings`.
 trial() {
-  local name=$1 fail=$2 repair=$3 ip owner successor silence
+  local name=$1 fail=$2 repair=$3 ip owner successor silence failing
   # A container that stops keeps its network until the disk has caught up, for seconds after a build.
   "$ENGINE" exec "$CLIENT" timeout 30 sync || true
-  ip=$(address)
+  ip=$(address echo)
   owner=$(answering "$ip")
-  # However long the engine needs, the probe goes on for five seconds after that.
-  silence=$({ trap echo EXIT && sleep 2 && eval "$fail" >/dev/null && sleep 5; } | probe "$ip")
+  # However long the engine needs, the probes go on for five seconds after that.
+  local both
+  both=$({ trap echo EXIT && sleep 2 && eval "$fail" >/dev/null && sleep 5; } | probe "$ip" "$(address echo-cluster)")
+  read -r silence failing <<<"$both"
+  # A frozen node's kernel still replies, so its pods stay in the Service until Kubernetes notices.
+  if [ "$PODS" = stay ]; then failing=-; else failings+=("$failing"); fi
   successor=$(answering "$ip" || true)
-  printf '%-36s %-18s %-18s %6s ms\n' "$name" "$owner" "${successor:-nobody}" "$silence"
+  printf '%-36s %-18s %-18s %11s %20s\n' "$name" "$owner" "${successor:-nobody}" "$silence" "$failing"
   silences+=("$silence")
   if [ -z "$successor" ] || [ "$successor" = "$owner" ]; then
     explain "$owner" >&2 || true
@@ -114,18 +125,34 @@ trial() {
   until_true 180 "$owner to be ready" ready
 }
 
-# The trials of one kind of failure. Sets `too_slow` if their median is over the limit.
+median() { printf '%s\n' "$@" | sort -n | sed -n "$((TRIALS / 2 + 1))p"; }
+
+# The trials of one kind of failure. Sets `too_slow` if a median is over its limit.
 row() {
-  local limit=${4:-$LIMIT_MS} silences=() median
+  local limit=${4:-$LIMIT_MS} silences=() failings=() silence failing=-
   while [ "${#silences[@]}" -lt "$TRIALS" ]; do trial "$@"; done
-  median=$(printf '%s\n' "${silences[@]}" | sort -n | sed -n "$((TRIALS / 2 + 1))p")
-  printf '%-74s %6s ms\n' "  median" "$median"
-  if [ "$median" -gt "$limit" ]; then
-    too_slow+="the median outage is $median ms when the node $1; the limit is $limit ms"$'\n'
+  silence=$(median "${silences[@]}")
+  if [ "$silence" -gt "$limit" ]; then
+    too_slow+="the median outage is $silence ms when the node $1; the limit is $limit ms"$'\n'
   fi
+  if [ "$PODS" != stay ]; then
+    failing=$(median "${failings[@]}")
+    if [ "$failing" -gt "$FAILING_LIMIT_MS" ]; then
+      too_slow+="requests fail for $failing ms when the node $1; the limit is $FAILING_LIMIT_MS ms"$'\n'
+    fi
+  fi
+  printf '%-74s %11s %20s\n' "  median" "$silence" "$failing"
 }
 
-probe() { "$ENGINE" exec -i "$CLIENT" bash -c "$(cat deploy/kind/probe.sh)" probe "$1"; }
+# Runs both probes in the client until there is input, and prints their results on one line.
+probe() {
+  # shellcheck disable=SC2016 # The shell of the client expands it.
+  "$ENGINE" exec -i "$CLIENT" bash -c '
+    exec 4> >(bash -c "$2" probe "$4" >/tmp/failing)
+    silence=$(bash -c "$1" probe "$3") || exit 1
+    echo >&4 && wait $! && echo "$silence $(</tmp/failing)"
+  ' probes "$(cat deploy/kind/probe.sh)" "$(cat deploy/kind/probe-flows.sh)" "$@"
+}
 
 # What the other nodes know about one that failed.
 explain() {
@@ -147,6 +174,7 @@ explain() {
 ready() {
   local nodes node port
   k wait --for=condition=Ready nodes --all --timeout=1s || return 1
+  k -n demo wait --for=condition=Ready pods --all --timeout=1s || return 1
   port=$(k -n demo get service echo -o 'jsonpath={.spec.ports[0].nodePort}') || return 1
   nodes=$(kind get nodes --name "$CLUSTER" | grep .) || return 1
   for node in $nodes; do
@@ -156,16 +184,16 @@ ready() {
 }
 
 failures() {
-  local too_slow=""
+  local too_slow="" PODS=leave
   until_true 60 "all nodes to be ready" ready
-  printf '%-36s %-18s %-18s %s\n' "the announcing node" "owner" "then" "longest silence"
+  printf '%-36s %-18s %-18s %11s %20s\n' "the announcing node" "owner" "then" "address, ms" "default Service, ms"
   # Without `-t 0`, the node would have time to shut down.
   # shellcheck disable=SC2016 # The owner is known when the command runs.
   {
     row "loses its link (network disconnect)" '"$ENGINE" network disconnect kind "$owner"' 'reconnect "$owner"'
     row "loses its power (stop)" '"$ENGINE" stop -t 0 "$owner"' '"$ENGINE" start "$owner"' "$STOP_LIMIT_MS"
     # Last: a speaker that was frozen twice asks for a longer failure timeout for some minutes.
-    row "is frozen (pause)" '"$ENGINE" pause "$owner"' '"$ENGINE" unpause "$owner"'
+    PODS=stay row "is frozen (pause)" '"$ENGINE" pause "$owner"' '"$ENGINE" unpause "$owner"'
   }
   [ -z "$too_slow" ] || { printf %s "$too_slow" >&2 && exit 1; }
 }

@@ -15,16 +15,12 @@ data:
         mode http
         log global
         option httplog
-        # Log only requests that failed or were repeated.
+        # Log only requests that failed.
         option dontlog-normal
         timeout client 30s
         timeout server 30s
-        # Until Kubernetes marks a lost node NotReady, some connections lead to its pods. The next
-        # attempt gets another pod.
-        timeout connect 100ms
-        retries 5
-        # So each request gets a connection of its own, and with it a pod that answers.
-        option http-server-close
+        timeout connect 5s
+        retries 0
     frontend sites
         bind :8080
         use_backend shop if { req.hdr(host),field(1,:) -i shop.example.test }
@@ -86,8 +82,5 @@ metadata:
     external-dns.kubernetes.io/hostname: shop.example.test,wiki.example.test
 spec:
   type: LoadBalancer
-  # The proxy on the announcing node answers. So a failover does not wait until Kubernetes notices
-  # that a node is gone, and the proxy sees the clients' addresses.
-  externalTrafficPolicy: Local
   selector: {app: proxy}
   ports: [{port: 80, targetPort: 8080}]

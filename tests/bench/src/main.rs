@@ -21,6 +21,7 @@ mod members;
 mod memory;
 mod pause;
 mod proc;
+mod requests;
 mod rest;
 mod restart;
 mod say;
@@ -51,6 +52,8 @@ enum What {
     Assign(assign::AssignArgs),
     /// Interruption of a client when an owner fails (root).
     Failover(failover::FailoverArgs),
+    /// Failed requests to a default Service when a node fails (root).
+    Requests(requests::RequestsArgs),
     /// Latency and rate of ARP answers (root).
     Answers(answers::AnswersArgs),
     /// ARP answers while a stranger floods the LAN (root).
@@ -79,6 +82,7 @@ fn main() -> ExitCode {
     let result = match Cli::parse().what {
         What::Assign(args) => assign::run(&args),
         What::Failover(args) => failover::run(&args),
+        What::Requests(args) => requests::run(&args),
         What::Answers(args) => answers::run(&args),
         What::Flood(args) => flood::run(&args),
         What::Rest(args) => rest::run(&args),

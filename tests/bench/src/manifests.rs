@@ -30,6 +30,12 @@ pub(crate) fn configuration() -> Value {
     })
 }
 
+/// The status of a member's Node, with the address at which the controller probes it.
+pub(crate) fn node_status(member: u8) -> Value {
+    let address = Network::Lan.v4(plan::node_host(member + 1));
+    json!({"status": {"addresses": [{"type": "InternalIP", "address": address}]}})
+}
+
 /// A Node for each member, so that it may announce.
 pub(crate) fn nodes(count: u8) -> Value {
     list((1..=count).map(|member| {

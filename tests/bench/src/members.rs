@@ -82,17 +82,15 @@ impl Rig {
         apply(&self.lab, &manifests::nodes(count))?;
         apply(&self.lab, &manifests::pods(count))?;
         for member in 1..=count {
-            let status = manifests::pod_status(member).to_string();
-            let pod = format!("pod/{}", manifests::name(member));
-            let patch = [
-                "-n",
-                manifests::SYSTEM,
-                "patch",
-                &pod,
-                "--subresource=status",
-            ];
-            self.lab
-                .kubectl([&patch[..], &["--type=merge", "-p", &status]].concat())?;
+            for (kind, status) in [
+                ("node", manifests::node_status(member)),
+                ("pod", manifests::pod_status(member)),
+            ] {
+                let (name, status) = (manifests::name(member), status.to_string());
+                let patch = ["-n", manifests::SYSTEM, "patch", kind, &name];
+                let how = ["--subresource=status", "--type=merge", "-p", &status];
+                self.lab.kubectl(patch.iter().chain(&how))?;
+            }
             members.programs.push(self.start(member)?);
         }
         members.wait_until_shared(0)?;

@@ -2,7 +2,7 @@
 //! every step is observed. Here are setup, cleanup and errors; the steps are in
 //! `steps`, those of the demo with two web sites in `ingress`.
 
-mod ingress;
+pub mod ingress;
 mod printer;
 mod samples;
 mod steps;
@@ -17,6 +17,7 @@ use self::printer::Printer;
 use self::samples::Samples;
 use crate::error::LabError;
 use crate::lab::{Lab, Options};
+use crate::options::Timing;
 use crate::probe::ProbeError;
 use crate::progress::Progress;
 
@@ -100,7 +101,11 @@ pub fn run(
             .map_err(|error| DemoError::at("while building its programs", error.into()))?;
     }
     if !was_up {
-        lab.up(&Options::default(), progress)
+        let options = Options {
+            timing: Timing::Default,
+            ..Options::default()
+        };
+        lab.up(&options, progress)
             .map_err(|error| DemoError::at("while starting the lab", error.into()))?;
     }
     let result = check_size(lab).and_then(|()| run_steps(lab, topic, was_up, out, colour));

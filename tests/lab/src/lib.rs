@@ -20,6 +20,7 @@ pub mod dirs;
 mod down;
 mod env_file;
 pub mod error;
+pub mod failed_nodes;
 mod faults;
 mod ferrolb;
 pub mod files;

@@ -19,7 +19,7 @@ use self::results::Results;
 use self::rows::{Row, Setup};
 use self::setup::Left;
 use crate::say;
-use crate::testbed::Testbed;
+use crate::testbed::{DEMO, Testbed};
 
 /// What to measure.
 #[derive(Debug, clap::Args)]
@@ -92,6 +92,9 @@ fn attempts(
         None => slot.insert(Testbed::up_with(&options)?),
     };
     say::note(row.label());
+    // This bench times the address. A marked pod would cost each trial ten seconds of recovery.
+    let opt_out = "ferrolb.io/mark-pods=false";
+    (testbed.lab).kubectl(["-n", DEMO, "annotate", "services", "--all", opt_out])?;
     let prepared = setup::enter(testbed, row)?;
     for _ in 0..trials {
         let started = Instant::now();

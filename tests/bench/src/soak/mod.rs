@@ -110,8 +110,21 @@ pub(crate) fn run(args: &SoakArgs) -> Result<()> {
     let lines = course.table().lines().into_iter().chain(warnings);
     lines.for_each(|line| say::print(&line));
     interrupt::check()?;
+    no_node_failed(args, &rig.lab)?;
     let growth = course.growth();
     ensure!(growth.is_empty(), "{}", growth.join("; "));
+    Ok(())
+}
+
+/// Without `--faults` every node stays reachable, so the controller must mark no pods.
+fn no_node_failed(args: &SoakArgs, lab: &Lab) -> Result<()> {
+    let log = files::read(&lab.dirs().log("controller"))?;
+    let verdicts = log.matches("node has failed").count();
+    say::print(&format!("{verdicts} times a node counted as failed"));
+    ensure!(
+        args.faults || verdicts == 0,
+        "a reachable node counted as failed"
+    );
     Ok(())
 }
 

@@ -23,6 +23,8 @@ pub(super) struct Fault {
     pub(super) moves: bool,
     /// They have an owner on each side of the LAN.
     pub(super) splits: bool,
+    /// The other nodes cannot reach the node, so its pods may be marked not ready.
+    pub(super) cuts_off: bool,
     /// For how long nobody may answer.
     pub(super) silence: Duration,
 }
@@ -128,6 +130,7 @@ fn fault(line: &str) -> Option<Fault> {
         name: name.to_owned(),
         moves: ips != "stays",
         splits: ips == "splits",
+        cuts_off: ["lost", "splits"].contains(&ips),
         silence: Duration::from_secs(seconds.parse().ok()?),
     })
 }

@@ -171,24 +171,25 @@ twice) addresses | cut -d' ' -f2 | sort | uniq -d ;;
 stalls) count stalls_total ;;
 esac
 
-# Its name; whether IPs stay, may move, or have an owner on each side; for how many seconds nobody may answer; what
-# begins it, and what ends it. Several begin in this order, so those that keep kubectl from working are the last.
+# Its name; whether IPs stay, may move, move because the node is lost, or have an owner on each side; for how many
+# seconds nobody may answer; what begins it, and what ends it. Several begin in this order, so those that keep
+# kubectl from working are the last.
 fault one-of-two    moves   5 'add_lan; on lan ip link set $NODE nomaster' 'on lan ip link set $NODE master br0; remove_lan'
 fault clock-ahead   stays   3 'clock 5' 'clock 0'
 fault clock-back    stays   3 'clock -5' 'clock 0'
-fault link          moves   5 'lab fail $NODE' 'lab heal $NODE'
-fault switch        moves   5 'lab fail $NODE --how partition' 'lab heal $NODE'
-fault sends-nothing moves   5 'drop prerouting "iifname $NODE"' pass
-fault hears-nothing moves   5 'drop postrouting "oifname $NODE"' pass
+fault link          lost    5 'lab fail $NODE' 'lab heal $NODE'
+fault switch        lost    5 'lab fail $NODE --how partition' 'lab heal $NODE'
+fault sends-nothing lost    5 'drop prerouting "iifname $NODE"' pass
+fault hears-nothing lost    5 'drop postrouting "oifname $NODE"' pass
 fault split         splits  5 'drop forward "iifname $NODE oifname node-*" "iifname node-* oifname $NODE"' pass
 fault split-lan     moves   5 split_lan pass
 fault split-gossip  stays   3 'drop forward {i,o}"ifname $NODE udp dport 9618"' pass
 fault loss-1        stays   3 'drop prerouting "numgen random mod 100 < 1"' pass
 fault loss-5        moves   5 'drop prerouting "numgen random mod 100 < 5"' pass
 fault freeze        moves   5 'lab fail $NODE --how freeze' 'lab heal $NODE'
-fault power         moves   5 'lab fail $NODE --how power' 'lab heal $NODE'
-fault shutdown      moves   3 'lab fail $NODE --how shutdown' 'lab heal $NODE'
-fault nic-removed   moves   5 'on lan ip link delete $NODE' 'lab fail $NODE --how power; lab heal $NODE'
+fault power         lost    5 'lab fail $NODE --how power' 'lab heal $NODE'
+fault shutdown      lost    3 'lab fail $NODE --how shutdown' 'lab heal $NODE'
+fault nic-removed   lost    5 'on lan ip link delete $NODE' 'lab fail $NODE --how power; lab heal $NODE'
 fault nic-renamed   stays   3 'on $NODE ip link set eth0 name lan0' 'on $NODE ip link set lan0 name eth0'
 fault nic-added     stays   3 'lab plug $NODE eth1' 'lab unplug $NODE eth1'
 fault gossip-out    stays   3 'drop forward "iifname $NODE udp dport 9618"' pass

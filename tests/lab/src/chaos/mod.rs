@@ -6,6 +6,7 @@ mod cells;
 mod record;
 mod station;
 
+use std::collections::BTreeSet;
 use std::thread::sleep;
 use std::time::Duration;
 
@@ -15,7 +16,7 @@ use self::record::Owners;
 pub use self::station::{Watch, flood};
 use crate::error::LabError;
 use crate::lab::Lab;
-use crate::{ferrolb, observe, plan, run, wait};
+use crate::{failed_nodes, ferrolb, observe, plan, run, wait};
 
 /// The namespace of the Services.
 pub const NAMESPACE: &str = "chaos";
@@ -53,6 +54,8 @@ struct Rest {
     addresses: String,
     /// How often each speaker did not run for too long, one a line.
     stalls: String,
+    /// The controllers' log lines about failed nodes.
+    verdicts: BTreeSet<String>,
 }
 
 impl Rest {
@@ -97,6 +100,8 @@ impl Chaos {
             || cell.faults.iter().any(|fault| fault.moves);
         let longest = cell.longest_silence();
         let same = after.addresses == before.addresses;
+        let is_fair = after.verdicts.is_subset(&before.verdicts)
+            || cell.faults.iter().any(|fault| fault.cuts_off);
         let promises = [
             (silence <= longest, format!("silence of {silence:.1?}")),
             (overlap <= OVERLAP, format!("two owners for {overlap:.1?}")),
@@ -105,6 +110,7 @@ impl Chaos {
                 twice.is_empty(),
                 format!("two Services had {}", twice.trim()),
             ),
+            (is_fair, "a reachable node counted as failed".into()),
             (same, "a Service has another address".into()),
         ];
         let broken = promises.into_iter().filter(|(holds, _)| !holds);
@@ -172,6 +178,7 @@ impl Chaos {
             owners: wait::until("one owner of each IP", SETTLE, || self.watch.owners())?,
             addresses: show("addresses")?,
             stalls: show("stalls")?,
+            verdicts: failed_nodes::verdicts(&self.lab)?,
         })
     }
 }

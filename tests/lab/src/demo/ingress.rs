@@ -13,22 +13,22 @@ use serde_json::json;
 
 use super::StepError;
 use super::printer::Printer;
-use super::steps::summary;
+use super::steps::{disconnect, summary};
 use crate::error::LabError;
-use crate::lab::{FailureMode, Lab};
+use crate::lab::Lab;
 use crate::probe::{Probe, Responder, Silence, Target};
-use crate::progress::Progress;
+use crate::progress::{Progress, Silent};
 use crate::tools::{self, Need, Tools};
-use crate::{ferrolb, observe, plan, run, wait};
+use crate::{failed_nodes, ferrolb, observe, run, wait};
 
 /// The folder of the example.
 const EXAMPLE: &str = "deploy/examples/ingress";
 /// The namespace of the sites and their proxy.
-const NAMESPACE: &str = "sites";
+pub const NAMESPACE: &str = "sites";
 /// The proxy's workload and Service.
 const PROXY: &str = "proxy";
 /// The host names. The first part of each is the name of the site's workload.
-const SITES: [&str; 2] = ["shop.example.test", "wiki.example.test"];
+pub const SITES: [&str; 2] = ["shop.example.test", "wiki.example.test"];
 /// Images that the manifests name.
 const PROXY_IMAGE: &str = "ferrolb.local/haproxy:1";
 const EXTERNAL_DNS_IMAGE: &str = "ferrolb.local/external-dns:1";
@@ -72,17 +72,30 @@ fn next(ip: Ipv4Addr, stays: bool) -> String {
     format!("{commands}\nThe manifests are in {EXAMPLE}; docs/two-sites.md explains them.")
 }
 
-fn sites(lab: &Lab, out: &mut Printer<'_>) -> Result<Ipv4Addr, StepError> {
-    out.step("Create two sites, and one proxy with an external IP that routes by host name")?;
+/// Creates the sites and their proxy without DNS, and returns the proxy's external IP.
+pub fn deploy(lab: &Lab, progress: &dyn Progress) -> Result<Ipv4Addr, LabError> {
+    prepare(progress)?;
     load_images(lab)?;
+    let apply = |file| lab.kubectl(["apply", "-f", &example(file).display().to_string()]);
     // The proxy's pods learn the addresses of Services that exist already.
-    apply(lab, "sites.yaml", out)?;
-    SITES
-        .iter()
-        .try_for_each(|site| wait_for(lab, name(site)))?;
-    apply(lab, "proxy.yaml", out)?;
-    wait_for(lab, PROXY)?;
-    let ip = observe::wait_for_ip(lab, NAMESPACE, PROXY)?;
+    apply("sites.yaml")?;
+    apply("proxy.yaml")?;
+    let mut workloads = SITES.into_iter().map(name).chain([PROXY]);
+    workloads.try_for_each(|workload| wait_for(lab, workload))?;
+    observe::wait_for_ip(lab, NAMESPACE, PROXY)
+}
+
+fn sites(lab: &Lab, out: &mut Printer<'_>) -> Result<Ipv4Addr, StepError> {
+    out.step("Let FerroLB mark a failed node's pods in all Services, also behind a proxy")?;
+    out.command(
+        "kubectl -n ferrolb-system set env deployment/ferrolb-controller FERROLB_MARK_PODS=all",
+    )?;
+    failed_nodes::set_scope(lab, "all")?;
+    out.step("Create two sites, and one proxy with an external IP that routes by host name")?;
+    out.command(&format!(
+        "kubectl apply -f {EXAMPLE}/sites.yaml -f {EXAMPLE}/proxy.yaml"
+    ))?;
+    let ip = deploy(lab, &Silent)?;
     out.command(&format!("kubectl -n {NAMESPACE} get service {PROXY}"))?;
     out.text(&lab.kubectl(["-n", NAMESPACE, "get", "service", PROXY])?)?;
     Ok(ip)
@@ -110,9 +123,8 @@ fn failure(lab: &Lab, ip: Ipv4Addr, out: &mut Printer<'_>) -> Result<Vec<Silence
     let owner = observe::wait_for_one_owner(lab, ip, TIMEOUT)?;
     let probes = SITES.into_iter().map(|site| probe(lab, ip, site));
     let probes = probes.collect::<Result<Vec<_>, _>>()?;
-    out.command(&format!("cargo lab fail {}", plan::node_name(owner)))?;
-    lab.fail(owner, FailureMode::Link)?;
-    let silences = takeover(lab, ip, owner, out).and_then(|()| {
+    let silences = disconnect(lab, (ip, NAMESPACE), owner, out).and_then(|_| {
+        open_all(lab, out)?;
         let silences = probes.into_iter().map(Probe::finish);
         Ok(silences.collect::<Result<Vec<_>, _>>()?)
     });
@@ -121,18 +133,6 @@ fn failure(lab: &Lab, ip: Ipv4Addr, out: &mut Printer<'_>) -> Result<Vec<Silence
     let silences = silences?;
     healed?;
     Ok(silences)
-}
-
-/// Waits for the next owner, and until Kubernetes has noticed the failure, too: before that, some
-/// requests of the proxy lead to pods of the lost node, and it has to repeat them.
-fn takeover(lab: &Lab, ip: Ipv4Addr, owner: u8, out: &mut Printer<'_>) -> Result<(), StepError> {
-    let successor = observe::wait_for_one_owner(lab, ip, TIMEOUT)?;
-    let (node, next) = (plan::node_name(owner), plan::node_name(successor));
-    out.text(&format!("{next} took over from {node}"))?;
-    let unknown = "--for=jsonpath={.status.conditions[?(@.type==\"Ready\")].status}=Unknown";
-    let node = format!("node/{node}");
-    lab.kubectl(["wait", &node, unknown, "--timeout=90s"])?;
-    open_all(lab, out)
 }
 
 /// Starts requests for a site, and waits for its first answer.

@@ -8,12 +8,12 @@ use crate::tools;
 
 const POOL: &str = "pool.yaml";
 const WORKLOAD: &str = "echo.yaml";
-/// The Service of the demo; the comment in the file gives the reason for this choice.
-pub(super) const SERVICE: &str = "service-local.yaml";
+/// The Service of the demo, which has the default traffic policy.
+pub(super) const SERVICE: &str = "service-cluster.yaml";
 /// The samples' namespace.
 pub(super) const NAMESPACE: &str = "demo";
-/// The name of the samples' workload and of the Service.
-pub(super) const NAME: &str = "echo";
+/// The name of the Service.
+pub(super) const NAME: &str = "echo-cluster";
 
 /// The samples in a cluster.
 pub(super) struct Samples<'a> {
@@ -46,13 +46,12 @@ impl<'a> Samples<'a> {
         let applied = self
             .lab
             .kubectl(["apply", "-f", &file(POOL), "-f", &file(WORKLOAD)])?;
-        let daemonset = format!("daemonset/{NAME}");
         self.lab.kubectl([
             "-n",
             NAMESPACE,
             "rollout",
             "status",
-            &daemonset,
+            "daemonset/echo",
             "--timeout=90s",
         ])?;
         Ok(applied)

@@ -8,15 +8,13 @@ use super::StepError;
 use super::printer::Printer;
 use super::samples::{NAME, NAMESPACE, SERVICE, Samples};
 use crate::lab::{FailureMode, Lab};
-use crate::observe;
-use crate::plan;
 use crate::probe::{Probe, Silence, Target};
+use crate::{failed_nodes, observe, plan};
 
 /// How long to wait for an owner before the demo fails.
 const TIMEOUT: Duration = Duration::from_secs(30);
-/// How many more probes of each kind the owner must answer before the step ends, about
-/// one second of connections: an owner that flaps is detected.
-const FURTHER_PROBES: usize = 50;
+/// How long the client goes on after the pods have left the Service, so that late failures count.
+const AFTERWARDS: Duration = Duration::from_secs(3);
 
 /// Runs all steps; returns the external IP.
 pub(super) fn run(
@@ -98,32 +96,42 @@ fn answered_by(owner: u8) -> String {
     format!("only {} answers ({mac})", plan::node_name(owner))
 }
 
-/// Probes while the owner's link goes down; returns the node that took over.
+/// Sends requests while the owner's link goes down; returns the node that took over.
 fn link_down(
     lab: &Lab,
     ip: Ipv4Addr,
     owner: u8,
     out: &mut Printer<'_>,
 ) -> Result<String, StepError> {
-    out.step("Disconnect the announcing node while the client keeps sending requests")?;
-    let name = plan::node_name(owner);
-    let probes = Probes::start(lab, ip)?;
-    out.command(&format!("cargo lab fail {name} --how link"))?;
-    lab.fail(owner, FailureMode::Link)?;
-    let successor = probes.wait_for_another(&name)?;
-    let (datagrams, connections) = probes.finish()?;
-    out.text(&format!("{successor} took over from {name}"))?;
-    out.text(&format!(
-        "UDP, a datagram every 2 ms:          {}",
-        summary(&datagrams)
-    ))?;
-    out.text(&format!(
-        "HTTP, a new connection every 20 ms:  {}",
-        summary(&connections)
-    ))?;
+    out.step("Disconnect the announcing node while the client sends 50 requests a second")?;
+    let probe = probe(lab, ip)?;
+    let successor = disconnect(lab, (ip, NAMESPACE), owner, out)?;
+    out.text(&summary(&probe.finish()?))?;
     let responder = observe::wait_for_answer(lab, ip)?;
     out.command(&format!("curl http://{ip}/"))?;
     out.text(&format!("pod={} node={}", responder.pod, responder.node))?;
+    Ok(successor)
+}
+
+/// Disconnects the owner of `ip`, and waits until its pods in `namespace` have left their Services.
+/// Returns the node that took over.
+pub(super) fn disconnect(
+    lab: &Lab,
+    (ip, namespace): (Ipv4Addr, &str),
+    owner: u8,
+    out: &mut Printer<'_>,
+) -> Result<String, StepError> {
+    let name = plan::node_name(owner);
+    out.command(&format!("cargo lab fail {name} --how link"))?;
+    lab.fail(owner, FailureMode::Link)?;
+    failed_nodes::wait_for_pods(lab, namespace, owner, false)?;
+    std::thread::sleep(AFTERWARDS);
+    let successor = plan::node_name(observe::wait_for_one_owner(lab, ip, TIMEOUT)?);
+    out.text(&format!("{successor} took over from {name}"))?;
+    let columns = "-ocustom-columns=POD:.metadata.name,NODE:.spec.nodeName,\
+                   READY:.status.conditions[?(@.type==\"Ready\")].status,\
+                   REASON:.status.conditions[?(@.type==\"Ready\")].reason";
+    out.text(&lab.kubectl(["-n", namespace, "get", "pods", columns])?)?;
     Ok(successor)
 }
 
@@ -134,10 +142,11 @@ fn link_up(
     successor: String,
     out: &mut Printer<'_>,
 ) -> Result<(), StepError> {
-    out.step("Reconnect the node; still exactly one node answers")?;
-    let probes = Probes::start(lab, ip)?;
+    out.step("Reconnect the node; its pod is ready again, and still exactly one node answers")?;
+    let probe = probe(lab, ip)?;
     out.command(&format!("cargo lab heal {}", plan::node_name(node)))?;
     lab.heal(node)?;
+    failed_nodes::wait_for_pods(lab, NAMESPACE, node, true)?;
     let ready = format!("node/{}", plan::node_name(node));
     lab.kubectl(["wait", "--for=condition=Ready", &ready, "--timeout=60s"])?;
     lab.kubectl([
@@ -149,7 +158,7 @@ fn link_up(
         "--timeout=60s",
     ])?;
     let owner = observe::wait_for_one_owner(lab, ip, TIMEOUT)?;
-    let (datagrams, _) = probes.finish()?;
+    let requests = probe.finish()?;
     out.command(&format!("arping -b -c 3 -I eth0 {ip}"))?;
     out.text(&answered_by(owner))?;
     let outcome = if plan::node_name(owner) == successor {
@@ -157,59 +166,21 @@ fn link_up(
     } else {
         "the IP moved once more"
     };
-    out.text(&format!(
-        "{outcome}; UDP while the node returned: {}",
-        summary(&datagrams)
-    ))?;
-    Ok(())
+    Ok(out.text(&format!("{outcome}; {}", summary(&requests)))?)
 }
 
-/// The outage as the client observed it.
-pub(super) fn summary(silence: &Silence) -> String {
-    let ms = silence.longest.as_millis();
-    format!(
-        "longest outage {ms} ms, {} of {} probes lost",
-        silence.lost, silence.sent
-    )
+/// What the client observed.
+pub(super) fn summary(requests: &Silence) -> String {
+    let (lost, sent, seconds) = (requests.lost, requests.sent, requests.failing.as_secs_f64());
+    match lost {
+        0 => format!("none of {sent} requests failed"),
+        _ => format!("{lost} of {sent} requests failed, within {seconds:.1} s"),
+    }
 }
 
-/// The two probers, side by side.
-struct Probes {
-    datagrams: Probe,
-    connections: Probe,
-}
-
-impl Probes {
-    /// Starts both and waits until both get answers.
-    fn start(lab: &Lab, ip: Ipv4Addr) -> Result<Self, StepError> {
-        let namespace = lab.client_namespace();
-        let datagrams = Probe::start(&namespace, Target::udp((ip, 82)))?;
-        let connections = Probe::start(&namespace, Target::http((ip, 80)))?;
-        for probe in [&datagrams, &connections] {
-            probe.expect("an answer to the probes", TIMEOUT, |_| true)?;
-        }
-        Ok(Self {
-            datagrams,
-            connections,
-        })
-    }
-
-    /// Waits until both get answers from another node.
-    fn wait_for_another(&self, node: &str) -> Result<String, StepError> {
-        let what = format!("a node other than {node} to answer");
-        let successor = self
-            .datagrams
-            .expect(&what, TIMEOUT, |by| by.node != node)?;
-        self.connections
-            .expect(&what, TIMEOUT, |by| by.node != node)?;
-        Ok(successor.node)
-    }
-
-    /// Waits until both keep getting answers, then stops them and returns the results.
-    fn finish(self) -> Result<(Silence, Silence), StepError> {
-        for probe in [&self.connections, &self.datagrams] {
-            probe.expect_further(FURTHER_PROBES, TIMEOUT)?;
-        }
-        Ok((self.datagrams.finish()?, self.connections.finish()?))
-    }
+/// Starts the requests, and waits for the first answer.
+fn probe(lab: &Lab, ip: Ipv4Addr) -> Result<Probe, StepError> {
+    let probe = Probe::start(&lab.client_namespace(), Target::http((ip, 80)))?;
+    probe.expect("an answer to the requests", TIMEOUT, |_| true)?;
+    Ok(probe)
 }

@@ -69,6 +69,9 @@ pub struct Silence {
     pub sent: usize,
     /// Number of probes without an answer.
     pub lost: usize,
+    /// The longest period in which probes kept failing: from one lost probe to a later one, with
+    /// less than a second between losses. With policy Cluster, only a share fails in that period.
+    pub failing: Duration,
     /// Duration of the run.
     pub probed: Duration,
     /// The longest time between two probes: a stall of the prober itself, which
@@ -102,6 +105,7 @@ pub fn silence(samples: &[Sample]) -> Silence {
         after: by(Some(index)),
         sent: samples.len(),
         lost: samples.len() - answers.len(),
+        failing: failing(samples),
         probed: end.saturating_sub(first),
         stalled: stalled(samples),
     }
@@ -123,6 +127,14 @@ fn longest(first: Duration, end: Duration, answers: &[&Answer]) -> (Duration, us
     (found.1, found.2)
 }
 
+fn failing(samples: &[Sample]) -> Duration {
+    let lost = samples.iter().filter(|it| it.answer.is_none());
+    let lost: Vec<Duration> = lost.map(|it| it.sent).collect();
+    let periods = lost.chunk_by(|one, next| *next < *one + Duration::from_secs(1));
+    let lengths = periods.filter_map(|it| it.last()?.checked_sub(*it.first()?));
+    lengths.max().unwrap_or_default()
+}
+
 fn stalled(samples: &[Sample]) -> Duration {
     let gaps = samples
         .windows(2)
@@ -140,6 +152,7 @@ impl Serialize for Silence {
             "after": self.after,
             "sent": self.sent,
             "lost": self.lost,
+            "failing_ms": ms(self.failing),
             "probed_ms": ms(self.probed),
             "stalled_ms": ms(self.stalled),
         })

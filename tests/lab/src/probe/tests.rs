@@ -260,3 +260,17 @@ fn http_probes_make_a_connection_each() {
         .count();
     assert_eq!(answered, 5);
 }
+
+#[test]
+fn a_share_of_lost_probes_is_one_period_and_a_straggler_is_not_part_of_it() {
+    let by = std::sync::Arc::new(Responder::parse("pod=a node=b").unwrap());
+    let sample = |number: u64| {
+        let sent = Duration::from_millis(number * 20);
+        let is_lost = ((30..=90).contains(&number) && number.is_multiple_of(3)) || number == 200;
+        let by = by.clone();
+        let answer = (!is_lost).then_some(Answer { at: sent, by });
+        Sample { sent, answer }
+    };
+    let samples: Vec<Sample> = (0..300).map(sample).collect();
+    assert_eq!(silence(&samples).failing, Duration::from_millis(1_200));
+}

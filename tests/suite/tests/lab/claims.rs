@@ -3,8 +3,9 @@
 use crate::failure::Failure;
 use crate::fixture::Fixture;
 use crate::{
-    advertisements, announced, chaos, controller, dropped_hellos, failover, foreign_hosts, helm,
-    idle_connections, install, many, migration, priority, reasons, restarts, service, without_ipv6,
+    advertisements, announced, chaos, controller, dropped_hellos, failed_nodes, failover,
+    foreign_hosts, helm, idle_connections, install, many, migration, priority, reasons, restarts,
+    service, without_ipv6,
 };
 
 /// A claim about a cluster with FerroLB.
@@ -60,6 +61,10 @@ const SHORT: &[Claim] = &[
         "survives_a_link_that_goes_down",
         failover::survives_a_port_down_on_the_bridge,
     ),
+    once(
+        "a_default_service_survives_a_pulled_plug",
+        failed_nodes::survives_a_pulled_plug,
+    ),
     once("survives_a_frozen_node", failover::survives_a_frozen_node),
     unless_stalled(
         "a_killed_speaker_breaks_no_connection",
@@ -89,6 +94,18 @@ const SHORT: &[Claim] = &[
 
 /// `make lab-long`.
 const LONG: &[Claim] = &[
+    once(
+        "a_default_service_survives_power_loss",
+        failed_nodes::survives_power_loss,
+    ),
+    once(
+        "a_mark_that_the_kubelet_undoes_is_not_repeated",
+        failed_nodes::the_kubelet_has_the_last_word,
+    ),
+    once(
+        "a_frozen_node_behind_a_firewall_is_not_reported_as_silent",
+        failed_nodes::a_node_that_replies_to_arp_is_not_reported,
+    ),
     once(
         "an_external_ip_is_on_no_interface",
         service::is_on_no_interface,

@@ -7,7 +7,7 @@ use std::time::Duration;
 use ferrolb_lab::lab::{FailureMode, Lab};
 use ferrolb_lab::observe;
 use ferrolb_lab::probe::{Probe, Silence, Target};
-use ferrolb_lab::{netns, plan, run};
+use ferrolb_lab::{failed_nodes, netns, plan, run};
 use serde_json::json;
 
 use crate::failure::{Failure, ensure};
@@ -90,6 +90,10 @@ impl<'a> SettledService<'a> {
         repair(self.lab, self.owner)?;
         let probe = probe?;
         wait_for_full_membership(fixture)?;
+        // The node's kube-proxy may serve its pod for a while before it learns of the mark.
+        if self.lab.kubectl(["get", "--raw=/livez"]).is_ok() {
+            failed_nodes::wait_for_pods(self.lab, NAMESPACE, self.owner, true)?;
+        }
         wait_until_every_node_serves(fixture, node_port)?;
         let owner = observe::wait_for_one_owner(self.lab, self.ip, TIMEOUT)?;
         bounded(&probe.finish()?, OUTAGE_BOUND)?;

@@ -9,6 +9,7 @@ mod claims;
 mod commands;
 mod controller;
 mod dropped_hellos;
+mod failed_nodes;
 mod failover;
 mod failure;
 mod fixture;

@@ -1,0 +1,65 @@
+//! Observes and configures what FerroLB does about the pods of a failed node.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use crate::error::LabError;
+use crate::lab::Lab;
+use crate::{plan, wait};
+
+const SYSTEM: &str = "--namespace=ferrolb-system";
+const CONTROLLER: &str = "deployment/ferrolb-controller";
+/// Kubernetes needs up to a minute to notice a failed node.
+const TIMEOUT: Duration = Duration::from_secs(120);
+
+/// Sets the controller's `--mark-pods`, and waits for the rollout.
+pub fn set_scope(lab: &Lab, scope: &str) -> Result<(), LabError> {
+    let variable = format!("FERROLB_MARK_PODS={scope}");
+    lab.kubectl([SYSTEM, "set", "env", CONTROLLER, &variable])?;
+    lab.kubectl([SYSTEM, "rollout", "status", CONTROLLER, "--timeout=120s"])?;
+    Ok(())
+}
+
+/// The node of the controller that holds the Lease.
+pub fn active_controller(lab: &Lab) -> Result<u8, LabError> {
+    let get = |object: &str, path: &str| {
+        let found = lab.kubectl([SYSTEM, "get", object, &format!("-ojsonpath={{{path}}}")]);
+        found.map_err(|error| error.sentence())
+    };
+    wait::until("an active controller", TIMEOUT, || {
+        let holder = get("lease/ferrolb-controller", ".spec.holderIdentity")?;
+        let (pod, _) = holder.rsplit_once('_').ok_or("the Lease has no holder")?;
+        let node = get(&format!("pod/{pod}"), ".spec.nodeName")?;
+        lab.node_number(node.trim()).ok_or(node)
+    })
+}
+
+/// The lines in which the controllers have logged that a node has failed. Needs no API server.
+pub fn verdicts(lab: &Lab) -> Result<BTreeSet<String>, LabError> {
+    let log = lab.logs("controller")?;
+    let lines = log.lines().filter(|line| line.contains("node has failed"));
+    Ok(lines.map(str::to_owned).collect())
+}
+
+/// The status of the condition Ready of each pod in `namespace` on `node`, with its reason.
+pub fn readiness(lab: &Lab, namespace: &str, node: u8) -> Result<Vec<String>, LabError> {
+    let on_node = format!("--field-selector=spec.nodeName={}", plan::node_name(node));
+    let path = r#"-ojsonpath={range .items[*].status.conditions[?(@.type=="Ready")]}{.status} {.reason}{"\n"}{end}"#;
+    let lines = lab.kubectl(["-n", namespace, "get", "pods", &on_node, path])?;
+    Ok(lines.lines().map(|line| line.trim().to_owned()).collect())
+}
+
+/// Waits until every pod in `namespace` on `node` is ready, or until none is.
+pub fn wait_for_pods(lab: &Lab, namespace: &str, node: u8, ready: bool) -> Result<(), LabError> {
+    let state = if ready { "ready" } else { "not ready" };
+    let what = format!("the pods on {} to be {state}", plan::node_name(node));
+    wait::until(&what, TIMEOUT, || {
+        let pods = readiness(lab, namespace, node).map_err(|error| error.sentence())?;
+        if pods.iter().all(|it| it.starts_with("True") == ready) {
+            return Ok(());
+        }
+        // Each kubectl takes CPU time from the cluster that is being measured.
+        std::thread::sleep(Duration::from_millis(500));
+        Err(pods.join(", "))
+    })
+}

@@ -1,0 +1,139 @@
+//! Claims about a Service with the default traffic policy: a failed node's pods leave it within
+//! seconds and come back by themselves, and a node that still replies keeps its pods.
+
+use std::thread::sleep;
+use std::time::Duration;
+
+use ferrolb_lab::failed_nodes::{active_controller, readiness, verdicts, wait_for_pods};
+use ferrolb_lab::lab::FailureMode;
+use ferrolb_lab::probe::{Probe, Target};
+use ferrolb_lab::{netns, observe, plan, run};
+
+use crate::failover::TIMEOUT;
+use crate::failure::{Failure, ensure};
+use crate::fixture::{Fixture, NAMESPACE, SYSTEM, checkout, note};
+
+/// In this lab, neither Kubernetes nor a new holder of the Lease can mark a pod within this time.
+const BOUND: Duration = Duration::from_secs(3);
+/// kube-proxy updates its rules at most once a second.
+const PROXY_LAG: Duration = Duration::from_secs(1);
+/// Several times as long as a verdict takes.
+const OBSERVATION: Duration = Duration::from_secs(4);
+
+/// Runs `claim` while the sample Service with the default policy exists and every node serves it.
+fn with_default_service(
+    fixture: &Fixture,
+    claim: impl FnOnce(Probe) -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    let (lab, file) = (
+        &fixture.lab,
+        checkout("config/samples/service-cluster.yaml"),
+    );
+    lab.kubectl(["apply", "-f", &file])?;
+    let ip = observe::wait_for_ip(lab, NAMESPACE, "echo-cluster")?;
+    observe::wait_for_answer(lab, ip)?;
+    let probe = Probe::start(&lab.client_namespace(), Target::http((ip, 80)))?;
+    for node in (1..=lab.nodes()).map(plan::node_name) {
+        probe.expect(&format!("an answer from {node}"), TIMEOUT, |by| {
+            by.node == node
+        })?;
+    }
+    claim(probe)?;
+    lab.kubectl(["delete", "-f", &file])?;
+    Ok(())
+}
+
+fn is_marked(fixture: &Fixture, node: u8) -> Result<(), Failure> {
+    let pods = readiness(&fixture.lab, NAMESPACE, node)?;
+    ensure(pods == ["False FerroLBNodeSilent"], || {
+        format!("the pod on node {node} is not marked: {pods:?}")
+    })
+}
+
+/// The node of the active controller fails, so the other replica has to act without the Lease.
+fn survives(fixture: &Fixture, how: FailureMode) -> Result<(), Failure> {
+    let lab = &fixture.lab;
+    with_default_service(fixture, |probe| {
+        let node = active_controller(lab)?;
+        lab.fail(node, how)?;
+        sleep(BOUND);
+        is_marked(fixture, node)?;
+        sleep(BOUND);
+        let requests = probe.finish()?;
+        let (lost, failing) = (requests.lost, requests.failing);
+        note(&format!("{lost} requests failed within {failing:.1?}"));
+        ensure(lost > 0 && failing < BOUND + PROXY_LAG, || {
+            format!("{requests:?}")
+        })?;
+        lab.heal(node)?;
+        Ok(wait_for_pods(lab, NAMESPACE, node, true)?)
+    })
+}
+
+pub(crate) fn survives_a_pulled_plug(fixture: &Fixture) -> Result<(), Failure> {
+    survives(fixture, FailureMode::Link)
+}
+
+pub(crate) fn survives_power_loss(fixture: &Fixture) -> Result<(), Failure> {
+    survives(fixture, FailureMode::Power)
+}
+
+/// Runs `claim` while the switch drops the frames that match any of `rules`.
+fn while_dropping(
+    fixture: &Fixture,
+    rules: &[String],
+    claim: impl FnOnce() -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    let nft = |text: &str| {
+        let mut nft = netns::exec(&fixture.lab.lan_namespace(), ["nft", "-f", "-"]);
+        run::with_input(&mut nft, text)
+    };
+    let rules = rules.join(" drop; ");
+    nft(&format!(
+        "table bridge cut {{ chain forward {{ type filter hook forward priority 0; {rules} drop; }}; }}\n"
+    ))?;
+    claim()?;
+    nft("delete table bridge cut\n")?;
+    Ok(())
+}
+
+/// The node still reaches the API server, so its kubelet undoes the mark while the verdict holds.
+pub(crate) fn the_kubelet_has_the_last_word(fixture: &Fixture) -> Result<(), Failure> {
+    let lab = &fixture.lab;
+    let rules = [
+        "iifname node-2 oifname \"node-*\"".to_owned(),
+        "iifname \"node-*\" oifname node-2".to_owned(),
+    ];
+    let before = verdicts(lab)?;
+    while_dropping(fixture, &rules, || {
+        fixture.wait("a verdict", || {
+            ensure(!verdicts(lab)?.is_subset(&before), String::new)
+        })?;
+        let marks = "--field-selector=reason=FerroLBNodeSilent";
+        fixture.wait("the Event of the mark", || {
+            let events = lab.kubectl(["-n", NAMESPACE, "get", "events", marks, "-oname"])?;
+            ensure(!events.trim().is_empty(), String::new)
+        })?;
+        wait_for_pods(lab, NAMESPACE, 2, true)?;
+        let since = "-ojsonpath={.items[*].metadata.resourceVersion}";
+        let versions = || lab.kubectl(["-n", NAMESPACE, "get", "pods", since]);
+        let restored = versions()?;
+        sleep(OBSERVATION);
+        ensure(versions()? == restored, || "a pod was written again".into())
+    })
+}
+
+/// The speaker is frozen and a firewall drops all IP packets, so only ARP shows that the kernel lives.
+pub(crate) fn a_node_that_replies_to_arp_is_not_reported(fixture: &Fixture) -> Result<(), Failure> {
+    let lab = &fixture.lab;
+    let rules = ["iifname node-2 ether type { ip, ip6 }".to_owned()];
+    lab.fail(2, FailureMode::Freeze)?;
+    while_dropping(fixture, &rules, || {
+        sleep(OBSERVATION);
+        let reports = lab.kubectl(["-n", SYSTEM, "get", "servicel2statuses", "-ojson"])?;
+        let logs = lab.logs("speaker-1")? + &lab.logs("speaker-3")?;
+        let is_reported = reports.contains("silent-nodes") || logs.contains("node is silent");
+        ensure(!is_reported, || "a speaker reported node-2".into())
+    })?;
+    Ok(lab.heal(2)?)
+}
