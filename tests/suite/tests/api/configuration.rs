@@ -37,13 +37,14 @@ pub(crate) async fn the_claims_run_with_no_more_rights_than_are_shipped(
     let client = cluster.restricted().await?;
     let services: Api<Service> = Api::default_namespaced(client.clone());
     services.list(&ListParams::default()).await?;
-    let list_pods = json!({"spec": {"resourceAttributes": {"resource": "pods", "verb": "list"}}});
+    let delete_pods =
+        json!({"spec": {"resourceAttributes": {"resource": "pods", "verb": "delete"}}});
     let reviews: Api<SelfSubjectAccessReview> = Api::all(client);
-    let review = serde_json::from_value(list_pods)?;
+    let review = serde_json::from_value(delete_pods)?;
     let review = reviews.create(&PostParams::default(), &review).await?;
     match review.status {
         Some(status) if !status.allowed => Ok(()),
-        other => Err(format!("a controller may list pods: {other:?}").into()),
+        other => Err(format!("a controller may delete pods: {other:?}").into()),
     }
 }
 
