@@ -99,6 +99,13 @@ reconnect() {
   "$ENGINE" restart -t 0 "$1"
 }
 
+# Lets a frozen node go on, with a new speaker. A speaker that was frozen asks for a longer detect time
+# for some minutes, which would slow down the next trials.
+thaw() {
+  "$ENGINE" unpause "$1"
+  k -n ferrolb-system delete pods --selector app.kubernetes.io/component=speaker --field-selector "spec.nodeName=$1"
+}
+
 # Makes the owner fail by one command, and repairs it by another. Adds the outage of its address to
 # `silences`, and the time in which requests to the default Service failed to `failings`.
 trial() {
@@ -192,8 +199,7 @@ failures() {
   {
     row "loses its link (network disconnect)" '"$ENGINE" network disconnect kind "$owner"' 'reconnect "$owner"'
     row "loses its power (stop)" '"$ENGINE" stop -t 0 "$owner"' '"$ENGINE" start "$owner"' "$STOP_LIMIT_MS"
-    # Last: a speaker that was frozen twice asks for a longer failure timeout for some minutes.
-    PODS=stay row "is frozen (pause)" '"$ENGINE" pause "$owner"' '"$ENGINE" unpause "$owner"'
+    PODS=stay row "is frozen (pause)" '"$ENGINE" pause "$owner"' 'thaw "$owner"'
   }
   [ -z "$too_slow" ] || { printf %s "$too_slow" >&2 && exit 1; }
 }

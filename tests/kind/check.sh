@@ -51,6 +51,8 @@ stop_engine
 start_engine --add-runtime limited="$PWD/tests/kind/runtime.sh" --default-runtime limited
 KIND_IMAGE=$(tests/kind/node-image.sh)
 export KIND_IMAGE
+# A run that failed has left its cluster behind.
+inside deploy/kind/kind.sh down
 create_cluster
 inside deploy/kind/kind.sh up
 inside deploy/kind/kind.sh test
