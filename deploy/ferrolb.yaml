@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/component: crd
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: bfdprofiles.metallb.io
 spec:
   group: metallb.io
@@ -85,7 +85,7 @@ metadata:
     app.kubernetes.io/component: crd
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: bgpadvertisements.metallb.io
 spec:
   group: metallb.io
@@ -195,7 +195,7 @@ metadata:
     app.kubernetes.io/component: crd
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: bgppeers.metallb.io
 spec:
   group: metallb.io
@@ -249,7 +249,7 @@ metadata:
     app.kubernetes.io/component: crd
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: communities.metallb.io
 spec:
   group: metallb.io
@@ -298,7 +298,7 @@ metadata:
     app.kubernetes.io/component: crd
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: ipaddresspools.metallb.io
 spec:
   group: metallb.io
@@ -552,7 +552,7 @@ metadata:
     app.kubernetes.io/component: crd
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: l2advertisements.metallb.io
 spec:
   group: metallb.io
@@ -844,7 +844,7 @@ metadata:
     app.kubernetes.io/component: crd
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: servicel2statuses.metallb.io
 spec:
   group: metallb.io
@@ -916,7 +916,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
     pod-security.kubernetes.io/audit: privileged
     pod-security.kubernetes.io/enforce: privileged
     pod-security.kubernetes.io/warn: privileged
@@ -928,7 +928,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: ferrolb-controller
   namespace: ferrolb-system
 ---
@@ -938,7 +938,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: ferrolb-speaker
   namespace: ferrolb-system
 ---
@@ -948,7 +948,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: ferrolb-controller
   namespace: ferrolb-system
 rules:
@@ -1018,7 +1018,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: ferrolb-speaker
   namespace: ferrolb-system
 rules:
@@ -1077,7 +1077,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: ferrolb-controller
 rules:
 - apiGroups:
@@ -1190,7 +1190,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: ferrolb-failed-nodes
 rules:
 - apiGroups:
@@ -1212,7 +1212,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: ferrolb-speaker
 rules:
 - apiGroups:
@@ -1256,7 +1256,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: ferrolb-state-reader
 rules:
 - nonResourceURLs:
@@ -1271,7 +1271,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: ferrolb-controller
   namespace: ferrolb-system
 roleRef:
@@ -1289,7 +1289,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: ferrolb-speaker
   namespace: ferrolb-system
 roleRef:
@@ -1307,7 +1307,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: ferrolb-controller
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -1324,7 +1324,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: ferrolb-failed-nodes
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -1341,7 +1341,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: ferrolb-speaker
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -1359,7 +1359,7 @@ metadata:
     app.kubernetes.io/component: controller
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: ferrolb-controller
   namespace: ferrolb-system
 spec:
@@ -1374,7 +1374,7 @@ spec:
         app.kubernetes.io/component: controller
         app.kubernetes.io/name: ferrolb
         app.kubernetes.io/part-of: ferrolb
-        app.kubernetes.io/version: 0.1.0
+        app.kubernetes.io/version: 0.2.0
     spec:
       containers:
       - command:
@@ -1388,7 +1388,7 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.namespace
-        image: ferrolb.local/ferrolb:0.1.0
+        image: ferrolb.local/ferrolb:0.2.0
         imagePullPolicy: IfNotPresent
         livenessProbe:
           exec:
@@ -1468,7 +1468,7 @@ metadata:
     app.kubernetes.io/component: controller
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: ferrolb-controller
   namespace: ferrolb-system
 spec:
@@ -1484,7 +1484,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: ferrolb-failed-nodes
 spec:
   failurePolicy: Fail
@@ -1531,7 +1531,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: ferrolb-gossip-port
 spec:
   failurePolicy: Fail
@@ -1561,7 +1561,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: ferrolb-speaker-events
 spec:
   failurePolicy: Fail
@@ -1602,7 +1602,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: ferrolb-speaker-statuses
 spec:
   failurePolicy: Fail
@@ -1657,7 +1657,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: ferrolb-failed-nodes
 spec:
   policyName: ferrolb-failed-nodes
@@ -1670,7 +1670,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: ferrolb-gossip-port
 spec:
   policyName: ferrolb-gossip-port
@@ -1683,7 +1683,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: ferrolb-speaker-events
 spec:
   policyName: ferrolb-speaker-events
@@ -1696,7 +1696,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: ferrolb-speaker-statuses
 spec:
   policyName: ferrolb-speaker-statuses
@@ -1710,7 +1710,7 @@ metadata:
     app.kubernetes.io/component: speaker
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: ferrolb-speaker
   namespace: ferrolb-system
 spec:
@@ -1727,7 +1727,7 @@ spec:
         app.kubernetes.io/component: speaker
         app.kubernetes.io/name: ferrolb
         app.kubernetes.io/part-of: ferrolb
-        app.kubernetes.io/version: 0.1.0
+        app.kubernetes.io/version: 0.2.0
     spec:
       affinity:
         nodeAffinity:
@@ -1764,7 +1764,7 @@ spec:
               fieldPath: metadata.namespace
         - name: FERROLB_STATE_DIRECTORY
           value: /run/ferrolb
-        image: ferrolb.local/ferrolb:0.1.0
+        image: ferrolb.local/ferrolb:0.2.0
         imagePullPolicy: IfNotPresent
         livenessProbe:
           failureThreshold: 3
@@ -1842,7 +1842,7 @@ metadata:
     app.kubernetes.io/component: controller
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.1.0
+    app.kubernetes.io/version: 0.2.0
   name: ferrolb-controller
   namespace: ferrolb-system
 spec:

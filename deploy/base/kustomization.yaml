@@ -13,10 +13,10 @@ resources:
 images:
   - name: ferrolb
     newName: ferrolb.local/ferrolb
-    newTag: 0.1.0
+    newTag: 0.2.0
 labels:
   - pairs:
       app.kubernetes.io/name: ferrolb
       app.kubernetes.io/part-of: ferrolb
-      app.kubernetes.io/version: 0.1.0
+      app.kubernetes.io/version: 0.2.0
     includeTemplates: true

@@ -13,5 +13,5 @@ WORKDIR /
 LABEL org.opencontainers.image.title="FerroLB" \
       org.opencontainers.image.description="External IPs for Services of type LoadBalancer on bare-metal clusters" \
       org.opencontainers.image.licenses="Apache-2.0" \
-      org.opencontainers.image.version="0.1.0" \
+      org.opencontainers.image.version="0.2.0" \
       org.opencontainers.image.revision="${REVISION}"
