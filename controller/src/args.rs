@@ -19,11 +19,6 @@ pub struct Args {
     #[command(flatten)]
     pub common: CommonArgs,
 
-    /// Serve Services with this `spec.loadBalancerClass`; without it, those that have
-    /// none.
-    #[arg(long, env = "FERROLB_LOAD_BALANCER_CLASS", value_parser = clap::builder::NonEmptyStringValueParser::new())]
-    pub load_balancer_class: Option<String>,
-
     /// Namespace in which MetalLB's resources are read; without it, that of FerroLB.
     #[arg(long, env = "FERROLB_METALLB_NAMESPACE", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     pub metallb_namespace: Option<String>,

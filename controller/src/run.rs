@@ -59,7 +59,7 @@ pub async fn run(args: Args, client: Client, cancel: CancellationToken) -> Resul
     let engine = Engine {
         client: client.clone(),
         namespaces: args.namespaces(),
-        reconciler: Reconciler::new(args.load_balancer_class.clone()),
+        reconciler: Reconciler::new(args.common.classes()),
         leadership: leadership.clone(),
         writer: StatusWriter::new(client.clone(), leadership.clone(), args.status_writes.get()),
         background: BackgroundWriter::new(client.clone(), leadership, args.namespaces()),
@@ -107,7 +107,7 @@ fn spawn_failed_nodes(
         marker: Arc::new(Marker {
             client: engine.client.clone(),
             scope: args.mark_pods,
-            class: args.load_balancer_class.clone(),
+            class: args.common.classes(),
             events: engine.events.clone(),
             metrics: Arc::clone(&engine.metrics),
             leadership: engine.leadership.clone(),

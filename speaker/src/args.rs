@@ -103,11 +103,6 @@ pub struct Args {
     #[arg(long, env = "FERROLB_KUBE_PROXY_LAG_MS", default_value_t = 1_000)]
     pub kube_proxy_lag_ms: u64,
 
-    /// Serve Services with this `spec.loadBalancerClass`; without it, those that have
-    /// none.
-    #[arg(long, env = "FERROLB_LOAD_BALANCER_CLASS")]
-    pub load_balancer_class: Option<String>,
-
     /// Names of interfaces never to announce on; `*` at the end matches any suffix.
     /// Added to the built-in list of container network devices. Repeat the flag, or
     /// separate by commas.

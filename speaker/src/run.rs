@@ -215,8 +215,7 @@ fn spawn_watches(
         cancel: process.done,
     };
     let args = process.args;
-    let class = args.load_balancer_class.clone();
-    watches.spawn(tasks, &args.common.namespace, class);
+    watches.spawn(tasks, &args.common.namespace, args.common.classes());
     Ok(updates)
 }
 

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
+use ferrolb_core::class::Classes;
 use ferrolb_core::config::Pool;
 use ferrolb_core::selector::Labels;
 
@@ -17,8 +18,8 @@ pub type Namespaces = BTreeMap<String, Labels>;
 /// What a decision depends on besides the Service and the allocator.
 #[derive(Debug, Clone, Copy)]
 pub struct Context<'a> {
-    /// The class that is served; `None` for Services without a class.
-    pub class: Option<&'a str>,
+    /// The classes that are served.
+    pub class: &'a Classes,
     /// The labels of each namespace.
     pub namespaces: &'a Namespaces,
     /// The Services that are being deleted.

@@ -14,6 +14,7 @@ mod tests;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
+use ferrolb_core::class::Classes;
 use ferrolb_core::range::Family;
 
 use crate::allocator::{Allocator, ClaimRefusal, Opening};
@@ -75,11 +76,10 @@ impl ConditionChange {
     }
 }
 
-/// Whether the Service is served by this controller: without `--load-balancer-class` those
-/// that name no class, with it those that name exactly this one.
+/// Whether the Service is served by this controller.
 #[must_use]
-pub fn is_ours(view: &ServiceView, class: Option<&str>) -> bool {
-    view.load_balancer && view.class.as_deref() == class
+pub fn is_ours(view: &ServiceView, class: &Classes) -> bool {
+    view.load_balancer && class.serve(view.class.as_deref())
 }
 
 /// Claims the addresses that the status of a Service shows, or may show by an
@@ -146,7 +146,7 @@ fn other_provider<'a>(view: &'a ServiceView, allocator: &Allocator) -> Option<&'
 /// The decision while there is no configuration: a Service that waits for an address
 /// learns why, and nothing else changes.
 #[must_use]
-pub fn without_configuration(view: &ServiceView, class: Option<&str>, why: &str) -> Decision {
+pub fn without_configuration(view: &ServiceView, class: &Classes, why: &str) -> Decision {
     if view.deleting || !is_ours(view, class) || view.has_ingress() {
         return Decision::default();
     }

@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use ferrolb_core::announcement::ForeignHost;
+use ferrolb_core::class::Classes;
 use ferrolb_core::ineligible::UnannouncedReason;
 
 use super::Announcements;
@@ -25,7 +26,7 @@ impl Announcements {
     pub(super) fn condition_change(
         &mut self,
         view: &ServiceView,
-        class: Option<&str>,
+        class: &Classes,
         decision: &Decision,
         now: Duration,
     ) -> ConditionChange {

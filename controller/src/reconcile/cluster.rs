@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
 
 use ferrolb_core::change::Change;
+use ferrolb_core::class::Classes;
 use ferrolb_core::config::{Bgp, Config, Neighbour};
 use ferrolb_core::key::{NodeName, ObjectKey};
 use ferrolb_core::range::IpRange;
@@ -184,7 +185,7 @@ fn of_endpoints(slice: EndpointsView) -> Reserved {
 
 /// The addresses that the fields of a Service give a role, and those that it requests
 /// from another load balancer.
-pub(super) fn of_service(view: &ServiceView, class: Option<&str>) -> Reserved {
+pub(super) fn of_service(view: &ServiceView, class: &Classes) -> Reserved {
     let key = || view.key.clone();
     let cluster = view
         .cluster_ips
@@ -223,7 +224,7 @@ mod tests {
     use ferrolb_core::change::Change;
     use ferrolb_core::range::Family::V4;
 
-    use super::{ClusterChange, NodeView, of_networks, of_node, of_service, reserved};
+    use super::{Classes, ClusterChange, NodeView, of_networks, of_node, of_service, reserved};
     use crate::service::{Claimant, Request, ServiceView};
     use crate::tests::{allocator, ip, ips, key, service};
 
@@ -322,10 +323,10 @@ mod tests {
             request: Request::These(vec![ip("10.0.0.2")]),
             ..service("web")
         };
-        assert_eq!(of_service(&view, None).1.len(), 2);
+        assert_eq!(of_service(&view, &Classes::Unset).1.len(), 2);
         view.class = Some("other".to_owned());
         assert_eq!(
-            texts(&of_service(&view, None)),
+            texts(&of_service(&view, &Classes::Unset)),
             [
                 "10.96.0.1/32 is the cluster IP of Service default/web",
                 "10.0.0.1/32 is an external IP of Service default/web",

@@ -38,6 +38,7 @@ mod withheld;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use ferrolb_core::class::Classes;
 use ferrolb_core::key::ObjectKey;
 
 use crate::allocator::{Allocator, Usage};
@@ -97,9 +98,9 @@ pub struct Gauges<'a> {
 }
 
 impl Reconciler {
-    /// A follower that serves Services of this class, or those without one.
+    /// A follower that serves Services of these classes.
     #[must_use]
-    pub fn new(class: Option<String>) -> Self {
+    pub fn new(class: Classes) -> Self {
         Self {
             scope: Scope::new(class),
             ..Self::default()

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use ferrolb_core::change::Change;
+use ferrolb_core::class::Classes;
 use ferrolb_core::key::ObjectKey;
 use ferrolb_core::selector::Labels;
 
@@ -13,15 +14,15 @@ use crate::service::ServiceView;
 /// The class, the namespaces, and the Services that are being deleted.
 #[derive(Debug, Default)]
 pub(super) struct Scope {
-    class: Option<String>,
+    class: Classes,
     namespaces: Namespaces,
     /// Services that are being deleted.
     leaving: Leaving,
 }
 
 impl Scope {
-    /// Services of this class, or without a class; no namespace is known yet.
-    pub(super) fn new(class: Option<String>) -> Self {
+    /// Services of these classes; no namespace is known yet.
+    pub(super) fn new(class: Classes) -> Self {
         Self {
             class,
             namespaces: Namespaces::new(),
@@ -45,13 +46,13 @@ impl Scope {
 
     /// The same class without what is known of namespaces.
     pub(super) fn take(&mut self) -> Self {
-        Self::new(self.class.take())
+        Self::new(std::mem::take(&mut self.class))
     }
 
     /// What decisions need of it.
     pub(super) fn context(&self) -> Context<'_> {
         Context {
-            class: self.class.as_deref(),
+            class: &self.class,
             namespaces: &self.namespaces,
             leaving: &self.leaving,
         }
@@ -98,7 +99,7 @@ mod tests {
 
     #[test]
     fn names_the_namespaces_whose_labels_differ() {
-        let mut scope = Scope::new(None);
+        let mut scope = Scope::default();
         let one = |name: &str, value| (name.to_owned(), labels(value));
         let all = Change::Reset(vec![one("a", "x"), one("b", "x")]);
         assert_eq!(changed(&mut scope, all), ["a", "b"]);

@@ -5,6 +5,7 @@ use std::collections::btree_map::Entry as Slot;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use ferrolb_core::class::Classes;
 use ferrolb_core::key::ObjectKey;
 
 use super::action::{Action, Notice};
@@ -123,7 +124,7 @@ impl Services {
     }
 
     /// Notes whether a Service waits for a controller of another class.
-    pub(super) fn see_class(&mut self, view: &ServiceView, class: Option<&str>, now: Duration) {
+    pub(super) fn see_class(&mut self, view: &ServiceView, class: &Classes, now: Duration) {
         let other = view.load_balancer && !is_ours(view, class);
         if other && !view.has_ingress() && !view.deleting {
             self.unserved.is_over(&view.key, &[], now);
@@ -134,13 +135,13 @@ impl Services {
 
     /// Events about Services that no controller serves, by a controller of
     /// this class.
-    pub(super) fn take_unserved(&mut self, now: Duration, class: Option<&str>) -> Vec<Action> {
+    pub(super) fn take_unserved(&mut self, now: Duration, class: &Classes) -> Vec<Action> {
         let due = self.unserved.take_due(now).into_iter();
         let entries = due.filter_map(|key| self.entries.get(&key));
         let notice = |entry: &Entry| {
             entry.notice(Notice::OtherClass {
                 requested: entry.view.class.clone(),
-                served: class.map(str::to_owned),
+                served: class.name().map(str::to_owned),
             })
         };
         entries.map(notice).collect()
@@ -154,7 +155,7 @@ impl Services {
 
     /// A warning about other providers of load balancers, with those that wrote addresses of
     /// Services that are served here. None is needed with a class: it keeps them apart.
-    pub(super) fn other_providers(&self, class: Option<&str>) -> Option<Action> {
+    pub(super) fn other_providers(&self, class: &Classes) -> Option<Action> {
         let mut counts: BTreeMap<&'static str, usize> = BTreeMap::new();
         let is_concerned = |entry: &&Entry| entry.view.has_ingress() && is_ours(&entry.view, class);
         for entry in self.iter().filter(is_concerned) {
@@ -164,7 +165,7 @@ impl Services {
             }
         }
         let warning = Action::NotifyOtherProviders(counts);
-        class.is_none().then_some(warning)
+        class.serve(None).then_some(warning)
     }
 
     /// Counts that a Service is refused for another reason than before.
@@ -189,7 +190,7 @@ impl Services {
 
 #[cfg(test)]
 mod tests {
-    use super::Services;
+    use super::{Classes, Services};
     use crate::reconcile::Action;
     use crate::service::ServiceView;
     use crate::tests::{key, service};
@@ -228,8 +229,11 @@ mod tests {
             });
         }
         let expected = Action::NotifyOtherProviders([("K3s ServiceLB", 2)].into());
-        assert_eq!(services.other_providers(None), Some(expected));
-        assert_eq!(services.other_providers(Some("other")), None);
+        assert_eq!(services.other_providers(&Classes::Unset), Some(expected));
+        assert_eq!(
+            services.other_providers(&Classes::Only("other".into())),
+            None
+        );
     }
 
     #[test]

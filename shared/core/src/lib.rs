@@ -6,6 +6,7 @@
 
 pub mod announcement;
 pub mod change;
+pub mod class;
 pub mod config;
 pub mod deadlines;
 pub mod epoch;

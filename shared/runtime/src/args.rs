@@ -4,6 +4,7 @@
 use std::net::SocketAddr;
 
 use clap::{Args, ValueEnum};
+use ferrolb_core::class::Classes;
 
 /// Flags common to the controller and the speaker.
 #[derive(Debug, Clone, Args)]
@@ -11,6 +12,15 @@ pub struct CommonArgs {
     /// Namespace of FerroLB's ConfigMap, Secret, Lease and pods.
     #[arg(long, env = "FERROLB_NAMESPACE", default_value = "ferrolb-system")]
     pub namespace: String,
+
+    /// Serve Services with this `spec.loadBalancerClass`. Without the flag, FerroLB serves Services
+    /// that have no class.
+    #[arg(long, env = "FERROLB_LOAD_BALANCER_CLASS")]
+    pub load_balancer_class: Option<String>,
+
+    /// With `--load-balancer-class`, serve Services without a class too.
+    #[arg(long, env = "FERROLB_DEFAULT_CLASS")]
+    pub default_class: bool,
 
     /// Address and port of the listener for /metrics, /livez, /readyz and /state.
     #[arg(long, env = "FERROLB_HTTP_LISTEN", default_value = "[::]:9617")]
@@ -44,6 +54,18 @@ pub struct CommonArgs {
     /// Log output format.
     #[arg(long, env = "FERROLB_LOG_FORMAT", value_enum, default_value_t = LogFormat::Plain)]
     pub log_format: LogFormat,
+}
+
+impl CommonArgs {
+    /// The classes that are served. An empty name counts as no class.
+    #[must_use]
+    pub fn classes(&self) -> Classes {
+        match self.load_balancer_class.clone().filter(|it| !it.is_empty()) {
+            None => Classes::Unset,
+            Some(name) if self.default_class => Classes::AndUnset(name),
+            Some(name) => Classes::Only(name),
+        }
+    }
 }
 
 /// A page of the running program, to be requested by itself.

@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 
+use ferrolb_core::class::Classes;
 use ferrolb_core::config::{Config, Faults};
 use ferrolb_core::key::{NodeName, ObjectKey};
 use ferrolb_core::names::CONFIG_KEY;
@@ -34,10 +35,10 @@ pub struct SpeakerPod {
 }
 
 /// A Service, if it is of type LoadBalancer and of our class.
-pub(super) fn service(service: &Service, our_class: Option<&str>) -> Option<ServiceView> {
+pub(super) fn service(service: &Service, classes: &Classes) -> Option<ServiceView> {
     let spec = service.spec.as_ref()?;
     let ours = spec.type_.as_deref() == Some("LoadBalancer")
-        && spec.load_balancer_class.as_deref() == our_class;
+        && classes.serve(spec.load_balancer_class.as_deref());
     ours.then(|| ServiceView {
         key: object_key(service),
         uid: service.uid().unwrap_or_default(),
@@ -138,7 +139,7 @@ mod not_ready;
 mod tests {
     use serde_json::{Value, json};
 
-    use super::{Endpoint, config, node, service, slice, speaker};
+    use super::{Classes, Endpoint, config, node, service, slice, speaker};
 
     fn parse<K: serde::de::DeserializeOwned>(value: Value) -> K {
         serde_json::from_value(value).unwrap()
@@ -158,16 +159,22 @@ mod tests {
 
     #[test]
     fn only_ips_that_kube_proxy_takes_from_the_wire_are_wanted() {
-        let view = service(&parse(load_balancer(None)), None).unwrap();
+        let view = service(&parse(load_balancer(None)), &Classes::Unset).unwrap();
         assert_eq!(view.ips, ["192.0.2.1".parse::<std::net::IpAddr>().unwrap()]);
         assert!(view.local);
     }
 
     #[test]
     fn services_of_another_class_are_not_ours() {
-        assert!(service(&parse(load_balancer(Some("other"))), None).is_none());
-        assert!(service(&parse(load_balancer(None)), Some("mine")).is_none());
-        assert!(service(&parse(load_balancer(Some("mine"))), Some("mine")).is_some());
+        assert!(service(&parse(load_balancer(Some("other"))), &Classes::Unset).is_none());
+        assert!(service(&parse(load_balancer(None)), &Classes::Only("mine".into())).is_none());
+        assert!(
+            service(
+                &parse(load_balancer(Some("mine"))),
+                &Classes::Only("mine".into())
+            )
+            .is_some()
+        );
     }
 
     #[test]

@@ -5,6 +5,7 @@ use std::convert::identity;
 use std::fmt::Debug;
 
 use ferrolb_core::change::Change;
+use ferrolb_core::class::Classes;
 use ferrolb_core::names::ACCEPTED_CONFIG_MAP;
 use ferrolb_runtime::kube::objects::{EndpointSlice, Node, Pod, Service};
 use ferrolb_runtime::kube::{LastAnswers, Limit, Selection, object_key, watch_within};
@@ -54,14 +55,14 @@ pub struct Watches<'a> {
 }
 
 impl Watches<'_> {
-    /// Starts them all. `class` is our `spec.loadBalancerClass`.
-    pub fn spawn(self, tasks: &mut Tasks, namespace: &str, class: Option<String>) {
+    /// Starts them all.
+    pub fn spawn(self, tasks: &mut Tasks, namespace: &str, classes: Classes) {
         let (seen, relayed) = mpsc::channel(BACKLOG);
         tasks.spawn_infallible("relay", relay(relayed, self.updates.clone()));
         let (answers, updates) = (self.answers.clone(), self.updates.clone());
         let following = access::follow(answers, updates, self.cancel.clone());
         tasks.spawn_infallible("API server", following);
-        let service = move |object: Service| convert::service(&object, class.as_deref());
+        let service = move |object: Service| convert::service(&object, &classes);
         let services = Watched {
             what: "services",
             api: self.cluster(),

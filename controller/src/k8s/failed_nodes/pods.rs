@@ -9,6 +9,7 @@ use std::sync::{Arc, Once};
 use std::time::Duration;
 
 use ferrolb_api::views::{SilentNode, Verdict};
+use ferrolb_core::class::Classes;
 use ferrolb_core::key::NodeName;
 use ferrolb_core::names::{CONTROLLER, MARK_PODS};
 use ferrolb_core::text::Chain;
@@ -46,7 +47,7 @@ pub struct Marker {
     /// Whose pods are marked.
     pub scope: Scope,
     /// The class of the Services that FerroLB serves.
-    pub class: Option<String>,
+    pub class: Classes,
     /// Sends Events.
     pub events: EventSender,
     /// The metrics.
@@ -119,7 +120,7 @@ impl Marker {
             Choice::Unset
         };
         marks::Service {
-            is_served: is_ours(&view::service(object), self.class.as_deref()),
+            is_served: is_ours(&view::service(object), &self.class),
             choice: choice.unwrap_or_else(ignored),
             name,
         }

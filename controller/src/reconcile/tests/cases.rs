@@ -228,7 +228,7 @@ const LISTS: [fn(&World, &mut Reconciler); 4] = [
 #[test]
 fn a_follower_never_chooses_addresses() {
     let world = World::new(TWO);
-    let mut follower = Reconciler::new(None);
+    let mut follower = Reconciler::default();
     LISTS.iter().for_each(|list| list(&world, &mut follower));
     assert!(!follower.state().active);
 }
@@ -237,7 +237,7 @@ fn a_follower_never_chooses_addresses() {
 fn chooses_only_when_every_list_is_in() {
     let world = World::new(TWO);
     for (missing, last) in LISTS.iter().enumerate() {
-        let mut controller = Reconciler::new(None);
+        let mut controller = Reconciler::default();
         controller.set_leading(true);
         let others = LISTS
             .iter()
@@ -267,7 +267,7 @@ fn chooses_nothing_before_a_valid_configuration_and_keeps_the_last_valid_one() {
         ConfigState::Absent(None),
         ConfigState::Invalid(faulty.clone()),
     ] {
-        let mut fresh = Reconciler::new(None);
+        let mut fresh = Reconciler::default();
         fresh.set_leading(true);
         fresh.config_changed(state.clone());
         fresh.namespaces_changed(Change::Reset(Vec::new()));

@@ -111,7 +111,7 @@ impl World {
             speakers: false,
             ready: ["n1", "n2"].map(str::to_owned).into(),
             now: Duration::ZERO,
-            controller: Reconciler::new(None),
+            controller: Reconciler::default(),
         };
         world.restart();
         world
@@ -122,7 +122,7 @@ impl World {
         self.watch_events.clear();
         self.writes.clear();
         self.retries.clear();
-        self.controller = Reconciler::new(None);
+        self.controller = Reconciler::default();
         self.controller.tick(self.now);
         self.controller.set_leading(true);
         let states = self.sources.list(self.now);

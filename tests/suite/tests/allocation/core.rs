@@ -52,12 +52,12 @@ impl Core {
             pools: BTreeMap::new(),
             accepted: None,
             sources: ConfigSources::new(SourceNamespaces::new(NAMESPACE.to_owned(), None), true),
-            reconciler: Reconciler::new(None),
+            reconciler: Reconciler::default(),
         }
     }
 
     fn lead(&mut self) {
-        self.reconciler = Reconciler::new(None);
+        self.reconciler = Reconciler::default();
         self.reconciler.set_leading(true);
         let namespaces = self.namespaces.clone().into_iter().collect();
         self.reconciler

@@ -1,0 +1,46 @@
+//! Which Services an installation serves, by `spec.loadBalancerClass`. Pure.
+
+/// The classes that are served.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub enum Classes {
+    /// Services without a class.
+    #[default]
+    Unset,
+    /// Services of this class.
+    Only(String),
+    /// Services of this class, and Services without a class.
+    AndUnset(String),
+}
+
+impl Classes {
+    /// Whether a Service with this `spec.loadBalancerClass` is served.
+    #[must_use]
+    pub fn serve(&self, class: Option<&str>) -> bool {
+        class == self.name() || (class.is_none() && matches!(self, Self::AndUnset(_)))
+    }
+
+    /// The name of the installation's class.
+    #[must_use]
+    pub fn name(&self) -> Option<&str> {
+        match self {
+            Self::Unset => None,
+            Self::Only(name) | Self::AndUnset(name) => Some(name),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Classes;
+
+    #[test]
+    fn default_class_adds_services_without_a_class() {
+        let served = |it: Classes| [None, Some("ours"), Some("other")].map(|class| it.serve(class));
+        assert_eq!(served(Classes::Unset), [true, false, false]);
+        assert_eq!(served(Classes::Only("ours".into())), [false, true, false]);
+        assert_eq!(
+            served(Classes::AndUnset("ours".into())),
+            [true, true, false]
+        );
+    }
+}
