@@ -10,6 +10,8 @@ imagePullSecrets: []
 
 # Serve only Services with this spec.loadBalancerClass; empty: those that have none.
 loadBalancerClass: ""
+# With a loadBalancerClass, also serve Services without a class.
+defaultClass: false
 
 # Whose pods are marked not ready when their node fails: `served` (behind the Services that FerroLB
 # serves), `all` (behind any Service) or `none`, which also drops the right to do so.

@@ -95,6 +95,10 @@ spec:
                   fieldPath: metadata.namespace
             - name: FERROLB_STATE_DIRECTORY
               value: /run/ferrolb
+            {{- if .Values.defaultClass }}
+            - name: FERROLB_DEFAULT_CLASS
+              value: "true"
+            {{- end }}
             {{- with .Values.speaker.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}

@@ -202,6 +202,19 @@ fn values_reach_both_programs() {
 }
 
 #[test]
+fn default_class_reaches_both_programs() {
+    let variable = json!({ "name": "FERROLB_DEFAULT_CLASS", "value": "true" });
+    for value in [json!(true), json!(false), Value::Null] {
+        let objects = rendered(&json!({ "defaultClass": value }));
+        for workload in [SPEAKER, CONTROLLER] {
+            let variables = container(&objects, workload)["env"].as_array();
+            let is_set = variables.expect("variables").contains(&variable);
+            assert_eq!(is_set, value == true, "{workload}: {value}");
+        }
+    }
+}
+
+#[test]
 fn variables_and_security_contexts_reach_each_program() {
     let variable = json!({ "name": "KUBERNETES_SERVICE_HOST", "value": "192.0.2.1" });
     let (of_pod, own) = (
