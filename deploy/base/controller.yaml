@@ -42,8 +42,7 @@ spec:
           labelSelector:
             matchLabels: *labels
       securityContext:
-        runAsUser: 65532
-        runAsGroup: 65532
+        # The image sets the user. OpenShift assigns another, and refuses a pod that names its own.
         runAsNonRoot: true
         seccompProfile:
           type: RuntimeDefault

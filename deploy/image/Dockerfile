@@ -10,6 +10,7 @@ ARG TARGETARCH
 ARG REVISION=unknown
 ADD files-${TARGETARCH}.tar /
 WORKDIR /
+USER 65532:65532
 LABEL org.opencontainers.image.title="FerroLB" \
       org.opencontainers.image.description="External IPs for Services of type LoadBalancer on bare-metal clusters" \
       org.opencontainers.image.licenses="Apache-2.0" \

@@ -37,8 +37,7 @@ controller:
   # More variables, as in a container's `env`. Without kube-proxy, set KUBERNETES_SERVICE_HOST
   # and KUBERNETES_SERVICE_PORT here.
   extraEnv: []
-  # Each replaces the chart's own unless it is empty. OpenShift assigns the user itself, so use
-  # podSecurityContext: {runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}} there.
+  # Each replaces the chart's own unless it is empty. The controller runs as any user.
   podSecurityContext: {}
   securityContext: {}
   # Lets a drain evict one controller at a time. On a single node, turn it off and set replicas: 1.

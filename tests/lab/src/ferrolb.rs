@@ -45,7 +45,7 @@ pub(crate) fn make_images(bare: bool, programs: Vec<PathBuf>) -> Result<(), LabE
     let mut programs = programs.into_iter();
     for image in images(bare) {
         let own = programs.by_ref().take(image.products().len());
-        let mut spec = ImageSpec::of_programs(&image.reference(), own);
+        let mut spec = image.spec(own);
         if !tools::IS_STATIC {
             spec.files.extend(tools::libraries_of(&spec.files)?);
         }

@@ -63,6 +63,9 @@ fn config(spec: &ImageSpec, architecture: &str, layer: &Value) -> Value {
     if let Some(entrypoint) = &spec.entrypoint {
         run["Entrypoint"] = json!([entrypoint]);
     }
+    if let Some(user) = spec.user {
+        run["User"] = json!(user);
+    }
     if !spec.labels.is_empty() {
         run["Labels"] = json!(spec.labels);
     }

@@ -28,6 +28,8 @@ pub struct ImageSpec {
     pub entrypoint: Option<String>,
     /// Files on disk and where they go in the image (mode 0755, owner root).
     pub files: Vec<(PathBuf, String)>,
+    /// User and group as numbers, for containers that name none; root by default.
+    pub user: Option<&'static str>,
     /// Labels, e.g. `org.opencontainers.image.version`.
     pub labels: BTreeMap<String, String>,
 }
@@ -50,6 +52,7 @@ impl ImageSpec {
                 _ => None,
             },
             files,
+            user: None,
             labels: BTreeMap::new(),
         }
     }

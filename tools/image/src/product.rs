@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use crate::ImageSpec;
+
 /// The variable that tells the compiler which commit it builds.
 const COMMIT: &str = "FERROLB_COMMIT";
 
@@ -83,6 +85,16 @@ impl Image {
         match self {
             Self::Ferrolb => &[Product::Controller, Product::Speaker],
             Self::Echo => &[Product::Echo],
+        }
+    }
+
+    /// The image with these files of its programs. The kubelet needs a numeric user to check
+    /// `runAsNonRoot`.
+    #[must_use]
+    pub fn spec(self, programs: impl IntoIterator<Item = PathBuf>) -> ImageSpec {
+        ImageSpec {
+            user: (self == Self::Ferrolb).then_some("65532:65532"),
+            ..ImageSpec::of_programs(&self.reference(), programs)
         }
     }
 

@@ -24,6 +24,7 @@ fn spec(folder: &Path) -> ImageSpec {
     fs::write(folder.join("program"), elf(0x3e)).unwrap();
     fs::write(folder.join("data"), "data").unwrap();
     ImageSpec {
+        user: None,
         reference: "example.local/app:1".to_owned(),
         entrypoint: Some("/app".to_owned()),
         files: vec![

@@ -8,7 +8,6 @@ use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 use clap::ValueEnum;
-use ferrolb_image::ImageSpec;
 use ferrolb_image::product::{self, Image, Profile};
 
 /// An architecture, in the words of the image specification.
@@ -72,7 +71,7 @@ fn build_one(architecture: Architecture, commit: Option<&str>) -> Result<String>
     );
     let programs = Image::Ferrolb.products().iter();
     let programs = programs.map(|product| product.program(triple, Profile::Dist));
-    let mut spec = ImageSpec::of_programs(&Image::Ferrolb.reference(), programs);
+    let mut spec = Image::Ferrolb.spec(programs);
     spec.labels = product::labels(commit);
     let folder = product::target_dir().join("images");
     let name = architecture.name();
@@ -104,7 +103,7 @@ pub(crate) fn build_quickly() -> Result<String> {
 fn assemble_quick(image: Image, triple: &str) -> Result<String> {
     let programs = image.products().iter();
     let programs = programs.map(|product| product.program(triple, Profile::Quick));
-    let spec = ImageSpec::of_programs(&image.reference(), programs);
+    let spec = image.spec(programs);
     let folder = product::target_dir().join("images/quick");
     let archive = folder.join(format!("{}.tar", image.name()));
     ferrolb_image::build(&spec, &archive)?;

@@ -63,8 +63,6 @@ spec:
         {{- with .Values.controller.podSecurityContext }}
         {{- toYaml . | nindent 8 }}
         {{- else }}
-        runAsUser: 65532
-        runAsGroup: 65532
         runAsNonRoot: true
         seccompProfile:
           type: RuntimeDefault

@@ -37,13 +37,8 @@ fn privileges(mut pod: Value) -> Value {
 
 #[test]
 fn the_pods_have_the_privileges_that_they_need_and_no_others() {
-    let limited = |user: u32, capabilities: Value, host: &[&str]| {
-        let mut pod = json!({
-            "runAsUser": user, "runAsGroup": user, "seccompProfile": {"type": "RuntimeDefault"},
-        });
-        if user != 0 {
-            pod["runAsNonRoot"] = true.into();
-        }
+    let limited = |mut pod: Value, capabilities: Value, host: &[&str]| {
+        pod["seccompProfile"] = json!({"type": "RuntimeDefault"});
         json!({
             "host": host,
             "volumes of the host": 0,
@@ -56,11 +51,14 @@ fn the_pods_have_the_privileges_that_they_need_and_no_others() {
             }],
         })
     };
-    let controller = limited(65532, json!({"drop": ["ALL"]}), &[]);
+    // OpenShift refuses a user outside of the namespace's range.
+    let any_user = json!({"runAsNonRoot": true});
+    let controller = limited(any_user, json!({"drop": ["ALL"]}), &[]);
     assert_eq!(privileges(pod("Deployment")), controller);
     // An added capability is effective for root alone.
     let packet_sockets = json!({"drop": ["ALL"], "add": ["NET_RAW"]});
-    let speaker = limited(0, packet_sockets, &["hostNetwork"]);
+    let root = json!({"runAsUser": 0, "runAsGroup": 0});
+    let speaker = limited(root, packet_sockets, &["hostNetwork"]);
     assert_eq!(privileges(pod("DaemonSet")), speaker);
 }
 

@@ -63,8 +63,11 @@ fn emulator() -> String {
 #[test]
 fn the_dockerfile_builds_the_content_of_the_archive() {
     for architecture in ARCHITECTURES {
-        let archive = content(&loaded(architecture));
-        let image = content(&built(architecture));
+        let [archive, image] = [loaded(architecture), built(architecture)].map(|name| {
+            let user = docker(&["inspect", "--format={{.Config.User}}", &name]);
+            assert_eq!(user.trim_ascii(), b"65532:65532", "{name}");
+            content(&name)
+        });
         assert!(archive.contains_key(Path::new("ferrolb-speaker")));
         let paths: BTreeSet<_> = archive.keys().chain(image.keys()).collect();
         let differs = |path: &&PathBuf| archive.get(*path) != image.get(*path);

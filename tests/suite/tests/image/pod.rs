@@ -26,10 +26,10 @@ pub(crate) fn flags(pod: &Value) -> Vec<String> {
     let (user, limits) = (&pod["securityContext"], &container["securityContext"]);
     let list = |value: &Value| value.as_array().cloned().unwrap_or_default();
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-    let mut flags = vec![format!(
-        "--user={}:{}",
-        user["runAsUser"], user["runAsGroup"]
-    )];
+    let mut flags = Vec::new();
+    if let Some(id) = user["runAsUser"].as_u64() {
+        flags.push(format!("--user={id}:{}", user["runAsGroup"]));
+    }
     for field in ["drop", "add"] {
         let capabilities = list(&limits["capabilities"][field]);
         let capabilities = capabilities.iter().map(text);

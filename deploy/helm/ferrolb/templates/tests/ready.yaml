@@ -23,7 +23,6 @@ spec:
     {{- toYaml . | nindent 4 }}
     {{- end }}
   securityContext:
-    runAsUser: 65532
     runAsNonRoot: true
     seccompProfile:
       type: RuntimeDefault
