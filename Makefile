@@ -95,6 +95,16 @@ lint: $(TOOLS)/cargo-deny $(TOOLS)/shellcheck ## Check formatting, dependencies 
 advisories: $(TOOLS)/cargo-deny ## Check dependencies against the RustSec database, which is downloaded
 	$(TOOLS)/cargo-deny check advisories
 
+# Claims about load and outages, which need no other API than the rest.
+SLOW_CLAIMS := case:: burst hundred killed unreachable processor slow_writes starts_before
+
+.PHONY: oldest-api
+oldest-api: export LAB_KUBE_APISERVER := $(CURDIR)/$(TOOLS)/kube-apiserver
+oldest-api: $(TOOLS)/kube-apiserver $(TOOLS)/helm ## Test manifests and requests on the oldest Kubernetes that the chart accepts; needs micromamba
+	$(LAB_KUBE_APISERVER) --version
+	$(CARGO_TEST) --test manifests schemas::
+	$(CARGO_TEST) --test api -- $(SLOW_CLAIMS:%=--skip %)
+
 .PHONY: explore
 explore: ## Simulate every sequence of up to three faults on three nodes, for minutes
 	FERROLB_SIM_DEPTH=3 $(CARGO_TEST) --test sim sequences
@@ -252,8 +262,9 @@ install-check: packages
 
 # What the targets need.
 
-$(addprefix $(TOOLS)/,cargo-deny helm kustomize mdbook promtool shellcheck): tools/fetch.sh tools/render/go.sum
+$(addprefix $(TOOLS)/,cargo-deny helm kube-apiserver kustomize mdbook promtool shellcheck): tools/fetch.sh tools/render/go.sum
 	tools/fetch.sh $@
+$(TOOLS)/kube-apiserver: deploy/helm/ferrolb/Chart.yaml
 
 .PHONY: packages
 packages:

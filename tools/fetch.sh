@@ -47,6 +47,11 @@ kustomize) from_conda kustomize=5.8.1 || from_go_module sigs.k8s.io/kustomize/ku
 shellcheck) from_conda shellcheck=0.11.0 || from_debian shellcheck ;;
 # A package of its own since Debian 13. Installing `prometheus` would start a server.
 promtool) from_debian promtool prometheus ;;
+# The oldest version that the chart accepts.
+kube-apiserver)
+  oldest=$(sed -nE 's/^kubeVersion: ">=([0-9]+\.[0-9]+).*/\1/p' deploy/helm/ferrolb/Chart.yaml)
+  from_conda "kubernetes-server=$oldest" || { echo "cannot get Kubernetes $oldest from conda-forge; put micromamba on PATH" >&2 && exit 1; }
+  ;;
 *) echo "no source is known for $name" >&2 && exit 2 ;;
 esac
 ln -s "$name.d/bin/$name" "$program"

@@ -28,7 +28,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test, test-full, demo-ingress, release]
+        target: [test, test-full, oldest-api, demo-ingress, release]
     runs-on: ubuntu-24.04
     timeout-minutes: 180
     steps:

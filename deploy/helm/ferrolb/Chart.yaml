@@ -4,7 +4,7 @@ description: External IPs for Services of type LoadBalancer on bare-metal cluste
 type: application
 version: 0.2.0
 appVersion: 0.2.0
-kubeVersion: ">=1.30.0-0"
+kubeVersion: ">=1.31.0-0"
 keywords: [loadbalancer, bare-metal, arp, ndp, metallb]
 annotations:
   artifacthub.io/license: Apache-2.0

@@ -122,7 +122,9 @@ impl ApiServer {
         if self.api.is_some() {
             return Ok(());
         }
-        let command = run::command(self.tools.program("kube-apiserver"), self.flags().args());
+        let chosen = std::env::var_os("LAB_KUBE_APISERVER").map(PathBuf::from);
+        let program = chosen.unwrap_or_else(|| self.tools.program("kube-apiserver"));
+        let command = run::command(program, self.flags().args());
         self.api = Some(ChildGuard::start(&command, &self.log())?);
         wait::until("kube-apiserver to be ready", DEADLINE, || {
             run::output(self.kubectl().args(["get", "--raw", "/readyz"])).map_err(|error| {
