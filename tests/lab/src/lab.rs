@@ -4,6 +4,8 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use ferrolb_image::product::Image;
+
 pub use crate::components::Component;
 use crate::dirs::Dirs;
 use crate::error::LabError;
@@ -60,8 +62,9 @@ impl Lab {
 
     /// Makes the image of an earlier release and imports it into every node.
     pub fn add_release(&self, release: &Release) -> Result<(), LabError> {
-        let programs = release.programs.iter().cloned();
-        ferrolb::add_image(&self.dirs, &self.options()?, &release.reference, programs)
+        let mut spec = Image::Ferrolb.spec(release.programs.iter().cloned());
+        spec.reference.clone_from(&release.reference);
+        ferrolb::add_images(&self.dirs, &self.options()?, &[spec])
     }
 
     /// The options with which the lab was started.
