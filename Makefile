@@ -22,7 +22,7 @@ TOOLS := target/tools
 
 # The steps of `make test` and of `make test-full`. Each is a target too.
 SHORT := lint unit layers config allocation sim wire api manifests lab
-FULL := docs sim-large api-cases lab-tool lab-long migration conformance go-vet kind-check image-check install-check
+FULL := docs sim-large api-cases lab-tool lab-long migration conformance go-vet kind-check image-check publish-check install-check
 
 # Scripts that are older than shellcheck in `lint`, and have findings. Add none.
 UNCHECKED_SCRIPTS := tests/engine.sh tests/image/check.sh tests/install/check.sh tests/kind/check.sh \
@@ -167,7 +167,7 @@ images: packages ## Build the image with both programs as an OCI archive
 
 # Not in target/dist, which is cargo's.
 .PHONY: release
-release: ASSETS := target/assets
+release publish: ASSETS := target/assets
 release: PACKAGES += musl-tools gcc-aarch64-linux-gnu libc6-dev-arm64-cross
 release: packages $(TOOLS)/helm ## Build all files of a release in target/assets: images, manifest, chart, SBOM, licences, checksums
 	@command -v cargo-cyclonedx >/dev/null || cargo install --locked cargo-cyclonedx
@@ -186,6 +186,10 @@ release: packages $(TOOLS)/helm ## Build all files of a release in target/assets
 # The first section of the changelog that is not empty.
 	awk '/^## / { if (found) exit; inside = 1; next } inside && NF { found = 1 } found' CHANGELOG.md >target/release-notes.md
 	cd $(ASSETS) && sha256sum * >SHA256SUMS && ls -l
+
+.PHONY: publish
+publish: $(TOOLS)/crane $(TOOLS)/helm ## After `make release`: push image and chart to REGISTRY (host/owner), and put the image's digest into target/assets
+	tools/publish.sh "$$REGISTRY" $(ASSETS) >>target/release-notes.md
 
 # The suites. CONTRIBUTING.md says what each of them shows.
 
@@ -249,12 +253,14 @@ kind-check: packages
 		-o $(CURDIR)/target/kind/bin/ k8s.io/kubernetes/cmd/kubeadm; }
 	tests/kind/check.sh
 
-image-check: PACKAGES += $(DOCKER) gcc-aarch64-linux-gnu libc6-dev-arm64-cross musl-tools qemu-user-static
-image-check: packages
+image-check publish-check: PACKAGES += gcc-aarch64-linux-gnu libc6-dev-arm64-cross musl-tools
+image-check: PACKAGES += $(DOCKER) qemu-user-static
+image-check: all-images
 	cargo lab tools
-	rustup target add x86_64-unknown-linux-musl aarch64-unknown-linux-musl
-	cargo xtask images amd64 arm64
 	tests/image/check.sh
+
+publish-check: all-images $(TOOLS)/crane $(TOOLS)/docker-registry $(TOOLS)/helm
+	$(CARGO_TEST) --test publish
 
 install-check: PACKAGES += $(DOCKER) debian-archive-keyring mmdebstrap
 install-check: packages
@@ -262,7 +268,12 @@ install-check: packages
 
 # What the targets need.
 
-$(addprefix $(TOOLS)/,cargo-deny helm kube-apiserver kustomize mdbook promtool shellcheck): tools/fetch.sh tools/render/go.sum
+.PHONY: all-images
+all-images: packages
+	rustup target add x86_64-unknown-linux-musl aarch64-unknown-linux-musl
+	cargo xtask images amd64 arm64
+
+$(addprefix $(TOOLS)/,cargo-deny crane docker-registry helm kube-apiserver kustomize mdbook promtool shellcheck): tools/fetch.sh tools/render/go.sum
 	tools/fetch.sh $@
 $(TOOLS)/kube-apiserver: deploy/helm/ferrolb/Chart.yaml
 

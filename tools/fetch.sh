@@ -22,6 +22,8 @@ from_go_module() {
   CGO_ENABLED=0 go -C tools/render build -trimpath -ldflags "-s -w" -o "$prefix/bin/$name" "$1"
 }
 
+from_go_package() { CGO_ENABLED=0 GOBIN=$prefix/bin go install -trimpath "$1"; }
+
 # From the first of these packages that the distribution has.
 from_debian() {
   local package
@@ -44,6 +46,8 @@ cargo-deny) from_conda cargo-deny=0.19.0 || from_crate cargo-deny@0.19.0 ;;
 mdbook) from_conda mdbook=0.5.2 || from_crate mdbook@0.5.2 ;;
 helm) from_conda kubernetes-helm=3.19.0 || from_go_module helm.sh/helm/v3/cmd/helm ;;
 kustomize) from_conda kustomize=5.8.1 || from_go_module sigs.k8s.io/kustomize/kustomize/v5 ;;
+crane) from_conda crane=0.21.6 || from_go_package github.com/google/go-containerregistry/cmd/crane@v0.21.6 ;;
+docker-registry) from_debian docker-registry ;;
 shellcheck) from_conda shellcheck=0.11.0 || from_debian shellcheck ;;
 # A package of its own since Debian 13. Installing `prometheus` would start a server.
 promtool) from_debian promtool prometheus ;;

@@ -1,4 +1,5 @@
-# Runs the same targets as a developer does. For a tag it also drafts the release, if all of them pass.
+# Runs the same targets as a developer does. If all of them pass for a tag, it also pushes image and
+# chart, and drafts the release.
 name: CI
 on:
   push:
@@ -57,7 +58,12 @@ jobs:
     runs-on: ubuntu-24.04
     permissions:
       contents: write
+      packages: write
+    env:
+      REGISTRY_HOST: ${{ vars.REGISTRY_HOST }}
     steps:
+      - name: The repository names its registry
+        run: ': "${REGISTRY_HOST:?set this repository variable to the host of the container registry of the forge}"'
       - uses: actions/checkout@v5
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - uses: actions/setup-go@v6
@@ -66,6 +72,10 @@ jobs:
       - name: The tag is the version in Cargo.toml
         run: grep --quiet "^version = \"${GITHUB_REF_NAME#v}\"$" Cargo.toml
       - run: $AS_ROOT env "PATH=$PATH" make release
+      - run: $AS_ROOT --preserve-env=REGISTRY_USER,REGISTRY_PASSWORD env "PATH=$PATH" make publish "REGISTRY=$REGISTRY_HOST/$GITHUB_REPOSITORY_OWNER"
+        env:
+          REGISTRY_USER: ${{ github.actor }}
+          REGISTRY_PASSWORD: ${{ github.token }}
       - run: gh release create "$GITHUB_REF_NAME" --draft --notes-file target/release-notes.md target/assets/*
         env:
           GH_TOKEN: ${{ github.token }}

@@ -3,7 +3,8 @@ image:
   repository: ferrolb.local/ferrolb
   # The chart's appVersion by default.
   tag: ""
-  # For example sha256:…; takes precedence over the tag.
+  # For example sha256:…; takes precedence over the tag. A published chart uses the digest of its
+  # own image, unless you change the repository or the tag.
   digest: ""
   pullPolicy: IfNotPresent
 imagePullSecrets: []

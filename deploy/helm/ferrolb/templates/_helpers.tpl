@@ -8,9 +8,18 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end }}
 
+{{/* A published chart has its image's digest in an annotation, which holds for that name and tag only. */}}
 {{- define "ferrolb.image" -}}
 {{- with .Values.image -}}
-{{ .repository }}{{ if .digest }}@{{ .digest }}{{ else }}:{{ .tag | default $.Chart.AppVersion }}{{ end }}
+{{- $tagged := printf "%s:%s" .repository (.tag | default $.Chart.AppVersion) -}}
+{{- $published := index $.Chart.Annotations "ferrolb.io/image" | default "" -}}
+{{- if .digest -}}
+{{ .repository }}@{{ .digest }}
+{{- else if hasPrefix (printf "%s@" $tagged) $published -}}
+{{ $published }}
+{{- else -}}
+{{ $tagged }}
+{{- end -}}
 {{- end -}}
 {{- end }}
 
