@@ -7,8 +7,17 @@
 //! stops after two thirds of the duration. So between the last request of the
 //! old holder and the first of the new one lies a third of the duration, for
 //! requests in flight.
+//!
+//! A renewal thus has a third of the duration to succeed. If writes are slow, the
+//! holder writes a longer duration into the lease, and followers obey that duration.
 
 use std::time::{Duration, Instant};
+
+/// The slowest answer that we expect of a working API server.
+const SLOW_ANSWER: Duration = Duration::from_secs(5);
+
+/// The lease lasts as long as this many writes. Three would leave no margin.
+const WRITES_PER_LEASE: u32 = 5;
 
 /// Timeouts and intervals, all derived from the lease's duration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,14 +43,21 @@ impl Timing {
     /// never long, because a released lease can be acquired at once.
     #[must_use]
     pub fn retry_period(self) -> Duration {
-        self.request_timeout().min(Duration::from_secs(1))
+        (self.duration / 6).min(Duration::from_secs(1))
     }
 
-    /// The longest wait for an answer; short enough for a second attempt before
-    /// the holder must give up.
+    /// The longest wait for the answer to a write. The answer may come after the renew
+    /// deadline, and then still shows how long the lease has to be.
     #[must_use]
-    pub fn request_timeout(self) -> Duration {
-        self.duration / 6
+    pub fn write_timeout(self) -> Duration {
+        (self.duration / 6).max(SLOW_ANSWER)
+    }
+
+    /// The longest wait for the answer to a read, given how long the previous read took.
+    /// Short while reads are fast, so that a dead connection hardly delays a takeover.
+    #[must_use]
+    pub fn read_timeout(self, previous: Duration) -> Duration {
+        (previous * 2).clamp(self.duration / 6, self.write_timeout())
     }
 }
 
@@ -78,6 +94,8 @@ pub enum Step {
 pub struct Election {
     identity: String,
     timing: Timing,
+    /// The duration for our next write; at least the configured duration.
+    duration: Duration,
     state: State,
     next: Instant,
 }
@@ -88,11 +106,11 @@ enum State {
     Other { read: Option<(Record, Instant)> },
     /// Without a holder; as read, if it exists.
     Free(Option<Record>),
-    /// Ours, renewed by a request sent at this time. Unsure after a renewal
+    /// Ours until this time, unless we renew it. Unsure after a renewal
     /// was refused: an earlier one whose answer was lost may have taken effect.
     Mine {
         record: Record,
-        sent: Instant,
+        until: Instant,
         unsure: bool,
     },
 }
@@ -104,6 +122,7 @@ impl Election {
         Self {
             identity,
             timing,
+            duration: timing.duration,
             state: State::Other { read: None },
             next: now,
         }
@@ -112,10 +131,13 @@ impl Election {
     /// Until when we may write; `None` if we may not.
     #[must_use]
     pub fn leading_until(&self, now: Instant) -> Option<Instant> {
-        let State::Mine { sent, .. } = &self.state else {
-            return None;
-        };
-        Some(*sent + self.timing.renew_deadline()).filter(|until| now < *until)
+        self.until().filter(|until| now < *until)
+    }
+
+    /// The duration to write into the lease, in whole seconds.
+    #[must_use]
+    pub fn duration(&self) -> Duration {
+        self.duration
     }
 
     /// The record to release at shutdown.
@@ -153,12 +175,13 @@ impl Election {
         let Some(record) = record else {
             return self.found_free(None, now);
         };
-        if let Some(sent) = self.sent().filter(|_| record.holder == self.identity) {
+        let names_us = record.holder == self.identity;
+        if let Some(until) = self.until().filter(|_| names_us) {
             self.next = now;
             let unsure = false;
             self.state = State::Mine {
                 record,
-                sent,
+                until,
                 unsure,
             };
             return;
@@ -169,7 +192,8 @@ impl Election {
             } if *read == record => *since,
             _ => now,
         };
-        if record.holder.is_empty() || now.duration_since(since) >= record.duration {
+        // If the lease names us, no other replica leads, and we need not wait for its end.
+        if names_us || record.holder.is_empty() || now.duration_since(since) >= record.duration {
             self.found_free(Some(record), now);
         } else {
             self.state = State::Other {
@@ -179,14 +203,19 @@ impl Election {
     }
 
     /// A request to create, take or renew succeeded.
-    pub fn acquired(&mut self, record: Record, sent: Instant) {
-        self.next = sent + self.timing.renew_interval();
-        let unsure = false;
+    pub fn acquired(&mut self, record: Record, sent: Instant, now: Instant) {
+        let duration = record.duration;
+        let written = Timing { duration };
+        self.next = sent + written.renew_interval();
         self.state = State::Mine {
             record,
-            sent,
-            unsure,
+            until: sent + written.renew_deadline(),
+            unsure: false,
         };
+        let needed = now.duration_since(sent).min(SLOW_ANSWER) * WRITES_PER_LEASE;
+        // Shrinks slowly: if the next answer is lost, the shorter lease must still outlast `until`.
+        let shrunk = self.duration.as_secs().saturating_sub(1);
+        self.duration = Duration::from_secs(needed.as_secs().max(shrunk)).max(self.timing.duration);
     }
 
     /// A request to create, take or renew was refused: the lease has changed.
@@ -212,9 +241,9 @@ impl Election {
         &self.identity
     }
 
-    fn sent(&self) -> Option<Instant> {
+    fn until(&self) -> Option<Instant> {
         match &self.state {
-            State::Mine { sent, .. } => Some(*sent),
+            State::Mine { until, .. } => Some(*until),
             State::Other { .. } | State::Free(_) => None,
         }
     }

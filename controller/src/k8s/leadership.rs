@@ -1,6 +1,7 @@
 //! Whether this process may write, and the rule for all its writes: only while
 //! leading, and waited for no longer than until the lease or the timeout ends.
 
+use std::pin::pin;
 use std::time::{Duration, Instant};
 
 use tokio::sync::watch;
@@ -33,24 +34,57 @@ impl Leadership {
     }
 }
 
-/// Sends a write under the rule above.
+/// Sends a write under the rule above. A renewal within the same term extends the wait.
 pub(super) async fn while_leading<T>(
     leadership: &watch::Receiver<Leadership>,
     timeout: Duration,
     request: impl Future<Output = T>,
 ) -> Result<T, NoAnswer> {
-    let deadline = leadership.borrow().deadline(Instant::now(), timeout);
-    let deadline = deadline.ok_or(NoAnswer::NotLeading)?;
-    tokio::time::timeout_at(deadline.into(), request)
-        .await
-        .map_err(|_| NoAnswer::TimedOut)
+    let (sent, first) = (Instant::now(), *leadership.borrow());
+    let mut deadline = first.deadline(sent, timeout).ok_or(NoAnswer::NotLeading)?;
+    let mut request = pin!(request);
+    loop {
+        if let Ok(answer) = tokio::time::timeout_at(deadline.into(), &mut request).await {
+            return Ok(answer);
+        }
+        let current = *leadership.borrow();
+        deadline = current
+            .deadline(sent, timeout)
+            .filter(|later| current.term == first.term && *later > deadline)
+            .ok_or(NoAnswer::TimedOut)?;
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use std::time::{Duration, Instant};
 
-    use super::Leadership;
+    use super::{Leadership, NoAnswer, while_leading};
+
+    #[tokio::test(start_paused = true)]
+    async fn only_a_renewal_in_the_same_term_extends_a_write() {
+        let minutes = |count: u64| Duration::from_secs(60 * count);
+        for (term, end, expected) in [
+            (1, 9, Ok(())),
+            (1, 1, Err(NoAnswer::TimedOut)),
+            (2, 9, Err(NoAnswer::TimedOut)),
+        ] {
+            let now = tokio::time::Instant::now().into_std();
+            let leading = |term, end| Leadership {
+                term,
+                until: Some(now + minutes(end)),
+            };
+            let (renew, leadership) = tokio::sync::watch::channel(leading(1, 1));
+            let write = async {
+                renew.send_replace(leading(term, end));
+                tokio::time::sleep(minutes(2)).await;
+            };
+            assert_eq!(
+                while_leading(&leadership, minutes(60), write).await,
+                expected
+            );
+        }
+    }
 
     #[test]
     fn a_write_is_waited_for_until_the_earlier_of_lease_and_timeout() {

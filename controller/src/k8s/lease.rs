@@ -1,5 +1,6 @@
 //! Makes the requests that [`Election`] decides on, and publishes whether we lead.
 
+use std::pin::pin;
 use std::time::{Duration, Instant};
 
 use ferrolb_core::names::LEASE;
@@ -28,6 +29,8 @@ pub struct Elector {
     /// Dropped once the lease has been seen.
     unseen: Option<Guard>,
     outage: Outage,
+    /// How long the previous read took, with or without an answer.
+    read_time: Duration,
 }
 
 impl Elector {
@@ -48,6 +51,7 @@ impl Elector {
             leadership,
             unseen: Some(unseen),
             outage: Outage::default(),
+            read_time: Duration::ZERO,
         };
         (elector, receiver)
     }
@@ -86,7 +90,10 @@ impl Elector {
 
     async fn read(&mut self) {
         let leases = self.leases.clone();
-        match self.request(leases.get_opt(LEASE)).await {
+        let (sent, timeout) = (Instant::now(), self.timing.read_timeout(self.read_time));
+        let answer = self.request(timeout, leases.get_opt(LEASE)).await;
+        self.read_time = sent.elapsed();
+        match answer {
             Some(Ok(lease)) => {
                 let record = lease.map(|lease| self.record(&lease));
                 self.election.observed(record, Instant::now());
@@ -114,7 +121,7 @@ impl Elector {
         let leases = self.leases.clone();
         let sent = Instant::now();
         let params = PostParams::default();
-        let answer = self.request(leases.create(&params, &lease)).await;
+        let answer = self.write(leases.create(&params, &lease)).await;
         self.claimed(answer, sent);
     }
 
@@ -128,7 +135,7 @@ impl Elector {
         let leases = self.leases.clone();
         let sent = Instant::now();
         let (params, patch) = (PatchParams::default(), Patch::Merge(body));
-        let answer = self.request(leases.patch(LEASE, &params, &patch)).await;
+        let answer = self.write(leases.patch(LEASE, &params, &patch)).await;
         self.claimed(answer, sent);
     }
 
@@ -136,7 +143,7 @@ impl Elector {
         match answer {
             Some(Ok(lease)) => {
                 let record = self.record(&lease);
-                self.election.acquired(record, sent);
+                self.election.acquired(record, sent, Instant::now());
             }
             Some(Err(kube::Error::Api(status))) if matches!(status.code, 404 | 409) => {
                 self.election.refused(Instant::now());
@@ -155,25 +162,44 @@ impl Elector {
         });
         let leases = self.leases.clone();
         let (params, patch) = (PatchParams::default(), Patch::Merge(body));
-        if let Some(Ok(_)) = self.request(leases.patch(LEASE, &params, &patch)).await {
+        if let Some(Ok(_)) = self.write(leases.patch(LEASE, &params, &patch)).await {
             tracing::info!(lease = LEASE, "released the Lease");
         }
+    }
+
+    async fn write(
+        &mut self,
+        request: impl Future<Output = kube::Result<Lease>>,
+    ) -> Option<kube::Result<Lease>> {
+        self.request(self.timing.write_timeout(), request).await
+    }
+
+    /// Waits for `answer`, and publishes the end of our term if that comes first.
+    async fn watching_term<T>(&self, answer: impl Future<Output = T>) -> T {
+        let mut answer = pin!(answer);
+        if let Some(until) = self.election.leading_until(Instant::now())
+            && let Ok(answer) = tokio::time::timeout_at(until.into(), &mut answer).await
+        {
+            return answer;
+        }
+        self.publish();
+        answer.await
     }
 
     /// Waits for an answer, bounded, and logs the beginning and the end of an
     /// outage once.
     async fn request<T>(
         &mut self,
+        timeout: Duration,
         request: impl Future<Output = kube::Result<T>>,
     ) -> Option<kube::Result<T>> {
-        let answer = tokio::time::timeout(self.timing.request_timeout(), request)
-            .await
-            .ok();
+        let answer = tokio::time::timeout(timeout, request);
+        let answer = self.watching_term(answer).await.ok();
         let problem = match &answer {
             Some(Ok(_)) => None,
             Some(Err(kube::Error::Api(status))) if matches!(status.code, 404 | 409) => None,
             Some(Err(error)) => Some(Chain(error).to_string()),
-            None => Some("request timed out".to_owned()),
+            None => Some(format!("request timed out after {timeout:.1?}")),
         };
         match problem {
             Some(error) => {
@@ -232,7 +258,7 @@ impl Elector {
     }
 
     fn seconds(&self) -> i32 {
-        i32::try_from(self.timing.duration.as_secs()).unwrap_or(i32::MAX)
+        i32::try_from(self.election.duration().as_secs()).unwrap_or(i32::MAX)
     }
 }
 

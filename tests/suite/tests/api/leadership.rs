@@ -3,12 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use ferrolb_core::names::{LEASE, NAMESPACE};
 use futures::{StreamExt, TryStreamExt, stream};
+use k8s_openapi::api::coordination::v1::Lease;
+use kube::Client;
+use kube::client::Body;
 use libtest_mimic::Failed;
 use serde_json::json;
 
 use crate::Outcome;
 use crate::cluster::Cluster;
+use crate::controller::Controller;
 
 const WIDE: &str = "pools: [{name: lan, addresses: [10.77.0.0/20]}]";
 const LAN: &str = "pools: [{name: lan, addresses: [10.77.0.0/24]}]";
@@ -114,6 +119,40 @@ pub(crate) async fn stops_choosing_while_the_api_server_is_unreachable(
     cluster.shows("next", &["10.77.0.1"]).await?;
     cluster.shows("web", &["10.77.0.0"]).await?;
     controller.stop().await
+}
+
+pub(crate) async fn slow_writes_leave_one_leader_that_assigns(cluster: &mut Cluster) -> Outcome {
+    const DEFAULT_LEASE_SECONDS: u16 = 6;
+    cluster.configure(LAN).await?;
+    let client = with_slow_writes(cluster.restricted().await?);
+    let active = Controller::start(client.clone(), DEFAULT_LEASE_SECONDS)?;
+    active.metric("ferrolb_controller_leader", 1).await?;
+    let _standby = Controller::start(client, DEFAULT_LEASE_SECONDS)?;
+    // One after the other, so that the writes span several renewals.
+    for number in 0..5 {
+        let name = format!("web-{number}");
+        cluster.create(&name, json!({})).await?;
+        cluster
+            .shows(&name, &[&format!("10.77.0.{number}")])
+            .await?;
+    }
+    let lease = cluster.in_system::<Lease>().get(LEASE).await?;
+    assert_eq!(lease.spec.and_then(|spec| spec.lease_transitions), Some(0));
+    active.stop().await
+}
+
+/// Delays each write by two seconds. A write that the caller abandons has no effect.
+fn with_slow_writes(client: Client) -> Client {
+    let send = move |request: hyper::Request<Body>| {
+        let client = client.clone();
+        async move {
+            if request.method() != "GET" {
+                tokio::time::sleep(Duration::from_secs(2)).await;
+            }
+            client.send(request).await
+        }
+    };
+    Client::new(tower::service_fn(send), NAMESPACE)
 }
 
 /// Nothing but the controller works in this process meanwhile.

@@ -147,6 +147,7 @@ fn trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
         leadership::only_one_of_two_writes_and_a_stop_hands_over_at_once,
         leadership::fifty_services_survive_a_controller_killed_again_and_again,
         leadership::a_burst_of_five_hundred_survives_the_active_controller_killed_in_its_middle,
+        leadership::slow_writes_leave_one_leader_that_assigns,
         leadership::stops_choosing_while_the_api_server_is_unreachable,
         leadership::waits_for_the_api_server_without_using_the_processor,
         pools::a_pools_status_follows_a_burst_with_few_writes,
