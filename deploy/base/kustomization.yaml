@@ -7,7 +7,6 @@ resources:
   - ../../config/rbac
   - controller.yaml
   - speaker.yaml
-  - disruption-budget.yaml
   - network-policy.yaml
 # One image has both programs.
 images:

@@ -41,9 +41,9 @@ controller:
   # Each replaces the chart's own unless it is empty. The controller runs as any user.
   podSecurityContext: {}
   securityContext: {}
-  # Lets a drain evict one controller at a time. On a single node, turn it off and set replicas: 1.
+  # Lets a drain evict one controller at a time. On a single node, the drain then never ends.
   podDisruptionBudget:
-    enabled: true
+    enabled: false
   resources:
     requests:
       cpu: 20m

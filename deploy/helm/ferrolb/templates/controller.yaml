@@ -122,7 +122,7 @@ spec:
               drop: [ALL]
             {{- end }}
 {{- /* With --reuse-values, the defaults of newer values are missing. */}}
-{{- if dig "podDisruptionBudget" "enabled" true .Values.controller }}
+{{- if dig "podDisruptionBudget" "enabled" false .Values.controller }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -14,7 +14,7 @@ const INSTALL: &str = "helm install ferrolb deploy/helm/ferrolb \
 // Helm replaces lists as a whole.
 const UPGRADE: &str = "helm upgrade ferrolb deploy/helm/ferrolb \
     --namespace ferrolb-system --reuse-values --wait --timeout 3m \
-    --set speaker.flags.log-format=json \
+    --set speaker.flags.log-format=json --set controller.flags.log-format=json \
     --set 'config.pools[0].name=lan' \
     --set 'config.pools[0].addresses={10.77.0.240-10.77.0.250,fd77::f0-fd77::ff}' \
     --set 'config.pools[1].name=more' --set 'config.pools[1].addresses={10.77.0.100/32}'";
@@ -35,12 +35,14 @@ pub(crate) fn a_release_is_upgraded_under_traffic_and_leaves_nothing(
     let before = run(TRACES)?;
     ensure(before.is_empty(), || format!("still there: {before}"))?;
     run(INSTALL)?;
+    controllers_are_apart(fixture)?;
     let service = SettledService::of(fixture)?;
     let probe = service.probe()?;
     run(UPGRADE)?;
     let silence = probe.finish()?;
     note(&format!("during the upgrade: {}", summary(&silence)));
     bounded(&silence, GRACEFUL_BOUND)?;
+    controllers_are_apart(fixture)?;
     let accepted = run("kubectl -n ferrolb-system get configmap ferrolb-accepted --output yaml")?;
     ensure(accepted.contains("\"more\""), || accepted)?;
     let log = run("kubectl -n ferrolb-system logs daemonset/ferrolb-speaker")?;
@@ -51,4 +53,18 @@ pub(crate) fn a_release_is_upgraded_under_traffic_and_leaves_nothing(
     let after = run(TRACES)?;
     ensure(after.is_empty(), || format!("left behind: {after}"))?;
     fixture.install_ferrolb()
+}
+
+/// The controller that survives a node's failure marks that node's pods.
+fn controllers_are_apart(fixture: &Fixture) -> Result<(), Failure> {
+    let rollout = "-n ferrolb-system rollout status deployment/ferrolb-controller --timeout=90s";
+    fixture.lab.kubectl(rollout.split(' '))?;
+    fixture.wait("the former controllers to end", || {
+        let pods = fixture.pods("controller", None)?;
+        ensure(pods.len() == 2, || format!("there are {pods:?}"))
+    })?;
+    (1..=fixture.lab.nodes()).try_for_each(|node| {
+        let pods = fixture.pods("controller", Some(node))?;
+        ensure(pods.len() < 2, || format!("node {node} runs {pods:?}"))
+    })
 }

@@ -239,11 +239,15 @@ fn variables_and_security_contexts_reach_each_program() {
     }
 }
 
+/// A budget blocks the drain of a cluster's only node.
 #[test]
-fn the_disruption_budget_can_be_turned_off() {
-    let off = json!({ "controller": { "podDisruptionBudget": { "enabled": false } } });
-    let expected = rendered(&json!({})).without("PodDisruptionBudget");
-    assert_eq!(rendered(&off).difference(&expected), [""; 0]);
+fn a_disruption_budget_exists_only_on_request() {
+    let on = rendered(&json!({ "controller": { "podDisruptionBudget": { "enabled": true } } }));
+    let budget = &on.get("PodDisruptionBudget ferrolb-system/ferrolb-controller")["spec"];
+    assert_eq!(budget["maxUnavailable"], 1);
+    assert_eq!(budget["selector"], on.get(CONTROLLER)["spec"]["selector"]);
+    let others = on.without("PodDisruptionBudget");
+    assert_eq!(rendered(&json!({})).difference(&others), [""; 0]);
 }
 
 /// `helm upgrade --reuse-values` renders with the values of the older chart alone.

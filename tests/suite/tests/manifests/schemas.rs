@@ -28,6 +28,7 @@ fn all_values() -> Value {
     });
     let (mut controller, mut speaker) = (pod.clone(), pod);
     controller["affinity"] = affinity;
+    controller["podDisruptionBudget"] = json!({ "enabled": true });
     controller["flags"] = json!({ "lease-seconds": 10 });
     speaker["flags"] = json!({ "profile": "fast", "gossip-port": 9700 });
     json!({
