@@ -96,14 +96,17 @@ advisories: $(TOOLS)/cargo-deny ## Check dependencies against the RustSec databa
 	$(TOOLS)/cargo-deny check advisories
 
 # Claims about load and outages, which need no other API than the rest.
-SLOW_CLAIMS := case:: burst hundred killed unreachable processor slow_writes starts_before
+NOT_ON_OLDEST := case:: burst hundred killed unreachable processor slow_writes starts_before
+# Kubernetes serves ServiceCIDRs from 1.33 on.
+NOT_ON_OLDEST += addresses_that_the_cluster_uses
 
 .PHONY: oldest-api
 oldest-api: export LAB_KUBE_APISERVER := $(CURDIR)/$(TOOLS)/kube-apiserver
 oldest-api: $(TOOLS)/kube-apiserver $(TOOLS)/helm ## Test manifests and requests on the oldest Kubernetes that the chart accepts; needs micromamba
 	$(LAB_KUBE_APISERVER) --version
 	$(CARGO_TEST) --test manifests schemas::
-	$(CARGO_TEST) --test api -- $(SLOW_CLAIMS:%=--skip %)
+# With a filter, even an empty one, the suite does not expect that every right is used.
+	$(CARGO_TEST) --test api -- "" $(NOT_ON_OLDEST:%=--skip %)
 
 .PHONY: explore
 explore: ## Simulate every sequence of up to three faults on three nodes, for minutes
