@@ -9,10 +9,13 @@ use ipnet::{IpNet, Ipv4Subnets, Ipv6Subnets};
 use serde::{Serialize, Serializer};
 use thiserror::Error;
 
-use crate::text::Quoted;
+use crate::text::{Quoted, without_look_alikes};
 
+mod spelling;
 #[cfg(test)]
 mod tests;
+
+pub(crate) use spelling::items;
 
 /// An IP family. IPv4 orders first, as in most Kubernetes output.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -75,8 +78,11 @@ pub struct IpRange {
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum RangeError {
     /// Not an IP address.
-    #[error("{} is not an IP address", Quoted(.0))]
+    #[error("{} is not an IP address{}", Quoted(.0), spelling::hint(.0))]
     Address(String),
+    /// A range in another notation, such as `10.0.0.*` or `10.0.0.1-10.0.0.9/24`.
+    #[error("{} must be written as a prefix (10.0.0.0/24) or as a range (10.0.0.1-10.0.0.9)", Quoted(.0))]
+    Notation(String),
     /// An IPv4-mapped IPv6 address, which Kubernetes rejects.
     #[error("{0} is an IPv4-mapped IPv6 address; write it as IPv4")]
     Mapped(Ipv6Addr),
@@ -226,11 +232,17 @@ impl FromStr for IpRange {
     type Err = RangeError;
 
     /// Reads `10.0.0.0/24` (host bits are dropped, see [`host_bits`]) or `10.0.0.1-10.0.0.9`
-    /// (spaces around the dash are allowed).
+    /// (spaces around the dash are allowed). `10.0.0.0/255.255.255.0` and `10.0.0.1-9` mean the same.
     fn from_str(text: &str) -> Result<Self, RangeError> {
-        let text = text.trim();
+        let text = without_look_alikes(text);
+        let text = spelling::unquoted(&text);
+        if spelling::is_other_notation(text) {
+            return Err(RangeError::Notation(text.to_owned()));
+        }
         if let Some((first, last)) = text.split_once('-') {
-            return Self::new(address(first)?, address(last)?);
+            let first = address(first)?;
+            let short = spelling::short_end(first, last.trim());
+            return Self::new(first, short.map_or_else(|| address(last), Ok)?);
         }
         match text.split_once('/') {
             Some((ip, prefix)) => cidr(address(ip)?, prefix.trim()),
@@ -263,12 +275,13 @@ impl Serialize for IpRange {
 }
 
 /// Parses one address as strictly as Kubernetes does: no leading zeros, no zone,
-/// no IPv4-mapped IPv6.
+/// no IPv4-mapped IPv6. Look-alike characters and quotation marks around the address do no harm.
 ///
 /// # Errors
 /// When the text is not such an address.
 pub fn address(text: &str) -> Result<IpAddr, RangeError> {
-    let text = text.trim();
+    let text = without_look_alikes(text);
+    let text = spelling::unquoted(&text);
     match text.parse() {
         Ok(IpAddr::V6(ip)) if ip.to_ipv4_mapped().is_some() => Err(RangeError::Mapped(ip)),
         Ok(ip) => Ok(ip),
@@ -290,6 +303,7 @@ fn cidr(ip: IpAddr, prefix: &str) -> Result<IpRange, RangeError> {
         .parse()
         .ok()
         .and_then(|length| IpNet::new(ip, length).ok());
+    let net = net.or_else(|| spelling::masked(ip, prefix));
     let net = net.ok_or_else(|| RangeError::Prefix {
         prefix: prefix.to_owned(),
         longest: longest_prefix(ip),

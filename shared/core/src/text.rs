@@ -1,6 +1,7 @@
 //! Texts for people: an error and its causes as one line, and texts of others, which are
-//! quoted only up to a length. Pure.
+//! quoted only up to a length and may have look-alike characters. Pure.
 
+use std::borrow::Cow;
 use std::error::Error;
 use std::fmt;
 
@@ -41,6 +42,38 @@ const MORE: &str = "…";
 pub fn is_plain(text: &str) -> bool {
     let allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-._/".contains(&byte);
     (1..=LONGEST_NAME).contains(&text.len()) && text.bytes().all(allowed)
+}
+
+/// The ASCII character for which a word processor, a web page or an East Asian keyboard has put
+/// this character; `None` for an invisible character. Any other character stands for itself.
+#[must_use]
+pub fn intended(character: char) -> Option<char> {
+    match character {
+        // Soft hyphen, zero-width characters, direction marks, byte order mark.
+        '\u{ad}'
+        | '\u{200b}'..='\u{200f}'
+        | '\u{202a}'..='\u{202e}'
+        | '\u{2060}'..='\u{2069}'
+        | '\u{feff}' => None,
+        '\u{2010}'..='\u{2015}' | '\u{2212}' => Some('-'),
+        '\u{2018}'..='\u{201b}' => Some('\''),
+        '\u{201c}'..='\u{201f}' => Some('"'),
+        '\u{2044}' | '\u{2215}' => Some('/'),
+        '\u{3002}' => Some('.'),
+        // The full-width forms are in the order of ASCII.
+        '\u{ff01}'..='\u{ff5e}' => char::from_u32(u32::from(character) - 0xfee0),
+        space if space.is_whitespace() && !space.is_ascii() => Some(' '),
+        other => Some(other),
+    }
+}
+
+/// The text with the [`intended`] character in place of each look-alike.
+#[must_use]
+pub fn without_look_alikes(text: &str) -> Cow<'_, str> {
+    match text.is_ascii() {
+        true => Cow::Borrowed(text),
+        false => text.chars().filter_map(intended).collect(),
+    }
 }
 
 /// Cuts a text to a length in bytes that the API server accepts.

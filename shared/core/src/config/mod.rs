@@ -7,6 +7,7 @@
 mod bgp;
 mod fault;
 mod l2;
+mod look_alikes;
 mod node;
 mod overlap;
 mod pool;
@@ -96,5 +97,5 @@ impl Config {
 /// # Errors
 /// All faults, not only the first.
 pub fn load(sources: &Sources) -> Result<Loaded, Faults> {
-    read::load(sources, false)
+    look_alikes::load(sources)
 }

@@ -61,6 +61,14 @@ impl<'a> Node<'a> {
         Some(items.iter().enumerate().map(item).collect())
     }
 
+    /// The items of a list; a string counts as the only item.
+    pub(super) fn items_or_text(&self, found: &mut Findings) -> Option<Vec<Node<'a>>> {
+        match self.value {
+            Value::String(_) => Some(vec![self.clone()]),
+            _ => self.items(found),
+        }
+    }
+
     pub(super) fn text(&self, found: &mut Findings) -> Option<&'a str> {
         if self.value.as_str().is_none() {
             self.text_fault(found);

@@ -27,6 +27,42 @@ fn reads_a_dash_with_and_without_spaces() {
 }
 
 #[test]
+fn shorthand_and_look_alikes_mean_the_clean_range() {
+    for text in [
+        "10.0.0.240–10.0.0.255",
+        "10.0.0.240\u{a0}—\u{a0}10.0.0.255\u{200b}",
+        "10.0.0.240-255",
+        "10.0.0.240/255.255.255.240",
+        "“10.0.0.240/28”",
+        "１０。0。0。240／28",
+    ] {
+        assert_eq!(range(text), range("10.0.0.240/28"), "{text}");
+    }
+    assert_eq!(range("fd77::f0-ff"), range("fd77::f0/124"));
+    let pasted = super::address("\u{200e}‘10.0.0.5’").unwrap();
+    assert_eq!(pasted.to_string(), "10.0.0.5");
+}
+
+#[test]
+fn an_ambiguous_spelling_is_refused_with_the_fix() {
+    for (text, advice) in [
+        ("10.0.0.1-10.0.0.9/24", "or as a range"),
+        ("10.0.0.1 to 10.0.0.9", "or as a range"),
+        ("10.0.0.*", "as a prefix"),
+        ("10.0.0.240-10", "is reversed"),
+        ("10.0.0.240-256", "is not an IP address"),
+        ("fd77::-", "is not an IP address"),
+        ("10.0.0.0/0.0.0.255", "prefix length must be"),
+        ("10.0.0.1/0.0.0.0", "prefix length must be"),
+        ("10.0.0.010/32", "remove the leading zeros"),
+        ("fd77::\u{430}/128", "U+0430"),
+        ("${LB_RANGE}", "replace the variable"),
+    ] {
+        assert!(refusal(text).contains(advice), "{}", refusal(text));
+    }
+}
+
+#[test]
 fn a_single_address_is_a_range_of_one() {
     assert_eq!(range("10.0.0.5/32").size(), 1);
     assert_eq!(range("10.0.0.5-10.0.0.5"), range("10.0.0.5/32"));

@@ -8,7 +8,8 @@ use crate::config::fault::Findings;
 use crate::config::node::{Mapping, Node};
 use crate::config::overlap::RangeLocation;
 use crate::config::{Pool, ServiceAllocation};
-use crate::range::{IpRange, host_bits};
+use crate::range::{self, IpRange, host_bits};
+use crate::text::without_look_alikes;
 
 const FIELDS: [&str; 4] = [
     "addresses",
@@ -62,22 +63,28 @@ pub(super) fn ranges(
     let Some(node) = fields.required("addresses", found) else {
         return Vec::new();
     };
-    let items = node.items(found);
+    let items = node.items_or_text(found);
     if items.as_ref().is_some_and(Vec::is_empty) {
         found.fault(&node.path, "must not be empty");
     }
-    let items = items.into_iter().flatten();
-    items
-        .filter_map(|item| range(item, locations, found))
-        .collect()
+    let mut ranges = Vec::new();
+    for item in items.into_iter().flatten() {
+        let Some(text) = item.text(found).map(without_look_alikes) else {
+            continue;
+        };
+        for text in range::items(&text) {
+            ranges.extend(range(&item, text, locations, found));
+        }
+    }
+    ranges
 }
 
 fn range(
-    node: Node<'_>,
+    node: &Node<'_>,
+    text: &str,
     locations: &mut Vec<RangeLocation>,
     found: &mut Findings,
 ) -> Option<IpRange> {
-    let text = node.text(found)?;
     let range: IpRange = text
         .parse()
         .map_err(|error| found.fault(&node.path, format!("{error}")))
@@ -90,7 +97,7 @@ fn range(
         found.warn(&node.path, problem);
     }
     locations.push(RangeLocation {
-        path: node.path,
+        path: node.path.clone(),
         text: text.to_owned(),
         range,
     });

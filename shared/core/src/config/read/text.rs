@@ -7,6 +7,8 @@ use serde_saphyr::{DuplicateKeyPolicy, Error as YamlError};
 use crate::config::Kind;
 use crate::config::fault::Findings;
 use crate::config::node::{Mapping, Node};
+use crate::range::IpRange;
+use crate::text::Quoted;
 
 /// The fields of the native format and the kinds of their items.
 pub(super) const SECTIONS: [(&str, Kind); 6] = [
@@ -29,6 +31,13 @@ pub(super) enum Document<'a> {
 /// Parses the document. A duplicate key is a fault; reading continues with the
 /// first value.
 pub(super) fn tree(text: &str, found: &mut Findings) -> Option<Value> {
+    if text.contains('\0') {
+        found.fault(
+            "",
+            "the text has NUL bytes; save the file as plain text in UTF-8",
+        );
+        return None;
+    }
     let error = match parse(text, DuplicateKeyPolicy::Error) {
         Ok(value) => return Some(value),
         Err(error) => error,
@@ -40,6 +49,10 @@ pub(super) fn tree(text: &str, found: &mut Findings) -> Option<Value> {
 /// The format of a document: `address-pools` or `peers` without `pools` is the
 /// legacy format.
 pub(super) fn document<'a>(tree: &'a Value, found: &mut Findings) -> Option<Document<'a>> {
+    if let Some(problem) = misplaced(tree) {
+        found.fault("", problem);
+        return None;
+    }
     let root = Node::root("", tree).mapping(found)?;
     let legacy = root.has("address-pools") || root.has("peers");
     if legacy && !root.has("pools") {
@@ -48,6 +61,37 @@ pub(super) fn document<'a>(tree: &'a Value, found: &mut Findings) -> Option<Docu
     root.reject_unknown_fields(&SECTIONS.map(|(field, _)| field), found);
     root.required("pools", found);
     Some(Document::Native(root))
+}
+
+/// Cause and fix, if the document belongs elsewhere, or is more or less than a configuration.
+fn misplaced(tree: &Value) -> Option<String> {
+    let has_pools = |tree: &Value| tree.get("pools").or(tree.get("address-pools")).is_some();
+    if has_pools(tree) {
+        return None;
+    }
+    if let Some(kind) = tree["kind"].as_str() {
+        return Some(format!(
+            "the text is a manifest of kind {}; delete this ConfigMap and give the manifest to `kubectl apply -f`",
+            Quoted(kind)
+        ));
+    }
+    let is_range = tree
+        .as_str()
+        .is_some_and(|text| text.parse::<IpRange>().is_ok());
+    if is_range || tree.get("addresses").or(tree[0].get("addresses")).is_some() {
+        return Some("the text lacks the list `pools`; write `pools: [{name: lan, addresses: [10.0.0.1-10.0.0.9]}]`".to_owned());
+    }
+    let is_config = |value: &Value| {
+        has_pools(value) || value.as_str().is_some_and(|text| text.contains("pools:"))
+    };
+    let (key, _) = tree
+        .as_object()?
+        .iter()
+        .find(|(_, value)| is_config(value))?;
+    Some(format!(
+        "the configuration is nested below {}; keep only what is below that key",
+        Quoted(key)
+    ))
 }
 
 fn parse(text: &str, duplicate_keys: DuplicateKeyPolicy) -> Result<Value, YamlError> {
@@ -66,7 +110,12 @@ fn parse(text: &str, duplicate_keys: DuplicateKeyPolicy) -> Result<Value, YamlEr
     let documents: Vec<Value> = serde_saphyr::from_multiple_with_options(text, options())?;
     match <[Value; 1]>::try_from(documents) {
         Ok([only]) => Ok(only),
-        Err(_) => Err(error),
+        // `document` refuses a misplaced document with better advice than to join the documents.
+        Err(all) => all
+            .into_iter()
+            .next()
+            .filter(|first| misplaced(first).is_some())
+            .ok_or(error),
     }
 }
 

@@ -1,15 +1,26 @@
 //! Claims about several addresses that are written as one item.
 
-use super::fault;
+use super::{Config, faults};
+
+fn pool(addresses: &str) -> String {
+    format!("pools: [{{name: a, addresses: {addresses}}}]")
+}
 
 #[test]
-fn addresses_separated_by_a_comma_within_one_item_are_a_fault() {
-    assert_eq!(
-        fault("pools: [{name: a, addresses: ['10.0.0.29,10.0.0.34']}]"),
-        "pools[0].addresses[0]: \"10.0.0.29,10.0.0.34\" is not an IP address"
-    );
-    assert_eq!(
-        fault("pools: [{name: a, addresses: ['10.0.0.1-10.0.0.2,10.0.0.5-10.0.0.6']}]"),
-        "pools[0].addresses[0]: \"10.0.0.2,10.0.0.5-10.0.0.6\" is not an IP address"
-    );
+fn several_ranges_in_one_item_are_read_as_a_list() {
+    let clean = Config::from_yaml(&pool("[10.0.0.1/32, 10.0.0.5-10.0.0.6]")).unwrap();
+    for addresses in [
+        "['10.0.0.1/32,10.0.0.5-10.0.0.6']",
+        "['10.0.0.1/32; 10.0.0.5 - 10.0.0.6;']",
+        "['10.0.0.1/32 10.0.0.5-6']",
+        "\"10.0.0.1/32\\n10.0.0.5-10.0.0.6\\n\"",
+    ] {
+        assert_eq!(Config::from_yaml(&pool(addresses)).unwrap(), clean);
+    }
+}
+
+#[test]
+fn two_bare_addresses_in_one_item_are_not_taken_for_a_range() {
+    let faults = faults(&pool("['10.0.0.29,10.0.0.34']"));
+    assert!(faults[1].ends_with("write \"10.0.0.34/32\""), "{faults:?}");
 }

@@ -89,10 +89,6 @@ fn items_that_a_template_left_empty_are_faults_with_their_paths() {
             "pools: [{name: a, addresses: [' - ']}]",
             "pools[0].addresses[0]: \"\" is not an IP address",
         ),
-        (
-            "pools: [{name: a, addresses: [10.0.0.1 – 10.0.0.9]}]",
-            "pools[0].addresses[0]: \"10.0.0.1 – 10.0.0.9\" is not an IP address",
-        ),
     ];
     for (text, expected) in cases {
         assert_eq!(read(text), format!("fault: {expected}"), "{text}");
@@ -115,4 +111,57 @@ fn a_prefix_that_does_not_begin_where_it_says_is_explained() {
             "pools[0].addresses[3]: \"fd77::5/64\" means fd77::-fd77::ffff:ffff:ffff:ffff; it does not begin at the address before the slash",
         ]
     );
+}
+
+#[test]
+fn pasted_look_alikes_give_the_result_of_the_clean_text() {
+    for text in [
+        PLAIN.replace(' ', "\u{a0}"),
+        PLAIN.replace('-', "–"),
+        PLAIN.replace(':', "\u{ff1a}"),
+        PLAIN.replace("name", "\u{200b}name"),
+        PLAIN.replace("10.0.0.0/30", "“10.0.0.0 – 10.0.0.3”"),
+        format!("# Büro – “LAN”\n{PLAIN}"),
+    ] {
+        assert_eq!(read(&text), "lan=10.0.0.0/30", "{text:?}");
+        assert_eq!(warnings(&text), [""; 0], "{text:?}");
+    }
+}
+
+#[test]
+fn a_look_alike_in_a_valid_name_stays_with_a_warning() {
+    let text = PLAIN.replace("lan", "“lan”");
+    assert_eq!(read(&text), "“lan”=10.0.0.0/30");
+    assert!(warnings(&text)[0].ends_with("U+201C in line 2"));
+}
+
+#[test]
+fn misplaced_text_is_one_fault_with_the_fix() {
+    let pool =
+        "apiVersion: metallb.io/v1beta1\nkind: IPAddressPool\nspec: {addresses: [10.0.0.0/30]}\n";
+    for (text, advice) in [
+        (pool, "kubectl apply -f"),
+        (
+            &format!("{pool}---\nkind: L2Advertisement\n"),
+            "kubectl apply -f",
+        ),
+        (
+            "kind: ConfigMap\ndata: {config.yaml: 'pools: []'}",
+            "kind \"ConfigMap\"",
+        ),
+        (
+            "configInline: {address-pools: []}",
+            "below \"configInline\"",
+        ),
+        ("config.yaml: |\n  pools: []", "below \"config.yaml\""),
+        (
+            "- {name: a, addresses: [10.0.0.0/30]}",
+            "lacks the list `pools`",
+        ),
+        ("10.0.0.0/30", "lacks the list `pools`"),
+        ("PK\u{3}\u{4}\0\0", "plain text in UTF-8"),
+    ] {
+        let fault = super::fault(text);
+        assert!(fault.contains(advice), "{text}: {fault}");
+    }
 }
