@@ -97,8 +97,10 @@ impl LastAnswer {
         fails.send_if_modified(|fails| !std::mem::replace(fails, true));
     }
 
-    /// The API server refuses this watch, so that its answers are no condition of readiness until
-    /// there is one again. After a rollback the rights of the newer release are gone: if all its
+    /// The API server refuses this watch or no longer serves the kind, so that its answers are no
+    /// condition of readiness until there is one again.
+    ///
+    /// After a rollback the rights of the newer release are gone: if all its
     /// pods became unready, they would be replaced at once.
     pub(super) fn is_refused(&self) {
         self.all.readiness.forget(self.watch);

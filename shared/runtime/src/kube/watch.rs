@@ -267,8 +267,12 @@ where
     /// Logs the first error of an outage, not each retry, and decides how to go on.
     fn failed(&mut self, error: &ReadError) {
         let (watch, error_text) = (self.answer.name(), Chain(error));
-        if error.code() == Some(403) {
+        if matches!(error.code(), Some(403 | 404)) {
             self.answer.is_refused();
+        }
+        if error.code() == Some(404) {
+            // The CRD was deleted, and the next CRD has other objects.
+            self.version = None;
         }
         if error.is_silence() {
             self.answer.is_missing();

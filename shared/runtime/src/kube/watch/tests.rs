@@ -27,6 +27,8 @@ enum Answer {
     /// This much of the text, and then nothing more.
     Hangs(String),
     Refused(u16),
+    /// The answer for a kind whose CRD was deleted.
+    NoSuchPage,
 }
 
 impl Answer {
@@ -35,6 +37,7 @@ impl Answer {
         let (code, body) = match self {
             Self::Complete(all) => (200, Body::from(all)),
             Self::Hangs(part) => (200, Body::from_stream(text(part).chain(stream::pending()))),
+            Self::NoSuchPage => (404, Body::from("404 page not found\n")),
             Self::Refused(code) => {
                 let status = json!({"kind": "Status", "status": "Failure", "code": code,
                                     "message": "no", "reason": "No"});
@@ -280,7 +283,7 @@ async fn requests_without_an_answer_fail_until_one_is_answered_and_a_refusal_is_
 
 #[tokio::test(start_paused = true)]
 async fn a_program_stays_ready_when_a_watch_is_refused_that_it_had_the_right_to() {
-    for (code, pending) in [(403, &[][..]), (500, &["maps"][..])] {
+    for (code, pending) in [(403, &[][..]), (404, &[][..]), (500, &["maps"][..])] {
         let list = Answer::Complete(list(&["a"], ""));
         let (client, _) = client(vec![list, Answer::Refused(code)]);
         let api: Api<ConfigMap> = Api::default_namespaced(client);
@@ -294,4 +297,16 @@ async fn a_program_stays_ready_when_a_watch_is_refused_that_it_had_the_right_to(
         let later = std::time::Instant::now() + Duration::from_secs(300);
         assert_eq!(readiness.pending_at(later), pending);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_kind_that_vanishes_and_returns_is_listed_again() {
+    let answers = vec![
+        Answer::Complete(list(&["a"], "")),
+        Answer::NoSuchPage,
+        Answer::NoSuchPage,
+        Answer::Complete(list(&["b"], "")),
+    ];
+    let changes = tokio::time::timeout(SILENCE, run(answers, Selection::all(), 2));
+    assert_eq!(changes.await.unwrap().0, [reset(&["a"]), reset(&["b"])]);
 }
