@@ -63,9 +63,11 @@ spec:
                 nullable: true
                 type: integer
             type: object
-        required:
-        - spec
+          status:
+            type: object
         title: BFDProfile
         type: object
     served: true
     storage: true
+    subresources:
+      status: {}

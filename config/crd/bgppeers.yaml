@@ -23,7 +23,7 @@ spec:
                 description: Local AS number.
                 format: int64
                 maximum: 4294967295.0
-                minimum: 1.0
+                minimum: 0.0
                 type: integer
               peerASN:
                 description: AS number of the peer.
@@ -40,9 +40,49 @@ spec:
             - myASN
             type: object
             x-kubernetes-preserve-unknown-fields: true
-        required:
-        - spec
+          status:
+            type: object
         title: BGPPeer
         type: object
     served: true
     storage: true
+    subresources:
+      status: {}
+  - deprecated: true
+    name: v1beta1
+    schema:
+      openAPIV3Schema:
+        description: Auto-generated derived type for BGPPeerSpec via `CustomResource`
+        properties:
+          spec:
+            description: BGPPeer is a BGP neighbour. FerroLB validates it, but it has no effect yet.
+            properties:
+              myASN:
+                description: Local AS number.
+                format: int64
+                maximum: 4294967295.0
+                minimum: 0.0
+                type: integer
+              peerASN:
+                description: AS number of the peer.
+                format: int64
+                maximum: 4294967295.0
+                minimum: 0.0
+                nullable: true
+                type: integer
+              peerAddress:
+                description: Address of the peer.
+                nullable: true
+                type: string
+            required:
+            - myASN
+            type: object
+            x-kubernetes-preserve-unknown-fields: true
+          status:
+            type: object
+        title: BGPPeer
+        type: object
+    served: true
+    storage: false
+    subresources:
+      status: {}

@@ -44,18 +44,7 @@ spec:
               addresses:
                 description: Prefixes (10.0.0.0/24) and ranges (10.0.0.1-10.0.0.9), IPv4 or IPv6.
                 items:
-                  description: A prefix, or a range with both ends of one family.
-                  maxLength: 90
                   type: string
-                  x-kubernetes-validations:
-                  - message: must be a prefix (10.0.0.0/24) or a range (10.0.0.1-10.0.0.9)
-                    rule: >-
-                      isCIDR(self.trim()) || (self.contains('-') && isIP(self.substring(0,
-                      self.indexOf('-')).trim()) && isIP(self.substring(self.indexOf('-') + 1).trim()))
-                  - message: the range mixes IPv4 and IPv6
-                    rule: "!self.contains('-') || self.substring(0, self.indexOf('-')).contains(':') == self.substring(self.indexOf('-')).contains(':')"
-                maxItems: 16384
-                minItems: 1
                 type: array
               autoAssign:
                 default: true
@@ -96,36 +85,20 @@ spec:
                             properties:
                               key:
                                 description: The label key.
-                                maxLength: 317
-                                minLength: 1
                                 type: string
                               operator:
-                                description: The operator.
-                                enum:
-                                - In
-                                - NotIn
-                                - Exists
-                                - DoesNotExist
+                                description: In, NotIn, Exists or DoesNotExist.
                                 type: string
                               values:
                                 description: Distinct values for In and NotIn; empty for Exists and DoesNotExist.
                                 items:
                                   type: string
                                 type: array
-                                x-kubernetes-list-type: set
                             required:
                             - key
                             - operator
                             type: object
-                            x-kubernetes-map-type: atomic
-                            x-kubernetes-validations:
-                            - message: In and NotIn require values; Exists and DoesNotExist must not have any
-                              rule: >-
-                                (self.operator in ['In', 'NotIn']) == (has(self.values) && size(self.values) >
-                                0)
-                          maxItems: 128
                           type: array
-                          x-kubernetes-list-type: set
                         matchLabels:
                           additionalProperties:
                             type: string
@@ -133,15 +106,12 @@ spec:
                           type: object
                       type: object
                       x-kubernetes-map-type: atomic
-                    maxItems: 2048
                     type: array
-                    x-kubernetes-list-type: set
                   namespaces:
                     description: Allowed namespaces by name.
                     items:
                       type: string
                     type: array
-                    x-kubernetes-list-type: set
                   priority:
                     default: 0
                     description: Priority of the pool. Lower values are tried first; 0 is tried last.
@@ -161,36 +131,20 @@ spec:
                             properties:
                               key:
                                 description: The label key.
-                                maxLength: 317
-                                minLength: 1
                                 type: string
                               operator:
-                                description: The operator.
-                                enum:
-                                - In
-                                - NotIn
-                                - Exists
-                                - DoesNotExist
+                                description: In, NotIn, Exists or DoesNotExist.
                                 type: string
                               values:
                                 description: Distinct values for In and NotIn; empty for Exists and DoesNotExist.
                                 items:
                                   type: string
                                 type: array
-                                x-kubernetes-list-type: set
                             required:
                             - key
                             - operator
                             type: object
-                            x-kubernetes-map-type: atomic
-                            x-kubernetes-validations:
-                            - message: In and NotIn require values; Exists and DoesNotExist must not have any
-                              rule: >-
-                                (self.operator in ['In', 'NotIn']) == (has(self.values) && size(self.values) >
-                                0)
-                          maxItems: 128
                           type: array
-                          x-kubernetes-list-type: set
                         matchLabels:
                           additionalProperties:
                             type: string
@@ -198,9 +152,7 @@ spec:
                           type: object
                       type: object
                       x-kubernetes-map-type: atomic
-                    maxItems: 2048
                     type: array
-                    x-kubernetes-list-type: set
                 type: object
             required:
             - addresses

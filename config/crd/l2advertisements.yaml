@@ -50,36 +50,20 @@ spec:
                         properties:
                           key:
                             description: The label key.
-                            maxLength: 317
-                            minLength: 1
                             type: string
                           operator:
-                            description: The operator.
-                            enum:
-                            - In
-                            - NotIn
-                            - Exists
-                            - DoesNotExist
+                            description: In, NotIn, Exists or DoesNotExist.
                             type: string
                           values:
                             description: Distinct values for In and NotIn; empty for Exists and DoesNotExist.
                             items:
                               type: string
                             type: array
-                            x-kubernetes-list-type: set
                         required:
                         - key
                         - operator
                         type: object
-                        x-kubernetes-map-type: atomic
-                        x-kubernetes-validations:
-                        - message: In and NotIn require values; Exists and DoesNotExist must not have any
-                          rule: >-
-                            (self.operator in ['In', 'NotIn']) == (has(self.values) && size(self.values) >
-                            0)
-                      maxItems: 128
                       type: array
-                      x-kubernetes-list-type: set
                     matchLabels:
                       additionalProperties:
                         type: string
@@ -87,15 +71,12 @@ spec:
                       type: object
                   type: object
                   x-kubernetes-map-type: atomic
-                maxItems: 2048
                 type: array
-                x-kubernetes-list-type: set
               ipAddressPools:
                 description: Pools by name. Without names and selectors, all pools.
                 items:
                   type: string
                 type: array
-                x-kubernetes-list-type: set
               nodeSelectors:
                 description: Nodes that may announce. Empty means all nodes.
                 items:
@@ -110,36 +91,20 @@ spec:
                         properties:
                           key:
                             description: The label key.
-                            maxLength: 317
-                            minLength: 1
                             type: string
                           operator:
-                            description: The operator.
-                            enum:
-                            - In
-                            - NotIn
-                            - Exists
-                            - DoesNotExist
+                            description: In, NotIn, Exists or DoesNotExist.
                             type: string
                           values:
                             description: Distinct values for In and NotIn; empty for Exists and DoesNotExist.
                             items:
                               type: string
                             type: array
-                            x-kubernetes-list-type: set
                         required:
                         - key
                         - operator
                         type: object
-                        x-kubernetes-map-type: atomic
-                        x-kubernetes-validations:
-                        - message: In and NotIn require values; Exists and DoesNotExist must not have any
-                          rule: >-
-                            (self.operator in ['In', 'NotIn']) == (has(self.values) && size(self.values) >
-                            0)
-                      maxItems: 128
                       type: array
-                      x-kubernetes-list-type: set
                     matchLabels:
                       additionalProperties:
                         type: string
@@ -147,9 +112,7 @@ spec:
                       type: object
                   type: object
                   x-kubernetes-map-type: atomic
-                maxItems: 2048
                 type: array
-                x-kubernetes-list-type: set
               preferredNodeSelectors:
                 description: |-
                   Nodes preferred among those that may announce. An IP moves to such a node as soon as it can,
@@ -167,36 +130,20 @@ spec:
                             properties:
                               key:
                                 description: The label key.
-                                maxLength: 317
-                                minLength: 1
                                 type: string
                               operator:
-                                description: The operator.
-                                enum:
-                                - In
-                                - NotIn
-                                - Exists
-                                - DoesNotExist
+                                description: In, NotIn, Exists or DoesNotExist.
                                 type: string
                               values:
                                 description: Distinct values for In and NotIn; empty for Exists and DoesNotExist.
                                 items:
                                   type: string
                                 type: array
-                                x-kubernetes-list-type: set
                             required:
                             - key
                             - operator
                             type: object
-                            x-kubernetes-map-type: atomic
-                            x-kubernetes-validations:
-                            - message: In and NotIn require values; Exists and DoesNotExist must not have any
-                              rule: >-
-                                (self.operator in ['In', 'NotIn']) == (has(self.values) && size(self.values) >
-                                0)
-                          maxItems: 128
                           type: array
-                          x-kubernetes-list-type: set
                         matchLabels:
                           additionalProperties:
                             type: string
@@ -216,10 +163,7 @@ spec:
                   - preference
                   - weight
                   type: object
-                  x-kubernetes-map-type: atomic
-                maxItems: 2048
                 type: array
-                x-kubernetes-list-type: set
               serviceSelectors:
                 description: Services that are announced. Empty means all Services.
                 items:
@@ -234,36 +178,20 @@ spec:
                         properties:
                           key:
                             description: The label key.
-                            maxLength: 317
-                            minLength: 1
                             type: string
                           operator:
-                            description: The operator.
-                            enum:
-                            - In
-                            - NotIn
-                            - Exists
-                            - DoesNotExist
+                            description: In, NotIn, Exists or DoesNotExist.
                             type: string
                           values:
                             description: Distinct values for In and NotIn; empty for Exists and DoesNotExist.
                             items:
                               type: string
                             type: array
-                            x-kubernetes-list-type: set
                         required:
                         - key
                         - operator
                         type: object
-                        x-kubernetes-map-type: atomic
-                        x-kubernetes-validations:
-                        - message: In and NotIn require values; Exists and DoesNotExist must not have any
-                          rule: >-
-                            (self.operator in ['In', 'NotIn']) == (has(self.values) && size(self.values) >
-                            0)
-                      maxItems: 128
                       type: array
-                      x-kubernetes-list-type: set
                     matchLabels:
                       additionalProperties:
                         type: string
@@ -271,13 +199,13 @@ spec:
                       type: object
                   type: object
                   x-kubernetes-map-type: atomic
-                maxItems: 2048
                 type: array
-                x-kubernetes-list-type: set
             type: object
-        required:
-        - spec
+          status:
+            type: object
         title: L2Advertisement
         type: object
     served: true
     storage: true
+    subresources:
+      status: {}

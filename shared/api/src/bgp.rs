@@ -24,19 +24,16 @@ use crate::selector::LabelSelector;
 pub struct BGPAdvertisementSpec {
     /// Length of the announced IPv4 prefixes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 1, max = 32))]
+    #[schemars(range(min = 1))]
     pub aggregation_length: Option<i32>,
     /// Length of the announced IPv6 prefixes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 1, max = 128))]
     pub aggregation_length_v6: Option<i32>,
     /// Pools by name. Without names and selectors, all pools.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(extend("x-kubernetes-list-type" = "set"))]
     pub ip_address_pools: Vec<String>,
     /// Pools by label.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 2048), extend("x-kubernetes-list-type" = "set"))]
     pub ip_address_pool_selectors: Vec<LabelSelector>,
     /// The other fields.
     #[serde(flatten)]
@@ -58,7 +55,7 @@ pub struct BGPAdvertisementSpec {
 pub struct BGPPeerSpec {
     /// Local AS number.
     #[serde(rename = "myASN")]
-    #[schemars(range(min = 1, max = 4_294_967_295_i64))]
+    #[schemars(range(min = 0, max = 4_294_967_295_i64))]
     pub my_asn: i64,
     /// AS number of the peer.
     #[serde(rename = "peerASN", default, skip_serializing_if = "Option::is_none")]

@@ -23,15 +23,12 @@ use crate::selector::LabelSelector;
 pub struct L2AdvertisementSpec {
     /// Pools by name. Without names and selectors, all pools.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(extend("x-kubernetes-list-type" = "set"))]
     pub ip_address_pools: Vec<String>,
     /// Pools by label.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 2048), extend("x-kubernetes-list-type" = "set"))]
     pub ip_address_pool_selectors: Vec<LabelSelector>,
     /// Nodes that may announce. Empty means all nodes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 2048), extend("x-kubernetes-list-type" = "set"))]
     pub node_selectors: Vec<LabelSelector>,
     /// Names of interfaces to announce on, with `*` at the end as a wildcard. Empty means
     /// every suitable interface.
@@ -39,18 +36,15 @@ pub struct L2AdvertisementSpec {
     pub interfaces: Vec<String>,
     /// Services that are announced. Empty means all Services.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 2048), extend("x-kubernetes-list-type" = "set"))]
     pub service_selectors: Vec<LabelSelector>,
     /// Nodes preferred among those that may announce. An IP moves to such a node as soon as it can,
     /// and its open connections break.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 2048), extend("x-kubernetes-list-type" = "set"))]
     pub preferred_node_selectors: Vec<PreferredNodes>,
 }
 
 /// A node preference.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[schemars(extend("x-kubernetes-map-type" = "atomic"))]
 pub struct PreferredNodes {
     /// Weight from 1 to 100. The weights of all preferences that match a node are added.
     #[schemars(range(min = 1, max = 100))]

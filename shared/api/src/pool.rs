@@ -27,8 +27,7 @@ use crate::selector::LabelSelector;
 #[serde(rename_all = "camelCase")]
 pub struct IPAddressPoolSpec {
     /// Prefixes (10.0.0.0/24) and ranges (10.0.0.1-10.0.0.9), IPv4 or IPv6.
-    #[schemars(length(min = 1, max = 16384))]
-    pub addresses: Vec<Address>,
+    pub addresses: Vec<String>,
     /// Whether Services may get an address from this pool without requesting it.
     #[serde(default = "yes")]
     pub auto_assign: bool,
@@ -40,20 +39,6 @@ pub struct IPAddressPoolSpec {
     pub service_allocation: Option<ServiceAllocation>,
 }
 
-/// A prefix, or a range with both ends of one family.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[schemars(extend("x-kubernetes-validations" = [
-    {
-        "rule": "isCIDR(self.trim()) || (self.contains('-') && isIP(self.substring(0, self.indexOf('-')).trim()) && isIP(self.substring(self.indexOf('-') + 1).trim()))",
-        "message": "must be a prefix (10.0.0.0/24) or a range (10.0.0.1-10.0.0.9)",
-    },
-    {
-        "rule": "!self.contains('-') || self.substring(0, self.indexOf('-')).contains(':') == self.substring(self.indexOf('-')).contains(':')",
-        "message": "the range mixes IPv4 and IPv6",
-    },
-]))]
-pub struct Address(#[schemars(length(max = 90))] pub String);
-
 /// Which Services may use a pool.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -63,15 +48,12 @@ pub struct ServiceAllocation {
     pub priority: i64,
     /// Allowed namespaces by name.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(extend("x-kubernetes-list-type" = "set"))]
     pub namespaces: Vec<String>,
     /// Allowed namespaces by label.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 2048), extend("x-kubernetes-list-type" = "set"))]
     pub namespace_selectors: Vec<LabelSelector>,
     /// Allowed Services by label. Empty means all Services.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 2048), extend("x-kubernetes-list-type" = "set"))]
     pub service_selectors: Vec<LabelSelector>,
     /// Whether an allowed Service may get an address from a general pool when its own pools
     /// are exhausted.

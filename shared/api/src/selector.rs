@@ -16,37 +16,17 @@ pub struct LabelSelector {
     pub match_labels: BTreeMap<String, String>,
     /// Further requirements.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 128), extend("x-kubernetes-list-type" = "set"))]
     pub match_expressions: Vec<Expression>,
 }
 
 /// A requirement on a label.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[schemars(extend("x-kubernetes-map-type" = "atomic", "x-kubernetes-validations" = [{
-    "rule": "(self.operator in ['In', 'NotIn']) == (has(self.values) && size(self.values) > 0)",
-    "message": "In and NotIn require values; Exists and DoesNotExist must not have any",
-}]))]
 pub struct Expression {
     /// The label key.
-    #[schemars(length(min = 1, max = 317))]
     pub key: String,
-    /// The operator.
-    pub operator: Operator,
+    /// In, NotIn, Exists or DoesNotExist.
+    pub operator: String,
     /// Distinct values for In and NotIn; empty for Exists and DoesNotExist.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(extend("x-kubernetes-list-type" = "set"))]
     pub values: Vec<String>,
-}
-
-/// The operator of a requirement.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub enum Operator {
-    /// The label has one of the values.
-    In,
-    /// The label is absent or has none of the values.
-    NotIn,
-    /// The label exists.
-    Exists,
-    /// The label is absent.
-    DoesNotExist,
 }

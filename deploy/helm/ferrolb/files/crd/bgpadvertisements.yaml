@@ -24,15 +24,12 @@ spec:
               aggregationLength:
                 description: Length of the announced IPv4 prefixes.
                 format: int32
-                maximum: 32.0
                 minimum: 1.0
                 nullable: true
                 type: integer
               aggregationLengthV6:
                 description: Length of the announced IPv6 prefixes.
                 format: int32
-                maximum: 128.0
-                minimum: 1.0
                 nullable: true
                 type: integer
               ipAddressPoolSelectors:
@@ -49,36 +46,20 @@ spec:
                         properties:
                           key:
                             description: The label key.
-                            maxLength: 317
-                            minLength: 1
                             type: string
                           operator:
-                            description: The operator.
-                            enum:
-                            - In
-                            - NotIn
-                            - Exists
-                            - DoesNotExist
+                            description: In, NotIn, Exists or DoesNotExist.
                             type: string
                           values:
                             description: Distinct values for In and NotIn; empty for Exists and DoesNotExist.
                             items:
                               type: string
                             type: array
-                            x-kubernetes-list-type: set
                         required:
                         - key
                         - operator
                         type: object
-                        x-kubernetes-map-type: atomic
-                        x-kubernetes-validations:
-                        - message: In and NotIn require values; Exists and DoesNotExist must not have any
-                          rule: >-
-                            (self.operator in ['In', 'NotIn']) == (has(self.values) && size(self.values) >
-                            0)
-                      maxItems: 128
                       type: array
-                      x-kubernetes-list-type: set
                     matchLabels:
                       additionalProperties:
                         type: string
@@ -86,20 +67,19 @@ spec:
                       type: object
                   type: object
                   x-kubernetes-map-type: atomic
-                maxItems: 2048
                 type: array
-                x-kubernetes-list-type: set
               ipAddressPools:
                 description: Pools by name. Without names and selectors, all pools.
                 items:
                   type: string
                 type: array
-                x-kubernetes-list-type: set
             type: object
             x-kubernetes-preserve-unknown-fields: true
-        required:
-        - spec
+          status:
+            type: object
         title: BGPAdvertisement
         type: object
     served: true
     storage: true
+    subresources:
+      status: {}

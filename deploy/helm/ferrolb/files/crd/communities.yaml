@@ -35,9 +35,11 @@ spec:
                   type: object
                 type: array
             type: object
-        required:
-        - spec
+          status:
+            type: object
         title: Community
         type: object
     served: true
     storage: true
+    subresources:
+      status: {}

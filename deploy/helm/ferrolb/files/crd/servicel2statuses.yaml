@@ -59,8 +59,6 @@ spec:
                 nullable: true
                 type: string
             type: object
-        required:
-        - spec
         title: ServiceL2Status
         type: object
     served: true
