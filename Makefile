@@ -215,7 +215,7 @@ sim:
 sim-large:
 	$(CARGO_TEST) --test sim -- $(LARGE_SIMS)
 
-api:
+api: $(TOOLS)/helm
 	$(CARGO_TEST) --test api -- --skip case::
 
 api-cases:

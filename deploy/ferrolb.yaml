@@ -71,12 +71,14 @@ spec:
                 nullable: true
                 type: integer
             type: object
-        required:
-        - spec
+          status:
+            type: object
         title: BFDProfile
         type: object
     served: true
     storage: true
+    subresources:
+      status: {}
 ---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -107,15 +109,12 @@ spec:
               aggregationLength:
                 description: Length of the announced IPv4 prefixes.
                 format: int32
-                maximum: 32
                 minimum: 1
                 nullable: true
                 type: integer
               aggregationLengthV6:
                 description: Length of the announced IPv6 prefixes.
                 format: int32
-                maximum: 128
-                minimum: 1
                 nullable: true
                 type: integer
               ipAddressPoolSelectors:
@@ -132,16 +131,9 @@ spec:
                         properties:
                           key:
                             description: The label key.
-                            maxLength: 317
-                            minLength: 1
                             type: string
                           operator:
-                            description: The operator.
-                            enum:
-                            - In
-                            - NotIn
-                            - Exists
-                            - DoesNotExist
+                            description: In, NotIn, Exists or DoesNotExist.
                             type: string
                           values:
                             description: Distinct values for In and NotIn; empty for
@@ -149,20 +141,11 @@ spec:
                             items:
                               type: string
                             type: array
-                            x-kubernetes-list-type: set
                         required:
                         - key
                         - operator
                         type: object
-                        x-kubernetes-map-type: atomic
-                        x-kubernetes-validations:
-                        - message: In and NotIn require values; Exists and DoesNotExist
-                            must not have any
-                          rule: (self.operator in ['In', 'NotIn']) == (has(self.values)
-                            && size(self.values) > 0)
-                      maxItems: 128
                       type: array
-                      x-kubernetes-list-type: set
                     matchLabels:
                       additionalProperties:
                         type: string
@@ -170,23 +153,22 @@ spec:
                       type: object
                   type: object
                   x-kubernetes-map-type: atomic
-                maxItems: 2048
                 type: array
-                x-kubernetes-list-type: set
               ipAddressPools:
                 description: Pools by name. Without names and selectors, all pools.
                 items:
                   type: string
                 type: array
-                x-kubernetes-list-type: set
             type: object
             x-kubernetes-preserve-unknown-fields: true
-        required:
-        - spec
+          status:
+            type: object
         title: BGPAdvertisement
         type: object
     served: true
     storage: true
+    subresources:
+      status: {}
 ---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -218,7 +200,7 @@ spec:
                 description: Local AS number.
                 format: int64
                 maximum: 4294967295
-                minimum: 1
+                minimum: 0
                 type: integer
               peerASN:
                 description: AS number of the peer.
@@ -235,12 +217,53 @@ spec:
             - myASN
             type: object
             x-kubernetes-preserve-unknown-fields: true
-        required:
-        - spec
+          status:
+            type: object
         title: BGPPeer
         type: object
     served: true
     storage: true
+    subresources:
+      status: {}
+  - deprecated: true
+    name: v1beta1
+    schema:
+      openAPIV3Schema:
+        description: Auto-generated derived type for BGPPeerSpec via `CustomResource`
+        properties:
+          spec:
+            description: BGPPeer is a BGP neighbour. FerroLB validates it, but it
+              has no effect yet.
+            properties:
+              myASN:
+                description: Local AS number.
+                format: int64
+                maximum: 4294967295
+                minimum: 0
+                type: integer
+              peerASN:
+                description: AS number of the peer.
+                format: int64
+                maximum: 4294967295
+                minimum: 0
+                nullable: true
+                type: integer
+              peerAddress:
+                description: Address of the peer.
+                nullable: true
+                type: string
+            required:
+            - myASN
+            type: object
+            x-kubernetes-preserve-unknown-fields: true
+          status:
+            type: object
+        title: BGPPeer
+        type: object
+    served: true
+    storage: false
+    subresources:
+      status: {}
 ---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -284,12 +307,14 @@ spec:
                   type: object
                 type: array
             type: object
-        required:
-        - spec
+          status:
+            type: object
         title: Community
         type: object
     served: true
     storage: true
+    subresources:
+      status: {}
 ---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -343,19 +368,7 @@ spec:
                 description: Prefixes (10.0.0.0/24) and ranges (10.0.0.1-10.0.0.9),
                   IPv4 or IPv6.
                 items:
-                  description: A prefix, or a range with both ends of one family.
-                  maxLength: 90
                   type: string
-                  x-kubernetes-validations:
-                  - message: must be a prefix (10.0.0.0/24) or a range (10.0.0.1-10.0.0.9)
-                    rule: isCIDR(self.trim()) || (self.contains('-') && isIP(self.substring(0,
-                      self.indexOf('-')).trim()) && isIP(self.substring(self.indexOf('-')
-                      + 1).trim()))
-                  - message: the range mixes IPv4 and IPv6
-                    rule: '!self.contains(''-'') || self.substring(0, self.indexOf(''-'')).contains('':'')
-                      == self.substring(self.indexOf(''-'')).contains('':'')'
-                maxItems: 16384
-                minItems: 1
                 type: array
               autoAssign:
                 default: true
@@ -398,16 +411,9 @@ spec:
                             properties:
                               key:
                                 description: The label key.
-                                maxLength: 317
-                                minLength: 1
                                 type: string
                               operator:
-                                description: The operator.
-                                enum:
-                                - In
-                                - NotIn
-                                - Exists
-                                - DoesNotExist
+                                description: In, NotIn, Exists or DoesNotExist.
                                 type: string
                               values:
                                 description: Distinct values for In and NotIn; empty
@@ -415,20 +421,11 @@ spec:
                                 items:
                                   type: string
                                 type: array
-                                x-kubernetes-list-type: set
                             required:
                             - key
                             - operator
                             type: object
-                            x-kubernetes-map-type: atomic
-                            x-kubernetes-validations:
-                            - message: In and NotIn require values; Exists and DoesNotExist
-                                must not have any
-                              rule: (self.operator in ['In', 'NotIn']) == (has(self.values)
-                                && size(self.values) > 0)
-                          maxItems: 128
                           type: array
-                          x-kubernetes-list-type: set
                         matchLabels:
                           additionalProperties:
                             type: string
@@ -436,15 +433,12 @@ spec:
                           type: object
                       type: object
                       x-kubernetes-map-type: atomic
-                    maxItems: 2048
                     type: array
-                    x-kubernetes-list-type: set
                   namespaces:
                     description: Allowed namespaces by name.
                     items:
                       type: string
                     type: array
-                    x-kubernetes-list-type: set
                   priority:
                     default: 0
                     description: Priority of the pool. Lower values are tried first;
@@ -465,16 +459,9 @@ spec:
                             properties:
                               key:
                                 description: The label key.
-                                maxLength: 317
-                                minLength: 1
                                 type: string
                               operator:
-                                description: The operator.
-                                enum:
-                                - In
-                                - NotIn
-                                - Exists
-                                - DoesNotExist
+                                description: In, NotIn, Exists or DoesNotExist.
                                 type: string
                               values:
                                 description: Distinct values for In and NotIn; empty
@@ -482,20 +469,11 @@ spec:
                                 items:
                                   type: string
                                 type: array
-                                x-kubernetes-list-type: set
                             required:
                             - key
                             - operator
                             type: object
-                            x-kubernetes-map-type: atomic
-                            x-kubernetes-validations:
-                            - message: In and NotIn require values; Exists and DoesNotExist
-                                must not have any
-                              rule: (self.operator in ['In', 'NotIn']) == (has(self.values)
-                                && size(self.values) > 0)
-                          maxItems: 128
                           type: array
-                          x-kubernetes-list-type: set
                         matchLabels:
                           additionalProperties:
                             type: string
@@ -503,9 +481,7 @@ spec:
                           type: object
                       type: object
                       x-kubernetes-map-type: atomic
-                    maxItems: 2048
                     type: array
-                    x-kubernetes-list-type: set
                 type: object
             required:
             - addresses
@@ -602,16 +578,9 @@ spec:
                         properties:
                           key:
                             description: The label key.
-                            maxLength: 317
-                            minLength: 1
                             type: string
                           operator:
-                            description: The operator.
-                            enum:
-                            - In
-                            - NotIn
-                            - Exists
-                            - DoesNotExist
+                            description: In, NotIn, Exists or DoesNotExist.
                             type: string
                           values:
                             description: Distinct values for In and NotIn; empty for
@@ -619,20 +588,11 @@ spec:
                             items:
                               type: string
                             type: array
-                            x-kubernetes-list-type: set
                         required:
                         - key
                         - operator
                         type: object
-                        x-kubernetes-map-type: atomic
-                        x-kubernetes-validations:
-                        - message: In and NotIn require values; Exists and DoesNotExist
-                            must not have any
-                          rule: (self.operator in ['In', 'NotIn']) == (has(self.values)
-                            && size(self.values) > 0)
-                      maxItems: 128
                       type: array
-                      x-kubernetes-list-type: set
                     matchLabels:
                       additionalProperties:
                         type: string
@@ -640,15 +600,12 @@ spec:
                       type: object
                   type: object
                   x-kubernetes-map-type: atomic
-                maxItems: 2048
                 type: array
-                x-kubernetes-list-type: set
               ipAddressPools:
                 description: Pools by name. Without names and selectors, all pools.
                 items:
                   type: string
                 type: array
-                x-kubernetes-list-type: set
               nodeSelectors:
                 description: Nodes that may announce. Empty means all nodes.
                 items:
@@ -663,16 +620,9 @@ spec:
                         properties:
                           key:
                             description: The label key.
-                            maxLength: 317
-                            minLength: 1
                             type: string
                           operator:
-                            description: The operator.
-                            enum:
-                            - In
-                            - NotIn
-                            - Exists
-                            - DoesNotExist
+                            description: In, NotIn, Exists or DoesNotExist.
                             type: string
                           values:
                             description: Distinct values for In and NotIn; empty for
@@ -680,20 +630,11 @@ spec:
                             items:
                               type: string
                             type: array
-                            x-kubernetes-list-type: set
                         required:
                         - key
                         - operator
                         type: object
-                        x-kubernetes-map-type: atomic
-                        x-kubernetes-validations:
-                        - message: In and NotIn require values; Exists and DoesNotExist
-                            must not have any
-                          rule: (self.operator in ['In', 'NotIn']) == (has(self.values)
-                            && size(self.values) > 0)
-                      maxItems: 128
                       type: array
-                      x-kubernetes-list-type: set
                     matchLabels:
                       additionalProperties:
                         type: string
@@ -701,9 +642,7 @@ spec:
                       type: object
                   type: object
                   x-kubernetes-map-type: atomic
-                maxItems: 2048
                 type: array
-                x-kubernetes-list-type: set
               preferredNodeSelectors:
                 description: |-
                   Nodes preferred among those that may announce. An IP moves to such a node as soon as it can,
@@ -721,16 +660,9 @@ spec:
                             properties:
                               key:
                                 description: The label key.
-                                maxLength: 317
-                                minLength: 1
                                 type: string
                               operator:
-                                description: The operator.
-                                enum:
-                                - In
-                                - NotIn
-                                - Exists
-                                - DoesNotExist
+                                description: In, NotIn, Exists or DoesNotExist.
                                 type: string
                               values:
                                 description: Distinct values for In and NotIn; empty
@@ -738,20 +670,11 @@ spec:
                                 items:
                                   type: string
                                 type: array
-                                x-kubernetes-list-type: set
                             required:
                             - key
                             - operator
                             type: object
-                            x-kubernetes-map-type: atomic
-                            x-kubernetes-validations:
-                            - message: In and NotIn require values; Exists and DoesNotExist
-                                must not have any
-                              rule: (self.operator in ['In', 'NotIn']) == (has(self.values)
-                                && size(self.values) > 0)
-                          maxItems: 128
                           type: array
-                          x-kubernetes-list-type: set
                         matchLabels:
                           additionalProperties:
                             type: string
@@ -770,10 +693,7 @@ spec:
                   - preference
                   - weight
                   type: object
-                  x-kubernetes-map-type: atomic
-                maxItems: 2048
                 type: array
-                x-kubernetes-list-type: set
               serviceSelectors:
                 description: Services that are announced. Empty means all Services.
                 items:
@@ -788,16 +708,9 @@ spec:
                         properties:
                           key:
                             description: The label key.
-                            maxLength: 317
-                            minLength: 1
                             type: string
                           operator:
-                            description: The operator.
-                            enum:
-                            - In
-                            - NotIn
-                            - Exists
-                            - DoesNotExist
+                            description: In, NotIn, Exists or DoesNotExist.
                             type: string
                           values:
                             description: Distinct values for In and NotIn; empty for
@@ -805,20 +718,11 @@ spec:
                             items:
                               type: string
                             type: array
-                            x-kubernetes-list-type: set
                         required:
                         - key
                         - operator
                         type: object
-                        x-kubernetes-map-type: atomic
-                        x-kubernetes-validations:
-                        - message: In and NotIn require values; Exists and DoesNotExist
-                            must not have any
-                          rule: (self.operator in ['In', 'NotIn']) == (has(self.values)
-                            && size(self.values) > 0)
-                      maxItems: 128
                       type: array
-                      x-kubernetes-list-type: set
                     matchLabels:
                       additionalProperties:
                         type: string
@@ -826,16 +730,16 @@ spec:
                       type: object
                   type: object
                   x-kubernetes-map-type: atomic
-                maxItems: 2048
                 type: array
-                x-kubernetes-list-type: set
             type: object
-        required:
-        - spec
+          status:
+            type: object
         title: L2Advertisement
         type: object
     served: true
     storage: true
+    subresources:
+      status: {}
 ---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -901,8 +805,6 @@ spec:
                 nullable: true
                 type: string
             type: object
-        required:
-        - spec
         title: ServiceL2Status
         type: object
     served: true
@@ -1103,6 +1005,15 @@ rules:
   - bgppeers
   - bfdprofiles
   - communities
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - apiextensions.k8s.io
+  resourceNames:
+  - ipaddresspools.metallb.io
+  resources:
+  - customresourcedefinitions
   verbs:
   - list
   - watch

@@ -16,6 +16,10 @@ pub fn log(state: &ConfigState, configured: bool) {
                 tracing::error!(configmap = CONFIG_MAP, consequence, %fault, "configuration rejected");
             }
         }
+        ConfigState::Unread(why) => {
+            let consequence = consequence(configured);
+            tracing::warn!(why, consequence, "no configuration found");
+        }
         ConfigState::Absent(accepted) => {
             let consequence = consequence(configured || accepted.is_some());
             tracing::warn!(
@@ -32,7 +36,7 @@ pub fn log(state: &ConfigState, configured: bool) {
 pub fn faults(state: &ConfigState) -> usize {
     match state {
         ConfigState::Invalid(invalid) => invalid.faults.len(),
-        ConfigState::Valid(_) | ConfigState::Absent(_) => 0,
+        ConfigState::Valid(_) | ConfigState::Absent(_) | ConfigState::Unread(_) => 0,
     }
 }
 

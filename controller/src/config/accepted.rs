@@ -1,13 +1,13 @@
 //! The configuration in force and the ConfigMap that stores it: the content of
 //! the sources when they last were valid. Pure.
 
-use ferrolb_core::config::{Config, Faults, Kind, write};
+use ferrolb_core::config::{Config, Faults, write};
 use ferrolb_core::names::CONFIG_KEY;
 
 use super::ConfigMapView;
 
-/// Objects named at most in the annotation, which has to stay small.
-const NAMED: usize = 200;
+/// The most bytes of the annotation; the API server allows 256 KiB for all annotations.
+const LONGEST: usize = 200_000;
 
 /// The ConfigMap as it should be, valid only for the version it was decided on.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -95,24 +95,16 @@ impl Accepted {
         self.in_force.as_ref().map(|in_force| &in_force.config)
     }
 
-    /// Whether the administrator's ConfigMap has a part in what is in force;
-    /// `None` where nothing is.
-    pub(super) fn has_text(&self) -> Option<bool> {
-        let in_force = self.in_force.as_ref()?;
-        Some(in_force.made_from.starts_with("ConfigMap/"))
-    }
-
-    /// The objects that have a part in what is in force.
-    pub(super) fn objects(&self) -> Vec<(Kind, String)> {
+    /// Name and version of each source of a kind that has a part in what is in force.
+    pub(super) fn sources(&self, kind: &'static str) -> impl Iterator<Item = (&str, &str)> {
         let made_from = self.in_force.as_ref().map(|in_force| &*in_force.made_from);
         let parts = made_from.unwrap_or_default().split(' ');
-        let objects = parts.filter_map(|part| {
-            let (kind, name) = part.split_once('/')?;
-            let (name, _) = name.split_once('@')?;
-            let kind = Kind::ALL.into_iter().find(|known| known.name() == kind)?;
-            Some((kind, name.to_owned()))
-        });
-        objects.collect()
+        parts.filter_map(move |part| part.strip_prefix(kind)?.strip_prefix('/')?.split_once('@'))
+    }
+
+    /// The name of the ConfigMap whose text has a part in what is in force.
+    pub(super) fn config_map(&self) -> Option<&str> {
+        self.sources("ConfigMap").next().map(|(name, _)| name)
     }
 
     /// `metadata.uid` of the ConfigMap that stores it.
@@ -139,8 +131,12 @@ impl Accepted {
 /// The annotation's text: each source with its version, the ConfigMap first.
 pub(super) fn made_from(sources: impl Iterator<Item = String>) -> String {
     let mut all: Vec<String> = sources.collect();
-    let more = all.len().saturating_sub(NAMED);
-    all.truncate(NAMED);
+    let (count, mut length) = (all.len(), 0);
+    all.retain(|source| {
+        length += source.len() + 1;
+        length <= LONGEST
+    });
+    let more = count - all.len();
     let mut text = all.join(" ");
     if more > 0 {
         text.push_str(&format!(" and {more} more"));

@@ -13,12 +13,27 @@ use crate::reconcile::ConfigState;
 pub enum SourceEvent {
     /// The administrator's ConfigMap; `None` when it does not exist.
     ConfigMap(Option<ConfigMapView>),
+    /// MetalLB's old ConfigMap; `None` when it does not exist.
+    Legacy(Option<ConfigMapView>),
+    /// The controller has no right to read MetalLB's old ConfigMap.
+    LegacyForbidden,
+    /// The CRD of `IPAddressPool`.
+    PoolCrd(PoolCrd),
     /// The ConfigMap that stores the accepted configuration.
     Accepted(Option<ConfigMapView>),
     /// Objects of a kind, in all namespaces.
     Objects(Kind, Change<ConfigObject>),
     /// The API server serves these kinds.
     Served(Vec<Kind>),
+}
+
+/// The state of the CRD of `IPAddressPool`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum PoolCrd {
+    /// The CRD has this `metadata.uid`.
+    Installed(String),
+    /// The CRD does not exist or is being deleted.
+    Gone,
 }
 
 /// A ConfigMap.
@@ -30,7 +45,7 @@ pub struct ConfigMapView {
     pub version: Option<String>,
     /// The annotation that names what an accepted configuration was made from.
     pub made_from: Option<String>,
-    /// `data`
+    /// `data` and `binaryData`, decoded.
     pub data: BTreeMap<String, String>,
 }
 

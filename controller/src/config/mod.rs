@@ -3,7 +3,9 @@
 //! notices and log entries out.
 
 mod accepted;
+mod advice;
 mod event;
+mod maps;
 mod namespaces;
 mod objects;
 mod retained;
@@ -12,6 +14,9 @@ mod sources;
 mod tests;
 
 pub use accepted::AcceptedWrite;
-pub use event::{ConfigLog, ConfigMapView, ConfigNotice, ConfigObject, ConfigOutput, SourceEvent};
+pub use event::{
+    ConfigLog, ConfigMapView, ConfigNotice, ConfigObject, ConfigOutput, PoolCrd, SourceEvent,
+};
+pub use maps::{LEGACY_CONFIG_MAP, decode};
 pub use namespaces::Namespaces;
 pub use sources::ConfigSources;

@@ -7,6 +7,8 @@ pub struct Namespaces {
     pub own: String,
     /// Of MetalLB's resources: the same, unless its users left them where they were.
     pub metallb: String,
+    /// Of MetalLB's old ConfigMap, which is read only in a namespace that the flag names.
+    pub legacy: Option<String>,
 }
 
 impl Namespaces {
@@ -14,6 +16,7 @@ impl Namespaces {
     #[must_use]
     pub fn new(own: String, metallb: Option<String>) -> Self {
         Self {
+            legacy: metallb.clone(),
             metallb: metallb.unwrap_or_else(|| own.clone()),
             own,
         }

@@ -20,8 +20,6 @@ pub(super) struct Objects {
     known: BTreeMap<(Kind, String), ConfigObject>,
     /// Objects of other namespaces that were reported, by uid.
     ignored: BTreeMap<(Kind, ObjectKey), String>,
-    /// Whether there has been an object since this process started watching.
-    pub(super) used: bool,
 }
 
 /// What a change amounts to.
@@ -31,8 +29,8 @@ pub(super) struct Effect {
     pub(super) changed: bool,
     /// Objects in other namespaces that were not reported before.
     pub(super) ignored: Vec<ConfigObject>,
-    /// The names of those that were deleted.
-    pub(super) deleted: Vec<String>,
+    /// The objects that were deleted.
+    pub(super) deleted: Vec<ConfigObject>,
 }
 
 impl Objects {
@@ -45,7 +43,6 @@ impl Objects {
             pools_served: false,
             known: BTreeMap::new(),
             ignored: BTreeMap::new(),
-            used: false,
         }
     }
 
@@ -68,7 +65,7 @@ impl Objects {
             Change::Apply(object) => self.put(object, &mut effect),
             Change::Delete(key) if *key.namespace == *self.namespace => {
                 let known = self.known.remove(&(kind, key.name.to_string()));
-                effect.deleted.extend(known.map(|known| known.object.name));
+                effect.deleted.extend(known);
             }
             Change::Delete(key) => {
                 self.ignored.remove(&(kind, key));
@@ -82,19 +79,21 @@ impl Objects {
             }
         }
         effect.changed |= !effect.deleted.is_empty();
-        self.used |= !self.known.is_empty();
         effect
     }
 
-    /// Forgets those of a kind that are not listed; their names.
-    fn keep_only(&mut self, kind: Kind, listed: &[ConfigObject]) -> Vec<String> {
+    /// Forgets the objects of a kind that are not listed; returns the ones that counted.
+    fn keep_only(&mut self, kind: Kind, listed: &[ConfigObject]) -> Vec<ConfigObject> {
+        let uids: BTreeSet<&str> = listed.iter().map(|one| &*one.uid).collect();
+        self.ignored
+            .retain(|(other, _), uid| *other != kind || uids.contains(&**uid));
         let ours = listed.iter().filter(|one| one.namespace == self.namespace);
         let names: BTreeSet<&str> = ours.map(|one| &*one.object.name).collect();
         let mut deleted = Vec::new();
-        self.known.retain(|(other, name), _| {
+        self.known.retain(|(other, name), object| {
             let stays = *other != kind || names.contains(&**name);
             if !stays {
-                deleted.push(name.clone());
+                deleted.push(object.clone());
             }
             stays
         });
@@ -124,6 +123,23 @@ impl Objects {
     /// All of them, in the order of kinds and names.
     pub(super) fn iter(&self) -> impl Iterator<Item = &ConfigObject> {
         self.known.values()
+    }
+
+    /// The pools that count.
+    pub(super) fn pools(&self) -> impl Iterator<Item = &ConfigObject> {
+        self.iter()
+            .filter(|one| one.object.kind == Kind::IpAddressPool)
+    }
+
+    /// A pool in a namespace that is not read, preferably in MetalLB's usual namespace.
+    pub(super) fn ignored_pool(&self) -> Option<&ObjectKey> {
+        let pools = self
+            .ignored
+            .keys()
+            .filter(|(kind, _)| *kind == Kind::IpAddressPool);
+        pools
+            .map(|(_, key)| key)
+            .min_by_key(|key| &*key.namespace != "metallb-system")
     }
 
     /// One by kind and name.

@@ -1,73 +1,221 @@
 //! Pools and advertisements whose objects were deleted a moment ago. They stay in force
 //! for a grace time: tools that replace an object delete it first, and Services that lost
 //! their addresses meanwhile would get others afterwards. Pure.
+//!
+//! A pool that was deleted together with its CRD, as by `helm uninstall metallb`, is an orphan: it
+//! stays until the sources have its name or its addresses again. The API server deletes the objects
+//! first and the CRD last, and two watches report that in any order. The accepted configuration
+//! records the uid of the CRD, so a new leader also notices a CRD that was replaced.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use ferrolb_core::config::{Config, IMPLIED_ADVERTISEMENT, Kind, Pool};
+use ferrolb_core::config::{Config, IMPLIED_ADVERTISEMENT, Kind, L2Advertisement, Pool};
 use ferrolb_core::range::IpRange;
+
+use super::accepted::Accepted;
+use super::objects::Objects;
+use super::{ConfigObject, PoolCrd};
 
 /// How long a deleted object stays in force.
 pub(super) const GRACE: Duration = Duration::from_secs(30);
 
-/// Objects that were deleted, and when.
+const POOL: Kind = Kind::IpAddressPool;
+const ADVERTISEMENT: Kind = Kind::L2Advertisement;
+
+// Words in the annotation that names the sources of the accepted configuration.
+const CRD: &str = "CustomResourceDefinition";
+const DELETED: &str = "deleted";
+const ORPHANED: &str = "orphaned";
+
+/// How long a deleted object stays.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Stay {
+    Until(Duration),
+    /// A pool without its CRD, or an advertisement that such a pool needs.
+    Orphaned,
+}
+
+/// Objects that were deleted and are still in force.
 #[derive(Debug, Default)]
-pub(super) struct Retained(BTreeMap<(Kind, String), Duration>);
+pub(super) struct Retained {
+    objects: BTreeMap<(Kind, String), Stay>,
+    /// The deleted pools that had `autoAssign`, which an orphan keeps.
+    automatic: BTreeSet<String>,
+    /// The CRD as last watched.
+    crd: Option<PoolCrd>,
+    /// The CRD that the previous leader recorded, until it is compared with `crd`.
+    recorded_crd: Option<PoolCrd>,
+    /// The uids of the pools that still existed when the CRD vanished.
+    doomed: BTreeSet<String>,
+}
 
 impl Retained {
     /// Notes a deleted object.
-    pub(super) fn deleted(&mut self, kind: Kind, name: &str, now: Duration) {
-        if matches!(kind, Kind::IpAddressPool | Kind::L2Advertisement) {
-            self.0.insert((kind, name.to_owned()), now);
+    pub(super) fn deleted(&mut self, deleted: ConfigObject, now: Duration) {
+        let is_doomed = self.doomed.remove(&deleted.uid);
+        let stay = match is_doomed || self.crd == Some(PoolCrd::Gone) {
+            true => Stay::Orphaned,
+            false => Stay::Until(now + GRACE),
+        };
+        if let kind @ (POOL | ADVERTISEMENT) = deleted.object.kind {
+            self.objects.insert((kind, deleted.object.name), stay);
         }
     }
 
-    /// Forgets those that were deleted long enough ago; whether there was one.
+    /// Notes the objects that were deleted before this process led, perhaps only a moment before.
+    pub(super) fn adopt(&mut self, accepted: &Accepted, objects: &Objects, now: Duration) {
+        for kind in [POOL, ADVERTISEMENT] {
+            let sources = accepted.sources(kind.name());
+            for (name, version) in sources.filter(|(name, _)| objects.get(kind, name).is_none()) {
+                let stay = match version {
+                    ORPHANED => Stay::Orphaned,
+                    _ => Stay::Until(now + GRACE),
+                };
+                self.objects.insert((kind, name.to_owned()), stay);
+            }
+        }
+        self.recorded_crd = accepted.sources(CRD).next().map(|(_, uid)| match uid {
+            DELETED => PoolCrd::Gone,
+            uid => PoolCrd::Installed(uid.to_owned()),
+        });
+        self.compare_crds();
+    }
+
+    /// Notes the state of the CRD; whether the state is new.
+    pub(super) fn crd_changed(&mut self, crd: PoolCrd, objects: &Objects) -> bool {
+        if self.crd.as_ref() == Some(&crd) {
+            return false;
+        }
+        if crd == PoolCrd::Gone || matches!(self.crd, Some(PoolCrd::Installed(_))) {
+            self.doomed = objects.pools().map(|pool| pool.uid.clone()).collect();
+            self.orphan_all();
+        }
+        self.crd = Some(crd);
+        self.compare_crds();
+        true
+    }
+
+    /// Makes orphans of the deleted objects if the CRD is gone, or is not the recorded CRD.
+    fn compare_crds(&mut self) {
+        let Some(crd) = &self.crd else {
+            return;
+        };
+        let is_replaced = self.recorded_crd.take().is_some_and(|old| old != *crd);
+        if is_replaced || *crd == PoolCrd::Gone {
+            self.orphan_all();
+        }
+    }
+
+    fn orphan_all(&mut self) {
+        self.objects
+            .values_mut()
+            .for_each(|stay| *stay = Stay::Orphaned);
+    }
+
+    /// Forgets the objects whose grace time is over; whether there was any.
     pub(super) fn end_due(&mut self, now: Duration) -> bool {
-        let before = self.0.len();
-        self.0.retain(|_, deleted| *deleted + GRACE > now);
-        self.0.len() < before
+        let before = self.objects.len();
+        self.objects
+            .retain(|_, stay| !matches!(stay, Stay::Until(end) if *end <= now));
+        self.objects.len() < before
     }
 
     /// When the next grace time ends.
     pub(super) fn next_timeout(&self) -> Option<Duration> {
-        self.0.values().min().map(|deleted| *deleted + GRACE)
-    }
-
-    /// The objects that are in force though they were deleted.
-    pub(super) fn names(&self) -> impl Iterator<Item = &(Kind, String)> {
-        self.0.keys()
-    }
-
-    /// Adds to a new configuration what was deleted and is in force. Only Services that
-    /// have an address of such a pool, or request one, use it; what a new pool contains is
-    /// no longer part of it.
-    pub(super) fn add(&mut self, config: &mut Config, in_force: &Config) {
-        let has_pool = |config: &Config, name: &str| config.pools.iter().any(|it| it.name == *name);
-        let has_ad = |config: &Config, name: &str| {
-            config.l2_advertisements.iter().any(|it| it.name == *name)
-        };
-        self.0.retain(|(kind, name), _| match kind {
-            Kind::IpAddressPool => !has_pool(config, name) && has_pool(in_force, name),
-            _ => !has_ad(config, name) && has_ad(in_force, name),
+        let ends = self.objects.values().filter_map(|stay| match stay {
+            Stay::Until(end) => Some(*end),
+            Stay::Orphaned => None,
         });
-        let is_deleted = |kind, name: &str| self.0.contains_key(&(kind, name.to_owned()));
-        let ads = in_force.l2_advertisements.iter();
-        let mut ads = ads
-            .filter(|ad| is_deleted(Kind::L2Advertisement, &ad.name))
-            .peekable();
-        if ads.peek().is_some() {
-            // It stands in for advertisements only where there are none.
-            config
-                .l2_advertisements
-                .retain(|ad| ad.name != IMPLIED_ADVERTISEMENT);
-            config.l2_advertisements.extend(ads.cloned());
+        ends.min()
+    }
+
+    /// The names of the orphaned pools.
+    pub(super) fn orphans(&self) -> Vec<&str> {
+        let all = self.objects.iter();
+        let orphans = all.filter(|((kind, _), stay)| *kind == POOL && **stay == Stay::Orphaned);
+        orphans.map(|((_, name), _)| &**name).collect()
+    }
+
+    /// What [`Retained::adopt`] needs, as parts of the annotation.
+    pub(super) fn record(&self, objects: &Objects) -> Vec<String> {
+        let crd = self.crd.as_ref().or(self.recorded_crd.as_ref());
+        let crd = crd.filter(|_| !objects.are_empty() || !self.objects.is_empty());
+        let crd = crd.map(|crd| match crd {
+            PoolCrd::Installed(uid) => format!("{CRD}/{}@{uid}", POOL.plural()),
+            PoolCrd::Gone => format!("{CRD}/{}@{DELETED}", POOL.plural()),
+        });
+        let deleted = self.objects.iter().map(|((kind, name), stay)| match stay {
+            Stay::Until(_) => format!("{kind}/{name}@{DELETED}"),
+            Stay::Orphaned => format!("{kind}/{name}@{ORPHANED}"),
+        });
+        crd.into_iter().chain(deleted).collect()
+    }
+
+    /// Adds to a new configuration what was deleted and is in force. During the grace time a pool
+    /// serves only Services that have or request its addresses. What a new pool contains is no
+    /// longer part of a deleted pool.
+    pub(super) fn add(&mut self, config: &mut Config, in_force: &Config, now: Duration) {
+        let mut stays = std::mem::take(&mut self.objects);
+        let automatic = std::mem::take(&mut self.automatic);
+        let (mut pools, mut orphans, mut ads) = (Vec::new(), Vec::new(), Vec::new());
+        for pool in &in_force.pools {
+            let Some((key, stay)) = stays.remove_entry(&(POOL, pool.name.clone())) else {
+                continue;
+            };
+            let is_back = config.pools.iter().any(|new| new.name == pool.name);
+            let Some(mut rest) = remaining(pool, config).filter(|_| !is_back) else {
+                continue;
+            };
+            if pool.auto_assign || automatic.contains(&pool.name) {
+                self.automatic.insert(pool.name.clone());
+                rest.auto_assign = stay == Stay::Orphaned;
+            }
+            orphans.extend((stay == Stay::Orphaned).then_some(pool));
+            pools.push(rest);
+            self.objects.insert(key, stay);
         }
-        let pools = in_force.pools.iter();
-        let deleted = pools.filter(|pool| is_deleted(Kind::IpAddressPool, &pool.name));
-        let rest: Vec<Pool> = deleted.filter_map(|pool| remaining(pool, config)).collect();
-        config.pools.extend(rest);
+        for ad in &in_force.l2_advertisements {
+            let key = (ADVERTISEMENT, ad.name.clone());
+            let stay = match stays.remove(&key) {
+                None => continue,
+                _ if config
+                    .l2_advertisements
+                    .iter()
+                    .any(|new| new.name == ad.name) =>
+                {
+                    continue;
+                }
+                _ if orphans.iter().any(|pool| ad.pools.selects(pool)) => Stay::Orphaned,
+                Some(Stay::Orphaned) => Stay::Until(now + GRACE),
+                Some(stay) => stay,
+            };
+            ads.push(ad.clone());
+            self.objects.insert(key, stay);
+        }
+        if !ads.is_empty() {
+            narrow_implied(config, in_force, &ads);
+        }
+        config.l2_advertisements.extend(ads);
+        config.pools.extend(pools);
+    }
+}
+
+/// Beside deleted advertisements, the implied advertisement selects only pools that were added
+/// since the deletion and would not be announced otherwise.
+fn narrow_implied(config: &mut Config, in_force: &Config, deleted: &[L2Advertisement]) {
+    let is_implied = |ad: &L2Advertisement| ad.name == IMPLIED_ADVERTISEMENT;
+    let before = in_force.l2_advertisements.iter().find(|ad| is_implied(ad));
+    let added = config.pools.iter().filter(|pool| {
+        before.is_some_and(|ad| ad.pools.selects(pool))
+            || in_force.pools.iter().all(|old| old.name != pool.name)
+    });
+    let unselected = added.filter(|pool| !deleted.iter().any(|ad| ad.pools.selects(pool)));
+    let names: BTreeSet<String> = unselected.map(|pool| pool.name.clone()).collect();
+    let ads = &mut config.l2_advertisements;
+    ads.retain(|ad| !is_implied(ad) || !names.is_empty());
+    if let Some(implied) = ads.iter_mut().find(|ad| is_implied(ad)) {
+        implied.pools.names = names;
     }
 }
 

@@ -1,17 +1,17 @@
 //! The configuration's sources as last seen, read as one. Pure.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ferrolb_core::config::{Fault, Faults, Object, Sources, load};
-use ferrolb_core::names::{ACCEPTED_CONFIG_MAP, CONFIG_KEY, CONFIG_MAP, LEGACY_CONFIG_KEY};
+use ferrolb_core::key::ObjectKey;
+use ferrolb_core::names::{ACCEPTED_CONFIG_MAP, CONFIG_MAP};
 
 use super::accepted::{self, Accepted, AcceptedWrite};
+use super::advice;
+use super::maps::{LEGACY_CONFIG_MAP, Map, Seen};
 use super::objects::Objects;
 use super::retained::Retained;
-use super::{
-    ConfigLog, ConfigMapView, ConfigNotice, ConfigObject, ConfigOutput, Namespaces, SourceEvent,
-};
+use super::{ConfigLog, ConfigNotice, ConfigObject, ConfigOutput, Namespaces, SourceEvent};
 use crate::reconcile::{ConfigState, InvalidConfig};
 
 /// What is known of all sources.
@@ -19,8 +19,9 @@ use crate::reconcile::{ConfigState, InvalidConfig};
 pub struct ConfigSources {
     namespaces: Namespaces,
     leading: bool,
-    /// The ConfigMap; `None` before its list is in.
-    config_map: Option<Option<Map>>,
+    config_map: Seen,
+    /// MetalLB's old ConfigMap.
+    legacy: Seen,
     objects: Objects,
     accepted: Accepted,
     retained: Retained,
@@ -32,14 +33,6 @@ pub struct ConfigSources {
     now: Duration,
 }
 
-#[derive(Debug)]
-struct Map {
-    uid: String,
-    version: String,
-    /// The text, or why there is none.
-    text: Result<String, String>,
-}
-
 impl ConfigSources {
     /// Nothing has been seen yet. Only one that leads stores what it accepts, and reports
     /// on objects.
@@ -47,9 +40,13 @@ impl ConfigSources {
     pub fn new(namespaces: Namespaces, leading: bool) -> Self {
         Self {
             objects: Objects::new(namespaces.metallb.clone()),
+            legacy: match namespaces.legacy {
+                Some(_) => Seen::Unlisted,
+                None => Seen::Absent,
+            },
             namespaces,
             leading,
-            config_map: None,
+            config_map: Seen::Unlisted,
             accepted: Accepted::default(),
             retained: Retained::default(),
             changed: true,
@@ -62,14 +59,26 @@ impl ConfigSources {
     pub fn apply(&mut self, event: SourceEvent) -> Vec<ConfigOutput> {
         let mut outputs = Vec::new();
         match event {
-            SourceEvent::ConfigMap(map) => self.put_config_map(map),
+            SourceEvent::ConfigMap(map) => {
+                let seen = Seen::new(&self.namespaces.own, CONFIG_MAP, map);
+                self.changed |= self.config_map.update(seen);
+            }
+            SourceEvent::Legacy(map) => {
+                let seen = Seen::new(&self.namespaces.metallb, LEGACY_CONFIG_MAP, map);
+                self.changed |= self.legacy.update(seen);
+            }
+            SourceEvent::LegacyForbidden => self.changed |= self.legacy.update(Seen::Forbidden),
+            SourceEvent::PoolCrd(crd) => {
+                self.changed |= self.retained.crd_changed(crd, &self.objects)
+            }
             SourceEvent::Accepted(map) => self.accepted.stored(map),
             SourceEvent::Served(kinds) => self.objects.served(kinds),
             SourceEvent::Objects(kind, change) => {
+                let named = self.ignored_pool().cloned();
                 let effect = self.objects.apply(kind, change);
-                self.changed |= effect.changed;
-                for name in &effect.deleted {
-                    self.retained.deleted(kind, name, self.now);
+                self.changed |= effect.changed || named.as_ref() != self.ignored_pool();
+                for object in effect.deleted {
+                    self.retained.deleted(object, self.now);
                 }
                 let ignored = effect.ignored.into_iter();
                 outputs.extend(ignored.filter_map(|object| self.ignored_namespace(object)));
@@ -104,28 +113,40 @@ impl ConfigSources {
     /// `metadata.uid` of the ConfigMap, by which Events find it.
     #[must_use]
     pub fn config_map_uid(&self) -> Option<String> {
-        self.config_map().map(|map| map.uid.clone())
+        self.config_map.map().map(|map| map.uid.clone())
     }
 
-    fn put_config_map(&mut self, map: Option<ConfigMapView>) {
-        let now = map.map(|map| Map {
-            uid: map.uid,
-            version: map.version.unwrap_or_default(),
-            text: text(map.data),
-        });
-        let content = |map: &Map| (map.uid.clone(), map.text.clone());
-        let before = self.config_map().map(content);
-        self.changed |= before != now.as_ref().map(content);
-        self.config_map = Some(now);
+    /// The ignored pool that Services name while nothing is in force.
+    fn ignored_pool(&self) -> Option<&ObjectKey> {
+        match self.accepted.config() {
+            Some(_) => None,
+            None => self.objects.ignored_pool(),
+        }
     }
 
-    fn config_map(&self) -> Option<&Map> {
-        self.config_map.as_ref()?.as_ref()
+    /// Whether MetalLB's ConfigMap counts: only as the first configuration, and from then on until
+    /// our ConfigMap replaces it. MetalLB ignores that ConfigMap since 0.13, so an outdated one
+    /// often lies beside the IPAddressPools, and must not take effect when the pools are deleted.
+    fn reads_legacy(&self) -> bool {
+        let counts = match self.accepted.config() {
+            Some(_) => self.accepted.config_map() == Some(LEGACY_CONFIG_MAP),
+            None => self.objects.pools().next().is_none(),
+        };
+        counts && self.config_map.map().is_none()
+    }
+
+    /// The ConfigMap whose text is read.
+    fn text_source(&self) -> Option<&Map> {
+        match self.reads_legacy() {
+            true => self.legacy.map(),
+            false => self.config_map.map(),
+        }
     }
 
     /// Reads all sources as one, if each is listed and one has changed.
     fn read_changes(&mut self, outputs: &mut Vec<ConfigOutput>) {
-        let listed = self.config_map.is_some() && self.objects.are_listed();
+        let listed =
+            self.config_map.is_listed() && self.legacy.is_listed() && self.objects.are_listed();
         if !listed || !self.changed || (self.leading && !self.accepted.is_listed()) {
             return;
         }
@@ -134,34 +155,33 @@ impl ConfigSources {
             if let Err(faults) = self.accepted.adopt() {
                 outputs.push(ConfigOutput::Log(ConfigLog::Unreadable(faults)));
             }
-            // Deleted before this process started, perhaps only a moment ago.
-            let objects = self.accepted.objects().into_iter();
-            for (kind, name) in
-                objects.filter(|(kind, name)| self.objects.get(*kind, name).is_none())
-            {
-                self.retained.deleted(kind, &name, self.now);
-            }
+            self.retained.adopt(&self.accepted, &self.objects, self.now);
         }
         let state = self.state(outputs);
+        if self.leading {
+            let superseded = self.legacy.map().filter(|_| !self.reads_legacy());
+            let superseded = superseded
+                .map(|map| map.notice("ConfigWarning", advice::superseded(&self.namespaces.own)));
+            let notices = self.missing(&state).into_iter().chain(superseded);
+            outputs.extend(notices.map(ConfigOutput::Notice));
+        }
         outputs.push(ConfigOutput::State(state));
     }
 
     fn state(&mut self, outputs: &mut Vec<ConfigOutput>) -> ConfigState {
-        let text = match self.config_map().map(|map| (&map.uid, &map.text)) {
-            None if self.objects.are_empty() && !self.is_emptied() => {
-                self.retained = Retained::default();
-                outputs.extend(self.missing());
-                return ConfigState::Absent(self.accepted.config().cloned());
-            }
-            None => None,
-            Some((uid, Err(why))) => return self.faulty(uid.clone(), Faults::whole(why)),
-            Some((_, Ok(text))) => Some(text.clone()),
+        let text = match self.text_source().map(|map| &map.text) {
+            Some(Ok(text)) => Some(text.clone()),
+            Some(Err(why)) => return self.rejected(Faults::whole(why), outputs),
+            None => match self.without_text(outputs) {
+                Some(state) => return state,
+                None => None,
+            },
         };
         let objects = self.objects.to_read();
         match load(&Sources { text, objects }) {
             Ok(mut loaded) => {
                 if let Some(in_force) = self.accepted.config() {
-                    self.retained.add(&mut loaded.config, in_force);
+                    self.retained.add(&mut loaded.config, in_force, self.now);
                 }
                 for warning in loaded.warnings {
                     outputs.extend(self.notice(&warning, "ConfigWarning"));
@@ -173,65 +193,66 @@ impl ConfigSources {
                 }
                 ConfigState::Valid(loaded.config)
             }
-            Err(faults) => {
-                // The engine reports all faults together at the ConfigMap.
-                let about_objects = faults
-                    .iter()
-                    .filter(|fault| self.objects.owner(fault).is_some());
-                outputs
-                    .extend(about_objects.filter_map(|fault| self.notice(fault, "ConfigInvalid")));
-                self.faulty(self.config_map_uid().unwrap_or_default(), faults)
-            }
+            Err(faults) => self.rejected(faults, outputs),
         }
     }
 
-    fn faulty(&self, uid: String, faults: Faults) -> ConfigState {
-        let in_force = self.accepted.config().cloned();
+    /// The state where no ConfigMap has a text; `None` if the objects are the configuration.
+    fn without_text(&self, outputs: &mut Vec<ConfigOutput>) -> Option<ConfigState> {
+        let lacks_pools = self.objects.pools().next().is_none();
+        let Some(in_force) = self.accepted.config() else {
+            let why = advice::unread(&self.namespaces, self.ignored_pool(), &self.legacy);
+            let state = why.map_or(ConfigState::Absent(None), ConfigState::Unread);
+            return lacks_pools.then_some(state);
+        };
+        if self.reads_legacy() && matches!(self.legacy, Seen::Forbidden) {
+            let why = advice::forbidden(&self.namespaces.metallb);
+            return Some(self.rejected(Faults::whole(why), outputs));
+        }
+        // An administrator who deletes the last object wants its pool gone. A missing ConfigMap is
+        // more likely an accident, as are resources that the API server does not serve.
+        let is_accident = self.accepted.config_map().is_some() || !self.objects.pools_served;
+        (lacks_pools && is_accident).then(|| ConfigState::Absent(Some(in_force.clone())))
+    }
+
+    fn rejected(&self, faults: Faults, outputs: &mut Vec<ConfigOutput>) -> ConfigState {
+        // The engine reports all faults together at our own ConfigMap.
+        let elsewhere = faults
+            .iter()
+            .filter(|fault| self.reads_legacy() || self.objects.owner(fault).is_some());
+        outputs.extend(elsewhere.filter_map(|fault| self.notice(fault, "ConfigInvalid")));
         ConfigState::Invalid(InvalidConfig {
-            uid,
+            uid: self.config_map_uid().unwrap_or_default(),
             faults,
-            in_force,
+            in_force: self.accepted.config().cloned(),
         })
     }
 
-    /// Whether empty sources mean that there are no pools. Who deletes the last
-    /// object wants its pool gone. A ConfigMap holds more at once, and one that
-    /// is missing is more likely an accident, as are resources that the API
-    /// server does not serve.
-    fn is_emptied(&self) -> bool {
-        match self.accepted.has_text() {
-            Some(has_text) => !has_text && self.objects.pools_served,
-            None => self.objects.used,
-        }
-    }
-
     fn made_from(&self) -> String {
-        let map = self.config_map();
-        let map = map.map(|map| format!("ConfigMap/{CONFIG_MAP}@{}", map.version));
+        let map = self.text_source();
+        let map = map.map(|map| format!("ConfigMap/{}@{}", map.name, map.version));
         let objects = self.objects.iter().map(|entry| {
             let Object { kind, name, .. } = &entry.object;
             format!("{kind}/{name}@{}", entry.generation)
         });
-        let deleted = self.retained.names();
-        let deleted = deleted.map(|(kind, name)| format!("{kind}/{name}@deleted"));
-        accepted::made_from(map.into_iter().chain(objects).chain(deleted))
+        let retained = self.retained.record(&self.objects);
+        accepted::made_from(map.into_iter().chain(retained).chain(objects))
     }
 
-    /// Reports that the configuration in force is missing at all sources.
-    fn missing(&self) -> Option<ConfigOutput> {
-        let uid = self.accepted.uid().filter(|_| self.leading)?;
-        self.accepted.config()?;
-        let note = format!(
-            "Configuration missing: neither ConfigMap {CONFIG_MAP} nor any IPAddressPool exists. This configuration stays in force. To release all addresses, write `pools: []` in ConfigMap {CONFIG_MAP}"
-        );
-        Some(ConfigOutput::Notice(ConfigNotice {
+    /// Reports that sources of the configuration in force are missing.
+    fn missing(&self, state: &ConfigState) -> Option<ConfigNotice> {
+        let uid = self.accepted.uid()?;
+        let orphaned = advice::orphaned(&self.retained.orphans(), &self.namespaces.metallb);
+        let note = orphaned
+            .or_else(|| matches!(state, ConfigState::Absent(Some(_))).then(advice::deleted))?;
+        Some(ConfigNotice {
             kind: "ConfigMap",
             namespace: self.namespaces.own.clone(),
             name: ACCEPTED_CONFIG_MAP.to_owned(),
             uid: uid.to_owned(),
             reason: "ConfigMissing",
             note,
-        }))
+        })
     }
 
     fn ignored_namespace(&self, object: ConfigObject) -> Option<ConfigOutput> {
@@ -251,50 +272,24 @@ impl ConfigSources {
         })
     }
 
+    /// An Event at the object with the fault, or else at the ConfigMap.
     fn notice(&self, fault: &Fault, reason: &'static str) -> Option<ConfigOutput> {
         let verdict = match reason {
             "ConfigInvalid" => "Configuration rejected",
             _ => "Configuration warning",
         };
         let note = format!("{verdict}: {fault}");
-        self.notice_to(self.objects.owner(fault), reason, note)
-    }
-
-    /// At an object, or else at the ConfigMap.
-    fn notice_to(
-        &self,
-        object: Option<&ConfigObject>,
-        reason: &'static str,
-        note: String,
-    ) -> Option<ConfigOutput> {
-        let Namespaces { own, metallb } = &self.namespaces;
-        let (kind, namespace, name, uid) = match (object, self.config_map()) {
-            (Some(ConfigObject { object, uid, .. }), _) => {
-                (object.kind.name(), metallb, &*object.name, uid)
-            }
-            (None, Some(map)) => ("ConfigMap", own, CONFIG_MAP, &map.uid),
-            (None, None) => return None,
-        };
-        self.leading.then(|| {
-            ConfigOutput::Notice(ConfigNotice {
-                kind,
-                namespace: namespace.clone(),
-                name: name.to_owned(),
-                uid: uid.clone(),
+        let notice = match self.objects.owner(fault) {
+            Some(owner) => ConfigNotice {
+                kind: owner.object.kind.name(),
+                namespace: owner.namespace.clone(),
+                name: owner.object.name.clone(),
+                uid: owner.uid.clone(),
                 reason,
                 note,
-            })
-        })
-    }
-}
-
-/// The text of the ConfigMap, under our key or the one MetalLB had.
-fn text(mut data: BTreeMap<String, String>) -> Result<String, String> {
-    match (data.remove(CONFIG_KEY), data.remove(LEGACY_CONFIG_KEY)) {
-        (Some(_), Some(_)) => Err(format!(
-            "the ConfigMap has both keys {CONFIG_KEY} and {LEGACY_CONFIG_KEY}; remove one of them"
-        )),
-        (Some(text), None) | (None, Some(text)) => Ok(text),
-        (None, None) => Err(format!("the ConfigMap has no key {CONFIG_KEY}")),
+            },
+            None => self.text_source()?.notice(reason, note),
+        };
+        self.leading.then_some(ConfigOutput::Notice(notice))
     }
 }

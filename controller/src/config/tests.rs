@@ -10,13 +10,15 @@ use serde_json::json;
 use super::retained::GRACE;
 use super::{
     AcceptedWrite, ConfigMapView, ConfigObject, ConfigOutput, ConfigSources, Namespaces,
-    SourceEvent,
+    SourceEvent, decode,
 };
 use crate::reconcile::ConfigState;
 
 const POOL: Kind = Kind::IpAddressPool;
 
 mod accepted;
+mod legacy;
+mod orphans;
 mod retained;
 
 /// Of one that leads, with nothing accepted so far.
@@ -202,6 +204,7 @@ fn resources_are_read_and_reported_in_the_namespace_that_was_chosen() {
     let namespaces = Namespaces::new("ferrolb-system".to_owned(), metallb);
     let mut sources = ConfigSources::new(namespaces, true);
     sources.apply(stored(None, "1"));
+    sources.apply(SourceEvent::Legacy(None));
     sources.apply(config_map("pools: []"));
     sources.apply(SourceEvent::Served(vec![POOL]));
     let pool = |name, addresses| pool("metallb-system", name, addresses);
@@ -249,9 +252,48 @@ fn a_config_map_has_its_text_under_our_key_or_under_the_legacy_one() {
     assert_eq!(faults_of(&[("config", legacy)]), "");
     let none = "the ConfigMap has no key config.yaml";
     assert_eq!(faults_of(&[]), none);
-    assert_eq!(faults_of(&[("other", ours)]), none);
+    assert_eq!(faults_of(&[("config.yml", ours)]), "");
+    assert_eq!(faults_of(&[("Pools.YAML", ours)]), "");
+    assert!(faults_of(&[("config.yaml.bak", ours)]).contains("only config.yaml.bak;"));
+    assert!(faults_of(&[("a.yaml", ours), ("b.yaml", ours)]).contains("only a.yaml, b.yaml;"));
     assert_eq!(
         faults_of(&[("config.yaml", ours), ("config", legacy)]),
         "the ConfigMap has both keys config.yaml and config; remove one of them"
     );
+}
+
+#[test]
+fn the_encodings_of_windows_editors_are_decoded() {
+    let text = "# Büro – LAN";
+    for marked in [text.to_owned(), format!("\u{feff}{text}")] {
+        assert_eq!(decode(marked.as_bytes()), text);
+        for order in [u16::to_le_bytes, u16::to_be_bytes] {
+            let bytes: Vec<u8> = marked.encode_utf16().flat_map(order).collect();
+            assert_eq!(decode(&bytes), text);
+        }
+    }
+    assert_eq!(decode(b"# B\xfcro \x96 LAN"), text);
+}
+
+#[test]
+fn an_ignored_pool_is_named_while_it_exists() {
+    let mut sources = sources();
+    sources.apply(no_config_map());
+    sources.apply(SourceEvent::Served(vec![POOL]));
+    let mut list = |pools| {
+        sources
+            .apply(SourceEvent::Objects(POOL, Change::Reset(pools)))
+            .pop()
+    };
+    list(Vec::new());
+    let strays =
+        ["default", "metallb-system"].map(|namespace| pool(namespace, "lan", "10.0.0.0/24"));
+    let Some(ConfigOutput::State(ConfigState::Unread(why))) = list(strays.into()) else {
+        panic!("no cause is named");
+    };
+    assert!(why.contains("metallb-system/lan is ignored"), "{why}");
+    assert!(matches!(
+        list(Vec::new()),
+        Some(ConfigOutput::State(ConfigState::Absent(None)))
+    ));
 }

@@ -1,4 +1,4 @@
-//! Watches the sources of the configuration: the ConfigMap, and MetalLB's
+//! Watches the sources of the configuration: the ConfigMaps, and MetalLB's
 //! resources where their CRDs are installed, now or later. What follows from a
 //! change is decided in `config`; here it is sent on, logged and written.
 
@@ -8,8 +8,11 @@ use ferrolb_core::change::Change;
 use ferrolb_core::config::{Kind, Object};
 use ferrolb_core::names::{ACCEPTED_CONFIG_MAP, CONFIG_MAP, MADE_FROM, METALLB_GROUP};
 use ferrolb_core::selector::Labels;
-use ferrolb_runtime::kube::{Discovery, Selection, watch};
+use ferrolb_core::text::Chain;
+use ferrolb_runtime::kube::{Discovery, Selection, list, watch};
+use ferrolb_runtime::retry::{self, Pauses};
 use k8s_openapi::api::core::v1::ConfigMap;
+use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use kube::{Api, Client, ResourceExt};
 use serde_json::Value;
@@ -22,12 +25,16 @@ use super::leadership::Leadership;
 use super::status_objects;
 use super::{accepted_writer, cluster_ranges};
 use crate::config::{
-    ConfigLog, ConfigMapView, ConfigObject, ConfigOutput, ConfigSources, Namespaces, SourceEvent,
+    ConfigLog, ConfigMapView, ConfigObject, ConfigOutput, ConfigSources, LEGACY_CONFIG_MAP,
+    Namespaces, PoolCrd, SourceEvent, decode,
 };
 use crate::reconcile::PoolObject;
 
 /// Interval between requests which CRDs are installed, while some are missing.
 pub(super) const DISCOVERY: Duration = Duration::from_secs(5);
+
+/// The first and the longest pause between attempts to read MetalLB's ConfigMap.
+const LEGACY_RETRY: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(60));
 
 /// On whose behalf the sources are watched.
 pub(super) struct Role {
@@ -57,6 +64,11 @@ pub(super) async fn run(
         set.spawn(map);
         set.spawn(accepted_writer::run(maps, leadership, writes));
         set.spawn(cluster_ranges::service_cidrs(client.clone(), sinks.clone()));
+        set.spawn(pool_crd(client.clone(), sinks.clone()));
+    }
+    if let Some(namespace) = &role.namespaces.legacy {
+        let maps = Api::namespaced(client.clone(), namespace);
+        set.spawn(legacy_config_map(maps, sinks.clone()));
     }
     set.spawn(discover(client.clone(), sinks.clone()));
     let mut sources = ConfigSources::new(role.namespaces.clone(), leading);
@@ -84,17 +96,21 @@ pub(super) async fn run(
         let mut outputs = sources.tick(start.elapsed());
         outputs.extend(event.into_iter().flat_map(|event| sources.apply(event)));
         for output in outputs {
-            match output {
-                ConfigOutput::State(state) => {
-                    let input = Input::Config(state, sources.config_map_uid());
-                    sinks.input(input).await;
-                }
-                ConfigOutput::Notice(notice) => sinks.input(Input::ConfigNotice(notice)).await,
-                ConfigOutput::Log(entry) => log(&entry),
-            }
+            carry_out(output, &sources, &sinks).await;
         }
         let wanted = sources.accepted_write();
         write.send_if_modified(|write| std::mem::replace(write, wanted.clone()) != wanted);
+    }
+}
+
+async fn carry_out(output: ConfigOutput, sources: &ConfigSources, sinks: &Sinks) {
+    match output {
+        ConfigOutput::State(state) => {
+            let input = Input::Config(state, sources.config_map_uid());
+            sinks.input(input).await;
+        }
+        ConfigOutput::Notice(notice) => sinks.input(Input::ConfigNotice(notice)).await,
+        ConfigOutput::Log(entry) => log(&entry),
     }
 }
 
@@ -125,20 +141,59 @@ async fn config_map(
     about: fn(Option<ConfigMapView>) -> SourceEvent,
     sinks: Sinks,
 ) {
-    let only = Selection::all().fields(&format!("metadata.name={name}"));
-    let view = |object: ConfigMap| Some(map(object));
-    watch(maps, only, sinks.answers.of(name), view, |change| {
+    let view = |object: ConfigMap| Some(map(&object));
+    watch(maps, named(name), sinks.answers.of(name), view, |change| {
         sinks.event(about(change.single()))
     })
     .await;
 }
 
-fn map(object: ConfigMap) -> ConfigMapView {
+fn named(name: &str) -> Selection {
+    Selection::all().fields(&format!("metadata.name={name}"))
+}
+
+/// Watches MetalLB's ConfigMap once the controller has the right, which is optional.
+async fn legacy_config_map(maps: Api<ConfigMap>, sinks: Sinks) {
+    let mut pauses = Pauses::new(retry::backoff(LEGACY_RETRY.0, LEGACY_RETRY.1));
+    while let Err(error) = list(maps.clone(), named(LEGACY_CONFIG_MAP), |_| Some(())).await {
+        tracing::debug!(error = %Chain(&error), "cannot read MetalLB's old ConfigMap");
+        match error.code() {
+            Some(403) => sinks.event(SourceEvent::LegacyForbidden).await,
+            // The first configuration waits for an answer.
+            _ => pauses.reset(),
+        }
+        tokio::time::sleep(pauses.next_pause()).await;
+    }
+    config_map(maps, LEGACY_CONFIG_MAP, SourceEvent::Legacy, sinks).await;
+}
+
+/// Watches the CRD of pools, to tell its deletion from the deletion of a pool.
+async fn pool_crd(client: Client, sinks: Sinks) {
+    let crds = ApiResource::erase::<CustomResourceDefinition>(&());
+    let api: Api<DynamicObject> = Api::all_with(client, &crds);
+    let only = named(&format!("{}.{METALLB_GROUP}", Kind::IpAddressPool.plural()));
+    let view = |crd: DynamicObject| {
+        crd.uid()
+            .filter(|_| crd.metadata.deletion_timestamp.is_none())
+    };
+    watch(api, only, sinks.answers.of("pool CRD"), view, |change| {
+        let crd = change.single().map_or(PoolCrd::Gone, PoolCrd::Installed);
+        sinks.event(SourceEvent::PoolCrd(crd))
+    })
+    .await;
+}
+
+fn map(object: &ConfigMap) -> ConfigMapView {
+    let texts = object.data.iter().flatten();
+    let texts = texts.map(|(key, text)| (key.clone(), decode(text.as_bytes())));
+    // kubectl puts a file there if the file is not valid UTF-8.
+    let files = object.binary_data.iter().flatten();
+    let files = files.map(|(key, bytes)| (key.clone(), decode(&bytes.0)));
     ConfigMapView {
         uid: object.uid().unwrap_or_default(),
         version: object.resource_version(),
         made_from: object.annotations().get(MADE_FROM).cloned(),
-        data: object.data.unwrap_or_default(),
+        data: texts.chain(files).collect(),
     }
 }
 

@@ -21,6 +21,8 @@ pub enum ConfigState {
     Invalid(InvalidConfig),
     /// No source has a configuration; this one was accepted last.
     Absent(Option<Config>),
+    /// There is no configuration, perhaps because a source is not read: the cause and the fix.
+    Unread(String),
 }
 
 /// A configuration that was rejected.

@@ -47,9 +47,10 @@ impl Configuration {
                 let faults = faults.collect::<Vec<_>>().join("; ");
                 format!("the configuration is invalid; correct it: {faults}")
             }
+            ConfigState::Unread(why) => why.clone(),
             ConfigState::Valid(_) | ConfigState::Absent(_) => {
                 format!(
-                    "there is no configuration; create an IPAddressPool, or ConfigMap {CONFIG_MAP}, in the namespace of {CONTROLLER}"
+                    "there is no configuration; create an IPAddressPool, or ConfigMap {CONFIG_MAP}, in the namespace of {CONTROLLER}. MetalLB's old ConfigMap is read only with --metallb-namespace (docs/migrate.md)"
                 )
             }
         };
@@ -57,6 +58,7 @@ impl Configuration {
             ConfigState::Valid(config) => (Some(config), None),
             ConfigState::Invalid(invalid) => (invalid.in_force.clone(), Some(invalid)),
             ConfigState::Absent(accepted) => (accepted, None),
+            ConfigState::Unread(_) => (None, None),
         };
         let is_new = config.is_some() && config != self.active;
         if is_new {

@@ -4,6 +4,7 @@ apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
   - ../../base
+  - rbac.yaml
 patches:
   # Each flag has such a variable: see docs/flags.md.
   - target: {kind: Deployment, name: ferrolb-controller}

@@ -1,7 +1,7 @@
 //! The real MetalLB in a lab, from its own manifest: the migration starts from it, and the
 //! failover bench compares with it.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 
@@ -50,15 +50,16 @@ pub fn install(
     Ok(())
 }
 
-/// The manifest in the Go module that `tests/metallb` pins.
+/// The folder with MetalLB's source, in the version that `tests/metallb` pins. Compiles nothing.
+pub fn source() -> Result<PathBuf, LabError> {
+    let go = |line| run::output(run::words(line).current_dir(checkout().join("tests/metallb")));
+    go("go mod download go.universe.tf/metallb")?;
+    let module = go("go list -m -f {{.Dir}} go.universe.tf/metallb")?;
+    Ok(PathBuf::from(module.trim()))
+}
+
 fn manifest() -> Result<String, LabError> {
-    let mut list = run::words("go list -m -f {{.Dir}} go.universe.tf/metallb");
-    let module = run::output(list.current_dir(checkout().join("tests/metallb")))?;
-    files::read(
-        &Path::new(module.trim())
-            .join("config/manifests")
-            .join(MANIFEST),
-    )
+    files::read(&source()?.join("config/manifests").join(MANIFEST))
 }
 
 fn add_images(lab: &Lab, manifest: &str) -> Result<(), LabError> {

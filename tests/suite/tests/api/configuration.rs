@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use ferrolb_core::names::{
     CONFIG_MAP, GOSSIP_KEY_SINCE, GOSSIP_SECRET, GOSSIP_SECRET_KEY, GOSSIP_SECRET_PREVIOUS,
 };
+use ferrolb_lab::run;
 use k8s_openapi::ByteString;
 use k8s_openapi::api::apps::v1::{DaemonSet, Deployment};
 use k8s_openapi::api::authorization::v1::SelfSubjectAccessReview;
@@ -85,6 +86,23 @@ pub(crate) async fn waits_without_a_configuration_and_reports_it(cluster: &mut C
     cluster.shows("web", &[]).await?;
     cluster.configure(LAN).await?;
     cluster.shows("web", &["10.77.0.240"]).await
+}
+
+pub(crate) async fn a_file_saved_on_windows_is_read(cluster: &mut Cluster) -> Outcome {
+    let text = "\u{feff}pools:\r\n- name: lan\r\n  addresses: [10.77.0.240–250]\r\n";
+    let bytes: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let folder = tempfile::tempdir()?;
+    let file = folder.path().join("config.yml");
+    std::fs::write(&file, bytes)?;
+    let create = "-n ferrolb-system create configmap ferrolb --from-file".split(' ');
+    run::output(cluster.server.kubectl().args(create).arg(file))?;
+    let controller = cluster.controller().await?;
+    let pasted = json!({"ferrolb.io/loadBalancerIPs": "“10.77.0.250\u{200b}”"});
+    cluster
+        .create("web", json!({"metadata": {"annotations": pasted}}))
+        .await?;
+    cluster.shows("web", &["10.77.0.250"]).await?;
+    controller.stop().await
 }
 
 pub(crate) async fn a_shrunk_pool_moves_only_what_it_no_longer_contains(

@@ -24,6 +24,15 @@ pub(crate) struct Controller {
 impl Controller {
     /// Starts one with a lease of this many seconds.
     pub(crate) fn start(client: Client, lease_seconds: u16) -> Result<Self, Failed> {
+        Self::with_flags(client, lease_seconds, &[])
+    }
+
+    /// Starts a controller with more flags.
+    pub(crate) fn with_flags(
+        client: Client,
+        lease_seconds: u16,
+        more: &[&str],
+    ) -> Result<Self, Failed> {
         let http = free_address()?;
         let flags = [
             "ferrolb-controller",
@@ -31,7 +40,7 @@ impl Controller {
             &format!("--http-listen={http}"),
             "--probe-listen=127.0.0.1:0",
         ];
-        let args = Args::try_parse_from(flags)?;
+        let args = Args::try_parse_from(flags.iter().chain(more))?;
         let cancel = CancellationToken::new();
         let task = tokio::spawn(ferrolb_controller::run(args, client, cancel.clone()));
         Ok(Self { http, cancel, task })

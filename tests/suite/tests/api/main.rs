@@ -13,8 +13,10 @@ mod cases;
 mod cluster;
 mod configuration;
 mod controller;
+mod crds;
 mod failed_nodes;
 mod leadership;
+mod metallb;
 mod pools;
 mod ports;
 mod readers;
@@ -53,6 +55,7 @@ fn main() -> Result<ExitCode, Box<dyn Error>> {
         false => Some(Arc::new(Bench::start()?)),
     };
     let mut trials = trials(bench.clone());
+    trials.extend(metallb_trials(bench.clone()));
     trials.extend(
         cases::load()?
             .into_iter()
@@ -132,6 +135,7 @@ fn trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
         configuration::the_claims_run_with_no_more_rights_than_are_shipped,
         configuration::an_invalid_configuration_changes_nothing_and_every_fault_is_listed,
         configuration::waits_without_a_configuration_and_reports_it,
+        configuration::a_file_saved_on_windows_is_read,
         configuration::a_shrunk_pool_moves_only_what_it_no_longer_contains,
         configuration::addresses_that_the_cluster_uses_are_withheld_and_reported,
         configuration::another_load_balancer_that_runs_is_named_at_the_start,
@@ -141,7 +145,7 @@ fn trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
         released::released_routes_still_answer,
         released::objects_of_the_first_release_open_unchanged,
         resources::resources_installed_later_are_read,
-        resources::the_api_server_rejects_most_faults,
+        resources::a_fault_in_a_resource_is_an_event_at_that_resource,
         resources::long_lists_are_accepted,
         resources::the_api_server_accepts_every_sample,
         leadership::only_one_of_two_writes_and_a_stop_hands_over_at_once,
@@ -169,5 +173,17 @@ fn trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
         authors::a_status_that_somebody_deletes_is_back_within_seconds,
         reporting::a_repeated_event_is_counted_in_one_object,
         watching::a_speaker_reads_all_it_needs_with_the_rights_it_is_shipped_with,
+    ]
+}
+
+/// The claims about what MetalLB's users bring.
+fn metallb_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
+    claims![
+        bench,
+        crds::our_crds_accept_what_metallbs_accept,
+        metallb::a_pending_service_names_the_ignored_pool,
+        metallb::the_old_config_map_is_read_where_it_is,
+        metallb::helm_uninstall_of_metallb_releases_nothing,
+        metallb::helm_uninstall_leaves_crds_that_were_taken_out_of_the_release,
     ]
 }

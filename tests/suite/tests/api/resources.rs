@@ -1,9 +1,10 @@
 //! Claims about MetalLB's resources: read besides the ConfigMap, as soon as their
-//! CRDs are installed, and validated by the API server itself.
+//! CRDs are installed.
 
 use ferrolb_api::l2::L2Advertisement;
 use ferrolb_api::pool::IPAddressPool;
 use ferrolb_core::config::Kind;
+use ferrolb_lab::{run, tools};
 use kube::Api;
 use kube::api::{DeleteParams, ListParams, PostParams};
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
@@ -16,7 +17,7 @@ use crate::wait;
 /// Removes what a claim left; nothing to do without the CRDs.
 pub(crate) async fn clear(cluster: &Cluster) -> Outcome {
     for kind in Kind::ALL {
-        for namespace in ["ferrolb-system", "default"] {
+        for namespace in ["ferrolb-system", "metallb-system", "default"] {
             let objects = objects(cluster, kind, namespace);
             let (delete, all) = (DeleteParams::default(), ListParams::default());
             match objects.delete_collection(&delete, &all).await {
@@ -49,7 +50,12 @@ pub(crate) async fn install(cluster: &Cluster) -> Outcome {
     Ok(())
 }
 
-async fn create(cluster: &Cluster, kind: Kind, namespace: &str, spec: &Value) -> kube::Result<()> {
+pub(crate) async fn create(
+    cluster: &Cluster,
+    kind: Kind,
+    namespace: &str,
+    spec: &Value,
+) -> kube::Result<()> {
     let object = json!({
         "apiVersion": format!("metallb.io/{}", kind.version()), "kind": kind.name(),
         "metadata": {"name": "it"}, "spec": spec,
@@ -87,59 +93,24 @@ pub(crate) async fn resources_installed_later_are_read(cluster: &mut Cluster) ->
     controller.stop().await
 }
 
-pub(crate) async fn the_api_server_rejects_most_faults(cluster: &mut Cluster) -> Outcome {
+pub(crate) async fn a_fault_in_a_resource_is_an_event_at_that_resource(
+    cluster: &mut Cluster,
+) -> Outcome {
     install(cluster).await?;
-    let (pool, l2) = (Kind::IpAddressPool, Kind::L2Advertisement);
-    let selecting = |expression: Value| {
-        let selector = json!({"matchExpressions": [expression]});
-        json!({"nodeSelectors": [selector]})
-    };
-    let bad = [
-        (pool, json!({})),
-        (pool, json!({"addresses": []})),
-        (pool, json!({"addresses": ["10.0.0.300/24"]})),
-        (pool, json!({"addresses": ["10.0.0.1"]})),
-        (pool, json!({"addresses": ["10.0.0.1-10.0.0.2-10.0.0.3"]})),
-        (pool, json!({"addresses": ["10.0.0.1-fd77::1"]})),
-        (
-            pool,
-            json!({"addresses": ["10.0.0.0/24"], "serviceAllocation": {"namespaces": ["a", "a"]}}),
-        ),
-        (
-            pool,
-            json!({"addresses": ["10.0.0.0/24"], "serviceAllocation": {"maxPerNamespace": 0}}),
-        ),
-        (pool, json!({"addresses": ["10.0.0.1-10.0.0.2/24"]})),
-        (l2, json!({"ipAddressPools": ["a", "a"]})),
-        (l2, json!({"nodeSelectors": [{}, {}]})),
-        (
-            l2,
-            json!({"preferredNodeSelectors": [{"weight": 1, "preference": {}}, {"weight": 1, "preference": {}}]}),
-        ),
-        (
-            l2,
-            json!({"preferredNodeSelectors": [{"weight": 101, "preference": {}}]}),
-        ),
-        (l2, selecting(json!({"key": "a", "operator": "Near"}))),
-        (l2, selecting(json!({"key": "a", "operator": "In"}))),
-        (
-            l2,
-            selecting(json!({"key": "a", "operator": "Exists", "values": ["b"]})),
-        ),
-        (
-            l2,
-            selecting(json!({"key": "a", "operator": "In", "values": ["b", "b"]})),
-        ),
-    ];
-    for (kind, spec) in bad {
-        match create(cluster, kind, "ferrolb-system", &spec).await {
-            Err(kube::Error::Api(status)) if status.code == 422 => {}
-            other => return Err(format!("{kind} {spec} resulted in {other:?}").into()),
-        }
+    let pool = json!({"addresses": ["10.0.0.1"]});
+    create(cluster, Kind::IpAddressPool, "ferrolb-system", &pool).await?;
+    let near = json!({"nodeSelectors": [{"matchExpressions": [{"key": "a", "operator": "Near"}]}]});
+    create(cluster, Kind::L2Advertisement, "ferrolb-system", &near).await?;
+    let controller = cluster.controller().await?;
+    cluster.create("web", json!({})).await?;
+    for fault in [
+        ["spec.addresses[0]", "10.0.0.1/32"],
+        ["operator: must be In", "Near"],
+    ] {
+        cluster.event("it", "ConfigInvalid", &fault).await?;
+        cluster.event("web", "AllocationFailed", &fault).await?;
     }
-    let good = json!({"addresses": ["10.0.0.5/24", " 10.1.0.1 - 10.1.0.9 ", "fd77::/64"]});
-    create(cluster, pool, "ferrolb-system", &good).await?;
-    Ok(())
+    controller.stop().await
 }
 
 pub(crate) async fn long_lists_are_accepted(cluster: &mut Cluster) -> Outcome {
@@ -162,9 +133,15 @@ pub(crate) async fn long_lists_are_accepted(cluster: &mut Cluster) -> Outcome {
 pub(crate) async fn the_api_server_accepts_every_sample(cluster: &mut Cluster) -> Outcome {
     install(cluster).await?;
     for sample in ["tenants-objects.yaml", "bgp.yaml"] {
-        cluster
-            .apply("-f", &format!("config/samples/{sample}"))
-            .map_err(|error| format!("{sample}: {error}"))?;
+        // Flux applies on the server, which is stricter about the types of lists.
+        let file = tools::checkout().join("config/samples").join(sample);
+        run::output(
+            cluster
+                .server
+                .kubectl()
+                .args(["apply", "--server-side", "-f"])
+                .arg(file),
+        )?;
     }
     let all = ListParams::default();
     let pools = cluster.in_system::<IPAddressPool>().list(&all).await?;

@@ -131,6 +131,8 @@ fn the_documented_migration_by_helm_starts_speakers_in_its_last_step_only() {
     );
     for objects in [before, after] {
         let expected = json!(["--metallb-namespace=metallb-system"]);
+        let role = objects.get("Role metallb-system/ferrolb-legacy-config");
+        assert_eq!(role["rules"][0]["resourceNames"], json!(["config"]));
         assert_eq!(container(&objects, CONTROLLER)["args"], expected);
     }
 }

@@ -14,10 +14,14 @@ const RELEASE: &str = r#""release":"kube-prometheus-stack""#;
 const OVERLAYS: [(&str, &[(&str, &str)]); 4] = [
     (
         "metallb",
-        &[(
-            CONTROLLER,
-            r#"{"name":"FERROLB_METALLB_NAMESPACE","value":"metallb-system"}"#,
-        )],
+        &[
+            (
+                CONTROLLER,
+                r#"{"name":"FERROLB_METALLB_NAMESPACE","value":"metallb-system"}"#,
+            ),
+            ("Role metallb-system/", r#""resourceNames":["config"]"#),
+            ("RoleBinding metallb-system/", "ferrolb-controller"),
+        ],
     ),
     (
         "monitoring",

@@ -59,6 +59,11 @@ fn a_real_api_server_accepts_every_manifest() {
     })
     .expect("CRDs");
     apply("config/samples");
+    output(
+        server
+            .kubectl()
+            .args(["create", "namespace", "metallb-system"]),
+    );
     for overlay in ["metallb", "registry", "workers"] {
         apply_by("-k", &format!("deploy/overlays/{overlay}"));
     }

@@ -1,0 +1,179 @@
+//! Our CRDs against MetalLB's, which are installed beside ours under another group. The objects are
+//! MetalLB's samples, and objects made from its schemas with the extreme values of every field.
+
+use ferrolb_core::config::{Config, Kind, Object, Sources, load};
+use ferrolb_core::names::METALLB_GROUP;
+use ferrolb_core::selector::Labels;
+use ferrolb_lab::{metallb, run};
+use kube::Api;
+use kube::api::{Patch, PatchParams};
+use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
+use libtest_mimic::Failed;
+use serde_json::{Value, json};
+
+use crate::cluster::Cluster;
+use crate::{Outcome, resources};
+
+const UPSTREAM: &str = "upstream.example";
+
+/// Reports that only MetalLB's own programs write. FerroLB has no CRDs for these kinds.
+const NOT_SERVED: [&str; 2] = ["ConfigurationState", "ServiceBGPStatus"];
+
+pub(crate) async fn our_crds_accept_what_metallbs_accept(cluster: &mut Cluster) -> Outcome {
+    resources::install(cluster).await?;
+    let mut crds = documents("config/crd/bases")?;
+    crds.retain(|crd| !NOT_SERVED.contains(&text(&crd["spec"]["names"]["kind"])));
+    assert_eq!(crds.len(), Kind::ALL.len() + 1);
+    let list = json!({"apiVersion": "v1", "kind": "List", "items": crds});
+    let list = list.to_string().replace(METALLB_GROUP, UPSTREAM);
+    let kubectl = |words: &[&str]| {
+        run::with_input(
+            cluster.server.kubectl().args(words).args(["-f", "-"]),
+            &list,
+        )
+    };
+    kubectl(&["create"])?;
+    kubectl(&["wait", "--for=condition=Established"])?;
+    let samples = documents("configsamples")?;
+    let mut differences = Vec::new();
+    for crd in &crds {
+        let names = &crd["spec"]["names"];
+        for version in items(&crd["spec"]["versions"]) {
+            let mut objects = examples(&version["schema"]["openAPIV3Schema"]);
+            objects.extend(
+                samples
+                    .iter()
+                    .filter(|sample| sample["kind"] == names["kind"])
+                    .cloned(),
+            );
+            differences.extend(compare(cluster, names, text(&version["name"]), &objects).await?);
+        }
+    }
+    kubectl(&["delete"])?;
+    match differences.is_empty() {
+        true => Ok(()),
+        false => Err(differences.join("\n").into()),
+    }
+}
+
+/// The objects that MetalLB's CRD accepts, and that ours refuses or stores with another meaning.
+async fn compare(
+    cluster: &Cluster,
+    names: &Value,
+    version: &str,
+    objects: &[Value],
+) -> Result<Vec<String>, Failed> {
+    let kind = text(&names["kind"]);
+    let apply = async |group: &str, mut object: Value| {
+        let gvk = GroupVersionKind::gvk(group, version, kind);
+        let resource = ApiResource::from_gvk_with_plural(&gvk, text(&names["plural"]));
+        object["apiVersion"] = json!(resource.api_version);
+        object["kind"] = json!(kind);
+        object["metadata"] = json!({"name": "it"});
+        let api: Api<DynamicObject> =
+            Api::namespaced_with(cluster.admin.clone(), "default", &resource);
+        let params = PatchParams::apply("claims").dry_run().validation_strict();
+        let stored = api.patch("it", &params, &Patch::Apply(object)).await;
+        stored.map(|stored| meaning(kind, &stored.data["spec"]))
+    };
+    let (mut accepted, mut differences) = (0, Vec::new());
+    for object in objects {
+        let Ok(theirs) = apply(UPSTREAM, object.clone()).await else {
+            continue;
+        };
+        accepted += 1;
+        let problem = match apply(METALLB_GROUP, object.clone()).await {
+            Ok(ours) if ours == theirs => continue,
+            Ok(ours) => format!("means {ours:?}, not {theirs:?}"),
+            Err(error) => error.to_string(),
+        };
+        differences.push(format!(
+            "{kind} {version} {:.200}: {problem:.400}",
+            object.to_string()
+        ));
+    }
+    match accepted * 2 > objects.len() {
+        true => Ok(differences),
+        false => {
+            Err(format!("MetalLB accepts only {accepted} examples of {kind} {version}").into())
+        }
+    }
+}
+
+/// The configuration that the controller reads from a stored `spec`; `None` if it is invalid.
+fn meaning(kind: &str, spec: &Value) -> Option<Config> {
+    let objects = vec![Object {
+        kind: Kind::ALL.into_iter().find(|known| known.name() == kind)?,
+        name: "it".to_owned(),
+        labels: Labels::new(),
+        spec: spec.clone(),
+    }];
+    Some(
+        load(&Sources {
+            text: None,
+            objects,
+        })
+        .ok()?
+        .config,
+    )
+}
+
+/// Values for a schema, the plainest first.
+fn examples(schema: &Value) -> Vec<Value> {
+    let bound = |name: &str, default: i32| schema.get(name).cloned().unwrap_or(json!(default));
+    match text(&schema["type"]) {
+        "boolean" => vec![json!(true), json!(false)],
+        "integer" => vec![bound("maximum", i32::MAX), bound("minimum", -1), json!(0)],
+        "string" => {
+            let texts = ["10s", "", "10.0.0.1", "10.0.0.0/24", &"x".repeat(400)].map(Value::from);
+            items(&schema["enum"]).cloned().chain(texts).collect()
+        }
+        "array" => {
+            let items = examples(&schema["items"]);
+            let ends = [json!([]), json!(vec![&items[0]; 200])];
+            items.iter().map(|item| json!([item])).chain(ends).collect()
+        }
+        _ => objects(schema),
+    }
+}
+
+/// The object with only its required fields, and that object with each example of each field.
+fn objects(schema: &Value) -> Vec<Value> {
+    let mut plain = json!({});
+    for name in items(&schema["required"]).map(text) {
+        plain[name] = examples(&schema["properties"][name]).swap_remove(0);
+    }
+    let fields = schema["properties"].as_object().into_iter().flatten();
+    let fields = fields.map(|(name, field)| (name.as_str(), field));
+    let fields = fields.filter(|(name, _)| !["apiVersion", "kind", "metadata"].contains(name));
+    let any = schema
+        .get("additionalProperties")
+        .map(|field| ("any", field));
+    let mut all = vec![plain.clone()];
+    for (name, field) in fields.chain(any) {
+        for value in examples(field).into_iter().chain([Value::Null]) {
+            let mut object = plain.clone();
+            object[name] = value;
+            all.push(object);
+        }
+    }
+    all
+}
+
+/// All YAML documents in a folder of MetalLB's source.
+fn documents(folder: &str) -> Result<Vec<Value>, Failed> {
+    let mut all = Vec::new();
+    for file in std::fs::read_dir(metallb::source()?.join(folder))? {
+        let text = std::fs::read_to_string(file?.path())?;
+        all.extend(serde_saphyr::from_multiple::<Value>(&text)?);
+    }
+    Ok(all)
+}
+
+fn items(list: &Value) -> impl Iterator<Item = &Value> {
+    list.as_array().into_iter().flatten()
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}
