@@ -56,7 +56,7 @@ pub(crate) async fn a_speaker_reads_all_it_needs_with_the_rights_it_is_shipped_w
         readiness: &readiness,
         cancel: &cancel,
     };
-    watches.spawn(&mut tasks, NAMESPACE, None);
+    watches.spawn(&mut tasks, NAMESPACE, Default::default());
     wait::until("all lists", async || {
         let missing = readiness.pending();
         match missing.is_empty() {
