@@ -824,6 +824,57 @@ metadata:
     pod-security.kubernetes.io/warn: privileged
   name: ferrolb-system
 ---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  labels:
+    app.kubernetes.io/name: ferrolb
+    app.kubernetes.io/part-of: ferrolb
+    app.kubernetes.io/version: 0.2.0
+  name: speakerreports.ferrolb.io
+spec:
+  group: ferrolb.io
+  names:
+    kind: SpeakerReport
+    plural: speakerreports
+    singular: speakerreport
+  scope: Namespaced
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: .status.node
+      name: Reporting Node
+      type: string
+    - jsonPath: .status.serviceName
+      name: Service Name
+      type: string
+    - jsonPath: .status.serviceNamespace
+      name: Service Namespace
+      type: string
+    name: v1
+    schema:
+      openAPIV3Schema:
+        description: A speaker's report to the controller. The annotations say why
+          a Service is not announced, which addresses the node has, or which other
+          nodes are silent.
+        properties:
+          spec:
+            type: object
+          status:
+            properties:
+              node:
+                description: The reporting node.
+                type: string
+              serviceName:
+                description: The Service that is not announced.
+                type: string
+              serviceNamespace:
+                description: The namespace of that Service.
+                type: string
+            type: object
+        type: object
+    served: true
+    storage: true
+---
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -879,6 +930,14 @@ rules:
   - metallb.io
   resources:
   - servicel2statuses
+  verbs:
+  - list
+  - watch
+  - delete
+- apiGroups:
+  - ferrolb.io
+  resources:
+  - speakerreports
   verbs:
   - list
   - watch
@@ -957,6 +1016,16 @@ rules:
   - servicel2statuses/status
   verbs:
   - patch
+- apiGroups:
+  - ferrolb.io
+  resources:
+  - speakerreports
+  verbs:
+  - list
+  - watch
+  - create
+  - patch
+  - delete
 - apiGroups:
   - ""
   resourceNames:
@@ -1514,6 +1583,16 @@ spec:
       resources:
       - servicel2statuses
       - servicel2statuses/status
+    - apiGroups:
+      - ferrolb.io
+      apiVersions:
+      - '*'
+      operations:
+      - CREATE
+      - UPDATE
+      - DELETE
+      resources:
+      - speakerreports
   validations:
   - expression: variables.node != ''
     message: the token of a speaker must be bound to its pod

@@ -102,6 +102,9 @@ rules:
   - apiGroups: [metallb.io]
     resources: [servicel2statuses]
     verbs: [list, watch, delete]
+  - apiGroups: [ferrolb.io]
+    resources: [speakerreports]
+    verbs: [list, watch, delete]
   # The gossip keys. Permission to create cannot be limited to a name.
   - apiGroups: [""]
     resources: [secrets]

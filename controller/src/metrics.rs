@@ -136,7 +136,7 @@ impl ControllerMetrics {
             )?,
             ignored_reports: registry.gauge(
                 "ferrolb_controller_ignored_reports",
-                "ServiceL2Status objects that the controller ignores because it has no memory for so many",
+                "Reports of speakers that the controller ignores because it has no memory for so many",
             )?,
             failed_nodes: FailedNodeMetrics::register(registry)?,
             refused,

@@ -1,10 +1,11 @@
-# FerroLB without the CRDs. `deploy/ferrolb.yaml` has the same objects and the CRDs in one file
+# FerroLB without MetalLB's CRDs. `deploy/ferrolb.yaml` has the same objects and the CRDs in one file
 # (`make render`).
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
   - namespace.yaml
   - ../../config/rbac
+  - ../../config/reports
   - controller.yaml
   - speaker.yaml
   - network-policy.yaml

@@ -14,7 +14,7 @@ use crate::kept::KeptState;
 use crate::layer2::agent::Settings;
 use crate::layer2::announcer::AnnounceOptions;
 use crate::layer2::liveness::timers;
-use crate::report::l2_status::writer::Author;
+use crate::report::l2_status::publisher::Author;
 use ferrolb_eligibility::NodeFilter;
 
 /// Taints of nodes that are shut down, or about to be removed by an autoscaler. A cordon

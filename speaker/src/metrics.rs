@@ -21,6 +21,8 @@ const FAILOVER_BUCKETS: &[f64] = &[
 pub struct SpeakerMetrics {
     /// IPs this node answers for.
     pub owned: IntGauge,
+    /// The Services of these IPs.
+    pub announced: IntGaugeVec,
     /// IPs that should be announced in the cluster.
     pub desired: IntGauge,
     /// IPs that this node reports because no node may announce them, by reason.
@@ -117,7 +119,8 @@ impl SpeakerMetrics {
                 "ferrolb_speaker_owned_ips",
                 "IPs that this node owns and answers for",
             )?,
-            desired: metrics.gauge(
+            announced: metrics.gauges("ferrolb_speaker_announced", "1 for each Service and IP that this node announces", &["ip", "node", "service"])?,
+desired: metrics.gauge(
                 "ferrolb_speaker_desired_ips",
                 "IPs of Services that should be announced in the cluster",
             )?,

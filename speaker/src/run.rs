@@ -38,7 +38,7 @@ use crate::layer2::io::port::{self, PortChecks};
 use crate::layer2::io::responder::{Wire, WireEvents};
 use crate::metrics::{self, SpeakerMetrics};
 use crate::report::l2_status::mailbox::mailbox;
-use crate::report::l2_status::writer::L2StatusWriter;
+use crate::report::l2_status::publisher::Publisher;
 use crate::report::{l2_status, networks};
 
 /// How many changes may queue up between the watches and the engine.
@@ -305,7 +305,13 @@ fn spawn_reporter(
     let following = networks::watch(links.clone(), report, done.clone());
     tasks.spawn_infallible("networks", following);
     let (namespace, author) = (&args.common.namespace, args.author());
-    let writer = L2StatusWriter::new(client.clone(), namespace, author, answers);
+    let writer = Publisher::new(
+        client,
+        namespace,
+        author,
+        &answers,
+        counters.announced.clone(),
+    );
     let following = writer.run(status_changes, done.clone());
     tasks.spawn_infallible("ServiceL2Status", following);
 

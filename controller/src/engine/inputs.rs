@@ -35,7 +35,7 @@ impl Running {
             }
             Input::ConfigNotice(notice) => self.engine.events.object(&notice),
             Input::Cluster(change) => reconciler.cluster_changed(change),
-            Input::Announcements(change) => reconciler.announcements_changed(change),
+            Input::Announcements(kind, change) => reconciler.announcements_changed(kind, change),
             Input::Pools(change) => reconciler.pools_changed(change),
         }
         if self.engine.reconciler.is_listed() {

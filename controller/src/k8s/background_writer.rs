@@ -4,6 +4,7 @@
 
 use std::time::{Duration, Instant};
 
+use ferrolb_api::report::ReportKind;
 use ferrolb_core::names::CONTROLLER;
 use futures::FutureExt;
 use kube::api::{DeleteParams, Patch, PatchParams, Preconditions};
@@ -15,7 +16,7 @@ use tokio::sync::watch;
 use super::failure::{Failure, FailureLog};
 use super::leadership::{Leadership, NoAnswer, while_leading};
 use super::queue::Queue;
-use super::status_objects::{address_pools, l2_statuses};
+use super::status_objects::address_pools;
 use crate::config::Namespaces;
 use crate::reconcile::BackgroundWrite;
 
@@ -121,8 +122,9 @@ async fn carry_out(
             request.await.map(drop)
         }
         BackgroundWrite::DeleteOrphan { name, uid, version } => {
+            let (kind, name) = ReportKind::split(name);
             let statuses: Api<DynamicObject> =
-                Api::namespaced_with(client, &namespaces.own, &l2_statuses());
+                Api::namespaced_with(client, &namespaces.own, &kind.resource());
             let params = DeleteParams::default().preconditions(Preconditions {
                 uid: Some(uid.clone()),
                 resource_version: Some(version.clone()),

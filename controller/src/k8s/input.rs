@@ -1,5 +1,6 @@
 //! What the watches report, and where they send it.
 
+use ferrolb_api::report::ReportKind;
 use ferrolb_core::change::Change;
 use ferrolb_core::selector::Labels;
 use ferrolb_runtime::kube::LastAnswers;
@@ -24,7 +25,7 @@ pub enum Input {
     /// Nodes and other objects that use addresses.
     Cluster(ClusterChange),
     /// What the speakers report.
-    Announcements(Change<Announcement, String>),
+    Announcements(ReportKind, Change<Announcement, String>),
     /// `IPAddressPool`s as objects with a status.
     Pools(Change<PoolObject, String>),
 }

@@ -16,6 +16,7 @@ pub mod lease;
 mod nodes;
 pub mod providers;
 mod queue;
+mod reports;
 pub mod secret;
 pub mod status;
 mod status_objects;

@@ -18,12 +18,6 @@ use kube::core::{ApiResource, DynamicObject};
 
 use crate::reconcile::{Announcement, PoolObject};
 
-/// The kind in which speakers report what they announce.
-#[must_use]
-pub(super) fn l2_statuses() -> ApiResource {
-    ApiResource::erase::<ServiceL2Status>(&())
-}
-
 /// The kind of pools as objects.
 #[must_use]
 pub(super) fn address_pools() -> ApiResource {

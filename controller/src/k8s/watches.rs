@@ -3,28 +3,21 @@
 //! leading. Every start begins with a new list from the API server's store,
 //! never from a cache that may be behind.
 
-use ferrolb_core::change::Change;
 use ferrolb_runtime::kube::objects::{Namespace, Node, Service};
-use ferrolb_runtime::kube::{self as runtime, Discovery, LastAnswers, Limit, Selection};
-use ferrolb_runtime::memory;
+use ferrolb_runtime::kube::{self as runtime, LastAnswers, Selection};
 use ferrolb_runtime::metrics::IntGauge;
-use kube::core::DynamicObject;
 use kube::{Api, Client, ResourceExt};
 use tokio::sync::{mpsc, watch};
 use tokio::task::{JoinError, JoinSet};
 
 use super::input::{Input, Sinks};
 use super::leadership::Leadership;
-use super::{api_server, config_sources, endpoints, nodes, status_objects, view};
+use super::{api_server, config_sources, endpoints, nodes, reports, view};
 use crate::config::Namespaces;
 use crate::reconcile::ClusterChange;
 
 /// Changes not yet taken; beyond it the watch waits.
 const BACKLOG: usize = 256;
-
-/// The part of the memory that all reports of speakers may take. While they are listed again they
-/// take twice as much.
-const SHARE: usize = 8;
 
 /// Running watches; they stop when this is dropped.
 #[derive(Debug)]
@@ -62,7 +55,7 @@ impl Watches {
             set.spawn(endpoints::endpoints(client(), sinks.clone()));
             set.spawn(api_server::cluster_info(client(), sinks.clone()));
             let (ours, ignored) = (namespaces.own.clone(), ignored.clone());
-            set.spawn(announcements(client(), ours, sinks.clone(), ignored));
+            set.spawn(reports::watch(client(), ours, sinks.clone(), ignored));
         }
         let role = config_sources::Role {
             namespaces: namespaces.clone(),
@@ -129,38 +122,4 @@ async fn nodes(api: Api<Node>, sinks: Sinks) {
         sinks.input(Input::Cluster(change))
     })
     .await;
-}
-
-/// The kind may be served later, or never. Whoever has stolen a node can write any number of
-/// reports; beyond the limit, those of the node that has most do not count.
-async fn announcements(client: Client, namespace: String, sinks: Sinks, ignored: IntGauge) {
-    let resource = status_objects::l2_statuses();
-    let interval = config_sources::DISCOVERY;
-    let mut discovery = Discovery::new(client.clone(), [((), resource.clone())], interval);
-    while discovery.next().await.is_empty() {}
-    let api: Api<DynamicObject> = Api::namespaced_with(client, &namespace, &resource);
-    let answers = sinks.answers.of("ServiceL2Statuses");
-    let view = status_objects::report;
-    let limit = Limit {
-        bytes: memory::limit() / SHARE,
-        size: status_objects::Report::size,
-        owner: status_objects::by_node,
-        left_out: ignored,
-    };
-    let all = Selection::all();
-    runtime::watch_within(Some(limit), api, all, answers, view, |change| {
-        reported(&sinks, change.by_name())
-    })
-    .await;
-}
-
-async fn reported(sinks: &Sinks, change: Change<status_objects::Report, String>) {
-    let (announcements, networks) = status_objects::split(change);
-    if !networks.is_empty() {
-        let networks = ClusterChange::Networks(networks);
-        sinks.input(Input::Cluster(networks)).await;
-    }
-    if let Some(change) = announcements {
-        sinks.input(Input::Announcements(change)).await;
-    }
 }

@@ -75,10 +75,10 @@ pub enum BackgroundWrite {
         /// What to write.
         counts: IPAddressPoolStatus,
     },
-    /// Delete a `ServiceL2Status` that its speaker left behind, unless it has
+    /// Delete a report that its speaker left behind, unless it has
     /// changed since.
     DeleteOrphan {
-        /// `metadata.name`
+        /// Kind and name, as `ReportKind::id` joins them.
         name: String,
         /// `metadata.uid`
         uid: String,

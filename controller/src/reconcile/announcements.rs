@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use ferrolb_api::report::ReportKind;
 use ferrolb_core::announcement::ForeignHost;
 use ferrolb_core::change::Change;
 use ferrolb_core::epoch;
@@ -83,17 +84,26 @@ pub(super) struct Announcements {
 
 impl Announcements {
     /// Stores a change; the Services that the objects are or were about.
-    pub(super) fn apply(&mut self, change: Change<Announcement, String>) -> BTreeSet<ObjectKey> {
-        match change {
+    pub(super) fn apply(
+        &mut self,
+        kind: ReportKind,
+        change: Change<Announcement, String>,
+    ) -> BTreeSet<ObjectKey> {
+        let with_id = |report: Announcement| Announcement {
+            name: kind.id(&report.name).into(),
+            ..report
+        };
+        match change.map(with_id) {
             Change::Apply(announcement) => self.put(announcement),
-            Change::Delete(name) => self.remove(&name).into_iter().collect(),
+            Change::Delete(name) => self.remove(&kind.id(&name)).into_iter().collect(),
             Change::Reset(all) => {
                 let names: BTreeSet<&str> = all.iter().map(|report| &*report.name).collect();
                 let known = self.by_name.keys().filter(|name| !names.contains(&***name));
+                let known = known.filter(|id| ReportKind::split(id).0 == kind);
                 let gone: Vec<Arc<str>> = known.cloned().collect();
                 let mut keys: BTreeSet<_> =
                     gone.iter().filter_map(|name| self.remove(name)).collect();
-                self.listed = true;
+                self.listed |= kind == ReportKind::L2Status;
                 keys.extend(all.into_iter().flat_map(|report| self.put(report)));
                 keys
             }

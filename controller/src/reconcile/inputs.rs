@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use ferrolb_api::report::ReportKind;
 use ferrolb_core::change::Change;
 use ferrolb_core::key::ObjectKey;
 use ferrolb_core::selector::Labels;
@@ -144,9 +145,13 @@ impl Reconciler {
     }
 
     /// The reports of speakers have changed.
-    pub fn announcements_changed(&mut self, change: Change<Announcement, String>) {
+    pub fn announcements_changed(
+        &mut self,
+        kind: ReportKind,
+        change: Change<Announcement, String>,
+    ) {
         let all = matches!(change, Change::Reset(_));
-        let mut keys = self.announcements.apply(change);
+        let mut keys = self.announcements.apply(kind, change);
         if all {
             // Those without any report are unannounced.
             keys.extend(self.services.keys().cloned());

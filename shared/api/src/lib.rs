@@ -9,5 +9,6 @@ pub mod crds;
 pub mod l2;
 pub mod l2_status;
 pub mod pool;
+pub mod report;
 pub mod selector;
 pub mod views;

@@ -1,5 +1,5 @@
 //! What the speaker reports to the cluster: Events and `ServiceL2Status`
-//! objects. All of it is pure except `l2_status::writer`, which talks to the API server,
+//! objects. All of it is pure except `l2_status::publisher`, which talks to the API server,
 //! and `networks`, which follows the links.
 
 pub mod events;

@@ -193,8 +193,10 @@ fn bring_up(lab: &Lab, members: u8, controller: &Path) -> Result<(PathBuf, Child
         lab.add_machine(&manifests::name(member), plan::node_host(member + 1))?;
     }
     // Without these, speakers would write no reports and the controller would read none.
-    let crds = tools::checkout().join("config/crd").display().to_string();
-    lab.kubectl(["apply", "--server-side", "--kustomize", &crds])?;
+    for folder in ["config/crd", "config/reports"] {
+        let crds = tools::checkout().join(folder).display().to_string();
+        lab.kubectl(["apply", "--server-side", "--kustomize", &crds])?;
+    }
     lab.kubectl(["wait", "--for=condition=Established", "crds", "--all"])?;
     apply(lab, &manifests::namespace())?;
     wait::until("a service account", TIMEOUT, || {

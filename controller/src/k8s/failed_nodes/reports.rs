@@ -2,6 +2,7 @@
 //! not selected.
 
 use ferrolb_api::l2_status::ServiceL2Status;
+use ferrolb_api::report::ReportKind;
 use ferrolb_core::announcement::{
     NODE_LABEL, SERVICE_NAME_LABEL, SILENT_NODES, networks_name, read_silent_nodes,
     silent_nodes_name,
@@ -14,7 +15,7 @@ use kube::{Api, Client, ResourceExt};
 use tokio::sync::mpsc;
 
 use crate::failed_nodes::verdicts::NodeReport;
-use crate::k8s::{config_sources, status_objects};
+use crate::k8s::config_sources;
 
 /// Watches until dropped, once the API server serves the kind.
 pub(super) async fn watch(
@@ -23,7 +24,7 @@ pub(super) async fn watch(
     answers: &LastAnswers,
     changes: mpsc::Sender<Change<NodeReport, String>>,
 ) {
-    let resource = status_objects::l2_statuses();
+    let resource = ReportKind::Speaker.resource();
     let kinds = [((), resource.clone())];
     let mut discovery = Discovery::new(client.clone(), kinds, config_sources::DISCOVERY);
     while discovery.next().await.is_empty() {}

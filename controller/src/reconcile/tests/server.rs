@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::IpAddr;
 use std::time::Duration;
 
+use ferrolb_api::report::ReportKind::L2Status;
 use ferrolb_core::change::Change;
 use ferrolb_core::config::Config;
 use ferrolb_core::key::ObjectKey;
@@ -172,7 +173,8 @@ impl World {
     fn list_announcements(&mut self) {
         if self.speakers {
             let all = self.reported.values().cloned().collect();
-            self.controller.announcements_changed(Change::Reset(all));
+            self.controller
+                .announcements_changed(L2Status, Change::Reset(all));
         }
     }
 
@@ -337,7 +339,7 @@ impl World {
     /// The watch shows the report of a speaker.
     pub(super) fn announce(&mut self, reported: Announcement) {
         self.controller
-            .announcements_changed(Change::Apply(reported.clone()));
+            .announcements_changed(L2Status, Change::Apply(reported.clone()));
         self.reported.insert(reported.name.to_string(), reported);
         self.act();
     }
@@ -346,7 +348,7 @@ impl World {
     pub(super) fn remove_report(&mut self, name: &str) {
         self.reported.remove(name);
         self.controller
-            .announcements_changed(Change::Delete(name.to_owned()));
+            .announcements_changed(L2Status, Change::Delete(name.to_owned()));
         self.act();
     }
 

@@ -107,6 +107,7 @@ pub async fn watch_within<K, V, F>(
         outage: Outage::default(),
         limit,
         room: Room::default(),
+        shown_left_out: 0,
     };
     let mut pauses = Pauses::new(retry::backoff(PAUSES.0, PAUSES.1));
     loop {
@@ -131,6 +132,8 @@ struct Source<K, V> {
     limit: Option<Limit<V>>,
     /// What the consumer keeps; empty without a limit.
     room: Room,
+    /// This watch's part of [`Limit::left_out`], which several watches may share.
+    shown_left_out: i64,
 }
 
 impl<K, V> Source<K, V>
@@ -183,12 +186,13 @@ where
     }
 
     /// Shows how many objects are left out, and logs when that begins.
-    fn show_left_out(&self) {
+    fn show_left_out(&mut self) {
         let Some(limit) = &self.limit else {
             return;
         };
         let count = i64::try_from(self.room.left_out()).unwrap_or(i64::MAX);
-        if count > 0 && limit.left_out.get() == 0 {
+        let before = std::mem::replace(&mut self.shown_left_out, count);
+        if count > 0 && before == 0 {
             let (watch, owner) = (self.answer.name(), self.room.largest());
             tracing::warn!(
                 watch,
@@ -196,7 +200,7 @@ where
                 "no memory for so many objects; ignoring some of this namespace or node, which has most"
             );
         }
-        limit.left_out.set(count);
+        limit.left_out.add(count - before);
     }
 
     /// Hands over changes until the API server ends the watch, as it does in time.

@@ -1,18 +1,20 @@
-//! The contents of this node's `ServiceL2Status` objects: for each Service the IPs
+//! The contents of this node's status objects: for each Service the IPs
 //! that the node announces, those that another host uses, and those that it
 //! reports because no node may announce them; one object about the node's own
-//! addresses; and one about silent nodes. Pure except `writer`, which writes
-//! the objects, and `mailbox`, by which it hears of changes.
+//! addresses; and one about silent nodes. Pure except `publisher` and `writer`, which write
+//! the objects, and `mailbox`, which brings them the changes.
 
 pub mod mailbox;
 mod object;
 mod plan;
-pub mod writer;
+pub mod publisher;
+mod writer;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use std::net::IpAddr;
 
+use ferrolb_api::report::ReportKind;
 use ipnet::IpNet;
 use sha2::{Digest, Sha256};
 
@@ -45,6 +47,15 @@ pub struct L2Status {
     pub silent_nodes: BTreeSet<NodeName>,
 }
 
+impl L2Status {
+    fn kind(&self) -> ReportKind {
+        match self.announces.is_empty() {
+            true => ReportKind::Speaker,
+            false => ReportKind::L2Status,
+        }
+    }
+}
+
 /// This node's objects that may have to be written, by name.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct L2StatusChanges {
@@ -66,6 +77,19 @@ impl L2StatusChanges {
         }
         self.own.extend(later.own);
         self.complete |= later.complete;
+    }
+
+    /// The changes of the objects of one kind. A content that belongs to the other kind deletes the
+    /// object of this kind.
+    fn of_kind(&self, kind: ReportKind) -> Self {
+        let own = self.own.iter().map(|(name, content)| {
+            let content = content.as_ref().filter(|content| content.kind() == kind);
+            (name.clone(), content.cloned())
+        });
+        Self {
+            own: own.collect(),
+            ..*self
+        }
     }
 
     /// Whether there is nothing to do.

@@ -1,10 +1,11 @@
-//! The content of a status as a `ServiceL2Status` object, and back. Pure.
+//! The content of a status as an object of the API, and back. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use ferrolb_api::l2_status::{
     InterfaceInfo, ServiceL2Status, ServiceL2StatusSpec, ServiceL2StatusStatus,
 };
+use ferrolb_api::report::ReportKind;
 use ferrolb_core::announcement::{
     ANNOUNCES, CONFLICTS, NETWORKS, NODE_LABEL, SERVICE_NAME_LABEL, SERVICE_NAMESPACE_LABEL,
     SILENT_NODES, UNANNOUNCED, read_announces, read_conflicts, read_networks, read_silent_nodes,
@@ -91,6 +92,21 @@ pub(super) fn status(name: &str, content: &L2Status, author: &Author) -> Service
         interfaces: content.interfaces.iter().map(named).collect(),
     });
     object
+}
+
+/// A whole `SpeakerReport`.
+pub(super) fn speaker_report(name: &str, content: &L2Status, author: &Author) -> DynamicObject {
+    let status = status(name, content, author)
+        .status
+        .map(|status| ServiceL2StatusStatus {
+            interfaces: Vec::new(),
+            ..status
+        });
+    DynamicObject {
+        metadata: object(name, content, author).metadata,
+        data: serde_json::json!({"spec": {}, "status": status}),
+        ..DynamicObject::new(name, &ReportKind::Speaker.resource())
+    }
 }
 
 /// The content of an object of this author; `None` if the object is not as the

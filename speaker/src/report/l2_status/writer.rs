@@ -1,10 +1,10 @@
-//! Keeps this node's `ServiceL2Status` objects up to date, in a task of its own
+//! Keeps this node's objects of one kind up to date, in a task of its own
 //! that nothing waits for. Only the latest content counts: while the API server
 //! is slow or unreachable, what lies between is never written. Not pure.
 
 use std::time::Duration;
 
-use ferrolb_api::l2_status::ServiceL2Status;
+use ferrolb_api::report::ReportKind;
 use ferrolb_core::announcement::NODE_LABEL;
 use ferrolb_core::names::SPEAKER;
 use ferrolb_core::text::Chain;
@@ -13,14 +13,13 @@ use ferrolb_runtime::outage::Outage;
 use ferrolb_runtime::retry::{Pauses, backoff};
 use futures::StreamExt;
 use kube::api::{DeleteParams, Patch, PatchParams};
-use kube::core::{ApiResource, DynamicObject};
+use kube::core::DynamicObject;
 use kube::{Api, Client, ResourceExt};
 use thiserror::Error;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
-use super::object;
-pub use super::object::Author;
+use super::object::{self, Author};
 use super::plan::{Objects, Seen, Step};
 use crate::report::l2_status::mailbox::ChangeReceiver;
 use crate::report::l2_status::{L2Status, label};
@@ -44,7 +43,8 @@ const NOT_SERVED_PAUSE: Duration = Duration::from_secs(30);
 const RESYNC: Duration = Duration::from_secs(600);
 
 /// The task.
-pub struct L2StatusWriter {
+pub(super) struct Writer {
+    kind: ReportKind,
     client: Client,
     api: Api<DynamicObject>,
     author: Author,
@@ -54,7 +54,7 @@ pub struct L2StatusWriter {
 /// Why a pass did not succeed.
 #[derive(Debug, Error)]
 enum WriteError {
-    #[error("the API server does not serve ServiceL2Status; install the CRDs")]
+    #[error("the API server does not serve this kind; install the CRDs")]
     NotServed,
     #[error("request failed")]
     Request(#[source] kube::Error),
@@ -62,12 +62,18 @@ enum WriteError {
     TimedOut,
 }
 
-impl L2StatusWriter {
+impl Writer {
     /// A writer of objects in this namespace.
-    #[must_use]
-    pub fn new(client: Client, namespace: &str, author: Author, answers: LastAnswers) -> Self {
+    pub(super) fn new(
+        kind: ReportKind,
+        client: Client,
+        namespace: &str,
+        author: Author,
+        answers: LastAnswers,
+    ) -> Self {
         Self {
-            api: Api::namespaced_with(client.clone(), namespace, &resource()),
+            api: Api::namespaced_with(client.clone(), namespace, &kind.resource()),
+            kind,
             client,
             author,
             answers,
@@ -76,7 +82,7 @@ impl L2StatusWriter {
 
     /// Follows the changes until cancelled, then once more. If that is cut short, the objects that
     /// are left go with the pod.
-    pub async fn run(self, mut changes: ChangeReceiver, cancel: CancellationToken) {
+    pub(super) async fn run(self, mut changes: ChangeReceiver, cancel: CancellationToken) {
         let mut objects = Objects::default();
         let (sender, seen) = mpsc::channel(BATCH);
         tokio::select! {
@@ -85,16 +91,16 @@ impl L2StatusWriter {
             () = self.follow(&mut objects, &mut changes, seen) => {}
         }
         if let Err(error) = self.pass(&mut objects, &mut changes).await {
-            tracing::debug!(error = %Chain(&error), "cannot delete all ServiceL2Status objects");
+            tracing::debug!(error = %Chain(&error), "cannot delete all status objects");
         }
     }
 
     /// Watches this node's objects, once the API server serves the kind.
     async fn watch(&self, seen: mpsc::Sender<Seen>) {
         let client = self.client.clone();
-        let mut discovery = Discovery::new(client, [((), resource())], NOT_SERVED_PAUSE);
+        let mut discovery = Discovery::new(client, [((), self.kind.resource())], NOT_SERVED_PAUSE);
         while discovery.next().await.is_empty() {
-            tracing::warn!(error = %WriteError::NotServed, "cannot write ServiceL2Status objects; retrying");
+            warn(self.kind, &WriteError::NotServed.to_string());
         }
         let own = format!("{NODE_LABEL}={}", label(&self.author.node));
         loop {
@@ -104,7 +110,7 @@ impl L2StatusWriter {
             let watching = watch(
                 self.api.clone(),
                 Selection::all().labels(&own),
-                self.answers.of("ServiceL2Statuses"),
+                self.answers.of(self.kind.watch_name()),
                 read,
                 async |change| {
                     // The other end is there as long as this is.
@@ -124,7 +130,7 @@ impl L2StatusWriter {
     ) {
         // Until the first list, nothing is known of what an earlier speaker has left.
         objects.seen(seen.recv().await);
-        let mut history = History::new();
+        let mut history = History::new(self.kind);
         loop {
             // After a failure, another change is not a reason to retry earlier.
             if let Some(pause) = history.record(self.pass(objects, changes).await) {
@@ -179,6 +185,11 @@ impl L2StatusWriter {
 
     async fn write(&self, name: &str, content: &L2Status, status: bool) -> Result<(), WriteError> {
         let params = PatchParams::apply(SPEAKER).force();
+        if self.kind == ReportKind::Speaker {
+            let report = Patch::Apply(object::speaker_report(name, content, &self.author));
+            self.api.patch(name, &params, &report).await?;
+            return Ok(());
+        }
         let whole = Patch::Apply(object::object(name, content, &self.author));
         let written = self.api.patch(name, &params, &whole).await?;
         // Whoever deleted it meanwhile deleted its status too.
@@ -197,8 +208,9 @@ impl L2StatusWriter {
     }
 }
 
-fn resource() -> ApiResource {
-    ApiResource::erase::<ServiceL2Status>(&())
+fn warn(kind: ReportKind, error: &str) {
+    let kind = kind.resource().kind;
+    tracing::warn!(error, "cannot write {kind} objects; retrying");
 }
 
 fn is_not_found(error: &kube::Error) -> bool {
@@ -218,13 +230,15 @@ impl From<kube::Error> for WriteError {
 /// pause before the next pass.
 #[derive(Debug)]
 struct History {
+    kind: ReportKind,
     outage: Outage<String>,
     pauses: Pauses,
 }
 
 impl History {
-    fn new() -> Self {
+    fn new(kind: ReportKind) -> Self {
         Self {
+            kind,
             outage: Outage::default(),
             pauses: Pauses::new(backoff(FIRST_PAUSE, LONGEST_PAUSE)),
         }
@@ -235,16 +249,13 @@ impl History {
         let Err(error) = passed else {
             self.pauses.reset();
             if self.outage.recovered() {
-                tracing::info!("ServiceL2Status objects are up to date again");
+                tracing::info!("{} objects are up to date again", self.kind.resource().kind);
             }
             return None;
         };
         let cause = Chain(&error).to_string();
         if self.outage.failed(cause.clone()) {
-            tracing::warn!(
-                error = cause,
-                "cannot write ServiceL2Status objects; retrying"
-            );
+            warn(self.kind, &cause);
         }
         Some(match error {
             WriteError::NotServed => NOT_SERVED_PAUSE,

@@ -32,6 +32,9 @@ impl Objects {
         let kind = tools::checkout().join("config/crd/servicel2statuses.yaml");
         let mut apply = server.kubectl();
         apply.args(["apply", "--server-side", "-f"]).arg(kind);
+        apply
+            .arg("-f")
+            .arg(tools::checkout().join("config/reports/speakerreports.yaml"));
         run::output(&mut apply)?;
         let objects = Self(client(server.kubeconfig()).await?);
         let system = json!({"metadata": {"name": SYSTEM}});

@@ -5,10 +5,12 @@ use std::fmt::Debug;
 use std::time::Duration;
 
 use ferrolb_api::l2_status::ServiceL2Status;
+use ferrolb_api::report::ReportKind;
 use ferrolb_core::announcement::{CONFLICTS, NODE_LABEL, SERVICE_NAME_LABEL};
 use ferrolb_core::names::{NAMESPACE, SPEAKER};
 use k8s_openapi::api::events::v1::Event;
 use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
+use kube::core::DynamicObject;
 use kube::{Api, Client, ResourceExt};
 use serde_json::{Value, json};
 
@@ -79,6 +81,14 @@ pub(crate) async fn a_speaker_reports_only_about_its_own_node(cluster: &mut Clus
         .create(&create, &status("node-2", "node-1"))
         .await;
     refused(squatting, "the name must be the label")?;
+    let kind = ReportKind::Speaker.resource();
+    let mut forged = DynamicObject::new("", &kind).data(json!({"status": {"node": "node-2"}}));
+    forged.metadata = status("node-1", "node-1").metadata;
+    let reports: Api<DynamicObject> = Api::namespaced_with(ours.clone(), "ferrolb-system", &kind);
+    refused(
+        reports.create(&create, &forged).await,
+        "status.node must be",
+    )?;
     let created = status("node-1", "node-1");
     statuses(&ours).create(&create, &created).await?;
     statuses(&ours).get(&created.name_any()).await?;

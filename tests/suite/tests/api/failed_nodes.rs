@@ -55,14 +55,7 @@ async fn speakers(cluster: &Cluster, address_of_c: &str) -> Result<Vec<Speaker>,
         let own = of_node(node, ["10.9.0.1/24".parse()?].into());
         speakers.push(Speaker::start(cluster, node, own).await?);
     }
-    wait::until("the speakers' objects", async || {
-        let statuses = cluster.in_system::<ferrolb_api::l2_status::ServiceL2Status>();
-        let all = statuses.list(&ListParams::default()).await;
-        let all = all.map_err(|error| error.to_string())?;
-        let complete = all.iter().filter(|it| it.status.is_some()).count();
-        (complete == 3).then_some(()).ok_or(format!("{complete}"))
-    })
-    .await?;
+    crate::reporting::reported(cluster, 3).await?;
     Ok(speakers)
 }
 

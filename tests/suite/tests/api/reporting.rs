@@ -2,21 +2,27 @@
 //! `ServiceL2Status` objects and its Events.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use ferrolb_api::l2_status::ServiceL2Status;
+use ferrolb_api::report::ReportKind;
 use ferrolb_core::announcement::{ANNOUNCES, NODE_LABEL};
+use ferrolb_core::ineligible::{Ineligible, Unannounced};
 use ferrolb_core::key::ObjectKey;
 use ferrolb_core::names::{CONTROLLER, SPEAKER};
 use ferrolb_runtime::kube::LastAnswers;
 use ferrolb_runtime::kube::events::{self, EventNote, Reporter, reference};
 use ferrolb_runtime::metrics::Metrics;
 use ferrolb_runtime::ready::Readiness;
+use ferrolb_speaker::metrics::SpeakerMetrics;
 use ferrolb_speaker::report::l2_status::mailbox::{ChangeSender, mailbox};
-use ferrolb_speaker::report::l2_status::writer::{Author, L2StatusWriter};
-use ferrolb_speaker::report::l2_status::{L2Status, L2StatusChanges, name};
+use ferrolb_speaker::report::l2_status::publisher::{Author, Publisher};
+use ferrolb_speaker::report::l2_status::{L2Status, L2StatusChanges, name, of_node};
 use kube::api::ListParams;
-use kube::{Client, ResourceExt};
+use kube::core::DynamicObject;
+use kube::{Api, Client, ResourceExt};
 use libtest_mimic::Failed;
+use serde_json::json;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
@@ -47,6 +53,7 @@ pub(crate) struct Speaker {
     changes: ChangeSender,
     leave: CancellationToken,
     task: JoinHandle<()>,
+    metrics: Metrics,
 }
 
 impl Speaker {
@@ -62,7 +69,9 @@ impl Speaker {
         let client = cluster.speaker(node).await?;
         let answers =
             LastAnswers::register("ferrolb-test", &Metrics::default(), &Readiness::default())?;
-        let writer = L2StatusWriter::new(client, "ferrolb-system", author, answers);
+        let metrics = Metrics::default();
+        let gauges = SpeakerMetrics::register(&metrics)?.announced;
+        let writer = Publisher::new(&client, "ferrolb-system", author, &answers, gauges);
         let (changes, receiver) = mailbox();
         changes.send(first);
         let leave = CancellationToken::new();
@@ -71,6 +80,7 @@ impl Speaker {
             changes,
             leave,
             task,
+            metrics,
         })
     }
 
@@ -115,6 +125,69 @@ pub(crate) async fn shown(cluster: &Cluster, expected: &[(&str, &str)]) -> Outco
         }
     })
     .await
+}
+
+pub(crate) fn reports(cluster: &Cluster) -> Api<DynamicObject> {
+    Api::namespaced_with(
+        cluster.admin.clone(),
+        "ferrolb-system",
+        &ReportKind::Speaker.resource(),
+    )
+}
+
+/// Waits until there are so many `SpeakerReport`s; the deadline allows for the deletion of orphans.
+pub(crate) async fn reported(cluster: &Cluster, expected: usize) -> Outcome {
+    wait::within(
+        Duration::from_secs(60),
+        "the speakers' reports",
+        async || {
+            let all = reports(cluster).list(&ListParams::default()).await;
+            let count = all.map_err(|error| error.to_string())?.items.len();
+            (count == expected).then_some(()).ok_or(format!("{count}"))
+        },
+    )
+    .await
+}
+
+pub(crate) async fn only_an_announced_service_has_a_status_and_a_series(
+    cluster: &mut Cluster,
+) -> Outcome {
+    resources::install(cluster).await?;
+    cluster
+        .configure("pools: [{name: lan, addresses: [192.0.2.1/32]}]")
+        .await?;
+    let controller = cluster.controller().await?;
+    cluster.create("web", json!({})).await?;
+    cluster.shows("web", &["192.0.2.1"]).await?;
+    let speaker = Speaker::start(cluster, "node-1", announces("node-1", 1)).await?;
+    speaker.set(of_node("node-1", ["10.9.0.1/24".parse()?].into()));
+    reported(cluster, 1).await?;
+    shown(cluster, &[("node-1", "192.0.2.1=1")]).await?;
+    let series =
+        r#"ferrolb_speaker_announced{ip="192.0.2.1",node="node-1",service="default/web"} 1"#;
+    assert!(speaker.metrics.render()?.contains(series));
+
+    let why = Unannounced::new(&[("node-1".to_owned(), Ineligible::NoEndpoint)].into());
+    let status = L2Status {
+        service: Some(web()),
+        unannounced: [([192, 0, 2, 1].into(), why)].into(),
+        ..L2Status::default()
+    };
+    speaker.set(L2StatusChanges {
+        own: [(name(&web(), "node-1"), Some(status))].into(),
+        ..L2StatusChanges::default()
+    });
+    shown(cluster, &[]).await?;
+    assert!(!speaker.metrics.render()?.contains(series));
+    cluster
+        .event("web", "NotAnnounced", &["no endpoint"])
+        .await?;
+
+    // The controller deletes what a dead speaker reported about a deleted Service.
+    speaker.kill();
+    cluster.delete("web").await?;
+    reported(cluster, 1).await?;
+    controller.stop().await
 }
 
 /// Node and announcement of a complete object.

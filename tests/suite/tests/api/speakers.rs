@@ -28,14 +28,18 @@ const MAC: &str = "02:00:00:00:00:99";
 pub(crate) async fn clear(cluster: &Cluster) -> Outcome {
     let (delete, all) = (DeleteParams::default(), ListParams::default());
     nodes(cluster).delete_collection(&delete, &all).await?;
-    let reports = cluster.in_system::<ServiceL2Status>();
-    match reports.delete_collection(&delete, &all).await {
-        Err(kube::Error::Api(status)) if status.code == 404 => Ok(()),
-        other => {
-            other?;
-            Ok(())
+    let statuses = cluster.in_system::<ServiceL2Status>();
+    let reports = crate::reporting::reports(cluster);
+    for deleted in [
+        statuses.delete_collection(&delete, &all).await.map(drop),
+        reports.delete_collection(&delete, &all).await.map(drop),
+    ] {
+        match deleted {
+            Err(kube::Error::Api(status)) if status.code == 404 => {}
+            other => other?,
         }
     }
+    Ok(())
 }
 
 fn nodes(cluster: &Cluster) -> Api<Node> {

@@ -130,7 +130,7 @@ pub(crate) fn a_node_that_replies_to_arp_is_not_reported(fixture: &Fixture) -> R
     lab.fail(2, FailureMode::Freeze)?;
     while_dropping(fixture, &rules, || {
         sleep(OBSERVATION);
-        let reports = lab.kubectl(["-n", SYSTEM, "get", "servicel2statuses", "-ojson"])?;
+        let reports = lab.kubectl(["-n", SYSTEM, "get", "speakerreports", "-ojson"])?;
         let logs = lab.logs("speaker-1")? + &lab.logs("speaker-3")?;
         let is_reported = reports.contains("silent-nodes") || logs.contains("node is silent");
         ensure(!is_reported, || "a speaker reported node-2".into())

@@ -10,10 +10,11 @@ use crate::objects::read;
 use crate::tools::checkout;
 
 /// Each folder below `files`, and its source.
-const SOURCES: [(&str, &str); 3] = [
+const SOURCES: [(&str, &str); 4] = [
     ("crd", "config/crd"),
     ("monitoring", "deploy/monitoring"),
     ("rbac", "config/rbac"),
+    ("reports", "config/reports"),
 ];
 const NOT_COPIED: [&str; 2] = ["kustomization.yaml", "rules-test.yaml"];
 

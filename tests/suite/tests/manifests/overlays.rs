@@ -52,7 +52,7 @@ const CRDS: &str = "CustomResourceDefinition";
 
 #[test]
 fn each_overlay_changes_what_it_is_for_and_nothing_else() {
-    let base = Objects::of(&kustomize("deploy"));
+    let base = Objects::of(&kustomize("deploy")).without(CRDS);
     for (overlay, expected) in OVERLAYS {
         let objects = Objects::of(&kustomize(&format!("deploy/overlays/{overlay}")));
         let changes = objects.without(CRDS).difference(&base);
@@ -71,7 +71,9 @@ fn all_overlays_but_the_one_for_metallb_install_the_crds() {
     let crds = Objects::of(&kustomize("config/crd"));
     for (overlay, _) in OVERLAYS {
         let objects = Objects::of(&kustomize(&format!("deploy/overlays/{overlay}")));
-        let installed = objects.names().filter(|name| name.starts_with(CRDS));
+        let installed = objects
+            .names()
+            .filter(|name| name.starts_with(CRDS) && name.ends_with("metallb.io"));
         let expected = crds.names().filter(|_| overlay != "metallb");
         assert!(installed.eq(expected), "{overlay}");
     }

@@ -13,6 +13,10 @@ spec:
         apiVersions: ["*"]
         resources: [servicel2statuses, servicel2statuses/status]
         operations: [CREATE, UPDATE, DELETE]
+      - apiGroups: [ferrolb.io]
+        apiVersions: ["*"]
+        resources: [speakerreports]
+        operations: [CREATE, UPDATE, DELETE]
   matchConditions:
     - name: by-a-speaker
       expression: request.userInfo.username == 'system:serviceaccount:ferrolb-system:ferrolb-speaker'

@@ -88,7 +88,7 @@ const BEYOND_CORE: [&str; 6] = [
     "ferrolb_speaker::k8s",
     "ferrolb_speaker::layer2::io",
     "ferrolb_speaker::metrics",
-    "ferrolb_speaker::report::l2_status::writer",
+    "ferrolb_speaker::report::l2_status::publisher",
 ];
 
 /// Plain values that live beside input and output.

@@ -1,0 +1,1 @@
+{{- include "ferrolb.objects" (list $ "files/reports/speakerreports.yaml" dict) }}
