@@ -27,7 +27,7 @@ pub struct Args {
     #[arg(long, env = "FERROLB_POD_NAME", default_value = "controller")]
     pub pod_name: String,
 
-    /// Lease duration in seconds: without a renewal for that time another replica takes
+    /// Minimum Lease duration in seconds: without a renewal for that time another replica takes
     /// over. The leader renews at a third of it and stops writing at two thirds.
     #[arg(long, env = "FERROLB_LEASE_SECONDS", default_value_t = 6, value_parser = clap::value_parser!(u16).range(2..))]
     pub lease_seconds: u16,

@@ -2,6 +2,7 @@
 //!
 //! Pure; made from the API's object in `k8s::view`.
 
+mod condition;
 mod labels;
 
 use std::collections::BTreeSet;
@@ -12,8 +13,8 @@ use std::sync::Arc;
 
 use ferrolb_core::key::ObjectKey;
 use ferrolb_core::range::Family;
-use ferrolb_core::text::shortened;
 
+pub use condition::{Condition, ConditionStatus, ObservedCondition};
 pub use labels::PackedLabels;
 
 /// The most bytes of labels and annotations that are kept of a Service.
@@ -50,6 +51,10 @@ pub struct ServiceView {
     pub request: Request,
     /// The pool that the user requests, annotation `address-pool`.
     pub pool: Option<String>,
+    /// A request in another provider's annotation.
+    pub hint: Option<Box<Hint>>,
+    /// The hash of the annotation `metallb.io/ip-allocated-from-pool`.
+    pub pool_annotation: Option<u64>,
     /// The terms on which it shares an address; `None` if it does not. Annotation
     /// `allow-shared-ip`.
     pub terms: Option<Arc<Terms>>,
@@ -84,8 +89,13 @@ impl ServiceView {
     /// Whether it concerns this controller: it needs addresses, or may have some.
     #[must_use]
     pub fn is_relevant(&self) -> bool {
-        let has_condition = self.allocated.is_some() || self.announced.is_some();
-        self.load_balancer || !self.status.is_empty() || has_condition
+        self.load_balancer || !self.status.is_empty() || self.has_condition()
+    }
+
+    /// Whether the status has a condition of FerroLB.
+    #[must_use]
+    pub fn has_condition(&self) -> bool {
+        self.allocated.is_some() || self.announced.is_some()
     }
 
     /// The same without the texts that matter only of a Service that concerns this controller.
@@ -150,6 +160,26 @@ impl ServiceView {
         self.is_announced(ip) || shown.is_some_and(|shown| shown.says(ip, &["is", "no", "longer"]))
     }
 
+    /// Whether the Service had this address from another load balancer when FerroLB took over.
+    /// An address that replaced FerroLB's own assignment does not count.
+    #[must_use]
+    pub fn inherits(&self, ip: IpAddr) -> bool {
+        let shown = self.allocated.as_ref();
+        let is_adopted = |shown: &ObservedCondition| match &*shown.reason {
+            "NoConfiguration" => true,
+            "OtherProvider" => false,
+            _ => shown.names(ip),
+        };
+        let is_theirs = self.status_writer.is_some() && shown.is_none_or(is_adopted);
+        self.status.contains(&ip) && (is_theirs || shown.is_some_and(|shown| shown.excuses(ip)))
+    }
+
+    /// Whether clients may know the address, so that no conflict takes the address away.
+    #[must_use]
+    pub fn is_established(&self, ip: IpAddr) -> bool {
+        self.was_announced(ip) || self.inherits(ip)
+    }
+
     /// Orders Services by age; the older one goes first.
     #[must_use]
     pub fn seniority(&self) -> (i64, &ObjectKey) {
@@ -186,13 +216,15 @@ pub struct Terms {
     pub local: Option<u64>,
     /// Annotation `allow-shared-ip-namespaces`: the hashes of other namespaces it shares with.
     pub namespaces: BTreeSet<u64>,
+    /// The addresses that the Service [inherits](ServiceView::inherits).
+    pub inherited: Vec<IpAddr>,
 }
 
 impl Terms {
     /// Whether the Service shares its address with those of another namespace.
     #[must_use]
     pub fn names(&self, namespace: &str) -> bool {
-        self.namespaces.contains(&hash(namespace))
+        self.namespaces.contains(&hash(namespace)) || self.namespaces.contains(&hash("*"))
     }
 }
 
@@ -226,106 +258,6 @@ impl fmt::Display for Protocol {
     }
 }
 
-/// `status` of a condition (`metav1.ConditionStatus`).
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ConditionStatus {
-    /// `True`
-    True,
-    /// `False`
-    False,
-    /// `Unknown`
-    Unknown,
-}
-
-impl ConditionStatus {
-    /// Its name in the API.
-    #[must_use]
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::True => "True",
-            Self::False => "False",
-            Self::Unknown => "Unknown",
-        }
-    }
-
-    /// From its name in the API; any other text is `Unknown`.
-    #[must_use]
-    pub fn read(text: &str) -> Self {
-        match text {
-            "True" => Self::True,
-            "False" => Self::False,
-            _ => Self::Unknown,
-        }
-    }
-}
-
-/// One of our conditions.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Condition {
-    /// `status`: whether the Service has what it requests, or whether its addresses
-    /// are announced.
-    pub status: ConditionStatus,
-    /// `reason`: one of a fixed set.
-    pub reason: &'static str,
-    /// `message`: for people.
-    pub message: String,
-}
-
-/// The longest message of a condition. The API server refuses the whole status when one
-/// has more than 32 KiB; Services, Nodes and people have less patience.
-const LONGEST_MESSAGE: usize = 4096;
-
-impl Condition {
-    /// A condition whose message is cut to a length that can be written and read.
-    #[must_use]
-    pub fn new(status: ConditionStatus, reason: &'static str, message: String) -> Self {
-        Self {
-            status,
-            reason,
-            message: shortened(message, LONGEST_MESSAGE),
-        }
-    }
-}
-
-/// One of our conditions as read from the API server.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ObservedCondition {
-    /// `status`
-    pub status: ConditionStatus,
-    /// `reason`
-    pub reason: String,
-    /// `message`
-    pub message: String,
-    /// `lastTransitionTime`, as read.
-    pub since: String,
-}
-
-impl ObservedCondition {
-    /// Whether it has this content already.
-    #[must_use]
-    pub fn matches(&self, condition: &Condition) -> bool {
-        self.status == condition.status
-            && self.reason == condition.reason
-            && self.message == condition.message
-    }
-
-    /// Whether the message has these words after an address.
-    fn says(&self, ip: IpAddr, what: &[&str]) -> bool {
-        let words: Vec<&str> = self.message.split_whitespace().collect();
-        let mut groups = words.windows(1 + what.len());
-        groups.any(|words| words[0].parse() == Ok(ip) && words[1..] == *what)
-    }
-
-    /// The addresses that the message of a condition `Announced` is about. Each is
-    /// followed by a verb; names of nodes may look like addresses too.
-    pub fn addresses(&self) -> impl Iterator<Item = IpAddr> {
-        let words = self.message.split_whitespace();
-        let pairs = words.clone().zip(words.skip(1));
-        let subjects = pairs.filter(|(_, verb)| matches!(*verb, "by" | "is"));
-        subjects.filter_map(|(subject, _)| subject.parse().ok())
-    }
-}
-
 /// `spec.ipFamilyPolicy`: whether one family is enough.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FamilyPolicy {
@@ -348,4 +280,25 @@ pub enum Request {
     Malformed(String),
     /// Unknown, because the Service has more than [`MOST_TEXT`].
     TooLarge,
+}
+
+/// A request in another provider's annotation. Such annotations are often left over, so a hint
+/// only steers the first assignment: it neither moves a Service nor keeps a Service pending.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Hint {
+    /// The annotation's name.
+    pub annotation: &'static str,
+    /// The annotation's value.
+    pub wish: Wish,
+}
+
+/// What a [`Hint`] asks for.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Wish {
+    /// These addresses, one per family.
+    Addresses(Vec<IpAddr>),
+    /// The pool whose name has this hash.
+    Pool(u64),
+    /// Addresses that cannot be parsed.
+    Unreadable,
 }

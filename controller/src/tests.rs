@@ -30,6 +30,8 @@ pub(crate) fn service(place: &str) -> ServiceView {
         labels: PackedLabels::default(),
         request: Request::Any,
         pool: None,
+        hint: None,
+        pool_annotation: None,
         terms: None,
         unknown_annotations: Vec::new(),
         cluster_ips: Vec::new(),

@@ -30,7 +30,7 @@ spec:
             summary: No node announces an address, although one could
             runbook: docs/alerts.md#ferrolbaddresswithoutowner
         - alert: FerrolbAddressNotAnnounced
-          expr: sum by (cluster, reason) (ferrolb_speaker_unannounced_ips{reason!="no_endpoint"}) > 0
+          expr: sum by (cluster, reason) (ferrolb_speaker_unannounced_ips{reason!~"no_endpoint|address_in_use"}) > 0
           for: 2m
           labels: {severity: warning}
           annotations:

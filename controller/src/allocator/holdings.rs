@@ -120,6 +120,7 @@ mod tests {
     #[test]
     fn an_address_stays_under_its_sharing_key_until_its_last_holder_is_gone() {
         let terms = Arc::new(Terms {
+            inherited: Vec::new(),
             key: "k".to_owned(),
             ports: BTreeSet::new(),
             local: None,

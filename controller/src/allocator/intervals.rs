@@ -26,6 +26,17 @@ impl Intervals {
         }
     }
 
+    /// The same from the other end.
+    pub(super) fn highest(&mut self, excluded: impl Fn(u128) -> bool) -> Option<u128> {
+        loop {
+            let highest = *self.0.last_key_value()?.1;
+            if !excluded(highest) {
+                return Some(highest);
+            }
+            self.remove(highest);
+        }
+    }
+
     /// Removes a number; false if it was not a member.
     pub(super) fn remove(&mut self, number: u128) -> bool {
         let Some((&first, &last)) = self.around(number) else {

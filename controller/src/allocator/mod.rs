@@ -5,6 +5,7 @@
 //!
 //! It does not know why an address is needed; `decide` does.
 
+mod former;
 mod holdings;
 mod index;
 mod intervals;
@@ -28,6 +29,7 @@ use ferrolb_core::key::ObjectKey;
 use ferrolb_core::range::Family;
 
 use crate::service::Claimant;
+use former::Former;
 use holdings::Holdings;
 use index::Index;
 use pool::PoolState;
@@ -45,6 +47,7 @@ pub struct Allocator {
     pools: Vec<PoolState>,
     index: Index,
     holdings: Holdings,
+    former: Former,
     /// Addresses that another host uses or tests, with that host.
     quarantine: BTreeMap<IpAddr, ForeignHost>,
     /// Addresses that have another role.
@@ -75,6 +78,7 @@ impl Allocator {
         self.index = Index::new(config);
         self.reserved = reserved;
         self.openings = before.openings;
+        self.former = before.former;
         self.revision = before.revision + 1;
         for (ip, host) in before.quarantine {
             self.quarantine(ip, host);
@@ -83,6 +87,9 @@ impl Allocator {
             let _outside = self.claim(claimant, ip);
         }
         self.update_all_named();
+        for ip in self.former.addresses() {
+            self.update_free(ip);
+        }
     }
 
     /// Whether a Service may hold a certain address besides the Services that hold it
@@ -101,7 +108,7 @@ impl Allocator {
         for (holder, terms) in self.holdings.of(ip) {
             let theirs = (holder, terms);
             let ours = (claimant.key, claimant.terms.map(Arc::as_ref));
-            if holder == claimant.key {
+            if holder == claimant.key || sharing::is_inherited(ours, theirs, ip) {
                 continue;
             }
             if let Some(conflict) = sharing::conflict(ours, theirs) {
@@ -127,7 +134,8 @@ impl Allocator {
     }
 
     /// Gives a Service one address of each family from the pool with this index, or
-    /// none: the first that can be shared on its terms, else the first that is free.
+    /// none: the first that can be shared on its terms, else its former address, else the
+    /// first that is free.
     ///
     /// # Errors
     /// The reason why the pool cannot provide them.
@@ -179,7 +187,8 @@ impl Allocator {
         if let (Err(quota), None) = (&quota, shared) {
             return Err(quota.clone());
         }
-        let free = self.pools[pool].first_free(family);
+        let former = self.former(claimant.key, pool, family);
+        let free = former.or_else(|| self.pools[pool].first_free(family));
         let free = free.filter(|_| quota.is_ok());
         shared.or(free).ok_or_else(|| match refusal {
             Some(refusal) => PoolRefusal::Unshareable {
@@ -195,6 +204,7 @@ impl Allocator {
         let held = self.holdings.held(key);
         let released: Vec<IpAddr> = held.filter(|ip| !keep.contains(ip)).collect();
         for &ip in &released {
+            self.former.insert(key, ip);
             self.release(key, ip);
         }
         released.len()

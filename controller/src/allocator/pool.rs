@@ -11,6 +11,9 @@ use ferrolb_core::special_use::{anycast, anycast_count};
 use super::intervals::Intervals;
 use super::reserved::{Availability, Reserved};
 
+/// A range in which other hosts use so many addresses is assigned from its end.
+const CROWDED: usize = 3;
+
 /// How full a pool is in one family.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Usage {
@@ -52,7 +55,7 @@ struct Block {
     /// May still contain numbers that are skipped.
     free: Intervals,
     /// Free as well, but assigned after all others.
-    last: BTreeSet<u128>,
+    last: BTreeSet<(Availability, u128)>,
     /// Not free, and for Services that would have none.
     disputed: BTreeSet<u128>,
     /// How many are free, those skipped not counted.
@@ -164,12 +167,12 @@ impl PoolState {
         let blocks = self.blocks.iter_mut();
         let free = blocks
             .filter(|block| block.range.family() == family)
-            .find_map(Block::lowest);
+            .find_map(Block::next);
         let blocks = self.blocks.iter();
-        let mut last = blocks
+        let last = blocks
             .filter(|block| block.range.family() == family)
             .filter_map(|block| block.last.first().copied());
-        family.address(free.or_else(|| last.next())?)
+        family.address(free.or_else(|| Some(last.min_by_key(|(turn, _)| *turn)?.1))?)
     }
 
     /// The first address of the family that another host uses or tests, and no Service holds.
@@ -275,9 +278,13 @@ impl Block {
         }
     }
 
-    fn lowest(&mut self) -> Option<u128> {
+    /// Another cluster or a DHCP server fills a range from its start, so the end is more likely free.
+    fn next(&mut self) -> Option<u128> {
         let skipped = self.skipped;
-        self.free.lowest(|number| skipped.has(number))
+        match self.disputed.len() >= CROWDED {
+            true => self.free.highest(|number| skipped.has(number)),
+            false => self.free.lowest(|number| skipped.has(number)),
+        }
     }
 
     fn set(&mut self, ip: IpAddr, availability: Availability) {
@@ -289,11 +296,13 @@ impl Block {
         if availability == Availability::Disputed {
             self.disputed.insert(number);
         }
-        let was_free = self.free.remove(number) || self.last.remove(&number);
+        let was_free = self.free.remove(number)
+            || self.last.remove(&(Availability::Recent, number))
+            || self.last.remove(&(Availability::Last, number));
         self.count -= u128::from(was_free);
         self.count += u128::from(match availability {
             Availability::Free => self.free.insert(number),
-            Availability::Last => self.last.insert(number),
+            Availability::Recent | Availability::Last => self.last.insert((availability, number)),
             Availability::Disputed | Availability::Withheld => false,
         });
     }

@@ -143,6 +143,7 @@ mod tests {
         allocator.quarantine(ip(1), "02:00:00:00:00:01".parse().unwrap());
         let mut given = |name: &str, port: u16| {
             let terms = Arc::new(Terms {
+                inherited: Vec::new(),
                 key: "k".to_owned(),
                 ports: BTreeSet::from([(Protocol::Tcp, port)]),
                 local: None,

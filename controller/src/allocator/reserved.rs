@@ -62,10 +62,12 @@ impl Source {
 }
 
 /// When an address is assigned to Services that request none in particular.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Availability {
     /// In its turn.
     Free,
+    /// After those, because a Service released it lately.
+    Recent,
     /// When no other is free.
     Last,
     /// To a Service that would have none, since another host uses or tests it.
@@ -150,10 +152,10 @@ impl Reserved {
         let pools: Vec<&IpRange> = pools.collect();
         let special = special_use::ranges().map(|(range, special)| (range, Role::Special(special)));
         let of_objects = self.by_source.values().flatten().cloned();
+        let of_objects = of_objects.filter(|(range, _)| range.as_single().is_none());
         let all = special.into_iter().chain(of_objects);
         let ranges = all.filter(|(range, role)| {
-            range.as_single().is_none()
-                && pools.iter().any(|pool| pool.overlaps(range))
+            pools.iter().any(|pool| pool.overlaps(range))
                 && !(matches!(role, Role::PodRange(_)) && self.has_node(range))
         });
         let ranges: Vec<_> = ranges.collect();
@@ -315,9 +317,30 @@ impl Allocator {
             Availability::Disputed
         } else if self.reserved.named.contains(ip) {
             Availability::Last
+        } else if self.former.contains(ip) {
+            Availability::Recent
         } else {
             Availability::Free
         }
+    }
+
+    /// Whether the administrator offers a node's address to Services, by a range that has only such
+    /// addresses. A wider range covers nodes by accident, and a tenant could take the nodes' ports.
+    #[must_use]
+    pub fn offers(&self, ip: IpAddr) -> bool {
+        let mut ranges = self
+            .pool_of(ip)
+            .into_iter()
+            .flat_map(|pool| &self.pool(pool).ranges);
+        ranges
+            .find(|range| range.contains(ip))
+            .is_some_and(|range| {
+                let answered = self
+                    .reserved
+                    .addresses_in(range)
+                    .filter(|(_, role)| role.is_answered());
+                answered.count() as u128 == range.size()
+            })
     }
 
     /// Which addresses of a pool have another role and are not held, a few of them, in the

@@ -46,6 +46,12 @@ impl Role {
         !is_assumed && self.namespace().is_none()
     }
 
+    /// Whether a node answers for the address without FerroLB, so that the address can serve.
+    #[must_use]
+    pub fn is_answered(&self) -> bool {
+        matches!(self, Self::Node(_) | Self::ApiServer)
+    }
+
     /// The namespace whose users gave the address this role. They can do so with any address.
     pub(super) fn namespace(&self) -> Option<&str> {
         match self {

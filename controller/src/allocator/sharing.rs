@@ -1,10 +1,13 @@
 //! When two Services may hold one address. Pure.
 
 use std::fmt;
+use std::net::IpAddr;
+use std::sync::Arc;
 
 use ferrolb_core::key::ObjectKey;
 
-use crate::service::{Protocol, Terms};
+use super::Allocator;
+use crate::service::{Claimant, Protocol, Terms};
 
 /// Why two Services may not hold one address.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -64,6 +67,36 @@ pub(super) fn conflict(a: Party<'_>, b: Party<'_>) -> Option<Conflict> {
     (ours.local != theirs.local || (apart && local)).then_some(Conflict::Pods)
 }
 
+/// Whether both Services shared this address under the previous load balancer and can go on.
+/// MetalLB lets Services of any namespaces share.
+pub(super) fn is_inherited(a: Party<'_>, b: Party<'_>, ip: IpAddr) -> bool {
+    a.1.zip(b.1).is_some_and(|(ours, theirs)| {
+        let both = ours.inherited.contains(&ip) && theirs.inherited.contains(&ip);
+        both && ours.key == theirs.key && ours.ports.is_disjoint(&theirs.ports)
+    })
+}
+
+impl Allocator {
+    /// Another holder of the address with which the Service shares only by inheritance, and the rule
+    /// that they break.
+    #[must_use]
+    pub fn tolerated(&self, claimant: Claimant<'_>, ip: IpAddr) -> Option<(&ObjectKey, Conflict)> {
+        let ours = (claimant.key, claimant.terms.map(Arc::as_ref));
+        let mut others = self.holdings.of(ip).filter(|(key, _)| *key != claimant.key);
+        others.find_map(|theirs| Some((theirs.0, conflict(ours, theirs)?)))
+    }
+
+    /// The other Services that have inherited an address of this Service.
+    #[must_use]
+    pub fn fellow_heirs(&self, key: &ObjectKey) -> Vec<ObjectKey> {
+        let holders = self.holdings.held(key).flat_map(|ip| self.holdings.of(ip));
+        let heirs = holders.filter(|(other, terms)| {
+            *other != key && terms.is_some_and(|terms| !terms.inherited.is_empty())
+        });
+        heirs.map(|(other, _)| other.clone()).collect()
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
@@ -82,6 +115,7 @@ mod tests {
             key: "k".to_owned(),
             ports: BTreeSet::from([(Protocol::Tcp, port)]),
             local: None,
+            inherited: Vec::new(),
             namespaces: BTreeSet::new(),
         }
     }

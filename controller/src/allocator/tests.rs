@@ -99,6 +99,9 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
     prop::collection::vec(step, 0..80)
 }
 
+/// By then the allocator has forgotten all releases.
+const LATER: std::time::Duration = std::time::Duration::from_secs(3600);
+
 fn small() -> Allocator {
     allocator("[{name: a, addresses: [10.0.0.4-10.0.0.9, fd77::1-fd77::3]}]")
 }
@@ -151,6 +154,7 @@ proptest! {
         for service in 0u8..8 {
             allocator.retain(&key(service), &[]);
         }
+        allocator.tick(LATER);
         let first = allocator.allocate(alone(&key("after")), 0, &[V4, V6]).unwrap();
         prop_assert_eq!(first, vec![ip("10.0.0.4"), ip("fd77::1")]);
     }
@@ -167,6 +171,7 @@ proptest! {
             prop_assert_eq!(replayed.claim(alone(key), *ip), Ok(()));
         }
         prop_assert_eq!(holdings(&replayed), expected);
+        allocator.tick(LATER);
         let next = |mut allocator: Allocator| allocator.allocate(alone(&key("next")), 0, &[V4]);
         prop_assert_eq!(next(replayed), next(allocator));
     }

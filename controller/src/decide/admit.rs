@@ -24,6 +24,8 @@ pub struct Context<'a> {
     pub namespaces: &'a Namespaces,
     /// The Services that are being deleted.
     pub leaving: &'a Leaving,
+    /// How often a conflict has already taken an address from this Service.
+    pub moves: u8,
 }
 
 /// A pool by its index, and why it is not tried.
@@ -63,11 +65,17 @@ pub(super) fn candidates(
         true => Ok(()),
         false => Err(PoolRefusal::NotAutoAssign),
     };
-    let (mut pinned, general): (Vec<_>, Vec<_>) = allocator
+    let (mut pinned, mut general): (Vec<_>, Vec<_>) = allocator
         .pools()
         .enumerate()
         .partition(|(_, pool)| pool.service_allocation.is_some());
     pinned.sort_by_key(|(_, pool)| rank(pool));
+    let had_address = |pool| {
+        view.families
+            .iter()
+            .any(|family| allocator.former(&view.key, pool, *family).is_some())
+    };
+    general.sort_by_key(|(pool, _)| !had_address(*pool));
     let mut all: Vec<Candidate> = Vec::new();
     let mut barrier = None;
     for (index, pool) in pinned {

@@ -14,7 +14,7 @@ use super::admit::{self, Candidate, Context};
 use super::families;
 use super::refusal::{Missing, Refusal};
 use crate::allocator::{Allocator, ClaimRefusal, Opening, PoolRefusal, Role};
-use crate::service::{FamilyPolicy, Request, ServiceView};
+use crate::service::{FamilyPolicy, Request, ServiceView, Wish, hash};
 
 /// The addresses of a Service, why it does not get more, and what would help.
 #[derive(Debug, Default)]
@@ -75,6 +75,7 @@ pub(super) fn choose(
         Request::Malformed(problem) => Choice::refused(kept, Refusal::Malformed(problem.clone())),
         Request::TooLarge => Choice::refused(kept, Refusal::TooLarge),
         Request::These(ips) => chooser.requested(ips, kept),
+        Request::Any if kept.is_empty() => chooser.hinted().unwrap_or_else(|| chooser.fill(kept)),
         Request::Any => chooser.fill(kept),
     }
 }
@@ -126,6 +127,27 @@ impl Chooser<'_> {
         Choice::refused(kept, Refusal::Requested(refused)).waiting_for(waits)
     }
 
+    /// What another provider's annotation asks for, if that is available.
+    fn hinted(&mut self) -> Option<Choice> {
+        let choice = match &self.view.hint.as_ref()?.wish {
+            Wish::Addresses(ips) => self.requested(ips, Vec::new()),
+            Wish::Pool(name) if self.pool.is_none() => {
+                let pool = self
+                    .allocator
+                    .pools()
+                    .position(|pool| hash(&pool.name) == *name)?;
+                Chooser {
+                    pool: Some(pool),
+                    allocator: self.allocator,
+                    ..*self
+                }
+                .fresh(Vec::new())
+            }
+            Wish::Pool(_) | Wish::Unreadable => return None,
+        };
+        choice.refusal.is_none().then_some(choice)
+    }
+
     /// Whether the Service may have a certain address. One that it may keep stays,
     /// even if the address has another role by now.
     fn check(&self, ip: IpAddr, kept: bool) -> Result<(), ClaimRefusal> {
@@ -134,7 +156,7 @@ impl Chooser<'_> {
             .allocator
             .reserved
             .role(ip, Some(&self.view.key))
-            .filter(|_| !kept);
+            .filter(|_| !kept && !self.allocator.offers(ip));
         // The user may know the network better than an assumption does.
         let role = role.filter(|role| !matches!(role, Role::AssumedBroadcast(_)));
         if let Some(role) = role {

@@ -3,11 +3,13 @@
 
 use std::net::IpAddr;
 
+use ferrolb_core::names::{ADDRESS_POOL, LOAD_BALANCER_IPS};
+
 use super::admit::{Context, pinned_to};
 use super::choose::Choice;
 use super::refusal::{list, shortened};
-use crate::allocator::Allocator;
-use crate::service::{Condition, ConditionStatus, ServiceView};
+use crate::allocator::{Allocator, Role};
+use crate::service::{Condition, ConditionStatus, Hint, ServiceView, Wish, hash};
 
 /// The condition; `provider` is who serves the Service instead.
 pub(super) fn of(
@@ -17,7 +19,12 @@ pub(super) fn of(
     allocator: &Allocator,
     context: &Context<'_>,
 ) -> Condition {
-    let ignored = ignored(view);
+    let exceptions = choice
+        .addresses
+        .iter()
+        .filter_map(|ip| exception(view, *ip, allocator));
+    let hint = unmet_hint(view, &choice.addresses, allocator);
+    let caveats: String = exceptions.chain(hint).chain([ignored(view)]).collect();
     if let Some(refusal) = &choice.refusal {
         let keeps = match (&choice.addresses[..], provider) {
             ([], None) => String::new(),
@@ -31,18 +38,56 @@ pub(super) fn of(
         return Condition::new(
             ConditionStatus::False,
             refusal.reason(),
-            format!("{refusal}{keeps}{ignored}{step}"),
+            format!("{refusal}{keeps}{caveats}{step}"),
         );
     }
     let assigned = assigned(view, &choice.addresses, allocator, context);
     let (reason, message) = match &choice.missing {
         Some(missing) => (
             "PartiallyAssigned",
-            format!("{assigned}; {missing}{ignored}"),
+            format!("{assigned}; {missing}{caveats}"),
         ),
-        None => ("Assigned", format!("{assigned}{ignored}")),
+        None => ("Assigned", format!("{assigned}{caveats}")),
     };
     Condition::new(ConditionStatus::True, reason, message)
+}
+
+/// Why the Service should not have an address that it keeps. `ServiceView::inherits` reads the
+/// words before the cause.
+fn exception(view: &ServiceView, ip: IpAddr, allocator: &Allocator) -> Option<String> {
+    let role = allocator.reserved.role(ip, Some(&view.key));
+    let cause = match role.filter(|role| role.is_certain() && !allocator.offers(ip)) {
+        Some(role @ Role::Node(_)) => format!(
+            "{role}: request another address, or stop the tool that puts it there, such as kube-vip"
+        ),
+        Some(role) => format!("{role}: request another address"),
+        None => {
+            let (other, rule) = allocator.tolerated(view.claimant(), ip)?;
+            format!(
+                "also held by Service {other}{rule}. They share it only until one of them is deleted"
+            )
+        }
+    };
+    Some(format!("; but {ip} is {cause}"))
+}
+
+/// Names another provider's annotation that asks for something else than these addresses.
+fn unmet_hint(view: &ServiceView, addresses: &[IpAddr], allocator: &Allocator) -> Option<String> {
+    let Hint { annotation, wish } = view.hint.as_deref()?;
+    let pool = allocator.pool(allocator.pool_of(*addresses.first()?)?);
+    let (problem, ours) = match wish {
+        Wish::Addresses(ips) if ips.iter().all(|ip| addresses.contains(ip)) => return None,
+        Wish::Pool(name) if *name == hash(&pool.name) => return None,
+        Wish::Addresses(ips) => (format!("asks for {}", list(ips)), LOAD_BALANCER_IPS),
+        Wish::Pool(_) => ("asks for another pool".to_owned(), ADDRESS_POOL),
+        Wish::Unreadable => (
+            "is not one address per IP family".to_owned(),
+            LOAD_BALANCER_IPS,
+        ),
+    };
+    Some(format!(
+        "; annotation {annotation} {problem} and has no effect: remove it, or use ferrolb.io/{ours}"
+    ))
 }
 
 /// Names annotations that have our prefix and mean nothing.
@@ -74,16 +119,9 @@ pub fn assigned(
     let requested_pool = view.pool.is_some() || view.request != crate::service::Request::Any;
     let pinned = pinned_to(view, allocator, context).filter(|_| general && !requested_pool);
     let fallback = pinned.map(|pool| format!(", falling back from pool {}", pool.name));
-    let role = |ip: &IpAddr| {
-        let role = allocator.reserved.role(*ip, Some(&view.key))?;
-        let certain = role.is_certain();
-        certain.then(|| format!("; but {ip} is {role}: request another address"))
-    };
-    let roles: Vec<_> = addresses.iter().filter_map(role).collect();
     format!(
-        "Assigned {}{}{}",
+        "Assigned {}{}",
         texts.join(", "),
-        fallback.unwrap_or_default(),
-        roles.concat()
+        fallback.unwrap_or_default()
     )
 }

@@ -19,13 +19,21 @@ use ferrolb_core::range::Family;
 
 use crate::allocator::{Allocator, ClaimRefusal, Opening};
 use crate::service::{
-    Condition, ConditionStatus, FamilyPolicy, ObservedCondition, Request, ServiceView,
+    Condition, ConditionStatus, FamilyPolicy, ObservedCondition, Request, ServiceView, Wish,
 };
 
 pub use admit::{Context, Namespaces};
 pub use condition::assigned;
 pub(crate) use refusal::list;
 pub use refusal::{Leaving, Missing, REASONS, Refusal, ReleaseReason, Released};
+
+/// After so many moves a Service keeps an address that turns up on a node: some tool copies each
+/// of the Service's addresses to an interface.
+const MOVES_FOR_NODES: u8 = 2;
+
+/// After so many moves a Service keeps an address that another host answers for: that host
+/// probably answers for the whole pool.
+const MOVES_FOR_HOSTS: u8 = 12;
 
 /// The decision about one Service.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -221,14 +229,20 @@ fn may_keep(
     let pool = allocator.pool_of(ip).ok_or(ReleaseReason::Uncovered)?;
     // One that clients know stays, whatever else it is: a node can name any address as its own.
     let role = allocator.reserved.role(ip, Some(&view.key));
-    if let Some(role) = role.filter(|role| role.is_certain() && !view.was_announced(ip)) {
+    let stays_on_node = requests(view, ip) || context.moves >= MOVES_FOR_NODES;
+    let role = role.filter(|role| !(role.is_answered() && stays_on_node));
+    if let Some(role) = role.filter(|role| role.is_certain() && !view.is_established(ip)) {
         return Err(ReleaseReason::Claim(ClaimRefusal::Reserved { ip, role }));
     }
     let pool = allocator.pool(pool);
     admit::admits(view, pool, context)
         .map_err(|why| ReleaseReason::Barred(pool.name.clone(), why))?;
     match allocator.foreign_host(ip) {
-        Some(host) if !requests(view, ip) && !view.was_announced(ip) => {
+        Some(host)
+            if !requests(view, ip)
+                && !view.is_established(ip)
+                && context.moves < MOVES_FOR_HOSTS =>
+        {
             Err(ReleaseReason::ForeignHost(host))
         }
         _ => Ok(()),
@@ -265,7 +279,10 @@ fn stay_in_dispute(
 #[must_use]
 pub fn requests(view: &ServiceView, ip: IpAddr) -> bool {
     match &view.request {
-        Request::Any => false,
+        Request::Any => view
+            .hint
+            .as_ref()
+            .is_some_and(|hint| matches!(&hint.wish, Wish::Addresses(ips) if ips.contains(&ip))),
         Request::These(ips) => ips.contains(&ip),
         Request::Malformed(_) | Request::TooLarge => true,
     }

@@ -98,8 +98,13 @@ impl Refusal {
             Self::Malformed(_) => "Correct the request",
             Self::TooLarge => "Remove some",
             Self::RequestedFamilies { .. } => "Request one address for each family",
+            Self::Requested(reasons) if reasons.iter().any(is_on_a_node) => {
+                "Request another, or list this address alone in a pool to serve on it"
+            }
             Self::Requested(_) => "Request another, or none",
-            Self::UnknownPool { .. } => "Request one of these pools, or none",
+            Self::UnknownPool { .. } => {
+                "Request one of these pools, or none; an IPAddressPool in another namespace needs --metallb-namespace"
+            }
             Self::NotDual => "List both families in spec.ipFamilies, or require one",
             Self::NoFamily => "Check that the API server sets spec.ipFamilies",
             Self::NoPool(pools) => {
@@ -196,6 +201,10 @@ impl fmt::Display for Refusal {
     }
 }
 
+fn is_on_a_node(refusal: &ClaimRefusal) -> bool {
+    matches!(refusal, ClaimRefusal::Reserved { role, .. } if role.is_answered())
+}
+
 /// A preference for two families of which one is unavailable.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Missing {
@@ -242,6 +251,17 @@ pub enum ReleaseReason {
     Family(Family),
     /// The Service has another address of this family.
     Surplus(Family),
+}
+
+impl ReleaseReason {
+    /// Whether something else uses the address.
+    #[must_use]
+    pub fn is_conflict(&self) -> bool {
+        matches!(
+            self,
+            Self::ForeignHost(_) | Self::Claim(ClaimRefusal::Reserved { .. })
+        )
+    }
 }
 
 impl fmt::Display for Released {

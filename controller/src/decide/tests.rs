@@ -39,6 +39,7 @@ fn decided(view: &ServiceView, allocator: &mut Allocator) -> Decision {
 fn decide(view: &ServiceView, class: Option<&str>, allocator: &mut Allocator) -> Decision {
     let namespaces = Namespaces::new();
     let context = Context {
+        moves: 0,
         class: &class.map_or(Classes::Unset, |name| Classes::Only(name.to_owned())),
         namespaces: &namespaces,
         leaving: &Leaving::new(),
@@ -92,7 +93,11 @@ fn the_condition_of_a_service_without_an_address_ends_with_the_next_step() {
     for (pools, view, step) in [
         ("[]", service("a"), "Add a pool"),
         (off, service("a"), "Request the pool or an address of it"),
-        (LAN, in_pool_b, "Request one of these pools, or none"),
+        (
+            LAN,
+            in_pool_b,
+            "Request one of these pools, or none; an IPAddressPool in another namespace needs --metallb-namespace",
+        ),
         (LAN, asking("a", &["192.0.2.1"]), "Request another, or none"),
     ] {
         let decision = decided(&view, &mut allocator(pools));

@@ -90,7 +90,13 @@ fn log(notice: &ServiceNotice) {
         Notice::OtherProvider(_) => {
             tracing::warn!(%service, %note, "another controller writes the same status");
         }
-        Notice::OtherClass { .. } => tracing::info!(%service, %note, "service of another class"),
+        Notice::StillRefused(_)
+        | Notice::Caveat(_)
+        | Notice::Announced(_)
+        | Notice::NotAnnounced(_) => tracing::debug!(%service, %note, "condition reported"),
+        Notice::OtherClass { .. } | Notice::Abandoned => {
+            tracing::info!(%service, %note, "service of another class")
+        }
     }
 }
 

@@ -55,14 +55,19 @@ impl EventSender {
     pub fn service(&self, notice: &ServiceNotice) {
         let (warning, reason, action) = match &notice.notice {
             Notice::Assigned(_) => (false, "IPAllocated", "Allocate"),
-            Notice::Refused(_) => (true, "AllocationFailed", "Allocate"),
+            Notice::Caveat(_) => (true, "AllocationWarning", "Allocate"),
+            Notice::Announced(_) => (false, "Announced", "Announce"),
+            Notice::NotAnnounced(_) => (true, "NotAnnounced", "Announce"),
+            Notice::Refused(_) | Notice::StillRefused(_) => (true, "AllocationFailed", "Allocate"),
             Notice::Released(lost) => match lost.why {
                 ReleaseReason::ForeignHost(_) => (true, "AddressConflict", "Release"),
                 _ => (true, "ClearAssignment", "Release"),
             },
             Notice::Conflict { .. } => (true, "AddressConflict", "Announce"),
             Notice::OtherProvider(_) => (true, "OtherProvider", "Allocate"),
-            Notice::OtherClass { .. } => (true, "OtherLoadBalancerClass", "Allocate"),
+            Notice::OtherClass { .. } | Notice::Abandoned => {
+                (true, "OtherLoadBalancerClass", "Allocate")
+            }
         };
         let (namespace, name) = (&notice.key.namespace, &notice.key.name);
         self.send(EventNote {

@@ -18,9 +18,9 @@ use tokio::sync::watch;
 use super::failure::{Failure, FailureLog};
 use super::leadership::{Leadership, NoAnswer, while_leading};
 use super::queue::Queue;
-use super::view;
+use super::view::{self, POOL_ANNOTATION};
 use crate::decide::ConditionChange;
-use crate::reconcile::{StatusWrite, Written};
+use crate::reconcile::{PoolAnnotation, StatusWrite, Written};
 use crate::service::{Condition, ObservedCondition};
 
 /// The longest wait for a single write.
@@ -151,10 +151,13 @@ fn body(write: &StatusWrite, now: Timestamp) -> Value {
     if !conditions.is_empty() {
         status["conditions"] = Value::Array(conditions);
     }
-    json!({
-        "metadata": {"uid": write.uid, "resourceVersion": write.version},
-        "status": status,
-    })
+    let mut metadata = json!({"uid": write.uid, "resourceVersion": write.version});
+    match &write.pool {
+        PoolAnnotation::Keep => {}
+        PoolAnnotation::Remove => metadata["annotations"] = json!({POOL_ANNOTATION: null}),
+        PoolAnnotation::Set(pool) => metadata["annotations"] = json!({POOL_ANNOTATION: pool}),
+    }
+    json!({"metadata": metadata, "status": status})
 }
 
 /// `lastTransitionTime` changes only with the condition's status.
@@ -213,6 +216,7 @@ mod tests {
             }),
             announced: ConditionChange::Keep,
             observed_announced: None,
+            pool: super::PoolAnnotation::Keep,
         }
     }
 

@@ -18,6 +18,7 @@ use crate::service::{
     ConditionStatus, FamilyPolicy, ObservedCondition, Protocol, ServiceView, Terms, hash,
 };
 
+mod dialects;
 mod request;
 #[cfg(test)]
 mod tests;
@@ -25,6 +26,9 @@ mod tests;
 /// The most addresses that count of a Service's external IPs, or of an EndpointSlice. A tenant
 /// decides how many there are, and each takes about 500 bytes of memory.
 pub(super) const MOST_ADDRESSES: usize = 8;
+
+/// Names the pool of a Service's address, as under MetalLB.
+pub(super) const POOL_ANNOTATION: &str = "metallb.io/ip-allocated-from-pool";
 
 /// The most other namespaces with which a Service shares its address.
 const MOST_NAMESPACES: usize = 100;
@@ -40,7 +44,7 @@ pub fn service(object: &Service) -> ServiceView {
     let created = object.metadata.creation_timestamp.as_ref();
     let (status, ingress_is_canonical) = status(object);
     let requests = Requests::read(object, spec);
-    let view = ServiceView {
+    let mut view = ServiceView {
         key: object_key(object),
         uid: object.uid().unwrap_or_default(),
         version: object.resource_version().unwrap_or_default(),
@@ -53,9 +57,9 @@ pub fn service(object: &Service) -> ServiceView {
         labels: object.labels().into(),
         request: requests.addresses,
         pool: requests.pool,
-        terms: requests
-            .sharing_key
-            .map(|key| Arc::new(terms(object, spec, key))),
+        hint: dialects::hint(object),
+        pool_annotation: object.annotations().get(POOL_ANNOTATION).map(hash),
+        terms: None,
         unknown_annotations: requests.unknown,
         cluster_ips: addresses(spec.cluster_ips.iter().flatten().chain(&spec.cluster_ip)),
         external_ips: addresses(spec.external_ips.iter().flatten().take(MOST_ADDRESSES)),
@@ -65,6 +69,10 @@ pub fn service(object: &Service) -> ServiceView {
         ingress_is_canonical,
         status_writer: status_writer(object),
     };
+    let key = requests
+        .sharing_key
+        .or_else(|| dialects::sharing_key(object));
+    view.terms = key.map(|key| Arc::new(terms(object, spec, key, &view)));
     let mut texts = [object.labels(), object.annotations()].into_iter();
     match view.is_too_large() || texts.any(|texts| texts.contains_key(TOO_LARGE)) {
         true => view.reduced(),
@@ -146,7 +154,7 @@ fn condition(object: &Service, kind: &str) -> Option<ObservedCondition> {
 }
 
 /// The terms on which a Service with this key shares its address.
-fn terms(object: &Service, spec: &ServiceSpec, key: String) -> Terms {
+fn terms(object: &Service, spec: &ServiceSpec, key: String, view: &ServiceView) -> Terms {
     let protocol = |name: Option<&str>| match name {
         Some("UDP") => Protocol::Udp,
         Some("SCTP") => Protocol::Sctp,
@@ -162,7 +170,10 @@ fn terms(object: &Service, spec: &ServiceSpec, key: String) -> Terms {
         .as_ref()
         .filter(|selector| local && !selector.is_empty());
     let others = object.annotations().get(ALLOW_SHARED_IP_NAMESPACES);
-    let others = others.into_iter().flat_map(|names| request::items(names));
+    let others = others
+        .map(String::as_str)
+        .or(dialects::sharing_namespaces(object));
+    let others = others.into_iter().flat_map(request::items);
     Terms {
         key: match key.len() > LONGEST_KEY {
             true => hash(&key).to_string(),
@@ -170,6 +181,12 @@ fn terms(object: &Service, spec: &ServiceSpec, key: String) -> Terms {
         },
         ports: ports.collect(),
         local: selector.map(hash),
+        inherited: view
+            .status
+            .iter()
+            .copied()
+            .filter(|ip| view.inherits(*ip))
+            .collect(),
         namespaces: others.take(MOST_NAMESPACES).map(hash).collect(),
     }
 }

@@ -9,8 +9,9 @@ use ferrolb_core::announcement::ForeignHost;
 use ferrolb_core::config::{Config, Faults};
 use ferrolb_core::key::ObjectKey;
 
-use crate::decide::{ConditionChange, Refusal, Released};
-use crate::service::{ObservedCondition, ServiceView};
+use crate::allocator::Allocator;
+use crate::decide::{ConditionChange, Decision, Refusal, Released};
+use crate::service::{ObservedCondition, ServiceView, hash};
 
 /// The configuration as last read.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -119,6 +120,33 @@ pub struct StatusWrite {
     pub announced: ConditionChange,
     /// That condition as read.
     pub observed_announced: Option<ObservedCondition>,
+    /// The change of the annotation that names the pool.
+    pub pool: PoolAnnotation,
+}
+
+/// What to do with the annotation `metallb.io/ip-allocated-from-pool`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum PoolAnnotation {
+    /// Leave it as it is.
+    Keep,
+    /// Remove it.
+    Remove,
+    /// Name this pool.
+    Set(String),
+}
+
+impl PoolAnnotation {
+    /// The change that goes with a decision about a Service that FerroLB serves or has served.
+    pub(super) fn of(view: &ServiceView, decision: &Decision, allocator: &Allocator) -> Self {
+        let Some(ip) = decision.write.as_ref().unwrap_or(&view.status).first() else {
+            return view.pool_annotation.map_or(Self::Keep, |_| Self::Remove);
+        };
+        let pool = allocator
+            .pool_of(*ip)
+            .map(|pool| &allocator.pool(pool).name);
+        let other = pool.filter(|name| view.pool_annotation != Some(hash(name)));
+        other.cloned().map_or(Self::Keep, Self::Set)
+    }
 }
 
 /// How a status write ended.
@@ -150,6 +178,16 @@ pub enum Notice {
     Assigned(String),
     /// It does not get what it requests.
     Refused(Refusal),
+    /// A refusal lasts.
+    StillRefused(String),
+    /// It has addresses, but the user should change something.
+    Caveat(String),
+    /// Its addresses are reachable without a speaker's announcement.
+    Announced(String),
+    /// Its condition `Announced` is not true.
+    NotAnnounced(String),
+    /// FerroLB served it, and serves another class now.
+    Abandoned,
     /// It must release an address.
     Released(Released),
     /// Another host uses or tests the address that it requests.
@@ -173,12 +211,14 @@ pub enum Notice {
 impl fmt::Display for Notice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Assigned(text) => f.write_str(text),
+            Self::Abandoned => f.write_str("FerroLB no longer serves this Service or announces its addresses. Check --load-balancer-class; --default-class also serves Services without a class"),
+Self::Announced(text) => write!(f, "Announced {text}"),
+Self::Assigned(text) | Self::StillRefused(text) | Self::Caveat(text) | Self::NotAnnounced(text) => f.write_str(text),
             Self::Refused(refusal) => write!(f, "{refusal}{}", refusal.next_step()),
             Self::Released(released) => released.fmt(f),
             Self::Conflict { ip, host } => write!(
                 f,
-                "Not announcing {ip}: another host ({}) {} on the LAN. Kept because the Service requests it explicitly; remove the address from that host or request another one",
+                "Not announcing {ip}: another host ({}) {} on the LAN. Kept because the Service requests it or clients know it; remove the address from that host or request another one",
                 host.mac,
                 host.does()
             ),

@@ -11,7 +11,8 @@ use ferrolb_core::ineligible::UnannouncedReason;
 
 use super::Announcements;
 use super::announcements::AnnouncementState;
-use crate::decide::{ConditionChange, Decision, is_ours, requests};
+use crate::allocator::Allocator;
+use crate::decide::{ConditionChange, Decision, is_ours, list, requests};
 use crate::service::ConditionStatus::{False, True, Unknown};
 use crate::service::{Condition, ServiceView};
 
@@ -28,6 +29,7 @@ impl Announcements {
         view: &ServiceView,
         class: &Classes,
         decision: &Decision,
+        allocator: &Allocator,
         now: Duration,
     ) -> ConditionChange {
         let observed = view.announced.as_ref();
@@ -40,7 +42,7 @@ impl Announcements {
             self.grace.end(&view.key);
             return observed.map_or(ConditionChange::Keep, |_| ConditionChange::Remove);
         }
-        match self.condition(view, addresses, now) {
+        match self.condition(view, addresses, allocator, now) {
             Some(condition) if observed.is_some_and(|o| o.matches(&condition)) => {
                 ConditionChange::Keep
             }
@@ -58,13 +60,14 @@ impl Announcements {
         &mut self,
         view: &ServiceView,
         addresses: &[IpAddr],
+        allocator: &Allocator,
         now: Duration,
     ) -> Option<Condition> {
         if !self.listed {
             self.grace.end(&view.key);
             return None;
         }
-        let state = self.state_of(view, addresses);
+        let state = self.state_of(view, addresses, allocator);
         let is_over = match state {
             AnnouncementState::Unannounced(UnannouncedReason::NotAnnounced, _)
                 if is_shown_announced(view, addresses) =>
@@ -80,6 +83,7 @@ impl Announcements {
         };
         let (status, reason, message) = match state {
             AnnouncementState::Announced(text) => (True, "Announced", text),
+            AnnouncementState::OnNode(text) => (True, "AnsweredByNode", text),
             AnnouncementState::NodeNotReady(text) => (Unknown, "NodeNotReady", text),
             AnnouncementState::Conflict(text) => (False, "AddressConflict", text),
             AnnouncementState::Unannounced(reason, text) => (False, reason.as_str(), text),
@@ -94,7 +98,7 @@ impl Announcements {
         view: &ServiceView,
         staying: bool,
     ) -> BTreeMap<IpAddr, ForeignHost> {
-        let stays = |ip: IpAddr| requests(view, ip) || view.was_announced(ip);
+        let stays = |ip: IpAddr| requests(view, ip) || view.is_established(ip);
         let addresses = view.status.iter();
         let addresses = addresses.filter(|ip| stays(**ip) == staying);
         let conflicts = addresses.filter_map(|ip| {
@@ -103,6 +107,21 @@ impl Announcements {
         });
         conflicts.collect()
     }
+}
+
+/// The condition of a Service that has addresses while no configuration is active, as in a
+/// migration. Speakers that have announced the addresses go on with their last configuration.
+pub(super) fn unconfigured(view: &ServiceView, class: &Classes, why: &str) -> ConditionChange {
+    let is_silent =
+        !view.status.is_empty() && !view.status.iter().any(|ip| view.was_announced(*ip));
+    if view.deleting || !is_ours(view, class) || !is_silent {
+        return ConditionChange::Keep;
+    }
+    let message = format!("FerroLB does not announce {}: {why}", list(&view.status));
+    ConditionChange::to(
+        Condition::new(False, "NoConfiguration", message),
+        view.announced.as_ref(),
+    )
 }
 
 /// Whether the condition says that these addresses are announced.

@@ -17,6 +17,7 @@ use super::action::BackgroundWrite;
 use super::grace::GracePeriods;
 use super::nodes::Nodes;
 use super::orphans::Orphans;
+use crate::allocator::{Allocator, Role};
 use crate::service::ServiceView;
 
 /// The end of the text about an announcement whose node is not Ready.
@@ -60,6 +61,8 @@ impl Announcement {
 pub(super) enum AnnouncementState {
     /// Each is announced.
     Announced(String),
+    /// Each is announced, or is the address of a node, whose kernel answers.
+    OnNode(String),
     /// Each is, but a node that announces one is not Ready: it may be gone without
     /// a successor that reports it.
     NodeNotReady(String),
@@ -171,10 +174,30 @@ impl Announcements {
         best.map(|(_, why)| why)
     }
 
+    /// The node whose own address the Service has on purpose, if speakers report no other obstacle.
+    fn answering_node(
+        &self,
+        view: &ServiceView,
+        ip: IpAddr,
+        allocator: &Allocator,
+    ) -> Option<String> {
+        let is_in_use = self.unannounced(&view.key, ip)?.reason == UnannouncedReason::AddressInUse;
+        match allocator.reserved.role(ip, None)? {
+            Role::Node(node) if is_in_use && allocator.offers(ip) => Some(node),
+            _ => None,
+        }
+    }
+
     /// How these addresses are announced, in their order.
-    pub(super) fn state_of(&self, view: &ServiceView, ips: &[IpAddr]) -> AnnouncementState {
+    pub(super) fn state_of(
+        &self,
+        view: &ServiceView,
+        ips: &[IpAddr],
+        allocator: &Allocator,
+    ) -> AnnouncementState {
         let key = &view.key;
         let (mut conflict, mut unannounced, mut unready) = (false, None, false);
+        let mut on_node = false;
         let each = ips.iter().map(|ip| {
             if let Some(owner) = self.owner(key, *ip) {
                 let ready = self.is_ready(owner);
@@ -182,8 +205,14 @@ impl Announcements {
                 let but = if ready { "" } else { NOT_READY };
                 return format!("{ip} by {}{but}", owner.place());
             }
+            if let Some(node) = self.answering_node(view, *ip, allocator) {
+                let ready = self.nodes.is_ready(&node);
+                (on_node, unready) = (true, unready || !ready);
+                let but = if ready { "" } else { NOT_READY };
+                return format!("{ip} by the kernel of {node}{but}");
+            }
             // Whatever the reason is, the text remembers that clients know the address.
-            let not = match view.was_announced(*ip) {
+            let not = match view.is_established(*ip) {
                 true => "no longer",
                 false => "not",
             };
@@ -211,6 +240,7 @@ impl Announcements {
             (true, _, _) => AnnouncementState::Conflict(each.join(". ")),
             (_, Some(reason), _) => AnnouncementState::Unannounced(reason, each.join(". ")),
             (_, _, true) => AnnouncementState::NodeNotReady(each.join(", ")),
+            (false, None, false) if on_node => AnnouncementState::OnNode(each.join(", ")),
             (false, None, false) => AnnouncementState::Announced(each.join(", ")),
         }
     }

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 
 use ferrolb_core::announcement::ForeignHost;
 
-use super::action::{Action, Notice, ServiceNotice, StatusWrite};
+use super::action::{Action, Notice, PoolAnnotation, ServiceNotice, StatusWrite};
 use super::waits::Place;
 use crate::decide::{ConditionChange, Decision, Refusal, Released};
 use crate::service::{ConditionStatus, ServiceView};
@@ -27,6 +27,11 @@ pub(super) struct Entry {
     written: Option<Vec<IpAddr>>,
     /// Failed writes in a row.
     failures: u32,
+    /// How often a conflict has taken an address away under the present configuration.
+    pub(super) moves: u8,
+    /// Whether no write of this leader has succeeded yet. What an earlier controller left is corrected
+    /// only then, so that two controllers never answer each other without end.
+    untouched: bool,
     /// What was reported last, so that it is not repeated.
     refused: Option<Refusal>,
     released: Vec<Released>,
@@ -39,6 +44,7 @@ pub(super) struct Desired {
     pub(super) decision: Decision,
     /// The change of the condition `Announced`.
     pub(super) announced: ConditionChange,
+    pub(super) pool: PoolAnnotation,
     /// The addresses that the user requests and another host uses or tests, with that host.
     pub(super) conflicts: BTreeMap<IpAddr, ForeignHost>,
 }
@@ -52,6 +58,8 @@ impl Entry {
             pending: Vec::new(),
             written: None,
             failures: 0,
+            moves: 0,
+            untouched: true,
             refused: None,
             released: Vec::new(),
             conflicts: BTreeMap::new(),
@@ -110,6 +118,7 @@ impl Entry {
     /// Notes that it succeeded.
     pub(super) fn succeed(&mut self) {
         self.failures = 0;
+        self.untouched = false;
     }
 
     /// Notes that it failed; how many have failed in a row.
@@ -126,10 +135,17 @@ impl Entry {
         let Desired {
             decision,
             announced,
+            pool,
             conflicts,
         } = desired;
         let urgent = self.is_urgent(&decision);
-        let changes = decision.changes_status() || announced != ConditionChange::Keep;
+        let changes = decision.changes_status()
+            || announced != ConditionChange::Keep
+            || (self.untouched && pool != PoolAnnotation::Keep);
+        let is_move = |it: &Released| it.why.is_conflict() && !self.released.contains(it);
+        self.moves = self
+            .moves
+            .saturating_add(decision.released.iter().any(is_move).into());
         self.released = decision.released;
         self.refused = decision.refusal;
         self.conflicts = conflicts;
@@ -137,10 +153,26 @@ impl Entry {
             if decision.write.is_some() {
                 self.written.clone_from(&decision.write);
             }
-            let write = self.write(decision.write, decision.condition, announced);
+            let write = self.write(decision.write, decision.condition, announced, pool);
             actions.push(Action::Write(write));
         }
         (actions, changes && !urgent && !text)
+    }
+
+    /// Removes FerroLB's conditions from a Service of a class that FerroLB does not serve.
+    pub(super) fn abandon(&mut self) -> Vec<Action> {
+        // Conditions that appear later belong to another installation.
+        self.untouched &= self.view.has_condition();
+        if !self.untouched {
+            return Vec::new();
+        }
+        let write = self.write(
+            None,
+            ConditionChange::Remove,
+            ConditionChange::Remove,
+            PoolAnnotation::Keep,
+        );
+        vec![Action::Write(write), self.notice(Notice::Abandoned)]
     }
 
     /// Whether addresses change, or whether the Service has what it requests.
@@ -188,6 +220,7 @@ impl Entry {
         addresses: Option<Vec<IpAddr>>,
         allocated: ConditionChange,
         announced: ConditionChange,
+        pool: PoolAnnotation,
     ) -> StatusWrite {
         self.writing = true;
         let ips = addresses.as_deref().unwrap_or_default();
@@ -203,6 +236,7 @@ impl Entry {
             observed_allocated: self.view.allocated.clone(),
             announced,
             observed_announced: self.view.announced.clone(),
+            pool,
         }
     }
 

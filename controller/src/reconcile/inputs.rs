@@ -85,12 +85,19 @@ impl Reconciler {
         }
         self.services
             .see_class(&view, self.scope.context().class, self.now);
+        for heir in self.allocator.fellow_heirs(&key) {
+            self.deferred.set(&heir, true);
+        }
+        let events = self
+            .services
+            .see_conditions(&view, self.scope.context().class, self.now);
         // Reported only now that the API server has what was written.
         if let Some(entry) = self.services.update(view) {
             let (view, context) = (&entry.view, self.scope.context());
             let text = assigned(view, &view.status, &self.allocator, &context);
             self.actions.push(entry.notice(Notice::Assigned(text)));
         }
+        self.actions.extend(events);
         self.reconcile(&key);
     }
 
@@ -105,6 +112,9 @@ impl Reconciler {
         self.scope.forget(key);
         if let Some(entry) = self.services.remove(key) {
             self.waits.set(&entry.place(), BTreeSet::new());
+            for heir in self.allocator.fellow_heirs(key) {
+                self.deferred.set(&heir, true);
+            }
             self.allocator.retain(key, &[]);
             self.deferred.set(key, false);
             self.announcements.grace.end(key);

@@ -15,6 +15,7 @@ mod action;
 mod announced;
 mod announcements;
 mod cluster;
+mod condition_events;
 mod configuration;
 mod deferred;
 mod disputes;
@@ -42,7 +43,7 @@ use ferrolb_core::class::Classes;
 use ferrolb_core::key::ObjectKey;
 
 use crate::allocator::{Allocator, Usage};
-use crate::decide::{ConditionChange, decide, replay, without_configuration};
+use crate::decide::{Context, decide, is_ours, replay, without_configuration};
 use announcements::Announcements;
 use configuration::Configuration;
 use deferred::Deferred;
@@ -55,8 +56,8 @@ use services::Services;
 use waits::{Pass, Waits};
 
 pub use action::{
-    Action, BackgroundWrite, ConfigState, InvalidConfig, Notice, PoolNotice, ServiceNotice,
-    StatusWrite, Written,
+    Action, BackgroundWrite, ConfigState, InvalidConfig, Notice, PoolAnnotation, PoolNotice,
+    ServiceNotice, StatusWrite, Written,
 };
 pub use announcements::Announcement;
 pub use cluster::{ClusterChange, EndpointsView, NodeView, ServiceCidrView};
@@ -125,12 +126,14 @@ impl Reconciler {
     /// before the inputs of that time.
     pub fn tick(&mut self, now: Duration) {
         self.now = now;
+        self.allocator.tick(now);
         self.quarantine.end_due(&mut self.allocator, now);
         let mut due = self.announcements.grace.take_due(now);
         due.extend(self.services.disputes.take_due(now));
         due.iter().for_each(|key| self.reconcile(key));
         let unserved = self.services.take_unserved(now, self.scope.context().class);
         self.actions.extend(unserved);
+        self.actions.extend(self.services.take_reminders(now));
         if self.role.is_active() {
             let writes = self.announcements.delete_orphans(now).into_iter();
             self.actions.extend(writes.map(Action::Background));
@@ -226,6 +229,7 @@ impl Reconciler {
     /// First claims every address that a status shows, then chooses; the older Service
     /// comes first in both.
     fn reconcile_all(&mut self) {
+        self.services.forget_moves();
         let order = self.services.by_age();
         for entry in &order {
             replay(&entry.view, entry.unconfirmed(), &mut self.allocator);
@@ -258,7 +262,11 @@ impl Reconciler {
         self.services.decisions += 1;
         let dispute = self.services.disputes.paused(key, self.now).cloned();
         if let Some(entry) = self.services.get_mut(key).filter(|entry| entry.is_idle()) {
-            let context = self.scope.context();
+            let context = Context {
+                moves: entry.moves,
+                ..self.scope.context()
+            };
+            let is_other_class = entry.view.load_balancer && !is_ours(&entry.view, context.class);
             let missing = self.configuration.missing();
             let mut decision = match missing {
                 Some(why) => without_configuration(&entry.view, context.class, why),
@@ -274,13 +282,18 @@ impl Reconciler {
             let announcements = &mut self.announcements;
             let desired = Desired {
                 announced: match missing {
-                    Some(_) => ConditionChange::Keep,
+                    Some(why) => announced::unconfigured(&entry.view, context.class, why),
                     None => announcements.condition_change(
                         &entry.view,
                         context.class,
                         &decision,
+                        &self.allocator,
                         self.now,
                     ),
+                },
+                pool: match is_other_class {
+                    true => PoolAnnotation::Keep,
+                    false => PoolAnnotation::of(&entry.view, &decision, &self.allocator),
                 },
                 conflicts: announcements.conflicts(&entry.view, true),
                 decision,
@@ -288,6 +301,9 @@ impl Reconciler {
             let before = entry.refused_for();
             let (actions, deferred) = entry.apply(desired, text);
             let now = entry.refused_for();
+            if is_other_class {
+                self.actions.extend(entry.abandon());
+            }
             self.services.count_refusal(before, now);
             self.actions.extend(actions);
             self.deferred.set(key, deferred);

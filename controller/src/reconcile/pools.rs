@@ -116,7 +116,7 @@ impl Pools {
             pool,
             reason: "ProxyARP",
             note: format!(
-                "Host {mac} answers for {} at once, like a router with proxy ARP. No address is withheld for it, but Services with these addresses are not announced while it answers. Turn proxy ARP off for this pool, or let speakers ignore the host (--ignore-macs)",
+                "Host {mac} answers for {} at once. If the host belongs to another cluster, give each cluster its own range. If the host is a router with proxy ARP, turn that off for this pool, or let speakers ignore the router (--ignore-macs)",
                 list(&named)
             ),
         })

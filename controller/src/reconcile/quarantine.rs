@@ -1,8 +1,7 @@
 //! For how long an address that another host uses or tests is not allocated. Which pool
-//! lacks it meanwhile is the allocator's business. A host that answers for many
-//! addresses uses none of them: it is a router with proxy ARP, or an attacker, and would
-//! empty the pools. One that changes its hardware address is limited by the number of
-//! addresses that a pool may lack. Pure.
+//! lacks it meanwhile is the allocator's business. A host that answers for many addresses is
+//! reported. Such a host empties no pool, because a Service that would have no address gets one
+//! from the quarantine. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -17,12 +16,12 @@ use crate::allocator::Allocator;
 /// How long a quarantine lasts.
 pub(super) const QUARANTINE: Duration = Duration::from_secs(600);
 
-/// A host that is reported for this many addresses at a time is a proxy.
+/// A host that is reported for this many addresses at a time may be a proxy.
 const PROXY: usize = 3;
 
 /// So many addresses of a pool are in quarantine at most; Services with further ones keep
 /// them, and their conditions name the conflict.
-const MOST_OF_A_POOL: usize = 16;
+const MOST_OF_A_POOL: usize = 256;
 
 /// The addresses in quarantine.
 #[derive(Debug, Default)]
@@ -31,9 +30,7 @@ pub(super) struct Quarantine {
     until: Deadlines<IpAddr, Duration>,
     /// The addresses by the hardware address of the host that uses them.
     hosts: BTreeMap<String, BTreeSet<IpAddr>>,
-    /// Hosts that answer for many addresses, and until when they are known as such.
-    proxies: BTreeMap<String, Duration>,
-    /// Those found since they were last taken, with the addresses.
+    /// Hosts that have turned out to answer for many addresses, with the addresses.
     found: Vec<(String, BTreeSet<IpAddr>)>,
 }
 
@@ -52,8 +49,7 @@ impl Quarantine {
             let Some(pool) = allocator.pool_of(ip) else {
                 continue;
             };
-            let known = self.until.contains(&ip);
-            if known || self.is_proxy(&mac, ip, allocator, now) {
+            if self.until.contains(&ip) {
                 continue;
             }
             let missing = self.until.iter();
@@ -61,36 +57,15 @@ impl Quarantine {
             if missing.count() >= MOST_OF_A_POOL {
                 continue;
             }
-            self.hosts.entry(mac).or_default().insert(ip);
+            let ips = self.hosts.entry(mac.clone()).or_default();
+            ips.insert(ip);
+            if ips.len() == PROXY {
+                self.found.push((mac, ips.clone()));
+            }
             holders.extend(allocator.quarantine(ip, host));
             self.until.set(ip, now + QUARANTINE);
         }
         holders
-    }
-
-    /// Whether a host that is reported for one more address is a proxy. Once it is known
-    /// as one, its addresses leave the quarantine.
-    fn is_proxy(
-        &mut self,
-        mac: &str,
-        ip: IpAddr,
-        allocator: &mut Allocator,
-        now: Duration,
-    ) -> bool {
-        if self.proxies.get(mac).is_some_and(|until| *until > now) {
-            return true;
-        }
-        let ips = self.hosts.get(mac);
-        if ips.map_or(0, BTreeSet::len) + 1 < PROXY {
-            return false;
-        }
-        let mut ips = ips.cloned().unwrap_or_default();
-        ips.iter().for_each(|ip| self.end(*ip, allocator));
-        ips.insert(ip);
-        self.proxies.retain(|_, until| *until > now);
-        self.proxies.insert(mac.to_owned(), now + QUARANTINE);
-        self.found.push((mac.to_owned(), ips));
-        true
     }
 
     /// The hosts that turned out to answer for many addresses, each once.
@@ -177,12 +152,12 @@ mod tests {
     }
 
     #[test]
-    fn hosts_with_made_up_hardware_addresses_empty_no_pool() {
-        let pool = "[{name: lan, addresses: [10.0.0.0/24]}, {name: db, addresses: [10.0.1.0/24]}]";
+    fn the_quarantine_of_each_pool_has_a_bound() {
+        let pool = "[{name: lan, addresses: [10.1.0.0/16]}, {name: db, addresses: [10.0.1.0/24]}]";
         let (mut quarantine, mut allocator) = (Quarantine::default(), allocator(pool));
-        for number in 0..100 {
-            let host = format!("02:00:00:00:00:{number:02x}").parse().unwrap();
-            let conflict = [(ip(&format!("10.0.0.{number}")), host)].into();
+        for number in 0..300 {
+            let host = "02:00:00:00:00:01".parse().unwrap();
+            let conflict = [(ip(&format!("10.1.{}.{}", number / 100, number % 100)), host)].into();
             quarantine.add(conflict, &mut allocator, Duration::ZERO);
         }
         assert_eq!(quarantine.iter().count(), super::MOST_OF_A_POOL);
@@ -196,18 +171,14 @@ mod tests {
     }
 
     #[test]
-    fn a_host_that_answers_for_many_addresses_empties_no_pool() {
+    fn a_host_that_answers_for_many_addresses_is_reported_once() {
         let pool = "[{name: lan, addresses: [10.0.0.1-10.0.0.9]}]";
         let (mut quarantine, mut allocator) = (Quarantine::default(), allocator(pool));
         let ips = ["10.0.0.1", "10.0.0.2", "10.0.0.3", "10.0.0.4"].map(ip);
         for ip in ips {
             add(&mut quarantine, &mut allocator, ip, Duration::ZERO);
         }
-        assert_eq!(quarantine.iter().count(), 0);
-        assert!(
-            ips.into_iter()
-                .all(|ip| allocator.foreign_host(ip).is_none())
-        );
+
         let found = quarantine.take_proxies();
         assert_eq!(
             found,
@@ -217,7 +188,5 @@ mod tests {
             )]
         );
         assert_eq!(quarantine.take_proxies(), []);
-        add(&mut quarantine, &mut allocator, ips[3], QUARANTINE);
-        assert_eq!(quarantine.iter().count(), 1);
     }
 }

@@ -55,6 +55,7 @@ impl Scope {
             class: &self.class,
             namespaces: &self.namespaces,
             leaving: &self.leaving,
+            moves: 0,
         }
     }
 

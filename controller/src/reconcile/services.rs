@@ -6,9 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use ferrolb_core::class::Classes;
+use ferrolb_core::deadlines::Deadlines;
 use ferrolb_core::key::ObjectKey;
 
 use super::action::{Action, Notice};
+use super::condition_events::{self, REMINDER};
 use super::disputes::{Disputes, known_provider};
 use super::entry::Entry;
 use super::grace::GracePeriods;
@@ -26,6 +28,8 @@ pub(super) struct Services {
     pub(super) disputes: Disputes,
     /// Those of another class that have no address.
     unserved: GracePeriods,
+    /// When the warnings about a Service are repeated.
+    reminders: Deadlines<ObjectKey, Duration>,
 }
 
 /// How long a Service of another class has no address before an Event reports that this
@@ -40,6 +44,7 @@ impl Default for Services {
             refused: BTreeMap::new(),
             disputes: Disputes::default(),
             unserved: GracePeriods::new(UNSERVED),
+            reminders: Deadlines::default(),
         }
     }
 }
@@ -111,6 +116,7 @@ impl Services {
         self.count_refusal(entry.refused_for(), None);
         self.disputes.end(key);
         self.unserved.end(key);
+        self.reminders.remove(key);
         Some(entry)
     }
 
@@ -147,9 +153,52 @@ impl Services {
         entries.map(notice).collect()
     }
 
+    /// The Events for the conditions in a new version of a Service.
+    pub(super) fn see_conditions(
+        &mut self,
+        view: &ServiceView,
+        class: &Classes,
+        now: Duration,
+    ) -> Vec<Action> {
+        let is_ours = is_ours(view, class);
+        if !is_ours || condition_events::warnings(view).next().is_none() {
+            self.reminders.remove(&view.key);
+        } else if !self.reminders.contains(&view.key) {
+            self.reminders.set(view.key.clone(), now + REMINDER);
+        }
+        let Some(entry) = self.get(&view.key).filter(|_| is_ours) else {
+            return Vec::new();
+        };
+        let notices = condition_events::changed(&entry.view, view).into_iter();
+        notices.map(|notice| entry.notice(notice)).collect()
+    }
+
+    /// The warnings that are due again.
+    pub(super) fn take_reminders(&mut self, now: Duration) -> Vec<Action> {
+        let mut actions = Vec::new();
+        for key in self.reminders.take_due(now) {
+            if let Some(entry) = self.entries.get(&key) {
+                actions.extend(
+                    condition_events::warnings(&entry.view).map(|notice| entry.notice(notice)),
+                );
+                self.reminders.set(key, now + REMINDER);
+            }
+        }
+        actions
+    }
+
+    /// Lets every Service look for an undisputed address again.
+    pub(super) fn forget_moves(&mut self) {
+        self.entries.values_mut().for_each(|entry| entry.moves = 0);
+    }
+
     /// When time alone changes something.
     pub(super) fn next_timeout(&self) -> Option<Duration> {
-        let timeouts = [self.disputes.next_timeout(), self.unserved.next_timeout()];
+        let timeouts = [
+            self.disputes.next_timeout(),
+            self.unserved.next_timeout(),
+            self.reminders.next_timeout(),
+        ];
         timeouts.into_iter().flatten().min()
     }
 

@@ -3,6 +3,7 @@
 mod announced;
 mod cases;
 mod conflicts;
+mod events;
 mod nodes;
 mod others;
 mod pools;
@@ -10,4 +11,5 @@ mod random;
 mod server;
 mod sharing;
 mod sources;
+mod stable;
 mod work;

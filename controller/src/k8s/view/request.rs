@@ -110,7 +110,7 @@ fn agreed<T: PartialEq + Debug>(
 }
 
 /// One address, or one of each family; `None` for a list without items.
-fn addresses(list: &str) -> Result<Option<Vec<IpAddr>>, String> {
+pub(super) fn addresses(list: &str) -> Result<Option<Vec<IpAddr>>, String> {
     let parsed = items(list).map(address).collect::<Result<Vec<_>, _>>();
     let mut ips = parsed.map_err(|error| error.to_string())?;
     ips.sort_unstable();

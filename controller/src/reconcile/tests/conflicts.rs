@@ -291,25 +291,44 @@ fn a_released_address_is_not_reassigned_before_its_status_is_cleared() {
     assert_eq!(world.status("fixed"), ["10.0.0.1"]);
 }
 
-#[test]
-fn a_router_with_proxy_arp_is_named_once_and_no_address_is_withheld_for_it() {
-    let mut world = world("[{name: lan, addresses: [10.0.0.1-10.0.0.9]}]");
-    world.create("web");
+/// Another host answers for the addresses up to this number; returns how often the Service moved.
+fn moves_beside(world: &mut World, name: &str, last: u8) -> usize {
+    world.create(name);
     world.rest();
-    for ip in ["10.0.0.1", "10.0.0.2", "10.0.0.3"] {
-        assert_eq!(world.status("web"), [ip]);
-        conflict(&mut world, "web", ip);
+    let moves = (0..100).take_while(|_| {
+        let before = world.status(name);
+        if ip(&before[0]) <= ip(&format!("10.0.0.{last}")) {
+            conflict(world, name, &before[0]);
+        }
         world.rest();
+        world.status(name) != before
+    });
+    moves.count()
+}
+
+#[test]
+fn a_service_finds_a_free_address_beside_another_cluster() {
+    for taken in [5, 40, 58] {
+        let mut world = world("[{name: lan, addresses: [10.0.0.1-10.0.0.60]}]");
+        assert_eq!(moves_beside(&mut world, "web", taken), 4);
+        assert_eq!(world.status("web"), ["10.0.0.60"]);
+        assert_eq!(moves_beside(&mut world, "next", taken), 0);
+        assert_eq!(world.status("next"), ["10.0.0.59"]);
     }
-    assert_eq!(world.status("web"), ["10.0.0.3"]);
-    assert!(world.controller.state().quarantined.is_empty());
-    let notices = world.pool_notices.iter();
-    let notices: Vec<_> = notices
-        .map(|it| (&*it.pool, it.reason, &*it.note))
-        .collect();
-    let note = "Host 02:00:00:00:00:99 answers for 10.0.0.1, 10.0.0.2, 10.0.0.3 at once, like a \
-                router with proxy ARP. No address is withheld for it, but Services with these \
-                addresses are not announced while it answers. Turn proxy ARP off for this pool, or \
-                let speakers ignore the host (--ignore-macs)";
-    assert_eq!(notices, [("lan", "ProxyARP", note)]);
+}
+
+#[test]
+fn a_router_with_proxy_arp_is_named_once_and_the_service_stops_moving() {
+    let mut world = world("[{name: lan, addresses: [10.0.0.1-10.0.0.200]}]");
+    assert_eq!(moves_beside(&mut world, "web", 200), 12);
+    let last = world.status("web");
+    world.pass(3600);
+    world.rest();
+    assert_eq!(world.status("web"), last);
+    assert_eq!(world.announced("web").unwrap().1, "AddressConflict");
+    let [notice] = &world.pool_notices[..] else {
+        panic!("{:?}", world.pool_notices)
+    };
+    assert_eq!(notice.reason, "ProxyARP");
+    assert!(notice.note.contains(MAC) && notice.note.contains("another cluster"));
 }

@@ -14,9 +14,9 @@ use super::sources::Sources;
 use crate::decide::ConditionChange;
 use crate::reconcile::{
     Action, Announcement, BackgroundWrite, ClusterChange, ConfigState, NodeView, Notice,
-    PoolNotice, Reconciler, ServiceNotice, StatusWrite, Written,
+    PoolAnnotation, PoolNotice, Reconciler, ServiceNotice, StatusWrite, Written,
 };
-use crate::service::{Condition, ObservedCondition, ServiceView};
+use crate::service::{Condition, ObservedCondition, ServiceView, hash};
 use crate::tests::{config, key, service};
 
 fn shown(condition: &Condition) -> ObservedCondition {
@@ -271,6 +271,11 @@ impl World {
                 }
                 apply_change(&mut view.allocated, &write.allocated);
                 apply_change(&mut view.announced, &write.announced);
+                match &write.pool {
+                    PoolAnnotation::Keep => {}
+                    PoolAnnotation::Remove => view.pool_annotation = None,
+                    PoolAnnotation::Set(pool) => view.pool_annotation = Some(hash(pool)),
+                }
                 self.store(view);
                 Written::Done(Box::new(self.services[&write.key].clone()))
             }

@@ -61,6 +61,7 @@ fn step() -> impl Strategy<Value = Step> {
 /// Shares under a key on a port, also with Services of these namespaces.
 pub(super) fn terms(key: u8, port: u16, namespaces: &[&str]) -> Option<Arc<Terms>> {
     Some(Arc::new(Terms {
+        inherited: Vec::new(),
         key: key.to_string(),
         ports: BTreeSet::from([(Protocol::Tcp, port)]),
         local: None,

@@ -20,8 +20,16 @@ const MOST: usize = 64 << 10;
 /// About what a name and its value take in memory beside their texts. Short ones take mostly that.
 const ENTRY: usize = 64;
 
+/// How the annotations begin that request something from Cilium, kube-vip or PureLB.
+const OTHER_PROVIDERS: [&str; 4] = [
+    "lbipam.cilium.io/",
+    "io.cilium/lb-ipam-",
+    "kube-vip.io/loadbalancerIPs",
+    "purelb.io/",
+];
+
 /// Reads `metadata` with what FerroLB needs of it: of the annotations only those
-/// under its own prefixes, of the managed fields only who wrote the addresses of a
+/// for load balancers, of the managed fields only who wrote the addresses of a
 /// Service's status, and neither owners nor finalizers.
 ///
 /// # Errors
@@ -114,7 +122,12 @@ struct OurAnnotations(BTreeMap<String, String>);
 impl<'de> Deserialize<'de> for OurAnnotations {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let ours = Limited {
-            reads: |name| ANNOTATION_PREFIXES.iter().any(|it| name.starts_with(it)),
+            reads: |name| {
+                ANNOTATION_PREFIXES
+                    .iter()
+                    .chain(&OTHER_PROVIDERS)
+                    .any(|it| name.starts_with(it))
+            },
         };
         deserializer.deserialize_map(ours).map(Self)
     }

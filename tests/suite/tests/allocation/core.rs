@@ -16,7 +16,7 @@ use ferrolb_controller::service::{ConditionStatus, ObservedCondition, ServiceVie
 use ferrolb_core::change::Change;
 use ferrolb_core::config::{Kind, Object};
 use ferrolb_core::key::ObjectKey;
-use ferrolb_core::names::{CONFIG_KEY, NAMESPACE};
+use ferrolb_core::names::{ALLOCATED, ANNOUNCED, CONFIG_KEY, NAMESPACE};
 use ferrolb_runtime::kube::objects::Service;
 use serde_json::{Value, json};
 
@@ -152,18 +152,19 @@ impl Core {
             object["status"]["loadBalancer"] = json!({"ingress": ingress});
             object["metadata"]["managedFields"] = managed_by("ferrolb-controller");
         }
-        match &write.allocated {
-            ConditionChange::Keep => {}
-            ConditionChange::Remove => object["status"]["conditions"] = json!([]),
-            ConditionChange::Set(condition) => {
-                object["status"]["conditions"] = json!([{
-                    "type": "ferrolb.io/Allocated",
-                    "status": condition.status.as_str(),
+        let shown = object["status"]["conditions"].as_array();
+        let mut conditions = shown.cloned().unwrap_or_default();
+        for (kind, change) in [(ALLOCATED, &write.allocated), (ANNOUNCED, &write.announced)] {
+            conditions.retain(|it| *change == ConditionChange::Keep || it["type"] != kind);
+            if let ConditionChange::Set(condition) = change {
+                conditions.push(json!({
+                    "type": kind, "status": condition.status.as_str(),
                     "reason": condition.reason, "message": condition.message,
                     "lastTransitionTime": "2001-01-01T00:00:00Z",
-                }]);
+                }));
             }
         }
+        object["status"]["conditions"] = json!(conditions);
         self.store(place.clone(), object);
         let view = self.view(&self.services[&place]);
         self.reconciler
@@ -348,6 +349,11 @@ impl Backend for Core {
         object["metadata"]["managedFields"] = managed_by(by);
         self.store(place.clone(), object);
         self.show(&place);
+        Ok(())
+    }
+
+    async fn stop(&mut self) -> Result<(), String> {
+        self.reconciler.set_leading(false);
         Ok(())
     }
 

@@ -49,6 +49,8 @@ enum Step {
     /// Another client writes the addresses of a status.
     Overwrite(Overwrite),
     Label(BTreeMap<String, BTreeMap<String, String>>),
+    /// Stops the controller, as before a migration.
+    Stop,
     Restart,
     Expect(BTreeMap<String, Expected>),
 }
@@ -170,6 +172,7 @@ pub(crate) trait Backend {
         by: &str,
         ingress: Value,
     ) -> Result<(), Self::Error>;
+    async fn stop(&mut self) -> Result<(), Self::Error>;
     /// Starts the controller, after it has stopped if it runs.
     async fn restart(&mut self) -> Result<(), Self::Error>;
     async fn expect(&mut self, place: (&str, &str), what: &Expected) -> Result<(), Self::Error>;
@@ -228,6 +231,7 @@ async fn apply<S: Backend>(backend: &mut S, step: &Step) -> Result<(), S::Error>
             backend.overwrite(place, &write.by, write.ingress()).await
         }
         Step::Label(namespaces) => label(backend, namespaces).await,
+        Step::Stop => backend.stop().await,
         Step::Restart => backend.restart().await,
         Step::Expect(all) => {
             for (name, expected) in all {

@@ -183,6 +183,8 @@ fn metallb_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
         crds::our_crds_accept_what_metallbs_accept,
         metallb::a_pending_service_names_the_ignored_pool,
         metallb::the_old_config_map_is_read_where_it_is,
+        metallb::an_address_without_a_configuration_is_reported_and_kept,
+        reporting::only_an_announced_service_has_a_status_and_a_series,
         metallb::helm_uninstall_of_metallb_releases_nothing,
         metallb::helm_uninstall_leaves_crds_that_were_taken_out_of_the_release,
     ]

@@ -141,6 +141,33 @@ pub(crate) async fn the_old_config_map_is_read_where_it_is(cluster: &mut Cluster
     controller.stop().await
 }
 
+pub(crate) async fn an_address_without_a_configuration_is_reported_and_kept(
+    cluster: &mut Cluster,
+) -> Outcome {
+    cluster.create("web", json!({})).await?;
+    let status = json!({"status": {"loadBalancer": {"ingress": [{"ip": "10.77.0.245"}]}}});
+    kubectl(
+        cluster,
+        &format!("patch service web --subresource=status -p {status}"),
+    )?;
+    let controller = cluster.controller().await?;
+    let describe = "describe service web";
+    prints(cluster, describe, |text| {
+        text.contains("does not announce 10.77.0.245: there is no configuration")
+    })
+    .await?;
+    cluster
+        .configure("pools: [{name: lan, addresses: [10.77.0.240/28]}]")
+        .await?;
+    prints(cluster, describe, |text| {
+        text.contains("metallb.io/ip-allocated-from-pool: lan")
+    })
+    .await?;
+    assert!(!kubectl(cluster, "get service web -o json")?.contains("NoConfiguration"));
+    cluster.shows("web", &["10.77.0.245"]).await?;
+    controller.stop().await
+}
+
 pub(crate) async fn helm_uninstall_of_metallb_releases_nothing(cluster: &mut Cluster) -> Outcome {
     let accepted = "-n ferrolb-system get configmap ferrolb-accepted -o jsonpath={.data}";
     install_chart(cluster).await?;

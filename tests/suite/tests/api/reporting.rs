@@ -18,7 +18,7 @@ use ferrolb_speaker::metrics::SpeakerMetrics;
 use ferrolb_speaker::report::l2_status::mailbox::{ChangeSender, mailbox};
 use ferrolb_speaker::report::l2_status::publisher::{Author, Publisher};
 use ferrolb_speaker::report::l2_status::{L2Status, L2StatusChanges, name, of_node};
-use kube::api::ListParams;
+use kube::api::{DeleteParams, ListParams};
 use kube::core::DynamicObject;
 use kube::{Api, Client, ResourceExt};
 use libtest_mimic::Failed;
@@ -165,7 +165,7 @@ pub(crate) async fn only_an_announced_service_has_a_status_and_a_series(
     shown(cluster, &[("node-1", "192.0.2.1=1")]).await?;
     let series =
         r#"ferrolb_speaker_announced{ip="192.0.2.1",node="node-1",service="default/web"} 1"#;
-    assert!(speaker.metrics.render()?.contains(series));
+    assert!(String::from_utf8(speaker.metrics.render()?)?.contains(series));
 
     let why = Unannounced::new(&[("node-1".to_owned(), Ineligible::NoEndpoint)].into());
     let status = L2Status {
@@ -178,14 +178,17 @@ pub(crate) async fn only_an_announced_service_has_a_status_and_a_series(
         ..L2StatusChanges::default()
     });
     shown(cluster, &[]).await?;
-    assert!(!speaker.metrics.render()?.contains(series));
+    assert!(!String::from_utf8(speaker.metrics.render()?)?.contains(series));
     cluster
         .event("web", "NotAnnounced", &["no endpoint"])
         .await?;
 
     // The controller deletes what a dead speaker reported about a deleted Service.
     speaker.kill();
-    cluster.delete("web").await?;
+    cluster
+        .services()
+        .delete("web", &DeleteParams::default())
+        .await?;
     reported(cluster, 1).await?;
     controller.stop().await
 }

@@ -199,7 +199,9 @@ impl Backend for Server<'_> {
                 class || spec.type_.as_deref() != Some("LoadBalancer")
             });
             match observed(&service).condition {
-                None if !other => Err(Problem("it has no condition".to_owned())),
+                None if !other && self.controller.is_some() => {
+                    Err(Problem("it has no condition".to_owned()))
+                }
                 _ => Ok(()),
             }
         })
@@ -222,10 +224,15 @@ impl Backend for Server<'_> {
         Ok(())
     }
 
-    async fn restart(&mut self) -> Result<(), Problem> {
+    async fn stop(&mut self) -> Result<(), Problem> {
         if let Some(controller) = self.controller.take() {
             controller.stop().await?;
         }
+        Ok(())
+    }
+
+    async fn restart(&mut self) -> Result<(), Problem> {
+        self.stop().await?;
         self.controller = Some(self.cluster.controller().await?);
         Ok(())
     }

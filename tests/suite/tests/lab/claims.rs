@@ -4,8 +4,8 @@ use crate::failure::Failure;
 use crate::fixture::Fixture;
 use crate::{
     advertisements, announced, chaos, controller, dropped_hellos, failed_nodes, failover,
-    foreign_hosts, helm, idle_connections, install, many, migration, priority, reasons, restarts,
-    service, without_ipv6,
+    foreign_hosts, helm, idle_connections, install, many, migration, priority, reasons, requests,
+    restarts, service, without_ipv6,
 };
 
 /// A claim about a cluster with FerroLB.
@@ -117,6 +117,18 @@ const LONG: &[Claim] = &[
     once(
         "an_ip_outside_all_pools_is_not_announced",
         advertisements::ignores_ips_outside_all_pools,
+    ),
+    once(
+        "a_service_serves_on_the_address_of_a_node",
+        requests::a_service_serves_on_the_address_of_a_node,
+    ),
+    once(
+        "a_replaced_service_keeps_its_address",
+        requests::a_replaced_service_keeps_its_address,
+    ),
+    once(
+        "a_class_is_served_beside_services_without_one",
+        requests::a_class_is_served_beside_services_without_one,
     ),
     once(
         "an_address_in_use_on_the_lan_is_replaced",

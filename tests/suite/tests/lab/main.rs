@@ -22,6 +22,7 @@ mod many;
 mod migration;
 mod priority;
 mod reasons;
+mod requests;
 mod restarts;
 mod runner;
 mod service;

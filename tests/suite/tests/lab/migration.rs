@@ -38,6 +38,9 @@ pub(crate) fn every_service_keeps_its_address(fixture: &Fixture) -> Result<(), F
         run_all(lab, folder.path(), DOCUMENT, direction)?;
         observe::wait_for_answer(lab, ip)?;
         note(&format!("{direction}: {}", summary(&probe.finish()?)));
+        for last in [11, 248] {
+            observe::wait_for_answer(lab, [10, 77, 0, last].into())?;
+        }
         let after = addresses()?;
         ensure(after == before, || {
             format!("before {before}; after {after}")
@@ -51,12 +54,19 @@ pub(crate) fn every_service_keeps_its_address(fixture: &Fixture) -> Result<(), F
         "service",
         "old-wish",
         "other-pool",
+        "on-node",
+        "front",
     ])?;
+    lab.kubectl(["-n", "default", "delete", "service", "front"])?;
     fixture.install_ferrolb()
 }
 
-fn pools() -> [(&'static str, Value); 2] {
+fn pools() -> [(&'static str, Value); 3] {
     [
+        (
+            "node",
+            json!({ "addresses": ["10.77.0.11/32"], "autoAssign": false }),
+        ),
         ("lan", json!({ "addresses": ["10.77.0.240-10.77.0.250"] })),
         (
             "wide",
@@ -72,7 +82,17 @@ fn services() -> Value {
         one["metadata"]["annotations"] = json!({ annotation: value });
         one
     };
+    let front = with("front", "metallb.universe.tf/allow-shared-ip", "front");
+    let [mut web, mut ssh] = [front.clone(), front];
+    ssh["metadata"]["namespace"] = json!("default");
+    ssh["spec"]["ports"] = json!([{"port": 22}]);
+    for one in [&mut web, &mut ssh] {
+        one["spec"]["loadBalancerIP"] = json!("10.77.0.248");
+    }
     let items = [
+        web,
+        ssh,
+        with("on-node", "metallb.io/address-pool", "node"),
         with(
             "old-wish",
             "metallb.universe.tf/loadBalancerIPs",

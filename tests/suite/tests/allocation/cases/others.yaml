@@ -47,12 +47,12 @@
     - delete: a
     - create: {name: d}
     - delete: b
-    - expect: {c: [10.9.0.3], d: [10.9.0.1]}
+    - expect: {c: [10.9.0.3], d: [10.9.0.4]}
     - pools: {lan: null}
-    - expect: {c: [10.9.0.3], d: [10.9.0.1]}
+    - expect: {c: [10.9.0.3], d: [10.9.0.4]}
     - pools: {lan: {addresses: [10.9.0.1-10.9.0.9]}}
     - restart
-    - expect: {c: [10.9.0.3], d: [10.9.0.1]}
+    - expect: {c: [10.9.0.3], d: [10.9.0.4]}
 - claim: a deleted pool gives no address to new Services
   pools: {lan: {addresses: [10.9.0.1-10.9.0.9]}}
   steps:

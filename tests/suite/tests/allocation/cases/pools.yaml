@@ -137,7 +137,7 @@
     - restart
     - expect: {shop/a: [10.9.0.0], shop/b: [10.9.0.1], shop/c: {reason: NoAddressAvailable}}
     - delete: shop/a
-    - expect: {shop/c: [10.9.0.0], shop/d: {reason: RequestedAddressUnavailable}}
+    - expect: {shop/c: [10.9.0.3], shop/d: {reason: RequestedAddressUnavailable}}
 # A pin without names and selectors is still a pin: it comes before general pools.
 - claim: a pool with a priority alone is for everyone and comes before the general pools
   config:

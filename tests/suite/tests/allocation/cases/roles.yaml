@@ -9,8 +9,8 @@
     - expect:
         x: [10.9.0.6]
         w: {reason: NoAddressAvailable, message: [2 withheld, 10.9.0.4 is an address of node n1]}
-        z: {reason: RequestedAddressUnavailable, message: [10.9.0.5 is an address of node n2]}
-- claim: a pool of nothing but a node's address serves nobody
+        z: {reason: RequestedAddressUnavailable, message: [10.9.0.5 is an address of node n2, alone in a pool]}
+- claim: a pool of nothing but a node's address serves only a Service that requests the address
   config: {pools: [{name: nodes, addresses: [10.9.0.13/32], autoAssign: false}]}
   nodes: {n3: [10.9.0.13]}
   steps:
@@ -18,6 +18,9 @@
     - expect: {x: {reason: NoAddressAvailable, message: [10.9.0.13 is an address of node n3]}}
     - restart
     - expect: {x: {reason: NoAddressAvailable, message: [10.9.0.13 is an address of node n3]}}
+    - create: {name: w, spec: {loadBalancerIP: 10.9.0.13}}
+    - restart
+    - expect: {w: {has: [10.9.0.13], reason: Assigned, without: [but]}}
 - claim: a node's IPv6 address is skipped like its IPv4 address
   config: {pools: [{name: a, addresses: ["fd09::5-fd09::6"]}]}
   nodes: {n1: [10.9.0.5, "fd09::5"]}

@@ -140,7 +140,7 @@
     - restart
     - expect: {x: [10.9.0.9]}
 # A released address is not remembered.
-- claim: a Service that becomes a load balancer again gets the first free address
+- claim: a Service that becomes a load balancer again gets its address back
   config: {pools: [{name: a, addresses: [10.9.0.0/24]}]}
   steps:
     - create: {name: x}
@@ -150,4 +150,4 @@
     - expect: {w: []}
     - delete: x
     - change: {name: w, spec: {type: LoadBalancer}}
-    - expect: {w: [10.9.0.0]}
+    - expect: {w: [10.9.0.1]}
