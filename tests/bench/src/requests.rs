@@ -19,7 +19,7 @@ use crate::client::apply;
 use crate::figures::{Figures, Table};
 use crate::pause::pause;
 use crate::say;
-use crate::testbed::{DEMO, Testbed};
+use crate::testbed::{DEMO, Testbed, deploy_workload};
 
 /// How long the cluster may take to recover.
 const TIMEOUT: Duration = Duration::from_secs(240);
@@ -52,6 +52,8 @@ enum Row {
     PowerOwner,
     PowerOther,
     PowerController,
+    /// The owner loses its link; its pod is behind two more Services.
+    LinkThreeServices,
     /// The owner loses its link; requests pass a proxy without retries.
     LinkIngress,
     /// Node 1 loses its link, and has 30 pods.
@@ -169,6 +171,18 @@ fn measure_all(args: &RequestsArgs, testbed: &Testbed, table: &mut Table) -> Res
 impl<'a> Scene<'a> {
     fn prepare(testbed: &'a Testbed, row: Row) -> Result<Self> {
         let lab = &testbed.lab;
+        if row == Row::LinkThreeServices {
+            deploy_workload(lab)?;
+        } else {
+            lab.kubectl([
+                "-n",
+                DEMO,
+                "delete",
+                "service/echo",
+                "service/echo6",
+                "--ignore-not-found",
+            ])?;
+        }
         add_pods(lab, row.pods() - 1)?;
         let (ip, namespace, host) = if row == Row::LinkIngress {
             let ip = ingress::deploy(lab, &Stderr::new())?;
@@ -230,7 +244,9 @@ impl<'a> Scene<'a> {
             Balancer::Marking | Balancer::NotMarking => Some(active_controller(lab)?),
         };
         match self.row {
-            Row::LinkOwner | Row::PowerOwner | Row::LinkIngress => Ok(owner),
+            Row::LinkOwner | Row::PowerOwner | Row::LinkThreeServices | Row::LinkIngress => {
+                Ok(owner)
+            }
             Row::LinkOther | Row::PowerOther => {
                 let others = (1..=lab.nodes()).filter(|node| *node != owner);
                 let other = others.min_by_key(|node| Some(*node) == controller);

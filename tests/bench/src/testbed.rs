@@ -218,7 +218,7 @@ pub(crate) fn node_of(mac: Mac) -> Result<u8> {
 }
 
 /// Deploys the workload and its two Services; returns their addresses.
-fn deploy_workload(lab: &Lab) -> Result<(Ipv4Addr, IpAddr)> {
+pub(crate) fn deploy_workload(lab: &Lab) -> Result<(Ipv4Addr, IpAddr)> {
     for sample in ["echo.yaml", "service-local.yaml"] {
         let file = tools::checkout().join("config/samples").join(sample);
         lab.kubectl(["apply", "-f", &file.display().to_string()])?;
