@@ -22,7 +22,7 @@ TOOLS := target/tools
 
 # The steps of `make test` and of `make test-full`. Each is a target too.
 SHORT := lint unit layers config allocation sim wire api manifests lab
-FULL := docs sim-large api-cases lab-tool lab-long migration conformance go-vet kind-check image-check publish-check install-check
+FULL := docs sim-large api-cases lab-tool lab-long lab-hosts migration conformance go-vet kind-check image-check publish-check install-check
 
 # Scripts that are older than shellcheck in `lint`, and have findings. Add none.
 UNCHECKED_SCRIPTS := tests/engine.sh tests/image/check.sh tests/install/check.sh tests/kind/check.sh \
@@ -226,6 +226,10 @@ lab: packages
 
 lab-long: packages $(TOOLS)/helm
 	$(CARGO_TEST) --test lab -- long::
+
+lab-hosts: PACKAGES += iptables
+lab-hosts: packages $(TOOLS)/helm
+	$(CARGO_TEST) --test lab -- hosts::
 
 migration: packages
 	$(CARGO_TEST) --test lab -- migration::

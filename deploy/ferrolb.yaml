@@ -1547,9 +1547,10 @@ spec:
   - expression: oldObject == null || oldObject.reportingInstance == variables.node
     message: this Event is of another node
   - expression: 'object.regarding.kind == ''Service'' ? object.reason in [''Announced'',
-      ''HandedOver'', ''AddressConflict'', ''NoCommonNode''] : object.regarding.kind
-      == ''Node'' && object.reason in [''StrictARPDisabled'', ''GossipBlocked'', ''ARPAnsweredFromTables'',
-      ''OtherGossipKey'']'
+      ''HandedOver'', ''AddressConflict'', ''NoCommonNode'', ''ReversePathFilter'',
+      ''InterfacesDiffer''] : object.regarding.kind == ''Node'' && object.reason in
+      [''StrictARPDisabled'', ''GossipBlocked'', ''ARPAnsweredFromTables'', ''OtherGossipKey'',
+      ''LinkUnusable'']'
     message: a speaker reports about Services and Nodes, with certain reasons only
   variables:
   - expression: 'has(request.userInfo.extra) && ''authentication.kubernetes.io/node-name''

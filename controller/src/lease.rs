@@ -176,7 +176,10 @@ impl Election {
             return self.found_free(None, now);
         };
         let names_us = record.holder == self.identity;
-        if let Some(until) = self.until().filter(|_| names_us) {
+        // An older version shows that etcd was restored. A new term discards what we knew.
+        let number = |it: &Record| it.version.parse::<u64>().ok();
+        let is_restored = number(&record) < self.held().and_then(number);
+        if let Some(until) = self.until().filter(|_| names_us && !is_restored) {
             self.next = now;
             let unsure = false;
             self.state = State::Mine {

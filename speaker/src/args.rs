@@ -13,6 +13,7 @@ use crate::gossip::Interval;
 use crate::kept::KeptState;
 use crate::layer2::agent::Settings;
 use crate::layer2::announcer::AnnounceOptions;
+use crate::layer2::arp_budget::ArpLimit;
 use crate::layer2::liveness::timers;
 use crate::report::l2_status::publisher::Author;
 use ferrolb_eligibility::NodeFilter;
@@ -98,10 +99,15 @@ pub struct Args {
     pub initial_probe_ms: u64,
 
     /// Time in milliseconds that kube-proxy may take until it serves a new endpoint. Meanwhile a
-    /// node whose first endpoint it is takes no IP with policy `Local` if another node can. 0
-    /// turns that off.
+    /// node whose first endpoint it is takes no IP with policy `Local` if another node can. A
+    /// new announcement is reported after twice this time. 0 turns both off.
     #[arg(long, env = "FERROLB_KUBE_PROXY_LAG_MS", default_value_t = 1_000)]
     pub kube_proxy_lag_ms: u64,
+
+    /// The health port of kube-proxy on loopback. A node whose kube-proxy does not work gets IPs last.
+    /// 0 turns the check off.
+    #[arg(long, env = "FERROLB_PROXY_HEALTH_PORT", default_value_t = 10_256)]
+    pub proxy_health_port: u16,
 
     /// Names of interfaces never to announce on; `*` at the end matches any suffix.
     /// Added to the built-in list of container network devices. Repeat the flag, or
@@ -136,9 +142,14 @@ pub struct Args {
     pub announce_refresh_seconds: u64,
 
     /// The most frames a second with which this node announces IPs on a link after a
-    /// takeover. Lower it where switches limit ARP.
+    /// takeover. For switches with ARP inspection, use `--arp-limit`.
     #[arg(long, env = "FERROLB_ANNOUNCE_RATE", default_value_t = 3_000)]
     pub announce_rate: u32,
+
+    /// The most ARP frames a second that the switch accepts from a port, 15 or more. The speaker
+    /// slows its probes and announcements to stay below it. Without the flag there is no limit.
+    #[arg(long, env = "FERROLB_ARP_LIMIT", value_parser = value_parser!(u16).range(15..))]
+    pub arp_limit: Option<u16>,
 
     /// Directory in which the speaker keeps what the next one needs if it starts while the API
     /// server is away: storage in memory that lives as long as the pod. Without it, nothing is
@@ -197,6 +208,7 @@ impl Args {
                 refresh: (self.announce_refresh_seconds > 0)
                     .then(|| Duration::from_secs(self.announce_refresh_seconds)),
                 rate: self.announce_rate,
+                arp_limit: self.arp_limit.map(ArpLimit),
             },
             initial_probe: Duration::from_millis(self.initial_probe_ms),
             rebalance: self.rebalance,

@@ -1,10 +1,10 @@
 //! Wires the parts of the speaker together and runs them until cancelled.
 //!
-//! The engine, gossip and the watch of the links have a thread of their own. Whatever
+//! The engine and gossip share a thread, and the watch of the links has another. Whatever
 //! depends on the API server or on clients runs on the caller's runtime: a long list
 //! takes long to parse, and a speaker whose engine stalls stops answering.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::{Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
@@ -28,8 +28,9 @@ use crate::engine::{Engine, Guards, Inputs, KeptStates, Parts, Reporter, SilentN
 use crate::error::Error;
 use crate::gossip::{Gossip, GossipCounters, GossipOptions, SecretKeys};
 use crate::host::interfaces::{Links, Patterns, active_bond};
-use crate::host::links;
+use crate::host::proxy::ProxyHealth;
 use crate::host::strict_arp_watch::{self, SETTINGS};
+use crate::host::{links, proxy_watch};
 use crate::k8s::{self, Update, Watches};
 use crate::kept::storage::Storage;
 use crate::keys::{StartKeys, report_others};
@@ -57,6 +58,8 @@ pub async fn run(args: Args, leave: CancellationToken) -> Result<(), Error> {
     tasks.abandon_after(done.clone());
     let own_thread = OwnThread::start("engine").map_err(Error::Thread)?;
     let engine_runtime = own_thread.handle();
+    // Each query of a link can wait for the kernel's network lock.
+    let links_thread = OwnThread::start("links").map_err(Error::Thread)?;
 
     let client = kube::client().await?;
     let starting = readiness.expect("start");
@@ -76,6 +79,7 @@ pub async fn run(args: Args, leave: CancellationToken) -> Result<(), Error> {
         metrics: &metrics,
         readiness: &readiness,
         done: &done,
+        links_runtime: links_thread.handle(),
     };
     let started = tokio::select! {
         started = start(process, state_requests, engine_runtime, &mut tasks) => Some(started?),
@@ -104,6 +108,7 @@ struct Process<'a> {
     metrics: &'a Metrics,
     readiness: &'a Readiness,
     done: &'a CancellationToken,
+    links_runtime: &'a Handle,
 }
 
 async fn start(
@@ -119,7 +124,7 @@ async fn start(
     let (wire, wire_events) = open_wire(metrics)?;
     give_way_to_started_threads();
     let exclude = Patterns::with_defaults(&args.exclude_interfaces);
-    let links = watch_links(&exclude, engine_runtime, tasks, done);
+    let links = watch_links(&exclude, process.links_runtime, tasks, done);
 
     let answers = LastAnswers::register(SPEAKER, metrics, readiness)?;
     let updates = spawn_watches(process, &answers, tasks)?;
@@ -136,11 +141,13 @@ async fn start(
     let (port_checks, port_answers) = PortChecks::new(wire.counters());
     let (kernel_checks, kernel_answers) = PortChecks::new(wire.counters());
     open_port(args.gossip_port, tasks, done);
+    let proxy = watch_proxy(args.proxy_health_port, tasks, done);
     let has_bond = has_bond(links.clone(), &exclude).await;
     let inputs = Inputs {
         updates,
         view: gossip.view(),
         links,
+        proxy,
         wire_events,
         port_answers,
         kernel_answers,
@@ -174,6 +181,18 @@ fn watch_links(
     let watching = links::watch(sender, exclude.clone(), done.clone());
     tasks.spawn_on(runtime, "links", watching);
     links
+}
+
+fn watch_proxy(
+    port: u16,
+    tasks: &mut Tasks,
+    done: &CancellationToken,
+) -> mpsc::Receiver<ProxyHealth> {
+    let (sender, changes) = mpsc::channel(1);
+    if port != 0 {
+        tasks.spawn_infallible("kube-proxy", proxy_watch::watch(port, sender, done.clone()));
+    }
+    changes
 }
 
 /// Whether the node has a bond, according to the first list of its links.
@@ -319,7 +338,12 @@ fn spawn_reporter(
     let report = move |loose| strict_arp_watch::report(&node, &events, loose);
     let watching = strict_arp_watch::watch(SETTINGS.into(), links.clone(), report, done.clone());
     tasks.spawn_infallible("strict ARP", watching);
-    let reporter = Reporter::new(args.node_name.clone(), sender.clone(), statuses);
+    let reporter = Reporter::new(
+        args.node_name.clone(),
+        sender.clone(),
+        statuses,
+        args.node_filter().kube_proxy_lag,
+    );
     (reporter, sender)
 }
 
@@ -332,14 +356,12 @@ async fn join(
     tasks: &mut Tasks,
 ) -> Result<Gossip, Error> {
     let args = process.args;
-    let any: IpAddr = match args.gossip_address {
-        IpAddr::V4(_) => Ipv4Addr::UNSPECIFIED.into(),
-        IpAddr::V6(_) => Ipv6Addr::UNSPECIFIED.into(),
-    };
+
     let options = GossipOptions {
         node: args.node_name.clone(),
         generation: generation(),
-        listen: SocketAddr::new(any, args.gossip_port),
+        // Both families: the first addresses of dual-stack nodes may differ.
+        listen: SocketAddr::new(Ipv6Addr::UNSPECIFIED.into(), args.gossip_port),
         advertise: SocketAddr::new(args.gossip_address, args.gossip_port),
         interval: args.gossip_interval(),
         keyring: keys.keyring.clone(),

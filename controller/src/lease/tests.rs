@@ -223,3 +223,14 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_lease_from_a_backup_ends_the_term() {
+    let now = Instant::now();
+    let mut me = candidate(now);
+    me.acquired(record("me", 90), now, now);
+    me.refused(now);
+    me.observed(Some(record("me", 7)), now);
+    assert_eq!(me.leading_until(now), None);
+    assert_eq!(me.step(now), Step::Take(record("me", 7)));
+}

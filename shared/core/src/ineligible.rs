@@ -31,6 +31,10 @@ pub enum Ineligible {
     Excluded,
     /// Its Node's condition `NetworkUnavailable` is true.
     NetworkUnavailable,
+    /// Its Node is not Ready.
+    NotReady,
+    /// Its kube-proxy does not work.
+    ProxyUnhealthy,
     /// Its Node has this taint, with which it is being drained.
     Draining {
         /// The taint's key.
@@ -51,6 +55,8 @@ pub enum Ineligible {
     /// None of its selected interfaces is in the IP's subnet, while another
     /// node has one that is.
     NotInSubnet,
+    /// Its reverse path filter drops the clients' packets on all links for the IP.
+    ReversePathFilter,
     /// A node has the address itself, so no node may announce it.
     NodeAddress {
         /// The node that has it.
@@ -83,6 +89,14 @@ impl Ineligible {
                  node, or start the speakers with --ignore-exclude-label"
             }
             Self::NetworkUnavailable => "Check the network plugin",
+            Self::NotReady => "Check the conditions of the Node",
+            Self::ProxyUnhealthy => {
+                "Check kube-proxy; if the node uses another proxy, set --proxy-health-port=0"
+            }
+            Self::ReversePathFilter => {
+                "Set net.ipv4.conf.all.rp_filter and the interface's rp_filter to 0, or route the \
+                 clients' subnet through that interface"
+            }
             Self::Draining { .. } => "Remove the taint, or add a node without it",
             Self::ShuttingDown => "Wait until the node is up again, or add another one",
             Self::NoEndpoint => {
@@ -92,7 +106,10 @@ impl Ineligible {
             Self::NoSpeaker => {
                 "Check the speaker pods, and that nodes reach each other on UDP port 9618"
             }
-            Self::NoLink => "Connect an interface that --exclude-interfaces does not name",
+            Self::NoLink => {
+                "Connect an interface that --exclude-interfaces does not name, and see the \
+                 Events of the Node"
+            }
             Self::InterfaceNotSelected => {
                 "Name an interface of the node in `interfaces` of the L2Advertisement"
             }
@@ -115,6 +132,9 @@ impl Display for Ineligible {
             Self::NotSelected => "no L2Advertisement selects",
             Self::Excluded => "exclude label on",
             Self::NetworkUnavailable => "network unavailable on",
+            Self::NotReady => "no condition Ready on",
+            Self::ProxyUnhealthy => "no working kube-proxy on",
+            Self::ReversePathFilter => "the reverse path filter drops clients on",
             Self::Draining { taint } => return write!(f, "drain taint {taint} on"),
             Self::ShuttingDown => "shutdown of",
             Self::NoEndpoint => "no endpoint on",
@@ -203,6 +223,8 @@ impl From<&Ineligible> for UnannouncedReason {
             Ineligible::NoNode | Ineligible::NotSelected => Self::NotSelected,
             Ineligible::Excluded
             | Ineligible::NetworkUnavailable
+            | Ineligible::NotReady
+            | Ineligible::ProxyUnhealthy
             | Ineligible::Draining { .. }
             | Ineligible::ShuttingDown => Self::NoEligibleNode,
             Ineligible::NoEndpoint => Self::NoEndpoint,
@@ -210,6 +232,7 @@ impl From<&Ineligible> for UnannouncedReason {
             Ineligible::NoLink
             | Ineligible::InterfaceNotSelected
             | Ineligible::LinkDown
+            | Ineligible::ReversePathFilter
             | Ineligible::NotInSubnet => Self::NoLink,
             Ineligible::NodeAddress { .. }
             | Ineligible::Broadcast { .. }

@@ -7,6 +7,7 @@
 mod node_filter;
 #[cfg(test)]
 mod tests;
+mod troubles;
 mod verdicts;
 mod views;
 
@@ -17,8 +18,9 @@ use std::sync::Arc;
 use ferrolb_core::key::{NodeName, ObjectKey};
 
 pub use node_filter::NodeFilter;
+pub use troubles::{Fitness, Troubles};
 pub use verdicts::{Verdict, Verdicts};
-pub use views::{Endpoint, NodeView, ServiceView, SliceView};
+pub use views::{Endpoint, NodeView, ServiceView, SliceView, Trouble};
 
 /// What the API server last reported. Large values are boxed, because the maps have spare capacity.
 #[derive(Debug, Default)]

@@ -53,9 +53,7 @@ impl NodeFilter {
         if excluded && !self.ignore_exclude_label {
             return Some(Ineligible::Excluded);
         }
-        if node.network_unavailable {
-            return Some(Ineligible::NetworkUnavailable);
-        }
+
         let taint = node.taints.intersection(&self.drain_taints).next();
         let draining = taint.cloned().map(|taint| Ineligible::Draining { taint });
         draining.or(node.shutting_down.then_some(Ineligible::ShuttingDown))

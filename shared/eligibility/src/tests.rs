@@ -18,7 +18,7 @@ fn cluster(local: bool) -> (Eligibility, ServiceView) {
             name: name.to_owned(),
             labels: [].into(),
             taints: [].into(),
-            network_unavailable: name == "off",
+            trouble: (name == "off").then_some(super::Trouble::NetworkUnavailable),
             shutting_down: false,
         });
     }
@@ -48,7 +48,7 @@ fn each_node_gets_its_own_verdict() {
     let cases = [
         (false, "empty", None, false),
         (false, "ending", None, false),
-        (false, "off", Some(Ineligible::NetworkUnavailable), false),
+        (false, "off", None, false),
         (false, "unknown", Some(Ineligible::NoNode), false),
         (true, "ready", None, false),
         (true, "ending", None, true),

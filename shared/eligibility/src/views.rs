@@ -108,8 +108,21 @@ pub struct NodeView {
     pub labels: Labels,
     /// The keys of `spec.taints`.
     pub taints: BTreeSet<String>,
-    /// Its condition `NetworkUnavailable` is true.
-    pub network_unavailable: bool,
+    /// What its conditions say against it.
+    pub trouble: Option<Trouble>,
     /// Its kubelet reports that the machine is about to shut down.
     pub shutting_down: bool,
+}
+
+/// Why a node may be unable to forward traffic.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Trouble {
+    /// The condition `Ready` is `Unknown`. A node forwards without its kubelet, so it keeps its IPs.
+    KubeletSilent,
+    /// The condition `Ready` is `False`, as it is without a network plugin.
+    NotReady,
+    /// The condition `NetworkUnavailable` is `True`.
+    NetworkUnavailable,
+    /// kube-proxy does not work.
+    ProxyUnhealthy,
 }

@@ -24,7 +24,13 @@ pub fn listen(address: SocketAddr) -> io::Result<TcpListener> {
 
 /// `[::]` means every address. A kernel without IPv6 (`ipv6.disable=1`) has no
 /// such sockets; there every address is `0.0.0.0`.
-fn open_any<L>(address: SocketAddr, open: impl Fn(SocketAddr) -> io::Result<L>) -> io::Result<L> {
+///
+/// # Errors
+/// When `open` fails.
+pub fn open_any<L>(
+    address: SocketAddr,
+    open: impl Fn(SocketAddr) -> io::Result<L>,
+) -> io::Result<L> {
     let error = match open(address) {
         Err(error) if address.is_ipv6() && address.ip().is_unspecified() => error,
         outcome => return outcome,

@@ -46,3 +46,18 @@ pub fn init(args: &CommonArgs) -> Result<(), LogError> {
     }
     .map_err(LogError::Installed)
 }
+
+#[cfg(test)]
+mod tests {
+    use clap::{Args, Command, FromArgMatches};
+
+    use super::{CommonArgs, init};
+
+    #[test]
+    fn errors_of_the_netlink_decoder_are_logged() {
+        let matches = CommonArgs::augment_args(Command::new("test"))
+            .get_matches_from(["test", "--log=error"]);
+        init(&CommonArgs::from_arg_matches(&matches).unwrap()).unwrap();
+        assert!(log::log_enabled!(target: "netlink_proto::codecs", log::Level::Error));
+    }
+}

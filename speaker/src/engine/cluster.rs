@@ -199,7 +199,7 @@ mod tests {
                 name: name.to_owned(),
                 labels: [].into(),
                 taints: taint.into_iter().collect(),
-                network_unavailable: false,
+                trouble: None,
                 shutting_down: false,
             };
             let key = ObjectKey::new("ferrolb-system", name);

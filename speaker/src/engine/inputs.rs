@@ -4,13 +4,16 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use super::{Engine, local_links};
+use crate::gossip::View;
 use crate::host::interfaces::Links;
+use crate::host::proxy::{self, ProxyHealth};
 use crate::k8s::Update;
 use crate::layer2::election::Touched;
 use crate::layer2::gossip_keys;
 use crate::layer2::io::responder::WireEvent;
 use crate::layer2::wire::frame::FrameKind;
 use crate::layer2::wire::hello::HelloForm;
+use crate::report::events;
 
 impl Engine {
     /// The API server reported a change.
@@ -38,10 +41,27 @@ impl Engine {
         }
     }
 
+    /// Gossip reported a change.
+    pub(super) fn view_changed(&mut self, view: Arc<View>) {
+        let live = view.members.values().filter(|member| member.alive);
+        let proxies = live.filter_map(|it| Some((&it.node, gossip_keys::read_proxy(&it.state)?)));
+        self.cluster
+            .policy
+            .troubles
+            .set_failing_proxies(proxy::failing(&proxies.collect()));
+        self.agent.view_changed(view);
+    }
+
+    /// The health of this node's kube-proxy changed. It takes effect with the next view.
+    pub(super) async fn proxy_changed(&mut self, health: ProxyHealth) {
+        self.gossip.publish(vec![gossip_keys::proxy(health)]).await;
+    }
+
     /// The kernel reported other links.
     pub(super) async fn links_changed(&mut self, links: &Arc<Links>) {
         let now = Instant::now();
         let down_before = self.links.down().to_vec();
+        let dropping_before = self.links.dropping_clients();
         let left_out_before = self.links.left_out();
         let flapped = self.links.update(links);
         let left_out = self.links.left_out();
@@ -55,15 +75,18 @@ impl Engine {
         // The others get what has changed.
         let keys = vec![
             gossip_keys::links_down(self.links.down()),
+            gossip_keys::bond_macs(&self.links.bond_macs),
             gossip_keys::addresses(&local_links::addresses(links)),
         ];
         self.gossip.publish(keys).await;
-        if self.links.down() != down_before {
-            self.reporter.touch(Touched {
-                nodes: true,
-                ..Touched::default()
-            });
+        let mut touched = Touched {
+            nodes: self.links.down() != down_before,
+            ..Touched::default()
+        };
+        if self.links.dropping_clients() != dropping_before {
+            touched.ips.extend(self.agent.state().answering.keys());
         }
+        self.reporter.touch(touched);
         self.agent.links_changed(self.links.lan_links(), now);
         if flapped {
             self.agent.carrier_flapped(now);
@@ -76,6 +99,7 @@ impl Engine {
     pub(super) async fn wire_event(&mut self, event: WireEvent) {
         self.remember_answer(&event);
         match event {
+            WireEvent::Seen(sighting) if self.links.bond_macs.contains(&sighting.mac) => {}
             WireEvent::Seen(sighting) if self.silent_nodes.watch.take_reply(&sighting) => {}
             WireEvent::Seen(sighting) => {
                 self.agent.observe(&sighting);
@@ -92,14 +116,9 @@ impl Engine {
             WireEvent::LinkOpened { link } => {
                 tracing::debug!(link = self.link_name(link), "listening for requests");
                 self.guards.listening = None;
+                self.sockets_changed(link, None);
             }
-            WireEvent::LinkFailed { link, error } => {
-                tracing::warn!(
-                    link = self.link_name(link),
-                    error,
-                    "cannot answer on this link"
-                );
-            }
+            WireEvent::LinkFailed { link, error } => self.sockets_changed(link, Some(&error)),
             WireEvent::GroupFailed { link, group, error } => {
                 tracing::warn!(
                     link = self.link_name(link),
@@ -108,6 +127,20 @@ impl Engine {
                     "cannot join IPv6 multicast group; neighbour solicitations do not arrive"
                 );
             }
+        }
+    }
+
+    /// A link without sockets carries no IPs.
+    fn sockets_changed(&mut self, link: u32, error: Option<&str>) {
+        if !self.links.set_error(link, error) {
+            return;
+        }
+        self.agent
+            .links_changed(self.links.lan_links(), Instant::now());
+        if let Some((link, error)) = self.link_name(link).zip(error) {
+            tracing::warn!(link, error, "cannot answer on this link");
+            self.reporter
+                .event(events::link_unusable(self.reporter.node(), link, error));
         }
     }
 

@@ -1,9 +1,10 @@
 //! The links of this node: those that may carry announcements, and why the others
 //! may not. Pure.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ferrolb_api::views::LinkView;
+use ferrolb_core::mac::Mac;
 use ipnet::IpNet;
 
 use crate::host::interfaces::{Link, Links, Patterns, Unsuitable, flapped, own_networks, suitable};
@@ -23,6 +24,10 @@ pub(super) struct LocalLinks {
     /// Would be suitable, and have addresses, but are down or without carrier.
     down: Vec<LanLink>,
     views: Vec<LinkView>,
+    /// The suitable links whose sockets do not open, each with the error.
+    failed: BTreeMap<u32, String>,
+    /// A bond in the mode balance-alb puts these addresses of its ports into our ARP replies.
+    pub(super) bond_macs: BTreeSet<Mac>,
 }
 
 impl LocalLinks {
@@ -34,6 +39,8 @@ impl LocalLinks {
             left_out: 0,
             down: Vec::new(),
             views: Vec::new(),
+            failed: BTreeMap::new(),
+            bond_macs: BTreeSet::new(),
         }
     }
 
@@ -65,7 +72,31 @@ impl LocalLinks {
         }
         down.truncate(LINKS);
         self.down = lan_links(&down);
+        // Of several links in one subnet, the first link answers.
+        self.suitable.sort_by_key(|link| link.drops_clients);
+        self.failed
+            .retain(|index, _| self.suitable.iter().any(|link| link.index == *index));
+        let is_bond = |index| links.get(&index).is_some_and(|link| link.bond);
+        let ports = links
+            .values()
+            .filter(|link| link.master.is_some_and(is_bond));
+        self.bond_macs = ports.map(|port| port.mac).take(LINKS).collect();
         flapped(&before, &self.suitable)
+    }
+
+    /// Records why a link has no sockets, or that it has them. Returns true if that is news.
+    pub(super) fn set_error(&mut self, index: u32, error: Option<&str>) -> bool {
+        let is_known = self.suitable.iter().any(|link| link.index == index);
+        match error {
+            Some(error) => is_known && self.failed.insert(index, error.to_owned()).is_none(),
+            None => self.failed.remove(&index).is_some(),
+        }
+    }
+
+    /// The links on which the reverse path filter drops the packets of IPv4 clients.
+    pub(super) fn dropping_clients(&self) -> BTreeSet<u32> {
+        let dropping = self.suitable.iter().filter(|link| link.drops_clients);
+        dropping.map(|link| link.index).collect()
     }
 
     /// How many more links are suitable than can be used.
@@ -83,7 +114,9 @@ impl LocalLinks {
         let view = |link: &LinkView| {
             let is_used = used.iter().any(|used| used.name == link.name);
             let held_down = || "its carrier has just returned".to_owned();
-            let unsuitable = link.unsuitable.clone();
+            let known = self.suitable.iter().find(|it| it.name == link.name);
+            let error = known.and_then(|it| self.failed.get(&it.index));
+            let unsuitable = link.unsuitable.as_ref().or(error).cloned();
             LinkView {
                 name: link.name.clone(),
                 unsuitable: unsuitable.or_else(|| (!is_used).then(held_down)),
@@ -97,9 +130,11 @@ impl LocalLinks {
         &self.suitable
     }
 
-    /// The same links, to announce on.
+    /// The suitable links whose sockets work, to announce on.
     pub(super) fn lan_links(&self) -> Vec<LanLink> {
-        lan_links(&self.suitable)
+        let mut links = lan_links(&self.suitable);
+        links.retain(|link| !self.failed.contains_key(&link.index));
+        links
     }
 }
 
@@ -151,6 +186,7 @@ mod tests {
             loopback: false,
             noarp: false,
             bond: false,
+            drops_clients: false,
             master: None,
             addresses: addresses.clone(),
         });
@@ -198,5 +234,20 @@ mod tests {
         let links: Links = (1..).zip(links.map(link)).collect();
         let published = addresses(&links).into_iter().map(|it| it.to_string());
         assert!(published.eq(["192.0.2.100/24", "192.0.2.101/32"]));
+    }
+
+    #[test]
+    fn a_node_knows_the_addresses_of_the_ports_of_its_bond() {
+        let mut links = links(2, 0);
+        let (bond, port, mac) = (u32::MAX - 2, u32::MAX - 1, Mac([2, 0, 0, 0, 0, 9]));
+        links
+            .entry(port)
+            .and_modify(|it| (it.master, it.mac) = (Some(bond), mac));
+        let mut local = LocalLinks::new(Patterns::default());
+        local.update(&links);
+        assert!(local.bond_macs.is_empty(), "a bridge rewrites nothing");
+        links.entry(bond).and_modify(|it| it.bond = true);
+        local.update(&links);
+        assert_eq!(local.bond_macs, [mac].into());
     }
 }

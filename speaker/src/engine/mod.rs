@@ -138,7 +138,7 @@ impl Engine {
             changed = inputs.view.changed() => {
                 changed.map_err(|_| EngineError::GossipLost)?;
                 let view = inputs.view.borrow_and_update().clone();
-                self.agent.view_changed(view);
+                self.view_changed(view);
             }
             event = inputs.wire_events.recv(is_mute) => {
                 self.wire_event(event.ok_or(EngineError::WireLost)?).await;
@@ -149,6 +149,7 @@ impl Engine {
                 more.take(BATCH).for_each(|update| self.updated(update));
             }
             Some(answer) = inputs.port_answers.recv() => self.agent.port_answered(&answer),
+            Some(health) = inputs.proxy.recv() => self.proxy_changed(health).await,
             Some(request) = inputs.state_requests.recv() => self.state_requested(request),
             () = tokio::time::sleep_until(deadline) => {}
         }
@@ -180,7 +181,7 @@ impl Engine {
         }
         self.agent.poll(now);
         self.carry_out(now).await;
-        (self.silent_nodes).poll(&self.agent, &self.wire, &self.reporter, now);
+        (self.silent_nodes).poll(&mut self.agent, &self.wire, &self.reporter, now);
         let is_at_rest = self.agent.state().monitor.needs_no_gossip();
         self.gossip.set_at_rest(is_at_rest);
         self.guards.check_joined(&self.agent, &self.cluster);

@@ -138,8 +138,11 @@ impl Engine {
         if !self.reporter.unheard.is_due(now) {
             return;
         }
-        let heard = self.agent.state().peers.live_addresses();
-        let event = unheard::event(self.reporter.node(), &self.cluster.peers(), &heard);
+        let state = self.agent.state();
+        let heard = state.peers.live_addresses();
+        let mut expected = self.cluster.running_speakers();
+        expected.retain(|speaker| !state.is_cut_off_from(*speaker));
+        let event = unheard::event(self.reporter.node(), &expected, &heard);
         if let Some(event) = event {
             tracing::warn!(reason = event.reason, "{}", event.note);
             // Whoever hears others is not the one whose port is closed.

@@ -15,6 +15,7 @@ use super::report::Reporter;
 use super::silent_nodes::SilentNodes;
 use crate::gossip::{Gossip, View};
 use crate::host::interfaces::{Links, Patterns};
+use crate::host::proxy::ProxyHealth;
 use crate::k8s::Update;
 use crate::kept::KeptState;
 use crate::layer2::agent::{Agent, Settings};
@@ -98,6 +99,8 @@ pub struct Inputs {
     pub view: watch::Receiver<Arc<View>>,
     /// The interfaces.
     pub links: watch::Receiver<Arc<Links>>,
+    /// This node's kube-proxy.
+    pub proxy: mpsc::Receiver<ProxyHealth>,
     /// The packet sockets.
     pub wire_events: WireEvents,
     /// The kernels of other nodes, about the ports of their speakers.

@@ -20,6 +20,8 @@ use crate::report::events;
 use crate::report::ip_warnings::{Cause, Example, Group, IpWarnings};
 use crate::report::l2_status::mailbox::ChangeSender;
 use crate::report::l2_status::{IpStatus, L2StatusChanges, Reported, of_silent_nodes};
+use crate::report::layout::Layout;
+use crate::report::serving::{Obstacle, Serving};
 use crate::report::unannounced::{ReasonSources, UnannouncedIps};
 use crate::report::unheard::UnheardCheck;
 
@@ -52,8 +54,10 @@ pub struct Reporter {
 }
 
 /// How far the status objects are.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Progress {
+    /// The announcements that wait for kube-proxy.
+    serving: Serving,
     /// When the next ones may be made.
     not_before: Option<Instant>,
     /// Everything has been reported once.
@@ -112,6 +116,14 @@ impl ReportSources<'_> {
         )
     }
 
+    fn layout<'a>(&'a self, node: &'a str) -> Layout<'a> {
+        Layout {
+            node,
+            state: self.agent.state(),
+            dropping: self.links.dropping_clients(),
+        }
+    }
+
     /// What this node does with an IP.
     fn status(&self, ip: IpAddr) -> IpStatus {
         let state = self.agent.state();
@@ -135,7 +147,13 @@ impl ReportSources<'_> {
 impl Reporter {
     /// Reports for `node` through these channels.
     #[must_use]
-    pub fn new(node: NodeName, events: EventSender, statuses: ChangeSender) -> Self {
+    pub fn new(
+        node: NodeName,
+        events: EventSender,
+        statuses: ChangeSender,
+        proxy_lag: Duration,
+    ) -> Self {
+        let serving = Serving::new(node.clone(), proxy_lag);
         Self {
             node,
             events,
@@ -147,7 +165,11 @@ impl Reporter {
             unannounced_ips: UnannouncedIps::default(),
             unannounced: BTreeMap::new(),
             warnings: IpWarnings::default(),
-            progress: Progress::default(),
+            progress: Progress {
+                serving,
+                not_before: None,
+                complete: false,
+            },
             unheard: UnheardCheck::default(),
         }
     }
@@ -194,7 +216,7 @@ impl Reporter {
 
     /// Reports what is due; the last thing in a turn.
     pub(super) fn report(&mut self, sources: &ReportSources<'_>, now: Instant) {
-        self.report_actions(sources.cluster);
+        self.report_actions(sources);
         for (cause, group) in self.warnings.take_due(now) {
             log(cause, &group);
         }
@@ -222,11 +244,12 @@ impl Reporter {
             (status != IpStatus::default()).then_some(status)
         };
         let policy = &sources.cluster.policy;
-        let changes = self.reported.update(&self.node, &ips, policy, status);
-        let changes = L2StatusChanges {
-            complete,
-            ..changes
-        };
+        let mut changes = self.reported.update(&self.node, &ips, policy, status);
+        changes.complete = complete;
+        let layout = sources.layout(&self.node);
+        let fitness = policy.troubles.fitness(&self.node);
+        let obstacle = |ip| layout.obstacle(ip).or_else(|| Obstacle::of(fitness));
+        self.progress.serving.hold_back(&mut changes, obstacle, now);
         if !changes.is_empty() {
             self.statuses.send(changes);
         }
@@ -243,6 +266,7 @@ impl Reporter {
             touched.extend(sources.agent.state().candidates.without());
         }
         touched.extend(self.unannounced_ips.take_due(now));
+        touched.extend(self.progress.serving.take_due(now));
         std::iter::from_fn(|| touched.pop_first())
             .take(BATCH)
             .collect()
@@ -274,8 +298,12 @@ impl Reporter {
         }
     }
 
-    fn report_actions(&mut self, cluster: &ClusterState) {
+    fn report_actions(&mut self, sources: &ReportSources<'_>) {
+        let eligibility = &sources.cluster.policy.eligibility;
+        let nodes = eligibility.nodes();
+        let exists = |node: &str| nodes.is_empty() || nodes.contains_key(node);
         for action in self.actions.take(BATCH) {
+            let action = events::without_deleted_owner(action, exists);
             let ip = match &action {
                 Action::TakeOver { ip, .. }
                 | Action::Withdraw { ip, .. }
@@ -283,7 +311,15 @@ impl Reporter {
                 | Action::Tested { ip, .. } => *ip,
                 Action::Probe { .. } | Action::Resume { .. } | Action::Announce { .. } => continue,
             };
-            for service in cluster.policy.eligibility.services_of(ip) {
+            let warning = match action {
+                Action::TakeOver { .. } => sources.layout(&self.node).warning(ip),
+                _ => None,
+            };
+            for service in eligibility.services_of(ip) {
+                if let Some((reason, note)) = warning.clone() {
+                    self.events
+                        .send(events::service_warning(service, reason, note));
+                }
                 if let Some(note) = events::of_action(&action, &self.node, service) {
                     self.events.send(note);
                 }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use ferrolb_core::key::NodeName;
 
 use super::report::Reporter;
-use crate::layer2::agent::{Agent, kernel_request};
+use crate::layer2::agent::Agent;
 use crate::layer2::io::port::PortChecks;
 use crate::layer2::io::responder::Wire;
 use crate::layer2::liveness::silence::{KernelProbe, SilenceWatch};
@@ -32,13 +32,19 @@ impl SilentNodes {
     }
 
     /// Sends the probes that are due, and reports any change.
-    pub(super) fn poll(&mut self, agent: &Agent, wire: &Wire, reporter: &Reporter, now: Instant) {
+    pub(super) fn poll(
+        &mut self,
+        agent: &mut Agent,
+        wire: &Wire,
+        reporter: &Reporter,
+        now: Instant,
+    ) {
         let state = agent.state();
         for probe in self.watch.poll(state.peers, state.links, now) {
             match probe {
                 KernelProbe::Connect(node, address) => self.port_checks.check(node, address),
                 KernelProbe::Request(adjacency) => {
-                    if let Some(frame) = kernel_request(adjacency, state.links) {
+                    if let Some(frame) = agent.kernel_request(adjacency, now) {
                         // The responder counts the frames that it cannot send.
                         let _counted = wire.send(adjacency.link, &frame);
                     }

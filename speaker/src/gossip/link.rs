@@ -201,6 +201,7 @@ impl Link {
             }
             Err(error) => return Err(error),
         };
+        let from = SocketAddr::new(from.ip().to_canonical(), from.port());
         if !(self.filter)(from) {
             return Ok(Received::Dropped);
         }
@@ -297,7 +298,7 @@ impl Link {
 impl State {
     /// A datagram from there is sealed with a key that is not on the ring.
     fn note_other_key(&mut self, from: SocketAddr, datagram: &[u8]) {
-        let from = from.ip().to_canonical();
+        let from = from.ip();
         if self.other_keys.len() < OTHER_KEYS_MAX {
             self.other_keys.insert(from);
         }

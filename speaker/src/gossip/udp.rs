@@ -4,7 +4,8 @@
 use std::io;
 use std::net::{SocketAddr, UdpSocket};
 
-use socket2::SockRef;
+use ferrolb_runtime::listen::open_any;
+use socket2::{Domain, Socket, Type};
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
@@ -12,15 +13,23 @@ use tokio::io::unix::AsyncFd;
 /// dead member.
 const BUFFER: usize = 1 << 20;
 
-/// Binds a non-blocking socket with large buffers.
+/// Binds a non-blocking socket with large buffers. `[::]` includes IPv4.
 pub(super) fn bind(listen: SocketAddr) -> io::Result<UdpSocket> {
-    let socket = UdpSocket::bind(listen)?;
-    let options = SockRef::from(&socket);
-    // The kernel caps both at its own limits.
-    options.set_send_buffer_size(BUFFER)?;
-    options.set_recv_buffer_size(BUFFER)?;
-    socket.set_nonblocking(true)?;
-    Ok(socket)
+    open_any(listen, |address| {
+        let socket = Socket::new(
+            Domain::for_address(address),
+            Type::DGRAM.nonblocking(),
+            None,
+        )?;
+        if address.is_ipv6() {
+            socket.set_only_v6(false)?;
+        }
+        // The kernel caps both at its own limits.
+        socket.set_send_buffer_size(BUFFER)?;
+        socket.set_recv_buffer_size(BUFFER)?;
+        socket.bind(&address.into())?;
+        Ok(socket.into())
+    })
 }
 
 /// Lets tasks wait until the socket has something to read, and for nothing else. Tokio's own

@@ -35,6 +35,8 @@ pub struct Link {
     pub noarp: bool,
     /// It is a bond or a team, and keeps its carrier while it changes to another cable.
     pub bond: bool,
+    /// The reverse path filter drops the packets of IPv4 clients on this link.
+    pub drops_clients: bool,
     /// Index of the bridge or bond that this link is a port of. A VRF does not
     /// count: its members keep their own addresses.
     pub master: Option<u32>,
@@ -128,6 +130,12 @@ impl Patterns {
         let mut patterns = Self::default();
         patterns.0.extend_from_slice(more);
         patterns
+    }
+
+    /// Whether `name` itself is in the list.
+    #[must_use]
+    pub fn contains(&self, name: &str) -> bool {
+        self.0.iter().any(|pattern| pattern == name)
     }
 
     /// The first pattern that `name` matches.
@@ -225,6 +233,7 @@ mod tests {
             loopback: false,
             noarp: false,
             bond: false,
+            drops_clients: false,
             master: None,
             addresses: Vec::new(),
         }

@@ -28,6 +28,7 @@ use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
 use crate::host::interfaces::{Link, Links, Patterns, suitable};
+use crate::host::reverse_path;
 use ferrolb_core::mac::Mac;
 
 const GROUPS: [MulticastGroup; 3] = [
@@ -40,6 +41,9 @@ const GROUPS: [MulticastGroup; 3] = [
 const RECHECK: Duration = Duration::from_millis(50);
 /// The same at rest. Links of other network namespaces count too, and are not seen here.
 const RECHECK_AT_REST: Duration = Duration::from_millis(250);
+/// How often sysctls and routes are read, which send us no event.
+const RECHECK_SETTINGS: Duration = Duration::from_secs(5);
+
 /// For how long after a change the kernel may report the next one late, and some more.
 const LATE: Duration = Duration::from_millis(1500);
 
@@ -89,7 +93,12 @@ async fn publish(
 ) -> Result<(), LinksError> {
     let mut links = list(handle).await?;
     let (mut changed_at, mut checked_at) = (Instant::now(), Instant::now());
+    let mut settings_at = Instant::now();
     loop {
+        if **out.borrow() != links || settings_at.elapsed() >= RECHECK_SETTINGS {
+            reverse_path::update(&mut links, exclude);
+            settings_at = Instant::now();
+        }
         let changed = out.send_if_modified(|published| {
             let changed = **published != links;
             if changed {
@@ -183,6 +192,7 @@ fn set_link(links: &mut Links, message: &LinkMessage) {
             // Older than the answer to a query that arrived before it.
             return;
         }
+        link.drops_clients = known.drops_clients;
         link.addresses = std::mem::take(&mut known.addresses);
     }
     links.insert(link.index, link);
@@ -200,6 +210,7 @@ fn read_link(message: &LinkMessage) -> Link {
         loopback: has(LinkFlags::Loopback),
         noarp: has(LinkFlags::Noarp),
         bond: infos(message).any(is_bond),
+        drops_clients: false,
         master: None,
         addresses: Vec::new(),
     };

@@ -1,10 +1,13 @@
 //! The node this speaker runs on: the kernel's links and settings.
 //!
-//! `interfaces` and `strict_arp` are pure; `links` follows rtnetlink events,
-//! `neighbours` asks once, and `strict_arp_watch` reads `/proc`.
+//! `interfaces`, `proxy` and `strict_arp` are pure. `links` follows rtnetlink events, `neighbours`
+//! asks once, `proxy_watch` polls kube-proxy, and the other modules read `/proc`.
 
 pub mod interfaces;
 pub mod links;
 pub mod neighbours;
+pub mod proxy;
+pub mod proxy_watch;
+mod reverse_path;
 pub mod strict_arp;
 pub mod strict_arp_watch;

@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures::TryStreamExt;
 use netlink_packet_route::neighbour::{NeighbourAddress, NeighbourAttribute, NeighbourMessage};
 use rtnetlink::new_connection;
+use tokio::runtime::Handle;
 use tokio::time::timeout;
 
 use ferrolb_core::mac::Mac;
@@ -16,8 +17,12 @@ const PATIENCE: Duration = Duration::from_millis(20);
 
 /// The neighbours with their hardware addresses; none if the kernel does not list them at once.
 pub async fn neighbours() -> Vec<(IpAddr, Mac)> {
-    let listed = timeout(PATIENCE, list()).await.ok().flatten();
-    listed.unwrap_or_default()
+    // The request can wait for the kernel's network lock, which no timeout interrupts.
+    let listing = tokio::task::spawn_blocking(|| Handle::current().block_on(list()));
+    match timeout(PATIENCE, listing).await {
+        Ok(Ok(Some(neighbours))) => neighbours,
+        _ => Vec::new(),
+    }
 }
 
 async fn list() -> Option<Vec<(IpAddr, Mac)>> {

@@ -82,6 +82,7 @@ mod tests {
             loopback: false,
             noarp: true,
             bond: false,
+            drops_clients: false,
             master: None,
             addresses: Vec::new(),
         }

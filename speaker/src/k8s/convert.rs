@@ -11,7 +11,7 @@ use ferrolb_runtime::kube::objects::{self, EndpointSlice, Node, Pod, Service};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt;
 
-use ferrolb_eligibility::{Endpoint, NodeView, ServiceView, SliceView};
+use ferrolb_eligibility::{Endpoint, NodeView, ServiceView, SliceView, Trouble};
 
 /// Well-known label: the Service an EndpointSlice belongs to.
 const SERVICE_LABEL: &str = "kubernetes.io/service-name";
@@ -104,12 +104,24 @@ pub(super) fn node(node: &Node) -> NodeView {
         })
     };
     let taints = node.spec.taints.iter().flatten();
+    let shutting_down = has("Ready", "False", SHUTTING_DOWN);
+    let troubles = [
+        (
+            has("NetworkUnavailable", "True", ""),
+            Trouble::NetworkUnavailable,
+        ),
+        (
+            has("Ready", "False", "") && !shutting_down,
+            Trouble::NotReady,
+        ),
+        (has("Ready", "Unknown", ""), Trouble::KubeletSilent),
+    ];
     NodeView {
         name: node.name_any(),
         labels: node.labels().clone(),
         taints: taints.map(|taint| taint.key.clone()).collect(),
-        network_unavailable: has("NetworkUnavailable", "True", ""),
-        shutting_down: has("Ready", "False", SHUTTING_DOWN),
+        trouble: troubles.into_iter().find_map(|(has, it)| has.then_some(it)),
+        shutting_down,
     }
 }
 
@@ -226,9 +238,9 @@ mod tests {
             "status": {"conditions": [{"type": "NetworkUnavailable", "status": "True"}]},
         })));
         assert_eq!(view.labels["zone"], "b");
-        assert!(view.taints.contains("going") && view.network_unavailable);
+        assert!(view.taints.contains("going") && view.trouble.is_some());
         let well = node(&parse(json!({"metadata": {"name": "b"}})));
-        assert!(well.taints.is_empty() && !well.network_unavailable);
+        assert!(well.taints.is_empty() && well.trouble.is_none());
     }
 
     #[test]

@@ -16,6 +16,7 @@ use std::ops::Bound;
 use std::time::{Duration, Instant};
 
 use self::defences::Defences;
+use crate::layer2::arp_budget::ArpLimit;
 use crate::layer2::wire::frame::Form;
 use crate::layer2::wire::rate::{Rate, Used};
 
@@ -46,6 +47,8 @@ pub struct AnnounceOptions {
     pub refresh: Option<Duration>,
     /// The most frames a second, on each link.
     pub rate: u32,
+    /// The switch's limit for ARP frames, if it has one.
+    pub arp_limit: Option<ArpLimit>,
 }
 
 impl Default for AnnounceOptions {
@@ -53,6 +56,7 @@ impl Default for AnnounceOptions {
         Self {
             refresh: Some(Duration::from_secs(60)),
             rate: 3_000,
+            arp_limit: None,
         }
     }
 }
@@ -104,7 +108,8 @@ impl Announcer {
     /// Announces nothing yet.
     #[must_use]
     pub fn new(options: AnnounceOptions) -> Self {
-        let rate = options.rate.max(1);
+        let allowed = options.arp_limit.map_or(u32::MAX, ArpLimit::announce_rate);
+        let rate = options.rate.min(allowed).max(1);
         Self {
             refresh_every: options.refresh,
             rate: Rate {

@@ -7,9 +7,10 @@ use std::sync::Arc;
 
 use ferrolb_core::key::NodeName;
 use ferrolb_core::special_use::{SpecialUse, special_use};
+use ferrolb_eligibility::Fitness;
 use ipnet::IpNet;
 
-use crate::layer2::election::{Candidates, Preference, RESERVE, Touched};
+use crate::layer2::election::{Candidates, LAST, Preference, RESERVE, Touched, UNFIT};
 use crate::layer2::links::{Lan, LanLink, Reserved, links_for};
 use crate::layer2::policy::{DesiredIp, Ineligible, NodeEligibility};
 
@@ -292,11 +293,16 @@ fn candidates(desired: &DesiredIp, has_link: impl Fn(&NodeName) -> bool) -> Cand
 
 /// A node that is about to go is in reserve: while it is up, it is better than no owner.
 fn preference(node: &NodeEligibility) -> Option<Preference> {
-    match node.ineligible {
-        None if !node.reserve => Some(node.score.into()),
-        None | Some(Ineligible::Draining { .. } | Ineligible::ShuttingDown) => Some(RESERVE),
-        Some(_) => None,
-    }
+    let by_policy = match node.ineligible {
+        None if !node.reserve => node.score.into(),
+        None | Some(Ineligible::Draining { .. } | Ineligible::ShuttingDown) => RESERVE,
+        Some(_) => return None,
+    };
+    Some(match node.fitness {
+        Fitness::Fit => by_policy,
+        Fitness::Troubled(_) => LAST.min(by_policy),
+        Fitness::Unfit(_) => UNFIT,
+    })
 }
 
 fn put(ips: &mut BTreeSet<IpAddr>, ip: IpAddr, belongs: bool) {

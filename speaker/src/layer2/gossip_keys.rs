@@ -20,6 +20,8 @@
 //! | `links` | JSON list of its suitable links with carrier |
 //! | `links-down` | the same of its links with addresses that are down; none is no key |
 //! | `addresses` | its node's addresses on all interfaces with neighbours, comma-separated |
+//! | `bond-macs` | the MAC addresses of the ports of its bonds, comma-separated |
+//! | `proxy` | `healthy`, `unhealthy` or `absent`: its kube-proxy; no key if it does not check |
 //! | `sealing-keys` | ids of the keys it may seal with, comma-separated (`gossip/held_keys.rs`) |
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,9 +31,11 @@ use std::time::Duration;
 
 use ferrolb_core::announcement::{read_networks, write_networks};
 use ferrolb_core::key::NodeName;
+use ferrolb_core::mac::Mac;
 use ipnet::IpNet;
 
 use crate::gossip::Member;
+use crate::host::proxy::ProxyHealth;
 use crate::layer2::claim_blocks;
 use crate::layer2::election::{Election, Epoch, MemberState};
 use crate::layer2::links::LanLink;
@@ -53,6 +57,8 @@ const FORCED: &str = "forced/";
 const CONFLICT: &str = "conflict/";
 const LINKS: &str = "links";
 const LINKS_DOWN: &str = "links-down";
+const BOND_MACS: &str = "bond-macs";
+const PROXY: &str = "proxy";
 const ADDRESSES: &str = "addresses";
 
 /// What a speaker promises that does not say it.
@@ -243,6 +249,27 @@ pub fn addresses(addresses: &BTreeSet<IpNet>) -> KeyChange {
     (ADDRESSES.to_owned(), value)
 }
 
+/// The MAC addresses of the ports of this node's bonds.
+#[must_use]
+pub fn bond_macs(macs: &BTreeSet<Mac>) -> KeyChange {
+    let macs: Vec<String> = macs.iter().map(Mac::to_string).collect();
+    let value = (!macs.is_empty()).then(|| macs.join(","));
+    (BOND_MACS.to_owned(), value)
+}
+
+/// The health of this node's kube-proxy.
+#[must_use]
+pub fn proxy(health: ProxyHealth) -> KeyChange {
+    (PROXY.to_owned(), Some(health.label().to_owned()))
+}
+
+/// Reads the health of a member's kube-proxy.
+#[must_use]
+pub fn read_proxy(state: &Keys) -> Option<ProxyHealth> {
+    let label = state.get(PROXY)?;
+    ProxyHealth::ALL.into_iter().find(|it| it.label() == label)
+}
+
 /// Reads a member's links that are down.
 #[must_use]
 pub fn read_links_down(state: &Keys) -> Vec<LanLink> {
@@ -274,6 +301,8 @@ fn read_links(key: &str, state: &Keys) -> Vec<LanLink> {
 pub fn read(member: &Member) -> (MemberState, Peer) {
     let state = &member.state;
     let links = read_links(LINKS, state);
+    let ports = state.get(BOND_MACS).map_or("", String::as_str).split(',');
+    let ports = ports.filter_map(|mac| mac.parse().ok());
     let of_member = MemberState {
         generation: member.generation,
         alive: member.alive,
@@ -284,7 +313,7 @@ pub fn read(member: &Member) -> (MemberState, Peer) {
         outdated: state.contains_key(OUTDATED),
         forced_takeovers: forced_takeovers(state).collect(),
         conflicts: ips_under(CONFLICT, state).map(|(ip, _)| ip).collect(),
-        macs: links.iter().map(|link| link.mac).collect(),
+        macs: links.iter().map(|link| link.mac).chain(ports).collect(),
     };
     let mute_after = number(MUTE_AFTER, state).map(Duration::from_millis);
     let failed = under(FAILED, state).map(|(node, _)| node.to_owned());

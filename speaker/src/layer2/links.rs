@@ -1,6 +1,7 @@
 //! On which links of which nodes an IP can be announced. Pure.
 //!
-//! Of the links that the advertisements allow, those on the IP's subnet are used.
+//! Of the links that the advertisements allow, a node uses its first link on the IP's subnet, and
+//! beside it the links that an advertisement names in full.
 //! Only if no node has such a link (pools that are routed to the LAN, NICs
 //! without an address), any allowed link is used.
 
@@ -66,7 +67,9 @@ impl LanLink {
             && networks(self) == networks(other)
     }
 
-    fn is_on_subnet_of(&self, ip: IpAddr) -> bool {
+    /// Whether one of its networks contains `ip`.
+    #[must_use]
+    pub fn is_on_subnet_of(&self, ip: IpAddr) -> bool {
         self.subnets.iter().any(|subnet| subnet.contains(&ip))
     }
 }
@@ -109,20 +112,26 @@ pub fn links_for<'a>(
     eligibility: &'a EligibilityByNode,
     lan: &Lan,
 ) -> BTreeMap<&'a NodeName, BTreeSet<u32>> {
-    let mut allowed: Vec<(&NodeName, &LanLink)> = Vec::new();
-    for (node, eligible) in eligibility {
-        let links = lan.get(node).into_iter().flatten();
-        let admitted = links.filter(|link| eligible.interfaces.allow(&link.name));
-        allowed.extend(admitted.map(|link| (node, link)));
-    }
-    if allowed.iter().any(|(_, link)| link.is_on_subnet_of(ip)) {
-        allowed.retain(|(_, link)| link.is_on_subnet_of(ip));
-    }
-    let mut links: BTreeMap<&NodeName, BTreeSet<u32>> = BTreeMap::new();
-    for (node, link) in allowed {
-        links.entry(node).or_default().insert(link.index);
-    }
-    links
+    let allowed = || {
+        eligibility.iter().map(|(node, eligible)| {
+            let (links, interfaces) = (lan.get(node).into_iter().flatten(), &eligible.interfaces);
+            (
+                node,
+                interfaces,
+                links.filter(|link| interfaces.allow(&link.name)),
+            )
+        })
+    };
+    let is_local = allowed().any(|(_, _, mut links)| links.any(|link| link.is_on_subnet_of(ip)));
+    let chosen = allowed().filter_map(|(node, interfaces, links)| {
+        let first = links
+            .clone()
+            .find(|link| !is_local || link.is_on_subnet_of(ip))?;
+        let used = links
+            .filter(|link| !is_local || link.index == first.index || interfaces.name(&link.name));
+        Some((node, used.map(|link| link.index).collect()))
+    });
+    chosen.collect()
 }
 
 /// Why a node whose speaker lives cannot announce `ip` on any of its links, given
@@ -241,7 +250,7 @@ mod tests {
         let on_any = eligibility(&[("a", &["eth*"]), ("b", &["wan0"])]);
         assert_eq!(
             found("10.77.0.240", &on_any, &lan),
-            [("a".to_owned(), vec![2, 3])]
+            [("a".to_owned(), vec![2])]
         );
     }
 
@@ -292,6 +301,17 @@ mod tests {
         let eligibility = eligibility(&[("a", &[])]);
         assert_eq!(
             found("203.0.113.7", &eligibility, &lan),
+            [("a".to_owned(), vec![2, 3])]
+        );
+    }
+
+    #[test]
+    fn a_named_interface_answers_beside_the_link_on_the_subnet_but_does_not_replace_it() {
+        let links = [link(2, "10.77.0.11/24"), link(3, "10.99.0.11/24")];
+        let lan = lan(&[("a", &links), ("b", &links[1..])]);
+        let named = eligibility(&[("a", &["eth2", "eth3"]), ("b", &["eth2", "eth3"])]);
+        assert_eq!(
+            found("10.77.0.240", &named, &lan),
             [("a".to_owned(), vec![2, 3])]
         );
     }

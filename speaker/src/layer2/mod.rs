@@ -5,6 +5,7 @@
 
 pub mod agent;
 pub mod announcer;
+pub mod arp_budget;
 pub mod candidates;
 pub mod claim_blocks;
 pub mod election;

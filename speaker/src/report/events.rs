@@ -55,6 +55,38 @@ pub fn no_common_node(ip: IpAddr, service: &ServiceView, all: &[String]) -> Even
     event(service, true, "NoCommonNode", "Announce", note)
 }
 
+/// The Event about an interface whose sockets do not open.
+#[must_use]
+pub fn link_unusable(node: &str, link: &str, error: &str) -> EventNote {
+    let note = format!(
+        "Node {node} announces nothing on {link}: {error}. If memory is the cause, raise \
+         net.core.optmem_max"
+    );
+    node_warning(node, "LinkUnusable", "Announce", note)
+}
+
+/// A warning about a Service.
+#[must_use]
+pub fn service_warning(service: &ServiceView, reason: &'static str, note: String) -> EventNote {
+    event(service, true, reason, "Announce", note)
+}
+
+/// Gossip keeps a deleted node's claims for ten minutes. Such a node was not serving the IP, so the
+/// Event must not speak of a failover.
+#[must_use]
+pub fn without_deleted_owner(mut action: Action, exists: impl Fn(&str) -> bool) -> Action {
+    if let Action::TakeOver {
+        cause: cause @ Cause::Failover,
+        from: Some(from),
+        ..
+    } = &mut action
+        && !exists(from)
+    {
+        *cause = Cause::Fresh;
+    }
+    action
+}
+
 /// A warning about a Node.
 #[must_use]
 pub fn node_warning(
@@ -166,5 +198,19 @@ mod tests {
         let all = ["default/web".to_owned(), "default/dns".to_owned()];
         let note = no_common_node(IP, &service(), &all).note;
         assert!(note.contains("192.0.2.1") && note.contains("default/web, default/dns"));
+    }
+
+    #[test]
+    fn no_ip_is_taken_over_from_a_deleted_node() {
+        let taken = |cause| Action::TakeOver {
+            ip: [192, 0, 2, 1].into(),
+            epoch: 2,
+            cause,
+            from: Some("gone".to_owned()),
+        };
+        for (exists, cause) in [(true, Cause::Failover), (false, Cause::Fresh)] {
+            let shown = super::without_deleted_owner(taken(Cause::Failover), |_| exists);
+            assert_eq!(shown, taken(cause));
+        }
     }
 }

@@ -5,7 +5,9 @@
 pub mod events;
 pub mod ip_warnings;
 pub mod l2_status;
+pub mod layout;
 pub mod networks;
+pub mod serving;
 pub mod table_answers;
 pub mod unannounced;
 pub mod unheard;

@@ -70,12 +70,12 @@ impl<'a> ReasonSources<'a> {
     }
 
     /// The nodes that may not announce an IP, or only while no other can, because they are being
-    /// drained; each with its reason.
+    /// drained or in trouble; each with its reason.
     #[must_use]
     pub fn ineligible(&self, ip: IpAddr, desired: &DesiredIp) -> BTreeMap<NodeName, Ineligible> {
         let candidates = self.candidates.candidates().get(&ip);
         let is_candidate = |node: &NodeName| candidates.is_some_and(|it| it.contains_key(node));
-        let policy = |node: &NodeName| desired.nodes.get(node)?.ineligible.as_ref();
+        let policy = |node: &NodeName| desired.nodes.get(node)?.reason();
         let members = self.peers.members().iter().map(|(node, _)| node);
         let nodes = self.nodes.iter().copied().chain(members);
         nodes
@@ -100,6 +100,12 @@ impl<'a> ReasonSources<'a> {
         }
         if !self.is_alive(node) {
             return Ineligible::NoSpeaker;
+        }
+        let candidates = self.candidates.candidates().get(&ip);
+        if let Some(trouble) = policy.fitness.trouble()
+            && candidates.is_some_and(|it| it.contains_key(node))
+        {
+            return trouble.into();
         }
         let links = |lan: &'a Lan| lan.get(node).map_or(&[][..], Vec::as_slice);
         let down = self.links_down.get(node).map_or(&[][..], Vec::as_slice);

@@ -12,6 +12,7 @@ use crate::child::ChildGuard;
 use crate::credentials::{self, User};
 use crate::error::LabError;
 use crate::flags::{ApiFlags, EtcdFlags};
+use crate::options::NodeAddresses;
 use crate::pki::Pki;
 use crate::progress::Progress;
 use crate::tools::{Need, Tools};
@@ -157,6 +158,7 @@ impl ApiServer {
 
     fn flags(&self) -> ApiFlags {
         ApiFlags {
+            addresses: NodeAddresses::DualStack,
             etcd: self.etcd.client,
             advertise: "127.0.0.1".to_owned(),
             bind: "127.0.0.1".to_owned(),

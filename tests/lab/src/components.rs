@@ -130,6 +130,22 @@ fn restart_program(
     program: &str,
     start: fn(&Dirs) -> Result<(), LabError>,
 ) -> Result<(), LabError> {
+    stop_program(dirs, program)?;
+    start(dirs)?;
+    control_plane::wait_ready(dirs)
+}
+
+/// Stops the API server and etcd, copies a folder of the state directory over another, and starts both.
+pub(crate) fn copy_etcd(dirs: &Dirs, from: &str, to: &str) -> Result<(), LabError> {
+    stop_program(dirs, "kube-apiserver")?;
+    stop_program(dirs, "etcd")?;
+    run::output(run::words("rm -rf").arg(dirs.file(to)))?;
+    run::output(run::words("cp -a").args([dirs.file(from), dirs.file(to)]))?;
+    control_plane::start_etcd(dirs)?;
+    restart(dirs, Component::Api)
+}
+
+fn stop_program(dirs: &Dirs, program: &str) -> Result<(), LabError> {
     if let Some(proc) = procs::alive(dirs, program) {
         proc.signal(Signal::SIGKILL);
         let what = format!("{program} to exit");
@@ -141,8 +157,7 @@ fn restart_program(
             }
         })?;
     }
-    start(dirs)?;
-    control_plane::wait_ready(dirs)
+    Ok(())
 }
 
 /// The pid of a program of the control plane, if it is running.

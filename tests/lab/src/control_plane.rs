@@ -34,7 +34,11 @@ pub(crate) const ADMIN_ON_LAN: &str = "admin-on-lan";
 /// Writes certificates, tokens and kubeconfigs, except the administrator's kubeconfig: its
 /// server address is known only when the relay listens.
 pub(crate) fn prepare(dirs: &Dirs, options: &Options) -> Result<(), LabError> {
-    let address = Network::Lan.v4(plan::API);
+    let (v4, v6) = (Network::Lan.v4(plan::API), Network::Lan.v6(plan::API));
+    let host = options
+        .node_addresses
+        .primary(v4.clone(), format!("[{v6}]"));
+    let url = format!("https://{host}:{}", plan::API_PORT);
     let names = [
         "kubernetes",
         "kubernetes.default",
@@ -42,18 +46,18 @@ pub(crate) fn prepare(dirs: &Dirs, options: &Options) -> Result<(), LabError> {
         "localhost",
         "127.0.0.1",
         plan::API_SERVICE,
+        plan::API_SERVICE_V6,
+        &v4,
+        &v6,
     ];
-    let pki = Pki::create(
-        &dirs.file("pki"),
-        &[&names[..], &[address.as_str()]].concat(),
-    )?;
+    let pki = Pki::create(&dirs.file("pki"), &names)?;
     let mut users = vec![User::admin()?];
     files::write(&dirs.file("admin.token"), &users[0].token)?;
     let on_lan = kubeconfig(dirs, ADMIN_ON_LAN);
-    credentials::write_kubeconfig(&on_lan, &lan_url(), &pki.ca(), &users[0])?;
+    credentials::write_kubeconfig(&on_lan, &url, &pki.ca(), &users[0])?;
     for (file, user) in COMPONENTS {
         let user = User::fresh(user, None)?;
-        credentials::write_kubeconfig(&kubeconfig(dirs, file), &lan_url(), &pki.ca(), &user)?;
+        credentials::write_kubeconfig(&kubeconfig(dirs, file), &url, &pki.ca(), &user)?;
         users.push(user);
     }
     for node in 1..=options.nodes {
@@ -63,7 +67,7 @@ pub(crate) fn prepare(dirs: &Dirs, options: &Options) -> Result<(), LabError> {
         )?;
         credentials::write_kubeconfig(
             &dirs.node(node).join("kubelet.kubeconfig"),
-            &lan_url(),
+            &url,
             &pki.ca(),
             &user,
         )?;
@@ -75,11 +79,6 @@ pub(crate) fn prepare(dirs: &Dirs, options: &Options) -> Result<(), LabError> {
 /// The kubeconfig of a user.
 pub(crate) fn kubeconfig(dirs: &Dirs, user: &str) -> std::path::PathBuf {
     dirs.file(&format!("{user}.kubeconfig"))
-}
-
-/// The API server's address on the LAN.
-fn lan_url() -> String {
-    format!("https://{}:{}", Network::Lan.v4(plan::API), plan::API_PORT)
 }
 
 /// Creates the namespace and starts etcd, the API server and the relay.
@@ -115,9 +114,11 @@ pub(crate) fn start_etcd(dirs: &Dirs) -> Result<(), LabError> {
 
 /// Starts the API server, which takes some seconds to be ready.
 pub(crate) fn start_api(dirs: &Dirs) -> Result<(), LabError> {
+    let addresses = files::read_json::<Options>(&dirs.file("lab.json"))?.node_addresses;
     let flags = ApiFlags {
+        addresses,
         etcd: 2379,
-        advertise: Network::Lan.v4(plan::API),
+        advertise: addresses.primary(Network::Lan.v4(plan::API), Network::Lan.v6(plan::API)),
         bind: "0.0.0.0".to_owned(),
         port: plan::API_PORT,
         pki: Pki::at(&dirs.file("pki")),

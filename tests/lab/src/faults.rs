@@ -20,6 +20,8 @@ pub enum FailureMode {
     Freeze,
     /// The switch drops every frame from and to the node, which keeps its carrier.
     Partition,
+    /// The switch partitions the node as soon as it sends a 16th ARP frame in a second.
+    ArpInspection,
 }
 
 /// Makes a node fail.
@@ -33,6 +35,7 @@ pub(crate) fn fail(dirs: &Dirs, number: u8, how: FailureMode) -> Result<(), LabE
         FailureMode::Power => node::power_off(dirs, number),
         FailureMode::Shutdown => node::shut_down(dirs, number),
         FailureMode::Freeze => cgroup_records::read(dirs, &port)?.freeze(true),
+        FailureMode::ArpInspection => lan::inspect_arp(dirs, &port, true),
         FailureMode::Partition => lan::cut(dirs, &port, true),
     }
 }
@@ -40,6 +43,7 @@ pub(crate) fn fail(dirs: &Dirs, number: u8, how: FailureMode) -> Result<(), LabE
 /// Undoes every failure of a node; no effect on a healthy one.
 pub(crate) fn heal(dirs: &Dirs, number: u8, options: &Options) -> Result<(), LabError> {
     let port = plan::node_name(number);
+    lan::inspect_arp(dirs, &port, false)?;
     lan::cut(dirs, &port, false)?;
     if !node::is_on(dirs, number) {
         // First removes what is left of a node whose init process has exited.

@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::options::{Clocks, NodeAddresses, ProxyMode};
+use crate::options::{Clocks, NodeAddresses, Options};
 use crate::pki::Pki;
 use crate::plan::{self, Network};
 
@@ -45,6 +45,8 @@ pub(crate) struct ApiFlags {
     pub(crate) etcd: u16,
     /// The endpoint of the `kubernetes` Service.
     pub(crate) advertise: String,
+    /// Decides the families of Services.
+    pub(crate) addresses: NodeAddresses,
     /// The address to listen on.
     pub(crate) bind: String,
     /// The port to listen on.
@@ -84,9 +86,10 @@ impl ApiFlags {
                 self.pki.key("tokens").display()
             ),
             format!(
-                "--service-cluster-ip-range={},{}",
-                plan::SERVICES_V4,
-                plan::SERVICES_V6
+                "--service-cluster-ip-range={}",
+                self.addresses
+                    .families(plan::SERVICES_V4, plan::SERVICES_V6)
+                    .join(",")
             ),
             "--allow-privileged=true".to_owned(),
         ];
@@ -178,7 +181,9 @@ pub(crate) fn kubelet(
         format!("--kubeconfig={}", kubeconfig.display()),
         format!("--hostname-override={}", plan::node_name(node)),
         match addresses {
-            NodeAddresses::DualStack => format!("--node-ip={v4},{v6}"),
+            NodeAddresses::Ipv6Only => format!("--node-ip={v6}"),
+            NodeAddresses::Mixed if node.is_multiple_of(2) => format!("--node-ip={v6},{v4}"),
+            NodeAddresses::DualStack | NodeAddresses::Mixed => format!("--node-ip={v4},{v6}"),
             NodeAddresses::Ipv4 => format!("--node-ip={v4}"),
         },
     ]
@@ -186,12 +191,15 @@ pub(crate) fn kubelet(
 
 /// kube-proxy's command line. The connection tracking limits belong to the host and stay
 /// unchanged.
-pub(crate) fn proxy(node: u8, mode: ProxyMode, kubeconfig: &Path) -> Vec<String> {
+pub(crate) fn proxy(node: u8, options: &Options, kubeconfig: &Path) -> Vec<String> {
+    let pods = options
+        .node_addresses
+        .families(plan::PODS_V4, plan::PODS_V6);
     vec![
         format!("--kubeconfig={}", kubeconfig.display()),
         format!("--hostname-override={}", plan::node_name(node)),
-        format!("--proxy-mode={}", mode.flag()),
-        format!("--cluster-cidr={},{}", plan::PODS_V4, plan::PODS_V6),
+        format!("--proxy-mode={}", options.proxy_mode.flag()),
+        format!("--cluster-cidr={}", pods.join(",")),
         "--conntrack-max-per-core=0".to_owned(),
         "--healthz-bind-address=127.0.0.1:10256".to_owned(),
     ]

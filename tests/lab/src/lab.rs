@@ -10,7 +10,7 @@ pub use crate::components::Component;
 use crate::dirs::Dirs;
 use crate::error::LabError;
 pub use crate::faults::FailureMode;
-pub use crate::options::{NodeAddresses, Options, ProxyMode, Timing};
+pub use crate::options::{NodeAddresses, Options, ProxyMode, Timing, Uplink};
 use crate::progress::Progress;
 use crate::tools::Release;
 use crate::{
@@ -235,6 +235,16 @@ impl Lab {
     /// is ready.
     pub fn restart(&self, component: &str) -> Result<(), LabError> {
         components::restart(&self.dirs, component.parse()?)
+    }
+
+    /// Backs up etcd; the API server restarts.
+    pub fn back_up_etcd(&self) -> Result<(), LabError> {
+        components::copy_etcd(&self.dirs, "etcd", "etcd-backup")
+    }
+
+    /// Restores that backup, with its old resource versions.
+    pub fn restore_etcd(&self) -> Result<(), LabError> {
+        components::copy_etcd(&self.dirs, "etcd-backup", "etcd")
     }
 
     /// The text of a log; the names are in `logs.rs`.

@@ -29,9 +29,16 @@ pub(crate) fn namespace(dirs: &Dirs) -> String {
     dirs.name(LAN)
 }
 
-/// nftables rules in the LAN's namespace that drop all frames of the ports in a set.
+/// nftables rules in the LAN's namespace that drop all frames of the ports in the set `cut`. A port
+/// in `inspected` is cut by its 16th ARP frame within a second.
 const PARTITION_RULES: &str = "table bridge lab {
-    set cut { type ifname; }
+    set cut { type ifname; flags dynamic; }
+    set inspected { type ifname; }
+    set counted { type ifname; flags dynamic, timeout; timeout 1s; }
+    chain inspect {
+        type filter hook prerouting priority -1
+        ether type arp iifname @inspected add @counted { iifname limit rate over 1/hour burst 15 packets } add @cut { iifname }
+    }
     chain from { type filter hook prerouting priority 0; iifname @cut drop; }
     chain to { type filter hook postrouting priority 0; oifname @cut drop; }
 }
@@ -132,7 +139,11 @@ pub(crate) fn set_port(dirs: &Dirs, port: &str, up: bool) -> Result<(), LabError
 
 /// Whether the bridge drops every frame of the port.
 pub(crate) fn is_cut(dirs: &Dirs, port: &str) -> bool {
-    let list = ["nft", "list", "set", "bridge", "lab", "cut"];
+    is_in(dirs, "cut", port)
+}
+
+fn is_in(dirs: &Dirs, set: &str, port: &str) -> bool {
+    let list = ["nft", "list", "set", "bridge", "lab", set];
     run::output(&mut netns::exec(&namespace(dirs), list))
         .is_ok_and(|text| text.contains(&format!("\"{port}\"")))
 }
@@ -141,12 +152,21 @@ pub(crate) fn is_cut(dirs: &Dirs, port: &str) -> bool {
 /// or pass them again. The state of the bridge port is not suitable: the kernel resets it
 /// when the carrier changes.
 pub(crate) fn cut(dirs: &Dirs, port: &str, cut: bool) -> Result<(), LabError> {
-    if is_cut(dirs, port) == cut {
+    set_membership(dirs, "cut", port, cut)
+}
+
+/// Turns the rate limit of ARP inspection on or off for a port.
+pub(crate) fn inspect_arp(dirs: &Dirs, port: &str, on: bool) -> Result<(), LabError> {
+    set_membership(dirs, "inspected", port, on)
+}
+
+fn set_membership(dirs: &Dirs, set: &str, port: &str, member: bool) -> Result<(), LabError> {
+    if is_in(dirs, set, port) == member {
         return Ok(());
     }
-    let verb = if cut { "add" } else { "delete" };
+    let verb = if member { "add" } else { "delete" };
     let element = format!("{{ \"{port}\" }}");
-    let argv = ["nft", verb, "element", "bridge", "lab", "cut", &element];
+    let argv = ["nft", verb, "element", "bridge", "lab", set, &element];
     run::output(&mut netns::exec(&namespace(dirs), argv))?;
     Ok(())
 }

@@ -17,6 +17,9 @@ pub struct Options {
     /// The address families in the status of each Node.
     #[serde(default)]
     pub node_addresses: NodeAddresses,
+    /// The interface that has a node's addresses.
+    #[serde(default)]
+    pub uplink: Uplink,
 }
 
 impl Default for Options {
@@ -27,19 +30,50 @@ impl Default for Options {
             proxy_mode: ProxyMode::Nftables,
             timing: Timing::Fast,
             node_addresses: NodeAddresses::default(),
+            uplink: Uplink::default(),
         }
     }
 }
 
-/// The kubelet's `--node-ip`. The NICs have addresses of both families in either case.
+/// The kubelet's `--node-ip`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum NodeAddresses {
     /// IPv4 first, then IPv6.
     #[default]
     DualStack,
-    /// IPv4 only.
+    /// IPv4 only, although NICs, pods and Services have both families.
     Ipv4,
+    /// IPv6 first on the even nodes, IPv4 first on the odd nodes.
+    Mixed,
+    /// Nodes, pods and Services have no IPv4 at all.
+    Ipv6Only,
+}
+
+impl NodeAddresses {
+    /// The values for the families that the cluster has.
+    pub(crate) fn families<T>(self, v4: T, v6: T) -> Vec<T> {
+        match self {
+            Self::Ipv6Only => vec![v6],
+            _ => vec![v4, v6],
+        }
+    }
+
+    /// The value for the cluster's primary family.
+    pub(crate) fn primary<T>(self, v4: T, v6: T) -> T {
+        self.families(v4, v6).remove(0)
+    }
+}
+
+/// The interface that has a node's addresses on the LAN.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Uplink {
+    /// `eth0`.
+    #[default]
+    Nic,
+    /// `vmbr0`, with `eth0` as its port.
+    Bridge,
 }
 
 /// kube-proxy's `--proxy-mode`.

@@ -167,7 +167,7 @@ fn count_of_nodes(nodes: u8) -> String {
 /// rules, which happens later. Sets the nodes' pod ranges.
 fn wait_for_nodes(dirs: &Dirs, options: &Options) -> Result<(), LabError> {
     for number in 1..=options.nodes {
-        set_pod_ranges(dirs, number)?;
+        set_pod_ranges(dirs, number, options)?;
     }
     wait::until("every node to be Ready", DEADLINE, || {
         let path = "-ojsonpath={range .items[*]}{.status.conditions[?(@.type==\"Ready\")].status}{\"\\n\"}{end}";
@@ -180,14 +180,16 @@ fn wait_for_nodes(dirs: &Dirs, options: &Options) -> Result<(), LabError> {
             Err(format!("{ready} of {} are Ready", options.nodes))
         }
     })?;
-    (1..=options.nodes).try_for_each(|number| wait_for_kube_proxy(dirs, number))
+    (1..=options.nodes).try_for_each(|number| wait_for_kube_proxy(dirs, number, options))
 }
 
 /// Sets the pod ranges of a node. No controller assigns them, so that a node's number,
 /// address and ranges match.
-fn set_pod_ranges(dirs: &Dirs, number: u8) -> Result<(), LabError> {
-    let (v4, v6) = (plan::pods_v4(number), plan::pods_v6(number));
-    let patch = format!(r#"{{"spec":{{"podCIDR":"{v4}","podCIDRs":["{v4}","{v6}"]}}}}"#);
+fn set_pod_ranges(dirs: &Dirs, number: u8, options: &Options) -> Result<(), LabError> {
+    let ranges = options
+        .node_addresses
+        .families(plan::pods_v4(number), plan::pods_v6(number));
+    let patch = serde_json::json!({"spec": {"podCIDR": ranges[0], "podCIDRs": ranges}}).to_string();
     let name = plan::node_name(number);
     wait::until(&format!("{name} to register"), DEADLINE, || {
         if !node::is_on(dirs, number) {
@@ -209,10 +211,14 @@ fn set_pod_ranges(dirs: &Dirs, number: u8) -> Result<(), LabError> {
     Ok(())
 }
 
-fn wait_for_kube_proxy(dirs: &Dirs, number: u8) -> Result<(), LabError> {
+fn wait_for_kube_proxy(dirs: &Dirs, number: u8, options: &Options) -> Result<(), LabError> {
     let what = format!("kube-proxy's rules on {}", plan::node_name(number));
-    let api = SocketAddr::new(IpAddr::from([10, 96, 0, 1]), 443);
+    let ip = options
+        .node_addresses
+        .primary(plan::API_SERVICE, plan::API_SERVICE_V6);
     wait::until(&what, DEADLINE, || {
+        let ip = ip.parse::<IpAddr>().map_err(|error| error.to_string())?;
+        let api = SocketAddr::new(ip, 443);
         let connect = || TcpStream::connect_timeout(&api, Duration::from_secs(1));
         let connected =
             netns::enter(&dirs.node_name(number), connect).map_err(|error| error.sentence())?;

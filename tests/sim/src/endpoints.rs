@@ -10,7 +10,7 @@ use ferrolb_core::change::Change;
 use ferrolb_core::config::{Config, Kind, Object};
 use ferrolb_core::key::ObjectKey;
 use ferrolb_core::names::NAMESPACE;
-use ferrolb_eligibility::{Endpoint, NodeFilter, NodeView, ServiceView, SliceView};
+use ferrolb_eligibility::{Endpoint, NodeFilter, NodeView, ServiceView, SliceView, Trouble};
 use ferrolb_speaker::layer2::policy::Policy;
 use serde_json::{Value, json};
 
@@ -18,7 +18,7 @@ use crate::fault::Fault;
 use crate::member::node_name;
 use crate::one_owner::GOSSIP;
 use crate::ports::question;
-use crate::replay::{ensure, on_seeds, picked, within};
+use crate::replay::{ensure, on_seeds, within};
 use crate::world::World;
 
 fn key(name: &str) -> ObjectKey {
@@ -30,7 +30,7 @@ fn node(station: usize) -> NodeView {
         name: node_name(station),
         labels: [].into(),
         taints: [].into(),
-        network_unavailable: false,
+        trouble: None,
         shutting_down: false,
     }
 }
@@ -189,33 +189,62 @@ fn endpoints_on_windows_nodes_alone_are_reached_through_the_others_unless_the_po
     });
 }
 
-/// No other node is left, so that only its own network keeps it from announcing.
-#[test]
-fn a_node_that_is_back_before_its_network_announces_nothing_until_that_is_ready() {
-    on_seeds(2, |seed| {
-        let mut world = World::settled(2, 1, seed);
-        let (ip, rebooted) = (world.ips[0], picked(&world, seed));
-        let mut policy = sharing(ip, ["web"]);
-        place(&mut policy, "web", Some(2));
-        world.apply(Fault::Off(rebooted));
-        policy.eligibility.apply_node(NodeView {
-            network_unavailable: true,
-            ..node(rebooted)
-        });
-        show(&mut world, &mut policy);
-        world.run(Duration::from_secs(1));
-        world.apply(Fault::Start(rebooted));
-        world.run(Duration::from_secs(3));
-        world.apply(Fault::Off(1 - rebooted));
-        world.run(Duration::from_secs(40));
-        let silent = answers(&mut world, ip) == 0;
-        ensure(&world, silent, "it announces before its network is ready")?;
-        policy.eligibility.apply_node(node(rebooted));
-        show(&mut world, &mut policy);
-        world.run(Duration::from_secs(1));
-        let answered = answers(&mut world, ip) == 1;
-        ensure(&world, answered, "it does not announce although it could")
+fn set_trouble(world: &mut World, policy: &mut Policy, station: usize, trouble: Option<Trouble>) {
+    policy.eligibility.apply_node(NodeView {
+        trouble,
+        ..node(station)
     });
+    show(world, policy);
+}
+
+#[test]
+fn a_node_in_trouble_keeps_its_ip_for_a_minute() {
+    for (trouble, moves) in [
+        (Trouble::NetworkUnavailable, true),
+        (Trouble::NotReady, true),
+        (Trouble::KubeletSilent, false),
+    ] {
+        on_seeds(1, |seed| {
+            let mut world = World::settled(3, 1, seed);
+            let ip = world.ips[0];
+            let (owner, mut policy) = (world.owners(ip)[0], sharing(ip, ["web"]));
+            place(&mut policy, "web", Some(2));
+            set_trouble(&mut world, &mut policy, owner, Some(trouble));
+            for (seconds, has_moved) in [(55, false), (5, moves)] {
+                world.run(Duration::from_secs(seconds));
+                show(&mut world, &mut policy);
+                world.run(Duration::from_secs(1));
+                let is_right =
+                    world.each_has_owners(1) && (world.owners(ip) != [owner]) == has_moved;
+                ensure(
+                    &world,
+                    is_right,
+                    &format!("{trouble:?}, moved: {}", !has_moved),
+                )?;
+            }
+            Ok(())
+        });
+    }
+}
+
+#[test]
+fn a_node_in_trouble_is_the_last_successor() {
+    for step in [1, 2] {
+        on_seeds(2, |seed| {
+            let mut world = World::settled(3, 1, seed);
+            let ip = world.ips[0];
+            let (owner, mut policy) = (world.owners(ip)[0], sharing(ip, ["web"]));
+            let (troubled, fit) = ((owner + step) % 3, (owner + 2 * step) % 3);
+            place(&mut policy, "web", Some(2));
+            set_trouble(&mut world, &mut policy, troubled, Some(Trouble::NotReady));
+            for (failed, successor) in [(owner, fit), (fit, troubled)] {
+                world.apply(Fault::Off(failed));
+                world.run(Duration::from_secs(3));
+                ensure(&world, world.owners(ip) == [successor], "wrong successor")?;
+            }
+            Ok(())
+        });
+    }
 }
 
 fn object(kind: Kind, name: &str, spec: Value) -> ConfigObject {

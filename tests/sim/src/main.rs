@@ -11,6 +11,7 @@
 
 mod access;
 mod access_point;
+mod arp_inspection;
 mod bonds;
 mod created;
 mod crowd;

@@ -341,3 +341,19 @@ fn an_owner_that_thaws_before_it_receives_gossip_never_answers_beside_its_succes
         within(&world, Duration::ZERO, ONE)
     });
 }
+
+#[test]
+fn a_speaker_suspects_a_firewall_only_if_the_peer_replies_on_the_lan() {
+    for (fault, is_cut_off) in [
+        (Fault::GossipLost(true), false),
+        (Fault::Off(1), true),
+        (Fault::Carrier(0, false), true),
+    ] {
+        let mut world = World::settled(2, 2, 1);
+        world.apply(fault);
+        world.run(Duration::from_secs(5));
+        let state = world.hosts[0].awake().unwrap().speaker.agent.state();
+        let peer = state.peers.view().members[&crate::member::node_name(1)].addr;
+        assert_eq!(state.is_cut_off_from(peer), is_cut_off, "{fault:?}");
+    }
+}

@@ -9,6 +9,7 @@ use std::time::Instant;
 use ferrolb_speaker::gossip::View;
 use ferrolb_speaker::layer2::agent::{Agent, Note, Output, Settings};
 use ferrolb_speaker::layer2::announcer::AnnounceOptions;
+use ferrolb_speaker::layer2::arp_budget::ArpLimit;
 use ferrolb_speaker::layer2::election::Action;
 use ferrolb_speaker::layer2::gossip_keys::{self, KeyChange};
 use ferrolb_speaker::layer2::liveness::timers;
@@ -62,6 +63,7 @@ impl Speaker {
     ) -> Self {
         let mut announce = AnnounceOptions::default();
         announce.refresh.take_if(|_| !size.refresh);
+        announce.arp_limit = size.arp_limit.map(ArpLimit);
         let (bonded, detect_time) = size.bonded;
         let mute_after = match (0..bonded).any(|station| node_name(station) == node) {
             true => timers::mute_after(detect_time),

@@ -93,6 +93,8 @@ pub(crate) struct Size {
     pub(crate) restart_limit: Duration,
     /// This many first stations have this longer detect time.
     pub(crate) bonded: (usize, Duration),
+    /// The value of `--arp-limit`.
+    pub(crate) arp_limit: Option<u16>,
 }
 
 impl Size {
@@ -107,6 +109,7 @@ impl Size {
             closed: false,
             restart_limit: scene::RESTART_LIMIT,
             bonded: (0, Duration::ZERO),
+            arp_limit: None,
         }
     }
 }

@@ -278,6 +278,11 @@ where
             // The CRD was deleted, and the next CRD has other objects.
             self.version = None;
         }
+        if error.is_silence() || error.code() >= Some(500) {
+            // etcd may be restored from a backup during the outage. The API server would accept our
+            // version, and send nothing until it reaches that version again.
+            self.version = None;
+        }
         if error.is_silence() {
             self.answer.is_missing();
         }

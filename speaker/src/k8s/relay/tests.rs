@@ -118,11 +118,11 @@ fn of_another_list_only_the_difference_is_told() {
 #[test]
 fn a_node_that_looks_the_same_is_not_told_again() {
     let mut relay = Relay::default();
-    let node = |unavailable| NodeView {
+    let node = |unavailable: bool| NodeView {
         name: "a".to_owned(),
         labels: [].into(),
         taints: [].into(),
-        network_unavailable: unavailable,
+        trouble: unavailable.then_some(ferrolb_eligibility::Trouble::NetworkUnavailable),
         shutting_down: false,
     };
     let update = |unavailable| Update::Node(Apply(node(unavailable)));

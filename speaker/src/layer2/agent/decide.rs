@@ -12,15 +12,18 @@ use super::confirmation::Confirmed;
 use super::helping::Helping;
 use super::links::OwnLinks;
 use super::monitoring::Monitoring;
-use super::output::{Note, Output};
+use super::output::{Note, Output, Outputs};
+use super::probe_frames::kernel_request;
 use super::transmissions::Routes;
+use crate::layer2::arp_budget::Share;
 use crate::layer2::candidates::LiveLan;
 use crate::layer2::election::{Action, Cause, Election, ElectionInput, KeptClaims, Members};
 use crate::layer2::gossip_keys;
 use crate::layer2::links::reserved;
 use crate::layer2::liveness::monitor::Loss;
-use crate::layer2::liveness::targets::choose_targets;
+use crate::layer2::liveness::targets::{Adjacency, choose_targets};
 use crate::layer2::peers::Peers;
+use crate::layer2::wire::frame::Frame;
 
 impl Agent {
     /// Ends the start-up phase if possible, and resumes the claims of this node's previous speaker.
@@ -186,7 +189,7 @@ impl Agent {
     }
 
     pub(super) fn send_due(&mut self, mute: bool, now: Instant) {
-        let (links, outputs) = (self.links.in_use(), &mut self.outputs);
+        let (links, outputs) = (self.links.in_use(), &mut Outputs::default());
         let links_of = self.candidates.links();
         let routes = Routes { links, links_of };
         let is_new = |ip| is_new(ip, self.peers.members(), &self.election);
@@ -196,7 +199,19 @@ impl Agent {
             self.transmissions
                 .send_announcements(&routes, &self.published, now, outputs);
         }
+        let for_ips = outputs.take();
         self.monitoring.send_due(&self.peers, links, now, outputs);
+        for (share, mut frames) in [(Share::Ips, for_ips), (Share::Speakers, outputs.take())] {
+            frames.retain(|it| !it.is_arp() || self.transmissions.budget.take(share, now));
+            self.outputs.extend(frames);
+        }
+    }
+
+    /// The request that probes a node's kernel; none without an address or beyond the ARP budget.
+    pub fn kernel_request(&mut self, adjacency: Adjacency, now: Instant) -> Option<Frame> {
+        let frame = kernel_request(adjacency, self.links.in_use())?;
+        let is_free = matches!(frame, Frame::Ndp(_));
+        (is_free || self.transmissions.budget.take(Share::Kernels, now)).then_some(frame)
     }
 }
 

@@ -55,7 +55,6 @@ use membership::Membership;
 use monitoring::Monitoring;
 use output::Outputs;
 pub use output::{Note, Output};
-pub use probe_frames::kernel_request;
 use published::Published;
 use stall::{Gap, StallDetector};
 pub use state::AgentState;
@@ -113,6 +112,10 @@ impl Agent {
             isolation: Timing::default().isolation + tolerated_outage(settings.mute_after),
             ..Timing::default()
         };
+        let timing = settings
+            .announce
+            .arp_limit
+            .map_or(timing, |it| it.pace(timing));
         let mut outputs = Outputs::default();
         outputs.publish(vec![gossip_keys::starting(true)]);
         if !settings.restart_limit.is_zero() {

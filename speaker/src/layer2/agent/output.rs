@@ -10,7 +10,7 @@ use crate::layer2::election::Action;
 use crate::layer2::gossip_keys::KeyChange;
 use crate::layer2::liveness::state::Transition;
 use crate::layer2::wire::frame::Frame;
-use crate::layer2::wire::hello::HelloRequest;
+use crate::layer2::wire::hello::{HelloForm, HelloRequest};
 use ferrolb_core::mac::Mac;
 
 /// Something to do outside the agent.
@@ -49,6 +49,18 @@ pub enum Output {
     Renew(Instant),
     /// Something to count, log and report.
     Note(Note),
+}
+
+impl Output {
+    /// Whether a switch counts this output as an ARP frame.
+    #[must_use]
+    pub fn is_arp(&self) -> bool {
+        match self {
+            Self::Send(_, frame) => matches!(frame, Frame::Arp(_)),
+            Self::Hello { request, .. } => request.form == HelloForm::Arp,
+            _ => false,
+        }
+    }
 }
 
 /// Something worth counting, logging or reporting.

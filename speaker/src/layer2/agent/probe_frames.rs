@@ -41,8 +41,7 @@ pub(super) fn output(
 }
 
 /// A request for a node's own address, which its kernel answers; none if the node has no address.
-#[must_use]
-pub fn kernel_request(adjacency: Adjacency, links: &[LanLink]) -> Option<Frame> {
+pub(super) fn kernel_request(adjacency: Adjacency, links: &[LanLink]) -> Option<Frame> {
     request_for(adjacency.address?, adjacency, links)
 }
 

@@ -1,10 +1,11 @@
 //! A read-only view of the agent, for reports and `/state`. Pure.
 
+use std::net::SocketAddr;
 use std::time::Instant;
 
 use super::Agent;
 use crate::layer2::candidates::{AnsweredOn, CandidateTable};
-use crate::layer2::election::Election;
+use crate::layer2::election::{Election, Reachability};
 use crate::layer2::links::LanLink;
 use crate::layer2::liveness::monitor::Monitor;
 use crate::layer2::peers::Peers;
@@ -31,6 +32,21 @@ pub struct AgentState<'a> {
     pub monitor: &'a Monitor,
     /// Since when an IP that we took over has waited for its first announcement.
     pub unannounced_since: Option<Instant>,
+}
+
+impl AgentState<'_> {
+    /// Whether a failed node or link explains that we do not hear a speaker: we have no link, or we
+    /// heard the speaker before and it is silent on the LAN too. A firewall would pass hellos.
+    #[must_use]
+    pub fn is_cut_off_from(&self, speaker: SocketAddr) -> bool {
+        let replies = |node| {
+            let session = self.monitor.table.session(node);
+            session.is_some_and(|it| it.status.state.reachability() == Reachability::Reachable)
+        };
+        let mut members = self.peers.view().members.values();
+        self.links.is_empty()
+            || members.any(|it| it.addr == speaker && !it.alive && !replies(&it.node))
+    }
 }
 
 impl Agent {

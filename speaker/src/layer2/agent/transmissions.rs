@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use super::output::{Output, Outputs};
 use super::published::{OnBehalf, Published};
 use crate::layer2::announcer::{AnnounceOptions, Announcer};
+use crate::layer2::arp_budget::ArpBudget;
 use crate::layer2::candidates::AnsweredOn;
 use crate::layer2::election::{Action, Cause};
 use crate::layer2::links::LanLink;
@@ -26,6 +27,9 @@ pub(super) struct Transmissions {
     pub(super) announcer: Announcer,
     /// When we last scheduled a check for proxy ARP.
     proxy_checked: Option<Instant>,
+    pub(super) budget: ArpBudget,
+    /// A probe is a single frame, to fit the budget.
+    probes_once: bool,
 }
 
 impl Transmissions {
@@ -35,6 +39,8 @@ impl Transmissions {
             prober: Prober::default(),
             announcer: Announcer::new(options),
             proxy_checked: None,
+            budget: ArpBudget::new(options.arp_limit),
+            probes_once: options.arp_limit.is_some(),
         }
     }
 
@@ -42,6 +48,7 @@ impl Transmissions {
     /// the previous owner.
     pub(super) fn apply(&mut self, action: &Action, last_sign: Option<Instant>, now: Instant) {
         match action {
+            Action::Probe { ip, from, .. } if self.probes_once => self.prober.ask(*ip, *from),
             Action::Probe { ip, from, until } => self.prober.start(*ip, *from, *until),
             Action::TakeOver { ip, cause, .. } => {
                 self.announcer.start(*ip, last_sign.unwrap_or(now), now);

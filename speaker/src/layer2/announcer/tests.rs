@@ -15,6 +15,7 @@ fn ip(number: u32) -> IpAddr {
 
 fn announcer(refresh: u64, rate: u32) -> Announcer {
     Announcer::new(AnnounceOptions {
+        arp_limit: None,
         refresh: (refresh > 0).then(|| Duration::from_secs(refresh)),
         rate,
     })

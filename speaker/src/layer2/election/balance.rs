@@ -13,7 +13,7 @@ use ferrolb_core::key::NodeName;
 
 use super::eligible::Eligible;
 use super::rank::rank;
-use super::{Cause, Election, ElectionInput, Preference, Timing};
+use super::{Cause, Election, ElectionInput, LAST, Preference, Timing};
 
 /// An IP to take from its owner.
 #[derive(Debug, PartialEq, Eq)]
@@ -103,7 +103,7 @@ impl Election {
         let (_, holder) = input.members.claims_on(ip).best?;
         let eligible = self.eligible(ip, input);
         let mine = *eligible.get(&self.me)?;
-        let theirs = *eligible.get(holder)?;
+        let theirs = *eligible.get(holder).filter(|it| **it != LAST)?;
         let load = |node: &str| match node == self.me {
             true => self.index.held,
             false => input.members.held(node),

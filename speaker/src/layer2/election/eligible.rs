@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use ferrolb_core::key::NodeName;
 
+use super::inputs::tier;
 use super::{Candidates, ElectionInput, Preference, Reachability};
 
 /// The most sets that are kept.
@@ -48,13 +49,13 @@ impl EligibleSets {
 }
 
 /// Keeps only the best class of available nodes. From best to worst: healthy, outdated, in reserve,
-/// isolated.
+/// unfit, isolated.
 fn eligible(ip: IpAddr, candidates: &Candidates, me: &str, input: &ElectionInput<'_>) -> Eligible {
     let available = candidates.iter();
     let available = available.filter(|(node, _)| is_available(node, ip, me, input));
     let defect = |node: &str, preference: Preference| {
         let isolated = is_isolated(node, ip, me, input);
-        (isolated, preference < 0, is_outdated(node, me, input))
+        (isolated, -tier(preference), is_outdated(node, me, input))
     };
     let available: Vec<_> = available.map(|it| (defect(it.0, *it.1), it)).collect();
     let least = available.iter().map(|(defect, _)| *defect).min();

@@ -10,11 +10,22 @@ use super::members::Members;
 use ferrolb_core::key::NodeName;
 
 /// How much a node is preferred for an IP: the sum of the weights of the
-/// advertisements' `preferredNodeSelectors` that match it. Below zero is [`RESERVE`].
+/// advertisements' `preferredNodeSelectors` that match it. The constants below are negative.
 pub type Preference = i64;
 
-/// The preference of a node that announces an IP only while no other node can.
-pub const RESERVE: Preference = -1;
+/// The preference of a node that keeps its IPs, but is the last successor.
+pub const LAST: Preference = -1;
+
+/// The preference of a node that announces an IP only while no node above it can.
+pub const RESERVE: Preference = -2;
+
+/// The preference of a node that probably cannot forward, and is only better than no owner.
+pub const UNFIT: Preference = -3;
+
+/// An owner hands an IP over as soon as a node of a higher tier is available.
+pub(super) fn tier(preference: Preference) -> Preference {
+    preference.min(LAST)
+}
 
 /// The nodes that may announce an IP. Many IPs have the same ones, and share
 /// one map of them.
@@ -183,6 +194,8 @@ pub struct Timing {
     pub conflict_retry_delay: Duration,
     /// The most IPs that are probed at once; others wait.
     pub probes_at_once: usize,
+    /// The shortest time between the starts of two probes.
+    pub probe_gap: Duration,
     /// A forced takeover within this time after the previous one is in quick succession.
     /// After [`FLAP_LIMIT`] of them the IP stays where it is for `suppress_time`:
     /// on a partitioned LAN with working gossip it would otherwise flap indefinitely.
@@ -207,6 +220,7 @@ impl Default for Timing {
             isolation: Duration::from_millis(1500),
             retry_delay: Duration::from_millis(250),
             probes_at_once: 256,
+            probe_gap: Duration::ZERO,
             conflict_retry_delay: Duration::from_secs(10),
             flap_window: Duration::from_secs(5),
             suppress_time: Duration::from_secs(600),

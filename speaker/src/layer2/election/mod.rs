@@ -39,8 +39,8 @@ use ferrolb_core::announcement::ForeignHost;
 use ferrolb_core::key::NodeName;
 use index::{Before, Index};
 pub use inputs::{
-    Candidates, ElectionInput, FLAP_LIMIT, FailedOn, LanState, Preference, RESERVE, Reachability,
-    Timing, Touched,
+    Candidates, ElectionInput, FLAP_LIMIT, FailedOn, LAST, LanState, Preference, RESERVE,
+    Reachability, Timing, Touched, UNFIT,
 };
 use ip_state::IpState;
 pub use members::{Claims, Epoch, MemberState, Members};
@@ -67,6 +67,8 @@ pub struct Election {
     dead: DeadMembers,
     returned: ReturnedMembers,
     unclaimed: Unclaimed,
+    /// When the next probe may begin.
+    next_probe: Option<Instant>,
 }
 
 impl Election {
@@ -84,6 +86,7 @@ impl Election {
             dead: DeadMembers::default(),
             returned: ReturnedMembers::default(),
             unclaimed: Unclaimed::default(),
+            next_probe: None,
         }
     }
 
@@ -227,12 +230,13 @@ impl Election {
         let mut actions = Vec::new();
         let ips: Vec<IpAddr> = self.ips.keys().copied().collect();
         let at_once = self.timing.probes_at_once.max(1);
+        let paced = self.timing.probe_gap * u32::try_from(at_once).unwrap_or(1);
         let mut from = now;
         for ip in ips {
             let before = actions.len();
             self.change(ip, now, &mut actions, |state, ctx| state.verify(from, ctx));
             if actions.len() > before && actions.len().is_multiple_of(at_once) {
-                from += self.timing.probe_time;
+                from += self.timing.probe_time.max(paced);
             }
         }
         actions
@@ -263,12 +267,17 @@ impl Election {
         change: impl FnOnce(&mut IpState, &mut Context<'_>),
     ) {
         let timing = self.timing;
-        let may_probe = self.index.probing < timing.probes_at_once;
+        let probing = self.index.probing;
+        let may_probe =
+            probing < timing.probes_at_once && self.next_probe.is_none_or(|at| at <= now);
         let state: &mut IpState = self.ips.entry(ip).or_default();
         let before = Before::of(state);
         let mut ctx = Context::new(ip, now, timing, may_probe, actions);
         change(state, &mut ctx);
         self.index.update(ip, &before, state, &timing, now);
+        if self.index.probing > probing && !timing.probe_gap.is_zero() {
+            self.next_probe = Some(now + timing.probe_gap);
+        }
     }
 
     /// Drops the state of an IP that is idle and no longer desired.

@@ -8,7 +8,7 @@ use ferrolb_core::key::NodeName;
 
 use super::context::{Others, OwnerState, Rival, Situation};
 use super::eligible::{Eligible, EligibleSets};
-use super::inputs::LanOfIp;
+use super::inputs::{LAST, LanOfIp, tier};
 use super::ip_state::IpState;
 use super::members::{Claims, beats};
 use super::orphans::Loads;
@@ -184,11 +184,10 @@ fn others(ip: IpAddr, input: &ElectionInput<'_>) -> Others {
     }
 }
 
-/// Whether policy lets an owner keep an IP. An owner in reserve may keep it only if all eligible
-/// nodes are in reserve.
+/// Whether policy lets an owner keep an IP. No eligible node may be of a higher tier.
 fn is_candidate(node: &str, known: &Known<'_>, eligible: &Eligible) -> bool {
     let preference = known.candidates.and_then(|all| all.get(node));
-    preference.is_some_and(|it| *it >= 0 || eligible.values().all(|other| *other < 0))
+    preference.is_some_and(|it| *it >= LAST || eligible.values().all(|other| tier(*other) <= *it))
 }
 
 /// Whether a peer reports that it is isolated on the LAN, and is not leaving.

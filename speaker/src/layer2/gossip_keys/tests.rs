@@ -146,3 +146,11 @@ fn a_value_that_cannot_be_read_counts_as_absent() {
     assert_eq!(peer.mute_after, super::USUAL_MUTE_AFTER);
     assert!(read_claims("claims/nowhere", "1=1").is_empty());
 }
+
+#[test]
+fn a_member_is_also_known_by_the_ports_of_its_bond() {
+    let ports = BTreeSet::from([Mac([2, 0, 0, 0, 0, 8]), Mac([2, 0, 0, 0, 0, 9])]);
+    let (key, value) = super::bond_macs(&ports);
+    let (state, _) = read(&member([(key, value.unwrap())].into()));
+    assert_eq!(state.macs, ports);
+}

@@ -7,6 +7,7 @@ mod events;
 mod groups;
 mod hellos;
 mod returned;
+mod setup;
 mod sockets;
 mod stale;
 mod tables;
@@ -15,8 +16,9 @@ mod thread;
 use std::io::{self, Write};
 use std::net::IpAddr;
 use std::os::unix::net::UnixStream;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::thread::JoinHandle;
+use std::thread::{JoinHandle, Thread};
 use std::time::Instant;
 
 use arc_swap::ArcSwap;
@@ -68,7 +70,7 @@ pub enum WireError {
     },
 }
 
-/// The responder of one speaker. Cheap to clone; its thread ends with
+/// The responder of one speaker. Cheap to clone; its threads end with
 /// [`Wire::stop`] or with the last clone.
 #[derive(Debug, Clone)]
 pub struct Wire(Arc<Handle>);
@@ -77,13 +79,15 @@ pub struct Wire(Arc<Handle>);
 struct Handle {
     shared: Arc<Shared>,
     wake: UnixStream,
-    thread: Mutex<Option<JoinHandle<()>>>,
+    setup: Thread,
+    threads: Mutex<Vec<JoinHandle<()>>>,
 }
 
 /// State that the engine writes and the responder's thread reads without waiting.
 #[derive(Debug, Default)]
 struct Shared {
     inbox: Inbox,
+    stopping: AtomicBool,
     tables: Tables,
     hellos: Hellos,
     sockets: ArcSwap<SocketTable>,
@@ -106,15 +110,16 @@ impl Wire {
             ..Shared::default()
         });
         let (wake, woken) = wake_pair().map_err(WireError::Start)?;
-        let responder = Responder::new(Arc::clone(&shared), woken, reports);
-        let thread = std::thread::Builder::new()
-            .name("wire".to_owned())
-            .spawn(move || responder.run())
-            .map_err(WireError::Start)?;
+        let (for_setup, states) = (Arc::clone(&shared), reports.clone());
+        let waker = wake.try_clone().map_err(WireError::Start)?;
+        let setup = spawn("sockets", move || setup::run(&for_setup, &waker, states))?;
+        let responder = Responder::new(Arc::clone(&shared), woken, reports, setup.thread().clone());
+        let responder = spawn("wire", move || responder.run())?;
         let handle = Handle {
             shared,
             wake,
-            thread: Mutex::new(Some(thread)),
+            setup: setup.thread().clone(),
+            threads: Mutex::new(vec![responder, setup]),
         };
         Ok((Self(Arc::new(handle)), events))
     }
@@ -227,6 +232,10 @@ impl Wire {
 }
 
 impl Shared {
+    fn is_stopping(&self) -> bool {
+        self.stopping.load(Ordering::Acquire)
+    }
+
     fn send(&self, link: u32, frame: &Frame) -> Result<(), WireError> {
         let sockets = self.sockets.load();
         let socket = sockets.get(link, Protocol::Discovery(frame.family()));
@@ -266,7 +275,7 @@ impl Shared {
 impl Handle {
     fn command(&self, change: impl FnOnce(&mut Commands)) {
         self.shared.inbox.add(change);
-        self.wake();
+        self.setup.unpark();
     }
 
     fn wake(&self) {
@@ -275,14 +284,14 @@ impl Handle {
     }
 
     fn stop(&self) {
-        self.command(|commands| commands.stop = true);
-        let thread = self
-            .thread
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .take();
-        // A panic of the thread was reported when it happened.
-        let _ = thread.map(JoinHandle::join);
+        self.shared.stopping.store(true, Ordering::Release);
+        self.wake();
+        self.setup.unpark();
+        let mut threads = self.threads.lock().unwrap_or_else(PoisonError::into_inner);
+        for thread in threads.drain(..) {
+            // A panic of the thread was reported when it happened.
+            let _ = thread.join();
+        }
         self.shared.sockets.store(Arc::default());
     }
 }
@@ -291,6 +300,11 @@ impl Drop for Handle {
     fn drop(&mut self) {
         self.stop();
     }
+}
+
+fn spawn(name: &str, run: impl FnOnce() + Send + 'static) -> Result<JoinHandle<()>, WireError> {
+    let thread = std::thread::Builder::new().name(name.to_owned());
+    thread.spawn(run).map_err(WireError::Start)
 }
 
 fn wake_pair() -> io::Result<(UnixStream, UnixStream)> {

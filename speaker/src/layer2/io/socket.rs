@@ -150,14 +150,18 @@ impl LinkSocket {
         Ok(this)
     }
 
-    /// Replaces the filter.
+    /// Replaces the filter. If the kernel has no memory for the pools' networks, frames about all
+    /// addresses pass.
     pub(super) fn filter(&self, relevant: &Relevant) -> io::Result<()> {
+        self.attach(relevant.networks.as_ref(), &relevant.heads)
+            .or_else(|_| self.attach(None, &relevant.heads))
+    }
+
+    fn attach(&self, networks: Option<&Networks>, heads: &[[u8; 5]]) -> io::Result<()> {
         let mut program = Vec::from(filter::received_by(self.link));
         program.extend(match self.protocol {
-            Protocol::Discovery(family) => {
-                filter::discovery(family, self.mac, relevant.networks.as_ref())
-            }
-            Protocol::Hello(form) => filter::hello(form, &relevant.heads),
+            Protocol::Discovery(family) => filter::discovery(family, self.mac, networks),
+            Protocol::Hello(form) => filter::hello(form, heads),
         });
         self.socket.attach_filter(&program)
     }

@@ -216,7 +216,9 @@ fn is_network(subnet: &IpNet) -> bool {
     !matches!(subnet.addr(), IpAddr::V6(ip) if ip.is_unicast_link_local())
 }
 
-fn has_network(link: &LanLink) -> bool {
+/// Whether a link has an address that is not link-local.
+#[must_use]
+pub fn has_network(link: &LanLink) -> bool {
     link.subnets.iter().any(is_network)
 }
 

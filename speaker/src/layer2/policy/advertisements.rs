@@ -74,8 +74,7 @@ impl Advertisements {
             let of_node = NodeEligibility {
                 interfaces: interfaces.unwrap_or_default(),
                 score,
-                ineligible: None,
-                reserve: false,
+                ..NodeEligibility::default()
             };
             (node.clone(), of_node)
         };

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 
 use ferrolb_core::config::Config;
 use ferrolb_core::range::IpRange;
-use ferrolb_eligibility::{Eligibility, NodeFilter, ServiceView};
+use ferrolb_eligibility::{Eligibility, NodeFilter, ServiceView, Troubles};
 use ipnet::IpNet;
 
 use advertisements::Advertisements;
@@ -27,6 +27,8 @@ pub use node::{DesiredIp, DesiredIps, EligibilityByNode, Interfaces, NodeEligibi
 pub struct Policy {
     /// The Services, EndpointSlices and Nodes.
     pub eligibility: Eligibility,
+    /// The nodes that may be unable to forward traffic.
+    pub troubles: Troubles,
     /// Nothing is announced before the first configuration.
     config: Option<Config>,
     /// None from a change of the configuration until the next update.
@@ -80,8 +82,9 @@ impl Policy {
         let mut ips = stale.ips;
         ips.extend(self.newcomers.take_due(now));
         if let Some(config) = &self.config
-            && (stale.everything || self.advertisements.is_none())
+            && (stale.everything || self.advertisements.is_none() || self.troubles.is_due(now))
         {
+            self.troubles.update(self.eligibility.nodes(), now);
             self.advertisements = Some(Advertisements::new(config, self.eligibility.nodes()));
             ips.extend(self.eligibility.ips());
             ips.extend(self.desired.keys());
@@ -137,6 +140,7 @@ impl Policy {
         for (name, node) in &mut nodes {
             let verdict = verdicts.of(name);
             (node.ineligible, node.reserve) = (verdict.ineligible, verdict.is_terminating);
+            node.fitness = self.troubles.fitness(name);
         }
         Some(nodes)
     }

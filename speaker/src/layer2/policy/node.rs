@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use ferrolb_core::ineligible::Ineligible;
 use ferrolb_core::key::NodeName;
+use ferrolb_eligibility::Fitness;
 use serde::{Deserialize, Serialize};
 
 use crate::host::interfaces::Patterns;
@@ -26,6 +27,12 @@ impl Interfaces {
     #[must_use]
     pub fn allow(&self, name: &str) -> bool {
         self.0.iter().all(|list| list.matching(name).is_some())
+    }
+
+    /// Whether an advertisement names this interface in full, not by a pattern.
+    #[must_use]
+    pub fn name(&self, name: &str) -> bool {
+        self.0.iter().any(|list| list.contains(name))
     }
 
     /// Those of both, for Services that share an IP.
@@ -52,9 +59,20 @@ pub struct NodeEligibility {
     /// kube-proxy may not know them yet.
     #[serde(skip)]
     pub reserve: bool,
+    /// How far the node is trusted to forward traffic.
+    #[serde(skip)]
+    pub fitness: Fitness,
 }
 
 impl NodeEligibility {
+    /// Why the node may not announce the IP, or goes last.
+    #[must_use]
+    pub fn reason(&self) -> Option<Ineligible> {
+        self.ineligible
+            .clone()
+            .or_else(|| self.fitness.trouble().map(Ineligible::from))
+    }
+
     /// Whether it can serve what arrives for the IP: a node that is about to go still does.
     fn can_serve(&self) -> bool {
         matches!(
@@ -70,6 +88,7 @@ impl NodeEligibility {
             score: self.score.saturating_add(other.score),
             ineligible: self.ineligible.or_else(|| other.ineligible.clone()),
             reserve: self.reserve || other.reserve,
+            fitness: self.fitness,
         }
     }
 }
@@ -142,7 +161,7 @@ fn eligible_for_most(services: &[EligibilityByNode]) -> EligibilityByNode {
         if eligibility.ineligible.is_none() {
             let (count, all) = counts.entry(node).or_default();
             *count += 1;
-            *all = std::mem::take(all).and(eligibility);
+            *all = eligibility.clone().and(all);
         }
     }
     let most = counts.values().map(|(count, _)| *count).max();

@@ -47,7 +47,7 @@ fn node(name: &str) -> NodeView {
         name: name.to_owned(),
         labels: [("name".to_owned(), name.to_owned())].into(),
         taints: BTreeSet::new(),
-        network_unavailable: false,
+        trouble: None,
         shutting_down: false,
     }
 }
@@ -140,7 +140,7 @@ fn each_reason_of_a_node_is_named() {
         ..node("a")
     };
     let unavailable = NodeView {
-        network_unavailable: true,
+        trouble: Some(ferrolb_eligibility::Trouble::NetworkUnavailable),
         ..node("b")
     };
     let drained = NodeView {
@@ -163,7 +163,7 @@ fn each_reason_of_a_node_is_named() {
             nodes["a"].ineligible,
             (!ignore).then_some(Ineligible::Excluded)
         );
-        assert_eq!(nodes["b"].ineligible, Some(Ineligible::NetworkUnavailable));
+        assert_eq!(nodes["b"].reason(), Some(Ineligible::NetworkUnavailable));
         assert_eq!(
             nodes["c"].ineligible,
             Some(Ineligible::Draining {

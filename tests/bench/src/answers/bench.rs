@@ -129,6 +129,7 @@ fn link() -> Result<Link> {
         loopback: false,
         noarp: false,
         bond: false,
+        drops_clients: false,
         master: None,
         addresses: Vec::new(),
     })

@@ -9,7 +9,7 @@ use super::init::{NodeOrder, Service};
 use crate::dirs::Dirs;
 use crate::error::LabError;
 use crate::flags;
-use crate::options::{Clocks, Options};
+use crate::options::{Clocks, NodeAddresses, Options};
 use crate::pki::Pki;
 use crate::plan;
 use crate::tools::Tools;
@@ -31,7 +31,10 @@ pub(super) fn write(dirs: &Dirs, node: u8, options: &Options) -> Result<PathBuf,
         &dir.join("containerd.toml"),
         containerd(&tools, &dir.join("cni")),
     )?;
-    files::write_json(&dir.join("cni/10-lab.conflist"), &cni(node))?;
+    files::write_json(
+        &dir.join("cni/10-lab.conflist"),
+        &cni(node, options.node_addresses),
+    )?;
     let order = dir.join("order.json");
     files::write_json(&order, &order_for(dirs, node, options, &tools))?;
     Ok(order)
@@ -70,11 +73,7 @@ fn order_for(dirs: &Dirs, node: u8, options: &Options, tools: &Tools) -> NodeOrd
             ),
             service(
                 "kube-proxy",
-                flags::proxy(
-                    node,
-                    options.proxy_mode,
-                    &control_plane::kubeconfig(dirs, "proxy"),
-                ),
+                flags::proxy(node, options, &control_plane::kubeconfig(dirs, "proxy")),
             ),
         ],
     }
@@ -138,8 +137,9 @@ fn containerd(tools: &Tools, cni: &Path) -> String {
     )
 }
 
-/// The CNI configuration: a bridge for the node's pods, with addresses of both families.
-fn cni(node: u8) -> Value {
+/// The CNI configuration: a bridge for the node's pods.
+fn cni(node: u8, addresses: NodeAddresses) -> Value {
+    let range = |subnet: String| json!([{"subnet": subnet}]);
     json!({
         "cniVersion": "1.0.0",
         "name": "lab",
@@ -150,8 +150,8 @@ fn cni(node: u8) -> Value {
             "hairpinMode": true,
             "ipam": {
                 "type": "host-local",
-                "ranges": [[{"subnet": plan::pods_v4(node)}], [{"subnet": plan::pods_v6(node)}]],
-                "routes": [{"dst": "0.0.0.0/0"}, {"dst": "::/0"}],
+                "ranges": addresses.families(range(plan::pods_v4(node)), range(plan::pods_v6(node))),
+                "routes": addresses.families(json!({"dst": "0.0.0.0/0"}), json!({"dst": "::/0"})),
             },
         }],
     })

@@ -15,7 +15,7 @@ pub(crate) use nics::{plug, ports, unplug};
 
 use crate::dirs::Dirs;
 use crate::error::LabError;
-use crate::options::Options;
+use crate::options::{NodeAddresses, Options, Uplink};
 use crate::plan::{self, Network};
 use crate::spawn::{self, SpawnOrder};
 use crate::tools::Tools;
@@ -23,7 +23,7 @@ use crate::{cgroup_records, lan, netns, procs, wait};
 
 /// Switches a node on: network, cgroup and init process. Its kubelet registers the Node.
 pub(crate) fn power_on(dirs: &Dirs, node: u8, options: &Options) -> Result<(), LabError> {
-    set_up_network(dirs, node, options.nodes)?;
+    set_up_network(dirs, node, options)?;
     let order = files::write(dirs, node, options)?;
     let group = cgroup_records::create(dirs, &plan::node_name(node))?;
     let mut argv: Vec<String> = [
@@ -134,18 +134,45 @@ fn node_path() -> String {
 /// masquerades pods when they leave the pod network. The default route to the bridge is
 /// needed to reach Service addresses: the route is looked up before kube-proxy's rules
 /// apply.
-fn set_up_network(dirs: &Dirs, node: u8, nodes: u8) -> Result<(), LabError> {
+fn set_up_network(dirs: &Dirs, node: u8, options: &Options) -> Result<(), LabError> {
     let netns = dirs.node_name(node);
     netns::create(&netns)?;
     nics::plug_all(dirs, node)?;
-    netns::enter(&netns, enable_forwarding)??;
-    lan::batch(&netns, &routes(node, nodes))?;
+    netns::enter(&netns, set_sysctls)??;
+    let uplink = match options.uplink {
+        Uplink::Nic => "eth0",
+        Uplink::Bridge => {
+            lan::batch(&netns, &bridge(node))?;
+            "vmbr0"
+        }
+    };
+    lan::batch(&netns, &routes(node, options.nodes))?;
+    if options.node_addresses == NodeAddresses::Ipv6Only {
+        crate::run::line(&format!("ip -n {netns} -4 address flush dev {uplink}"))?;
+    }
     let mut nft = netns::exec(&netns, ["nft", "-f", "-"]);
-    crate::run::with_input(&mut nft, &masquerade(node))?;
+    crate::run::with_input(&mut nft, &masquerade(node, uplink))?;
     Ok(())
 }
 
-fn enable_forwarding() -> Result<(), LabError> {
+/// The `ip` commands that move a node's addresses to a bridge.
+fn bridge(node: u8) -> String {
+    let (lan, host) = (Network::Lan, plan::node_host(node));
+    format!(
+        "address flush dev eth0\nlink add vmbr0 address {} type bridge\nlink set eth0 master vmbr0\n\
+         link set vmbr0 up\naddress add {}/24 dev vmbr0\naddress add {}/64 dev vmbr0 nodad\n",
+        lan.mac(host),
+        lan.v4(host),
+        lan.v6(host),
+    )
+}
+
+fn set_sysctls() -> Result<(), LabError> {
+    // Debian 12's default. Before Linux 6.8, a namespace has no value of its own.
+    let optmem = std::path::Path::new("/proc/sys/net/core/optmem_max");
+    if optmem.exists() {
+        crate::files::write_existing(optmem, "20480")?;
+    }
     for file in ["ipv4/ip_forward", "ipv6/conf/all/forwarding"] {
         crate::files::write_existing(&std::path::Path::new("/proc/sys/net").join(file), "1")?;
     }
@@ -174,11 +201,11 @@ fn routes(node: u8, nodes: u8) -> String {
     lines
 }
 
-fn masquerade(node: u8) -> String {
+fn masquerade(node: u8, uplink: &str) -> String {
     format!(
         "table inet ferrolb_lab {{ chain leaving {{ type nat hook postrouting priority srcnat; \
-         oif eth0 ip saddr {} ip daddr != {} masquerade; \
-         oif eth0 ip6 saddr {} ip6 daddr != {} masquerade; }}; }}\n",
+         oif {uplink} ip saddr {} ip daddr != {} masquerade; \
+         oif {uplink} ip6 saddr {} ip6 daddr != {} masquerade; }}; }}\n",
         plan::pods_v4(node),
         plan::PODS_V4,
         plan::pods_v6(node),

@@ -1,11 +1,13 @@
 //! The list of all claims, by the make target that checks them.
 
+use ferrolb_lab::lab::Options;
+
 use crate::failure::Failure;
 use crate::fixture::Fixture;
 use crate::{
-    advertisements, announced, chaos, controller, dropped_hellos, failed_nodes, failover,
-    foreign_hosts, helm, idle_connections, install, many, migration, priority, reasons, requests,
-    restarts, service, without_ipv6,
+    advertisements, announced, arp_inspection, chaos, controller, dropped_hellos, failed_nodes,
+    failover, fitness, foreign_hosts, helm, idle_connections, install, kernels, layouts, many,
+    migration, nics, priority, reasons, requests, restarts, restore, service, without_ipv6,
 };
 
 /// A claim about a cluster with FerroLB.
@@ -14,6 +16,8 @@ pub(crate) struct Claim {
     pub(crate) name: &'static str,
     pub(crate) check: Check,
     pub(crate) repeat: Repeat,
+    /// The options of a lab that no other claim uses.
+    pub(crate) own_lab: Option<fn() -> Options>,
 }
 
 type Check = fn(&Fixture) -> Result<(), Failure>;
@@ -32,20 +36,31 @@ const fn once(name: &'static str, check: Check) -> Claim {
         name,
         check,
         repeat: Repeat::Never,
+        own_lab: None,
     }
 }
 
 const fn unless_stalled(name: &'static str, check: Check) -> Claim {
     Claim {
-        name,
-        check,
         repeat: Repeat::AfterStall,
+        ..once(name, check)
+    }
+}
+
+const fn in_own_lab(name: &'static str, check: Check, options: fn() -> Options) -> Claim {
+    Claim {
+        own_lab: Some(options),
+        ..once(name, check)
     }
 }
 
 /// Each group with the prefix of its test names, by which the Makefile selects the group.
-pub(crate) const GROUPS: [(&str, &[Claim]); 3] =
-    [("short", SHORT), ("long", LONG), ("migration", MIGRATION)];
+pub(crate) const GROUPS: [(&str, &[Claim]); 4] = [
+    ("short", SHORT),
+    ("long", LONG),
+    ("hosts", HOSTS),
+    ("migration", MIGRATION),
+];
 
 /// `make lab`, a step of `make test`.
 const SHORT: &[Claim] = &[
@@ -237,6 +252,65 @@ const LONG: &[Claim] = &[
     unless_stalled(
         "of_a_thousand_services_each_has_one_owner_also_when_a_node_fails",
         many::each_has_one_owner,
+    ),
+];
+
+/// `make lab-hosts`: the kernels, NICs and switches of real machines.
+const HOSTS: &[Claim] = &[
+    once(
+        "a_pool_of_many_prefixes_silences_no_node",
+        kernels::a_pool_of_many_prefixes_silences_no_node,
+    ),
+    once(
+        "a_link_without_sockets_gets_no_ip_and_says_so",
+        kernels::a_link_without_sockets_gets_no_ip_and_says_so,
+    ),
+    once(
+        "engine_and_responder_never_wait_for_the_network_lock",
+        kernels::engine_and_responder_never_wait_for_the_network_lock,
+    ),
+    once(
+        "curl_works_as_soon_as_a_service_is_announced",
+        fitness::curl_works_as_soon_as_a_service_is_announced,
+    ),
+    once(
+        "nodes_without_network_plugin_or_proxy_get_no_new_ip",
+        fitness::nodes_without_network_plugin_or_proxy_get_no_new_ip,
+    ),
+    unless_stalled(
+        "a_restart_of_the_network_plugin_moves_nothing",
+        fitness::a_restart_of_the_network_plugin_moves_nothing,
+    ),
+    once(
+        "interfaces_without_an_address_work_or_name_the_setting",
+        nics::interfaces_without_an_address_work_or_name_the_setting,
+    ),
+    once(
+        "one_of_two_nics_answers_on_a_lan_apart_from_the_node_addresses",
+        nics::one_of_two_nics_answers_on_a_lan_apart_from_the_node_addresses,
+    ),
+    once(
+        "only_the_arp_limit_keeps_all_ports_open",
+        arp_inspection::only_the_arp_limit_keeps_all_ports_open,
+    ),
+    once(
+        "a_release_works_in_another_namespace_with_proxy_variables",
+        helm::a_release_works_in_another_namespace_with_proxy_variables,
+    ),
+    in_own_lab(
+        "two_nodes_without_ipv4_fail_over",
+        layouts::two_nodes_without_ipv4_fail_over,
+        layouts::ipv6_only,
+    ),
+    in_own_lab(
+        "bridged_nodes_with_iptables_and_mixed_addresses_fail_over",
+        layouts::bridged_nodes_with_iptables_and_mixed_addresses_fail_over,
+        layouts::bridged,
+    ),
+    in_own_lab(
+        "both_programs_follow_a_restored_etcd",
+        restore::both_programs_follow_a_restored_etcd,
+        Options::default,
     ),
 ];
 

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 use std::io::Write;
+use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use ferrolb_lab::lab::{Lab, Options};
-use ferrolb_lab::{files, interrupt, plan, progress, tools, wait};
+use ferrolb_lab::{files, interrupt, plan, progress, run, tools, wait};
 use serde_json::{Value, json};
 
 use crate::failure::{Failure, ensure};
@@ -45,12 +46,12 @@ pub(crate) fn checkout(path: &str) -> String {
 
 impl Fixture {
     /// Starts a new lab with FerroLB, the workload and its Service `echo`.
-    pub(crate) fn up() -> Result<Self, Failure> {
+    pub(crate) fn up(options: &Options) -> Result<Self, Failure> {
         interrupt::watch()?;
         let lab = Lab::open(&directory())?;
         // A lab left up by an earlier run contains an older build.
         lab.down(&progress::Silent)?;
-        lab.up(&Options::default(), &progress::Stderr::new())?;
+        lab.up(options, &progress::Stderr::new())?;
         let fixture = Self {
             lab,
             bad_lines_found: Mutex::default(),
@@ -103,6 +104,57 @@ impl Fixture {
         self.lab
             .kubectl(["apply", "-f", &file.display().to_string()])?;
         Ok(())
+    }
+
+    /// Runs shell commands on a machine of the lab, and returns their output.
+    pub(crate) fn on(&self, machine: &str, script: &str) -> Result<String, Failure> {
+        Ok(run::output(
+            &mut self.lab.command_at(machine, ["sh", "-ec", script])?,
+        )?)
+    }
+
+    /// Runs shell commands on every node.
+    pub(crate) fn on_nodes(&self, script: &str) -> Result<(), Failure> {
+        (1..=self.lab.nodes())
+            .try_for_each(|node| self.on(&plan::node_name(node), script).map(drop))
+    }
+
+    /// Runs kubectl in the claims' namespace; no argument has a space.
+    pub(crate) fn kubectl(&self, words: &str) -> Result<String, Failure> {
+        Ok(self
+            .lab
+            .kubectl(["-n", NAMESPACE].into_iter().chain(words.split(' ')))?)
+    }
+
+    /// Waits until the output of [`Fixture::kubectl`] contains a text.
+    pub(crate) fn shows(&self, words: &str, part: &str) -> Result<(), Failure> {
+        self.wait(part, || {
+            let text = self.kubectl(words)?;
+            ensure(text.contains(part), || text)
+        })
+    }
+
+    /// Creates default Services, and returns their addresses as soon as all are announced.
+    pub(crate) fn expose(&self, count: usize) -> Result<Vec<Ipv4Addr>, Failure> {
+        let items: Vec<Value> = (0..count)
+            .map(|number| {
+                let mut object = service(&format!("exposed-{number}"), "echo", "Cluster");
+                object["metadata"]["labels"] = json!({"exposed": "yes"});
+                object
+            })
+            .collect();
+        self.apply(&json!({"apiVersion": "v1", "kind": "List", "items": items}))?;
+        self.kubectl(
+            "wait services -l exposed --for=condition=ferrolb.io/Announced --timeout=60s",
+        )?;
+        let ips = self.kubectl("get services -l exposed -ojsonpath={..ingress[0].ip}")?;
+        Ok(ips.split(' ').map(str::parse).collect::<Result<_, _>>()?)
+    }
+
+    /// Deletes the Services of [`Fixture::expose`].
+    pub(crate) fn unexpose(&self) -> Result<(), Failure> {
+        self.kubectl("delete services -l exposed --wait=false")
+            .map(drop)
     }
 
     /// Removes FerroLB and MetalLB's CRDs, as `docs/install.md` says.

@@ -1,5 +1,8 @@
-//! A claim about the Helm chart: what users do with a release, from its installation to
+//! Claims about the Helm chart: what users do with a release, from its installation to
 //! its removal, while a client uses a Service.
+
+use ferrolb_lab::observe;
+use serde_json::json;
 
 use crate::commands::{folder, shell};
 use crate::failover::{GRACEFUL_BOUND, SettledService, bounded, summary};
@@ -52,6 +55,31 @@ pub(crate) fn a_release_is_upgraded_under_traffic_and_leaves_nothing(
     run(UNINSTALL)?;
     let after = run(TRACES)?;
     ensure(after.is_empty(), || format!("left behind: {after}"))?;
+    fixture.install_ferrolb()
+}
+
+/// Nothing listens at the proxy's address, so a program that used the proxy would never be ready.
+pub(crate) fn a_release_works_in_another_namespace_with_proxy_variables(
+    fixture: &Fixture,
+) -> Result<(), Failure> {
+    fixture.remove_ferrolb()?;
+    let folder = folder()?;
+    let run = |text: &str| {
+        shell(
+            &fixture.lab,
+            folder.path(),
+            &text.replace("ferrolb-system", "edge"),
+        )
+    };
+    let variables = ["HTTP_PROXY", "HTTPS_PROXY", "https_proxy"];
+    let variables =
+        json!(variables.map(|name| json!({"name": name, "value": "http://127.0.0.1:9"})));
+    run(&format!(
+        "{INSTALL} --set-json 'controller.extraEnv={variables}' --set-json 'speaker.extraEnv={variables}'"
+    ))?;
+    observe::curl(&fixture.lab, fixture.expose(1)?[0])?;
+    fixture.unexpose()?;
+    run(UNINSTALL)?;
     fixture.install_ferrolb()
 }
 

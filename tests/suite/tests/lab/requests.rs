@@ -9,12 +9,7 @@ use crate::failure::{Failure, ensure};
 use crate::fixture::{Fixture, NAMESPACE, SYSTEM, configuration, service};
 
 fn describes(fixture: &Fixture, name: &str, part: &str) -> Result<(), Failure> {
-    fixture.wait(part, || {
-        let text = fixture
-            .lab
-            .kubectl(["-n", NAMESPACE, "describe", "service", name])?;
-        ensure(text.contains(part), || text)
-    })
+    fixture.shows(&format!("describe service {name}"), part)
 }
 
 pub(crate) fn a_service_serves_on_the_address_of_a_node(fixture: &Fixture) -> Result<(), Failure> {
@@ -59,7 +54,7 @@ pub(crate) fn a_replaced_service_keeps_its_address(fixture: &Fixture) -> Result<
 }
 
 /// Changes variables of both programs, and waits for their rollouts.
-fn set_env(fixture: &Fixture, variables: &str) -> Result<(), Failure> {
+pub(crate) fn set_env(fixture: &Fixture, variables: &str) -> Result<(), Failure> {
     let workloads = format!("-n {SYSTEM} deployment/ferrolb-controller daemonset/ferrolb-speaker");
     let commands = format!(
         "kubectl set env {workloads} {variables} && kubectl rollout status --timeout=120s {workloads}"

@@ -22,7 +22,7 @@ enum State {
     NotStarted,
     /// The last claim passed, so a reset is enough.
     Reusable(Fixture),
-    /// The last claim failed and may have left a fault behind; the next claim gets a new lab.
+    /// The last claim failed, or had a lab of its own; the next claim gets a new lab.
     Spoiled,
     /// The remaining claims fail at once, for this reason.
     Unavailable(&'static str),
@@ -34,7 +34,7 @@ pub(crate) fn check(claim: Claim) -> Result<(), Failure> {
     let start = Instant::now();
     let mut repeats = 0;
     loop {
-        let fixture = state.take_fixture()?;
+        let fixture = state.take_fixture(claim)?;
         let run = || (claim.check)(&fixture).and_then(|()| left_in_order(&fixture));
         let (result, stalled) = match claim.repeat {
             Repeat::Never => (run(), false),
@@ -42,7 +42,9 @@ pub(crate) fn check(claim: Claim) -> Result<(), Failure> {
         };
         match result {
             Ok(()) => {
-                *state = State::Reusable(fixture);
+                if claim.own_lab.is_none() {
+                    *state = State::Reusable(fixture);
+                }
                 note(&format!("{} s", start.elapsed().as_secs()));
                 return Ok(());
             }
@@ -68,13 +70,15 @@ fn left_in_order(fixture: &Fixture) -> Result<(), Failure> {
 
 impl State {
     /// A lab for the next claim. The state is `Spoiled` until that claim has passed.
-    fn take_fixture(&mut self) -> Result<Fixture, Failure> {
+    fn take_fixture(&mut self, claim: Claim) -> Result<Fixture, Failure> {
         interrupt::check()?;
+        let options = claim.own_lab.map(|options| options()).unwrap_or_default();
         match std::mem::replace(self, Self::Spoiled) {
-            Self::Reusable(fixture) => fixture.reset().map(|()| fixture),
-            Self::NotStarted | Self::Spoiled => Fixture::up().inspect_err(|_| {
-                *self = Self::Unavailable("the lab did not start; see the first failure");
-            }),
+            Self::Reusable(fixture) if claim.own_lab.is_none() => fixture.reset().map(|()| fixture),
+            Self::Reusable(_) | Self::NotStarted | Self::Spoiled => Fixture::up(&options)
+                .inspect_err(|_| {
+                    *self = Self::Unavailable("the lab did not start; see the first failure");
+                }),
             Self::Unavailable(reason) => {
                 *self = Self::Unavailable(reason);
                 Err(Failure::new(reason))

@@ -215,26 +215,30 @@ async fn a_list_that_stops_in_the_middle_is_given_up_and_not_shown() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_watch_that_is_silent_is_started_again_from_the_last_bookmark() {
-    let begun = Instant::now();
+async fn a_watch_that_ends_is_started_again_from_the_last_bookmark() {
     let bookmark = json!({"kind": "ConfigMap", "apiVersion": "v1",
                           "metadata": {"resourceVersion": "9"}});
     let answers = vec![
         Answer::Complete(list(&[], "")),
-        Answer::Hangs(event("BOOKMARK", &bookmark)),
+        Answer::Complete(event("BOOKMARK", &bookmark)),
         Answer::Hangs(event("ADDED", &map("a", 10))),
     ];
     let (seen, queries) = run(answers, Selection::all(), 2).await;
     assert_eq!(seen, [reset(&[]), Change::Apply("a".to_owned())]);
     assert!(queries[2].contains("resourceVersion=9"), "{queries:?}");
-    assert!(begun.elapsed() < SILENCE + Duration::from_secs(5));
 }
 
 #[tokio::test(start_paused = true)]
-async fn changes_that_the_server_has_forgotten_are_listed_again() {
+async fn changes_that_the_server_may_have_forgotten_are_listed_again() {
     let gone = json!({"kind": "Status", "status": "Failure", "code": 410,
                       "message": "too old", "reason": "Expired"});
-    for forgotten in [Answer::Refused(410), Answer::Hangs(event("ERROR", &gone))] {
+    for forgotten in [
+        Answer::Refused(410),
+        Answer::Hangs(event("ERROR", &gone)),
+        Answer::Refused(504),
+        Answer::Hangs(String::new()),
+    ] {
+        let begun = Instant::now();
         let answers = vec![
             Answer::Complete(list(&["a"], "")),
             forgotten,
@@ -242,6 +246,7 @@ async fn changes_that_the_server_has_forgotten_are_listed_again() {
         ];
         let (seen, _) = run(answers, Selection::all(), 2).await;
         assert_eq!(seen, [reset(&["a"]), reset(&["b"])]);
+        assert!(begun.elapsed() < SILENCE + Duration::from_secs(5));
     }
 }
 

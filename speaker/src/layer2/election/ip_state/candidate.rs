@@ -14,6 +14,9 @@ const CHANGE_WINDOW: Duration = Duration::from_secs(2);
 /// If a former owner replies to hellos for this long without a claim that we know of, we probe the
 /// IP itself.
 const REPROBE_AFTER: Duration = Duration::from_secs(30);
+/// Where probes are paced, an earlier successor gets the time to probe this many new IPs.
+const PROBE_QUEUE: u32 = 30;
+
 /// The wait before we try again when too many IPs are being probed.
 const PROBE_BACKOFF: Duration = Duration::from_millis(100);
 
@@ -86,7 +89,7 @@ impl Candidate {
             // The host is a speaker, or the first successor watches the host.
             self.foreign = None;
         }
-        let turn = self.turn(situation, position, ctx);
+        let turn = self.turn(situation, position, is_fresh, ctx);
         // A probe before our turn is void: another node has moved ahead of us.
         if let Phase::Probing { until, cause } = self.phase
             && ctx.now >= turn
@@ -108,7 +111,13 @@ impl Candidate {
     }
 
     /// When the successor at `position` may take the IP.
-    fn turn(&mut self, situation: &Situation, position: usize, ctx: &Context<'_>) -> Instant {
+    fn turn(
+        &mut self,
+        situation: &Situation,
+        position: usize,
+        is_fresh: bool,
+        ctx: &Context<'_>,
+    ) -> Instant {
         // Gossip may lose an owner long before the owner fails. The turns count from the failure, or
         // all successors would be due at once.
         let is_owner_up = situation.owner_state.may_be_up();
@@ -122,7 +131,8 @@ impl Candidate {
             false => Duration::ZERO,
         };
         let rank = u32::try_from(position).unwrap_or(u32::MAX);
-        since + hold_down + ctx.timing.rank_backoff.saturating_mul(rank)
+        let queue = ctx.timing.probe_gap * if is_fresh { PROBE_QUEUE } else { 0 };
+        since + hold_down + (ctx.timing.rank_backoff + queue).saturating_mul(rank)
     }
 
     /// It is our turn. Returns a cause if no other host can have the IP; otherwise finds out.

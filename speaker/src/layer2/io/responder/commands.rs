@@ -1,10 +1,10 @@
-//! What the engine has asked of the responder's thread and the thread has not done yet. A
+//! The commands that the set-up thread has not carried out yet. A
 //! newer command replaces an older one of its kind, so that there are never more than one of each,
 //! however late the thread is.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
-use std::sync::{Mutex, PoisonError, TryLockError};
+use std::sync::{Mutex, PoisonError};
 
 use super::groups::GroupChange;
 use crate::host::interfaces::Link;
@@ -22,11 +22,11 @@ pub(super) struct Commands {
     pub(super) heads: Option<Vec<[u8; 5]>>,
     /// So many more owned IPs need a group than before.
     pub(super) groups: BTreeMap<Membership, i32>,
-    /// End.
-    pub(super) stop: bool,
+    /// Reading failed on these links.
+    pub(super) broken: BTreeSet<u32>,
 }
 
-/// The commands between the two threads.
+/// The commands between the threads.
 #[derive(Debug, Default)]
 pub(super) struct Inbox(Mutex<Commands>);
 
@@ -49,13 +49,9 @@ impl Inbox {
         change(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner));
     }
 
-    /// Takes them; none while the engine adds some, since answers must not wait for it.
+    /// Takes all commands.
     pub(super) fn take(&self) -> Commands {
-        match self.0.try_lock() {
-            Ok(mut commands) => take(&mut *commands),
-            Err(TryLockError::Poisoned(error)) => take(&mut *error.into_inner()),
-            Err(TryLockError::WouldBlock) => Commands::default(),
-        }
+        take(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }
 

@@ -49,7 +49,7 @@ pub enum WireEvent {
         /// and must not hide that a node is silent.
         hellos: bool,
     },
-    /// A link has no working sockets. They are retried four times a second until
+    /// A link has no working sockets. Repeated four times a second until
     /// `LinkOpened`, or until the link leaves the set.
     LinkFailed {
         /// Kernel index of the link.
@@ -94,8 +94,8 @@ pub struct WireEvents {
     dropped: Arc<AtomicU8>,
 }
 
-/// The same, for the responder's thread.
-#[derive(Debug)]
+/// The sending side.
+#[derive(Debug, Clone)]
 pub(super) struct Reports {
     queue: Sender<WireEvent>,
     answers: Sender<WireEvent>,
@@ -200,11 +200,12 @@ impl Reports {
 
     /// Sends what was kept, as far as there is room.
     pub(super) fn retry(&mut self) {
-        let room = self.queue.capacity().min(self.kept.len());
-        for event in self.kept.drain(..room) {
-            // This thread alone fills the queue, so there is still room.
-            let _ = self.queue.try_send(event);
-        }
+        self.kept.retain(|event| {
+            matches!(
+                self.queue.try_send(event.clone()),
+                Err(mpsc::error::TrySendError::Full(_))
+            )
+        });
     }
 
     /// When to retry, if something is kept.

@@ -1,6 +1,6 @@
 //! The solicited-node groups of the owned IPs: joined on each link to listen on,
-//! also on later ones, and left with the IP or the link. Owned by the responder's
-//! thread; many groups take several batches, so that answers do not wait. A change
+//! also on later ones, and left with the IP or the link. Owned by the set-up
+//! thread; many groups take several batches, so that new links do not wait. A change
 //! costs what changed.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,9 +1,8 @@
 //! The sockets of the links to listen on: opened, closed, reopened after a
-//! failure. Owned by the responder's thread; others read the published table.
+//! failure. Owned by the set-up thread; others read the published table.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::error::Error;
-use std::io;
+
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -59,6 +58,7 @@ pub(super) struct Sockets {
     wanted: BTreeMap<u32, Link>,
     open: Arc<SocketTable>,
     relevant: Relevant,
+    /// The links on which the last attempt to open sockets failed.
     failed: BTreeSet<u32>,
     retry_at: Option<Instant>,
 }
@@ -83,32 +83,19 @@ impl Sockets {
 
     /// Changes what the kernel lets through. A socket that keeps an old filter might miss
     /// what matters now, so it is reopened.
-    pub(super) fn filter(
-        &mut self,
-        change: impl FnOnce(&mut Relevant),
-        now: Instant,
-    ) -> Vec<WireEvent> {
+    pub(super) fn filter(&mut self, change: impl FnOnce(&mut Relevant), now: Instant) {
         change(&mut self.relevant);
-        let open = self.table();
-        let failed = open.iter().filter_map(|socket| {
-            let error = socket.filter(&self.relevant).err()?;
-            Some((socket.link(), error))
-        });
-        let failed: Vec<(u32, io::Error)> = failed.collect();
-        let events = failed.iter();
-        events
-            .filter_map(|(link, error)| self.fail(*link, error, now))
-            .collect()
+        for socket in self.table().iter() {
+            if socket.filter(&self.relevant).is_err() {
+                self.close(socket.link(), now);
+            }
+        }
     }
 
-    /// Closes the sockets of a link after an error; they are retried after a while.
-    pub(super) fn fail(&mut self, link: u32, error: &dyn Error, now: Instant) -> Option<WireEvent> {
+    /// Closes the sockets of a link after an error; the next retry opens them again.
+    pub(super) fn close(&mut self, link: u32, now: Instant) {
         Arc::make_mut(&mut self.open).0.remove(&link);
-        self.retry_at.get_or_insert(now + RETRY);
-        self.failed.insert(link).then(|| WireEvent::LinkFailed {
-            link,
-            error: Chain(error).to_string(),
-        })
+        self.retry_at = Some(now);
     }
 
     /// When to retry.
@@ -146,7 +133,15 @@ impl Sockets {
                 self.failed.remove(&link.index);
                 Some(WireEvent::LinkOpened { link: link.index })
             }
-            Err(error) => self.fail(link.index, &error, now),
+            Err(error) => {
+                self.retry_at = Some(now + RETRY);
+                // The first failure usually means that the link has just gone down.
+                let is_repeated = !self.failed.insert(link.index);
+                is_repeated.then(|| WireEvent::LinkFailed {
+                    link: link.index,
+                    error: Chain(&error).to_string(),
+                })
+            }
         }
     }
 }

@@ -1,12 +1,11 @@
-//! The thread that reads the sockets: it answers, reports, and opens the sockets
-//! of new links. `wire::answer` decides what is answered, `wire::sightings` what
-//! is reported.
+//! The thread that reads the sockets: it answers and reports. `wire::answer` decides what is
+//! answered, `wire::sightings` what is reported.
 
-use std::collections::BTreeSet;
 use std::io::{ErrorKind, Read};
 use std::os::fd::AsFd;
 use std::os::unix::net::UnixStream;
 use std::sync::Arc;
+use std::thread::Thread;
 use std::time::{Duration, Instant};
 
 use ferrolb_core::range::Family;
@@ -14,14 +13,13 @@ use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 
 use super::Shared;
 use super::events::{Reports, WireEvent};
-use super::groups::Groups;
 use super::hellos::HelloReader;
 use super::returned::Returned;
-use super::sockets::{SocketTable, Sockets};
+use super::sockets::SocketTable;
 use super::stale::{SocketId, Stale};
 use super::tables::Watched;
 use crate::layer2::io::protocol::Protocol;
-use crate::layer2::io::socket::{Buffer, LinkSocket, Relevant};
+use crate::layer2::io::socket::{Buffer, LinkSocket};
 use crate::layer2::wire::answer::answer;
 use crate::layer2::wire::frame::{Frame, Purpose};
 use crate::layer2::wire::sightings::{Observed, Sighting, Sightings, is_of_interest};
@@ -35,23 +33,26 @@ pub(super) struct Responder {
     shared: Arc<Shared>,
     woken: UnixStream,
     reports: Reports,
-    sockets: Sockets,
+    setup: Thread,
     returned: Returned,
-    groups: Groups,
     sightings: Sightings,
     hellos: HelloReader,
     stale: Stale,
 }
 
 impl Responder {
-    pub(super) fn new(shared: Arc<Shared>, woken: UnixStream, reports: Reports) -> Self {
+    pub(super) fn new(
+        shared: Arc<Shared>,
+        woken: UnixStream,
+        reports: Reports,
+        setup: Thread,
+    ) -> Self {
         Self {
             shared,
             woken,
             reports,
-            sockets: Sockets::default(),
+            setup,
             returned: Returned::default(),
-            groups: Groups::default(),
             sightings: Sightings::default(),
             hellos: HelloReader::default(),
             stale: Stale::default(),
@@ -61,8 +62,14 @@ impl Responder {
     /// Runs until it is told to end.
     pub(super) fn run(mut self) {
         let mut buffer = Buffer::default();
-        while self.run_commands() {
-            let table = self.sockets.table();
+        let mut table = Arc::default();
+        while !self.shared.is_stopping() {
+            let before = std::mem::replace(&mut table, self.shared.sockets.load_full());
+            if !Arc::ptr_eq(&before, &table) {
+                self.returned
+                    .set(table.iter().map(LinkSocket::link).collect(), Instant::now());
+            }
+            drop(before);
             let ready = self.wait(&table);
             self.notice_expiration(&table);
             for (socket, ready) in table.iter().zip(ready) {
@@ -75,34 +82,7 @@ impl Responder {
         }
     }
 
-    /// Runs the pending commands; false when it is time to end.
-    fn run_commands(&mut self) -> bool {
-        let commands = self.shared.inbox.take();
-        let now = Instant::now();
-        if let Some(networks) = commands.networks {
-            let change = |relevant: &mut Relevant| relevant.networks = networks;
-            let events = self.sockets.filter(change, now);
-            self.publish(events);
-        }
-        if let Some(heads) = commands.heads {
-            let change = |relevant: &mut Relevant| relevant.heads = heads;
-            let events = self.sockets.filter(change, now);
-            self.publish(events);
-        }
-        if let Some(links) = commands.links {
-            // A socket opened after an expiration holds nothing from before it.
-            self.notice_expiration(&self.sockets.table());
-            let indices: BTreeSet<u32> = links.iter().map(|link| link.index).collect();
-            self.returned.set(indices.clone(), now);
-            self.groups.set_links(indices);
-            let events = self.sockets.want(links, now);
-            self.publish(events);
-        }
-        self.groups.change(commands.groups);
-        !commands.stop
-    }
-
-    /// Sleeps until a frame, a command or a deadline; returns which sockets have
+    /// Sleeps until a frame, new sockets or a deadline; returns which sockets have
     /// something to read.
     fn wait(&mut self, table: &SocketTable) -> Vec<bool> {
         let sockets = table.iter().map(|socket| socket.as_fd());
@@ -124,13 +104,7 @@ impl Responder {
 
     fn poll_timeout(&self) -> PollTimeout {
         let now = Instant::now();
-        let deadlines = [
-            self.sightings.ends(),
-            self.sockets.retry_at(),
-            self.groups.due(now),
-            self.reports.retry_at(now),
-        ];
-        let Some(first) = deadlines.into_iter().flatten().min() else {
+        let Some(first) = self.sightings.ends() else {
             return PollTimeout::NONE;
         };
         let rest = first.saturating_duration_since(now);
@@ -157,9 +131,11 @@ impl Responder {
                     return;
                 }
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
-                Err(error) => {
-                    let event = self.sockets.fail(socket.link(), &error, Instant::now());
-                    return self.publish(event);
+                Err(_) => {
+                    self.shared
+                        .inbox
+                        .add(|commands| commands.broken.extend([socket.link()]));
+                    return self.setup.unpark();
                 }
             }
         }
@@ -269,18 +245,6 @@ impl Responder {
         for kept in self.sightings.flush(now) {
             self.reports.send(WireEvent::Seen(kept));
         }
-        let retried = self.sockets.retry(now);
-        if !retried.is_empty() {
-            self.publish(retried);
-        }
-        let events = self.groups.work(now);
-        self.reports.send_states(events);
-    }
-
-    /// Publishes a change of sockets: first the table, then the events.
-    fn publish(&mut self, events: impl IntoIterator<Item = WireEvent>) {
-        self.shared.sockets.store(self.sockets.table());
-        self.reports.send_states(events);
     }
 }
 

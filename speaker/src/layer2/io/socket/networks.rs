@@ -4,9 +4,9 @@
 use ferrolb_core::range::Family;
 use ipnet::IpNet;
 
-/// Prefixes of one family. The kernel takes programs of 4,096 instructions, and goes
-/// through all of them for each frame that it drops.
-const MOST: usize = 32;
+/// Prefixes of one family. While a filter is replaced, both programs count against
+/// `net.core.optmem_max`. Its default before Linux 6.8 has room for nine IPv6 prefixes in each.
+const MOST: usize = 8;
 
 /// The networks of all pools.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -118,12 +118,13 @@ fn endpoints_of_the_other_family_are_none() {
 #[test]
 fn an_excluded_node_announces_for_none_of_them() {
     let mut policy = sharing(&[("web", true, Some(&["a"])), ("dns", true, Some(&["b"]))]);
-    let mut unavailable = node("a");
-    unavailable.network_unavailable = true;
-    policy.eligibility.apply_node(unavailable);
+    let mut excluded = node("a");
+    let label = "node.kubernetes.io/exclude-from-external-load-balancers";
+    excluded.labels.insert(label.to_owned(), String::new());
+    policy.eligibility.apply_node(excluded);
     assert_eq!(candidates(&mut policy), ["b"]);
     let reason = &desired(&mut policy)[&IP].nodes["a"].ineligible;
-    assert_eq!(*reason, Some(Ineligible::NetworkUnavailable));
+    assert_eq!(*reason, Some(Ineligible::Excluded));
 }
 
 #[test]

@@ -1,0 +1,51 @@
+//! A claim about switches that shut a port which sends more than 15 ARP frames in a second.
+
+use std::net::IpAddr;
+use std::time::Duration;
+
+use crate::fault::Fault;
+use crate::replay::{ensure, on_seeds, picked};
+use crate::scene;
+use crate::world::{Size, World};
+
+/// Runs for some time, and returns the most frames that a station sent within a second.
+fn peak(world: &mut World, seconds: usize) -> usize {
+    let mut counts = vec![world.frames.clone()];
+    for _ in 0..seconds * 100 {
+        world.run(Duration::from_millis(10));
+        counts.push(world.frames.clone());
+    }
+    let pairs = counts.iter().zip(&counts[100..]);
+    let sent = pairs.flat_map(|(before, after)| after.iter().zip(before).map(|(a, b)| a - b));
+    sent.max().unwrap_or(0)
+}
+
+#[test]
+fn only_with_the_limit_no_port_sends_over_15_frames_for_30_new_ips_and_a_failover() {
+    for (stations, arp_limit) in [(3, None), (2, Some(15)), (3, Some(15)), (10, Some(15))] {
+        on_seeds(2, |seed| {
+            let mut world = World::settled_as(
+                Size {
+                    arp_limit,
+                    ..Size::of(stations, 1)
+                },
+                seed,
+            );
+            world.ips = scene::ips(61);
+            world.desired = scene::desired(stations, &world.ips);
+            world.desired.retain(|ip, _| ip.is_ipv4());
+            world.desired_changed();
+            let ips: Vec<IpAddr> = world.desired.keys().copied().collect();
+            for fault in [None, Some(Fault::Off(picked(&world, seed)))] {
+                fault.into_iter().for_each(|fault| world.apply(fault));
+                let peak = peak(&mut world, 9);
+                let claim =
+                    format!("{peak} frames a second: {stations} nodes, {arp_limit:?}, {fault:?}");
+                ensure(&world, (peak <= 15) == arp_limit.is_some(), &claim)?;
+                let are_owned = ips.iter().all(|ip| world.owners(*ip).len() == 1);
+                ensure(&world, are_owned, "an IP has no owner, or two")?;
+            }
+            Ok(())
+        });
+    }
+}
