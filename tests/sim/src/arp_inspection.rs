@@ -33,9 +33,11 @@ fn only_with_the_limit_no_port_sends_over_15_frames_for_30_new_ips_and_a_failove
             );
             world.ips = scene::ips(61);
             world.desired = scene::desired(stations, &world.ips);
-            world.desired.retain(|ip, _| ip.is_ipv4());
+            // The switch counts only ARP, so no node is eligible for the IPv6 addresses.
+            let (ips, ipv6): (Vec<IpAddr>, Vec<IpAddr>) =
+                world.ips.iter().partition(|ip| ip.is_ipv4());
+            world.desired.extend(scene::desired(0, &ipv6));
             world.desired_changed();
-            let ips: Vec<IpAddr> = world.desired.keys().copied().collect();
             for fault in [None, Some(Fault::Off(picked(&world, seed)))] {
                 fault.into_iter().for_each(|fault| world.apply(fault));
                 let peak = peak(&mut world, 9);
