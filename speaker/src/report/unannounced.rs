@@ -165,6 +165,15 @@ impl UnannouncedIps {
         if now < since + REPORT_DELAY || self.reporters.first_for(ip) != Some(sources.node) {
             return None;
         }
+        // Only the node that has the address can serve it, so only that node's endpoints matter.
+        if let Some(Ineligible::NodeAddress { of }) = sources.candidates.role(ip)
+            && desired
+                .nodes
+                .get(&of)
+                .is_some_and(|it| it.ineligible == Some(Ineligible::NoEndpoint))
+        {
+            return Some(Unannounced::new(&[(of, Ineligible::NoEndpoint)].into()));
+        }
         let reasons = sources.ineligible(ip, desired);
         Some(Unannounced::new(&reasons))
     }
