@@ -16,17 +16,7 @@ use crate::layer2::announcer::AnnounceOptions;
 use crate::layer2::arp_budget::ArpLimit;
 use crate::layer2::liveness::timers;
 use crate::report::l2_status::publisher::Author;
-use ferrolb_eligibility::NodeFilter;
-
-/// Taints of nodes that are shut down, or about to be removed by an autoscaler. A cordon
-/// (`node.kubernetes.io/unschedulable`) does not count: it does not concern pods that run
-/// already.
-const DRAIN_TAINTS: [&str; 4] = [
-    "node.kubernetes.io/out-of-service",
-    "node.cloudprovider.kubernetes.io/shutdown",
-    "ToBeDeletedByClusterAutoscaler",
-    "karpenter.sh/disrupted",
-];
+use ferrolb_eligibility::{DRAIN_TAINTS, NodeFilter};
 
 /// Failure detection profile.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]

@@ -8,6 +8,7 @@ mod event;
 mod maps;
 mod namespaces;
 mod objects;
+mod peers;
 mod retained;
 mod sources;
 #[cfg(test)]
@@ -19,4 +20,5 @@ pub use event::{
 };
 pub use maps::{LEGACY_CONFIG_MAP, decode};
 pub use namespaces::Namespaces;
+pub use peers::{Peers, password};
 pub use sources::ConfigSources;

@@ -78,7 +78,14 @@ impl Engine {
         quiet: CancellationToken,
     ) -> Result<(), WatchEnded> {
         let (answers, ignored) = (self.answers.clone(), &self.metrics.ignored_reports);
-        let watches = Watches::start(&self.client, &self.namespaces, None, answers, ignored);
+        let watches = Watches::start(
+            &self.client,
+            &self.namespaces,
+            None,
+            answers,
+            ignored,
+            &self.state_page.silent_nodes,
+        );
         let mut running = Running {
             engine: self,
             watches,
@@ -196,6 +203,7 @@ impl Running {
             leadership,
             self.engine.answers.clone(),
             &self.engine.metrics.ignored_reports,
+            &self.engine.state_page.silent_nodes,
         );
     }
 }

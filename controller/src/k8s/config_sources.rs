@@ -26,7 +26,7 @@ use super::status_objects;
 use super::{accepted_writer, cluster_ranges};
 use crate::config::{
     ConfigLog, ConfigMapView, ConfigObject, ConfigOutput, ConfigSources, LEGACY_CONFIG_MAP,
-    Namespaces, PoolCrd, SourceEvent, decode,
+    Namespaces, Peers, PoolCrd, SourceEvent, decode,
 };
 use crate::reconcile::PoolObject;
 
@@ -43,6 +43,8 @@ pub(super) struct Role {
     /// Only a leader stores what is accepted, and reports on objects; `None`
     /// while following.
     pub(super) leadership: Option<latest::Receiver<Leadership>>,
+    /// Receives the BGP peers of each configuration.
+    pub(super) peers: latest::Sender<Peers>,
 }
 
 /// Watches all sources until aborted. `events` are those that `sinks` sends.
@@ -96,6 +98,9 @@ pub(super) async fn run(
         let mut outputs = sources.tick(start.elapsed());
         outputs.extend(event.into_iter().flat_map(|event| sources.apply(event)));
         for output in outputs {
+            if let ConfigOutput::State(state) = &output {
+                role.peers.send_replace(Peers::of(state));
+            }
             carry_out(output, &sources, &sinks).await;
         }
         let wanted = sources.accepted_write();

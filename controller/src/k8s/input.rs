@@ -7,7 +7,7 @@ use ferrolb_runtime::kube::LastAnswers;
 use tokio::sync::mpsc;
 
 use crate::config::{ConfigNotice, SourceEvent};
-use crate::reconcile::{Announcement, ClusterChange, ConfigState, PoolObject};
+use crate::reconcile::{Announcement, BgpReport, ClusterChange, ConfigState, PoolObject};
 use crate::service::ServiceView;
 
 /// What the watches report. Objects that are in our namespace or in none go by
@@ -26,6 +26,8 @@ pub enum Input {
     Cluster(ClusterChange),
     /// What the speakers report.
     Announcements(ReportKind, Change<Announcement, String>),
+    /// What `ferrolb-bgp` reports.
+    Bgp(Change<BgpReport, String>),
     /// `IPAddressPool`s as objects with a status.
     Pools(Change<PoolObject, String>),
 }

@@ -4,6 +4,8 @@
 mod accepted_writer;
 mod api_server;
 pub mod background_writer;
+mod bgp;
+mod bgp_passwords;
 mod cluster_ranges;
 pub mod config_sources;
 mod endpoints;

@@ -3,6 +3,7 @@
 //! leading. Every start begins with a new list from the API server's store,
 //! never from a cache that may be behind.
 
+use ferrolb_api::views::SilentNode;
 use ferrolb_runtime::kube::objects::{Namespace, Node, Service};
 use ferrolb_runtime::kube::{self as runtime, LastAnswers, Selection};
 use ferrolb_runtime::metrics::IntGauge;
@@ -12,8 +13,8 @@ use tokio::task::{JoinError, JoinSet};
 
 use super::input::{Input, Sinks};
 use super::leadership::Leadership;
-use super::{api_server, config_sources, endpoints, nodes, reports, view};
-use crate::config::Namespaces;
+use super::{api_server, bgp, config_sources, endpoints, nodes, reports, view};
+use crate::config::{Namespaces, Peers};
 use crate::reconcile::ClusterChange;
 
 /// Changes not yet taken; beyond it the watch waits.
@@ -37,6 +38,7 @@ impl Watches {
         leadership: Option<watch::Receiver<Leadership>>,
         answers: LastAnswers,
         ignored: &IntGauge,
+        verdicts: &watch::Receiver<Vec<SilentNode>>,
     ) -> Self {
         ignored.set(0);
         let (inputs, receiver) = mpsc::channel(BACKLOG);
@@ -47,6 +49,7 @@ impl Watches {
             answers,
         };
         let mut set = JoinSet::new();
+        let (peers, configured) = watch::channel(Peers::Unused);
         if leadership.is_some() {
             let client = || client.clone();
             set.spawn(services(Api::all(client()), sinks.clone()));
@@ -55,11 +58,19 @@ impl Watches {
             set.spawn(endpoints::endpoints(client(), sinks.clone()));
             set.spawn(api_server::cluster_info(client(), sinks.clone()));
             let (ours, ignored) = (namespaces.own.clone(), ignored.clone());
+            set.spawn(bgp::run(
+                client(),
+                namespaces.clone(),
+                sinks.clone(),
+                configured,
+                verdicts.clone(),
+            ));
             set.spawn(reports::watch(client(), ours, sinks.clone(), ignored));
         }
         let role = config_sources::Role {
             namespaces: namespaces.clone(),
             leadership,
+            peers,
         };
         set.spawn(config_sources::run(client.clone(), role, sinks, sources));
         Self {

@@ -10,7 +10,7 @@ use ferrolb_core::class::Classes;
 use ferrolb_core::ineligible::UnannouncedReason;
 
 use super::Announcements;
-use super::announcements::AnnouncementState;
+use super::announcement_state::AnnouncementState;
 use crate::allocator::Allocator;
 use crate::decide::{ConditionChange, Decision, is_ours, list, requests};
 use crate::service::ConditionStatus::{False, True, Unknown};
@@ -67,10 +67,11 @@ impl Announcements {
             self.grace.end(&view.key);
             return None;
         }
-        let state = self.state_of(view, addresses, allocator);
+        let (state, message) = self.state_of(view, addresses, allocator);
         let is_over = match state {
-            AnnouncementState::Unannounced(UnannouncedReason::NotAnnounced, _)
-                if is_shown_announced(view, addresses) =>
+            AnnouncementState::Unannounced(reason)
+                if reason == UnannouncedReason::NotAnnounced.as_str()
+                    && is_shown_announced(view, addresses) =>
             {
                 self.grace
                     .has_lasted(REPLACEMENT, &view.key, addresses, now)
@@ -81,12 +82,12 @@ impl Announcements {
                 true
             }
         };
-        let (status, reason, message) = match state {
-            AnnouncementState::Announced(text) => (True, "Announced", text),
-            AnnouncementState::OnNode(text) => (True, "AnsweredByNode", text),
-            AnnouncementState::NodeNotReady(text) => (Unknown, "NodeNotReady", text),
-            AnnouncementState::Conflict(text) => (False, "AddressConflict", text),
-            AnnouncementState::Unannounced(reason, text) => (False, reason.as_str(), text),
+        let (status, reason) = match state {
+            AnnouncementState::Announced => (True, "Announced"),
+            AnnouncementState::OnNode => (True, "AnsweredByNode"),
+            AnnouncementState::NodeNotReady => (Unknown, "NodeNotReady"),
+            AnnouncementState::Conflict => (False, "AddressConflict"),
+            AnnouncementState::Unannounced(reason) => (False, reason),
         };
         is_over.then_some(Condition::new(status, reason, message))
     }

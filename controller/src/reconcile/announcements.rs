@@ -9,11 +9,14 @@ use std::time::Duration;
 use ferrolb_api::report::ReportKind;
 use ferrolb_core::announcement::ForeignHost;
 use ferrolb_core::change::Change;
+use ferrolb_core::config::Protocols;
 use ferrolb_core::epoch;
 use ferrolb_core::ineligible::{Unannounced, UnannouncedReason};
 use ferrolb_core::key::ObjectKey;
 
 use super::action::BackgroundWrite;
+use super::announcement_state::AnnouncementState;
+use super::bgp::{BgpReports, BgpState};
 use super::grace::GracePeriods;
 use super::nodes::Nodes;
 use super::orphans::Orphans;
@@ -56,22 +59,6 @@ impl Announcement {
     }
 }
 
-/// How the addresses of a Service are announced, each with its text.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum AnnouncementState {
-    /// Each is announced.
-    Announced(String),
-    /// Each is announced, or is the address of a node, whose kernel answers.
-    OnNode(String),
-    /// Each is, but a node that announces one is not Ready: it may be gone without
-    /// a successor that reports it.
-    NodeNotReady(String),
-    /// One is not announced, because another host uses or tests it.
-    Conflict(String),
-    /// One is not announced for another reason.
-    Unannounced(UnannouncedReason, String),
-}
-
 /// Everything that is reported.
 #[derive(Debug, Default)]
 pub(super) struct Announcements {
@@ -83,6 +70,7 @@ pub(super) struct Announcements {
     pub(super) orphans: Orphans,
     nodes: Nodes,
     pub(super) grace: GracePeriods,
+    pub(super) bgp: BgpReports,
 }
 
 impl Announcements {
@@ -135,18 +123,19 @@ impl Announcements {
         Some(key)
     }
 
-    /// Stores which Nodes are Ready; the Services that this concerns.
+    /// Stores which Nodes are Ready; the Services and the exported addresses that this concerns.
     pub(super) fn nodes_changed(
         &mut self,
         change: Change<(String, bool), String>,
-    ) -> BTreeSet<ObjectKey> {
+    ) -> (BTreeSet<ObjectKey>, BTreeSet<IpAddr>) {
         let nodes = self.nodes.apply(change);
         if nodes.is_empty() {
-            return BTreeSet::new();
+            return Default::default();
         }
         let all = self.by_name.values();
         let theirs = all.filter(|report| report.node.as_ref().is_some_and(|n| nodes.contains(n)));
-        theirs.map(|report| report.service.clone()).collect()
+        let services = theirs.map(|report| report.service.clone()).collect();
+        (services, self.bgp.addresses_of(&nodes))
     }
 
     /// The Services that any object is about.
@@ -188,61 +177,106 @@ impl Announcements {
         }
     }
 
-    /// How these addresses are announced, in their order.
+    /// How these addresses are announced, in their order. The worst state counts.
     pub(super) fn state_of(
         &self,
         view: &ServiceView,
         ips: &[IpAddr],
         allocator: &Allocator,
-    ) -> AnnouncementState {
-        let key = &view.key;
-        let (mut conflict, mut unannounced, mut unready) = (false, None, false);
-        let mut on_node = false;
-        let each = ips.iter().map(|ip| {
-            if let Some(owner) = self.owner(key, *ip) {
-                let ready = self.is_ready(owner);
-                unready |= !ready;
-                let but = if ready { "" } else { NOT_READY };
-                return format!("{ip} by {}{but}", owner.place());
+    ) -> (AnnouncementState, String) {
+        let each = ips
+            .iter()
+            .map(|ip| self.state_of_address(view, *ip, allocator));
+        let (states, texts): (Vec<_>, Vec<_>) = each.unzip();
+        let worst = states
+            .into_iter()
+            .rev()
+            .max_by_key(|state| state.severity());
+        let worst = worst.unwrap_or(AnnouncementState::Announced);
+        (
+            worst,
+            texts.join(if worst.is_reachable() { ", " } else { ". " }),
+        )
+    }
+
+    /// An address counts as announced if either protocol announces it.
+    fn state_of_address(
+        &self,
+        view: &ServiceView,
+        ip: IpAddr,
+        allocator: &Allocator,
+    ) -> (AnnouncementState, String) {
+        let (state, on_lan) = self.state_on_lan(view, ip, allocator);
+        let protocols = self.bgp.protocols(view, ip);
+        let bgp = (protocols != Protocols::Layer2).then(|| self.bgp.state_of(ip, &self.nodes));
+        let (state, text) = match (bgp, protocols) {
+            (None, _) => (state, on_lan),
+            (Some(BgpState::Exported(routes)), Protocols::Bgp) => {
+                (AnnouncementState::Announced, routes)
             }
-            if let Some(node) = self.answering_node(view, *ip, allocator) {
-                let ready = self.nodes.is_ready(&node);
-                (on_node, unready) = (true, unready || !ready);
-                let but = if ready { "" } else { NOT_READY };
-                return format!("{ip} by the kernel of {node}{but}");
+            (Some(BgpState::Missing(reason, why)), Protocols::Bgp) => {
+                (AnnouncementState::Unannounced(reason), why)
             }
-            // Whatever the reason is, the text remembers that clients know the address.
-            let not = match view.is_established(*ip) {
-                true => "no longer",
-                false => "not",
-            };
-            if let Some((host, node)) = self.foreign_host(key, *ip) {
-                conflict = true;
-                let (mac, does) = (host.mac, host.does());
-                return format!(
-                    "{ip} is {not} announced: another host ({mac}) {does}, seen by {node}. \
-                     Remove the address from that host, or request another one; \
-                     if it is a router with proxy ARP, turn that off or set --ignore-macs"
-                );
-            }
-            let why = self.unannounced(key, *ip);
-            let reason = why.map_or(UnannouncedReason::NotAnnounced, |why| why.reason);
-            unannounced = unannounced.or(Some(reason));
-            match why {
-                Some(why) => format!("{ip} is {not} announced: {why}. {}", why.next_step()),
-                None => format!(
-                    "{ip} is {not} announced: no speaker reports it; check the speaker pods"
-                ),
-            }
-        });
-        let each = each.collect::<Vec<_>>();
-        match (conflict, unannounced, unready) {
-            (true, _, _) => AnnouncementState::Conflict(each.join(". ")),
-            (_, Some(reason), _) => AnnouncementState::Unannounced(reason, each.join(". ")),
-            (_, _, true) => AnnouncementState::NodeNotReady(each.join(", ")),
-            (false, None, false) if on_node => AnnouncementState::OnNode(each.join(", ")),
-            (false, None, false) => AnnouncementState::Announced(each.join(", ")),
+            (Some(BgpState::Missing(_, why)), _) => (state, format!("{on_lan}; not by BGP: {why}")),
+            (Some(BgpState::Exported(routes)), _) => (
+                AnnouncementState::Announced,
+                match state.is_reachable() {
+                    true => format!("{on_lan} and {routes}"),
+                    false => format!("{routes}; not on layer 2: {on_lan}"),
+                },
+            ),
+        };
+        // Whatever the reason is, the text remembers that clients know the address.
+        let text = match state.is_reachable() {
+            true => format!("{ip} {text}"),
+            false if view.is_established(ip) => format!("{ip} is no longer announced: {text}"),
+            false => format!("{ip} is not announced: {text}"),
+        };
+        (state, text)
+    }
+
+    /// The state on layer 2, with the answering node or the cause.
+    fn state_on_lan(
+        &self,
+        view: &ServiceView,
+        ip: IpAddr,
+        allocator: &Allocator,
+    ) -> (AnnouncementState, String) {
+        let by = |state, place: String, is_ready| match is_ready {
+            true => (state, format!("by {place}")),
+            false => (
+                AnnouncementState::NodeNotReady,
+                format!("by {place}{NOT_READY}"),
+            ),
+        };
+        if let Some(owner) = self.owner(&view.key, ip) {
+            return by(
+                AnnouncementState::Announced,
+                owner.place(),
+                self.is_ready(owner),
+            );
         }
+        if let Some(node) = self.answering_node(view, ip, allocator) {
+            let place = format!("the kernel of {node}");
+            return by(AnnouncementState::OnNode, place, self.nodes.is_ready(&node));
+        }
+        if let Some((host, node)) = self.foreign_host(&view.key, ip) {
+            let (mac, does) = (host.mac, host.does());
+            let text = format!(
+                "another host ({mac}) {does}, seen by {node}. \
+                 Remove the address from that host, or request another one; \
+                 if it is a router with proxy ARP, turn that off or set --ignore-macs"
+            );
+            return (AnnouncementState::Conflict, text);
+        }
+        let (reason, text) = match self.unannounced(&view.key, ip) {
+            Some(why) => (why.reason, format!("{why}. {}", why.next_step())),
+            None => (
+                UnannouncedReason::NotAnnounced,
+                "no speaker reports it; check the speaker pods".to_owned(),
+            ),
+        };
+        (AnnouncementState::Unannounced(reason.as_str()), text)
     }
 
     /// Notes which objects about a Service with these addresses are outdated.
@@ -288,7 +322,11 @@ impl Announcements {
 
     /// When time alone changes something.
     pub(super) fn next_timeout(&self) -> Option<Duration> {
-        let timeouts = [self.orphans.next_timeout(), self.grace.next_timeout()];
+        let timeouts = [
+            self.orphans.next_timeout(),
+            self.grace.next_timeout(),
+            self.bgp.next_timeout(),
+        ];
         timeouts.into_iter().flatten().min()
     }
 

@@ -26,7 +26,9 @@ pub(super) fn changed(before: &ServiceView, now: &ServiceView) -> Vec<Notice> {
         .announced
         .as_ref()
         .filter(|_| now.announced != before.announced);
-    let announced = announced.filter(|it| !["Announced", "AddressConflict"].contains(&&*it.reason));
+    let announced = announced.filter(|it| {
+        !["Announced", "AddressConflict"].contains(&&*it.reason) || it.message.contains(" by BGP")
+    });
     let announced = announced.map(|it| {
         announcement_warning(it).unwrap_or_else(|| Notice::Announced(it.message.clone()))
     });

@@ -9,6 +9,7 @@ use ferrolb_core::selector::Labels;
 
 use super::action::{Action, BackgroundWrite, ConfigState, Notice, StatusWrite, Written};
 use super::announcements::Announcement;
+use super::bgp::BgpReport;
 use super::cluster::{self, ClusterChange};
 use super::pools::PoolObject;
 use super::role::List;
@@ -25,6 +26,7 @@ impl Reconciler {
             .extend(applied.rejected.map(Action::NotifyConfig));
         if let Some(config) = self.configuration.active().filter(|_| applied.is_new) {
             cluster::configure(&mut self.allocator, config);
+            self.announcements.bgp.configure(config);
             if self.role.is_active() {
                 self.reconcile_all();
             }
@@ -142,7 +144,9 @@ impl Reconciler {
         let mut keys = match &change {
             ClusterChange::Nodes(nodes) => {
                 let ready = nodes.clone().map(|node| (node.name, node.ready));
-                self.announcements.nodes_changed(ready)
+                let (mut keys, ips) = self.announcements.nodes_changed(ready);
+                keys.extend(self.services.showing(&ips));
+                keys
             }
             _ => BTreeSet::new(),
         };
@@ -167,6 +171,14 @@ impl Reconciler {
             keys.extend(self.services.keys().cloned());
         }
         keys.iter().for_each(|key| self.reconcile(key));
+    }
+
+    /// The reports of `ferrolb-bgp` have changed.
+    pub fn bgp_changed(&mut self, change: Change<BgpReport, String>) {
+        let ips = self.announcements.bgp.apply(change, self.now);
+        for key in self.services.showing(&ips) {
+            self.reconcile(&key);
+        }
     }
 
     /// `IPAddressPool`s of our namespace have changed; an empty list without the CRD.

@@ -13,7 +13,9 @@
 
 mod action;
 mod announced;
+mod announcement_state;
 mod announcements;
+mod bgp;
 mod cluster;
 mod condition_events;
 mod configuration;
@@ -60,6 +62,7 @@ pub use action::{
     ServiceNotice, StatusWrite, Written,
 };
 pub use announcements::Announcement;
+pub use bgp::BgpReport;
 pub use cluster::{ClusterChange, EndpointsView, NodeView, ServiceCidrView};
 pub use pools::PoolObject;
 pub use providers::{SIGNS, Sign, assigns, other_providers};
@@ -130,6 +133,7 @@ impl Reconciler {
         self.quarantine.end_due(&mut self.allocator, now);
         let mut due = self.announcements.grace.take_due(now);
         due.extend(self.services.disputes.take_due(now));
+        due.extend(self.services.showing(&self.announcements.bgp.expire(now)));
         due.iter().for_each(|key| self.reconcile(key));
         let unserved = self.services.take_unserved(now, self.scope.context().class);
         self.actions.extend(unserved);
@@ -215,6 +219,7 @@ impl Reconciler {
             return;
         }
         cluster::configure(&mut self.allocator, config);
+        self.announcements.bgp.configure(config);
         self.reconcile_all();
         let others = self.services.other_providers(self.scope.context().class);
         self.actions.extend(others);

@@ -3,6 +3,7 @@
 
 use std::collections::btree_map::Entry as Slot;
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 use std::time::Duration;
 
 use ferrolb_core::class::Classes;
@@ -50,6 +51,18 @@ impl Default for Services {
 }
 
 impl Services {
+    /// The Services whose status has one of these addresses.
+    pub(super) fn showing(&self, ips: &BTreeSet<IpAddr>) -> Vec<ObjectKey> {
+        if ips.is_empty() {
+            return Vec::new();
+        }
+        let views = self.entries.values().map(|entry| &entry.view);
+        views
+            .filter(|view| view.status.iter().any(|ip| ips.contains(ip)))
+            .map(|view| view.key.clone())
+            .collect()
+    }
+
     /// None, after these.
     pub(super) fn anew(&self) -> Self {
         Self {

@@ -1,6 +1,7 @@
 //! The reconciler against a model of the API server.
 
 mod announced;
+mod bgp;
 mod cases;
 mod conflicts;
 mod events;

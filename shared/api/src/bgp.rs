@@ -1,4 +1,4 @@
-//! The BGP kinds. They have no effect yet; unknown fields are preserved.
+//! The BGP kinds. Unknown fields are preserved.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::selector::LabelSelector;
 
-/// BGPAdvertisement announces addresses by BGP. FerroLB validates it, but it has no effect yet.
+/// BGPAdvertisement announces addresses by BGP.
 #[derive(CustomResource, Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[kube(
     group = "metallb.io",
@@ -41,7 +41,7 @@ pub struct BGPAdvertisementSpec {
     pub other: BTreeMap<String, Value>,
 }
 
-/// BGPPeer is a BGP neighbour. FerroLB validates it, but it has no effect yet.
+/// BGPPeer is a BGP neighbour.
 #[derive(CustomResource, Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[kube(
     group = "metallb.io",
@@ -74,7 +74,7 @@ pub struct BGPPeerSpec {
     pub other: BTreeMap<String, Value>,
 }
 
-/// BFDProfile configures failure detection for BGP sessions. It has no effect yet.
+/// BFDProfile configures failure detection for BGP sessions.
 #[derive(CustomResource, Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[kube(
     group = "metallb.io",
@@ -114,7 +114,7 @@ pub struct BFDProfileSpec {
     pub minimum_ttl: Option<i32>,
 }
 
-/// Community defines names for BGP communities. It has no effect yet.
+/// Community defines names for BGP communities.
 #[derive(CustomResource, Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[kube(
     group = "metallb.io",

@@ -5,6 +5,7 @@
 //! in their raw form, to report every fault with its path. Pure: plain types.
 
 pub mod bgp;
+pub mod bgp_status;
 pub mod crds;
 pub mod l2;
 pub mod l2_status;

@@ -5,6 +5,7 @@
 //! client.
 
 pub mod announcement;
+pub mod bgp;
 pub mod change;
 pub mod class;
 pub mod config;

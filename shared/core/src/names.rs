@@ -47,6 +47,12 @@ pub const CONTROLLER: &str = "ferrolb-controller";
 /// Field manager and Event reporter of the speakers.
 pub const SPEAKER: &str = "ferrolb-speaker";
 
+/// The program that announces by BGP, and the Secret with its peers' passwords.
+pub const BGP: &str = "ferrolb-bgp";
+
+/// Key of the Secret [`BGP`] whose value is [`Passwords`](crate::bgp::Passwords) as JSON.
+pub const PASSWORDS_KEY: &str = "passwords.json";
+
 /// Prefixes of Service annotations: FerroLB's own, and MetalLB's current and
 /// legacy ones, so that its users keep their manifests.
 pub const ANNOTATION_PREFIXES: [&str; 3] = ["ferrolb.io/", "metallb.io/", "metallb.universe.tf/"];

@@ -69,6 +69,12 @@ impl Expression {
     }
 }
 
+/// Whether a list of selectors admits an object; an empty list admits every object.
+#[must_use]
+pub fn admits(selectors: &[LabelSelector], labels: &Labels) -> bool {
+    selectors.is_empty() || any_matches(selectors, labels)
+}
+
 /// Whether at least one selector matches; an empty list matches nothing.
 #[must_use]
 pub fn any_matches(selectors: &[LabelSelector], labels: &Labels) -> bool {

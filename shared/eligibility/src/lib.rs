@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 use ferrolb_core::key::{NodeName, ObjectKey};
 
-pub use node_filter::NodeFilter;
+pub use node_filter::{DRAIN_TAINTS, NodeFilter};
 pub use troubles::{Fitness, Troubles};
 pub use verdicts::{Verdict, Verdicts};
 pub use views::{Endpoint, NodeView, ServiceView, SliceView, Trouble};

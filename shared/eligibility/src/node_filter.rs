@@ -12,6 +12,16 @@ const EXCLUDE_LABEL: &str = "node.kubernetes.io/exclude-from-external-load-balan
 /// What Kubernetes reads as false, since 1.34; before, only the presence of the label counted.
 const FALSE: [&str; 6] = ["0", "f", "F", "false", "False", "FALSE"];
 
+/// Taints of nodes that are shut down, or about to be removed by an autoscaler. A cordon
+/// (`node.kubernetes.io/unschedulable`) does not count: it does not concern pods that run
+/// already.
+pub const DRAIN_TAINTS: [&str; 4] = [
+    "node.kubernetes.io/out-of-service",
+    "node.cloudprovider.kubernetes.io/shutdown",
+    "ToBeDeletedByClusterAutoscaler",
+    "karpenter.sh/disrupted",
+];
+
 /// Taints of a Node that is being drained by hand, or whose kubelet is not ready or is lost.
 /// They do not concern pods that run, but a speaker that stops there may not be replaced soon.
 const GOING_TAINTS: [&str; 3] = [

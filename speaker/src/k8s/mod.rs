@@ -2,14 +2,15 @@
 //! views and handed to the engine, and the gossip keys.
 
 mod access;
-mod convert;
 mod other_slices;
+mod pods;
 mod relay;
 mod secret;
 mod update;
 mod watches;
 
-pub use convert::{Accepted, SpeakerPod};
+pub use ferrolb_cluster::convert::Accepted;
+pub use pods::SpeakerPod;
 pub use secret::follow_gossip_keys;
 pub use update::Update;
 pub use watches::Watches;

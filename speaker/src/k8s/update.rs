@@ -1,9 +1,10 @@
 //! What the engine hears of the API server. Pure.
 
+use ferrolb_cluster::convert::Accepted;
 use ferrolb_core::change::Change;
 use ferrolb_core::key::ObjectKey;
 
-use super::convert::{Accepted, SpeakerPod};
+use super::pods::SpeakerPod;
 use ferrolb_eligibility::{NodeView, ServiceView, SliceView};
 
 /// A change in what the API server holds.

@@ -1,5 +1,4 @@
-//! The BGP configuration: validated and stored, without effect so far. Field
-//! names in YAML are those of MetalLB's resources. Pure.
+//! The BGP configuration. Field names in YAML are those of MetalLB's resources. Pure.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
@@ -88,6 +87,24 @@ pub struct BgpPeer {
     pub dual_stack_address_family: bool,
 }
 
+impl BgpPeer {
+    /// The AS number that we present to the peer.
+    #[must_use]
+    pub fn presented_asn(&self) -> u32 {
+        self.local_asn.unwrap_or(self.my_asn)
+    }
+
+    /// Whether the session is iBGP.
+    #[must_use]
+    pub fn is_internal(&self) -> bool {
+        [
+            PeerAsn::Number(self.presented_asn()),
+            PeerAsn::Dynamic(DynamicAsn::Internal),
+        ]
+        .contains(&self.peer_asn)
+    }
+}
+
 /// The AS of a peer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub enum PeerAsn {
@@ -168,6 +185,14 @@ pub struct BgpAdvertisement {
     /// `serviceSelectors`: Services that are announced; empty means all.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub service_selectors: Vec<LabelSelector>,
+}
+
+impl BgpAdvertisement {
+    /// Whether the advertisement is for the peer with this name.
+    #[must_use]
+    pub fn is_for(&self, peer: &str) -> bool {
+        self.peers.is_empty() || self.peers.contains(peer)
+    }
 }
 
 /// Failure detection for BGP sessions: `BFDProfile`. Intervals are in

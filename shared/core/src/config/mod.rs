@@ -11,6 +11,7 @@ mod look_alikes;
 mod node;
 mod overlap;
 mod pool;
+mod protocols;
 mod read;
 mod selection;
 mod source;
@@ -25,6 +26,7 @@ pub use bgp::{
 pub use fault::{Fault, Faults, Warning};
 pub use l2::{L2Advertisement, PreferredNodes};
 pub use pool::{Pool, ServiceAllocation};
+pub use protocols::Protocols;
 pub use selection::PoolSelection;
 pub use source::{Kind, Object, Sources};
 pub use write::write;

@@ -12,7 +12,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use ferrolb_core::config::Config;
+use ferrolb_core::config::{Config, Protocols};
 use ferrolb_core::range::IpRange;
 use ferrolb_eligibility::{Eligibility, NodeFilter, ServiceView, Troubles};
 use ipnet::IpNet;
@@ -95,7 +95,7 @@ impl Policy {
 
     /// Every IP to announce, with the nodes that the advertisements select, as of the last
     /// [`update`](Self::update). An IP that no pool contains is missing: another provider
-    /// assigned it.
+    /// assigned it. So is an IP that only BGP advertises.
     #[must_use]
     pub fn desired(&self) -> &DesiredIps {
         &self.desired
@@ -136,6 +136,11 @@ impl Policy {
             .advertisements
             .as_ref()?
             .nodes_for(ip, &service.labels)?;
+        if nodes.is_empty()
+            && self.config.as_ref()?.protocols(ip, &service.labels) == Protocols::Bgp
+        {
+            return None;
+        }
         let verdicts = self.eligibility.verdicts(service, ip);
         for (name, node) in &mut nodes {
             let verdict = verdicts.of(name);

@@ -122,7 +122,7 @@ const MORE: &[(&str, &str)] = &[
         "holdTime: must be between 0s and 65535s, not \"-9s\"",
     ),
     (
-        "keepaliveTime: 91s",
+        "holdTime: 90s, keepaliveTime: 91s",
         "keepaliveTime: must not exceed the hold time of 90s, but is 91s",
     ),
     (
@@ -370,4 +370,19 @@ fn a_password_is_read_but_never_written() {
     let config = Config::from_yaml(&peer(&format!("{PEER}, password: hidden"))).unwrap();
     assert_eq!(config.bgp.peers[0].password.as_deref(), Some("hidden"));
     assert!(!write(&config).unwrap().contains("hidden"));
+}
+
+#[test]
+fn a_fault_does_not_quote_a_password() {
+    let faults = Config::from_yaml(&peer(&format!("{PEER}, password: 4711"))).unwrap_err();
+    assert_eq!(
+        faults.to_string(),
+        "bgpPeers[0].password: expected a string; put it in quotes"
+    );
+}
+
+#[test]
+fn a_long_keepalive_time_alone_sets_the_hold_time() {
+    let config = Config::from_yaml(&peer(&format!("{PEER}, keepaliveTime: 100s"))).unwrap();
+    assert_eq!(config.bgp.peers[0].hold_time, Some(Seconds(300)));
 }

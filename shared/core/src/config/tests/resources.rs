@@ -160,10 +160,7 @@ fn a_pool_that_nothing_announces_is_a_warning() {
     );
     let selected = "bgpAdvertisements: [{name: b}]}";
     let text = text.replace("l2Advertisements: []}", selected);
-    assert_eq!(
-        warnings(Some(&text), Vec::new()),
-        ["bgpAdvertisements[0].name: validated, but BGP has no effect yet"]
-    );
+    assert_eq!(warnings(Some(&text), Vec::new()), [""; 0]);
 }
 
 #[test]
@@ -269,4 +266,18 @@ fn an_unknown_field_of_an_object_is_a_warning() {
         warnings(None, vec![object(Kind::IpAddressPool, "a", spec)]),
         ["IPAddressPool/a spec.colour: unknown field; ignored"]
     );
+}
+
+#[test]
+fn bgp_fields_without_effect_are_warnings() {
+    let text = r#"{pools: [], bgpAdvertisements: [{name: a, localPref: 5}],
+        bgpPeers: [{name: p, myASN: 1, peerASN: 2, peerAddress: 10.0.0.1, password: 'hid"den'}],
+        bfdProfiles: [{name: b, echoMode: true, minimumTtl: 9}]}"#;
+    let found = warnings(Some(text), Vec::new());
+    let fields: Vec<_> = found
+        .iter()
+        .filter_map(|it| it.split(['.', ':']).nth(1))
+        .collect();
+    assert_eq!(fields, ["password", "echoMode", "minimumTtl", "localPref"]);
+    assert!(!found.concat().contains("hid"));
 }

@@ -198,3 +198,14 @@ fn only_what_changed_is_computed_again() {
     policy.eligibility.apply_slice(slice("web", &[]));
     assert_eq!(policy.update(now).len(), 1);
 }
+
+#[test]
+fn an_ip_that_only_bgp_advertises_is_not_desired() {
+    let is_desired = |text| desired(&mut advertised(text)).contains_key(&IP);
+    assert!(!is_desired("[]\nbgpAdvertisements: [{name: b}]"));
+    assert!(is_desired("[{name: a}]\nbgpAdvertisements: [{name: b}]"));
+    assert!(
+        is_desired("[]"),
+        "speakers report an IP without any advertisement"
+    );
+}

@@ -9,7 +9,12 @@ use crate::workspace::Workspace;
 
 /// Which of our crates each crate may depend on; those that are not listed are tests
 /// and tools, which may depend on all.
-const MAY_DEPEND: [(&str, &[&str]); 9] = [
+const MAY_DEPEND: [(&str, &[&str]); 11] = [
+    (
+        "ferrolb-cluster",
+        &["ferrolb-core", "ferrolb-eligibility", "ferrolb-runtime"],
+    ),
+    ("ferrolb-bgp", ON_EACH_NODE),
     ("ferrolb-core", &[]),
     ("ferrolb-api", &["ferrolb-core"]),
     ("ferrolb-eligibility", &["ferrolb-core"]),
@@ -18,18 +23,18 @@ const MAY_DEPEND: [(&str, &[&str]); 9] = [
         "ferrolb-controller",
         &["ferrolb-api", "ferrolb-core", "ferrolb-runtime"],
     ),
-    (
-        "ferrolb-speaker",
-        &[
-            "ferrolb-api",
-            "ferrolb-core",
-            "ferrolb-eligibility",
-            "ferrolb-runtime",
-        ],
-    ),
+    ("ferrolb-speaker", ON_EACH_NODE),
     ("ferrolb-echo", &[]),
     ("ferrolb-image", &[]),
     ("ferrolb-lab", &["ferrolb-core", "ferrolb-image"]),
+];
+
+const ON_EACH_NODE: &[&str] = &[
+    "ferrolb-api",
+    "ferrolb-cluster",
+    "ferrolb-core",
+    "ferrolb-eligibility",
+    "ferrolb-runtime",
 ];
 
 /// Crates that are listed for something else than their names, and what that is.

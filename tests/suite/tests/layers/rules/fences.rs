@@ -16,6 +16,7 @@ pub(crate) const FENCED: [(&str, &[&str]); 6] = [
     (
         "netlink_packet_route",
         &[
+            "bgp/src/host.rs",
             "speaker/src/host/links.rs",
             "speaker/src/host/neighbours.rs",
         ],
@@ -32,6 +33,7 @@ pub(crate) const FENCED: [(&str, &[&str]); 6] = [
     (
         "rtnetlink",
         &[
+            "bgp/src/host.rs",
             "speaker/src/host/links.rs",
             "speaker/src/host/neighbours.rs",
         ],

@@ -26,7 +26,7 @@ pub(super) fn read(entry: &Entry<'_>, found: &mut Findings) -> BfdProfile {
         let number = fields.field(name)?.number(least, most, found)?;
         u16::try_from(number).ok()
     };
-    BfdProfile {
+    let profile = BfdProfile {
         name: entry.name.clone(),
         receive_interval: number("receiveInterval", INTERVAL, found),
         transmit_interval: number("transmitInterval", INTERVAL, found),
@@ -35,5 +35,18 @@ pub(super) fn read(entry: &Entry<'_>, found: &mut Findings) -> BfdProfile {
         echo_mode: pool::flag(fields, "echoMode", false, found),
         passive_mode: pool::flag(fields, "passiveMode", false, found),
         minimum_ttl: number("minimumTtl", (1, 254), found),
+    };
+    if profile.echo_mode {
+        found.warn(
+            fields.path_of("echoMode"),
+            "has no effect, because BIRD has no BFD echo; set receiveInterval and transmitInterval",
+        );
     }
+    if profile.minimum_ttl.is_some() {
+        found.warn(
+            fields.path_of("minimumTtl"),
+            "has no effect, because BIRD does not check the TTL of multihop BFD; remove it",
+        );
+    }
+    profile
 }

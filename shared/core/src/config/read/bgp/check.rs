@@ -124,6 +124,30 @@ pub(super) fn preferences(
     }
 }
 
+/// Warns about a local preference that no peer receives.
+pub(super) fn external_preferences(
+    bgp: &Bgp,
+    locations: &[advertisement::FieldPaths],
+    found: &mut Findings,
+) {
+    for (advertisement, paths) in bgp.advertisements.iter().zip(locations) {
+        let mut peers = bgp
+            .peers
+            .iter()
+            .filter(|peer| advertisement.is_for(&peer.name))
+            .peekable();
+        if advertisement.local_pref > 0
+            && peers.peek().is_some()
+            && !peers.any(BgpPeer::is_internal)
+        {
+            found.warn(
+                &paths.local_pref,
+                "has no effect, because eBGP carries no local preference; use a community",
+            );
+        }
+    }
+}
+
 /// Whether both announce addresses of the pool with the same prefix length.
 fn same_prefix(one: &BgpAdvertisement, other: &BgpAdvertisement, pool: &Pool) -> bool {
     pool.ranges.iter().any(|range| match range.family() {
@@ -160,9 +184,7 @@ pub(super) fn echoes(
             .iter()
             .find(|profile| profile.echo_mode && peer.bfd_profile.as_ref() == Some(&profile.name));
         let Some(profile) = profile else { continue };
-        let receives = |advertisement: &&BgpAdvertisement| {
-            advertisement.peers.is_empty() || advertisement.peers.contains(&peer.name)
-        };
+        let receives = |advertisement: &&BgpAdvertisement| advertisement.is_for(&peer.name);
         let six = bgp
             .advertisements
             .iter()

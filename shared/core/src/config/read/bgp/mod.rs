@@ -17,9 +17,6 @@ pub(super) use community::value as community_value;
 /// Paths needed by the checks that run when everything is read.
 #[derive(Default)]
 pub(super) struct Locations {
-    /// The first entry of each kind, which gets the warning that BGP has no effect
-    /// yet.
-    first: Vec<(Kind, String)>,
     advertisements: Vec<advertisement::FieldPaths>,
     peers: Vec<peer::FieldPaths>,
     /// The path and name of each community.
@@ -46,9 +43,6 @@ pub(super) fn read(
     references: &mut PoolReferences,
     found: &mut Findings,
 ) {
-    if !locations.first.iter().any(|(known, _)| *known == kind) {
-        locations.first.push((kind, entry.name_path.clone()));
-    }
     match kind {
         Kind::BgpAdvertisement => {
             locations
@@ -75,13 +69,11 @@ pub(super) fn read(
 
 /// Checks the sections against each other and against the pools.
 pub(super) fn finish(bgp: &Bgp, pools: &[Pool], locations: &Locations, found: &mut Findings) {
-    for (_, path) in &locations.first {
-        found.warn(path, "validated, but BGP has no effect yet");
-    }
     check::peers(bgp, &locations.peers, found);
     check::communities(bgp, locations, found);
     check::peer_references(bgp, &locations.advertisements, found);
     check::lengths(bgp, pools, &locations.advertisements, found);
     check::preferences(bgp, pools, &locations.advertisements, found);
+    check::external_preferences(bgp, &locations.advertisements, found);
     check::echoes(bgp, pools, &locations.peers, found);
 }

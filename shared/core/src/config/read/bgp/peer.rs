@@ -5,6 +5,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use super::super::entry::Entry;
 use super::super::{pool, selector};
 use super::seconds::{self, Fraction};
+use crate::bgp::{QUOTABLE, is_quotable};
 use crate::config::fault::Findings;
 use crate::config::node::{Mapping, Node};
 use crate::config::{BgpPeer, DynamicAsn, Neighbour, PeerAsn, Seconds, SecretName};
@@ -96,6 +97,7 @@ pub(super) fn read(entry: &Entry<'_>, found: &mut Findings) -> Option<BgpPeer> {
         neighbour: neighbour?,
     };
     reject_internal_multihop(&peer, fields, found);
+    warn_about_unquotable_texts(&peer, fields, found);
     Some(peer)
 }
 
@@ -193,6 +195,9 @@ fn times(fields: &Mapping<'_>, found: &mut Findings) -> (Option<Seconds>, Option
         );
         found.fault(fields.path_of("holdTime"), problem);
     }
+    // MetalLB triples a lone keepalive time. Older speakers accept a long one only beside a hold time.
+    let long = keepalive.filter(|keepalive| *keepalive > HOLD);
+    let hold = hold.or(long.map(|keepalive| Seconds(keepalive.0.saturating_mul(3))));
     let limit = hold.unwrap_or(HOLD);
     if let Some(keepalive) = keepalive.filter(|keepalive| *keepalive > limit) {
         let problem = format!(
@@ -224,7 +229,15 @@ fn router_id(fields: &Mapping<'_>, found: &mut Findings) -> Option<Ipv4Addr> {
 }
 
 fn password(fields: &Mapping<'_>, found: &mut Findings) -> (Option<String>, Option<SecretName>) {
-    let password = text(fields, "password", found).map(|(text, _)| text);
+    // The usual fault would quote the value.
+    let mut hidden = Findings::default();
+    let password = text(fields, "password", &mut hidden).map(|(text, _)| text);
+    if !hidden.faults.is_empty() {
+        found.fault(
+            fields.path_of("password"),
+            "expected a string; put it in quotes",
+        );
+    }
     let secret = fields.field("passwordSecret");
     let secret = secret.and_then(|node| {
         let fields = node.mapping(found)?;
@@ -248,5 +261,25 @@ fn reject_internal_multihop(peer: &BgpPeer, fields: &Mapping<'_>, found: &mut Fi
     if internal && peer.ebgp_multi_hop {
         let problem = format!("is only for peers outside our AS {}", peer.my_asn);
         found.fault(fields.path_of("ebgpMultiHop"), problem);
+    }
+}
+
+/// MetalLB accepts these texts, so they do not invalidate the whole configuration.
+fn warn_about_unquotable_texts(peer: &BgpPeer, fields: &Mapping<'_>, found: &mut Findings) {
+    let interface = match &peer.neighbour {
+        Neighbour::Interface(name) => Some(name),
+        Neighbour::Address(_) => None,
+    };
+    for (field, text) in [
+        ("password", peer.password.as_ref()),
+        ("vrf", peer.vrf.as_ref()),
+        ("interface", interface),
+    ] {
+        if text.is_some_and(|text| !is_quotable(text)) {
+            found.warn(
+                fields.path_of(field),
+                format!("BIRD cannot use this value, which {QUOTABLE}"),
+            );
+        }
     }
 }

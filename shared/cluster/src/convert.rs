@@ -4,10 +4,10 @@ use std::net::IpAddr;
 
 use ferrolb_core::class::Classes;
 use ferrolb_core::config::{Config, Faults};
-use ferrolb_core::key::{NodeName, ObjectKey};
+use ferrolb_core::key::ObjectKey;
 use ferrolb_core::names::CONFIG_KEY;
 use ferrolb_runtime::kube::object_key;
-use ferrolb_runtime::kube::objects::{self, EndpointSlice, Node, Pod, Service};
+use ferrolb_runtime::kube::objects::{self, EndpointSlice, Node, Service};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt;
 
@@ -23,19 +23,9 @@ const SHUTTING_DOWN: &str = "node is shutting down";
 /// What the controller's ConfigMap holds.
 pub type Accepted = Result<Box<Config>, Faults>;
 
-/// A speaker's pod.
-#[derive(Debug, Clone)]
-pub struct SpeakerPod {
-    /// Its address, which is the Node's: it is on the host network.
-    pub ip: IpAddr,
-    /// Its node.
-    pub node: Option<NodeName>,
-    /// Its kubelet reports that its container does not run.
-    pub has_ended: bool,
-}
-
 /// A Service, if it is of type LoadBalancer and of our class.
-pub(super) fn service(service: &Service, classes: &Classes) -> Option<ServiceView> {
+#[must_use]
+pub fn service(service: &Service, classes: &Classes) -> Option<ServiceView> {
     let spec = service.spec.as_ref()?;
     let ours = spec.type_.as_deref() == Some("LoadBalancer")
         && classes.serve(spec.load_balancer_class.as_deref());
@@ -64,7 +54,8 @@ fn ips(service: &Service) -> Vec<IpAddr> {
 }
 
 /// An EndpointSlice, if it belongs to a Service.
-pub(super) fn slice(slice: &EndpointSlice) -> Option<SliceView> {
+#[must_use]
+pub fn slice(slice: &EndpointSlice) -> Option<SliceView> {
     let name = slice.labels().get(SERVICE_LABEL)?.as_str();
     let key = object_key(slice);
     let service = ObjectKey::new(key.namespace.clone(), name);
@@ -95,7 +86,8 @@ fn serves(endpoint: &objects::Endpoint) -> bool {
 }
 
 /// A Node.
-pub(super) fn node(node: &Node) -> NodeView {
+#[must_use]
+pub fn node(node: &Node) -> NodeView {
     let has = |name: &str, status: &str, message: &str| {
         let mut conditions = node.status.conditions.iter().flatten();
         conditions.any(|condition| {
@@ -126,23 +118,12 @@ pub(super) fn node(node: &Node) -> NodeView {
 }
 
 /// The configuration that the controller has accepted, or why it cannot be read.
-pub(super) fn config(map: &ConfigMap) -> Accepted {
+pub fn config(map: &ConfigMap) -> Accepted {
     let data = map.data.as_ref();
     let Some(text) = data.and_then(|data| data.get(CONFIG_KEY)) else {
         return Err(Faults::whole(format!("has no key {CONFIG_KEY:?}")));
     };
     Config::from_accepted(text).map(Box::new)
-}
-
-/// A speaker's pod, once it has an address.
-pub(super) fn speaker(pod: &Pod) -> Option<SpeakerPod> {
-    let containers = pod.status.container_statuses.iter().flatten();
-    let mut states = containers.filter_map(|container| container.state.as_ref());
-    Some(SpeakerPod {
-        ip: pod.status.pod_ip.as_ref()?.parse().ok()?,
-        node: pod.spec.node_name.clone(),
-        has_ended: states.any(|state| state.running.is_none()),
-    })
 }
 
 #[cfg(test)]
@@ -151,7 +132,7 @@ mod not_ready;
 mod tests {
     use serde_json::{Value, json};
 
-    use super::{Classes, Endpoint, config, node, service, slice, speaker};
+    use super::{Classes, Endpoint, config, node, service, slice};
 
     fn parse<K: serde::de::DeserializeOwned>(value: Value) -> K {
         serde_json::from_value(value).unwrap()
@@ -256,18 +237,6 @@ mod tests {
         assert!(shuts_down("False", &both));
         assert!(!shuts_down("False", network));
         assert!(!shuts_down("True", "kubelet is posting ready status"));
-    }
-
-    #[test]
-    fn a_speaker_has_ended_when_its_kubelet_says_so() {
-        let waiting = json!({"waiting": {"reason": "CrashLoopBackOff"}});
-        let running = json!({"running": {"startedAt": "2026-01-02T03:04:05Z"}});
-        for (state, has_ended) in [(waiting, true), (running, false), (json!(null), false)] {
-            let containers = json!([{"name": "speaker", "state": state}]);
-            let status = json!({"podIP": "192.0.2.1", "containerStatuses": containers});
-            let pod = parse(json!({"metadata": {"name": "a"}, "status": status}));
-            assert_eq!(speaker(&pod).unwrap().has_ended, has_ended);
-        }
     }
 
     #[test]

@@ -41,7 +41,15 @@ pub async fn watch(port: u16, changes: mpsc::Sender<ProxyHealth>, cancel: Cancel
 async fn request(port: u16) -> io::Result<String> {
     let loopback: [IpAddr; 2] = [Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()];
     let addresses = loopback.map(|ip| SocketAddr::new(ip, port));
-    let mut stream = TcpStream::connect(&addresses[..]).await?;
+    get_livez(&addresses).await
+}
+
+/// The response to `GET /livez` from the first of `addresses` that accepts a connection.
+///
+/// # Errors
+/// When the connection fails.
+pub async fn get_livez(addresses: &[SocketAddr]) -> io::Result<String> {
+    let mut stream = TcpStream::connect(addresses).await?;
     stream.write_all(b"GET /livez HTTP/1.0\r\n\r\n").await?;
     let mut response = String::new();
     stream

@@ -1,0 +1,187 @@
+//! BIRD: its process, its configuration file and its control socket.
+//!
+//! BIRD has a container of its own, so a crash of the other container closes no session.
+
+use std::fs::{self, File};
+use std::io::Write;
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail, ensure};
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+use tokio::net::UnixStream;
+use tokio::process::Command;
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
+
+use crate::render;
+use crate::report::{self, Seen};
+use crate::sessions::Session;
+
+const PROGRAM: &str = "/usr/sbin/bird";
+/// The last file that BIRD has accepted.
+const ACCEPTED: &str = "bird.conf";
+const CANDIDATE: &str = "candidate.conf";
+const SOCKET: &str = "bird.ctl";
+/// Locked while the engine runs.
+const LOCK: &str = "engine.lock";
+
+const REPLY_TIMEOUT: Duration = Duration::from_secs(5);
+const RESTART_PAUSE: Duration = Duration::from_secs(1);
+const FILE_POLL: Duration = Duration::from_millis(100);
+
+/// The BIRD whose files are in this directory.
+pub(crate) struct Bird(pub(crate) PathBuf);
+
+/// A reply without its line codes.
+struct Reply {
+    is_error: bool,
+    text: String,
+}
+
+impl Bird {
+    /// Keeps BIRD running through SIGTERM until the result is dropped, so that a drain can finish.
+    pub(crate) fn hold(&self) -> Result<File> {
+        let path = self.0.join(LOCK);
+        let file = File::create(&path).with_context(|| {
+            format!("cannot create {}; check --state-directory", path.display())
+        })?;
+        file.lock()?;
+        Ok(file)
+    }
+
+    /// Runs BIRD until `stop`. BIRD starts only with a complete file, because a session without routes
+    /// would end a graceful restart. BIRD ends by SIGKILL, because SIGTERM would withdraw all routes.
+    pub(crate) async fn supervise(&self, stop: &CancellationToken) -> Result<()> {
+        while !stop.is_cancelled() {
+            if !self.0.join(ACCEPTED).exists() {
+                sleep(FILE_POLL).await;
+                continue;
+            }
+            let mut child = self
+                .command()
+                .args(["-f", "-R", "-c", ACCEPTED, "-s", SOCKET])
+                .spawn()
+                .context("cannot start BIRD")?;
+            let Some(status) = stop.run_until_cancelled(child.wait()).await else {
+                self.hold()?;
+                return Ok(child.kill().await?);
+            };
+            let status = status?;
+            tracing::warn!(%status, "BIRD exited; restarting it");
+            sleep(RESTART_PAUSE).await;
+        }
+        Ok(())
+    }
+
+    /// Applies a file. A refused file changes neither the running BIRD nor the next one.
+    pub(crate) async fn configure(&self, text: &str) -> Result<()> {
+        let candidate = self.0.join(CANDIDATE);
+        let file = File::options()
+            .write(true)
+            .create(true)
+            .truncate(true)
+            .mode(0o600)
+            .open(&candidate);
+        file.and_then(|mut it| it.write_all(text.as_bytes()))
+            .context("cannot write BIRD's configuration")?;
+        let (reply, outcome) = match self.request(&format!("configure \"{CANDIDATE}\"")).await {
+            Ok(reply) => (reply, Ok(())),
+            // BIRD may be reading the previous file right now, so the caller must try again.
+            Err(error) => (self.parse_candidate().await?, Err(error)),
+        };
+        ensure!(
+            !reply.is_error,
+            "BIRD refused its configuration ({})",
+            reply.text.lines().last().unwrap_or_default()
+        );
+        fs::rename(candidate, self.0.join(ACCEPTED))?;
+        outcome
+    }
+
+    async fn parse_candidate(&self) -> Result<Reply> {
+        let output = self
+            .command()
+            .args(["-p", "-c", CANDIDATE])
+            .output()
+            .await
+            .context("cannot start BIRD")?;
+        Ok(Reply {
+            is_error: !output.status.success(),
+            text: String::from_utf8_lossy(&output.stderr).into_owned(),
+        })
+    }
+
+    /// Reads a session back. The routes are listed only if the session differs from `before`.
+    pub(crate) async fn observe(
+        &self,
+        session: &Session<'_>,
+        before: Option<&Seen>,
+    ) -> Result<Seen> {
+        let symbol = &session.symbol;
+        let shown = self
+            .request(&format!("show protocols all {symbol}"))
+            .await?;
+        let mut state = report::read_session(&session.peer.name, &shown.text);
+        match &session.transport {
+            Err(why) => state.state.clone_from(why),
+            Ok(transport) if session.bfd().is_some() => {
+                let shown = self
+                    .request(&format!(
+                        "show bfd sessions {}",
+                        render::bfd_symbol(transport.vrf)
+                    ))
+                    .await?;
+                state.bfd = report::read_bfd(transport.path.neighbour, &shown.text);
+            }
+            Ok(_) => {}
+        }
+        if let Some(before) = before.filter(|it| it.session == state) {
+            return Ok(before.clone());
+        }
+        let routes = self
+            .request(&format!("show route exported {symbol}"))
+            .await?;
+        Ok(Seen {
+            session: state,
+            exported: report::read_prefixes(&routes.text),
+        })
+    }
+
+    fn command(&self) -> Command {
+        let mut command = Command::new(PROGRAM);
+        command.current_dir(&self.0);
+        command
+    }
+
+    async fn request(&self, command: &str) -> Result<Reply> {
+        let exchange = async {
+            let mut stream = BufReader::new(UnixStream::connect(self.0.join(SOCKET)).await?);
+            let _greeting = read_reply(&mut stream).await?;
+            stream.write_all(format!("{command}\n").as_bytes()).await?;
+            read_reply(&mut stream).await
+        };
+        timeout(REPLY_TIMEOUT, exchange)
+            .await
+            .context("BIRD does not reply")?
+            .context("BIRD does not run")
+    }
+}
+
+/// A line begins with a space, or with four digits and `-`. The last line has four digits and a space.
+async fn read_reply(stream: &mut BufReader<UnixStream>) -> Result<Reply> {
+    let (mut lines, mut text) = (stream.lines(), String::new());
+    while let Some(line) = lines.next_line().await? {
+        let coded = line.split_at_checked(5).filter(|_| !line.starts_with(' '));
+        let (code, rest) = coded.unwrap_or(("", &line));
+        text.extend([rest, "\n"]);
+        if code.ends_with(' ') {
+            return Ok(Reply {
+                is_error: code.starts_with(['8', '9']),
+                text,
+            });
+        }
+    }
+    bail!("the control socket was closed")
+}

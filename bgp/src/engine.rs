@@ -1,0 +1,302 @@
+//! The task that owns the plan. It gives each change to BIRD at once, and reads BIRD back every second.
+
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+use ferrolb_api::bgp_status::BgpState;
+use ferrolb_cluster::proxy::ProxyHealth;
+use ferrolb_core::change::Change;
+use ferrolb_runtime::ready::Guard;
+use ferrolb_runtime::state_page::StateRequest;
+use tokio::sync::{mpsc, watch};
+use tokio::time::{MissedTickBehavior, interval, sleep, sleep_until};
+use tokio_util::sync::CancellationToken;
+
+use crate::bird::Bird;
+use crate::health_checks::HealthChecks;
+use crate::k8s::Author;
+use crate::metrics::BgpMetrics;
+use crate::plan::{Exit, Plan, Standing, Update};
+use crate::report::{self, Seen, ServicePeers};
+use crate::sessions::{Paths, sessions};
+use crate::{host, render};
+
+const TICK: Duration = Duration::from_secs(1);
+/// The longest that each phase of the start waits.
+const START_TIMEOUT: Duration = Duration::from_secs(15);
+/// The time in which BIRD sends the withdrawals at the end of a drain.
+const WITHDRAWAL: Duration = Duration::from_secs(1);
+
+/// What wakes the engine.
+pub(crate) struct Inputs {
+    pub(crate) updates: mpsc::Receiver<Update>,
+    pub(crate) proxy: mpsc::Receiver<ProxyHealth>,
+    pub(crate) requests: mpsc::Receiver<StateRequest<BgpState>>,
+    pub(crate) stop: CancellationToken,
+}
+
+/// Where the engine shows its state.
+pub(crate) struct Outputs {
+    pub(crate) metrics: BgpMetrics,
+    pub(crate) report: watch::Sender<Option<BgpState>>,
+    pub(crate) statuses: watch::Sender<ServicePeers>,
+    /// Holds back a rollout until the sessions are back.
+    pub(crate) unready: Option<Guard>,
+}
+
+/// The routers may still have the routes of the previous process, so the start avoids partial results.
+#[derive(Clone, Copy)]
+enum Phase {
+    Listing,
+    /// The first file waits for the health checks, at most until this time.
+    Checking(Instant),
+    /// The first report waits for the sessions, at most until this time.
+    Connecting(Instant),
+    Running,
+}
+
+/// How far BIRD and the reported state have followed the plan.
+#[derive(Clone, PartialEq, Eq)]
+enum Progress {
+    Planned,
+    Failed(String),
+    Applied,
+    Observed,
+}
+
+pub(crate) struct Engine {
+    author: Author,
+    plan: Plan,
+    bird: Bird,
+    outputs: Outputs,
+    phase: Phase,
+    progress: Progress,
+    checks: HealthChecks,
+    paths: Paths,
+    /// The file that BIRD runs with.
+    file: String,
+    seen: Vec<Seen>,
+    state: BgpState,
+}
+
+impl Engine {
+    pub(crate) fn new(author: Author, outputs: Outputs) -> Self {
+        Self {
+            plan: author.args.plan(),
+            bird: Bird(author.args.state_directory.clone()),
+            author,
+            outputs,
+            phase: Phase::Listing,
+            progress: Progress::Planned,
+            checks: HealthChecks::default(),
+            paths: Paths::new(),
+            file: String::new(),
+            seen: Vec::new(),
+            state: BgpState::default(),
+        }
+    }
+
+    /// Runs until stopped; then drains the node, unless another pod follows.
+    pub(crate) async fn run(mut self, mut inputs: Inputs) -> Result<()> {
+        let _hold = self.bird.hold()?;
+        let mut ticks = interval(TICK);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut updates = Vec::new();
+        loop {
+            tokio::select! {
+                () = inputs.stop.cancelled() => break,
+                1.. = inputs.updates.recv_many(&mut updates, usize::MAX) => {
+                    self.apply(std::mem::take(&mut updates)).await;
+                }
+                Some(health) = inputs.proxy.recv() => self.plan.proxy.checked(health, Instant::now()),
+                Some(checks) = self.checks.passed() => {
+                    self.plan.passed(&checks);
+                    self.progress = Progress::Planned;
+                }
+                Some(reply) = inputs.requests.recv() => drop(reply.send(self.state.clone())),
+                _ = ticks.tick() => self.tick().await,
+            }
+            self.configure().await;
+        }
+        let exit = self.plan.stop(self.author.is_deleted().await);
+        tracing::info!(?exit, "stopping");
+        if exit == Exit::Drain {
+            self.configure().await;
+            if let Standing::Draining(_, until) = self.plan.standing {
+                sleep_until(until.into()).await;
+                self.configure().await;
+            }
+            sleep(WITHDRAWAL).await;
+        }
+        Ok(())
+    }
+
+    async fn apply(&mut self, updates: Vec<Update>) {
+        let concerns_peers = updates
+            .iter()
+            .any(|it| matches!(it, Update::Config(_) | Update::Node(_)));
+        for update in updates {
+            match &update {
+                // The garbage collector may delete the report of the previous pod late.
+                Update::Report(Change::Delete(_) | Change::Reset(_)) => {
+                    self.outputs.report.send_modify(|_| ())
+                }
+                Update::Config(change) => {
+                    if let Some(Err(faults)) = change.clone().single() {
+                        tracing::error!(%faults, "cannot read the accepted configuration; routes stay");
+                    }
+                }
+                // A Service can join an address without changing a route.
+                Update::Service(_) if self.progress == Progress::Observed => {
+                    self.progress = Progress::Applied
+                }
+                _ => {}
+            }
+            self.plan.apply(update);
+        }
+        if concerns_peers {
+            self.find_paths().await;
+        }
+    }
+
+    async fn find_paths(&mut self) {
+        let paths = host::paths(&self.plan.cluster).await;
+        if paths != self.paths {
+            (self.paths, self.progress) = (paths, Progress::Planned);
+        }
+    }
+
+    async fn configure(&mut self) {
+        if !self.plan.cluster.is_listed() || self.plan.cluster.config.is_none() {
+            return;
+        }
+        let now = Instant::now();
+        if self.plan.update(now) {
+            self.checks.follow(self.plan.pending_checks());
+            self.progress = Progress::Planned;
+        }
+        let is_checked =
+            self.checks.is_empty() && !matches!(self.plan.standing, Standing::Starting(_));
+        match self.phase {
+            Phase::Listing if !is_checked => {
+                self.phase = Phase::Checking(now + START_TIMEOUT);
+                return;
+            }
+            Phase::Checking(until) if !is_checked && now < until => return,
+            Phase::Listing | Phase::Checking(_) => {
+                self.phase = Phase::Connecting(now + START_TIMEOUT)
+            }
+            Phase::Connecting(_) | Phase::Running => {}
+        }
+        if self.progress != Progress::Planned {
+            return;
+        }
+        let file = render::file(
+            &self.plan,
+            &sessions(&self.plan.cluster, &self.paths),
+            self.author.args.bgp_port,
+        );
+        let result = if file == self.file {
+            Ok(())
+        } else {
+            self.bird.configure(&file).await
+        };
+        (self.file, self.progress) = match result {
+            Ok(()) => (file, Progress::Applied),
+            Err(error) => (String::new(), Progress::Failed(error.to_string())),
+        };
+    }
+
+    async fn tick(&mut self) {
+        if self.plan.cluster.is_listed() && self.plan.cluster.config.is_none() {
+            // An installation must become ready before its first configuration.
+            self.outputs.unready = None;
+        }
+        if matches!(self.phase, Phase::Listing | Phase::Checking(_)) {
+            return;
+        }
+        if matches!(self.progress, Progress::Failed(_)) {
+            self.progress = Progress::Planned;
+            self.configure().await;
+        }
+        let has_changed = self.observe().await;
+        let are_up = self.state.sessions.iter().all(|it| it.is_established());
+        let is_due = match self.phase {
+            Phase::Connecting(until) => are_up || Instant::now() >= until,
+            _ => has_changed,
+        };
+        if is_due {
+            self.phase = Phase::Running;
+            self.publish();
+        }
+        if !are_up {
+            self.find_paths().await;
+        }
+    }
+
+    /// Reads BIRD back; false if the state is certain to be the same.
+    async fn observe(&mut self) -> bool {
+        let sessions = sessions(&self.plan.cluster, &self.paths);
+        let is_current = self.progress == Progress::Observed;
+        let mut error = match &self.progress {
+            Progress::Failed(error) => Some(error.clone()),
+            _ => None,
+        };
+        let mut seen = Vec::new();
+        for (index, session) in sessions.iter().enumerate() {
+            let observed = self
+                .bird
+                .observe(session, self.seen.get(index).filter(|_| is_current))
+                .await;
+            seen.push(observed.unwrap_or_else(|cause| {
+                error.get_or_insert(cause.to_string());
+                Seen {
+                    session: report::read_session(&session.peer.name, ""),
+                    ..Seen::default()
+                }
+            }));
+        }
+        if is_current && seen == self.seen && error == self.state.error {
+            return false;
+        }
+        if self.progress == Progress::Applied {
+            self.progress = Progress::Observed;
+        }
+        let state = report::state(&self.plan, &sessions, &seen, error.as_deref());
+        log_changes(&self.state, &state);
+        self.outputs.metrics.show(&state);
+        (self.state, self.seen) = (state, seen);
+        true
+    }
+
+    fn publish(&mut self) {
+        if self.state.error.is_none() {
+            self.outputs.unready = None;
+        }
+        self.outputs
+            .report
+            .send_if_modified(|it| it.replace(self.state.clone()).as_ref() != Some(&self.state));
+        self.outputs
+            .statuses
+            .send_replace(report::service_peers(&self.plan, &self.state));
+    }
+}
+
+fn log_changes(before: &BgpState, now: &BgpState) {
+    if let Some(error) = now.error.as_ref().filter(|_| now.error != before.error) {
+        tracing::warn!(error, "routes are not up to date");
+    }
+    for session in &now.sessions {
+        if !before
+            .sessions
+            .iter()
+            .any(|it| it.peer == session.peer && it.state == session.state)
+        {
+            tracing::info!(
+                peer = session.peer,
+                state = session.state,
+                "session changed"
+            );
+        }
+    }
+}

@@ -1,0 +1,76 @@
+//! The state of the node as a whole: starting, serving, draining or drained.
+
+use std::time::{Duration, Instant};
+
+use ferrolb_cluster::proxy::ProxyHealth;
+use ferrolb_core::ineligible::Ineligible;
+use ferrolb_eligibility::{Fitness, Trouble};
+
+/// After this time, a health port that has never accepted a connection means another kind of proxy.
+pub(crate) const PROXY_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Whether the node exports routes.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Standing {
+    /// The node has not been able to forward since this process began.
+    Starting(Ineligible),
+    Serving,
+    /// The node's trouble has lasted, so its routes are a last resort.
+    Unfit(Ineligible),
+    /// The routes are a last resort until this time, and are withdrawn then.
+    Draining(Ineligible, Instant),
+    Drained(Ineligible),
+}
+
+impl Standing {
+    /// The next state, given why the node must go and how fit it is.
+    pub(super) fn next(
+        &self,
+        goes: Option<Ineligible>,
+        fitness: Fitness,
+        drain: Duration,
+        now: Instant,
+    ) -> Self {
+        let trouble = fitness.trouble().filter(|it| *it != Trouble::KubeletSilent);
+        match (self, goes, trouble) {
+            (Self::Serving | Self::Unfit(_), Some(why), _) => Self::Draining(why, now + drain),
+            (Self::Draining(_, until), Some(why), _) if now < *until => Self::Draining(why, *until),
+            (Self::Starting(_), _, Some(trouble)) | (Self::Drained(_), None, Some(trouble)) => {
+                Self::Starting(trouble.into())
+            }
+            (_, Some(why), _) => Self::Drained(why),
+            (_, None, Some(trouble)) if fitness == Fitness::Unfit(trouble) => {
+                Self::Unfit(trouble.into())
+            }
+            (_, None, _) => Self::Serving,
+        }
+    }
+}
+
+/// What is known about the node's kube-proxy.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Proxy {
+    Unchecked,
+    /// The health port has been closed since the first check, at this time.
+    NeverSeen(Instant),
+    Working,
+    Failing,
+}
+
+impl Proxy {
+    pub(crate) fn checked(&mut self, health: ProxyHealth, now: Instant) {
+        *self = match (*self, health) {
+            (_, ProxyHealth::Healthy) => Self::Working,
+            (Self::Unchecked, ProxyHealth::Absent) => Self::NeverSeen(now),
+            _ => Self::Failing,
+        };
+    }
+
+    pub(super) fn forwards(self, now: Instant) -> bool {
+        match self {
+            Self::Working => true,
+            Self::NeverSeen(since) => now >= since + PROXY_TIMEOUT,
+            Self::Unchecked | Self::Failing => false,
+        }
+    }
+}

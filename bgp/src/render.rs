@@ -1,0 +1,200 @@
+//! Renders BIRD's whole configuration. Pure.
+//!
+//! Each peer has its own tables and static routes, so a change of routes never touches a session's
+//! lines. There is no `kernel` protocol, so BIRD neither reads nor writes the node's routes.
+
+use std::collections::BTreeSet;
+use std::net::Ipv4Addr;
+
+use ferrolb_core::config::{BfdProfile, BgpPeer, DynamicAsn, PeerAsn};
+use ipnet::IpNet;
+
+use crate::plan::{Cluster, Plan};
+use crate::sessions::{Attributes, Session, Text, Transport, hash};
+
+/// Without the limit, one dead peer would delay the exports after a restart by four minutes.
+const HEAD: &str = "log stderr { info, remote, warning, error, auth, fatal, bug };
+graceful restart wait 10;
+protocol device { }
+";
+
+/// An unnumbered router learns our address from these advertisements, which offer no route or prefix.
+const ADVERTISE_ADDRESS: &str =
+    "max ra interval 10; default lifetime 0; prefix ::/0 { skip yes; };";
+
+/// The file for these sessions. BIRD listens on `port`.
+pub(crate) fn file(plan: &Plan, sessions: &[Session<'_>], port: u16) -> String {
+    let cluster = &plan.cluster;
+    let id = cluster
+        .address(false)
+        .unwrap_or_else(|| Ipv4Addr::from(hash(&cluster.node).max(1)).into());
+    let mut text = format!("router id {id};\n{HEAD}");
+    let usable = || {
+        sessions
+            .iter()
+            .filter_map(|it| Some((it, it.transport.as_ref().ok()?)))
+    };
+    let with_bfd: BTreeSet<_> = usable()
+        .filter(|(it, _)| it.bfd().is_some())
+        .map(|(_, it)| it.vrf)
+        .collect();
+    for vrf in with_bfd {
+        text += &format!(
+            "protocol bfd {} {{ vrf {}; }}\n",
+            bfd_symbol(vrf),
+            vrf.map_or("default".to_owned(), Text::quoted)
+        );
+    }
+    for (session, transport) in usable() {
+        let symbol = &session.symbol;
+        let mut lines = options(session, transport, port);
+        let routes = session.routes(plan);
+        text.push('\n');
+        for (family, ipv6) in [("ipv4", false), ("ipv6", true)]
+            .into_iter()
+            .filter(|(_, it)| session.carries(*it))
+        {
+            let table = format!("table {symbol}_{family};");
+            text += &format!(
+                "{family} {table}\nprotocol static {symbol}_{family}_routes {{\n  {family} {{ {table} }};\n"
+            );
+            text.extend(
+                routes
+                    .iter()
+                    .filter(|(it, _)| it.addr().is_ipv6() == ipv6)
+                    .map(|(prefix, it)| route(*prefix, it, session.peer)),
+            );
+            text += "}\n";
+            let next_hop = next_hop(cluster, session.peer, transport, ipv6);
+            lines.push(format!("{family} {{ {table} import none; export filter {{ bgp_origin = ORIGIN_IGP; accept; }}; {next_hop}; }}"));
+        }
+        text += &format!("protocol bgp {symbol} {{\n  {};\n}}\n", lines.join(";\n  "));
+        if let Some(name) = transport.interface.map(Text::quoted) {
+            text += &format!(
+                "protocol radv {symbol}_ra {{ interface {name} {{ {ADVERTISE_ADDRESS} }}; }}\n"
+            );
+        }
+    }
+    text
+}
+
+/// The name of the BFD protocol of a VRF.
+pub(crate) fn bfd_symbol(vrf: Option<Text<'_>>) -> String {
+    vrf.map_or("bfd_default".to_owned(), |it| {
+        format!("bfd_{:08x}", hash(&it.quoted()))
+    })
+}
+
+fn options(session: &Session<'_>, transport: &Transport<'_>, port: u16) -> Vec<String> {
+    let (peer, path) = (session.peer, transport.path);
+    let asn = match peer.peer_asn {
+        PeerAsn::Number(number) => format!("as {number}"),
+        PeerAsn::Dynamic(DynamicAsn::Internal) => "internal".to_owned(),
+        PeerAsn::Dynamic(DynamicAsn::External) => "external".to_owned(),
+    };
+    let is_direct = is_direct(peer, transport);
+    // Multihop BFD needs a source address.
+    let source = peer.source_address.or(path
+        .source
+        .filter(|_| !is_direct && session.bfd().is_some()));
+    let mut lines = vec![
+        format!("local port {port} as {}", peer.presented_asn()),
+        format!("neighbor {} port {} {asn}", path.neighbour, peer.peer_port),
+        (if is_direct { "direct" } else { "multihop 255" }).to_owned(),
+        timers(peer),
+        format!("graceful restart {}", switch(peer.enable_graceful_restart)),
+        // NO_EXPORT and NO_ADVERTISE are meant for the router.
+        "interpret communities off".to_owned(),
+    ];
+    lines.extend(source.map(|ip| format!("source address {ip}")));
+    lines.extend(peer.router_id.map(|id| format!("router id {id}")));
+    for (option, text) in [
+        ("interface", transport.interface),
+        ("vrf", transport.vrf),
+        ("password", transport.password),
+    ] {
+        lines.extend(text.map(|it| format!("{option} {}", it.quoted())));
+    }
+    lines.extend(session.bfd().map(bfd));
+    lines
+}
+
+/// Routers run single-hop BFD with an iBGP neighbour on their link, so that session must be direct.
+fn is_direct(peer: &BgpPeer, transport: &Transport<'_>) -> bool {
+    transport.interface.is_some() || (transport.path.is_on_link && !peer.ebgp_multi_hop)
+}
+
+/// BIRD's default wait after an error would keep a returned node away for minutes.
+fn timers(peer: &BgpPeer) -> String {
+    let keepalive = peer.keepalive_time.map(|it| it.0).filter(|it| *it > 0);
+    let hold = peer
+        .hold_time
+        .map_or(keepalive.unwrap_or(30).saturating_mul(3), |it| it.0);
+    let keepalive = keepalive.or(Some(hold / 3).filter(|it| *it > 0));
+    let keepalive = keepalive
+        .map(|it| format!(" keepalive time {it};"))
+        .unwrap_or_default();
+    let retry = peer.connect_time.map_or(5, |it| it.0);
+    format!(
+        "hold time {hold};{keepalive} connect delay time 1; connect retry time {retry}; error wait time 1, 10"
+    )
+}
+
+fn bfd(profile: &BfdProfile) -> String {
+    let [receive, transmit] =
+        [profile.receive_interval, profile.transmit_interval].map(|it| it.unwrap_or(300));
+    let (multiplier, passive) = (
+        profile.detect_multiplier.unwrap_or(3),
+        switch(profile.passive_mode),
+    );
+    format!(
+        "bfd {{ min rx interval {receive} ms; min tx interval {transmit} ms; multiplier {multiplier}; passive {passive}; }}"
+    )
+}
+
+/// For the other IP family, BIRD finds a next hop by itself only on a direct session.
+fn next_hop(cluster: &Cluster, peer: &BgpPeer, transport: &Transport<'_>, ipv6: bool) -> String {
+    let is_other_family = transport.path.neighbour.is_ipv6() != ipv6;
+    match cluster
+        .address(ipv6)
+        .filter(|_| transport.interface.is_none())
+    {
+        Some(ip) if is_other_family && !is_direct(peer, transport) => {
+            format!("next hop address {ip}")
+        }
+        None if is_other_family && !ipv6 => "next hop self; extended next hop on".to_owned(),
+        _ => "next hop self".to_owned(),
+    }
+}
+
+fn route(prefix: IpNet, attributes: &Attributes, peer: &BgpPeer) -> String {
+    let mut commands = String::new();
+    for community in &attributes.communities {
+        match community[..] {
+            [asn, value] => commands += &format!("bgp_community.add(({asn},{value})); "),
+            [asn, first, second] => {
+                commands += &format!("bgp_large_community.add(({asn},{first},{second})); ")
+            }
+            _ => {}
+        }
+    }
+    let local_pref = if attributes.is_preferred {
+        Some(attributes.local_pref).filter(|it| *it > 0)
+    } else {
+        commands += "bgp_community.add((65535,0)); ";
+        Some(0)
+    };
+    commands.extend(
+        local_pref
+            .filter(|_| peer.is_internal())
+            .map(|it| format!("bgp_local_pref = {it}; ")),
+    );
+    match commands.is_empty() {
+        true => format!("  route {prefix} unreachable;\n"),
+        false => format!("  route {prefix} unreachable {{ {commands}}};\n"),
+    }
+}
+
+fn switch(is_on: bool) -> &'static str {
+    if is_on { "on" } else { "off" }
+}

@@ -1,0 +1,154 @@
+//! Wires the parts together for each job of the program.
+
+use std::io::Write;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, ensure};
+use ferrolb_cluster::proxy::ProxyHealth;
+use ferrolb_cluster::proxy_watch;
+use ferrolb_cluster::watches::Watcher;
+use ferrolb_core::bgp::Password;
+use ferrolb_core::names::BGP;
+use ferrolb_runtime::http::{self, Pages};
+use ferrolb_runtime::kube::{LastAnswers, client};
+use ferrolb_runtime::metrics::Metrics;
+use ferrolb_runtime::ready::{Guard, Readiness};
+use ferrolb_runtime::tasks::Tasks;
+use ferrolb_runtime::{shutdown, state_page};
+use tokio::sync::{mpsc, watch};
+use tokio_util::sync::CancellationToken;
+
+use crate::args::{Args, Command};
+use crate::bird::Bird;
+use crate::engine::{Engine, Inputs, Outputs};
+use crate::k8s::{self, Author};
+use crate::metrics::BgpMetrics;
+use crate::plan::{Proxy, Update};
+use crate::sessions::sessions;
+use crate::{host, render};
+
+/// Changes that wait for the engine.
+const BACKLOG: usize = 256;
+/// How long `print` waits for each list.
+const LIST_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Runs the job that the arguments name.
+///
+/// # Errors
+/// When the program cannot start, or one of its tasks ends.
+pub async fn run(args: Args) -> Result<()> {
+    if let Some(Command::Bird) = args.command {
+        return Bird(args.state_directory)
+            .supervise(&shutdown::on_signal()?)
+            .await;
+    }
+    let (client, registry, readiness) = (
+        client().await?,
+        Metrics::for_program()?,
+        Readiness::default(),
+    );
+    let (mut tasks, cancel) = (Tasks::default(), CancellationToken::new());
+    let metrics = BgpMetrics::register(&registry)?;
+    let (sender, updates) = mpsc::channel(BACKLOG);
+    let watcher = Watcher {
+        client: &client,
+        updates: sender,
+        answers: &LastAnswers::register(BGP, &registry, &readiness)?,
+        ignored: &metrics.ignored,
+        readiness: &readiness,
+        cancel: &cancel,
+        tasks: &mut tasks,
+    };
+    k8s::watch(watcher, &args);
+    if let Some(Command::Print) = args.command {
+        return print(&args, updates).await;
+    }
+    let (health, proxy) = mpsc::channel(1);
+    match args.proxy_health_port {
+        0 => health.send(ProxyHealth::Healthy).await?,
+        port => tasks.spawn_infallible(
+            "kube-proxy",
+            proxy_watch::watch(port, health, cancel.clone()),
+        ),
+    }
+    let unready = readiness.expect("BIRD");
+    let (state, requests) = state_page::channel();
+    let pages = Pages {
+        program: BGP,
+        metrics: registry,
+        readiness,
+        state,
+        client: client.clone(),
+    };
+    http::start(&args.common, pages, &cancel, &mut tasks)?;
+    let inputs = Inputs {
+        updates,
+        proxy,
+        requests,
+        stop: shutdown::on_signal()?,
+    };
+    tokio::select! {
+        result = announce(Author { client, args }, inputs, metrics, unready) => result,
+        result = tasks.run(&cancel) => Ok(result?),
+    }
+}
+
+/// Runs the engine and the writers until the engine ends.
+async fn announce(
+    author: Author,
+    inputs: Inputs,
+    metrics: BgpMetrics,
+    unready: Guard,
+) -> Result<()> {
+    let outputs = Outputs {
+        metrics,
+        report: watch::Sender::default(),
+        statuses: watch::Sender::default(),
+        unready: Some(unready),
+    };
+    let (report, statuses) = (outputs.report.subscribe(), outputs.statuses.subscribe());
+    tokio::select! {
+        result = Engine::new(author.clone(), outputs).run(inputs) => result,
+        () = author.keep_report(report) => Ok(()),
+        () = author.keep_statuses(statuses) => Ok(()),
+    }
+}
+
+/// Prints the file that the node gets once its health checks pass.
+async fn print(args: &Args, mut updates: mpsc::Receiver<Update>) -> Result<()> {
+    let mut plan = args.plan();
+    while !plan.cluster.is_listed() {
+        let update = tokio::time::timeout(LIST_TIMEOUT, updates.recv()).await;
+        plan.apply(
+            update
+                .ok()
+                .flatten()
+                .context("the API server does not answer")?,
+        );
+    }
+    ensure!(
+        plan.cluster.own_node().is_some(),
+        "--node-name: there is no Node {:?}; see kubectl get nodes",
+        args.node_name
+    );
+    for password in plan.cluster.passwords.values_mut() {
+        if let Password::Set(text) = password {
+            "(hidden)".clone_into(text);
+        }
+    }
+    plan.proxy = Proxy::Working;
+    plan.update(Instant::now());
+    plan.passed(&plan.pending_checks());
+    let sessions = sessions(&plan.cluster, &host::paths(&plan.cluster).await);
+    let mut out = std::io::stdout();
+    for session in &sessions {
+        if let Err(why) = &session.transport {
+            writeln!(out, "# No session with {:?}: {why}", session.peer.name)?;
+        }
+    }
+    Ok(write!(
+        out,
+        "{}",
+        render::file(&plan, &sessions, args.bgp_port)
+    )?)
+}

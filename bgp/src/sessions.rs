@@ -1,0 +1,209 @@
+//! The sessions of this node, and the routes that each session carries. Pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+
+use ferrolb_core::bgp::{Password, QUOTABLE, is_quotable};
+use ferrolb_core::config::{BfdProfile, Bgp, BgpAdvertisement, BgpPeer, Neighbour};
+use ferrolb_core::selector::admits;
+use ipnet::IpNet;
+use sha2::{Digest, Sha256};
+
+use crate::plan::{Cluster, Decision, Offer, Plan};
+
+/// How the node reaches a peer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Path {
+    pub(crate) neighbour: IpAddr,
+    /// The source address that the kernel chooses.
+    pub(crate) source: Option<IpAddr>,
+    /// The neighbour is in a subnet of the node.
+    pub(crate) is_on_link: bool,
+}
+
+/// The path to each peer, or why there is none.
+pub(crate) type Paths = BTreeMap<String, Result<Path, String>>;
+
+/// A text that may stand between double quotes in BIRD's configuration. No other text of a user
+/// reaches that file.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Text<'a>(&'a str);
+
+impl<'a> Text<'a> {
+    fn new(field: &str, text: &'a str) -> Result<Self, String> {
+        is_quotable(text)
+            .then_some(Self(text))
+            .ok_or_else(|| format!("{field} {QUOTABLE}"))
+    }
+
+    pub(crate) fn quoted(self) -> String {
+        format!("\"{}\"", self.0)
+    }
+}
+
+/// The checked parts of a session.
+pub(crate) struct Transport<'a> {
+    pub(crate) path: Path,
+    pub(crate) password: Option<Text<'a>>,
+    pub(crate) interface: Option<Text<'a>>,
+    pub(crate) vrf: Option<Text<'a>>,
+}
+
+/// A peer that selects this node.
+pub(crate) struct Session<'a> {
+    bgp: &'a Bgp,
+    pub(crate) peer: &'a BgpPeer,
+    /// The name of BIRD's protocol. It depends only on the peer's name, because renaming resets a session.
+    pub(crate) symbol: String,
+    /// The error says why the session cannot be configured.
+    pub(crate) transport: Result<Transport<'a>, String>,
+}
+
+/// The attributes of a route.
+#[derive(Debug, Default)]
+pub(crate) struct Attributes {
+    /// Two numbers for a standard community, three for a large one.
+    pub(crate) communities: BTreeSet<Vec<u32>>,
+    /// The highest of the advertisements; 0 if none has one.
+    pub(crate) local_pref: u32,
+    /// Some address in the prefix is more than a last resort.
+    pub(crate) is_preferred: bool,
+}
+
+/// The peers that select this node.
+pub(crate) fn peers(cluster: &Cluster) -> impl Iterator<Item = &BgpPeer> {
+    let all = cluster.config.iter().flat_map(|it| &it.bgp.peers);
+    all.filter(|peer| {
+        cluster
+            .own_node()
+            .is_some_and(|node| admits(&peer.node_selectors, &node.labels))
+    })
+}
+
+/// A session for each peer that selects this node.
+pub(crate) fn sessions<'a>(cluster: &'a Cluster, paths: &Paths) -> Vec<Session<'a>> {
+    let session = |peer: &'a BgpPeer| {
+        let readable: String = peer
+            .name
+            .chars()
+            .filter(char::is_ascii_alphanumeric)
+            .take(24)
+            .collect();
+        Some(Session {
+            bgp: &cluster.config.as_ref()?.bgp,
+            peer,
+            symbol: format!("peer_{readable}_{:08x}", hash(&peer.name)),
+            transport: transport(peer, cluster, paths),
+        })
+    };
+    peers(cluster).filter_map(session).collect()
+}
+
+/// A hash that is the same in every release.
+pub(crate) fn hash(text: &str) -> u32 {
+    let digest = Sha256::digest(text);
+    u32::from_be_bytes([digest[0], digest[1], digest[2], digest[3]])
+}
+
+fn transport<'a>(
+    peer: &'a BgpPeer,
+    cluster: &'a Cluster,
+    paths: &Paths,
+) -> Result<Transport<'a>, String> {
+    Ok(Transport {
+        password: match cluster.passwords.get(&peer.name) {
+            None => {
+                return Err(
+                    "the controller has not added the peer to Secret ferrolb-bgp".to_owned(),
+                );
+            }
+            Some(Password::Unavailable(why)) => return Err(why.clone()),
+            Some(Password::Set(text)) => Some(Text::new("password", text)?),
+            Some(Password::Unset) => None,
+        },
+        interface: match &peer.neighbour {
+            Neighbour::Interface(name) => Some(Text::new("interface", name)?),
+            Neighbour::Address(_) => None,
+        },
+        vrf: peer
+            .vrf
+            .as_deref()
+            .map(|name| Text::new("vrf", name))
+            .transpose()?,
+        path: paths
+            .get(&peer.name)
+            .ok_or("no path to the peer yet")?
+            .clone()?,
+    })
+}
+
+impl Session<'_> {
+    pub(crate) fn bfd(&self) -> Option<&BfdProfile> {
+        self.bgp
+            .bfd_profiles
+            .iter()
+            .find(|it| self.peer.bfd_profile.as_ref() == Some(&it.name))
+    }
+
+    /// Whether the session carries an IP family. Routes have no part in this, so they reset no session.
+    pub(crate) fn carries(&self, ipv6: bool) -> bool {
+        match self.peer.neighbour {
+            Neighbour::Address(ip) => ip.is_ipv6() == ipv6 || self.peer.dual_stack_address_family,
+            Neighbour::Interface(_) => true,
+        }
+    }
+
+    /// The prefixes in which this peer is to get an address, each with its advertisement.
+    pub(crate) fn prefixes(
+        &self,
+        ip: IpAddr,
+        decision: &Decision,
+    ) -> impl Iterator<Item = (IpNet, &BgpAdvertisement)> {
+        let is_offered = matches!(decision.offer, Offer::Route | Offer::LastResort(_))
+            && self.carries(ip.is_ipv6());
+        decision.advertisements.iter().filter_map(move |index| {
+            let it = self
+                .bgp
+                .advertisements
+                .get(*index)
+                .filter(|it| is_offered && it.is_for(&self.peer.name))?;
+            let length = if ip.is_ipv6() {
+                it.aggregation_length_v6
+            } else {
+                it.aggregation_length
+            };
+            Some((IpNet::new(ip, length).ok()?.trunc(), it))
+        })
+    }
+
+    /// All routes for this peer.
+    pub(crate) fn routes(&self, plan: &Plan) -> BTreeMap<IpNet, Attributes> {
+        let mut routes: BTreeMap<IpNet, Attributes> = BTreeMap::new();
+        for (ip, decision) in &plan.decisions {
+            for (prefix, advertisement) in self.prefixes(*ip, decision) {
+                let route = routes.entry(prefix).or_default();
+                route.communities.extend(
+                    advertisement
+                        .communities
+                        .iter()
+                        .filter_map(|it| self.community(it)),
+                );
+                route.local_pref = route.local_pref.max(advertisement.local_pref);
+                route.is_preferred |= decision.offer == Offer::Route;
+            }
+        }
+        routes
+    }
+
+    fn community(&self, text: &str) -> Option<Vec<u32>> {
+        let mut aliases = self.bgp.communities.iter().flat_map(|it| &it.communities);
+        let value = aliases
+            .find(|it| it.name == text)
+            .map_or(text, |it| &it.value);
+        value
+            .trim_start_matches("large:")
+            .split(':')
+            .map(|it| it.parse().ok())
+            .collect()
+    }
+}

@@ -1,0 +1,295 @@
+//! From objects to BIRD's file, and from BIRD's replies to the report. The suite `manifests` gives the
+//! golden files to BIRD.
+
+use std::net::{IpAddr, Ipv4Addr};
+use std::time::{Duration, Instant};
+
+use ferrolb_cluster::proxy::ProxyHealth;
+use ferrolb_core::bgp::{Obstacle, Password};
+use ferrolb_core::change::Change::{Apply, Reset};
+use ferrolb_core::config::{Config, Neighbour};
+use ferrolb_core::key::ObjectKey;
+use ferrolb_eligibility::{Endpoint, NodeFilter, NodeView, ServiceView, SliceView};
+
+use crate::plan::{Exit, Plan, Proxy, Update};
+use crate::render;
+use crate::report::{self, Seen};
+use crate::sessions::{Path, Paths, sessions};
+
+const SMALLEST: &str = include_str!("../golden/smallest.yaml");
+const NODE_IP: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 77, 0, 11));
+const ROUTE: &str = "route 10.90.0.1/32 unreachable;";
+const LAST_RESORT: &str = "route 10.90.0.1/32 unreachable { bgp_community.add((65535,0)); };";
+
+/// Node `a` of two, and a dual-stack Service whose endpoint is on `b`.
+struct World {
+    plan: Plan,
+    paths: Paths,
+    now: Instant,
+}
+
+impl World {
+    fn new(config: &str, health_port: Option<u16>) -> Self {
+        let filter = NodeFilter {
+            drain_taints: ["drain".to_owned()].into(),
+            ..NodeFilter::default()
+        };
+        let (mut plan, mut paths) = (
+            Plan::new("a".to_owned(), filter, Duration::from_secs(5)),
+            Paths::new(),
+        );
+        let config = Config::from_yaml(config).unwrap();
+        for peer in &config.bgp.peers {
+            let neighbour = match peer.neighbour {
+                Neighbour::Address(ip) => ip,
+                Neighbour::Interface(_) => "fe80::1".parse().unwrap(),
+            };
+            paths.insert(
+                peer.name.clone(),
+                Ok(Path {
+                    neighbour,
+                    source: Some(NODE_IP),
+                    is_on_link: !peer.ebgp_multi_hop,
+                }),
+            );
+            plan.cluster.passwords.insert(
+                peer.name.clone(),
+                peer.password.clone().map_or(Password::Unset, Password::Set),
+            );
+        }
+        plan.proxy = Proxy::Working;
+        plan.apply(Update::Config(Apply(Ok(Box::new(config)))));
+        let service = ServiceView {
+            key: ObjectKey::new("demo", "web"),
+            uid: "uid".to_owned(),
+            labels: [].into(),
+            ips: ["10.90.0.1", "fd90::1"]
+                .map(|it| it.parse().unwrap())
+                .into(),
+            local: health_port.is_some(),
+        };
+        plan.apply(Update::Service(Apply((service, health_port))));
+        let mut world = Self {
+            plan,
+            paths,
+            now: Instant::now(),
+        };
+        world.node("a", "");
+        world.node("b", "");
+        world.endpoint("b", false);
+        world
+    }
+
+    /// `mark` is both a label and a taint of the Node.
+    fn node(&mut self, name: &str, mark: &str) {
+        let node = NodeView {
+            name: name.to_owned(),
+            labels: [(mark.to_owned(), String::new())].into(),
+            taints: [mark.to_owned()].into(),
+            trouble: None,
+            shutting_down: false,
+        };
+        self.plan.apply(Update::Node(Apply((
+            node,
+            vec![NODE_IP, "fd77::11".parse().unwrap()],
+        ))));
+    }
+
+    fn endpoint(&mut self, node: &str, terminating: bool) {
+        let slices = [false, true].map(|ipv6| SliceView {
+            service: ObjectKey::new("demo", "web"),
+            key: ObjectKey::new("demo", ipv6.to_string()),
+            ipv6,
+            serving: vec![Endpoint::new(Some(node), terminating)],
+        });
+        self.plan.apply(Update::Slice(Reset(slices.into())));
+    }
+
+    fn file(&mut self) -> String {
+        self.plan.update(self.now);
+        render::file(&self.plan, &sessions(&self.plan.cluster, &self.paths), 9622)
+    }
+
+    fn routes_after(&mut self, seconds: u64) -> String {
+        self.now += Duration::from_secs(seconds);
+        self.file()
+            .lines()
+            .map(str::trim)
+            .filter(|it| it.starts_with("route "))
+            .collect()
+    }
+}
+
+#[test]
+fn files_match_the_golden_files() {
+    for name in ["smallest", "every-field"] {
+        let path = |ending| format!("{}/golden/{name}.{ending}", env!("CARGO_MANIFEST_DIR"));
+        let file = World::new(&std::fs::read_to_string(path("yaml")).unwrap(), None).file();
+        if std::env::var_os("FERROLB_WRITE_DOCS").is_some() {
+            std::fs::write(path("conf"), &file).unwrap();
+        }
+        assert_eq!(
+            file,
+            std::fs::read_to_string(path("conf")).unwrap(),
+            "write it with FERROLB_WRITE_DOCS=1"
+        );
+    }
+}
+
+#[test]
+fn a_text_that_would_end_its_string_leaves_the_peer_out() {
+    for field in ["password: x, vrf", "password", "peerAddress: '', interface"] {
+        for text in [r#""a\"; include""#, r#""a\ninclude""#] {
+            let address = if field.contains("interface") {
+                ""
+            } else {
+                "peerAddress: 10.77.0.1,"
+            };
+            let file = World::new(
+                &SMALLEST.replace(
+                    "peerAddress: 10.77.0.1",
+                    &format!("{address} {field}: {text}"),
+                ),
+                None,
+            )
+            .file();
+            assert!(
+                !file.contains("include") && !file.contains("protocol bgp"),
+                "{file}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_peer_with_an_unknown_password_gets_no_session() {
+    let mut world = World::new(SMALLEST, None);
+    world.plan.apply(Update::Passwords(Reset(Vec::new())));
+    assert_eq!(
+        world.routes_after(0),
+        ROUTE,
+        "a deleted Secret changes nothing"
+    );
+    world.plan.apply(Update::Passwords(Apply([].into())));
+    assert!(!world.file().contains("protocol bgp"));
+}
+
+#[test]
+fn policy_local_needs_an_endpoint_and_the_health_check() {
+    let mut world = World::new(SMALLEST, Some(30_000));
+    assert_eq!(world.routes_after(0), "");
+    world.endpoint("a", false);
+    assert_eq!(world.routes_after(0), "");
+    world.plan.passed(&[(NODE_IP, 30_000).into()].into());
+    assert_eq!(world.routes_after(0), ROUTE);
+    world.endpoint("a", true);
+    assert_eq!(world.routes_after(0), LAST_RESORT);
+}
+
+#[test]
+fn the_first_route_waits_for_kube_proxy() {
+    for (health, later) in [(ProxyHealth::Unhealthy, ""), (ProxyHealth::Absent, ROUTE)] {
+        let mut world = World::new(SMALLEST, None);
+        world.plan.proxy = Proxy::Unchecked;
+        world.plan.proxy.checked(health, world.now);
+        assert_eq!([9, 1].map(|it| world.routes_after(it)), ["", later]);
+    }
+}
+
+#[test]
+fn lasting_trouble_makes_routes_a_last_resort() {
+    let mut world = World::new(SMALLEST, None);
+    world.file();
+    world.plan.proxy.checked(ProxyHealth::Absent, world.now);
+    assert_eq!(
+        [0, 60].map(|it| world.routes_after(it)),
+        [ROUTE, LAST_RESORT]
+    );
+}
+
+#[test]
+fn a_drain_warns_before_it_withdraws() {
+    let exclude = "node.kubernetes.io/exclude-from-external-load-balancers";
+    for (mark, without_successor) in [("drain", LAST_RESORT), (exclude, "")] {
+        let mut world = World::new(SMALLEST, None);
+        world.file();
+        world.node("a", mark);
+        assert_eq!(
+            [0, 4, 1].map(|it| world.routes_after(it)),
+            [LAST_RESORT, LAST_RESORT, ""]
+        );
+        world.node("b", mark);
+        assert_eq!(world.routes_after(0), without_successor);
+    }
+}
+
+#[test]
+fn only_a_deleted_pod_leaves_its_routes() {
+    let mut world = World::new(SMALLEST, None);
+    assert_eq!(world.plan.stop(true), Exit::Restart);
+    assert_eq!(world.routes_after(0), ROUTE);
+    assert_eq!(world.plan.stop(false), Exit::Drain);
+    assert_eq!([0, 5].map(|it| world.routes_after(it)), [LAST_RESORT, ""]);
+}
+
+#[test]
+fn a_failed_node_withdraws_at_once() {
+    let mut world = World::new(SMALLEST, None);
+    for (is_failed, routes) in [(false, ROUTE), (true, ""), (false, ROUTE)] {
+        world.plan.apply(Update::Report(Apply(is_failed)));
+        assert_eq!(world.routes_after(0), routes);
+    }
+}
+
+#[test]
+fn the_report_follows_bird_and_not_the_plan() {
+    let mut world = World::new(SMALLEST, None);
+    world.file();
+    let peer = || "router".to_owned();
+    let down = Obstacle::SessionDown {
+        peer: peer(),
+        error: "Received: Bad peer AS".to_owned(),
+    };
+    for (protocol, routes, expected) in [
+        (
+            "  BGP state:  Established",
+            "Table t:\n 10.90.0.1/32  unreachable",
+            None,
+        ),
+        (
+            "  BGP state:  Established",
+            "",
+            Some(Obstacle::NotExported { peer: peer() }),
+        ),
+        (
+            "  BGP state:  Idle\n  Last error:  Received: Bad peer AS",
+            "",
+            Some(down),
+        ),
+    ] {
+        let seen = Seen {
+            session: report::read_session("router", protocol),
+            exported: report::read_prefixes(routes),
+        };
+        let state = report::state(
+            &world.plan,
+            &sessions(&world.plan.cluster, &world.paths),
+            &[seen],
+            None,
+        );
+        assert_eq!(
+            report::service_peers(&world.plan, &state).is_empty(),
+            expected.is_some()
+        );
+        let obstacles: Vec<_> = state
+            .groups
+            .into_iter()
+            .map(|it| it.outcome.obstacle)
+            .collect();
+        assert_eq!(
+            obstacles,
+            [Some(Obstacle::NoPeer), expected],
+            "IPv6, then IPv4"
+        );
+    }
+}

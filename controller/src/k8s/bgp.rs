@@ -1,0 +1,114 @@
+//! The leader's part in BGP: it watches the nodes' reports, flags failed nodes in them, and hands out
+//! passwords. Nothing starts before the configuration has BGP resources and `ferrolb-bgp` is installed.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use ferrolb_api::bgp_status::{self, NODE_FAILED};
+use ferrolb_api::views::{SilentNode, Verdict};
+use ferrolb_core::change::Change;
+use ferrolb_core::key::NodeName;
+use ferrolb_core::text::Chain;
+use ferrolb_runtime::kube::{self as runtime, Discovery, Selection};
+use ferrolb_runtime::outage::Outage;
+use kube::api::{Patch, PatchParams};
+use kube::core::DynamicObject;
+use kube::{Api, Client, ResourceExt};
+use serde_json::json;
+use tokio::sync::watch;
+
+use super::input::{Input, Sinks};
+use super::{bgp_passwords, config_sources};
+use crate::config::{Namespaces, Peers};
+use crate::reconcile::BgpReport;
+
+/// How often the flags are compared with the verdicts, besides at each new verdict.
+const RECHECK: Duration = Duration::from_secs(1);
+
+/// Whether each node's report says that the node has failed.
+type Flags = BTreeMap<NodeName, bool>;
+
+/// Runs until aborted.
+pub(super) async fn run(
+    client: Client,
+    namespaces: Namespaces,
+    sinks: Sinks,
+    mut configured: watch::Receiver<Peers>,
+    verdicts: watch::Receiver<Vec<SilentNode>>,
+) {
+    if configured.wait_for(Peers::are_used).await.is_err() {
+        return;
+    }
+    let resource = bgp_status::reports();
+    let api = Api::namespaced_with(client.clone(), &namespaces.own, &resource);
+    let mut discovery = Discovery::new(client.clone(), [((), resource)], config_sources::DISCOVERY);
+    while discovery.next().await.is_empty() {}
+    let (sender, flags) = watch::channel(Flags::new());
+    let sink = |change: Change<BgpReport>| {
+        let flag = |it: &BgpReport| (it.node.clone(), it.is_failed);
+        sender.send_modify(|flags| match &change {
+            Change::Apply(report) => flags.extend([flag(report)]),
+            Change::Delete(key) => drop(flags.remove(&*key.name)),
+            Change::Reset(all) => *flags = all.iter().map(flag).collect(),
+        });
+        sinks.input(Input::Bgp(change.by_name()))
+    };
+    tokio::join!(
+        runtime::watch(
+            api.clone(),
+            Selection::all(),
+            sinks.answers.of("BGPReports"),
+            report,
+            sink
+        ),
+        flag_failed_nodes(&api, flags, verdicts),
+        bgp_passwords::keep(&client, &namespaces, &sinks, configured),
+    );
+}
+
+/// The admission policy binds a report's name to the node that wrote the report.
+fn report(mut object: DynamicObject) -> Option<BgpReport> {
+    let groups = object.data.pointer_mut("/status/groups")?.take();
+    Some(BgpReport {
+        node: object.name_any(),
+        is_failed: bgp_status::is_failed(&object),
+        groups: serde_json::from_value(groups).ok()?,
+    })
+}
+
+/// A failed node that still reaches the API server and its routers sees the flag, and withdraws.
+async fn flag_failed_nodes(
+    api: &Api<DynamicObject>,
+    flags: watch::Receiver<Flags>,
+    mut verdicts: watch::Receiver<Vec<SilentNode>>,
+) {
+    let mut outage = Outage::default();
+    loop {
+        let silent = verdicts.borrow_and_update().clone();
+        let has_failed = |node: &str| {
+            silent
+                .iter()
+                .any(|it| it.node == node && it.verdict == Verdict::Failed)
+        };
+        let wrong: Vec<NodeName> = flags
+            .borrow()
+            .iter()
+            .filter(|(node, flag)| has_failed(node) != **flag)
+            .map(|(node, _)| node.clone())
+            .collect();
+        for node in wrong {
+            let patch = Patch::Merge(json!({"spec": {NODE_FAILED: has_failed(&node)}}));
+            match api.patch(&node, &PatchParams::default(), &patch).await {
+                Ok(_) => outage = Outage::default(),
+                Err(error) if outage.failed(()) => {
+                    tracing::warn!(node, error = %Chain(&error), "cannot write a BGPReport; retrying")
+                }
+                Err(_) => {}
+            }
+        }
+        tokio::select! {
+            Ok(()) = verdicts.changed() => {}
+            () = tokio::time::sleep(RECHECK) => {}
+        }
+    }
+}

@@ -1,0 +1,239 @@
+//! What the nodes export by BGP, and what that means for an address of a Service. Pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+use std::time::Duration;
+
+use ferrolb_core::bgp::{Export, Group, Obstacle, Outcome};
+use ferrolb_core::change::Change;
+use ferrolb_core::config::{Config, Protocols};
+use ferrolb_core::deadlines::Deadlines;
+use ferrolb_core::ineligible::{MAX_NAMES, UnannouncedReason};
+use ferrolb_core::key::NodeName;
+use ferrolb_core::text::shortened;
+use ipnet::IpNet;
+
+use super::nodes::Nodes;
+use crate::service::ServiceView;
+
+/// How long a deleted report still counts. A report goes with its pod, and a rollout must not
+/// rewrite the condition of every Service.
+const POD_REPLACEMENT: Duration = Duration::from_secs(30);
+
+/// The most bytes of one node's text in a message.
+const LONGEST_TEXT: usize = 300;
+
+/// The `BGPReport` of one node.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct BgpReport {
+    /// The node.
+    pub node: NodeName,
+    /// The node has failed, so its groups are out of date.
+    pub is_failed: bool,
+    /// What the node does about each address.
+    pub groups: Vec<Group>,
+}
+
+impl BgpReport {
+    fn entries(&self) -> BTreeSet<(IpAddr, bool, &Outcome)> {
+        let groups = self.groups.iter();
+        groups
+            .flat_map(|it| {
+                it.addresses
+                    .iter()
+                    .map(|ip| (*ip, self.is_failed, &it.outcome))
+            })
+            .collect()
+    }
+}
+
+/// What BGP does for an address.
+#[derive(Debug)]
+pub(super) enum BgpState {
+    /// Some node exports a route. The text follows the address.
+    Exported(String),
+    /// No node exports a route: the condition's reason, and the cause with the next step.
+    Missing(&'static str, String),
+}
+
+/// The reports of all nodes.
+#[derive(Debug, Default)]
+pub(super) struct BgpReports {
+    /// The active configuration, if it has BGP advertisements.
+    config: Option<Config>,
+    by_node: BTreeMap<NodeName, BgpReport>,
+    deleted: Deadlines<NodeName, Duration>,
+}
+
+impl BgpReports {
+    pub(super) fn configure(&mut self, config: &Config) {
+        self.config = (!config.bgp.advertisements.is_empty()).then(|| config.clone());
+    }
+
+    pub(super) fn protocols(&self, view: &ServiceView, ip: IpAddr) -> Protocols {
+        self.config.as_ref().map_or(Protocols::Layer2, |it| {
+            it.protocols(ip, &view.labels.unpack())
+        })
+    }
+
+    /// Stores a change, and returns the addresses whose outcome has changed.
+    pub(super) fn apply(
+        &mut self,
+        change: Change<BgpReport, String>,
+        now: Duration,
+    ) -> BTreeSet<IpAddr> {
+        let (gone, present) = match change {
+            Change::Apply(report) => (Vec::new(), vec![report]),
+            Change::Delete(node) => (vec![node], Vec::new()),
+            Change::Reset(all) => (self.by_node.keys().cloned().collect(), all),
+        };
+        for node in gone {
+            self.deleted.set(node, now + POD_REPLACEMENT);
+        }
+        let mut changed = BTreeSet::new();
+        for report in present {
+            self.deleted.remove(&report.node);
+            let before = self.by_node.remove(&report.node).unwrap_or_default();
+            changed.extend(
+                before
+                    .entries()
+                    .symmetric_difference(&report.entries())
+                    .map(|(ip, ..)| *ip),
+            );
+            self.by_node.insert(report.node.clone(), report);
+        }
+        changed
+    }
+
+    /// The addresses in the reports of these nodes.
+    pub(super) fn addresses_of<'a>(
+        &self,
+        nodes: impl IntoIterator<Item = &'a NodeName>,
+    ) -> BTreeSet<IpAddr> {
+        let reports = nodes.into_iter().filter_map(|node| self.by_node.get(node));
+        reports
+            .flat_map(|it| &it.groups)
+            .flat_map(|it| &it.addresses)
+            .copied()
+            .collect()
+    }
+
+    /// Forgets deleted reports that no new pod has replaced, and returns their addresses.
+    pub(super) fn expire(&mut self, now: Duration) -> BTreeSet<IpAddr> {
+        let nodes = self.deleted.take_due(now);
+        let addresses = self.addresses_of(&nodes);
+        for node in &nodes {
+            self.by_node.remove(node);
+        }
+        addresses
+    }
+
+    pub(super) fn next_timeout(&self) -> Option<Duration> {
+        self.deleted.next_timeout()
+    }
+
+    /// Joins the outcomes of all nodes.
+    pub(super) fn state_of(&self, ip: IpAddr, nodes: &Nodes) -> BgpState {
+        let mut exporters: BTreeMap<&BTreeSet<Export>, Vec<&str>> = BTreeMap::new();
+        let mut hindered: BTreeMap<&Obstacle, Vec<&str>> = BTreeMap::new();
+        for (node, report) in &self.by_node {
+            let Some(Group { outcome, .. }) =
+                report.groups.iter().find(|it| it.addresses.contains(&ip))
+            else {
+                continue;
+            };
+            // A node that knows of its own trouble still reports, so its report counts.
+            let is_silent = !nodes.is_ready(node) && outcome.obstacle.is_none();
+            if report.is_failed || is_silent {
+                hindered.entry(&Obstacle::Failed).or_default().push(node);
+                continue;
+            }
+            if !outcome.exports.is_empty() {
+                exporters.entry(&outcome.exports).or_default().push(node);
+            }
+            if let Some(obstacle) = &outcome.obstacle {
+                hindered.entry(obstacle).or_default().push(node);
+            }
+        }
+        let causes = hindered
+            .iter()
+            .rev()
+            .map(|(why, nodes)| format!("{} {}", plain(&why.to_string()), names(nodes)));
+        if exporters.is_empty() {
+            let Some((closest, _)) = hindered.last_key_value() else {
+                return unreported();
+            };
+            let (reason, step) = advice(closest);
+            return BgpState::Missing(reason, format!("{}. {step}", few(causes, "; ")));
+        }
+        let routes = exporters
+            .iter()
+            .map(|(exports, nodes)| format!("from {} to {}", names(nodes), peers(ip, exports)));
+        let mut text = format!("by BGP {}", few(routes, ", "));
+        if !hindered.is_empty() {
+            text += &format!("; {}", few(causes, "; "));
+        }
+        BgpState::Exported(text)
+    }
+}
+
+fn unreported() -> BgpState {
+    let text = "a BGPAdvertisement selects it, but no ferrolb-bgp reports it. Install ferrolb-bgp (docs/bgp.md), or check its pods";
+    BgpState::Missing("NoBGPSpeaker", text.to_owned())
+}
+
+/// The reason of the condition, and what the administrator can do.
+fn advice(obstacle: &Obstacle) -> (&'static str, &'static str) {
+    match obstacle {
+        Obstacle::NotSelected => ("NotSelected", "Select a node in the BGPAdvertisement"),
+        Obstacle::Failed => (
+            "NoEligibleNode",
+            "Check the power and the network of the nodes",
+        ),
+        Obstacle::Node { why } => (UnannouncedReason::from(why).as_str(), why.next_step()),
+        Obstacle::NoPeer => (
+            "NoBGPPeer",
+            "Create a BGPPeer, or check peers, nodeSelectors and dualStackAddressFamily",
+        ),
+        Obstacle::ProxyPending => ("NoEligibleNode", "Check kube-proxy"),
+        Obstacle::SessionDown { .. } => (
+            "BGPSessionDown",
+            "Compare addresses, AS numbers and the password with the router's",
+        ),
+        Obstacle::NotExported { .. } => (
+            "NotExported",
+            "Activate this IP family for the session on the router",
+        ),
+        Obstacle::Bird { .. } | Obstacle::Unknown => ("NotExported", "Read the log of ferrolb-bgp"),
+    }
+}
+
+fn peers(ip: IpAddr, exports: &BTreeSet<Export>) -> String {
+    let peers = exports.iter().map(|it| match IpNet::new(ip, it.length) {
+        Ok(net) if net != IpNet::from(ip) => format!("{} as {}", plain(&it.peer), net.trunc()),
+        _ => plain(&it.peer),
+    });
+    few(peers, " and ")
+}
+
+fn names(nodes: &[&str]) -> String {
+    few(nodes.iter().map(ToString::to_string), ", ")
+}
+
+/// The first few texts, and the number of the others.
+fn few(mut texts: impl ExactSizeIterator<Item = String>, separator: &str) -> String {
+    let first = texts
+        .by_ref()
+        .take(MAX_NAMES)
+        .collect::<Vec<_>>()
+        .join(separator);
+    match texts.len() {
+        0 => first,
+        more => format!("{first} and {more} more"),
+    }
+}
+
+/// A node's text, fit for one line of a message.
+fn plain(text: &str) -> String {
+    shortened(text.replace(char::is_control, " "), LONGEST_TEXT)
+}

@@ -1,0 +1,161 @@
+//! Starts watches that send their changes to one channel. Each watch holds back readiness until its
+//! first list has arrived.
+
+use std::convert::identity;
+use std::fmt::Debug;
+
+use ferrolb_core::change::Change;
+use ferrolb_core::names::ACCEPTED_CONFIG_MAP;
+use ferrolb_eligibility::SliceView;
+use ferrolb_runtime::kube::objects::{Node, Service};
+use ferrolb_runtime::kube::{LastAnswers, Limit, Selection, watch_within};
+use ferrolb_runtime::memory;
+use ferrolb_runtime::metrics::IntGaugeVec;
+use ferrolb_runtime::ready::Readiness;
+use ferrolb_runtime::tasks::Tasks;
+use kube::{Api, Client, Resource};
+use serde::de::DeserializeOwned;
+use tokio::sync::mpsc;
+use tokio_util::sync::CancellationToken;
+
+use crate::convert::{self, Accepted};
+
+/// Selects EndpointSlices of Services with a virtual IP, as kube-proxy does: one of
+/// type LoadBalancer always has one.
+const WITH_VIRTUAL_IP: &str = "kubernetes.io/service-name,!service.kubernetes.io/headless";
+
+/// The part of the memory that all objects of a kind may take if tenants write them. While
+/// they are listed again they take twice as much.
+const SHARE: usize = 8;
+
+/// Starts watches whose changes become updates of type `U`.
+pub struct Watcher<'a, U> {
+    /// The API server.
+    pub client: &'a Client,
+    /// Receives the changes of all watches.
+    pub updates: mpsc::Sender<U>,
+    /// When the API server last answered each watch.
+    pub answers: &'a LastAnswers,
+    /// The number of objects beyond the memory budget, by watch.
+    pub ignored: &'a IntGaugeVec,
+    /// Waits for the first lists.
+    pub readiness: &'a Readiness,
+    /// Ends the watches.
+    pub cancel: &'a CancellationToken,
+    /// Supervises the watches.
+    pub tasks: &'a mut Tasks,
+}
+
+/// The objects of one watch.
+pub struct Watched<K, V> {
+    /// The name in logs and metrics.
+    pub what: &'static str,
+    /// The kind and the namespace.
+    pub api: Api<K>,
+    /// Which objects of the kind.
+    pub selection: Selection,
+    /// The bytes that a view takes, if tenants decide how many objects there are.
+    pub size: Option<fn(&V) -> usize>,
+}
+
+impl<K, V> Watched<K, V> {
+    /// The one object with this name.
+    #[must_use]
+    pub fn named(what: &'static str, api: Api<K>, name: &str) -> Self {
+        Self {
+            what,
+            api,
+            selection: Selection::all().fields(&format!("metadata.name={name}")),
+            size: None,
+        }
+    }
+}
+
+impl<U: Send + 'static> Watcher<'_, U> {
+    /// Watches Services of type LoadBalancer.
+    pub fn services<V: Send + 'static>(
+        &mut self,
+        view: impl Fn(Service) -> Option<V> + Send + Sync + 'static,
+        size: fn(&V) -> usize,
+        wrap: fn(Change<V>) -> U,
+    ) {
+        let services = Watched {
+            what: "services",
+            api: Api::all(self.client.clone()),
+            selection: Selection::all().fields_if_supported("spec.type=LoadBalancer"),
+            size: Some(size),
+        };
+        self.watch(services, view, wrap);
+    }
+
+    /// Watches EndpointSlices.
+    pub fn slices(&mut self, wrap: fn(Change<SliceView>) -> U) {
+        let slices = Watched {
+            what: "endpointslices",
+            api: Api::all(self.client.clone()),
+            selection: Selection::all().labels(WITH_VIRTUAL_IP),
+            size: Some(SliceView::size),
+        };
+        self.watch(slices, |object| convert::slice(&object), wrap);
+    }
+
+    /// Watches all Nodes.
+    pub fn nodes<V: Send + 'static>(&mut self, view: fn(Node) -> V, wrap: fn(Change<V>) -> U) {
+        let nodes = Watched {
+            what: "nodes",
+            api: Api::all(self.client.clone()),
+            selection: Selection::all(),
+            size: None,
+        };
+        self.watch(nodes, move |object| Some(view(object)), wrap);
+    }
+
+    /// Watches the configuration that the controller has accepted.
+    pub fn accepted(&mut self, namespace: &str, wrap: fn(Change<Accepted>) -> U) {
+        let api = Api::namespaced(self.client.clone(), namespace);
+        let accepted = Watched::named(ACCEPTED_CONFIG_MAP, api, ACCEPTED_CONFIG_MAP);
+        self.watch(accepted, |map| Some(convert::config(&map)), wrap);
+    }
+
+    /// Watches any kind.
+    pub fn watch<K, V>(
+        &mut self,
+        watched: Watched<K, V>,
+        view: impl Fn(K) -> Option<V> + Send + Sync + 'static,
+        wrap: fn(Change<V>) -> U,
+    ) where
+        K: Resource + Clone + DeserializeOwned + Debug + Send + Sync + 'static,
+        V: Send + 'static,
+    {
+        let Watched {
+            what,
+            api,
+            selection,
+            size,
+        } = watched;
+        let limit = size.map(|size| Limit {
+            bytes: memory::limit() / SHARE,
+            size,
+            owner: identity,
+            left_out: self.ignored.with_label_values(&[what]),
+        });
+        let (cancel, updates, answer) = (
+            self.cancel.clone(),
+            self.updates.clone(),
+            self.answers.of(what),
+        );
+        let mut guard = Some(self.readiness.expect(what));
+        self.tasks.spawn_infallible(what, async move {
+            let sink = |change| {
+                if matches!(change, Change::Reset(_)) {
+                    guard = None;
+                }
+                let (updates, update) = (updates.clone(), wrap(change));
+                // The receiver is gone only during shutdown.
+                async move { updates.send(update).await.unwrap_or_default() }
+            };
+            let watching = watch_within(limit, api, selection, answer, view, sink);
+            cancel.run_until_cancelled(watching).await;
+        });
+    }
+}

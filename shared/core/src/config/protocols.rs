@@ -1,0 +1,59 @@
+//! Which advertisements apply to an address of a Service. Pure.
+
+use std::net::IpAddr;
+
+use super::{BgpAdvertisement, Config, Pool};
+use crate::selector::{Labels, admits};
+
+/// The programs that are responsible for an address.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Protocols {
+    /// Only the speakers, which also report an address without any advertisement.
+    Layer2,
+    /// Only `ferrolb-bgp`.
+    Bgp,
+    /// The speakers and `ferrolb-bgp`.
+    Both,
+}
+
+impl Config {
+    /// The protocols for an address of a Service with these labels.
+    #[must_use]
+    pub fn protocols(&self, ip: IpAddr, labels: &Labels) -> Protocols {
+        if self.bgp_advertisements(ip, labels).next().is_none() {
+            return Protocols::Layer2;
+        }
+        let pool = self.pool_of(ip);
+        let on_lan = self.l2_advertisements.iter().any(|it| {
+            pool.is_some_and(|pool| it.pools.selects(pool)) && admits(&it.service_selectors, labels)
+        });
+        if on_lan {
+            Protocols::Both
+        } else {
+            Protocols::Bgp
+        }
+    }
+
+    /// The BGP advertisements for an address of a Service with these labels, each with its index.
+    pub fn bgp_advertisements(
+        &self,
+        ip: IpAddr,
+        labels: &Labels,
+    ) -> impl Iterator<Item = (usize, &BgpAdvertisement)> {
+        let pool = self.pool_of(ip);
+        self.bgp
+            .advertisements
+            .iter()
+            .enumerate()
+            .filter(move |(_, it)| {
+                pool.is_some_and(|pool| it.pools.selects(pool))
+                    && admits(&it.service_selectors, labels)
+            })
+    }
+
+    fn pool_of(&self, ip: IpAddr) -> Option<&Pool> {
+        self.pools
+            .iter()
+            .find(|pool| pool.ranges.iter().any(|range| range.contains(ip)))
+    }
+}
