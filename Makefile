@@ -9,7 +9,7 @@ MAKEFLAGS += --no-print-directory
 SHELL := /bin/bash
 
 # Debian packages that the programs, the tests and the lab need.
-PACKAGES := ca-certificates conntrack curl gcc iproute2 iputils-arping libc6-dev libseccomp-dev make nftables openssl pkg-config procps util-linux
+PACKAGES := ca-certificates conntrack curl debian-archive-keyring gcc iproute2 iputils-arping libc6-dev libseccomp-dev make nftables openssl pkg-config procps util-linux
 
 # A container engine, unless there is one. The scripts start it by hand, apart from others.
 DOCKER := iptables $(if $(shell command -v dockerd 2>/dev/null),,docker.io)
@@ -20,9 +20,12 @@ COMPILERS := cargo go
 # Programs that check the source and what is in deploy; tools/fetch.sh gets them.
 TOOLS := target/tools
 
+# BIRD as the image has it, for this machine.
+BIRD := target/bird/$(if $(filter aarch64,$(shell uname -m)),arm64,amd64)
+
 # The steps of `make test` and of `make test-full`. Each is a target too.
 SHORT := lint unit layers config allocation sim wire api manifests lab
-FULL := docs sim-large api-cases lab-tool lab-long lab-hosts migration conformance go-vet kind-check image-check publish-check install-check
+FULL := docs sim-large api-cases lab-tool lab-long lab-hosts lab-bgp migration conformance go-vet kind-check image-check publish-check install-check
 
 # Scripts that are older than shellcheck in `lint`, and have findings. Add none.
 UNCHECKED_SCRIPTS := tests/engine.sh tests/image/check.sh tests/install/check.sh tests/kind/check.sh \
@@ -52,6 +55,10 @@ demo: packages ## Show a failover on a real cluster: an address is assigned, its
 .PHONY: demo-ingress
 demo-ingress: packages ## Show two web sites behind one address, found by DNS, while a node fails; KEEP=1 as above (root)
 	@$(if $(KEEP),cargo lab up --kubernetes-timing default &&) cargo lab demo ingress
+
+.PHONY: demo-bgp
+demo-bgp: packages ## Show BGP: curl through a router that spreads over all nodes, while one fails; KEEP=1 as above (root)
+	@$(if $(KEEP),cargo lab up --kubernetes-timing default &&) cargo lab demo bgp
 
 .PHONY: up
 up: packages ## Start a lab with FerroLB on it (root)
@@ -128,7 +135,7 @@ fuzz: packages ## Fuzz the readers of annotations, configuration, datagrams, fra
 .PHONY: bench
 bench: bench-$(or $(NAME),help) ## Run the benchmark NAME with the options in BENCH; without NAME, list them (most need root)
 
-BENCHES := $(addprefix bench-,answers assign busy-node engine failover flood gossip help memory requests rest restart scale)
+BENCHES := $(addprefix bench-,answers assign bgp busy-node engine failover flood gossip help memory requests rest restart scale)
 .PHONY: $(BENCHES) chaos soak
 bench-failover: PACKAGES += keepalived
 bench-assign: PROGRAMS := target/release/ferrolb-controller
@@ -164,7 +171,7 @@ book: $(TOOLS)/mdbook ## Build the book in docs as HTML pages in target/book; wa
 .PHONY: images
 images: PACKAGES := gcc libc6-dev musl-tools
 images: COMPILERS := cargo
-images: packages ## Build the image with both programs as an OCI archive
+images: packages ## Build the images ferrolb and ferrolb-bgp as OCI archives
 	rustup target add $$(uname -m)-unknown-linux-musl
 	cargo xtask images
 
@@ -177,9 +184,9 @@ release: packages $(TOOLS)/helm ## Build all files of a release in target/assets
 	rustup target add x86_64-unknown-linux-musl aarch64-unknown-linux-musl
 	rm -rf $(ASSETS) && mkdir -p $(ASSETS)
 	cargo xtask images amd64 arm64
-	cp LICENSE deploy/ferrolb.yaml target/images/ferrolb-*.tar $(ASSETS)/
+	cp LICENSE deploy/ferrolb.yaml deploy/ferrolb-bgp.yaml target/images/ferrolb-*.tar $(ASSETS)/
 	$(TOOLS)/helm package deploy/helm/ferrolb --destination $(ASSETS)
-	for program in controller speaker; do \
+	for program in bgp controller speaker; do \
 		cargo cyclonedx --manifest-path $$program/Cargo.toml --target x86_64-unknown-linux-musl --format json \
 			--override-filename sbom && \
 		mv $$program/sbom.json $(ASSETS)/ferrolb-$$program.cdx.json || exit 1; \
@@ -201,7 +208,7 @@ publish: $(TOOLS)/crane $(TOOLS)/helm ## After `make release`: push image and ch
 layers config allocation wire manifests:
 	$(CARGO_TEST) --test $@
 
-manifests: $(TOOLS)/helm $(TOOLS)/kustomize $(TOOLS)/promtool
+manifests: $(TOOLS)/helm $(TOOLS)/kustomize $(TOOLS)/promtool $(BIRD)
 
 unit:
 	$(CARGO_TEST) --lib --bins --test parsers --test former_variables
@@ -230,6 +237,9 @@ lab-long: packages $(TOOLS)/helm
 lab-hosts: PACKAGES += iptables
 lab-hosts: packages $(TOOLS)/helm
 	$(CARGO_TEST) --test lab -- hosts::
+
+lab-bgp: packages
+	$(CARGO_TEST) --test lab -- bgp::
 
 migration: packages
 	$(CARGO_TEST) --test lab -- migration::
@@ -283,6 +293,9 @@ all-images: packages
 $(addprefix $(TOOLS)/,cargo-deny crane docker-registry helm kube-apiserver kustomize mdbook promtool shellcheck): tools/fetch.sh tools/render/go.sum
 	tools/fetch.sh $@
 $(TOOLS)/kube-apiserver: deploy/helm/ferrolb/Chart.yaml
+
+$(BIRD): tools/bird.sh
+	tools/bird.sh $(@F) $@
 
 .PHONY: packages
 packages:

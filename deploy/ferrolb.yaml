@@ -25,7 +25,6 @@ spec:
         properties:
           spec:
             description: BFDProfile configures failure detection for BGP sessions.
-              It has no effect yet.
             properties:
               detectMultiplier:
                 description: Number of missed packets after which the session is down.
@@ -103,8 +102,7 @@ spec:
         description: Auto-generated derived type for BGPAdvertisementSpec via `CustomResource`
         properties:
           spec:
-            description: BGPAdvertisement announces addresses by BGP. FerroLB validates
-              it, but it has no effect yet.
+            description: BGPAdvertisement announces addresses by BGP.
             properties:
               aggregationLength:
                 description: Length of the announced IPv4 prefixes.
@@ -193,8 +191,7 @@ spec:
         description: Auto-generated derived type for BGPPeerSpec via `CustomResource`
         properties:
           spec:
-            description: BGPPeer is a BGP neighbour. FerroLB validates it, but it
-              has no effect yet.
+            description: BGPPeer is a BGP neighbour.
             properties:
               myASN:
                 description: Local AS number.
@@ -232,8 +229,7 @@ spec:
         description: Auto-generated derived type for BGPPeerSpec via `CustomResource`
         properties:
           spec:
-            description: BGPPeer is a BGP neighbour. FerroLB validates it, but it
-              has no effect yet.
+            description: BGPPeer is a BGP neighbour.
             properties:
               myASN:
                 description: Local AS number.
@@ -288,8 +284,7 @@ spec:
         description: Auto-generated derived type for CommunitySpec via `CustomResource`
         properties:
           spec:
-            description: Community defines names for BGP communities. It has no effect
-              yet.
+            description: Community defines names for BGP communities.
             properties:
               communities:
                 description: The names.

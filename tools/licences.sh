@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Prints the licences of all crates that the programs contain. Whoever passes the programs on has to
-# add them.
+# Prints the licences of all crates that the programs contain, and of BIRD and its libraries.
+# Whoever passes the programs on has to add them.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-cargo tree --locked --package ferrolb-controller --package ferrolb-speaker --edges normal \
+cargo tree --locked --package ferrolb-bgp --package ferrolb-controller --package ferrolb-speaker --edges normal \
   --target x86_64-unknown-linux-musl --prefix none --format '{p}|{l}' |
   sed -e 's/ (\*)$//' -e '/^$/d' -e '/^ferrolb-/d' | sort -u |
   while IFS='|' read -r package licence; do
@@ -13,3 +13,7 @@ cargo tree --locked --package ferrolb-controller --package ferrolb-speaker --edg
     find "${CARGO_HOME:-$HOME/.cargo}"/registry/src/*/"$name-${version#v}" -maxdepth 1 -type f \
       -iregex '.*/\(licen[cs]e\|copying\|copyright\|notice\)[^/]*' | sort | xargs -r -d '\n' cat
   done
+
+printf '\n==== Debian packages in the image ferrolb-bgp\n\n'
+cd target/bird/amd64/usr/share/doc
+tail -n +1 PACKAGES ./*.copyright ./*GPL*

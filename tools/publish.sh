@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Usage: tools/publish.sh HOST/OWNER FOLDER
 #
-# Pushes the archives in FOLDER as one image for all architectures, HOST/OWNER/ferrolb, and the
+# Pushes the archives in FOLDER as images for all architectures, HOST/OWNER/ferrolb and ferrolb-bgp, and the
 # chart as HOST/OWNER/charts/ferrolb. Writes manifest, chart and checksums to FOLDER; manifest and
 # chart name the image by its digest. Prints a section for the release notes.
 #
@@ -23,16 +23,16 @@ fail() {
 }
 
 check_input() {
-  local architecture archive
+  local suffix=$1 architecture archive
   # Without a dot or a port, clients would take the host for a user of their default registry.
   [[ $registry =~ ^[a-z0-9-]+[.:][a-z0-9.:-]+(/[a-z0-9._-]+)*$ ]] ||
     fail "REGISTRY is \"$registry\"; set it to a host and a path without a scheme, such as registry.example/owner"
   [[ ${REGISTRY_USER:+set} == "${REGISTRY_PASSWORD:+set}" ]] ||
     fail "only one of REGISTRY_USER and REGISTRY_PASSWORD is set; set both or neither"
   for architecture in "${ARCHITECTURES[@]}"; do
-    archive=$assets/ferrolb-$architecture.tar
+    archive=$assets/ferrolb$suffix-$architecture.tar
     [[ -f $archive ]] || fail "$archive is missing; run make release"
-    [[ $(tar -xOf "$archive" manifest.json) == *"\"$PLACEHOLDER:$version\""* ]] ||
+    [[ $(tar -xOf "$archive" manifest.json) == *"\"$PLACEHOLDER$suffix:$version\""* ]] ||
       fail "$archive is not the image of version $version; run make release"
   done
 }
@@ -45,14 +45,14 @@ log_in() {
 
 # Only the index gets a tag, so no tag ever leads to a single architecture.
 push_image() {
-  local architecture archive part parts=()
+  local suffix=$1 architecture archive part parts=()
   for architecture in "${ARCHITECTURES[@]}"; do
-    archive=$assets/ferrolb-$architecture.tar
-    part=$image@$(crane digest --tarball "$archive")
+    archive=$assets/ferrolb$suffix-$architecture.tar
+    part=$image$suffix@$(crane digest --tarball "$archive")
     crane push "$archive" "$part"
     parts+=(--manifest "$part")
   done
-  crane index append --docker-empty-base "${parts[@]}" --tag "$image:$version"
+  crane index append --docker-empty-base "${parts[@]}" --tag "$image$suffix:$version"
 }
 
 # The digest is an annotation: as a value, `helm upgrade --reuse-values` would keep the old image.
@@ -61,6 +61,7 @@ push_chart() {
   cp -r "$checkout/deploy/helm/ferrolb" "$chart"
   sed -i "s|repository: $PLACEHOLDER$|repository: $image|" "$chart/values.yaml"
   sed -i "/^annotations:$/a\\  ferrolb.io/image: $pinned" "$chart/Chart.yaml"
+  sed -i "/^annotations:$/a\\  ferrolb.io/image-bgp: $pinned_bgp" "$chart/Chart.yaml"
   helm package "$chart" --destination "$assets"
   # As crane and containerd do on loopback.
   case $registry in 127.0.0.1:* | localhost:*) options=(--plain-http) ;; esac
@@ -73,15 +74,19 @@ registry=${1,,}
 registry=${registry%/}
 assets=$2
 image=$registry/ferrolb
-check_input
+check_input ""
+check_input -bgp
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 if [[ -n ${REGISTRY_USER:-} ]]; then log_in >&2; fi
-push_image >&2
+push_image "" >&2
+push_image -bgp >&2
 pinned=$image:$version@$(crane digest "$image:$version")
+pinned_bgp=$image-bgp:$version@$(crane digest "$image-bgp:$version")
 push_chart >&2
 sed "s|image: $PLACEHOLDER:$version$|image: $pinned|" "$checkout/deploy/ferrolb.yaml" >"$assets/ferrolb.yaml"
+sed "s|image: $PLACEHOLDER-bgp:$version$|image: $pinned_bgp|" "$checkout/deploy/ferrolb-bgp.yaml" >"$assets/ferrolb-bgp.yaml"
 (cd "$assets" && rm -f SHA256SUMS && sha256sum -- * >"$work/sums" && mv "$work/sums" SHA256SUMS)
 
 cat <<NOTES
@@ -92,4 +97,5 @@ Apply \`ferrolb.yaml\` of this release with kubectl, or install the chart with H
 
 - Chart: \`oci://$registry/charts/ferrolb\`, version $version
 - Image (${ARCHITECTURES[*]}): \`$pinned\`
+- Image for BGP, in \`ferrolb-bgp.yaml\`: \`$pinned_bgp\`
 NOTES

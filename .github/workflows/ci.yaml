@@ -15,7 +15,9 @@ env:
   # A newer clippy has new lints, which would fail a change that is not at fault.
   RUSTUP_TOOLCHAIN: "1.95.0"
   # The lab makes network namespaces.
-  AS_ROOT: sudo --preserve-env=CI,HOME,RUSTUP_TOOLCHAIN
+  AS_ROOT: sudo --preserve-env=CI,DEBIAN_MIRROR,HOME,RUSTUP_TOOLCHAIN
+  # BIRD comes from Debian, and the runners are Ubuntu.
+  DEBIAN_MIRROR: ${{ vars.DEBIAN_MIRROR }}
 jobs:
   advisories:
     runs-on: ubuntu-24.04

@@ -17,7 +17,7 @@ spec:
         description: Auto-generated derived type for BFDProfileSpec via `CustomResource`
         properties:
           spec:
-            description: BFDProfile configures failure detection for BGP sessions. It has no effect yet.
+            description: BFDProfile configures failure detection for BGP sessions.
             properties:
               detectMultiplier:
                 description: Number of missed packets after which the session is down.

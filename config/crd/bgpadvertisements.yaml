@@ -17,9 +17,7 @@ spec:
         description: Auto-generated derived type for BGPAdvertisementSpec via `CustomResource`
         properties:
           spec:
-            description: >-
-              BGPAdvertisement announces addresses by BGP. FerroLB validates it, but it has
-              no effect yet.
+            description: BGPAdvertisement announces addresses by BGP.
             properties:
               aggregationLength:
                 description: Length of the announced IPv4 prefixes.

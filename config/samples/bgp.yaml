@@ -1,4 +1,4 @@
-# BGP resources are validated but have no effect yet.
+# A pool that every node announces to the lab's router. Needs deploy/ferrolb-bgp.yaml.
 apiVersion: metallb.io/v1beta1
 kind: IPAddressPool
 metadata:
@@ -15,7 +15,18 @@ metadata:
 spec:
   myASN: 64512
   peerASN: 64513
-  peerAddress: 10.77.0.1
+  peerAddress: 10.77.0.2
+  enableGracefulRestart: true
+  bfdProfile: fast
+---
+apiVersion: metallb.io/v1beta1
+kind: BFDProfile
+metadata:
+  name: fast
+  namespace: ferrolb-system
+spec:
+  receiveInterval: 100
+  transmitInterval: 100
 ---
 apiVersion: metallb.io/v1beta1
 kind: BGPAdvertisement

@@ -345,3 +345,31 @@ tests:
             exp_annotations:
               summary: "2 versions of FerroLB run; an upgrade is not finished"
               runbook: docs/alerts.md#ferrolbversionsdiffer
+
+  - name: FerrolbBGPSessionDown
+    interval: 1m
+    input_series:
+      - {series: 'ferrolb_bgp_session_up{node="a",peer="tor"}', values: 0x10}
+      - {series: 'ferrolb_bgp_session_up{node="b",peer="tor"}', values: 1x10}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: FerrolbBGPSessionDown
+        exp_alerts:
+          - exp_labels: {severity: warning, node: a, peer: tor}
+            exp_annotations:
+              summary: "The BGP session of a with tor is down"
+              runbook: docs/alerts.md#ferrolbbgpsessiondown
+
+  - name: FerrolbBGPNotApplied
+    interval: 1m
+    input_series:
+      - {series: 'ferrolb_bgp_config_applied{node="a"}', values: 0x10}
+      - {series: 'ferrolb_bgp_config_applied{node="b"}', values: 1x10}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: FerrolbBGPNotApplied
+        exp_alerts:
+          - exp_labels: {severity: critical, node: a}
+            exp_annotations:
+              summary: "BIRD on a does not run with the latest routes"
+              runbook: docs/alerts.md#ferrolbbgpnotapplied

@@ -150,3 +150,17 @@ spec:
           annotations:
             summary: "{{ $value }} versions of FerroLB run; an upgrade is not finished"
             runbook: docs/alerts.md#ferrolbversionsdiffer
+        - alert: FerrolbBGPSessionDown
+          expr: ferrolb_bgp_session_up == 0
+          for: 2m
+          labels: {severity: warning}
+          annotations:
+            summary: "The BGP session of {{ $labels.node }} with {{ $labels.peer }} is down"
+            runbook: docs/alerts.md#ferrolbbgpsessiondown
+        - alert: FerrolbBGPNotApplied
+          expr: ferrolb_bgp_config_applied == 0
+          for: 2m
+          labels: {severity: critical}
+          annotations:
+            summary: "BIRD on {{ $labels.node }} does not run with the latest routes"
+            runbook: docs/alerts.md#ferrolbbgpnotapplied

@@ -77,6 +77,20 @@ speaker:
     limits:
       memory: 128Mi
 
+# The DaemonSet ferrolb-bgp: see docs/bgp.md.
+bgp:
+  enabled: false
+  # By default, image.repository with -bgp appended, and image.tag.
+  image: {repository: "", tag: "", digest: ""}
+  # Flags without the leading dashes, for example {drain-seconds: 10}.
+  flags: {}
+  nodeSelector: {}
+  podAnnotations: {}
+  extraEnv: []
+  # Each replaces the chart's own unless it is empty. The resources are for each of the two containers.
+  tolerations: []
+  resources: {}
+
 crds:
   # Those that exist already, such as MetalLB's, are left alone. `helm uninstall` keeps them.
   # `helm template`, which Argo CD uses, cannot see the cluster: choose false there if MetalLB

@@ -5,6 +5,7 @@
 
 mod answers;
 mod assign;
+mod bgp;
 mod busy;
 mod busy_node;
 mod chaos;
@@ -54,6 +55,8 @@ enum What {
     Failover(failover::FailoverArgs),
     /// Failed requests to a default Service when a node fails (root).
     Requests(requests::RequestsArgs),
+    /// Route changes, failover, restarts and memory with BGP, beside MetalLB (root).
+    Bgp(bgp::BgpArgs),
     /// Latency and rate of ARP answers (root).
     Answers(answers::AnswersArgs),
     /// ARP answers while a stranger floods the LAN (root).
@@ -83,6 +86,7 @@ fn main() -> ExitCode {
         What::Assign(args) => assign::run(&args),
         What::Failover(args) => failover::run(&args),
         What::Requests(args) => requests::run(&args),
+        What::Bgp(args) => bgp::run(&args),
         What::Answers(args) => answers::run(&args),
         What::Flood(args) => flood::run(&args),
         What::Rest(args) => rest::run(&args),

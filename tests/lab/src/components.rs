@@ -62,9 +62,9 @@ impl FromStr for Component {
 pub(crate) fn pids(dirs: &Dirs, nodes: u8, component: Component) -> Result<Vec<i32>, LabError> {
     let pids: Vec<i32> = match component {
         Component::Controller => (1..=nodes)
-            .flat_map(|node| pids_on(dirs, node, Product::Controller))
+            .flat_map(|node| pids_on(dirs, node, Product::Controller.name()))
             .collect(),
-        Component::Speaker(node) => pids_on(dirs, node, Product::Speaker),
+        Component::Speaker(node) => pids_on(dirs, node, Product::Speaker.name()),
         Component::Api => pid_of(dirs, "kube-apiserver"),
         Component::Etcd => pid_of(dirs, "etcd"),
     };
@@ -166,15 +166,15 @@ fn pid_of(dirs: &Dirs, program: &str) -> Vec<i32> {
     proc.iter().map(|proc| proc.pid).collect()
 }
 
-/// The pids, in the root namespace, of a product's processes on a node.
-fn pids_on(dirs: &Dirs, node: u8, product: Product) -> Vec<i32> {
+/// The pids, in the root namespace, of a program's processes on a node.
+pub(crate) fn pids_on(dirs: &Dirs, node: u8, program: &str) -> Vec<i32> {
     let Ok(group) = cgroup_records::read(dirs, &plan::node_name(node)) else {
         return Vec::new();
     };
     group
         .pids()
         .into_iter()
-        .filter(|pid| procs::program(*pid).as_deref() == Some(product.name()))
+        .filter(|pid| procs::program(*pid).as_deref() == Some(program))
         .collect()
 }
 

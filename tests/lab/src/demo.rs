@@ -4,6 +4,7 @@
 
 pub mod ingress;
 mod printer;
+mod routed;
 mod samples;
 mod steps;
 
@@ -28,6 +29,8 @@ pub enum Topic {
     Failover,
     /// Two web sites behind one address, found by DNS.
     Ingress,
+    /// A router spreads an address over all nodes, and one node fails.
+    Bgp,
 }
 
 /// The step at which the demo failed, and why.
@@ -138,6 +141,7 @@ fn run_steps(
     let mut out = Printer::new(out, colour);
     let result = match topic {
         Topic::Failover => failover(lab, stays, &mut out),
+        Topic::Bgp => routed::run(lab, &mut out),
         Topic::Ingress => ingress::run(lab, stays, &mut out),
     };
     result.map_err(|cause| DemoError {

@@ -120,7 +120,7 @@ pub(crate) fn reload(
 
 fn import(dirs: &Dirs, options: &Options) -> Result<(), LabError> {
     copy_images(dirs)?;
-    import_copied(dirs, options)
+    import_copied(dirs, options, &files::list(&dirs.file("images"))?)
 }
 
 /// Makes an image of some programs and imports it into a running cluster.
@@ -140,19 +140,20 @@ pub(crate) fn add_images(
     options: &Options,
     specs: &[ImageSpec],
 ) -> Result<(), LabError> {
+    let mut names = Vec::new();
     for spec in specs {
         let name = spec.reference.replace(['/', ':'], "-") + ".tar";
-        assemble(spec, &dirs.file("images").join(name))?;
+        assemble(spec, &dirs.file("images").join(&name))?;
+        names.push(name);
     }
-    import_copied(dirs, options)
+    import_copied(dirs, options, &names)
 }
 
-/// Imports the lab's archives into every running node; the others import them when they
+/// Imports these archives into every running node; the others import them when they
 /// are powered on.
-fn import_copied(dirs: &Dirs, options: &Options) -> Result<(), LabError> {
-    let names = files::list(&dirs.file("images"))?;
+fn import_copied(dirs: &Dirs, options: &Options, names: &[String]) -> Result<(), LabError> {
     for number in (1..=options.nodes).filter(|number| node::is_on(dirs, *number)) {
-        for name in &names {
+        for name in names {
             let archive = dirs.file("images").join(name).display().to_string();
             run::output(&mut node::exec(
                 dirs,

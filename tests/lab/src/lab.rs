@@ -135,7 +135,10 @@ impl Lab {
     /// The network namespace of a machine: `client`, `api`, `lan`, or a node's name.
     pub fn namespace_of(&self, machine: &str) -> Result<String, LabError> {
         self.options()?;
-        if ["client", "api", "lan"].contains(&machine) || self.node_number(machine).is_some() {
+        if ["client", "api", "lan"].contains(&machine)
+            || netns::exists(&self.dirs.name(machine))
+            || self.node_number(machine).is_some()
+        {
             return Ok(self.dirs.name(machine));
         }
         Err(LabError::UnknownMachine {

@@ -6,6 +6,7 @@
 //! the same functions, mostly through [`lab::Lab`]. This file only declares the modules.
 
 pub mod apiserver;
+pub mod bgp;
 mod cgroup;
 mod cgroup_records;
 pub mod chaos;
@@ -41,6 +42,7 @@ pub mod probe;
 mod procs;
 pub mod progress;
 pub mod relay;
+pub mod router;
 pub mod run;
 pub mod spawn;
 pub mod status;

@@ -37,7 +37,7 @@ pub(crate) fn read(dirs: &Dirs, nodes: u8, name: &str) -> Result<String, LabErro
         .filter(|node| (1..=nodes).contains(node))
         .ok_or_else(unknown)?;
     match program {
-        "speaker" => pods(dirs, node, program),
+        "speaker" | "bgp" => pods(dirs, node, program),
         program if NODE_PROGRAMS.contains(&program) => files::read(&dirs.node_log(node, program)),
         _ => Err(unknown()),
     }

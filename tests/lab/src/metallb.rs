@@ -26,6 +26,36 @@ pub fn install(
     pools: &[(&str, Value)],
     progress: &dyn Progress,
 ) -> Result<(), LabError> {
+    install_with(lab, copy, &configuration(pools).to_string(), progress)
+}
+
+/// Installs MetalLB in its native BGP mode, with `config/samples/bgp.yaml` as far as that mode has
+/// the fields.
+pub fn install_for_bgp(
+    lab: &Lab,
+    copy: &Path,
+    pool: &str,
+    progress: &dyn Progress,
+) -> Result<(), LabError> {
+    let sample = files::read(&checkout().join("config/samples/bgp.yaml"))?;
+    let objects: Vec<_> = sample
+        .split("---\n")
+        .filter(|it| !it.contains("kind: BFDProfile"))
+        .collect();
+    let objects = objects
+        .join("---\n")
+        .replace("  enableGracefulRestart: true\n  bfdProfile: fast\n", "")
+        .replace("ferrolb-system", NAMESPACE)
+        .replace("10.90.0.0/24", pool);
+    install_with(lab, copy, &objects, progress)
+}
+
+fn install_with(
+    lab: &Lab,
+    copy: &Path,
+    objects: &str,
+    progress: &dyn Progress,
+) -> Result<(), LabError> {
     Tools::standard().ensure(Need::MetalLb, progress)?;
     let manifest = manifest()?;
     files::write(copy, &manifest)?;
@@ -35,7 +65,7 @@ pub fn install(
     // The webhooks come last, or they would refuse the pools until the controller is ready.
     apply(manifest.split(WEBHOOKS).next().unwrap_or_default())?;
     lab.kubectl(["wait", "--for=condition=Established", "crds", "--all"])?;
-    apply(&configuration(pools).to_string())?;
+    apply(objects)?;
     apply(&manifest)?;
     for workload in ["deployment/controller", "daemonset/speaker"] {
         lab.kubectl([

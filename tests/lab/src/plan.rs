@@ -3,6 +3,8 @@
 
 /// Last part of the address of the LAN's bridge.
 pub const GATEWAY: u8 = 1;
+/// Last part of the address of the BGP router, if the lab has one.
+pub const ROUTER: u8 = 2;
 /// Last part of the control plane's address.
 pub const API: u8 = 10;
 /// Last part of the client's address.

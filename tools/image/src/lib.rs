@@ -4,6 +4,7 @@
 //! no owner's name and no order of a directory gets in. Reads the files it is
 //! given and writes one file; runs nothing.
 
+pub mod bird;
 mod layer;
 mod layout;
 pub mod product;

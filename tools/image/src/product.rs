@@ -17,12 +17,14 @@ pub enum Product {
     Controller,
     /// The speaker.
     Speaker,
+    /// The program that drives BIRD.
+    Bgp,
     /// The sample workload of the test lab.
     Echo,
 }
 
 impl Product {
-    const ALL: [Self; 3] = [Self::Controller, Self::Speaker, Self::Echo];
+    const ALL: [Self; 4] = [Self::Bgp, Self::Controller, Self::Speaker, Self::Echo];
 
     /// The common name of package and program.
     #[must_use]
@@ -30,6 +32,7 @@ impl Product {
         match self {
             Self::Controller => "ferrolb-controller",
             Self::Speaker => "ferrolb-speaker",
+            Self::Bgp => "ferrolb-bgp",
             Self::Echo => "ferrolb-echo",
         }
     }
@@ -65,6 +68,8 @@ impl Profile {
 pub enum Image {
     /// What users install: both programs, of which the manifests name one.
     Ferrolb,
+    /// The optional image with `ferrolb-bgp`; [`crate::bird`] has its other files.
+    Bgp,
     /// The sample workload of the test lab.
     Echo,
 }
@@ -75,6 +80,7 @@ impl Image {
     pub fn name(self) -> &'static str {
         match self {
             Self::Ferrolb => "ferrolb",
+            Self::Bgp => "ferrolb-bgp",
             Self::Echo => "ferrolb-echo",
         }
     }
@@ -84,6 +90,7 @@ impl Image {
     pub fn products(self) -> &'static [Product] {
         match self {
             Self::Ferrolb => &[Product::Controller, Product::Speaker],
+            Self::Bgp => &[Product::Bgp],
             Self::Echo => &[Product::Echo],
         }
     }
@@ -169,7 +176,8 @@ pub fn build_command(products: &[Product], triple: &str, profile: Profile) -> Co
 /// any path of this machine, so that the same sources give the same bytes everywhere.
 #[must_use]
 pub fn dist_command(triple: &str, commit: Option<&str>, cargo_home: &Path) -> Command {
-    let mut command = build_command(Image::Ferrolb.products(), triple, Profile::Dist);
+    let products = [Image::Ferrolb.products(), Image::Bgp.products()].concat();
+    let mut command = build_command(&products, triple, Profile::Dist);
     let remap = |from: &Path, to: &str| format!("--remap-path-prefix={}={to}", from.display());
     let flags = [
         "-Ctarget-feature=+crt-static".to_owned(),

@@ -1,4 +1,4 @@
-//! `cargo xtask images`: the image that users install, as an OCI archive for each
+//! `cargo xtask images`: the two images that users install, as OCI archives for each
 //! architecture in `target/images`, made without a container engine. Beside it lie the
 //! image's files alone, from which `deploy/image/Dockerfile` makes the same image. With
 //! `--quick` the same image in a fraction of the time, larger, and the sample workload.
@@ -8,7 +8,8 @@ use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 use clap::ValueEnum;
-use ferrolb_image::product::{self, Image, Profile};
+use ferrolb_image::bird;
+use ferrolb_image::product::{self, Image, Product, Profile};
 
 /// An architecture, in the words of the image specification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -78,7 +79,27 @@ fn build_one(architecture: Architecture, commit: Option<&str>) -> Result<String>
     let archive = folder.join(format!("ferrolb-{name}.tar"));
     ferrolb_image::build(&spec, &archive)?;
     ferrolb_image::write_files(&spec, &folder.join(format!("files-{name}.tar")))?;
-    Ok(archive.display().to_string())
+    Ok(format!(
+        "{}\n{}",
+        archive.display(),
+        assemble_bgp(architecture, commit)?.display()
+    ))
+}
+
+fn assemble_bgp(architecture: Architecture, commit: Option<&str>) -> Result<PathBuf> {
+    let name = architecture.name();
+    let status = bird::fetch_command(name)
+        .status()
+        .context("cannot start tools/bird.sh")?;
+    ensure!(status.success(), "tools/bird.sh failed ({status})");
+    let mut spec = Image::Bgp.spec([Product::Bgp.program(architecture.triple(), Profile::Dist)]);
+    spec.files.extend(bird::files(name)?);
+    spec.labels = product::labels(commit);
+    // The packages have many licences, which /usr/share/doc lists.
+    spec.labels.remove("org.opencontainers.image.licenses");
+    let archive = product::target_dir().join(format!("images/ferrolb-bgp-{name}.tar"));
+    ferrolb_image::build(&spec, &archive)?;
+    Ok(archive)
 }
 
 /// Builds the image and that of the sample workload for this machine as quickly as the lab

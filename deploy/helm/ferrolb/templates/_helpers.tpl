@@ -10,9 +10,13 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 
 {{/* A published chart has its image's digest in an annotation, which holds for that name and tag only. */}}
 {{- define "ferrolb.image" -}}
-{{- with .Values.image -}}
+{{- include "ferrolb.reference" (dict "Chart" .Chart "image" .Values.image "annotation" "ferrolb.io/image") -}}
+{{- end }}
+
+{{- define "ferrolb.reference" -}}
+{{- with .image -}}
 {{- $tagged := printf "%s:%s" .repository (.tag | default $.Chart.AppVersion) -}}
-{{- $published := index $.Chart.Annotations "ferrolb.io/image" | default "" -}}
+{{- $published := index $.Chart.Annotations $.annotation | default "" -}}
 {{- if .digest -}}
 {{ .repository }}@{{ .digest }}
 {{- else if hasPrefix (printf "%s@" $tagged) $published -}}

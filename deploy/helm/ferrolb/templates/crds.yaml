@@ -1,5 +1,12 @@
 {{- if .Values.crds.install }}
+{{- $paths := list }}
 {{- range $path, $_ := .Files.Glob "files/crd/*.yaml" }}
+{{- $paths = append $paths $path }}
+{{- end }}
+{{- if (.Values.bgp).enabled }}
+{{- $paths = append $paths "files/bgp/servicebgpstatuses.yaml" }}
+{{- end }}
+{{- range $path := $paths }}
 {{- $crd := $.Files.Get $path | fromYaml }}
 {{- $existing := lookup "apiextensions.k8s.io/v1" "CustomResourceDefinition" "" $crd.metadata.name }}
 {{- $owner := dig "metadata" "annotations" "meta.helm.sh/release-name" "" $existing }}

@@ -12,8 +12,9 @@ use ferrolb_lab::dirs::Dirs;
 use ferrolb_lab::lab::{FailureMode, Lab, Options, ProxyMode, Timing};
 use ferrolb_lab::probe::command::ProbeArgs;
 use ferrolb_lab::progress::Stderr;
+use ferrolb_lab::router::{Router, Software};
 use ferrolb_lab::tools::{Need, Tools};
-use ferrolb_lab::{LabError, chaos, interrupt, node, probe, relay, spawn, status};
+use ferrolb_lab::{LabError, bgp, chaos, interrupt, node, probe, relay, spawn, status};
 use nix::sys::signal::Signal;
 
 /// Run a real Kubernetes cluster with FerroLB on a LAN of network namespaces.
@@ -139,6 +140,9 @@ struct UpArgs {
     /// When Kubernetes marks a dead node NotReady: fast = 6 s, default = 50 s.
     #[arg(long, value_enum, default_value = "fast")]
     kubernetes_timing: Timing,
+    /// Add ferrolb-bgp, the machine `router` with this software, and the client `remote` behind it.
+    #[arg(long, value_enum, conflicts_with = "bare")]
+    router: Option<Software>,
 }
 
 impl UpArgs {
@@ -167,7 +171,12 @@ fn run(lab: &Lab, action: Action) -> Result<ExitCode, LabError> {
     match action {
         Action::Up(args) => {
             interrupt::watch()?;
-            lab.up(&args.options(), &Stderr::new()).map(done)
+            lab.up(&args.options(), &Stderr::new())?;
+            if let Some(software) = args.router {
+                Router::start(lab, software)?;
+                bgp::install(lab)?;
+            }
+            Ok(ExitCode::SUCCESS)
         }
         Action::Down => lab.down(&Stderr::new()).map(done),
         Action::Tools { compile } => {

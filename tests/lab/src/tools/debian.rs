@@ -8,8 +8,8 @@ use crate::error::LabError;
 use crate::progress::Progress;
 use crate::{files, run};
 
-/// A DNS server and a proxy.
-const PACKAGES: &str = "bind9 haproxy";
+/// A DNS server, a proxy and two routers.
+const PACKAGES: &str = "bind9 haproxy bird2 frr";
 
 /// Downloads and unpacks the packages, unless that was done before.
 pub(super) fn ensure(tools: &Tools, progress: &dyn Progress) -> Result<(), LabError> {
@@ -73,5 +73,5 @@ pub(super) fn place(root: &Path, program: &str) -> PathBuf {
 pub(super) fn library_path(root: &Path) -> String {
     let folder = format!("{}-linux-gnu", std::env::consts::ARCH);
     let below = |parent: &str| root.join(parent).join(&folder).display().to_string();
-    format!("{}:{}", below("usr/lib"), below("lib"))
+    format!("{0}:{0}/frr:{1}", below("usr/lib"), below("lib"))
 }

@@ -43,6 +43,8 @@ pub enum Need {
     Conformance,
     /// What the demo with two sites runs: ExternalDNS, a DNS server and a proxy.
     Ingress,
+    /// FRR and BIRD.
+    Routers,
 }
 
 /// The directory of tools: `bin/` (programs), `cni/` (plugins), `images/` (archives),
@@ -119,6 +121,7 @@ impl Tools {
                 self.compile_kube(progress)?;
                 self.ensure_runtime(progress)
             }
+            Need::Routers => debian::ensure(self, progress),
             Need::MetalLb => go::ensure(self, &go::METALLB, progress),
             Need::Conformance => {
                 go::ensure(self, &go::SPECS, progress)?;

@@ -9,7 +9,8 @@ use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd};
 use crate::{checkout, read};
 
 /// Folders of the checkout that documents name.
-const FOLDERS: [&str; 9] = [
+const FOLDERS: [&str; 10] = [
+    "bgp/",
     "config/",
     "controller/",
     "deploy/",

@@ -99,15 +99,12 @@ fn committed_crds_match_the_types() {
 }
 
 #[test]
-fn every_sample_is_valid_and_warns_only_about_bgp() {
+fn every_sample_is_valid_without_warnings() {
     let samples = samples();
     assert!(samples.len() >= 6, "only {} samples", samples.len());
     for (path, sources) in samples {
         let loaded = load(&sources).unwrap_or_else(|faults| panic!("{}: {faults}", path.display()));
-        for warning in &loaded.warnings {
-            let about_bgp = warning.problem.contains("BGP has no effect yet");
-            assert!(about_bgp, "{}: {warning}", path.display());
-        }
+        assert_eq!(loaded.warnings, [], "{}", path.display());
         assert_ne!(loaded.config.pools, [], "{}", path.display());
     }
 }

@@ -7,7 +7,7 @@ use std::path::Path;
 use serde_json::Value;
 
 use crate::documents::{documents, present};
-use crate::metrics::{controller, speaker};
+use crate::metrics::{bgp, controller, speaker};
 use crate::{checkout, read};
 
 const RULES: &str = "deploy/monitoring/rules.yaml";
@@ -32,7 +32,7 @@ fn alerts() -> Vec<Value> {
 
 #[test]
 fn alerts_dashboard_and_documents_name_metrics_that_exist() {
-    let known = [controller(), speaker()].map(|metrics| metrics.expect("metrics"));
+    let known = [controller(), speaker(), bgp()].map(|metrics| metrics.expect("metrics"));
     let known: BTreeSet<_> = known.iter().flatten().map(|metric| &*metric.name).collect();
     for file in [RULES, DASHBOARD] {
         let text = read(&checkout().join(file));
@@ -55,7 +55,7 @@ fn alerts_dashboard_and_documents_name_metrics_that_exist() {
 /// there from the start.
 #[test]
 fn alerts_select_label_values_that_exist() {
-    let all = [controller(), speaker()].map(|metrics| metrics.expect("metrics"));
+    let all = [controller(), speaker(), bgp()].map(|metrics| metrics.expect("metrics"));
     let values = all
         .iter()
         .flatten()

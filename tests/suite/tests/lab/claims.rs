@@ -5,9 +5,10 @@ use ferrolb_lab::lab::Options;
 use crate::failure::Failure;
 use crate::fixture::Fixture;
 use crate::{
-    advertisements, announced, arp_inspection, chaos, controller, dropped_hellos, failed_nodes,
-    failover, fitness, foreign_hosts, helm, idle_connections, install, kernels, layouts, many,
-    migration, nics, priority, reasons, requests, restarts, restore, service, without_ipv6,
+    advertisements, announced, arp_inspection, bgp, chaos, controller, dropped_hellos,
+    failed_nodes, failover, fitness, foreign_hosts, helm, idle_connections, install, kernels,
+    layouts, many, migration, nics, priority, reasons, requests, restarts, restore, service,
+    without_ipv6,
 };
 
 /// A claim about a cluster with FerroLB.
@@ -55,10 +56,11 @@ const fn in_own_lab(name: &'static str, check: Check, options: fn() -> Options) 
 }
 
 /// Each group with the prefix of its test names, by which the Makefile selects the group.
-pub(crate) const GROUPS: [(&str, &[Claim]); 4] = [
+pub(crate) const GROUPS: [(&str, &[Claim]); 5] = [
     ("short", SHORT),
     ("long", LONG),
     ("hosts", HOSTS),
+    ("bgp", BGP),
     ("migration", MIGRATION),
 ];
 
@@ -104,6 +106,10 @@ const SHORT: &[Claim] = &[
     unless_stalled(
         "no_address_moves_while_a_hundred_services_are_created",
         many::none_moves_between_healthy_nodes,
+    ),
+    once(
+        "a_router_spreads_an_address_and_drops_a_failed_node",
+        bgp::spreads_and_fails_over,
     ),
 ];
 
@@ -319,3 +325,19 @@ const MIGRATION: &[Claim] = &[once(
     "the_documented_migration_from_metallb_keeps_every_address",
     migration::every_service_keeps_its_address,
 )];
+
+/// `make lab-bgp`, which compiles MetalLB.
+const BGP: &[Claim] = &[
+    once(
+        "both_routers_lose_no_request_in_drains_and_restarts",
+        bgp::survives_disruptions,
+    ),
+    once(
+        "the_fields_of_peers_and_advertisements_reach_the_router",
+        bgp::fields::reach_the_router,
+    ),
+    once(
+        "the_migration_and_the_samples_of_metallb_work",
+        bgp::metallb::migrates_and_reads_samples,
+    ),
+];

@@ -5,6 +5,7 @@
 mod advertisements;
 mod announced;
 mod arp_inspection;
+mod bgp;
 mod chaos;
 mod claims;
 mod commands;

@@ -22,7 +22,7 @@ fn template() -> Command {
 }
 
 /// What the chart renders with these values.
-fn rendered(values: &Value) -> Objects {
+pub(crate) fn rendered(values: &Value) -> Objects {
     let file = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(file.path(), values.to_string()).expect("values");
     Objects::of(&output(template().arg("--values").arg(file.path())))

@@ -10,7 +10,9 @@ use crate::objects::read;
 use crate::tools::checkout;
 
 /// Each folder below `files`, and its source.
-const SOURCES: [(&str, &str); 4] = [
+const SOURCES: [(&str, &str); 6] = [
+    ("bgp", "config/bgp"),
+    ("bgp-pods", "deploy/bgp"),
     ("crd", "config/crd"),
     ("monitoring", "deploy/monitoring"),
     ("rbac", "config/rbac"),

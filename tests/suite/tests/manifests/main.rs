@@ -9,6 +9,7 @@
 )]
 
 mod alerts;
+mod bgp;
 mod chart;
 mod chart_files;
 mod objects;
@@ -35,12 +36,16 @@ fn the_rendered_manifest_is_up_to_date() {
         kustomize("config/crd"),
         kustomize("deploy")
     );
-    let path = checkout().join(RENDERED);
+    compare_or_write(RENDERED, &text);
+}
+
+fn compare_or_write(file: &str, text: &str) {
+    let path = checkout().join(file);
     if std::env::var_os("FERROLB_RENDER").is_some() {
-        fs::write(&path, &text).expect("the manifest can be written");
+        fs::write(&path, text).expect("the manifest can be written");
     }
     let committed = fs::read_to_string(&path).unwrap_or_default();
-    let difference = Objects::of(&committed).difference(&Objects::of(&text));
+    let difference = Objects::of(&committed).difference(&Objects::of(text));
     assert_eq!(difference, [""; 0], "run `make render`");
 }
 

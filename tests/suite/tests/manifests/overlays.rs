@@ -87,5 +87,6 @@ fn the_claims_above_know_all_overlays() {
         .map(|name| name.to_string_lossy().into_owned())
         .collect();
     let known = OVERLAYS.map(|(overlay, _)| overlay.to_owned());
-    assert_eq!(names, BTreeSet::from(known));
+    // The module `bgp` tests that overlay.
+    assert_eq!(names, known.into_iter().chain(["bgp".to_owned()]).collect());
 }

@@ -37,6 +37,7 @@ fn all_values() -> Value {
         "config": { "pools": [{ "name": "lan", "addresses": ["192.0.2.0/28"] }] },
         "controller": controller,
         "speaker": speaker,
+        "bgp": { "enabled": true, "flags": { "drain-seconds": 3 } },
         "monitoring": { "dashboard": true },
     })
 }
@@ -64,7 +65,7 @@ fn a_real_api_server_accepts_every_manifest() {
             .kubectl()
             .args(["create", "namespace", "metallb-system"]),
     );
-    for overlay in ["metallb", "registry", "workers"] {
+    for overlay in ["bgp", "metallb", "registry", "workers"] {
         apply_by("-k", &format!("deploy/overlays/{overlay}"));
     }
     output(

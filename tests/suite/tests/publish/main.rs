@@ -21,6 +21,7 @@ fn a_published_release_installs_on_one_node() {
     let image = publish(&site);
     let _registry = site.registry(Access::Public);
     has_both_architectures(&site, &image);
+    has_both_architectures(&site, &format!("{HOST}/owner/ferrolb-bgp:{VERSION}"));
     chart_pins_only_its_own_image(&site, &image);
 
     install_chart_under_pod_security(&site);
@@ -58,11 +59,11 @@ fn bad_input_is_refused_before_any_push() {
 fn publish(site: &Site) -> String {
     let _registry = site.registry(Access::Password);
     let notes = site.run(&format!(
-        r#"mkdir assets && cp "$CHECKOUT"/target/images/ferrolb-{{amd64,arm64}}.tar assets
+        r#"mkdir assets && cp "$CHECKOUT"/target/images/ferrolb{{,-bgp}}-{{amd64,arm64}}.tar assets
         {LOGIN} "$CHECKOUT/tools/publish.sh" {HOST}/Owner assets"#
     ));
     let sums = site.run("cd assets && sha256sum --check SHA256SUMS");
-    assert_eq!(sums.lines().count(), 4, "{sums}");
+    assert_eq!(sums.lines().count(), 7, "{sums}");
     let name = format!("{HOST}/owner/ferrolb:{VERSION}@sha256:");
     let image = notes.split('`').find(|code| code.starts_with(&name));
     image.expect("the image in the notes").to_owned()

@@ -17,7 +17,7 @@ spec:
         description: Auto-generated derived type for BGPPeerSpec via `CustomResource`
         properties:
           spec:
-            description: BGPPeer is a BGP neighbour. FerroLB validates it, but it has no effect yet.
+            description: BGPPeer is a BGP neighbour.
             properties:
               myASN:
                 description: Local AS number.
@@ -55,7 +55,7 @@ spec:
         description: Auto-generated derived type for BGPPeerSpec via `CustomResource`
         properties:
           spec:
-            description: BGPPeer is a BGP neighbour. FerroLB validates it, but it has no effect yet.
+            description: BGPPeer is a BGP neighbour.
             properties:
               myASN:
                 description: Local AS number.

@@ -17,7 +17,7 @@ spec:
         description: Auto-generated derived type for CommunitySpec via `CustomResource`
         properties:
           spec:
-            description: Community defines names for BGP communities. It has no effect yet.
+            description: Community defines names for BGP communities.
             properties:
               communities:
                 description: The names.

@@ -1,4 +1,4 @@
-# Scrapes both programs. If your Prometheus selects PodMonitors by label, add that label, as
+# Scrapes all programs. If your Prometheus selects PodMonitors by label, add that label, as
 # overlays/monitoring does.
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor

@@ -17,7 +17,11 @@ const SCHEMAS: [&str; 4] = ["Args", "CustomResource", "JsonSchema", "Parser"];
 
 /// Types that may exceed the limits for fields and methods, each with its reason. Add a type here if it
 /// has no natural seam; do not turn its methods into free functions.
-const LARGE: [(&str, &str); 8] = [
+const LARGE: [(&str, &str); 9] = [
+    (
+        "ferrolb_controller::reconcile::Reconciler",
+        "one method for each watch and each kind of write; its parts do the work",
+    ),
     (
         "ferrolb_speaker::layer2::election::inputs::Timing",
         "a list of independent settings",

@@ -1,0 +1,16 @@
+# Adds BGP to an installation. `deploy/ferrolb-bgp.yaml` has the same objects in one file.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+resources:
+  - ../../config/bgp
+  - daemonset.yaml
+images:
+  - name: ferrolb-bgp
+    newName: ferrolb.local/ferrolb-bgp
+    newTag: 0.2.0
+labels:
+  - pairs:
+      app.kubernetes.io/name: ferrolb
+      app.kubernetes.io/part-of: ferrolb
+      app.kubernetes.io/version: 0.2.0
+    includeTemplates: true

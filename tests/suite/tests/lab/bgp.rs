@@ -1,0 +1,182 @@
+//! Claims about BGP, observed on a real router and on a client behind it.
+
+pub(crate) mod fields;
+pub(crate) mod metallb;
+
+use std::time::Duration;
+
+use ferrolb_lab::bgp::{self, Disruption, HTTP, IP, kubectl};
+use ferrolb_lab::lab::FailureMode;
+use ferrolb_lab::probe::{Probe, Target};
+use ferrolb_lab::router::{Router, Software};
+use serde_json::json;
+
+use crate::failure::{Failure, ensure};
+use crate::fixture::{Fixture, configuration, note, service};
+
+const ALL: [u8; 3] = [1, 2, 3];
+const SOON: Duration = Duration::from_secs(10);
+const PEER: &str = "peerASN: 64513, peerAddress: 10.77.0.2, enableGracefulRestart: true";
+const CONDITION: &str = "get service routed -ojsonpath={.status.conditions}";
+/// The address of a dual-stack Service with policy `Cluster`.
+const CLUSTER_IP: &str = "10.90.0.2";
+
+/// Configures one peer and one advertisement of all pools. The pool `lan` is on layer 2 as well.
+fn configure(fixture: &Fixture, peer: &str, advertisement: &str) -> Result<(), Failure> {
+    fixture.apply(&configuration(&format!(
+        "- {{name: routed, addresses: [10.90.0.0/24, 'fd90::/64']}}\n\
+         l2Advertisements: [{{name: lan, ipAddressPools: [lan]}}]\n\
+         bfdProfiles: [{{name: default}}]\n\
+         bgpPeers: [{{name: router, myASN: 64512, {peer}}}]\n\
+         bgpAdvertisements: [{{name: all, {advertisement}}}]\n"
+    )))
+}
+
+/// Runs a check with `ferrolb-bgp`, an FRR router with BFD, and a Service of each policy.
+fn with_bgp(
+    fixture: &Fixture,
+    check: impl FnOnce(Router<'_>) -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    let lab = &fixture.lab;
+    configure(fixture, &format!("{PEER}, bfdProfile: default"), "")?;
+    kubectl(lab, "apply -f config/samples/service-routed.yaml")?;
+    let mut dual = service("dual", "echo", "Cluster");
+    dual["spec"]["ipFamilyPolicy"] = json!("RequireDualStack");
+    dual["metadata"]["annotations"] = json!({"ferrolb.io/loadBalancerIPs": "10.90.0.2,fd90::2"});
+    fixture.apply(&dual)?;
+    let router = Router::start(lab, Software::Frr)?;
+    bgp::install(lab)?;
+    router.expect(IP, &ALL)?;
+    check(router)?;
+    let log = lab.logs("bgp-2")?;
+    ensure(
+        log.contains("session changed") && !log.contains("forbidden") && !log.contains("panicked"),
+        || log,
+    )?;
+    fixture.read_logs()?;
+    fixture.kubectl("delete service routed dual")?;
+    fixture.apply(&configuration(""))?;
+    kubectl(lab, "delete -f deploy/ferrolb-bgp.yaml")?;
+    // The leader goes on watching the reports, and has lost the right to do so.
+    kubectl(
+        lab,
+        "-n ferrolb-system delete pods -l app.kubernetes.io/component=controller",
+    )?;
+    router.remove()?;
+    fixture.ignore_denials_so_far()
+}
+
+/// Starts requests from behind the router, and waits until every node has answered.
+fn requests(router: Router<'_>) -> Result<Probe, Failure> {
+    let probe = Probe::start(&router.client(), Target::http(HTTP))?;
+    for node in ALL.map(ferrolb_lab::plan::node_name) {
+        probe.expect(&node, SOON, |by| by.node == node)?;
+    }
+    Ok(probe)
+}
+
+/// Waits until FRR's table shows all these texts for a prefix, and returns what it shows.
+fn received(router: Router<'_>, prefix: &str, parts: &[&str]) -> Result<String, Failure> {
+    let family = if prefix.contains(':') { "ipv6" } else { "ipv4" };
+    Ok(ferrolb_lab::wait::until(
+        &format!("{prefix} with {parts:?}"),
+        4 * SOON,
+        || {
+            let shown = router
+                .vty("bgpd", &format!("show bgp {family} {prefix}"))
+                .map_err(|it| it.sentence())?;
+            if parts.iter().all(|it| shown.contains(it)) {
+                Ok(shown)
+            } else {
+                Err(shown)
+            }
+        },
+    )?)
+}
+
+pub(crate) fn spreads_and_fails_over(fixture: &Fixture) -> Result<(), Failure> {
+    with_bgp(fixture, |router| {
+        let text = "by BGP from node-1, node-2, node-3 to router";
+        fixture.shows(CONDITION, text)?;
+        fixture.shows(
+            "get events --field-selector=involvedObject.name=routed",
+            text,
+        )?;
+        fixture.shows("get service echo -ojson", &format!("(eth0) and {text}"))?;
+        fixture.shows("-n ferrolb-system get servicebgpstatuses -l metallb.io/node=node-2,metallb.io/service-name=routed", "router")?;
+        let traces = fixture.on(
+            "node-1",
+            "ss -tlnH sport = :179; ip route show table all root 10.90.0.0/24",
+        )?;
+        ensure(traces.is_empty(), || traces)?;
+        bgp::expect_state(&fixture.lab, r#""bfd": "Up""#)?;
+        let probe = requests(router)?;
+        fixture.lab.fail(1, FailureMode::Link)?;
+        router.expect(IP, &[2, 3])?;
+        fixture.shows(
+            CONDITION,
+            "from node-2, node-3 to router; no reply from node-1",
+        )?;
+        let seen = probe.finish()?;
+        note(&format!(
+            "{} of {} requests failed, within {:?}",
+            seen.lost, seen.sent, seen.failing
+        ));
+        ensure(seen.failing < Duration::from_secs(5), || {
+            format!("{seen:?}")
+        })?;
+        fixture.lab.heal(1)?;
+        router.expect(CLUSTER_IP, &ALL)?;
+        fixture.settle()
+    })
+}
+
+pub(crate) fn survives_disruptions(fixture: &Fixture) -> Result<(), Failure> {
+    with_bgp(fixture, |frr| {
+        disrupt(frr)?;
+        // With BFD, a BIRD router drops the routes of a restarting neighbour.
+        configure(fixture, PEER, "")?;
+        let bird = Router::start(&fixture.lab, Software::Bird)?;
+        bird.expect(IP, &ALL)?;
+        disrupt(bird)?;
+        a_failed_node_withdraws(fixture, bird)
+    })
+}
+
+fn disrupt(router: Router<'_>) -> Result<(), Failure> {
+    for disruption in Disruption::ALL {
+        let probe = requests(router)?;
+        let (changes, seen) = (disruption.cause(router)?, probe.finish()?);
+        note(&format!(
+            "{disruption:?}: {} of {} requests lost, {} route changes",
+            seen.lost,
+            seen.sent,
+            changes.len()
+        ));
+        // A change of next hops rehashes the request that is under way.
+        ensure(
+            changes.is_empty() != (disruption == Disruption::Drain)
+                && seen.lost <= changes.len().min(2),
+            || format!("{changes:?}"),
+        )?;
+    }
+    Ok(())
+}
+
+/// The node still reaches the router and the API server, but no other node.
+fn a_failed_node_withdraws(fixture: &Fixture, router: Router<'_>) -> Result<(), Failure> {
+    let leader = ferrolb_lab::failed_nodes::active_controller(&fixture.lab)?;
+    let node = leader % 3 + 1;
+    let rules = format!(
+        "nft add table bridge apart
+        nft add chain bridge apart it '{{ type filter hook forward priority 0; }}'
+        nft add rule bridge apart it iifname node-{node} oifname '\"node-*\"' drop
+        nft add rule bridge apart it oifname node-{node} iifname '\"node-*\"' drop"
+    );
+    fixture.on("lan", &rules)?;
+    let others: Vec<u8> = ALL.into_iter().filter(|it| *it != node).collect();
+    router.expect(CLUSTER_IP, &others)?;
+    fixture.on("lan", "nft delete table bridge apart")?;
+    router.expect(CLUSTER_IP, &ALL)?;
+    Ok(())
+}
