@@ -9,6 +9,8 @@ use ferrolb_lab::bgp::{self, Disruption, HTTP, IP, kubectl};
 use ferrolb_lab::lab::FailureMode;
 use ferrolb_lab::probe::{Probe, Target};
 use ferrolb_lab::router::{Router, Software};
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 use serde_json::json;
 
 use crate::failure::{Failure, ensure};
@@ -139,7 +141,8 @@ pub(crate) fn survives_disruptions(fixture: &Fixture) -> Result<(), Failure> {
         let bird = Router::start(&fixture.lab, Software::Bird)?;
         bird.expect(IP, &ALL)?;
         disrupt(bird)?;
-        a_failed_node_withdraws(fixture, bird)
+        a_failed_node_withdraws(fixture, bird)?;
+        a_node_that_shuts_down_withdraws(fixture, bird)
     })
 }
 
@@ -179,4 +182,19 @@ fn a_failed_node_withdraws(fixture: &Fixture, router: Router<'_>) -> Result<(), 
     fixture.on("lan", "nft delete table bridge apart")?;
     router.expect(CLUSTER_IP, &ALL)?;
     Ok(())
+}
+
+/// With graceful restart and without BFD, the router would keep the routes for two minutes. First
+/// systemd alone stops the containers, then the kubelet does.
+fn a_node_that_shuts_down_withdraws(fixture: &Fixture, router: Router<'_>) -> Result<(), Failure> {
+    for pid in bgp::pids(&fixture.lab, 3, "ferrolb-bgp") {
+        kill(Pid::from_raw(pid), Signal::SIGTERM)?;
+    }
+    router.expect(CLUSTER_IP, &[1, 2])?;
+    router.expect(CLUSTER_IP, &ALL)?;
+    fixture.lab.fail(3, FailureMode::Shutdown)?;
+    router.expect(CLUSTER_IP, &[1, 2])?;
+    fixture.lab.heal(3)?;
+    router.expect(IP, &ALL)?;
+    fixture.settle()
 }

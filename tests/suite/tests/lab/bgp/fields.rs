@@ -64,12 +64,14 @@ fn a_session_with_options(fixture: &Fixture, router: Router<'_>) -> Result<(), F
     on_router(
         router,
         &format!(
-            "neighbor nodes password {PASSWORD}\nneighbor nodes ebgp-multihop\naddress-family ipv6 unicast\nneighbor nodes activate"
+            "neighbor nodes password {PASSWORD}\nneighbor nodes ebgp-multihop\n\
+             neighbor nodes update-source 10.77.0.2\naddress-family ipv6 unicast\nneighbor nodes activate"
         ),
     )?;
     let peer = format!(
         "dynamicASN: external, peerAddress: 10.77.0.2, password: {PASSWORD}, \
-         ebgpMultiHop: true, dualStackAddressFamily: true, holdTime: 9s"
+         ebgpMultiHop: true, dualStackAddressFamily: true, holdTime: 9s, \
+         bfdProfile: default, routerID: 10.0.0.9"
     );
     configure(fixture, &format!("{peer}, localASN: 7"), "")?;
     fixture.shows(
@@ -77,7 +79,12 @@ fn a_session_with_options(fixture: &Fixture, router: Router<'_>) -> Result<(), F
         "session with router down (Received: Bad peer AS)",
     )?;
     configure(fixture, &peer, "")?;
-    received(router, "fd90::2", &["3 available", "fd77::11"])?;
+    received(
+        router,
+        "fd90::2",
+        &["3 available", "fd77::11", "(10.0.0.9)"],
+    )?;
+    bgp::expect_state(&fixture.lab, r#""bfd": "Up""#)?;
     fixture.wait("an answer over IPv6", || {
         fixture.on("remote", "curl -sSf -m 2 'http://[fd90::2]/'")
     })?;

@@ -51,7 +51,10 @@ pub(crate) fn migrates_and_reads_samples(fixture: &Fixture) -> Result<(), Failur
     ));
     let after = addresses()?;
     ensure(before == after, || format!("{before} became {after}"))?;
-    samples(fixture, router)?;
+    routes(fixture, "add")?;
+    advertisement_samples(fixture, router)?;
+    peer_samples(fixture, router)?;
+    routes(fixture, "delete")?;
     fixture.kubectl("delete service routed example labelled")?;
     fixture.read_logs()?;
     let manifests = "-f deploy/ferrolb-bgp.yaml -f deploy/ferrolb.yaml -f metallb-native.yaml";
@@ -80,20 +83,25 @@ fn expose(fixture: &Fixture, name: &str, ips: &str) -> Result<(), Failure> {
     fixture.apply(&object)
 }
 
-fn samples(fixture: &Fixture, router: Router<'_>) -> Result<(), Failure> {
-    let theirs = |words: &str| kubectl(&fixture.lab, &format!("-n metallb-system {words}"));
-    let folder = metallb::source()?.join("configsamples");
-    let with = |verb: &str, name: &str| {
-        fixture
-            .lab
-            .kubectl([verb, "-f", &format!("{}/{name}.yaml", folder.display())])
-    };
+fn theirs(fixture: &Fixture, words: &str) -> Result<String, Failure> {
+    fixture.kubectl(&format!("-n metallb-system {words}"))
+}
+
+fn sample(fixture: &Fixture, verb: &str, name: &str) -> Result<String, Failure> {
+    let file = metallb::source()?.join(format!("configsamples/{name}.yaml"));
+    Ok(fixture
+        .lab
+        .kubectl([verb, "-f", &file.display().to_string()])?)
+}
+
+fn advertisement_samples(fixture: &Fixture, router: Router<'_>) -> Result<(), Failure> {
+    let theirs = |words| theirs(fixture, words);
+    let with = |verb, name| sample(fixture, verb, name);
     let shows = |prefix: &str, parts: &[&str]| {
         received(router, prefix, parts)
             .map(|_| note(&format!("the router has {prefix}: {parts:?}")))
     };
     theirs("delete bgppeers,bgpadvertisements --all")?;
-    routes(fixture, "add")?;
     router.vty("bgpd", SAMPLE_ROUTER)?;
     // The sample's nginx must not be scheduled, because the lab has no such image.
     fixture.kubectl("cordon node-1 node-2 node-3")?;
@@ -129,6 +137,11 @@ fn samples(fixture: &Fixture, router: Router<'_>) -> Result<(), Failure> {
         with("apply", name)?;
         shows("10.91.0.7/32", &parts)?;
     }
+    Ok(())
+}
+
+fn peer_samples(fixture: &Fixture, router: Router<'_>) -> Result<(), Failure> {
+    let with = |verb, name| sample(fixture, verb, name);
     with("apply", "bgppeer_with_bfdprofile")?;
     bgp::expect_state(&fixture.lab, "\"bfd\"")?;
     with("apply", "bgppeer_with_vrf")?;
@@ -141,8 +154,8 @@ fn samples(fixture: &Fixture, router: Router<'_>) -> Result<(), Failure> {
     with("apply", "bgppeer_withsecret")?;
     bgp::expect_state(&fixture.lab, "does not exist")?;
     theirs(
+        fixture,
         "create secret generic secretname --type=kubernetes.io/basic-auth --from-literal=password=sesame",
     )?;
-    shows("10.91.0.7/32", &["3 available"])?;
-    routes(fixture, "delete")
+    received(router, "10.91.0.7/32", &["3 available"]).map(drop)
 }
