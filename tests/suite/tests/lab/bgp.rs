@@ -156,7 +156,7 @@ fn disrupt(router: Router<'_>) -> Result<(), Failure> {
             seen.sent,
             changes.len()
         ));
-        // A change of next hops rehashes the request that is under way.
+        // A drain changes the next hops twice, and each change can rehash a request that is under way.
         ensure(
             changes.is_empty() != (disruption == Disruption::Drain)
                 && seen.lost <= changes.len().min(2),

@@ -329,7 +329,7 @@ const MIGRATION: &[Claim] = &[once(
 /// `make lab-bgp`, which compiles MetalLB.
 const BGP: &[Claim] = &[
     once(
-        "both_routers_lose_no_request_in_drains_and_restarts",
+        "both_routers_follow_drains_and_keep_routes_in_restarts",
         bgp::survives_disruptions,
     ),
     once(

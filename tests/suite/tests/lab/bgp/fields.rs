@@ -14,6 +14,7 @@ pub(crate) fn reach_the_router(fixture: &Fixture) -> Result<(), Failure> {
         attributes_reset_no_session(fixture, router)?;
         a_refused_file_changes_nothing(fixture, router)?;
         a_session_with_options(fixture, router)?;
+        a_pod_writes_only_its_own_report(fixture)?;
         an_unnumbered_session(fixture, router)
     })
 }
@@ -127,4 +128,17 @@ fn an_unnumbered_session(fixture: &Fixture, router: Router<'_>) -> Result<(), Fa
     received(router, IP, &["from leaf"])?;
     router.run("ip link delete leaf")?;
     Ok(())
+}
+
+fn a_pod_writes_only_its_own_report(fixture: &Fixture) -> Result<(), Failure> {
+    let pod = fixture.pods("bgp", Some(1))?.concat().replace("pod/", "");
+    let token = fixture.kubectl(&format!("-n ferrolb-system create token ferrolb-bgp --bound-object-kind=Pod --bound-object-name={pod}"))?;
+    let patch = format!(
+        "curl -sSk -X PATCH -d '{{}}' -H 'Content-Type: application/merge-patch+json' \
+         -H 'Authorization: Bearer {}' \
+         https://10.77.0.10:6443/apis/ferrolb.io/v1/namespaces/ferrolb-system/bgpreports/node-2",
+        token.trim()
+    );
+    let reply = fixture.on("client", &patch)?;
+    ensure(reply.contains("belongs to another node"), || reply)
 }
