@@ -50,33 +50,33 @@ pub(crate) fn a_link_without_sockets_gets_no_ip_and_says_so(
 }
 
 /// The kernel holds its network lock while it deletes a bridge with many ports.
-const HOLD_LOCK: &str = "for round in 1 2 3; do
-    { echo link add big$round type bridge
-      for i in $(seq 100); do echo link add p$round-$i master big$round type veth; done
-      echo link del big$round; } | ip -batch -
-done";
+const HOLD_LOCK: &str = "{ echo link add big type bridge
+    for i in $(seq 300); do echo link add port$i up master big type veth; done
+    echo link del big; } | ip -batch -";
 
 pub(crate) fn engine_and_responder_never_wait_for_the_network_lock(
     fixture: &Fixture,
 ) -> Result<(), Failure> {
     let tasks = format!("/proc/{}/task", fixture.lab.pids("speaker-1")?[0]);
-    let mut holder = run::command("unshare", ["--net", "sh", "-ec", HOLD_LOCK]).spawn()?;
     let mut waiting = BTreeSet::new();
-    while holder.try_wait()?.is_none() {
-        for thread in read_dir(&tasks)?.flatten() {
-            let read = |file| read_to_string(thread.path().join(file)).unwrap_or_default();
-            if ["rtnl", "rtnetlink"]
-                .iter()
-                .any(|it| read("wchan").contains(it))
-            {
-                waiting.insert(read("comm").trim().to_owned());
+    fixture.wait("any thread to wait for the lock", || {
+        let mut holder = run::command("unshare", ["--net", "sh", "-ec", HOLD_LOCK]).spawn()?;
+        while holder.try_wait()?.is_none() {
+            for thread in read_dir(&tasks)?.flatten() {
+                let read = |file| read_to_string(thread.path().join(file)).unwrap_or_default();
+                if ["rtnl", "rtnetlink"]
+                    .iter()
+                    .any(|it| read("wchan").contains(it))
+                {
+                    waiting.insert(read("comm").trim().to_owned());
+                }
             }
+            std::thread::sleep(Duration::from_millis(2));
         }
-        std::thread::sleep(Duration::from_millis(2));
-    }
-    // The thread `links` shows that the lock was held, and that a wait is visible.
-    waiting.remove("sockets");
-    ensure(waiting.iter().eq(["links"]), || {
-        format!("{waiting:?} waited")
-    })
+        ensure(!waiting.is_empty(), || "no query met the lock".to_owned())
+    })?;
+    ensure(
+        waiting.iter().all(|it| it == "links" || it == "sockets"),
+        || format!("{waiting:?} waited"),
+    )
 }

@@ -53,6 +53,7 @@ fn fails_over(fixture: &Fixture, condition: &str) -> Result<(), Failure> {
     probe.expect("another node's answer", TIMEOUT, |by| by.node != name)?;
     let silence = probe.finish()?;
     note(&summary(&silence));
+    fixture.shows("describe service echo", &format!("taken over from {name}"))?;
     fixture.shows(&format!("describe node {name}"), "NodeSilent")?;
     lab.heal(owner)?;
     bounded(&silence, OUTAGE_BOUND)
