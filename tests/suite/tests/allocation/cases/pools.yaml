@@ -135,6 +135,8 @@
         shop/d: {reason: RequestedAddressUnavailable, message: [maxPerNamespace]}
         other: [10.9.0.2]
     - restart
+    # The new controller must have seen shop/a before the deletion, to remember its address.
+    - create: {name: later, spec: {loadBalancerIP: 10.9.0.99}}
     - expect: {shop/a: [10.9.0.0], shop/b: [10.9.0.1], shop/c: {reason: NoAddressAvailable}}
     - delete: shop/a
     - expect: {shop/c: [10.9.0.3], shop/d: {reason: RequestedAddressUnavailable}}
