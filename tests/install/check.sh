@@ -28,17 +28,16 @@ follow() {
   local commands
   commands=$(page "$1")
   printf '\n\e[1m%s\e[0m\n%s\n' "$1" "$commands"
-  docker exec --workdir "$CLONE" admin bash -euo pipefail -c "$commands"
+  docker exec --env KUBECONFIG --workdir "$CLONE" admin bash -euo pipefail -c "$commands"
 }
 
 start_debian() {
-  . "$LAB_DIR/env"
   mmdebstrap --quiet --variant=minbase bookworm - | docker import - debian:empty >/dev/null
-  docker run --detach --name admin --network host --env KUBECONFIG --env HOME \
+  docker run --detach --name admin --network host --env HOME \
     --env PATH="$HOME/.cargo/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin" \
     --volume "$HOME/.cargo:$HOME/.cargo" --volume "$HOME/.rustup:$HOME/.rustup" \
     --volume /etc/ssl/certs:/etc/ssl/certs:ro \
-    --volume "$(readlink -f "$KUBECTL"):/usr/local/bin/kubectl:ro" \
+    --volume "$(readlink -f target/lab-tools/bin/kubectl):/usr/local/bin/kubectl:ro" \
     --volume "$PWD:$PWD:ro" --volume "$WORK:$WORK" debian:empty sleep infinity >/dev/null
   docker exec admin sh -c 'apt-get update -qq && apt-get install -y -qq --no-install-recommends git make' >/dev/null
   # The checkout may belong to another user.
@@ -60,14 +59,16 @@ address() { "$KUBECTL" get service web --output 'jsonpath={.status.loadBalancer.
 
 trap '[ $? = 0 ] || explain; stop' EXIT
 stop
-# Nodes import what other labs have left there.
-rm -f target/lab-tools/images/ferrolb.tar
-cargo lab up --bare
+cargo lab tools
 start_engine --bridge=none --iptables=false --ip6tables=false --ip-forward=false
 start_debian
 follow '## 1. The image'
 # Of the same commit, every machine with the same compilers makes the same bytes.
 sha256sum "$CLONE"/target/images/ferrolb-*.tar
+# Nodes import what other labs have left there.
+rm -f target/lab-tools/images/ferrolb.tar
+cargo lab up --bare
+. "$LAB_DIR/env"
 for node in 1 2 3; do
   cargo lab exec "node-$node" -- sh -c "cd '$CLONE' && $(page '### Without a registry')"
 done
