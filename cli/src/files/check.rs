@@ -128,6 +128,8 @@ impl<'a> Collected<'a> {
         let documents: Result<Vec<Value>, _> =
             serde_saphyr::from_multiple_with_options(&file.text, options);
         match documents {
+            // kubectl also skips a file that has only comments.
+            Ok(documents) if documents.iter().all(Value::is_null) => {}
             Ok(documents)
                 if documents
                     .iter()

@@ -62,6 +62,14 @@ fn files_form_one_configuration() {
 }
 
 #[test]
+fn empty_file_is_skipped() {
+    for empty in ["", "---\n", "# apiVersion: metallb.io/v1beta2\n"] {
+        assert_eq!(places(&[empty, "pools: []", empty]), [""; 0], "{empty}");
+        assert_eq!(places(&[empty]), ["0"], "{empty}");
+    }
+}
+
+#[test]
 fn samples_are_valid() {
     for sample in [
         include_str!("../../../config/samples/pool.yaml"),

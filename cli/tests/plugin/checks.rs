@@ -111,6 +111,6 @@ fn files_need_no_cluster() {
     mock.expect("check --kubeconfig absent -f .", 0, &["1 file, 1 pool"]);
     mock.expect("check -f large", 1, &["larger than 4 MiB"]);
     mock.expect("check -f b.yaml", 1, &["cannot read b.yaml"]);
-    mock.expect("check -f -", 4, &["-:1:1"]);
+    mock.expect("check -f -", 4, &["found neither the ConfigMap"]);
     assert_eq!(mock.take_requests(), [""; 0]);
 }
