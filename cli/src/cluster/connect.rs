@@ -3,8 +3,12 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
+use hyper_util::client::legacy::{self, connect::HttpConnector};
+use hyper_util::rt::TokioExecutor;
+use kube::client::ConfigExt;
 use kube::config::{AuthInfo, Cluster, KubeConfigOptions, Kubeconfig};
 use kube::{Client, Config};
+use tower::{BoxError, ServiceBuilder};
 
 use crate::args::{Connection, Credentials};
 
@@ -29,12 +33,32 @@ pub(crate) async fn connect(flags: &Connection) -> Result<Session> {
     config.default_retry = false;
     Ok(Session {
         server: config.cluster_url.to_string(),
-        client: Client::try_from(config).context("cannot use the credentials")?,
+        client: client(config).context("cannot use the credentials")?,
         timeout: Some(flags.request_timeout)
             .filter(|it| !it.is_zero())
             .unwrap_or(Duration::MAX),
         ferrolb_namespace: flags.ferrolb_namespace.clone(),
     })
+}
+
+/// Kube's own client leaves Nagle's algorithm on, so the first request on each TLS connection waits
+/// 40 ms for a delayed ACK. The plugin uses that client only for its proxy support.
+fn client(config: Config) -> kube::Result<Client> {
+    if config.proxy_url.is_some() {
+        return Client::try_from(config);
+    }
+    let mut tcp = HttpConnector::new();
+    tcp.enforce_http(false);
+    tcp.set_connect_timeout(config.connect_timeout);
+    tcp.set_nodelay(true);
+    let tls = config.rustls_https_connector_with_connector(tcp)?;
+    let service = ServiceBuilder::new()
+        .layer(config.base_uri_layer())
+        .option_layer(config.auth_layer()?)
+        .layer(config.extra_headers_layer()?)
+        .map_err(BoxError::from)
+        .service(legacy::Client::builder(TokioExecutor::new()).build(tls));
+    Ok(Client::new(service, config.default_namespace))
 }
 
 async fn config(flags: &Connection) -> Result<Config> {

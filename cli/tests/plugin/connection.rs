@@ -33,6 +33,17 @@ fn context_exec_plugin_and_flags_shape_the_request() {
 }
 
 #[test]
+fn proxy_of_the_kubeconfig_is_used() {
+    let mock = Mock::start();
+    let path = mock.folder.path().join("kubeconfig");
+    let direct = std::fs::read_to_string(&path).unwrap();
+    std::fs::write(path, direct.replace(r#""server""#, r#""proxy-url""#)).unwrap();
+    mock.expect("status --server http://127.0.0.1:1", 1, &[]);
+    let requests = mock.take_requests().concat();
+    assert!(requests.starts_with("CONNECT 127.0.0.1:1 "), "{requests}");
+}
+
+#[test]
 fn missing_right_gives_a_footnote() {
     let mock = Mock::start();
     mock.expect(
