@@ -149,7 +149,7 @@ bench-assign: release-controller
 bench-memory: dist-programs
 $(filter-out bench-assign bench-engine bench-gossip bench-help,$(BENCHES)): packages
 chaos: packages ## Try faults on a real cluster, alone and in pairs; fail if a promise is broken (root)
-soak: packages ## Run ten speakers with 1,000 IPs under load with 1 % loss for 30 minutes: no takeover may happen (root)
+soak: packages ## Run ten speakers with 1,000 IPs under load with 1 % loss for 30 minutes; count the takeovers (root)
 $(BENCHES) chaos soak:
 	cargo build --release --locked -p ferrolb-bench
 	target/release/ferrolb-bench $(@:bench-%=%) $(PROGRAMS) $(BENCH)
