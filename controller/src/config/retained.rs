@@ -190,8 +190,12 @@ impl Retained {
                 Some(Stay::Orphaned) => Stay::Until(now + GRACE),
                 Some(stay) => stay,
             };
-            ads.push(ad.clone());
-            self.objects.insert(key, stay);
+            let rest = match stay {
+                Stay::Until(_) => unreplaced(ad, config, in_force, &pools),
+                Stay::Orphaned => Some(ad.clone()),
+            };
+            self.objects.extend(rest.is_some().then_some((key, stay)));
+            ads.extend(rest);
         }
         if !ads.is_empty() {
             narrow_implied(config, in_force, &ads);
@@ -199,6 +203,40 @@ impl Retained {
         config.l2_advertisements.extend(ads);
         config.pools.extend(pools);
     }
+}
+
+/// What is left of a deleted advertisement. An advertisement with a new name replaces the deleted
+/// advertisement for the pools that both select, so that the new selectors apply at once.
+fn unreplaced(
+    deleted: &L2Advertisement,
+    config: &Config,
+    in_force: &Config,
+    deleted_pools: &[Pool],
+) -> Option<L2Advertisement> {
+    let is_known = |name: &str| {
+        name == IMPLIED_ADVERTISEMENT
+            || in_force
+                .l2_advertisements
+                .iter()
+                .any(|old| old.name == name)
+    };
+    let added = config
+        .l2_advertisements
+        .iter()
+        .filter(|ad| !is_known(&ad.name));
+    let (replaced, others): (Vec<_>, Vec<_>) = config
+        .pools
+        .iter()
+        .chain(deleted_pools)
+        .filter(|pool| deleted.pools.selects(pool))
+        .partition(|pool| added.clone().any(|ad| ad.pools.selects(pool)));
+    let mut rest = deleted.clone();
+    if !replaced.is_empty() {
+        others.first()?;
+        rest.pools.names = others.iter().map(|pool| pool.name.clone()).collect();
+        rest.pools.selectors.clear();
+    }
+    Some(rest)
 }
 
 /// Beside deleted advertisements, the implied advertisement selects only pools that were added

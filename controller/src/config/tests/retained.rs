@@ -1,8 +1,9 @@
 //! Objects that are deleted and created again.
 
 use ferrolb_core::change::Change;
-use ferrolb_core::config::Config;
+use ferrolb_core::config::{Config, Kind};
 use ferrolb_core::key::ObjectKey;
+use serde_json::json;
 
 use super::{POOL, config_map, no_config_map, ours, sources, sources_after};
 use crate::config::retained::GRACE;
@@ -95,4 +96,28 @@ fn the_grace_goes_on_under_the_next_leader() {
     let outputs = next.apply(SourceEvent::Objects(POOL, listed));
     assert_eq!(pools(&outputs), ["b 10.1.0.0/24", "(a 10.0.0.0/24)"]);
     assert_eq!(pools(&next.tick(GRACE)), ["b 10.1.0.0/24"]);
+}
+
+#[test]
+fn a_new_advertisement_replaces_a_deleted_one_for_its_pools() {
+    let kind = Kind::L2Advertisement;
+    let advertisement = |name, pools: &[&str]| {
+        let mut object = ours(name, "");
+        object.object.kind = kind;
+        object.object.spec = json!({"ipAddressPools": pools});
+        object
+    };
+    let mut sources = with(&[("a", "10.0.0.0/24"), ("b", "10.1.0.0/24")]);
+    sources.apply(SourceEvent::Served(vec![kind]));
+    let both = vec![advertisement("old", &[]), advertisement("sibling", &[])];
+    sources.apply(SourceEvent::Objects(kind, Change::Reset(both)));
+    let key = ObjectKey::new("ferrolb-system", "old");
+    sources.apply(SourceEvent::Objects(kind, Change::Delete(key)));
+    for (name, pool, left) in [("first", "a", json!(["b"])), ("second", "b", json!(null))] {
+        let added = Change::Apply(advertisement(name, &[pool]));
+        let outputs = sources.apply(SourceEvent::Objects(kind, added));
+        let mut all = config(&outputs).l2_advertisements.iter();
+        let old = all.find(|ad| ad.name == "old");
+        assert_eq!(json!(old.map(|ad| &ad.pools.names)), left);
+    }
 }
