@@ -848,14 +848,32 @@ spec:
     name: v1
     schema:
       openAPIV3Schema:
-        description: A speaker's report to the controller. The annotations say why
-          a Service is not announced, which addresses the node has, or which other
-          nodes are silent.
+        description: 'A speaker''s report to the controller: why a Service is not
+          announced, which addresses and settings the node has, or which other nodes
+          are silent.'
         properties:
           spec:
             type: object
           status:
             properties:
+              conflicts:
+                additionalProperties:
+                  properties:
+                    mac:
+                      type: string
+                    probing:
+                      type: boolean
+                  type: object
+                description: By address, the other host that uses the address or is
+                  probing it.
+                maxProperties: 64
+                type: object
+              networks:
+                description: The node's own addresses, with their prefix lengths.
+                items:
+                  type: string
+                maxItems: 64
+                type: array
               node:
                 description: The reporting node.
                 type: string
@@ -865,6 +883,70 @@ spec:
               serviceNamespace:
                 description: The namespace of that Service.
                 type: string
+              settings:
+                description: The speaker's effective settings, by the names of their
+                  flags.
+                properties:
+                  defaultClass:
+                    type: boolean
+                  drainTaints:
+                    items:
+                      type: string
+                    maxItems: 64
+                    type: array
+                  gossipPort:
+                    type: integer
+                  ignoreExcludeLabel:
+                    type: boolean
+                  loadBalancerClass:
+                    type: string
+                type: object
+              silentNodes:
+                description: The other nodes whose kernel replies to no probe.
+                items:
+                  type: string
+                maxItems: 64
+                type: array
+              unannounced:
+                additionalProperties:
+                  properties:
+                    nodes:
+                      description: The nodes, grouped by their own reason.
+                      items:
+                        properties:
+                          count:
+                            type: integer
+                          network:
+                            description: The network with this broadcast address.
+                            type: string
+                          nodes:
+                            description: The first names.
+                            items:
+                              type: string
+                            maxItems: 3
+                            type: array
+                          of:
+                            description: The node that has the address itself.
+                            type: string
+                          reason:
+                            type: string
+                          taint:
+                            description: The taint that drains the nodes.
+                            type: string
+                          what:
+                            description: The use for which the standards reserve the
+                              address.
+                            type: string
+                        type: object
+                      maxItems: 64
+                      type: array
+                    reason:
+                      description: The reason of the condition ferrolb.io/Announced.
+                      type: string
+                  type: object
+                description: By address, why no node may announce the address.
+                maxProperties: 64
+                type: object
             type: object
         type: object
     served: true

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Parser, Subcommand, value_parser};
+use ferrolb_api::settings::Settings;
 use ferrolb_eligibility::{DRAIN_TAINTS, NodeFilter};
 use ferrolb_runtime::args::CommonArgs;
 use ferrolb_runtime::version;
@@ -73,6 +74,15 @@ pub enum Command {
 }
 
 impl Args {
+    /// The settings that the program publishes in its report.
+    pub(crate) fn published(&self) -> Settings {
+        Settings {
+            drain_taints: Some(self.drain_taints.iter().cloned().collect()),
+            ignore_exclude_label: Some(self.ignore_exclude_label),
+            ..Settings::new(&self.common.classes())
+        }
+    }
+
     /// An empty plan with these settings.
     pub(crate) fn plan(&self) -> Plan {
         let filter = NodeFilter {

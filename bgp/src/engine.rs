@@ -16,14 +16,13 @@ use crate::bird::Bird;
 use crate::health_checks::HealthChecks;
 use crate::k8s::Author;
 use crate::metrics::BgpMetrics;
+use crate::phase::Phase;
 use crate::plan::{Exit, Plan, Standing, Update};
 use crate::report::{self, Seen, ServicePeers};
 use crate::sessions::{Paths, sessions};
 use crate::{host, render};
 
 const TICK: Duration = Duration::from_secs(1);
-/// The longest that each phase of the start waits.
-const START_TIMEOUT: Duration = Duration::from_secs(15);
 /// The time in which BIRD sends the withdrawals at the end of a drain.
 const WITHDRAWAL: Duration = Duration::from_secs(1);
 
@@ -42,17 +41,6 @@ pub(crate) struct Outputs {
     pub(crate) statuses: watch::Sender<ServicePeers>,
     /// Holds back a rollout until the sessions are back.
     pub(crate) unready: Option<Guard>,
-}
-
-/// The routers may still have the routes of the previous process, so the start avoids partial results.
-#[derive(Clone, Copy)]
-enum Phase {
-    Listing,
-    /// The first file waits for the health checks, at most until this time.
-    Checking(Instant),
-    /// The first report waits for the sessions, at most until this time.
-    Connecting(Instant),
-    Running,
 }
 
 /// How far BIRD and the reported state have followed the plan.
@@ -177,18 +165,8 @@ impl Engine {
         }
         let is_checked =
             self.checks.is_empty() && !matches!(self.plan.standing, Standing::Starting(_));
-        match self.phase {
-            Phase::Listing if !is_checked => {
-                self.phase = Phase::Checking(now + START_TIMEOUT);
-                return;
-            }
-            Phase::Checking(until) if !is_checked && now < until => return,
-            Phase::Listing | Phase::Checking(_) => {
-                self.phase = Phase::Connecting(now + START_TIMEOUT)
-            }
-            Phase::Connecting(_) | Phase::Running => {}
-        }
-        if self.progress != Progress::Planned {
+        self.phase = self.phase.planned(is_checked, now);
+        if !self.phase.configures() || self.progress != Progress::Planned {
             return;
         }
         let file = render::file(
@@ -212,7 +190,7 @@ impl Engine {
             // An installation must become ready before its first configuration.
             self.outputs.unready = None;
         }
-        if matches!(self.phase, Phase::Listing | Phase::Checking(_)) {
+        if !self.phase.configures() {
             return;
         }
         if matches!(self.progress, Progress::Failed(_)) {
@@ -221,11 +199,7 @@ impl Engine {
         }
         let has_changed = self.observe().await;
         let are_up = self.state.sessions.iter().all(|it| it.is_established());
-        let is_due = match self.phase {
-            Phase::Connecting(until) => are_up || Instant::now() >= until,
-            _ => has_changed,
-        };
-        if is_due {
+        if self.phase.publishes(are_up, has_changed, Instant::now()) {
             self.phase = Phase::Running;
             self.publish();
         }
@@ -262,7 +236,8 @@ impl Engine {
         if self.progress == Progress::Applied {
             self.progress = Progress::Observed;
         }
-        let state = report::state(&self.plan, &sessions, &seen, error.as_deref());
+        let mut state = report::state(&self.plan, &sessions, &seen, error.as_deref());
+        state.settings = Some(self.author.args.published());
         log_changes(&self.state, &state);
         self.outputs.metrics.show(&state);
         (self.state, self.seen) = (state, seen);

@@ -11,6 +11,7 @@ mod health_checks;
 mod host;
 mod k8s;
 pub mod metrics;
+mod phase;
 mod plan;
 mod render;
 mod report;

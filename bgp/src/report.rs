@@ -80,6 +80,7 @@ pub(crate) fn state(
     BgpState {
         node: plan.cluster.node.clone(),
         error: error.map(str::to_owned),
+        settings: None,
         sessions: seen.iter().map(|it| it.session.clone()).collect(),
         groups: groups
             .into_iter()

@@ -8,6 +8,8 @@ use crate::cluster::connect::Session;
 use crate::cluster::reader::{Query, Reader};
 use crate::cluster::subject::{self, Subject};
 use crate::cluster::{pods, surroundings};
+use crate::model::Snapshot;
+use crate::model::install::{Component, node_of};
 use crate::report::Report;
 use crate::report::cell::names;
 use crate::views::lists::{self, Filter};
@@ -53,14 +55,19 @@ impl Question {
             Self::Services { namespace, filter } => {
                 let query = services(namespace.as_deref())
                     .labels(filter.selector.as_deref().unwrap_or_default());
-                lists::services(
-                    &snapshot(reader, &[Part::Owners, Part::Bgp], Some(query)).await?,
-                    filter,
-                )
+                let snapshot = snapshot(reader, &[Part::Owners, Part::Bgp], Some(query)).await?;
+                if let (Some(wanted), Some(config)) = (&filter.pool, snapshot.config()) {
+                    require("pool", wanted, config.pools.iter().map(|pool| &pool.name))?;
+                }
+                if let Some(wanted) = &filter.node {
+                    require_node(&snapshot, wanted)?;
+                }
+                lists::services(&snapshot, filter)
             }
             Self::Pools => lists::pools(&snapshot(reader, &[Part::Controller], None).await?),
             Self::Nodes => {
-                lists::nodes(&snapshot(reader, &[Part::Nodes, Part::Speakers], None).await?)
+                let parts = [Part::Nodes, Part::Speakers, Part::Bgp];
+                lists::nodes(&snapshot(reader, &parts, None).await?)
             }
             Self::Peers => lists::peers(&snapshot(reader, &[Part::Bgp], None).await?),
             Self::Explain(target, detail) => explain(reader, target, *detail).await?,
@@ -105,15 +112,38 @@ async fn explain(reader: &Reader<'_>, target: &Target, detail: Detail) -> Result
 
 async fn drain(reader: &Reader<'_>, node: &str) -> Result<Report> {
     let mut snapshot = snapshot(reader, &[Part::Nodes, Part::Bgp], Some(services(None))).await?;
-    if let Some(nodes) = &snapshot.nodes {
-        let known = || nodes.iter().map(|it| &it.view.name);
-        ensure!(
-            known().any(|it| it == node),
-            "there is no node {node}; the nodes are {}",
-            names(known())
-        );
+    require_node(&snapshot, node)?;
+    let speakers = snapshot.install.pods(Component::Speaker);
+    let (own, others): (Vec<_>, Vec<_>) = speakers.partition(|pod| node_of(pod) == node);
+    let is_replaced = own.is_empty() && snapshot.install.may_get_speaker(node);
+    let mut states = pods::speakers(reader, own, "/state").await;
+    if (is_replaced && snapshot.install.pods.is_some())
+        || states.values().any(|state| !state.settled)
+    {
+        reader.gap(format!("cannot ask the speaker on {node}, which is being replaced or is starting; the node keeps its addresses meanwhile"));
     }
-    let speaker = Vec::from_iter(snapshot.install.speaker_on(node));
-    snapshot.speakers = pods::speakers(reader, speaker, "/state").await;
+    // Only the owner of a spread address knows which nodes serve the address.
+    if states.values().any(|state| state.forwarding.is_some()) {
+        states.extend(pods::speakers(reader, others, "/state").await);
+    }
+    snapshot.speakers = states;
     Ok(views::drain::drain(&snapshot, node))
+}
+
+fn require_node(snapshot: &Snapshot, wanted: &str) -> Result<()> {
+    snapshot.nodes.as_ref().map_or(Ok(()), |nodes| {
+        require("node", wanted, nodes.iter().map(|node| &node.view.name))
+    })
+}
+
+/// A mistyped name must not give an empty, healthy answer.
+fn require<'a>(kind: &str, wanted: &str, known: impl Iterator<Item = &'a String>) -> Result<()> {
+    let known: Vec<_> = known.map(String::as_str).collect();
+    ensure!(!known.is_empty(), "there are no {kind}s");
+    ensure!(
+        known.contains(&wanted),
+        "there is no {kind} {wanted}; the {kind}s are {}",
+        names(known)
+    );
+    Ok(())
 }

@@ -17,8 +17,8 @@ spec:
       schema:
         openAPIV3Schema:
           description: >-
-            A speaker's report to the controller. The annotations say why a Service is not announced,
-            which addresses the node has, or which other nodes are silent.
+            A speaker's report to the controller: why a Service is not announced, which addresses and
+            settings the node has, or which other nodes are silent.
           type: object
           properties:
             spec: {type: object}
@@ -28,3 +28,53 @@ spec:
                 node: {type: string, description: The reporting node.}
                 serviceName: {type: string, description: The Service that is not announced.}
                 serviceNamespace: {type: string, description: The namespace of that Service.}
+                conflicts:
+                  description: By address, the other host that uses the address or is probing it.
+                  type: object
+                  maxProperties: 64
+                  additionalProperties:
+                    type: object
+                    properties:
+                      mac: {type: string}
+                      probing: {type: boolean}
+                unannounced:
+                  description: By address, why no node may announce the address.
+                  type: object
+                  maxProperties: 64
+                  additionalProperties:
+                    type: object
+                    properties:
+                      reason: {type: string, description: The reason of the condition ferrolb.io/Announced.}
+                      nodes:
+                        description: The nodes, grouped by their own reason.
+                        type: array
+                        maxItems: 64
+                        items:
+                          type: object
+                          properties:
+                            reason: {type: string}
+                            count: {type: integer}
+                            nodes: {type: array, maxItems: 3, items: {type: string}, description: The first names.}
+                            taint: {type: string, description: The taint that drains the nodes.}
+                            of: {type: string, description: The node that has the address itself.}
+                            network: {type: string, description: The network with this broadcast address.}
+                            what: {type: string, description: The use for which the standards reserve the address.}
+                networks:
+                  description: The node's own addresses, with their prefix lengths.
+                  type: array
+                  maxItems: 64
+                  items: {type: string}
+                silentNodes:
+                  description: The other nodes whose kernel replies to no probe.
+                  type: array
+                  maxItems: 64
+                  items: {type: string}
+                settings:
+                  description: The speaker's effective settings, by the names of their flags.
+                  type: object
+                  properties:
+                    loadBalancerClass: {type: string}
+                    defaultClass: {type: boolean}
+                    drainTaints: {type: array, maxItems: 64, items: {type: string}}
+                    ignoreExcludeLabel: {type: boolean}
+                    gossipPort: {type: integer}

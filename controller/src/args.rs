@@ -4,6 +4,7 @@ use std::num::NonZeroUsize;
 use std::time::Duration;
 
 use clap::Parser;
+use ferrolb_api::settings::Settings;
 use ferrolb_runtime::args::CommonArgs;
 use ferrolb_runtime::version;
 
@@ -48,6 +49,16 @@ pub struct Args {
 }
 
 impl Args {
+    /// The settings that the leader publishes on the Lease.
+    #[must_use]
+    pub fn published(&self) -> Settings {
+        Settings {
+            metallb_namespace: self.metallb_namespace.clone(),
+            marks_pods: Some(self.mark_pods != Scope::None),
+            ..Settings::new(&self.common.classes())
+        }
+    }
+
     /// Where the configuration is.
     #[must_use]
     pub fn namespaces(&self) -> Namespaces {

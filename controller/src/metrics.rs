@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
+use ferrolb_api::reason::Reason;
 use ferrolb_core::range::Family;
 use ferrolb_runtime::kube::events;
 use ferrolb_runtime::metrics::{Metrics, MetricsError};
@@ -111,7 +112,7 @@ impl ControllerMetrics {
             &["reason"],
         )?;
         for reason in REASONS {
-            refused.with_label_values(&[reason]).set(0);
+            refused.with_label_values(&[reason.as_str()]).set(0);
         }
         Ok(Self {
             leader: registry.gauge(
@@ -167,11 +168,13 @@ impl ControllerMetrics {
     }
 
     /// Shows how many Services are refused for which reason.
-    pub fn refused(&self, counts: &BTreeMap<&'static str, usize>) {
+    pub fn refused(&self, counts: &BTreeMap<Reason, usize>) {
         for reason in REASONS {
-            let count = counts.get(reason).copied().unwrap_or_default();
+            let count = counts.get(&reason).copied().unwrap_or_default();
             let count = i64::try_from(count).unwrap_or(i64::MAX);
-            self.refused.with_label_values(&[reason]).set(count);
+            self.refused
+                .with_label_values(&[reason.as_str()])
+                .set(count);
         }
     }
 

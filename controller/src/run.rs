@@ -44,6 +44,7 @@ pub async fn run(args: Args, client: Client, cancel: CancellationToken) -> Resul
         &namespace,
         identity.clone(),
         args.timing(),
+        &args.published(),
         readiness.expect("lease"),
     );
     let (sender, events) = events::channel(

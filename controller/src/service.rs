@@ -4,6 +4,7 @@
 
 mod condition;
 mod labels;
+mod migration;
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -11,6 +12,8 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use ferrolb_api::reason::Reason;
+use ferrolb_api::tenure::Tenure;
 use ferrolb_core::key::ObjectKey;
 use ferrolb_core::range::Family;
 
@@ -20,7 +23,7 @@ pub use labels::PackedLabels;
 /// The most bytes of labels and annotations that are kept of a Service.
 pub const MOST_TEXT: usize = 4 << 10;
 
-/// About what a text takes in memory besides.
+/// The approximate overhead of one string in memory, in bytes.
 const ENTRY: usize = 64;
 
 /// One version of a Service.
@@ -55,8 +58,7 @@ pub struct ServiceView {
     pub hint: Option<Box<Hint>>,
     /// The hash of the annotation `metallb.io/ip-allocated-from-pool`.
     pub pool_annotation: Option<u64>,
-    /// The terms on which it shares an address; `None` if it does not. Annotation
-    /// `allow-shared-ip`.
+    /// The sharing terms, if the Service has the annotation `allow-shared-ip`.
     pub terms: Option<Arc<Terms>>,
     /// Annotations with one of our prefixes that mean nothing, such as misspelt ones.
     pub unknown_annotations: Vec<String>,
@@ -68,6 +70,8 @@ pub struct ServiceView {
     pub allocated: Option<ObservedCondition>,
     /// Our condition `ferrolb.io/Announced` in its status.
     pub announced: Option<ObservedCondition>,
+    /// The recorded tenure of each address, in ascending order of addresses.
+    pub tenures: Vec<(IpAddr, Tenure)>,
     /// The IPs of `status.loadBalancer.ingress`, in order.
     pub status: Vec<IpAddr>,
     /// Whether each entry of the status is an IP in `ipMode` VIP, as we write it.
@@ -86,7 +90,7 @@ impl ServiceView {
         }
     }
 
-    /// Whether it concerns this controller: it needs addresses, or may have some.
+    /// Whether the Service needs addresses, or may hold some.
     #[must_use]
     pub fn is_relevant(&self) -> bool {
         self.load_balancer || !self.status.is_empty() || self.has_condition()
@@ -95,10 +99,10 @@ impl ServiceView {
     /// Whether the status has a condition of FerroLB.
     #[must_use]
     pub fn has_condition(&self) -> bool {
-        self.allocated.is_some() || self.announced.is_some()
+        self.allocated.is_some() || self.announced.is_some() || !self.tenures.is_empty()
     }
 
-    /// The same without the texts that matter only of a Service that concerns this controller.
+    /// Drops the labels and annotations of a Service that is not relevant.
     #[must_use]
     pub fn without_unused_texts(self) -> Self {
         match self.is_relevant() {
@@ -107,7 +111,7 @@ impl ServiceView {
         }
     }
 
-    /// Whether its texts are longer than any Service needs. A tenant decides how long they are.
+    /// Whether labels and annotations exceed [`MOST_TEXT`].
     #[must_use]
     pub fn is_too_large(&self) -> bool {
         let texts = self.pool.iter().chain(&self.unknown_annotations);
@@ -115,8 +119,7 @@ impl ServiceView {
         self.labels.size() + texts.sum::<usize>() > MOST_TEXT
     }
 
-    /// The same without those texts. It keeps the addresses that it has, and the terms on which it
-    /// shares them.
+    /// Drops oversized labels and annotations. The Service keeps its addresses and sharing terms.
     #[must_use]
     pub fn reduced(self) -> Self {
         Self {
@@ -144,40 +147,47 @@ impl ServiceView {
         !self.status.is_empty() || !self.ingress_is_canonical
     }
 
-    /// Whether nodes announce an address, as far as the condition `Announced` tells. It may be
-    /// `False` because of another address.
-    #[must_use]
-    pub fn is_announced(&self, ip: IpAddr) -> bool {
-        let shown = self.announced.as_ref();
-        shown.is_some_and(|shown| shown.says(ip, &["by"]))
+    fn recorded(&self, ip: IpAddr) -> Option<Tenure> {
+        let record = self.tenures.iter().find(|(recorded, _)| *recorded == ip);
+        record.map(|(_, tenure)| *tenure)
     }
 
-    /// Whether nodes have announced an address since it is in the status, as far as the
-    /// condition `Announced` tells. Its clients know it, so it stays whoever claims it.
+    /// How firmly the Service holds an address. Another provider's address is inherited, unless the
+    /// address has replaced a decision of FerroLB.
     #[must_use]
-    pub fn was_announced(&self, ip: IpAddr) -> bool {
-        let shown = self.announced.as_ref();
-        self.is_announced(ip) || shown.is_some_and(|shown| shown.says(ip, &["is", "no", "longer"]))
-    }
-
-    /// Whether the Service had this address from another load balancer when FerroLB took over.
-    /// An address that replaced FerroLB's own assignment does not count.
-    #[must_use]
-    pub fn inherits(&self, ip: IpAddr) -> bool {
-        let shown = self.allocated.as_ref();
-        let is_adopted = |shown: &ObservedCondition| match &*shown.reason {
-            "NoConfiguration" => true,
-            "OtherProvider" => false,
-            _ => shown.names(ip),
-        };
-        let is_theirs = self.status_writer.is_some() && shown.is_none_or(is_adopted);
-        self.status.contains(&ip) && (is_theirs || shown.is_some_and(|shown| shown.excuses(ip)))
+    pub fn tenure(&self, ip: IpAddr) -> Tenure {
+        let is_requested = matches!(&self.request, Request::These(ips) if ips.contains(&ip));
+        let is_undecided = self
+            .allocated
+            .as_ref()
+            .is_none_or(|shown| match shown.reason {
+                Some(Reason::NoConfiguration) => true,
+                Some(Reason::RequestedAddressUnavailable) => is_requested,
+                _ => false,
+            });
+        if is_undecided && self.status_writer.is_some() && self.status.contains(&ip) {
+            return Tenure::Inherited;
+        }
+        let migrated = migration::applies(self).then(|| migration::tenure(self, ip));
+        self.recorded(ip).max(migrated).unwrap_or(Tenure::Tentative)
     }
 
     /// Whether clients may know the address, so that no conflict takes the address away.
     #[must_use]
     pub fn is_established(&self, ip: IpAddr) -> bool {
-        self.was_announced(ip) || self.inherits(ip)
+        self.tenure(ip) >= Tenure::Established
+    }
+
+    /// The condition `Announced`, if that condition gives the nodes' reports about these addresses.
+    #[must_use]
+    pub fn announcement_of(&self, addresses: &[IpAddr]) -> Option<&ObservedCondition> {
+        let shown = self.announced.as_ref()?;
+        let subjects = match migration::applies(self) {
+            true => migration::announced_addresses(self),
+            false => self.tenures.iter().map(|(ip, _)| *ip).collect(),
+        };
+        let are_same = BTreeSet::from_iter(&subjects) == BTreeSet::from_iter(addresses);
+        (are_same && shown.reason != Some(Reason::NoConfiguration)).then_some(shown)
     }
 
     /// Orders Services by age; the older one goes first.
@@ -200,7 +210,7 @@ impl ServiceView {
 pub struct Claimant<'a> {
     /// The Service.
     pub key: &'a ObjectKey,
-    /// Its terms; `None` if it does not share.
+    /// `None` if the Service does not share.
     pub terms: Option<&'a Arc<Terms>>,
 }
 
@@ -216,7 +226,7 @@ pub struct Terms {
     pub local: Option<u64>,
     /// Annotation `allow-shared-ip-namespaces`: the hashes of other namespaces it shares with.
     pub namespaces: BTreeSet<u64>,
-    /// The addresses that the Service [inherits](ServiceView::inherits).
+    /// The addresses with the tenure [`Tenure::Inherited`].
     pub inherited: Vec<IpAddr>,
 }
 
@@ -228,8 +238,7 @@ impl Terms {
     }
 }
 
-/// A short value in place of a text that is only compared. A tenant decides how long that is, and
-/// terms have to stay in memory as long as the address is shared.
+/// Hashes a text that is only compared, so that a tenant's long text does not stay in memory.
 #[must_use]
 pub fn hash<T: Hash + ?Sized>(value: &T) -> u64 {
     let mut hasher = DefaultHasher::new();

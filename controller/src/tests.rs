@@ -38,6 +38,7 @@ pub(crate) fn service(place: &str) -> ServiceView {
         external_ips: Vec::new(),
         allocated: None,
         announced: None,
+        tenures: Vec::new(),
         status: Vec::new(),
         ingress_is_canonical: true,
         status_writer: None,

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{ArgAction, Parser, ValueEnum, value_parser};
+use ferrolb_api::settings;
 use ferrolb_core::mac::Mac;
 use ferrolb_runtime::args::CommonArgs;
 use ferrolb_runtime::version;
@@ -220,6 +221,17 @@ impl Args {
         Author {
             node: self.node_name.clone(),
             pod: self.pod_name.clone().zip(self.pod_uid.clone()),
+        }
+    }
+
+    /// The settings that the speaker publishes in its report.
+    #[must_use]
+    pub fn published(&self) -> settings::Settings {
+        settings::Settings {
+            drain_taints: Some(self.node_filter().drain_taints),
+            ignore_exclude_label: Some(self.ignore_exclude_label),
+            gossip_port: Some(self.gossip_port),
+            ..settings::Settings::new(&self.common.classes())
         }
     }
 

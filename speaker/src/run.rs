@@ -321,7 +321,8 @@ fn spawn_reporter(
 
     let (statuses, status_changes) = mailbox();
     let (node, changes) = (args.node_name.clone(), statuses.clone());
-    let report = move |networks| changes.send(l2_status::of_node(&node, networks));
+    let settings = args.published();
+    let report = move |networks| changes.send(l2_status::of_node(&node, networks, &settings));
     let following = networks::watch(links.clone(), report, done.clone());
     tasks.spawn_infallible("networks", following);
     let (namespace, author) = (&args.common.namespace, args.author());

@@ -77,9 +77,7 @@ impl Cluster {
         self.listed.insert(discriminant(&update));
         match update {
             Update::Service(change) => self.apply_service(change),
-            Update::Slice(Change::Apply(slice)) => self.eligibility.apply_slice(slice),
-            Update::Slice(Change::Delete(key)) => self.eligibility.delete_slice(&key),
-            Update::Slice(Change::Reset(all)) => self.eligibility.reset_slices(all),
+            Update::Slice(change) => self.eligibility.slices_changed(change),
             Update::Node(change) => self.apply_node(change),
             Update::Config(change) => {
                 if let Some(Ok(config)) = change.single() {
@@ -96,25 +94,18 @@ impl Cluster {
     }
 
     fn apply_service(&mut self, change: Change<(ServiceView, Option<u16>)>) {
-        match change {
-            Change::Apply((service, port)) => {
-                self.health_ports.remove(&service.key);
-                self.health_ports
-                    .extend(port.map(|port| (service.key.clone(), port)));
-                self.eligibility.apply_service(service);
+        match &change {
+            Change::Apply((ServiceView { key, .. }, _)) | Change::Delete(key) => {
+                self.health_ports.remove(key);
             }
-            Change::Delete(key) => {
-                self.health_ports.remove(&key);
-                self.eligibility.delete_service(&key);
-            }
-            Change::Reset(all) => {
-                self.health_ports.clear();
-                self.eligibility.reset_services(Vec::new());
-                for service in all {
-                    self.apply_service(Change::Apply(service));
-                }
-            }
+            Change::Reset(_) => self.health_ports.clear(),
         }
+        let change = change.map(|(service, port)| {
+            self.health_ports
+                .extend(port.map(|port| (service.key.clone(), port)));
+            service
+        });
+        self.eligibility.services_changed(change);
     }
 
     fn apply_node(&mut self, change: Change<(NodeView, Vec<IpAddr>)>) {
@@ -124,10 +115,6 @@ impl Cluster {
             }
             node
         });
-        match change {
-            Change::Apply(node) => self.eligibility.apply_node(node),
-            Change::Delete(key) => self.eligibility.delete_node(&key.name),
-            Change::Reset(all) => self.eligibility.reset_nodes(all),
-        }
+        self.eligibility.nodes_changed(change);
     }
 }

@@ -18,7 +18,7 @@ pub(crate) fn configuration(snapshot: &Snapshot) -> Option<Outcome> {
         .and(snapshot.install.workloads.as_ref())?;
     let (sources, read) = (
         snapshot.sources.as_ref()?,
-        snapshot.install.config_namespace(),
+        &snapshot.install.config_namespace(),
     );
     let loaded = sources.load(&sources.map, read);
     let mut findings = of_reader(&loaded);

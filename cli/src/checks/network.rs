@@ -14,10 +14,10 @@ use crate::report::finding::Finding;
 use crate::report::finding::Level::{Problem, Warning};
 
 pub(crate) fn nodes(snapshot: &Snapshot) -> Option<Outcome> {
-    let (nodes, filter) = (snapshot.nodes.as_ref()?, snapshot.install.node_filter());
+    let (nodes, install) = (snapshot.nodes.as_ref()?, &snapshot.install);
     let barred: BTreeMap<_, _> = nodes
         .iter()
-        .filter_map(|it| Some((it.view.name.clone(), filter.check(&it.view)?)))
+        .filter_map(|node| Some((node.view.name.clone(), install.exclusion(&node.view)?)))
         .collect();
     let why = Unannounced::new(&barred);
     let mut summary = format!(
@@ -105,14 +105,12 @@ pub(crate) fn gossip(snapshot: &Snapshot) -> Option<Outcome> {
         .collect();
     // One blocked node makes all other nodes miss a member. Name only the blocked node.
     deaf.sort_by_key(|(_, unheard)| std::cmp::Reverse(unheard.len()));
-    let port = snapshot
-        .install
-        .flag(Component::Speaker, "gossip-port")
-        .unwrap_or("9618");
     let mut findings: Vec<Finding> = Vec::new();
     for (node, mut unheard) in deaf {
         unheard.retain(|other| findings.iter().all(|it| it.subject != **other));
         if !unheard.is_empty() {
+            let settings = snapshot.install.settings_on(Component::Speaker, node);
+            let port = settings.gossip_port.unwrap_or(9618);
             let finding = Problem.finding(
                 "GossipBlocked",
                 node,

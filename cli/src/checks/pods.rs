@@ -1,16 +1,18 @@
-//! Whether FerroLB's pods run.
+//! Whether FerroLB's pods run, where, and with which settings.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
+use ferrolb_api::settings::Settings;
+use serde_json::{Value, json};
 
 use super::outcome::Outcome;
 use crate::book;
+use crate::model::Snapshot;
 use crate::model::install::{Component, Install, node_of, version_of};
 use crate::model::objects::{is_ready, items, name, text};
 use crate::report::cell::names;
-use crate::report::finding::Finding;
 use crate::report::finding::Level::{Problem, Warning};
+use crate::report::finding::{Finding, Level};
 
 pub(crate) fn component(install: &Install, component: Component) -> Option<Outcome> {
     install.workloads.as_ref()?;
@@ -69,7 +71,66 @@ pub(crate) fn component(install: &Install, component: Component) -> Option<Outco
             }
         }
     }
+    findings.extend(differences(install, component));
     Some(Outcome::new(summary, findings))
+}
+
+/// Only a controller on another node can mark the pods of a failed node.
+pub(crate) fn placement(snapshot: &Snapshot) -> Option<Finding> {
+    let (install, nodes) = (&snapshot.install, snapshot.nodes.as_ref()?);
+    let ready = install
+        .pods(Component::Controller)
+        .filter(|pod| is_ready(pod));
+    let hosts: BTreeSet<_> = ready.map(node_of).collect();
+    let host = hosts.first().filter(|_| hosts.len() == 1)?;
+    nodes
+        .iter()
+        .find(|node| node.ready && node.view.name != *host)?;
+    let message = format!(
+        "All ready controllers run on {host}. If that node fails, its pods go on getting requests until Kubernetes notices."
+    );
+    let step =
+        "Run two replicas, and check the Deployment's nodeSelector, affinity and tolerations.";
+    let finding = Warning.finding("ControllersOnOneNode", "controller", message);
+    Some(finding.next(step).see(book::FAILOVER))
+}
+
+/// The settings that must agree. A difference in class leaves Services unannounced.
+fn common(settings: &Settings) -> [(Level, &'static str, Value); 5] {
+    let (class, is_ignoring) = (&settings.load_balancer_class, settings.ignore_exclude_label);
+    [
+        (Problem, "--load-balancer-class", json!(class)),
+        (Problem, "--default-class", json!(settings.default_class)),
+        (Warning, "--gossip-port", json!(settings.gossip_port)),
+        (Warning, "--drain-taints", json!(settings.drain_taints)),
+        (Warning, "--ignore-exclude-label", json!(is_ignoring)),
+    ]
+}
+
+/// Compares the pods of a component with each other and with the controller.
+fn differences(install: &Install, component: Component) -> Vec<Finding> {
+    let leader = install.leader_settings();
+    let leader = leader.iter().map(|settings| ("the controller", settings));
+    let pods = install.reported.iter().filter(|(of, ..)| *of == component);
+    let mut flags: BTreeMap<_, BTreeMap<String, Vec<&str>>> = BTreeMap::new();
+    for (place, settings) in leader.chain(pods.map(|(_, node, settings)| (&**node, settings))) {
+        for (level, flag, value) in common(settings) {
+            if !value.is_null() {
+                let values = flags.entry((level, flag)).or_default();
+                values.entry(value.to_string()).or_default().push(place);
+            }
+        }
+    }
+    flags.retain(|_, values| values.len() > 1);
+    let findings = flags.into_iter().map(|((level, flag), values)| {
+        let each = values
+            .iter()
+            .map(|(value, places)| format!("{value} on {}", names(places)));
+        let message = format!("{flag} is {}.", Vec::from_iter(each).join(", but "));
+        let finding = level.finding("SettingsDiffer", component.label(), message);
+        finding.next("Give all pods the same value, or wait for the rollout to end.")
+    });
+    findings.collect()
 }
 
 fn not_ready(pod: &Value, namespace: &str) -> Finding {

@@ -1,22 +1,29 @@
-//! Judges a Service by its two conditions.
+//! Judges a Service by its two conditions, and by the evidence that the conditions are current.
 
+use std::net::IpAddr;
+
+use ferrolb_api::reason::Reason;
 use ferrolb_core::class::Classes;
+use ferrolb_core::config::Protocols;
+use ferrolb_core::ineligible::Unannounced;
 use ferrolb_core::names::{ALLOCATED, ANNOUNCED};
 
 use super::outcome::Outcome;
 use crate::book;
 use crate::model::Snapshot;
+use crate::model::install::Component;
+use crate::model::objects::is_ready;
 use crate::model::service::{Condition, Service};
 use crate::report::finding::Level::{Note, Problem, Warning};
 use crate::report::finding::{Finding, Level};
 
 pub(crate) fn services(snapshot: &Snapshot) -> Option<Outcome> {
-    let classes = snapshot.install.classes();
+    let judge = Judge::new(snapshot);
     let verdicts: Vec<_> = snapshot
         .services
         .as_ref()?
         .iter()
-        .map(|it| verdict(it, classes.as_ref()))
+        .map(|service| judge.verdict(service))
         .collect();
     let groups = [
         (Level::Ok, "announced"),
@@ -40,8 +47,82 @@ pub(crate) fn services(snapshot: &Snapshot) -> Option<Outcome> {
     Some(Outcome::new(summary, findings))
 }
 
-/// The state of a Service; a healthy Service has the level `Ok`.
-pub(crate) fn verdict(service: &Service, classes: Option<&Classes>) -> Finding {
+/// What the verdicts about all Services have in common.
+pub(crate) struct Judge<'a> {
+    snapshot: &'a Snapshot,
+    classes: Option<Classes>,
+    lacks_speakers: bool,
+    lacks_leader: bool,
+}
+
+impl<'a> Judge<'a> {
+    pub(crate) fn new(snapshot: &'a Snapshot) -> Self {
+        let install = &snapshot.install;
+        let knows_pods = install.pods.is_some();
+        Self {
+            snapshot,
+            classes: install.classes(),
+            lacks_speakers: knows_pods && !install.pods(Component::Speaker).any(is_ready),
+            lacks_leader: knows_pods && install.lease.is_some() && install.leader().is_none(),
+        }
+    }
+
+    /// The state of a Service; a healthy Service has the level `Ok`.
+    pub(crate) fn verdict(&self, service: &Service) -> Finding {
+        let shown = by_conditions(service, self.classes.as_ref());
+        if matches!(shown.level, Note | Problem) {
+            return shown;
+        }
+        let doubts = service.ips().filter_map(|ip| self.doubt(service, ip));
+        let worse = doubts.filter(|doubt| doubt.level > shown.level);
+        worse.max_by_key(|doubt| doubt.level).unwrap_or(shown)
+    }
+
+    /// Evidence against the condition `Announced`, which outlives the programs that it describes.
+    fn doubt(&self, service: &Service, ip: IpAddr) -> Option<Finding> {
+        let snapshot = self.snapshot;
+        let reason = Reason::read(&service.condition(ANNOUNCED)?.reason);
+        if reason == Some(Reason::AnsweredByNode) || snapshot.exporters(ip).next().is_some() {
+            return None;
+        }
+        let labels = &service.metadata.labels;
+        let is_routed_only = snapshot
+            .config()
+            .is_some_and(|config| config.protocols(ip, labels) == Protocols::Bgp);
+        let problem = |reason: Reason, cause: &str| {
+            let message = format!("{ip} is not announced: {cause}.");
+            let finding = Problem.finding(reason.as_str(), &service.key(), message);
+            advised(finding, book::UNANNOUNCED)
+        };
+        let unconfirmed = |cause| Some(unconfirmed(service, cause));
+        match snapshot.view_of(ip) {
+            _ if is_routed_only && snapshot.bgp.is_none() => {
+                unconfirmed("the plugin cannot read the BGPReports")
+            }
+            _ if is_routed_only => Some(problem(Reason::NotExported, "no node reports a route")),
+            Some(view) if view.reason.is_some() => {
+                let why = Unannounced::new(&view.ineligible);
+                Some(problem(why.reason.into(), &why.to_string()))
+            }
+            Some(view) if view.owner.is_some() => None,
+            Some(_) => Some(problem(Reason::NotAnnounced, "the speakers know no owner")),
+            None if self.lacks_speakers => Some(problem(Reason::NoSpeaker, "no speaker is ready")),
+            None if snapshot.owners.is_some() && snapshot.owner_of(ip).is_none() => {
+                unconfirmed("no speaker reports the address")
+            }
+            None if self.lacks_leader => unconfirmed("no controller is active"),
+            None => None,
+        }
+    }
+}
+
+pub(crate) fn unconfirmed(service: &Service, cause: &str) -> Finding {
+    let message = format!("The condition {ANNOUNCED} may be out of date: {cause}.");
+    let finding = Warning.finding("Unconfirmed", &service.key(), message);
+    finding.next("kubectl ferrolb status").see(book::PODS)
+}
+
+pub(crate) fn by_conditions(service: &Service, classes: Option<&Classes>) -> Finding {
     let key = service.key();
     if service.spec.kind != "LoadBalancer" {
         let message = format!(
@@ -69,13 +150,10 @@ pub(crate) fn verdict(service: &Service, classes: Option<&Classes>) -> Finding {
             )
             .see(book::PENDING);
     }
-    let of = |level: Level, it: &Condition, place| {
-        let (next, special) = advice(&it.reason);
-        level
-            .finding(&it.reason, &key, &it.message)
-            .next(next)
-            .see(special.unwrap_or(place))
+    let of = |level: Level, shown: &Condition, place| {
+        advised(level.finding(&shown.reason, &key, &shown.message), place)
     };
+    let is_partial = |shown: &Condition| shown.reason == Reason::PartiallyAssigned.as_str();
     let waiting = |message| {
         Problem
             .finding("Pending", &key, message)
@@ -84,50 +162,25 @@ pub(crate) fn verdict(service: &Service, classes: Option<&Classes>) -> Finding {
     };
     match (allocated, service.condition(ANNOUNCED)) {
         (None, _) => waiting("No controller has handled the Service yet."),
-        (Some(it), _) if it.status != "True" || it.reason == "OtherProvider" => {
-            of(Problem, it, book::PENDING)
-        }
+        (Some(it), _) if it.status != "True" => of(Problem, it, book::PENDING),
         (_, None) => waiting("The Service has an address, but no announcement is confirmed yet."),
         (_, Some(it)) if it.status == "False" => of(Problem, it, book::UNANNOUNCED),
         (_, Some(it)) if it.status != "True" => of(Warning, it, book::UNANNOUNCED),
-        (Some(it), _) if it.reason == "PartiallyAssigned" => of(Warning, it, book::PENDING),
+        (Some(it), _) if is_partial(it) => of(Warning, it, book::PENDING),
         (_, Some(it)) => Level::Ok.finding(&it.reason, &key, &it.message),
     }
 }
 
-/// The next step for the reason of a condition, and the reason's own place in the book.
-fn advice(reason: &str) -> (&'static str, Option<&'static str>) {
-    match reason {
-        "NoAddressAvailable" | "PartiallyAssigned" | "UnknownPool" => {
-            ("kubectl ferrolb pools -o wide", None)
+/// Adds the next step for the finding's reason, and a place in the book.
+fn advised(finding: Finding, usual_place: &'static str) -> Finding {
+    let reason = Reason::read(&finding.reason).unwrap_or(Reason::NotAnnounced);
+    finding.next(reason.advice()).see(match reason {
+        Reason::NoConfiguration => book::CONFIG,
+        Reason::OtherProvider => book::PROVIDERS,
+        Reason::AddressConflict => book::CONFLICT,
+        Reason::NoBGPSpeaker | Reason::NoBGPPeer | Reason::BGPSessionDown | Reason::NotExported => {
+            book::BGP
         }
-        "RequestedAddressUnavailable" => (
-            "Change the request, or free the address: kubectl ferrolb services -A",
-            None,
-        ),
-        "InvalidRequest" | "FamilyMismatch" | "NotDualStack" | "AddressInUse" => {
-            ("Correct the request in the Service.", None)
-        }
-        "NoEndpoint" => (
-            "Compare the Service's selector with the labels of its pods, and check that the pods are ready.",
-            None,
-        ),
-        "NoEligibleNode" | "NoLink" | "NoSpeaker" | "NodeNotReady" => {
-            ("kubectl ferrolb nodes -o wide", None)
-        }
-        "NotSelected" => ("Select the pool and a node in an L2Advertisement.", None),
-        "NoConfiguration" => ("kubectl ferrolb check", Some(book::CONFIG)),
-        "OtherProvider" => (
-            "Stop the other load balancer, or give each load balancer its own class.",
-            Some(book::PROVIDERS),
-        ),
-        "AddressConflict" => (
-            "Check that the pool does not overlap the DHCP range.",
-            Some(book::CONFLICT),
-        ),
-        "NoBGPSpeaker" | "NoBGPPeer" | "BGPSessionDown" | "NotExported" => {
-            ("kubectl ferrolb peers", Some(book::BGP))
-        }
-        _ => ("kubectl ferrolb status", None),
-    }
+        _ => usual_place,
+    })
 }

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Result, bail};
-use ferrolb_api::bgp_status::BgpState;
-use ferrolb_core::bgp::Obstacle;
+use ferrolb_api::settings::Settings;
+use ferrolb_core::announcement::SERVICE_NAME_LABEL;
 use ferrolb_core::config::{Config, Kind};
 use ferrolb_core::names::{
     ACCEPTED_CONFIG_MAP, CONFIG_KEY, CONFIG_MAP, LEASE, MADE_FROM, METALLB_GROUP, NAMESPACE,
@@ -17,7 +17,7 @@ use serde_json::Value;
 use super::pods;
 use super::reader::{Query, Reader, cause, status_of};
 use crate::model::install::{Component, Install};
-use crate::model::objects::{self, Node, Owners};
+use crate::model::objects::{self, Node};
 use crate::model::sources::ConfigObjects;
 use crate::model::{Accepted, Snapshot};
 use crate::report::cell::names;
@@ -28,6 +28,7 @@ const OURS: &str = "app.kubernetes.io/name=ferrolb";
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Part {
     Sources,
+    /// With the speakers' settings.
     Nodes,
     Owners,
     Bgp,
@@ -84,22 +85,41 @@ async fn find_namespace(reader: &Reader<'_>) -> Result<String> {
 }
 
 async fn installation(reader: &Reader<'_>, namespace: &str, parts: &[Part]) -> Snapshot {
-    let (install, accepted) = tokio::join!(install(reader, namespace), accepted(reader, namespace));
+    let (mut install, accepted) =
+        tokio::join!(install(reader, namespace), accepted(reader, namespace));
     let wants = |part| parts.contains(&part).then_some(reader);
     let speakers = install
         .pods(Component::Speaker)
         .filter(|_| parts.contains(&Part::Speakers))
         .collect();
     let summary = pods::excerpt([]);
-    let (sources, nodes, owners, bgp, speakers, controller) = tokio::join!(
+    // A report counts only together with the state of its Node.
+    let wants_nodes = [Part::Nodes, Part::Owners, Part::Bgp]
+        .into_iter()
+        .find_map(wants);
+    let about_nodes = format!("!{SERVICE_NAME_LABEL}");
+    let reports = Query::new("ferrolb.io/v1", "speakerreports").within(namespace);
+    let (sources, nodes, reports, statuses, bgp, speakers, controller) = tokio::join!(
         async { sources(wants(Part::Sources)?, &install, accepted.as_ref()).await },
-        async { wants(Part::Nodes)?.list(Query::core("nodes")).await },
-        async { owners(wants(Part::Owners)?, namespace, "").await },
-        async { bgp(wants(Part::Bgp)?, namespace).await },
+        async { nodes(wants_nodes?).await },
+        async { wants(Part::Nodes)?.list(reports.labels(&about_nodes)).await },
+        async { wants(Part::Owners)?.list(l2_statuses(namespace)).await },
+        async { wants(Part::Bgp)?.list(bgp_reports(namespace)).await },
         pods::speakers(reader, speakers, &summary),
         async { pods::controller(wants(Part::Controller)?, &install, None).await },
     );
-    let nodes = nodes.map(|all| all.iter().map(Node::read).collect());
+    for (component, reports) in [(Component::Speaker, &reports), (Component::Bgp, &bgp)] {
+        for report in reports.iter().flatten() {
+            let node = objects::text(report, "/status/node").to_owned();
+            if let Ok(settings) = Settings::deserialize(&report["status"]["settings"])
+                && objects::is_node_ready(nodes.as_deref(), &node)
+            {
+                install.reported.push((component, node, settings));
+            }
+        }
+    }
+    let owners = statuses.map(|all| objects::owners(&all, nodes.as_deref()));
+    let bgp = bgp.map(|all| objects::bgp_states(&all, nodes.as_deref()));
     Snapshot {
         now: Timestamp::now(),
         install,
@@ -116,7 +136,7 @@ async fn installation(reader: &Reader<'_>, namespace: &str, parts: &[Part]) -> S
 
 async fn install(reader: &Reader<'_>, namespace: &str) -> Install {
     let ours = |api, plural| reader.list(Query::new(api, plural).within(namespace).labels(OURS));
-    let (deployments, daemon_sets, pods, lease) = tokio::join!(
+    let (deployments, daemon_sets, pods, lease, server_time) = tokio::join!(
         ours("apps/v1", "deployments"),
         ours("apps/v1", "daemonsets"),
         ours("v1", "pods"),
@@ -124,6 +144,7 @@ async fn install(reader: &Reader<'_>, namespace: &str) -> Install {
             Query::new("coordination.k8s.io/v1", "leases").within(namespace),
             LEASE
         ),
+        reader.server_time(),
     );
     let workloads = deployments
         .zip(daemon_sets)
@@ -133,6 +154,8 @@ async fn install(reader: &Reader<'_>, namespace: &str) -> Install {
         workloads,
         pods,
         lease,
+        server_time: server_time.unwrap_or_else(Timestamp::now),
+        reported: Vec::new(),
     }
 }
 
@@ -181,13 +204,17 @@ async fn sources(
             .extend(list?.into_iter().map(|it| (kind, it)));
     }
     // The controller reads MetalLB's old ConfigMap only if that is the first configuration.
-    let legacy = install
-        .flag(Component::Controller, "metallb-namespace")
-        .filter(|namespace| match accepted {
-            Some(Accepted::InForce { made_from, .. }) => made_from.contains("ConfigMap/config@"),
-            _ => !sources.has_pool_in(namespace),
-        });
-    if let Some(namespace) = legacy
+    let legacy =
+        install
+            .controller_settings()
+            .metallb_namespace
+            .filter(|namespace| match accepted {
+                Some(Accepted::InForce { made_from, .. }) => {
+                    made_from.contains("ConfigMap/config@")
+                }
+                _ => !sources.has_pool_in(namespace),
+            });
+    if let Some(namespace) = &legacy
         && sources.map.is_null()
     {
         sources.map = reader.get(maps.within(namespace), "config").await?;
@@ -195,29 +222,15 @@ async fn sources(
     Some(sources)
 }
 
-pub(crate) async fn owners(reader: &Reader<'_>, namespace: &str, labels: &str) -> Option<Owners> {
-    let query = Query::new("metallb.io/v1beta1", "servicel2statuses").within(namespace);
-    Some(objects::owners(&reader.list(query.labels(labels)).await?))
+pub(super) async fn nodes(reader: &Reader<'_>) -> Option<Vec<Node>> {
+    let nodes = reader.list(Query::core("nodes")).await?;
+    Some(nodes.iter().map(Node::read).collect())
 }
 
-pub(crate) async fn bgp(reader: &Reader<'_>, namespace: &str) -> Option<Vec<BgpState>> {
-    let reports = reader
-        .list(Query::new("ferrolb.io/v1", "bgpreports").within(namespace))
-        .await?;
-    let states = reports.iter().filter_map(|report| {
-        let mut state = BgpState::deserialize(&report["status"]).ok()?;
-        // A failed node cannot correct its own report.
-        if report["spec"][ferrolb_api::bgp_status::NODE_FAILED] == true {
-            for session in &mut state.sessions {
-                (session.state, session.bfd, session.prefixes) =
-                    ("the node has failed".to_owned(), None, 0);
-            }
-            for group in &mut state.groups {
-                group.outcome.exports.clear();
-                group.outcome.obstacle = Some(Obstacle::Failed);
-            }
-        }
-        Some(state)
-    });
-    Some(states.collect())
+pub(super) fn l2_statuses(namespace: &str) -> Query<'_> {
+    Query::new("metallb.io/v1beta1", "servicel2statuses").within(namespace)
+}
+
+pub(super) fn bgp_reports(namespace: &str) -> Query<'_> {
+    Query::new("ferrolb.io/v1", "bgpreports").within(namespace)
 }

@@ -5,6 +5,8 @@ use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Result, anyhow};
 use ferrolb_core::text::Chain;
+use jiff::Timestamp;
+use jiff::fmt::rfc2822::DateTimeParser;
 use kube::api::ListParams;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -142,6 +144,15 @@ impl<'a> Reader<'a> {
 
     pub(crate) async fn text(&self, path: &str) -> Result<String> {
         self.send(hyper::Request::get(path).body(Vec::new())?).await
+    }
+
+    /// The API server's clock, from the header `Date`.
+    pub(crate) async fn server_time(&self) -> Option<Timestamp> {
+        let request = hyper::Request::get("/version").body(Vec::new().into());
+        let reply = Box::pin(self.session.client.send(request.ok()?));
+        let reply = tokio::time::timeout(self.session.timeout, reply).await;
+        let date = reply.ok()?.ok()?.headers_mut().remove("date")?;
+        DateTimeParser::new().parse_timestamp(date).ok()
     }
 
     /// The JSON at a path; null if there is no such object.

@@ -12,7 +12,7 @@ use super::{collect, pods};
 use crate::args::Target;
 use crate::model::Snapshot;
 use crate::model::install::{Component, node_of};
-use crate::model::objects::{Owners, is_ready};
+use crate::model::objects::{self, Owners, is_ready};
 use crate::model::service::Service;
 
 /// How many speakers are asked. Every speaker knows all candidates, so the owners of both IP
@@ -97,10 +97,13 @@ async fn add_announcers(reader: &Reader<'_>, snapshot: &mut Snapshot, service: &
             .ips()
             .any(|ip| config.protocols(ip, &service.metadata.labels) != Protocols::Layer2)
     });
+    let (nodes, statuses) =
+        tokio::join!(collect::nodes(reader), statuses(reader, namespace, service));
     if is_routed {
-        snapshot.bgp = collect::bgp(reader, namespace).await;
+        let reports = reader.list(collect::bgp_reports(namespace)).await;
+        snapshot.bgp = reports.map(|all| objects::bgp_states(&all, nodes.as_deref()));
     }
-    snapshot.owners = owners(reader, namespace, service).await;
+    snapshot.owners = statuses.map(|all| objects::owners(&all, nodes.as_deref()));
     let owners: Vec<_> = service
         .ips()
         .filter_map(|ip| snapshot.owner_of(ip))
@@ -118,16 +121,23 @@ async fn add_announcers(reader: &Reader<'_>, snapshot: &mut Snapshot, service: &
     snapshot.speakers = pods::speakers(reader, asked, &pods::excerpt(service.ips())).await;
 }
 
+/// The latest claims, whether or not their Nodes are Ready.
 pub(crate) async fn owners(
     reader: &Reader<'_>,
     namespace: &str,
     service: &Service,
 ) -> Option<Owners> {
+    let statuses = statuses(reader, namespace, service).await?;
+    Some(objects::owners(&statuses, None))
+}
+
+async fn statuses(reader: &Reader<'_>, namespace: &str, service: &Service) -> Option<Vec<Value>> {
     let labels = format!(
         "{SERVICE_NAMESPACE_LABEL}={},{SERVICE_NAME_LABEL}={}",
         service.metadata.namespace, service.metadata.name
     );
-    collect::owners(reader, namespace, &labels).await
+    let query = collect::l2_statuses(namespace).labels(&labels);
+    reader.list(query).await
 }
 
 pub(crate) async fn slices(reader: &Reader<'_>, service: &Service) -> Option<Vec<Value>> {

@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use ferrolb_core::range::{IpRange, bits};
 use maud::{Markup, html};
 
-use crate::checks::services::verdict;
+use crate::checks::services::Judge;
 use crate::model::Snapshot;
 use crate::model::service::Service;
 use crate::report::cell::names;
@@ -70,7 +70,7 @@ fn tile(snapshot: &Snapshot, ip: IpAddr, services: &[&Service]) -> Markup {
     };
     let worst = services
         .iter()
-        .map(|it| verdict(it, None))
+        .map(|service| Judge::new(snapshot).verdict(service))
         .max_by_key(|it| it.level);
     let foreign = snapshot
         .controller

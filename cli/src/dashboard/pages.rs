@@ -52,7 +52,8 @@ async fn overview(reader: &Reader<'_>) -> Result<Markup> {
 }
 
 async fn pools(reader: &Reader<'_>) -> Result<Markup> {
-    let snapshot = snapshot(reader, &[Part::Controller], Some(Query::load_balancers())).await?;
+    let parts = [Part::Controller, Part::Bgp];
+    let snapshot = snapshot(reader, &parts, Some(Query::load_balancers())).await?;
     Ok(html! { (report(&lists::pools(&snapshot))) (maps::pools(&snapshot)) (gaps(&reader.gaps())) })
 }
 

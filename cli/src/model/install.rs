@@ -1,10 +1,19 @@
-//! FerroLB's workloads and pods, and the flags with which they run.
+//! FerroLB's workloads and pods, and the settings with which they run.
 
+use std::collections::BTreeSet;
+
+use ferrolb_api::settings::{SETTINGS, SETTINGS_OF, Settings};
 use ferrolb_core::class::Classes;
-use ferrolb_eligibility::{DRAIN_TAINTS, NodeFilter};
+use ferrolb_core::ineligible::Ineligible;
+use ferrolb_eligibility::{DRAIN_TAINTS, NodeFilter, NodeView};
+use jiff::Timestamp;
 use serde_json::Value;
 
+use super::migration;
 use super::objects::{is_ready, items, name, text};
+
+/// The seconds by which the clocks of the controller and the API server may differ.
+const CLOCK_SKEW: i64 = 10;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Component {
@@ -35,6 +44,10 @@ pub(crate) struct Install {
     pub(crate) pods: Option<Vec<Value>>,
     /// Null if there is no Lease.
     pub(crate) lease: Option<Value>,
+    /// The API server's clock, because the clock of a workstation may be wrong.
+    pub(crate) server_time: Timestamp,
+    /// The settings in the reports, each with its node.
+    pub(crate) reported: Vec<(Component, String, Settings)>,
 }
 
 impl Install {
@@ -64,6 +77,20 @@ impl Install {
             .find(|pod| node_of(pod) == node)
     }
 
+    /// Whether a node has a speaker pod in any phase, or the DaemonSet has yet to create some pod.
+    pub(crate) fn may_get_speaker(&self, node: &str) -> bool {
+        let Some(pods) = self.workloads.as_ref().and(self.pods.as_ref()) else {
+            return true;
+        };
+        let speakers = pods.iter().filter(|pod| Component::Speaker.owns(pod));
+        let hosts: BTreeSet<_> = speakers
+            .map(node_of)
+            .filter(|host| !host.is_empty())
+            .collect();
+        let (_, desired) = self.readiness(Component::Speaker).unwrap_or_default();
+        hosts.contains(node) || (hosts.len() as u64) < desired
+    }
+
     /// The numbers of ready and of desired pods.
     pub(crate) fn readiness(&self, component: Component) -> Option<(u64, u64)> {
         self.pods.as_ref()?;
@@ -77,69 +104,76 @@ impl Install {
         Some((ready, desired.unwrap_or_default()))
     }
 
-    /// The pod that holds the Lease.
+    /// The pod that holds the Lease, unless the Lease has expired.
     pub(crate) fn leader(&self) -> Option<&Value> {
-        let (holder, _) = text(self.lease.as_ref()?, "/spec/holderIdentity").rsplit_once('_')?;
+        let lease = self.lease.as_ref()?;
+        let (holder, _) = text(lease, "/spec/holderIdentity").rsplit_once('_')?;
+        let renewed: Timestamp = text(lease, "/spec/renewTime").parse().ok()?;
+        let age = self.server_time.duration_since(renewed).as_secs();
+        let is_valid = age - CLOCK_SKEW <= lease["spec"]["leaseDurationSeconds"].as_i64()?;
         self.pods(Component::Controller)
-            .find(|pod| name(pod) == holder)
+            .find(|pod| is_valid && name(pod) == holder)
     }
 
-    pub(crate) fn flag(&self, component: Component, name: &str) -> Option<&str> {
-        flag(self.workload(component)?, name)
+    /// The settings that the last leader has published.
+    pub(crate) fn leader_settings(&self) -> Option<Settings> {
+        let lease = self.lease.as_ref()?;
+        let annotations = &lease["metadata"]["annotations"];
+        let holder = &lease["spec"]["holderIdentity"];
+        let is_current = holder.is_null() || *holder == annotations[SETTINGS_OF];
+        serde_json::from_str(annotations[SETTINGS].as_str().filter(|_| is_current)?).ok()
     }
 
-    /// The classes that the controller serves, if its Deployment is known.
+    fn template_settings(&self, component: Component) -> Settings {
+        self.workload(component)
+            .map(migration::settings)
+            .unwrap_or_default()
+    }
+
+    pub(crate) fn controller_settings(&self) -> Settings {
+        self.leader_settings()
+            .unwrap_or_else(|| self.template_settings(Component::Controller))
+    }
+
+    /// The settings of a node's pod, or else those of another pod of the component.
+    pub(crate) fn settings_on(&self, component: Component, node: &str) -> Settings {
+        let reported = self.reported.iter().filter(|(of, ..)| *of == component);
+        match reported.max_by_key(|(_, on, _)| on == node) {
+            Some((.., settings)) => settings.clone(),
+            None => self.template_settings(component),
+        }
+    }
+
+    /// The classes that the controller serves, if they are known.
     pub(crate) fn classes(&self) -> Option<Classes> {
-        let controller = self.workload(Component::Controller)?;
-        let is_default = flag(controller, "default-class") == Some("true");
-        Some(match flag(controller, "load-balancer-class") {
-            None | Some("") => Classes::Unset,
-            Some(name) if is_default => Classes::AndUnset(name.to_owned()),
-            Some(name) => Classes::Only(name.to_owned()),
-        })
+        let published = self.leader_settings().map(|settings| settings.classes());
+        published.or_else(|| migration::classes(self.workload(Component::Controller)?))
     }
 
     /// Where the controller reads MetalLB's resources.
-    pub(crate) fn config_namespace(&self) -> &str {
-        self.flag(Component::Controller, "metallb-namespace")
-            .unwrap_or(&self.namespace)
+    pub(crate) fn config_namespace(&self) -> String {
+        let chosen = self.controller_settings().metallb_namespace;
+        chosen.unwrap_or_else(|| self.namespace.clone())
     }
 
-    pub(crate) fn node_filter(&self) -> NodeFilter {
-        let taints = self.flag(Component::Speaker, "drain-taints");
-        let taints = taints.map_or(DRAIN_TAINTS.to_vec(), |list| list.split(',').collect());
-        NodeFilter {
-            drain_taints: taints.into_iter().map(str::to_owned).collect(),
-            ignore_exclude_label: self.flag(Component::Speaker, "ignore-exclude-label")
-                == Some("true"),
-            ..NodeFilter::default()
+    /// Why neither the speaker nor `ferrolb-bgp` may announce from a node.
+    pub(crate) fn exclusion(&self, node: &NodeView) -> Option<Ineligible> {
+        let by = |component| {
+            let settings = self.settings_on(component, &node.name);
+            let defaults = || DRAIN_TAINTS.map(str::to_owned).into();
+            let filter = NodeFilter {
+                drain_taints: settings.drain_taints.unwrap_or_else(defaults),
+                ignore_exclude_label: settings.ignore_exclude_label == Some(true),
+                ..NodeFilter::default()
+            };
+            filter.check(node)
+        };
+        match [Component::Speaker, Component::Bgp].map(|component| self.workload(component)) {
+            [_, None] => by(Component::Speaker),
+            [None, _] => by(Component::Bgp),
+            _ => by(Component::Bgp).and(by(Component::Speaker)),
         }
     }
-}
-
-/// The value of a workload's flag, or of the variable for that flag. A switch has the value `true`.
-pub(crate) fn flag<'a>(workload: &'a Value, name: &str) -> Option<&'a str> {
-    let containers = || items(workload, "/spec/template/spec/containers").iter();
-    let words = containers().flat_map(|it| items(it, "/command").iter().chain(items(it, "/args")));
-    let mut words = words.filter_map(Value::as_str);
-    let option = format!("--{name}");
-    while let Some(word) = words.next() {
-        match word.split_once('=') {
-            Some((key, value)) if key == option => return Some(value),
-            None if word == option => {
-                return words
-                    .next()
-                    .filter(|it| !it.starts_with('-'))
-                    .or(Some("true"));
-            }
-            _ => {}
-        }
-    }
-    let variable = format!("FERROLB_{}", name.to_uppercase().replace('-', "_"));
-    containers()
-        .flat_map(|it| items(it, "/env"))
-        .find(|it| it["name"] == *variable)?["value"]
-        .as_str()
 }
 
 pub(crate) fn node_of(pod: &Value) -> &str {

@@ -4,6 +4,7 @@
 //! the part is missing.
 
 pub(crate) mod install;
+mod migration;
 pub(crate) mod objects;
 pub(crate) mod service;
 pub(crate) mod sources;

@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use ferrolb_api::announcers::{self, Reporter};
+use ferrolb_api::bgp_status::{BgpState, NODE_FAILED};
 use ferrolb_core::announcement::{ANNOUNCES, read_announces};
-use ferrolb_core::epoch;
+use ferrolb_core::bgp::Obstacle;
 use ferrolb_core::selector::Labels;
 use ferrolb_eligibility::NodeView;
 use jiff::Timestamp;
@@ -81,12 +83,16 @@ pub(crate) type Owners = BTreeMap<IpAddr, Owner>;
 pub(crate) struct Owner {
     pub(crate) node: String,
     pub(crate) since: Option<Timestamp>,
-    epoch: u64,
 }
 
-/// Reads ServiceL2Status objects. A failed node leaves its objects behind, so the highest epoch wins.
-pub(crate) fn owners(statuses: &[Value]) -> Owners {
-    let mut owners = Owners::new();
+/// Whether a Node exists and is Ready. Without the list of Nodes, every node counts as Ready.
+pub(crate) fn is_node_ready(nodes: Option<&[Node]>, name: &str) -> bool {
+    nodes.is_none_or(|all| all.iter().any(|node| node.ready && node.view.name == name))
+}
+
+/// Reads ServiceL2Status objects.
+pub(crate) fn owners(statuses: &[Value], nodes: Option<&[Node]>) -> Owners {
+    let mut claims: BTreeMap<IpAddr, Vec<_>> = BTreeMap::new();
     for status in statuses {
         // A speaker creates the object first, and writes the status with a second request.
         let Some(node) = status["status"]["node"].as_str() else {
@@ -94,23 +100,45 @@ pub(crate) fn owners(statuses: &[Value]) -> Owners {
         };
         let announces = status["metadata"]["annotations"][ANNOUNCES].as_str();
         for (ip, epoch) in read_announces(announces.unwrap_or_default()) {
-            if owners
-                .get(&ip)
-                .is_none_or(|it| epoch::compare(epoch, it.epoch).is_gt())
-            {
-                let since = text(status, "/metadata/creationTimestamp").parse().ok();
-                owners.insert(
-                    ip,
-                    Owner {
-                        node: node.to_owned(),
-                        since,
-                        epoch,
-                    },
-                );
-            }
+            claims.entry(ip).or_default().push((node, epoch, status));
         }
     }
-    owners
+    let owners = claims.into_iter().filter_map(|(ip, claims)| {
+        let status = announcers::owner(claims, |node| is_node_ready(nodes, node))?;
+        let node = text(status, "/status/node").to_owned();
+        let since = text(status, "/metadata/creationTimestamp").parse().ok();
+        Some((ip, Owner { node, since }))
+    });
+    owners.collect()
+}
+
+/// Reads BGPReports, without the routes and sessions that dead nodes have left behind.
+pub(crate) fn bgp_states(reports: &[Value], nodes: Option<&[Node]>) -> Vec<BgpState> {
+    let states = reports.iter().filter_map(|report| bgp_state(report, nodes));
+    states.collect()
+}
+
+fn bgp_state(report: &Value, nodes: Option<&[Node]>) -> Option<BgpState> {
+    let mut state = BgpState::deserialize(&report["status"]).ok()?;
+    let is_failed = report["spec"][NODE_FAILED] == true;
+    let reporter = Reporter::new(is_failed, is_node_ready(nodes, &state.node));
+    let mut is_alive = reporter == Reporter::Ready;
+    for group in &mut state.groups {
+        if !reporter.vouches_for(&group.outcome) {
+            group.outcome.exports.clear();
+            group.outcome.obstacle = Some(Obstacle::Failed);
+        }
+        is_alive |= !group.outcome.exports.is_empty();
+    }
+    let cause = if is_failed {
+        "has failed"
+    } else {
+        "is not Ready"
+    };
+    for session in state.sessions.iter_mut().filter(|_| !is_alive) {
+        (session.state, session.bfd, session.prefixes) = (format!("the node {cause}"), None, 0);
+    }
+    Some(state)
 }
 
 /// The ready and the total endpoints on each node, in one IP family. Endpoints outside the cluster
@@ -133,4 +161,29 @@ pub(crate) fn event_time(event: &Value) -> Option<Timestamp> {
     fields
         .iter()
         .find_map(|field| text(event, field).parse().ok())
+}
+
+/// The value of a workload's flag, or of the variable for that flag. A switch has the value `true`.
+pub(crate) fn flag<'a>(workload: &'a Value, name: &str) -> Option<&'a str> {
+    let containers = || items(workload, "/spec/template/spec/containers").iter();
+    let words = containers().flat_map(|it| items(it, "/command").iter().chain(items(it, "/args")));
+    let mut words = words.filter_map(Value::as_str);
+    let option = format!("--{name}");
+    while let Some(word) = words.next() {
+        match word.split_once('=') {
+            Some((key, value)) if key == option => return Some(value),
+            None if word == option => {
+                return words
+                    .next()
+                    .filter(|it| !it.starts_with('-'))
+                    .or(Some("true"));
+            }
+            _ => {}
+        }
+    }
+    let variable = format!("FERROLB_{}", name.to_uppercase().replace('-', "_"));
+    containers()
+        .flat_map(|it| items(it, "/env"))
+        .find(|it| it["name"] == *variable)?["value"]
+        .as_str()
 }

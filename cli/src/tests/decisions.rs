@@ -4,7 +4,7 @@ use ferrolb_core::class::Classes;
 use serde_json::{Value, from_value, json};
 
 use crate::checks::{network, services};
-use crate::model::{Snapshot, drop_failed_candidates, install, objects};
+use crate::model::{Snapshot, drop_failed_candidates, objects};
 use crate::views::{drain, drill};
 
 fn speaker(node: &str, hears: &[&str]) -> Value {
@@ -90,7 +90,7 @@ fn outage_is_the_longest_run_of_failures() {
 #[test]
 fn highest_epoch_owns_the_address() {
     let status = |(node, epoch)| json!({"metadata": {"annotations": {"ferrolb.io/announces": format!("192.0.2.1={epoch}")}}, "status": {"node": node}});
-    let owners = objects::owners(&[("a", 1), ("b", 3), ("c", 2)].map(status));
+    let owners = objects::owners(&[("a", 1), ("b", 3), ("c", 2)].map(status), None);
     assert_eq!(owners[&[192, 0, 2, 1].into()].node, "b");
 }
 
@@ -99,7 +99,7 @@ fn flag_is_read_in_each_spelling() {
     let env = json!([{"name": "FERROLB_A", "value": "env"}, {"name": "FERROLB_D_E", "value": "4"}]);
     let container = json!({"args": ["--a=1", "--c", "--b", "2"], "env": env});
     let workload = json!({"spec": {"template": {"spec": {"containers": [container]}}}});
-    let values = ["a", "b", "c", "d-e", "f"].map(|name| install::flag(&workload, name));
+    let values = ["a", "b", "c", "d-e", "f"].map(|name| objects::flag(&workload, name));
     assert_eq!(
         values,
         [Some("1"), Some("2"), Some("true"), Some("4"), None]
@@ -123,7 +123,7 @@ fn service_without_conditions_is_judged_by_type_and_class() {
     ] {
         let service =
             from_value(json!({"spec": {"type": kind, "loadBalancerClass": class}})).unwrap();
-        assert_eq!(services::verdict(&service, classes).reason, reason);
+        assert_eq!(services::by_conditions(&service, classes).reason, reason);
     }
 }
 

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use ferrolb_api::views::{IpView, SpeakerState};
+use ferrolb_api::views::{Candidate, IpView, SpeakerState};
 use ferrolb_core::ineligible::Unannounced;
-use ferrolb_eligibility::{even_share, excess};
+use ferrolb_eligibility::{even_share, succession_key};
 
 use crate::book;
 use crate::model::Snapshot;
@@ -27,8 +27,7 @@ pub(crate) fn successors(view: &IpView) -> Vec<&str> {
         .collect()
 }
 
-/// Follows the election: in the order of the addresses, each goes to the successor that exceeds its
-/// share least, and rank breaks ties.
+/// Follows the election, which gives the addresses away in their order.
 fn forecast(speaker: &SpeakerState) -> Vec<(&IpView, Option<&str>)> {
     let owned = || {
         speaker
@@ -51,9 +50,14 @@ fn forecast(speaker: &SpeakerState) -> Vec<(&IpView, Option<&str>)> {
             nodes.iter().copied().map(held).collect(),
             sizes[&group(view)],
         );
-        let next = nodes
-            .into_iter()
-            .min_by_key(|node| excess(held(node) + taken.get(node).unwrap_or(&0), share));
+        // The speaker lists the candidates by descending rank.
+        let ranked = view.candidates.iter().rev().zip(0..);
+        let others = ranked.filter(|(candidate, _)| candidate.node != speaker.node);
+        let next = others.min_by_key(|(Candidate { node, preference }, rank)| {
+            let load = held(node) + taken.get(&**node).unwrap_or(&0);
+            succession_key(*preference, load, share, *rank)
+        });
+        let next = next.map(|(candidate, _)| candidate.node.as_str());
         if let Some(node) = next {
             *taken.entry(node).or_default() += 1;
         }
@@ -66,12 +70,22 @@ pub(crate) fn drain(snapshot: &Snapshot, node: &str) -> Report {
     let (mut rows, mut findings) = (Vec::new(), Vec::new());
     // A speaker that is older than the plugin shows neither loads nor candidates.
     let speaker = snapshot.speakers.get(node).filter(|it| !it.held.is_empty());
+    let is_known = speaker.map_or(!snapshot.install.may_get_speaker(node), |state| {
+        state.settled
+    });
     for (view, next) in speaker.map(forecast).unwrap_or_default() {
         rows.push(row(view.ip, &view.services, "L2", Vec::from_iter(next)));
         if next.is_none() {
             let why = (!view.ineligible.is_empty()).then(|| Unannounced::new(&view.ineligible));
             findings.push(stranded(view.ip, &view.services, why));
         }
+    }
+    let views = snapshot.speakers.values().flat_map(|state| &state.ips);
+    for view in views.filter(|view| view.owner.as_deref() != Some(node)) {
+        let serving = view.spread.iter().flat_map(|spread| &spread.nodes);
+        let (own, others): (Vec<_>, Vec<_>) =
+            serving.map(String::as_str).partition(|name| *name == node);
+        rows.extend((!own.is_empty()).then(|| row(view.ip, &view.services, "spread", others)));
     }
     for (ip, services) in snapshot.holders() {
         let (own, others): (Vec<_>, Vec<_>) = snapshot.exporters(ip).partition(|it| *it == node);
@@ -81,8 +95,6 @@ pub(crate) fn drain(snapshot: &Snapshot, node: &str) -> Report {
             rows.push(row(ip, &services, "BGP", others));
         }
     }
-    let has_no_speaker =
-        snapshot.install.pods.is_some() && snapshot.install.speaker_on(node).is_none();
     Report::new(
         "Drain",
         vec![Section::table(
@@ -93,8 +105,9 @@ pub(crate) fn drain(snapshot: &Snapshot, node: &str) -> Report {
         )],
         findings,
     )
-    .requires((speaker.is_some() || has_no_speaker).then_some(()))
+    .requires(is_known.then_some(()))
     .requires(snapshot.bgp.as_ref().and(snapshot.services.as_ref()))
+    .requires(snapshot.nodes.as_ref())
 }
 
 fn row(ip: IpAddr, services: &[String], protocol: &str, to: Vec<&str>) -> [Cell; 4] {

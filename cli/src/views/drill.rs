@@ -10,7 +10,6 @@ use serde_json::json;
 use super::drain::successors;
 use crate::book;
 use crate::model::Snapshot;
-use crate::model::install::Component;
 use crate::model::service::Service;
 use crate::report::cell::Cell;
 use crate::report::finding::Finding;
@@ -126,7 +125,7 @@ pub(crate) fn report(
 
 /// What a failed node adds to the planned move of a drill.
 fn real_failure(snapshot: &Snapshot, service: &Service) -> Finding {
-    let is_unmarked = snapshot.install.flag(Component::Controller, "mark-pods") == Some("none")
+    let is_unmarked = snapshot.install.controller_settings().marks_pods == Some(false)
         || service
             .metadata
             .annotations

@@ -23,7 +23,7 @@ use crate::report::{Report, Section};
 type Record = Vec<(&'static str, Cell)>;
 
 pub(crate) fn service(snapshot: &Snapshot, service: &Service, slices: Option<&[Value]>) -> Report {
-    let verdict = services::verdict(service, snapshot.install.classes().as_ref());
+    let verdict = services::Judge::new(snapshot).verdict(service);
     let mut sections = vec![Section::records("services", [summary(service, &verdict)])];
     if verdict.level != Note {
         sections.push(Section::records(
@@ -36,6 +36,10 @@ pub(crate) fn service(snapshot: &Snapshot, service: &Service, slices: Option<&[V
         sections.push(lists::sessions(snapshot));
     }
     let mut findings = match verdict.level {
+        Level::Ok if snapshot.install.pods.is_none() => {
+            let cause = "the plugin cannot see FerroLB's pods";
+            vec![services::unconfirmed(service, cause)]
+        }
         Level::Ok => Vec::from_iter(how_to_test(snapshot, service)),
         _ => vec![verdict],
     };
@@ -67,7 +71,23 @@ pub(crate) fn service(snapshot: &Snapshot, service: &Service, slices: Option<&[V
                 "kubectl -n {namespace} label service {name} {AVOID_NODE}-"
             ))
     }));
+    findings.extend(deletion(service));
     Report::new("Explanation", sections, findings)
+}
+
+/// A Service keeps its addresses until its last finalizer is gone.
+fn deletion(service: &Service) -> Option<Finding> {
+    let (namespace, name) = (&service.metadata.namespace, &service.metadata.name);
+    let since = service.metadata.deletion_timestamp.as_ref()?;
+    let finalizers = names(&service.metadata.finalizers);
+    let message = format!(
+        "The Service was deleted at {since}, but keeps its addresses until these finalizers are removed: {finalizers}."
+    );
+    let step = format!(
+        "If the finalizer's controller is gone, remove the finalizer: kubectl -n {namespace} edit service {name}"
+    );
+    let finding = Warning.finding("DeletionPending", &service.key(), message);
+    Some(finding.next(step))
 }
 
 /// Explains an address that no Service has.
@@ -280,7 +300,8 @@ fn how_to_test(snapshot: &Snapshot, service: &Service) -> Option<Finding> {
     };
     let ip = service.ips().next()?;
     let ownership = snapshot.view_of(ip).and_then(|it| it.ownership.as_ref());
-    let finding = match ownership.map(|it| it.last_request.as_ref().filter(|it| it.node.is_none())) {
+    // The speaker keeps only the last request, so a node's request says nothing about clients.
+    let finding = match ownership.map(|owner| &owner.last_request) {
         Some(None) => Note.finding("NoClientRequest", &service.key(), format!(
             "The owner has no record of a client asking for {ip}. If clients fail to connect, a switch, hypervisor, cloud or Wi-Fi network may drop their requests. {test}"
         )),

@@ -35,9 +35,9 @@ pub(crate) struct Filter {
 }
 
 pub(crate) fn services(snapshot: &Snapshot, filter: &Filter) -> Report {
-    let (classes, mut worst) = (snapshot.install.classes(), Level::Ok);
+    let (judge, mut worst) = (services::Judge::new(snapshot), Level::Ok);
     let rows = snapshot.services.iter().flatten().filter_map(|service| {
-        let verdict = services::verdict(service, classes.as_ref());
+        let verdict = judge.verdict(service);
         let pools: BTreeSet<_> = service
             .ips()
             .filter_map(|ip| Some(&snapshot.pool_of(ip)?.name))
@@ -182,7 +182,7 @@ fn node(snapshot: &Snapshot, node: &Node) -> [Cell; 8] {
     };
     [
         Cell::text(name),
-        match install.node_filter().check(&node.view) {
+        match install.exclusion(&node.view) {
             _ if !node.ready => Cell::text("NotReady").at(Level::Warning),
             Some(why) => Cell::optional(json!(why)["reason"].as_str()).at(Level::Note),
             None => Cell::text("Eligible").at(Level::Ok),

@@ -47,10 +47,11 @@ fn cluster(snapshot: &Snapshot, around: &Surroundings) -> Checks {
 
 fn installation(snapshot: &Snapshot) -> Checks {
     let install = &snapshot.install;
-    let mut checks = vec![(
-        "controller",
-        pods::component(install, Component::Controller),
-    )];
+    let mut controller = pods::component(install, Component::Controller);
+    if let Some(outcome) = &mut controller {
+        outcome.findings.extend(pods::placement(snapshot));
+    }
+    let mut checks = vec![("controller", controller)];
     if install.workloads.as_ref().is_some_and(Vec::is_empty) {
         return checks;
     }

@@ -94,7 +94,7 @@ fn commands_other_than_drill_only_read() {
 }
 
 #[test]
-fn explain_lists_nothing_without_a_selector() {
+fn explain_lists_only_nodes_without_a_selector() {
     let mock = Mock::start();
     mock.expect("explain svc/web", 0, &[]);
     for request in mock.take_requests() {
@@ -102,7 +102,8 @@ fn explain_lists_nothing_without_a_selector() {
             !request.contains("/services?") && !request.contains("/events"),
             "{request}"
         );
-        assert!(!request.contains("labelSelector= "), "{request}");
+        let is_selective = !request.contains("labelSelector= ");
+        assert!(is_selective || request.contains("/nodes?"), "{request}");
     }
 }
 

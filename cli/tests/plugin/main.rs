@@ -4,5 +4,7 @@
 mod checks;
 mod connection;
 mod dashboard;
+mod evidence;
 mod mock;
 mod output;
+mod port_forward;

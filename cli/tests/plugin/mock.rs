@@ -8,12 +8,15 @@ use std::sync::{Arc, Mutex};
 use axum::Router;
 use axum::extract::{Request, State};
 use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
 use serde_json::{Value, json};
 use tokio::runtime::Runtime;
 
 #[derive(Clone)]
 pub(crate) enum Reply {
     Json(Value),
+    /// A port-forward to a pod with this `/state`.
+    State(Value),
     Forbidden,
     Never,
 }
@@ -50,10 +53,7 @@ impl Drop for Running {
     }
 }
 
-async fn respond(
-    State(server): State<Arc<Mutex<Server>>>,
-    request: Request,
-) -> (StatusCode, String) {
+async fn respond(State(server): State<Arc<Mutex<Server>>>, request: Request) -> Response {
     let reply = {
         let (mut server, uri) = (server.lock().unwrap(), request.uri());
         server.requests.push(format!(
@@ -68,15 +68,14 @@ async fn respond(
         found.map(|(_, reply)| reply.clone())
     };
     let code = match reply {
-        Some(Reply::Json(value)) => return (StatusCode::OK, value.to_string()),
+        Some(Reply::Json(value)) => return value.to_string().into_response(),
+        Some(Reply::State(page)) => return crate::port_forward::serve(request, page.to_string()),
         Some(Reply::Never) => std::future::pending().await,
         Some(Reply::Forbidden) => StatusCode::FORBIDDEN,
         None => StatusCode::NOT_FOUND,
     };
-    (
-        code,
-        json!({"status": "Failure", "code": code.as_u16()}).to_string(),
-    )
+    let status = json!({"status": "Failure", "code": code.as_u16()});
+    (code, status.to_string()).into_response()
 }
 
 /// Serves as a component's workload and as its pod.
@@ -103,6 +102,17 @@ pub(crate) fn service(namespace: &str, ip: &str, status: &str, message: &str) ->
             {"type": "ferrolb.io/Announced", "status": status, "reason": reason, "message": message},
         ]},
     })
+}
+
+/// The controller's Lease, valid for an hour and renewed so many hours ago.
+pub(crate) fn lease(hours: i64) -> Value {
+    let renewed = jiff::Timestamp::now() - jiff::SignedDuration::from_hours(hours);
+    json!({"spec": {"holderIdentity": "controller_1", "renewTime": renewed.to_string(), "leaseDurationSeconds": 3600}})
+}
+
+pub(crate) fn l2_status(node: &str, epoch: u64) -> Value {
+    let annotations = json!({"ferrolb.io/announces": format!("192.0.2.1={epoch}")});
+    json!({"metadata": {"annotations": annotations}, "status": {"node": node}})
 }
 
 impl Mock {
@@ -143,14 +153,12 @@ impl Mock {
             json!({"data": {"config.yaml": "pools: [{name: lan, addresses: [192.0.2.0/28]}]"}});
         mock.object("lb/configmaps/ferrolb", config.clone());
         mock.object("lb/configmaps/ferrolb-accepted", config);
-        mock.object(
-            "lb/leases/ferrolb-controller",
-            json!({"spec": {"holderIdentity": "controller_1"}}),
-        );
+        mock.object("lb/leases/ferrolb-controller", lease(0));
         mock.list("deployments?ferrolb", &[component("controller")]);
         mock.list("lb/daemonsets", &[component("speaker")]);
         mock.list("lb/pods", &["controller", "speaker"].map(component));
         mock.list("nodes", &[component("a")]);
+        mock.list("servicel2statuses", &[l2_status("a", 1)]);
         mock.set("portforward", Reply::Forbidden);
         mock.announce("True", "");
         mock

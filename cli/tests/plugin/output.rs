@@ -52,6 +52,18 @@ fn pipe_gets_colour_only_on_request() {
 fn services_can_be_filtered() {
     let mock = Mock::start();
     mock.expect("services --pool lan", 0, &["192.0.2.1"]);
+    mock.expect(
+        "services -A --pool typo",
+        1,
+        &["no pool typo; the pools are lan"],
+    );
+    mock.expect("services --node b", 1, &["no node b; the nodes are a"]);
+    mock.list("nodes", &["a", "b"].map(component));
+    let pools = "pools: [{name: other, addresses: [192.0.2.16/28]}]";
+    mock.object(
+        "lb/configmaps/ferrolb-accepted",
+        json!({"data": {"config.yaml": pools}}),
+    );
     for filter in ["--pool other", "--node b", "--problems"] {
         mock.expect(&format!("services {filter}"), 0, &["No Services found"]);
     }

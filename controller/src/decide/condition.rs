@@ -3,28 +3,42 @@
 
 use std::net::IpAddr;
 
+use ferrolb_api::reason::Reason;
 use ferrolb_core::names::{ADDRESS_POOL, LOAD_BALANCER_IPS};
 
 use super::admit::{Context, pinned_to};
 use super::choose::Choice;
 use super::refusal::{list, shortened};
 use crate::allocator::{Allocator, Role};
-use crate::service::{Condition, ConditionStatus, Hint, ServiceView, Wish, hash};
+use crate::service::ConditionStatus::{False, True};
+use crate::service::{Condition, Hint, ServiceView, Wish, hash};
 
-/// The condition; `provider` is who serves the Service instead.
+/// What the condition says beyond its reason.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Caveats {
+    /// The addresses that the Service keeps although FerroLB would not assign them.
+    pub exceptions: Vec<IpAddr>,
+    /// The user should change something, even if the Service has addresses.
+    pub needs_warning: bool,
+}
+
+/// The condition and its caveats. `provider` is the other provider that serves the Service.
 pub(super) fn of(
     view: &ServiceView,
     choice: &Choice,
     provider: Option<&str>,
     allocator: &Allocator,
     context: &Context<'_>,
-) -> Condition {
-    let exceptions = choice
-        .addresses
-        .iter()
-        .filter_map(|ip| exception(view, *ip, allocator));
+) -> (Condition, Caveats) {
+    let explained = |ip: &IpAddr| Some((*ip, exception(view, *ip, allocator)?));
+    let (exceptions, mut caveats): (Vec<_>, String) =
+        choice.addresses.iter().filter_map(explained).unzip();
     let hint = unmet_hint(view, &choice.addresses, allocator);
-    let caveats: String = exceptions.chain(hint).chain([ignored(view)]).collect();
+    caveats.extend(hint.into_iter().chain([ignored(view)]));
+    let summary = Caveats {
+        exceptions,
+        needs_warning: !caveats.is_empty() || choice.missing.is_some(),
+    };
     if let Some(refusal) = &choice.refusal {
         let keeps = match (&choice.addresses[..], provider) {
             ([], None) => String::new(),
@@ -35,25 +49,21 @@ pub(super) fn of(
             None => refusal.next_step(),
             Some(_) => String::new(),
         };
-        return Condition::new(
-            ConditionStatus::False,
-            refusal.reason(),
-            format!("{refusal}{keeps}{caveats}{step}"),
-        );
+        let message = format!("{refusal}{keeps}{caveats}{step}");
+        return (Condition::new(False, refusal.reason(), message), summary);
     }
     let assigned = assigned(view, &choice.addresses, allocator, context);
     let (reason, message) = match &choice.missing {
         Some(missing) => (
-            "PartiallyAssigned",
+            Reason::PartiallyAssigned,
             format!("{assigned}; {missing}{caveats}"),
         ),
-        None => ("Assigned", format!("{assigned}{caveats}")),
+        None => (Reason::Assigned, format!("{assigned}{caveats}")),
     };
-    Condition::new(ConditionStatus::True, reason, message)
+    (Condition::new(True, reason, message), summary)
 }
 
-/// Why the Service should not have an address that it keeps. `ServiceView::inherits` reads the
-/// words before the cause.
+/// Why the Service should not have an address that it keeps.
 fn exception(view: &ServiceView, ip: IpAddr, allocator: &Allocator) -> Option<String> {
     let role = allocator.reserved.role(ip, Some(&view.key));
     let cause = match role.filter(|role| role.is_certain() && !allocator.offers(ip)) {

@@ -23,7 +23,7 @@ use crate::service::{
 };
 
 pub use admit::{Context, Namespaces};
-pub use condition::assigned;
+pub use condition::{Caveats, assigned};
 pub(crate) use refusal::list;
 pub use refusal::{Leaving, Missing, REASONS, Refusal, ReleaseReason, Released};
 
@@ -47,6 +47,8 @@ pub struct Decision {
     pub refusal: Option<Refusal>,
     /// What to do with the condition `Allocated`.
     pub condition: ConditionChange,
+    /// What that condition says beyond its reason.
+    pub caveats: Caveats,
     /// What would improve it once it becomes available.
     pub waits: BTreeSet<Opening>,
     /// Whether another provider serves it, so that its status stays as it is.
@@ -123,7 +125,7 @@ pub fn decide(view: &ServiceView, context: &Context<'_>, allocator: &mut Allocat
     // Where nothing that becomes available would help, no pool is for this Service.
     let is_hopeless = choice.addresses.is_empty() && choice.waits.is_empty();
     let provider = other_provider(view, allocator).filter(|_| is_hopeless);
-    let condition = condition::of(view, &choice, provider, allocator, context);
+    let (condition, caveats) = condition::of(view, &choice, provider, allocator, context);
     let is_foreign = provider.is_some();
     let addresses = choice.addresses;
     let released = released
@@ -136,6 +138,7 @@ pub fn decide(view: &ServiceView, context: &Context<'_>, allocator: &mut Allocat
         released,
         refusal: choice.refusal,
         condition: ConditionChange::to(condition, view.allocated.as_ref()),
+        caveats,
         waits: choice.waits,
         is_foreign,
     }

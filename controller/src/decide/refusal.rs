@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::net::IpAddr;
 
+use ferrolb_api::reason::Reason;
 use ferrolb_core::announcement::ForeignHost;
 use ferrolb_core::key::ObjectKey;
 use ferrolb_core::names::{ANNOTATION_PREFIXES, LOAD_BALANCER_IPS};
@@ -59,15 +60,15 @@ pub enum Refusal {
 }
 
 /// Every reason that [`Refusal::reason`] can return.
-pub const REASONS: [&str; 8] = [
-    "InvalidRequest",
-    "FamilyMismatch",
-    "RequestedAddressUnavailable",
-    "UnknownPool",
-    "NotDualStack",
-    "NoIPFamily",
-    "NoAddressAvailable",
-    "NoConfiguration",
+pub const REASONS: [Reason; 8] = [
+    Reason::InvalidRequest,
+    Reason::FamilyMismatch,
+    Reason::RequestedAddressUnavailable,
+    Reason::UnknownPool,
+    Reason::NotDualStack,
+    Reason::NoIPFamily,
+    Reason::NoAddressAvailable,
+    Reason::NoConfiguration,
 ];
 
 /// The most leaving Services that one message names.
@@ -76,16 +77,16 @@ const NAMED: usize = 3;
 impl Refusal {
     /// The reason of the condition, and the label of the metric.
     #[must_use]
-    pub fn reason(&self) -> &'static str {
+    pub fn reason(&self) -> Reason {
         match self {
-            Self::Malformed(_) | Self::TooLarge => "InvalidRequest",
-            Self::RequestedFamilies { .. } => "FamilyMismatch",
-            Self::Requested(_) => "RequestedAddressUnavailable",
-            Self::UnknownPool { .. } => "UnknownPool",
-            Self::NotDual => "NotDualStack",
-            Self::NoFamily => "NoIPFamily",
-            Self::NoPool(_) => "NoAddressAvailable",
-            Self::NoConfiguration(_) => "NoConfiguration",
+            Self::Malformed(_) | Self::TooLarge => Reason::InvalidRequest,
+            Self::RequestedFamilies { .. } => Reason::FamilyMismatch,
+            Self::Requested(_) => Reason::RequestedAddressUnavailable,
+            Self::UnknownPool { .. } => Reason::UnknownPool,
+            Self::NotDual => Reason::NotDualStack,
+            Self::NoFamily => Reason::NoIPFamily,
+            Self::NoPool(_) => Reason::NoAddressAvailable,
+            Self::NoConfiguration(_) => Reason::NoConfiguration,
             Self::Leaving { refusal, .. } => refusal.reason(),
         }
     }

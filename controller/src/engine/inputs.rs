@@ -36,6 +36,7 @@ impl Running {
             Input::ConfigNotice(notice) => self.engine.events.object(&notice),
             Input::Cluster(change) => reconciler.cluster_changed(change),
             Input::Announcements(kind, change) => reconciler.announcements_changed(kind, change),
+            Input::Speakers(count) => reconciler.speakers_changed(count),
             Input::Bgp(change) => reconciler.bgp_changed(change),
             Input::Pools(change) => reconciler.pools_changed(change),
         }

@@ -83,7 +83,7 @@ fn log(notice: &ServiceNotice) {
     match note {
         Notice::Assigned(_) => tracing::info!(%service, %note, "addresses assigned"),
         Notice::Refused(refusal) => {
-            tracing::info!(%service, reason = refusal.reason(), %note, "address not assigned");
+            tracing::info!(%service, reason = refusal.reason().as_str(), %note, "address not assigned");
         }
         Notice::Released(_) => tracing::info!(%service, %note, "address released"),
         Notice::Conflict { .. } => tracing::warn!(%service, %note, "address conflict"),

@@ -26,6 +26,8 @@ pub enum Input {
     Cluster(ClusterChange),
     /// What the speakers report.
     Announcements(ReportKind, Change<Announcement, String>),
+    /// The number of speaker pods that report.
+    Speakers(usize),
     /// What `ferrolb-bgp` reports.
     Bgp(Change<BgpReport, String>),
     /// `IPAddressPool`s as objects with a status.

@@ -1,8 +1,10 @@
 //! Makes the requests that [`Election`] decides on, and publishes whether we lead.
 
+use std::collections::BTreeMap;
 use std::pin::pin;
 use std::time::{Duration, Instant};
 
+use ferrolb_api::settings::{SETTINGS, SETTINGS_OF, Settings};
 use ferrolb_core::names::LEASE;
 use ferrolb_core::text::Chain;
 use ferrolb_runtime::outage::Outage;
@@ -25,6 +27,8 @@ pub struct Elector {
     leases: Api<Lease>,
     timing: Timing,
     election: Election,
+    /// Published with each claim.
+    annotations: BTreeMap<String, String>,
     leadership: watch::Sender<Leadership>,
     /// Dropped once the lease has been seen.
     unseen: Option<Guard>,
@@ -41,12 +45,18 @@ impl Elector {
         namespace: &str,
         identity: String,
         timing: Timing,
+        settings: &Settings,
         unseen: Guard,
     ) -> (Self, watch::Receiver<Leadership>) {
         let (leadership, receiver) = watch::channel(Leadership::default());
         let elector = Self {
             leases: Api::namespaced(client, namespace),
             timing,
+            annotations: [
+                (SETTINGS.to_owned(), json!(settings).to_string()),
+                (SETTINGS_OF.to_owned(), identity.clone()),
+            ]
+            .into(),
             election: Election::new(identity, timing, Instant::now()),
             leadership,
             unseen: Some(unseen),
@@ -107,6 +117,7 @@ impl Elector {
         let lease = Lease {
             metadata: ObjectMeta {
                 name: Some(LEASE.to_owned()),
+                annotations: Some(self.annotations.clone()),
                 ..ObjectMeta::default()
             },
             spec: Some(LeaseSpec {
@@ -131,7 +142,8 @@ impl Elector {
         spec["holderIdentity"] = json!(self.election.identity());
         spec["leaseDurationSeconds"] = json!(self.seconds());
         spec["renewTime"] = json!(now());
-        let body = json!({"metadata": {"resourceVersion": record.version}, "spec": spec});
+        let metadata = json!({"resourceVersion": record.version, "annotations": self.annotations});
+        let body = json!({"metadata": metadata, "spec": spec});
         let leases = self.leases.clone();
         let sent = Instant::now();
         let (params, patch) = (PatchParams::default(), Patch::Merge(body));

@@ -10,6 +10,7 @@ use kube::core::DynamicObject;
 use kube::{Api, Client};
 
 use super::input::{Input, Sinks};
+use super::status_objects::Speakers;
 use super::{config_sources, status_objects};
 use crate::reconcile::ClusterChange;
 
@@ -47,18 +48,26 @@ async fn watch_kind(
     while discovery.next().await.is_empty() {}
     let api: Api<DynamicObject> = Api::namespaced_with(client, namespace, &kind.resource());
     let (answers, view) = (sinks.answers.of(kind.watch_name()), status_objects::report);
-    runtime::watch_within(
-        Some(limit),
-        api,
-        Selection::all(),
-        answers,
-        view,
-        |change| reported(sinks, kind, change.by_name()),
-    )
-    .await;
+    let mut speakers = Speakers::default();
+    let sink = |change: Change<status_objects::Report>| {
+        let change = change.by_name();
+        let count = speakers
+            .count(&change)
+            .filter(|_| kind == ReportKind::Speaker);
+        reported(sinks, kind, change, count)
+    };
+    runtime::watch_within(Some(limit), api, Selection::all(), answers, view, sink).await;
 }
 
-async fn reported(sinks: &Sinks, kind: ReportKind, change: Change<status_objects::Report, String>) {
+async fn reported(
+    sinks: &Sinks,
+    kind: ReportKind,
+    change: Change<status_objects::Report, String>,
+    speakers: Option<usize>,
+) {
+    if let Some(count) = speakers {
+        sinks.input(Input::Speakers(count)).await;
+    }
     let (announcements, networks) = status_objects::split(change);
     if !networks.is_empty() {
         let networks = ClusterChange::Networks(networks);

@@ -4,8 +4,10 @@
 //! it if another client, such as another controller, has changed the Service since.
 //! None is sent, and none is waited for, after the Lease ends.
 
+use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
+use ferrolb_api::tenure::{Tenure, condition_type};
 use ferrolb_core::names::{ALLOCATED, ANNOUNCED, CONTROLLER};
 use ferrolb_runtime::kube::objects::Service;
 use futures::FutureExt;
@@ -124,7 +126,7 @@ async fn patch(client: Client, write: &StatusWrite) -> kube::Result<Service> {
 fn body(write: &StatusWrite, now: Timestamp) -> Value {
     let mut status = json!({});
     if let Some(addresses) = &write.addresses {
-        let entry = |ip: &std::net::IpAddr| json!({"ip": ip, "ipMode": "VIP"});
+        let entry = |ip: &IpAddr| json!({"ip": ip, "ipMode": "VIP"});
         let ingress: Vec<Value> = addresses.iter().map(entry).collect();
         status["loadBalancer"] = json!({"ingress": ingress});
     }
@@ -147,7 +149,11 @@ fn body(write: &StatusWrite, now: Timestamp) -> Value {
             ConditionChange::Remove => Some(json!({"type": kind, "$patch": "delete"})),
             ConditionChange::Set(condition) => Some(condition_entry(kind, condition, shown, now)),
         });
-    let conditions: Vec<Value> = conditions.collect();
+    let records = write
+        .tenures
+        .iter()
+        .map(|(ip, tenure)| record(*ip, *tenure, now));
+    let conditions: Vec<Value> = conditions.chain(records).collect();
     if !conditions.is_empty() {
         status["conditions"] = Value::Array(conditions);
     }
@@ -168,13 +174,26 @@ fn condition_entry(
     now: Timestamp,
 ) -> Value {
     let unchanged = shown.filter(|shown| shown.status == condition.status);
-    let now = now.strftime("%Y-%m-%dT%H:%M:%SZ").to_string();
+    let now = format!("{now:.0}");
     json!({
         "type": kind,
         "status": condition.status.as_str(),
-        "reason": condition.reason,
+        "reason": condition.reason.as_str(),
         "message": condition.message,
         "lastTransitionTime": unchanged.map_or(now, |shown| shown.since.clone()),
+    })
+}
+
+fn record(ip: IpAddr, tenure: Option<Tenure>, now: Timestamp) -> Value {
+    let Some((reason, message)) = tenure.map(Tenure::texts) else {
+        return json!({"type": condition_type(ip), "$patch": "delete"});
+    };
+    json!({
+        "type": condition_type(ip),
+        "status": "True",
+        "reason": reason,
+        "message": message,
+        "lastTransitionTime": format!("{now:.0}"),
     })
 }
 
@@ -194,6 +213,7 @@ mod tests {
     use k8s_openapi::jiff::Timestamp;
     use serde_json::json;
 
+    use ferrolb_api::reason::Reason;
     use ferrolb_core::key::ObjectKey;
 
     use super::{StatusWrite, body};
@@ -210,12 +230,13 @@ mod tests {
             allocated: condition,
             observed_allocated: Some(ObservedCondition {
                 status: False,
-                reason: "NoAddressAvailable".to_owned(),
+                reason: Some(Reason::NoAddressAvailable),
                 message: String::new(),
                 since: "2001-01-01T00:00:00Z".to_owned(),
             }),
             announced: ConditionChange::Keep,
             observed_announced: None,
+            tenures: [].into(),
             pool: super::PoolAnnotation::Keep,
         }
     }
@@ -223,7 +244,7 @@ mod tests {
     fn condition(status: ConditionStatus) -> ConditionChange {
         ConditionChange::Set(Condition {
             status,
-            reason: "R",
+            reason: Reason::Assigned,
             message: "m".to_owned(),
         })
     }

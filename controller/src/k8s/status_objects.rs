@@ -1,17 +1,14 @@
 //! Status objects of MetalLB's group, read by the types of `ferrolb-api`: the
 //! `ServiceL2Status` of each speaker and the status of each `IPAddressPool`. Pure.
 
-use ferrolb_api::l2_status::ServiceL2Status;
+use std::collections::BTreeSet;
+
 use ferrolb_api::pool::IPAddressPool;
-use ferrolb_core::announcement::{
-    ANNOUNCES, CONFLICTS, NETWORKS, NODE_LABEL, SERVICE_NAME_LABEL, SERVICE_NAMESPACE_LABEL,
-    UNANNOUNCED, is_interface, networks_name, read_announces, read_conflicts, read_networks,
-    read_unannounced,
-};
+use ferrolb_api::report;
+use ferrolb_core::announcement::{NODE_LABEL, is_interface, networks_name};
 use ferrolb_core::change::Change;
 use ferrolb_core::ineligible::Unannounced;
 use ferrolb_core::key::{NodeName, ObjectKey};
-use ferrolb_core::text::is_plain;
 use ipnet::IpNet;
 use kube::ResourceExt;
 use kube::core::{ApiResource, DynamicObject};
@@ -23,9 +20,6 @@ use crate::reconcile::{Announcement, PoolObject};
 pub(super) fn address_pools() -> ApiResource {
     ApiResource::erase::<IPAddressPool>(&())
 }
-
-/// The most interfaces that are read in one report: no node can exhaust this program's memory.
-const MAX_INTERFACES: usize = 64;
 
 /// About the bytes that a report takes in memory, and an entry in it, beside their texts.
 const REPORT: usize = 512;
@@ -42,8 +36,8 @@ type NodeNetworks = (NodeName, Vec<IpNet>);
 pub(super) enum Report {
     /// About a Service.
     Service(Announcement),
-    /// About its own node.
-    Node(NodeNetworks),
+    /// About the speaker's own node, with the name of the object.
+    Node(String, NodeNetworks),
 }
 
 impl Report {
@@ -51,7 +45,7 @@ impl Report {
     pub(super) fn size(&self) -> usize {
         let report = match self {
             Self::Service(report) => report,
-            Self::Node((_, networks)) => return REPORT + ENTRY * networks.len(),
+            Self::Node(_, (_, networks)) => return REPORT + ENTRY * networks.len(),
         };
         let ObjectKey { namespace, name } = &report.service;
         let key = report.name.len() + namespace.len() + name.len();
@@ -78,24 +72,55 @@ pub(super) fn by_node(key: ObjectKey) -> ObjectKey {
 /// The longest name that the label of a node has as it is; of longer ones it has a hash.
 const LONGEST_LABEL: usize = 63;
 
-/// What a speaker reports. An object without our annotations, such as MetalLB's,
-/// or of another form is not ours, and neither is one whose label names another node than its
-/// status does. Who wrote it does not show; admission policies see to that. Its texts are shown to the owner of the Service, so names
-/// that no node and no interface can have are passed over.
+/// Reads a speaker's report. Ignores MetalLB's objects, and objects whose label and status name
+/// different nodes. The admission policy binds the label to the node that wrote the object.
 pub(super) fn report(object: DynamicObject) -> Option<Report> {
-    let object: ServiceL2Status = object.try_parse().ok()?;
-    let node = object.status.as_ref().and_then(|it| it.node.as_ref());
-    let label = object.labels().get(NODE_LABEL);
-    if node.is_some_and(|node| node.len() <= LONGEST_LABEL && label != Some(node)) {
+    let (content, node) = report::Report::read(&object);
+    let (name, label) = (object.name_any(), object.labels().get(NODE_LABEL));
+    let is_other = |node: &String| node.len() <= LONGEST_LABEL && label != Some(node);
+    if node.as_ref().is_some_and(is_other) {
         return None;
     }
-    if let Some(networks) = object.annotations().get(NETWORKS) {
-        // What another one says would stay known after its end: the speaker corrects only this one.
-        label.filter(|label| object.name_any() == networks_name(label))?;
-        let networks = read_networks(networks);
-        return Some(Report::Node((object.status?.node?, networks)));
+    // Networks stay known after their report is gone, and a speaker corrects only this report.
+    if label.is_some_and(|label| name == networks_name(label)) {
+        return Some(Report::Node(
+            name,
+            (node?, Vec::from_iter(content.networks)),
+        ));
     }
-    announcement(&object).map(Report::Service)
+    let content = Some(content).filter(report::Report::has_ips)?;
+    let interfaces = content.interfaces.into_iter();
+    Some(Report::Service(Announcement {
+        name: name.into(),
+        uid: object.uid().unwrap_or_default(),
+        version: object.resource_version().unwrap_or_default(),
+        service: content.service?,
+        node,
+        interfaces: interfaces.filter(|name| is_interface(name)).collect(),
+        announces: content.announces.into_iter().collect(),
+        conflicts: content.conflicts,
+        unannounced: content.unannounced,
+    }))
+}
+
+/// The names of the reports about nodes. Each speaker pod owns one such report.
+#[derive(Default)]
+pub(super) struct Speakers(BTreeSet<String>);
+
+impl Speakers {
+    /// Follows a change, and returns the number of speakers if the change concerns that number.
+    pub(super) fn count(&mut self, change: &Change<Report, String>) -> Option<usize> {
+        let name = |report: &Report| match report {
+            Report::Node(name, _) => Some(name.clone()),
+            Report::Service(_) => None,
+        };
+        match change {
+            Change::Apply(report) => drop(self.0.insert(name(report)?)),
+            Change::Delete(name) => drop(self.0.take(name)?),
+            Change::Reset(all) => self.0 = all.iter().filter_map(name).collect(),
+        }
+        Some(self.0.len())
+    }
 }
 
 /// A change of reports as one of reports about Services, and the networks in it. These stay
@@ -105,44 +130,19 @@ pub(super) fn split(
 ) -> (Option<Change<Announcement, String>>, Vec<NodeNetworks>) {
     match change {
         Change::Apply(Report::Service(one)) => (Some(Change::Apply(one)), Vec::new()),
-        Change::Apply(Report::Node(networks)) => (None, vec![networks]),
+        Change::Apply(Report::Node(_, networks)) => (None, vec![networks]),
         Change::Delete(name) => (Some(Change::Delete(name)), Vec::new()),
         Change::Reset(all) => {
             let (mut services, mut nodes) = (Vec::new(), Vec::new());
             for report in all {
                 match report {
                     Report::Service(one) => services.push(one),
-                    Report::Node(networks) => nodes.push(networks),
+                    Report::Node(_, networks) => nodes.push(networks),
                 }
             }
             (Some(Change::Reset(services)), nodes)
         }
     }
-}
-
-fn announcement(object: &ServiceL2Status) -> Option<Announcement> {
-    let annotation = |name| object.annotations().get(name).map(String::as_str);
-    let ours = [ANNOUNCES, CONFLICTS, UNANNOUNCED];
-    if ours.into_iter().all(|name| annotation(name).is_none()) {
-        return None;
-    }
-    let label = |name| object.labels().get(name).map(String::as_str);
-    let status = object.status.clone().unwrap_or_default();
-    let interfaces = status.interfaces.into_iter().take(MAX_INTERFACES);
-    Some(Announcement {
-        name: object.name_any().into(),
-        uid: object.uid().unwrap_or_default(),
-        version: object.resource_version().unwrap_or_default(),
-        service: ObjectKey::new(label(SERVICE_NAMESPACE_LABEL)?, label(SERVICE_NAME_LABEL)?),
-        node: status.node.filter(|node| is_plain(node)),
-        interfaces: interfaces
-            .filter_map(|one| one.name)
-            .filter(|name| is_interface(name))
-            .collect(),
-        announces: read_announces(annotation(ANNOUNCES).unwrap_or_default()),
-        conflicts: read_conflicts(annotation(CONFLICTS).unwrap_or_default()),
-        unannounced: read_unannounced(annotation(UNANNOUNCED).unwrap_or_default()),
-    })
 }
 
 /// A pool with its status; none unless that is complete.
@@ -205,7 +205,10 @@ mod tests {
 
     #[test]
     fn a_report_carries_no_free_text() {
-        let annotations = json!({"ferrolb.io/conflicts": "10.0.0.2=call 555-0100"});
+        let annotations = json!({
+            "ferrolb.io/announces": "10.0.0.1=7",
+            "ferrolb.io/conflicts": "10.0.0.2=call 555-0100",
+        });
         let interfaces = json!([{"name": "eth0"}, {"name": "call 555-0100"}]);
         let read = |node: &str| {
             let status = json!({"node": node, "interfaces": interfaces});

@@ -3,6 +3,8 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use ferrolb_api::reason::Reason;
+use ferrolb_api::tenure::Tenure;
 use ferrolb_core::names::{
     ALLOCATED, ALLOW_SHARED_IP_NAMESPACES, ANNOUNCED, CONTROLLER, TOO_LARGE,
 };
@@ -65,6 +67,7 @@ pub fn service(object: &Service) -> ServiceView {
         external_ips: addresses(spec.external_ips.iter().flatten().take(MOST_ADDRESSES)),
         allocated: condition(object, ALLOCATED),
         announced: condition(object, ANNOUNCED),
+        tenures: tenures(object),
         status,
         ingress_is_canonical,
         status_writer: status_writer(object),
@@ -147,10 +150,21 @@ fn condition(object: &Service, kind: &str) -> Option<ObservedCondition> {
     let ours = conditions.iter().find(|c| c.type_ == kind)?;
     Some(ObservedCondition {
         status: ConditionStatus::read(&ours.status),
-        reason: ours.reason.clone(),
+        reason: Reason::read(&ours.reason),
         message: ours.message.clone(),
         since: ours.last_transition_time.0.to_string(),
     })
+}
+
+fn tenures(object: &Service) -> Vec<(IpAddr, Tenure)> {
+    let conditions = object.status.iter().flat_map(|status| &status.conditions);
+    let tenures = conditions
+        .flatten()
+        .filter_map(|shown| Tenure::read(&shown.type_, &shown.reason));
+    // Unlike `collect`, this leaves no spare capacity in each of many Services.
+    let mut tenures = Box::from_iter(tenures).into_vec();
+    tenures.sort_unstable();
+    tenures
 }
 
 /// The terms on which a Service with this key shares its address.
@@ -185,7 +199,7 @@ fn terms(object: &Service, spec: &ServiceSpec, key: String, view: &ServiceView) 
             .status
             .iter()
             .copied()
-            .filter(|ip| view.inherits(*ip))
+            .filter(|ip| view.tenure(*ip) == Tenure::Inherited)
             .collect(),
         namespaces: others.take(MOST_NAMESPACES).map(hash).collect(),
     }

@@ -5,6 +5,7 @@ use std::fmt;
 use std::net::IpAddr;
 
 use ferrolb_api::pool::IPAddressPoolStatus;
+use ferrolb_api::tenure::Tenure;
 use ferrolb_core::announcement::ForeignHost;
 use ferrolb_core::config::{Config, Faults};
 use ferrolb_core::key::ObjectKey;
@@ -120,6 +121,8 @@ pub struct StatusWrite {
     pub announced: ConditionChange,
     /// That condition as read.
     pub observed_announced: Option<ObservedCondition>,
+    /// The records that change; `None` removes the record of an address.
+    pub tenures: BTreeMap<IpAddr, Option<Tenure>>,
     /// The change of the annotation that names the pool.
     pub pool: PoolAnnotation,
 }

@@ -1,99 +1,123 @@
-//! From what the speakers report about a Service to its condition `Announced`, and
-//! to its addresses that another host uses. Pure.
+//! Derives the condition `Announced`, the tenures and the conflicts of a Service from the reports.
+//! Pure.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::Duration;
 
+use ferrolb_api::reason::Reason;
+use ferrolb_api::tenure::Tenure;
 use ferrolb_core::announcement::ForeignHost;
 use ferrolb_core::class::Classes;
-use ferrolb_core::ineligible::UnannouncedReason;
+use ferrolb_core::config::Protocols;
 
 use super::Announcements;
-use super::announcement_state::AnnouncementState;
+use super::action::PoolAnnotation;
+use super::announcements::status_of;
+use super::entry::Desired;
 use crate::allocator::Allocator;
 use crate::decide::{ConditionChange, Decision, is_ours, list, requests};
-use crate::service::ConditionStatus::{False, True, Unknown};
+use crate::service::ConditionStatus::{False, True};
 use crate::service::{Condition, ServiceView};
 
-/// For how long no speaker may report addresses that were announced. While the speaker of a node
-/// is replaced, the node keeps its addresses, for five minutes at most; then another one takes
-/// them over and reports them.
+/// How long an announced address may lack a report. While a speaker's pod is replaced, the node
+/// keeps its addresses for up to five minutes.
 const REPLACEMENT: Duration = Duration::from_secs(310);
 
 impl Announcements {
-    /// The change of the condition `Announced`, given what was decided about the
-    /// addresses, by a controller that serves this class.
-    pub(super) fn condition_change(
+    /// Completes the decision about a Service's addresses to the whole status. `unconfigured` says
+    /// why no configuration is active.
+    pub(super) fn desired(
         &mut self,
         view: &ServiceView,
         class: &Classes,
-        decision: &Decision,
+        decision: Decision,
+        unconfigured: Option<&str>,
         allocator: &Allocator,
         now: Duration,
-    ) -> ConditionChange {
-        let observed = view.announced.as_ref();
+    ) -> Desired {
         let addresses = decision.write.as_ref().unwrap_or(&view.status);
-        if view.deleting || (view.load_balancer && !is_ours(view, class)) {
+        let is_other_class = view.load_balancer && !is_ours(view, class);
+        let (announced, tenures) = if let Some(why) = unconfigured {
+            (
+                without_configuration(view, class, why),
+                view.tenures.clone(),
+            )
+        } else if view.deleting || is_other_class {
             self.grace.end(&view.key);
-            return ConditionChange::Keep;
-        }
-        if !view.load_balancer || addresses.is_empty() || decision.is_foreign {
+            (ConditionChange::Keep, view.tenures.clone())
+        } else if !view.load_balancer || addresses.is_empty() || decision.is_foreign {
             self.grace.end(&view.key);
-            return observed.map_or(ConditionChange::Keep, |_| ConditionChange::Remove);
-        }
-        match self.condition(view, addresses, allocator, now) {
-            Some(condition) if observed.is_some_and(|o| o.matches(&condition)) => {
-                ConditionChange::Keep
-            }
-            Some(condition) => ConditionChange::Set(condition),
-            // One that is kept must be about the addresses that the Service has.
-            None if observed.is_some_and(|o| !o.addresses().eq(addresses.iter().copied())) => {
-                ConditionChange::Remove
-            }
-            None => ConditionChange::Keep,
+            (removal(view), Vec::new())
+        } else {
+            let (change, served) = self.condition(view, addresses, allocator, now);
+            let is_known = |ip| served.contains(ip) || decision.caveats.exceptions.contains(ip);
+            let in_pools = addresses
+                .iter()
+                .filter(|ip| allocator.pool_of(**ip).is_some());
+            let tenures = in_pools.map(|ip| match view.tenure(*ip) {
+                Tenure::Tentative if is_known(ip) => (*ip, Tenure::Established),
+                tenure => (*ip, tenure),
+            });
+            (change, tenures.collect())
+        };
+        let is_routed = |ip: &IpAddr| self.bgp.protocols(view, *ip) != Protocols::Layer2;
+        Desired {
+            announced,
+            tenures,
+            is_routed: addresses.iter().any(is_routed),
+            pool: match is_other_class {
+                true => PoolAnnotation::Keep,
+                false => PoolAnnotation::of(view, &decision, allocator),
+            },
+            conflicts: self.conflicts(view, true),
+            decision,
         }
     }
 
-    /// The condition for these addresses; `None` while it is too early to report one.
+    /// The change of the condition `Announced`, and the addresses that the condition shows as served.
     fn condition(
         &mut self,
         view: &ServiceView,
         addresses: &[IpAddr],
         allocator: &Allocator,
         now: Duration,
-    ) -> Option<Condition> {
-        if !self.listed {
+    ) -> (ConditionChange, Vec<IpAddr>) {
+        let each = addresses
+            .iter()
+            .map(|ip| self.state_of(view, *ip, allocator));
+        let (reasons, texts): (Vec<_>, Vec<_>) = each.unzip();
+        let worst = reasons
+            .iter()
+            .copied()
+            .rev()
+            .max_by_key(|reason| severity(*reason));
+        let reason = worst.unwrap_or(Reason::Announced);
+        let (status, shown) = (status_of(reason), view.announcement_of(addresses));
+        let was_announced = shown.is_some_and(|shown| shown.status == True);
+        let is_due = if !self.listed || status != False || reason == Reason::AddressConflict {
             self.grace.end(&view.key);
-            return None;
+            self.listed
+        } else if reason == Reason::NotAnnounced && was_announced && !self.lacks_speakers {
+            self.grace
+                .has_lasted(REPLACEMENT, &view.key, addresses, now)
+        } else {
+            self.grace.is_over(&view.key, addresses, now)
+        };
+        if !is_due {
+            let change = shown.map_or_else(|| removal(view), |_| ConditionChange::Keep);
+            return (change, Vec::new());
         }
-        let (state, message) = self.state_of(view, addresses, allocator);
-        let is_over = match state {
-            AnnouncementState::Unannounced(reason)
-                if reason == UnannouncedReason::NotAnnounced.as_str()
-                    && is_shown_announced(view, addresses) =>
-            {
-                self.grace
-                    .has_lasted(REPLACEMENT, &view.key, addresses, now)
-            }
-            AnnouncementState::Unannounced(..) => self.grace.is_over(&view.key, addresses, now),
-            _ => {
-                self.grace.end(&view.key);
-                true
-            }
-        };
-        let (status, reason) = match state {
-            AnnouncementState::Announced => (True, "Announced"),
-            AnnouncementState::OnNode => (True, "AnsweredByNode"),
-            AnnouncementState::NodeNotReady => (Unknown, "NodeNotReady"),
-            AnnouncementState::Conflict => (False, "AddressConflict"),
-            AnnouncementState::Unannounced(reason) => (False, reason),
-        };
-        is_over.then_some(Condition::new(status, reason, message))
+        let message = texts.join(if status == False { ". " } else { ", " });
+        let condition = Condition::new(status, reason, message);
+        let each = addresses.iter().zip(reasons);
+        let served = each.filter_map(|(ip, reason)| (status_of(reason) != False).then_some(*ip));
+        let change = ConditionChange::to(condition, view.announced.as_ref());
+        (change, served.collect())
     }
 
-    /// The addresses of a Service that another host uses or tests, with that host: those that
-    /// stay all the same, because the user requests them or clients know them, or the others.
+    /// The addresses that another host uses or is probing. `staying` selects either the requested
+    /// and established addresses, or the addresses that may be replaced.
     pub(super) fn conflicts(
         &self,
         view: &ServiceView,
@@ -112,22 +136,33 @@ impl Announcements {
 
 /// The condition of a Service that has addresses while no configuration is active, as in a
 /// migration. Speakers that have announced the addresses go on with their last configuration.
-pub(super) fn unconfigured(view: &ServiceView, class: &Classes, why: &str) -> ConditionChange {
-    let is_silent =
-        !view.status.is_empty() && !view.status.iter().any(|ip| view.was_announced(*ip));
-    if view.deleting || !is_ours(view, class) || !is_silent {
+fn without_configuration(view: &ServiceView, class: &Classes, why: &str) -> ConditionChange {
+    let is_established = view.status.iter().any(|ip| view.is_established(*ip));
+    let was_announced = is_established && view.announcement_of(&view.status).is_some();
+    if view.deleting || !is_ours(view, class) || view.status.is_empty() || was_announced {
         return ConditionChange::Keep;
     }
     let message = format!("FerroLB does not announce {}: {why}", list(&view.status));
     ConditionChange::to(
-        Condition::new(False, "NoConfiguration", message),
+        Condition::new(False, Reason::NoConfiguration, message),
         view.announced.as_ref(),
     )
 }
 
-/// Whether the condition says that these addresses are announced.
-fn is_shown_announced(view: &ServiceView, addresses: &[IpAddr]) -> bool {
-    let shown = view.announced.as_ref();
-    let shown = shown.filter(|shown| shown.status == True);
-    shown.is_some_and(|shown| shown.addresses().eq(addresses.iter().copied()))
+fn removal(view: &ServiceView) -> ConditionChange {
+    match view.announced {
+        Some(_) => ConditionChange::Remove,
+        None => ConditionChange::Keep,
+    }
+}
+
+/// The address with the highest severity gives the condition its reason.
+fn severity(reason: Reason) -> u8 {
+    match reason {
+        Reason::Announced => 0,
+        Reason::AnsweredByNode => 1,
+        Reason::NodeNotReady => 2,
+        Reason::AddressConflict => 4,
+        _ => 3,
+    }
 }

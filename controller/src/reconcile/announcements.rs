@@ -1,30 +1,36 @@
-//! What the speakers report in their objects, one per Service and node, and what
-//! that means for a Service. Pure.
+//! The speakers' reports, one per Service and node, and the resulting state of each address. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use ferrolb_api::announcers;
+use ferrolb_api::reason::Reason;
 use ferrolb_api::report::ReportKind;
 use ferrolb_core::announcement::ForeignHost;
 use ferrolb_core::change::Change;
 use ferrolb_core::config::Protocols;
-use ferrolb_core::epoch;
 use ferrolb_core::ineligible::{Unannounced, UnannouncedReason};
 use ferrolb_core::key::ObjectKey;
 
 use super::action::BackgroundWrite;
-use super::announcement_state::AnnouncementState;
 use super::bgp::{BgpReports, BgpState};
 use super::grace::GracePeriods;
 use super::nodes::Nodes;
 use super::orphans::Orphans;
 use crate::allocator::{Allocator, Role};
-use crate::service::ServiceView;
+use crate::service::{ConditionStatus, ServiceView};
 
-/// The end of the text about an announcement whose node is not Ready.
-const NOT_READY: &str = ", which is not Ready";
+/// The status of the condition `Announced` with this reason. The status is `False` unless some node
+/// claims to serve the addresses.
+pub(super) fn status_of(reason: Reason) -> ConditionStatus {
+    match reason {
+        Reason::Announced | Reason::AnsweredByNode => ConditionStatus::True,
+        Reason::NodeNotReady => ConditionStatus::Unknown,
+        _ => ConditionStatus::False,
+    }
+}
 
 /// What one speaker reports about one Service.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -65,6 +71,8 @@ pub(super) struct Announcements {
     /// Whether the first list has arrived; until then, and without the CRD, a
     /// missing report means nothing.
     pub(super) listed: bool,
+    /// No speaker pod has a report about its node, so no helper answers for a missing speaker.
+    pub(super) lacks_speakers: bool,
     by_name: BTreeMap<Arc<str>, Announcement>,
     by_service: BTreeMap<ObjectKey, BTreeSet<Arc<str>>>,
     pub(super) orphans: Orphans,
@@ -74,7 +82,7 @@ pub(super) struct Announcements {
 }
 
 impl Announcements {
-    /// Stores a change; the Services that the objects are or were about.
+    /// Stores a change, and returns the affected Services.
     pub(super) fn apply(
         &mut self,
         kind: ReportKind,
@@ -123,7 +131,7 @@ impl Announcements {
         Some(key)
     }
 
-    /// Stores which Nodes are Ready; the Services and the exported addresses that this concerns.
+    /// Stores which Nodes are Ready, and returns the affected Services and exported addresses.
     pub(super) fn nodes_changed(
         &mut self,
         change: Change<(String, bool), String>,
@@ -154,8 +162,8 @@ impl Announcements {
         all.find_map(|report| Some((*report.conflicts.get(&ip)?, report.node.as_deref()?)))
     }
 
-    /// Why no node announces an address of a Service. Of several reports one by a
-    /// node that is Ready counts, since the other node may be gone.
+    /// Why no node announces an address. The report of a Ready node wins, because another reporter
+    /// may be dead.
     fn unannounced(&self, key: &ObjectKey, ip: IpAddr) -> Option<&Unannounced> {
         let reports = self.complete(key);
         let reports = reports.filter_map(|report| Some((report, report.unannounced.get(&ip)?)));
@@ -177,62 +185,38 @@ impl Announcements {
         }
     }
 
-    /// How these addresses are announced, in their order. The worst state counts.
-    pub(super) fn state_of(
-        &self,
-        view: &ServiceView,
-        ips: &[IpAddr],
-        allocator: &Allocator,
-    ) -> (AnnouncementState, String) {
-        let each = ips
-            .iter()
-            .map(|ip| self.state_of_address(view, *ip, allocator));
-        let (states, texts): (Vec<_>, Vec<_>) = each.unzip();
-        let worst = states
-            .into_iter()
-            .rev()
-            .max_by_key(|state| state.severity());
-        let worst = worst.unwrap_or(AnnouncementState::Announced);
-        (
-            worst,
-            texts.join(if worst.is_reachable() { ", " } else { ". " }),
-        )
-    }
-
     /// An address counts as announced if either protocol announces it.
-    fn state_of_address(
+    pub(super) fn state_of(
         &self,
         view: &ServiceView,
         ip: IpAddr,
         allocator: &Allocator,
-    ) -> (AnnouncementState, String) {
-        let (state, on_lan) = self.state_on_lan(view, ip, allocator);
+    ) -> (Reason, String) {
+        let (reason, on_lan) = self.state_on_lan(view, ip, allocator);
         let protocols = self.bgp.protocols(view, ip);
         let bgp = (protocols != Protocols::Layer2).then(|| self.bgp.state_of(ip, &self.nodes));
-        let (state, text) = match (bgp, protocols) {
-            (None, _) => (state, on_lan),
-            (Some(BgpState::Exported(routes)), Protocols::Bgp) => {
-                (AnnouncementState::Announced, routes)
+        let (reason, text) = match (bgp, protocols) {
+            (None, _) => (reason, on_lan),
+            (Some(BgpState::Exported(routes)), Protocols::Bgp) => (Reason::Announced, routes),
+            (Some(BgpState::Missing(reason, why)), Protocols::Bgp) => (reason, why),
+            (Some(BgpState::Missing(_, why)), _) => {
+                (reason, format!("{on_lan}; not by BGP: {why}"))
             }
-            (Some(BgpState::Missing(reason, why)), Protocols::Bgp) => {
-                (AnnouncementState::Unannounced(reason), why)
-            }
-            (Some(BgpState::Missing(_, why)), _) => (state, format!("{on_lan}; not by BGP: {why}")),
             (Some(BgpState::Exported(routes)), _) => (
-                AnnouncementState::Announced,
-                match state.is_reachable() {
+                Reason::Announced,
+                match status_of(reason) != ConditionStatus::False {
                     true => format!("{on_lan} and {routes}"),
                     false => format!("{routes}; not on layer 2: {on_lan}"),
                 },
             ),
         };
-        // Whatever the reason is, the text remembers that clients know the address.
-        let text = match state.is_reachable() {
+        // After a rollback, earlier releases read the tenure from these words.
+        let text = match status_of(reason) != ConditionStatus::False {
             true => format!("{ip} {text}"),
             false if view.is_established(ip) => format!("{ip} is no longer announced: {text}"),
             false => format!("{ip} is not announced: {text}"),
         };
-        (state, text)
+        (reason, text)
     }
 
     /// The state on layer 2, with the answering node or the cause.
@@ -241,24 +225,20 @@ impl Announcements {
         view: &ServiceView,
         ip: IpAddr,
         allocator: &Allocator,
-    ) -> (AnnouncementState, String) {
-        let by = |state, place: String, is_ready| match is_ready {
-            true => (state, format!("by {place}")),
+    ) -> (Reason, String) {
+        let by = |reason, place: String, is_ready| match is_ready {
+            true => (reason, format!("by {place}")),
             false => (
-                AnnouncementState::NodeNotReady,
-                format!("by {place}{NOT_READY}"),
+                Reason::NodeNotReady,
+                format!("by {place}, which is not Ready"),
             ),
         };
         if let Some(owner) = self.owner(&view.key, ip) {
-            return by(
-                AnnouncementState::Announced,
-                owner.place(),
-                self.is_ready(owner),
-            );
+            return by(Reason::Announced, owner.place(), self.is_ready(owner));
         }
         if let Some(node) = self.answering_node(view, ip, allocator) {
             let place = format!("the kernel of {node}");
-            return by(AnnouncementState::OnNode, place, self.nodes.is_ready(&node));
+            return by(Reason::AnsweredByNode, place, self.nodes.is_ready(&node));
         }
         if let Some((host, node)) = self.foreign_host(&view.key, ip) {
             let (mac, does) = (host.mac, host.does());
@@ -267,16 +247,15 @@ impl Announcements {
                  Remove the address from that host, or request another one; \
                  if it is a router with proxy ARP, turn that off or set --ignore-macs"
             );
-            return (AnnouncementState::Conflict, text);
+            return (Reason::AddressConflict, text);
         }
-        let (reason, text) = match self.unannounced(&view.key, ip) {
-            Some(why) => (why.reason, format!("{why}. {}", why.next_step())),
+        match self.unannounced(&view.key, ip) {
+            Some(why) => (why.reason.into(), format!("{why}. {}", why.next_step())),
             None => (
-                UnannouncedReason::NotAnnounced,
+                Reason::NotAnnounced,
                 "no speaker reports it; check the speaker pods".to_owned(),
             ),
-        };
-        (AnnouncementState::Unannounced(reason.as_str()), text)
+        }
     }
 
     /// Notes which objects about a Service with these addresses are outdated.
@@ -288,8 +267,8 @@ impl Announcements {
         }
     }
 
-    /// Whether an object still applies to one of these addresses. A node that is dead does
-    /// not take its object back when another one announces the address.
+    /// Whether a report still applies to any of these addresses. A dead node's report outlives the
+    /// failover.
     fn is_current(&self, report: &Announcement, ips: &[IpAddr]) -> bool {
         ips.iter().any(|ip| {
             if report.conflicts.contains_key(ip) {
@@ -302,8 +281,8 @@ impl Announcements {
         })
     }
 
-    /// Deletes the objects that were left behind by their speakers. Those of a node that is Ready
-    /// are its own business: whoever has stolen another one could have them deleted otherwise.
+    /// Deletes outdated reports of nodes that are not Ready. Ready nodes are exempt, because a
+    /// compromised node could otherwise have their reports deleted by claiming a higher epoch.
     pub(super) fn delete_orphans(&mut self, now: Duration) -> Vec<BackgroundWrite> {
         let mut deletions = Vec::new();
         for name in self.orphans.take_due(now) {
@@ -320,7 +299,7 @@ impl Announcements {
         deletions
     }
 
-    /// When time alone changes something.
+    /// The next deadline.
     pub(super) fn next_timeout(&self) -> Option<Duration> {
         let timeouts = [
             self.orphans.next_timeout(),
@@ -330,20 +309,12 @@ impl Announcements {
         timeouts.into_iter().flatten().min()
     }
 
-    /// The node that announces an address. Of several one that is Ready comes
-    /// first, since the other may be gone; then the highest epoch counts, as
-    /// the others are about to give way.
+    /// The report of the node that announces an address.
     fn owner(&self, key: &ObjectKey, ip: IpAddr) -> Option<&Announcement> {
-        let claims = self.complete(key);
-        let claims = claims.filter_map(|report| Some((report.announces.get(&ip)?, report)));
-        let best = claims.max_by(|(one, a), (other, b)| {
-            let by_readiness = self.is_ready(a).cmp(&self.is_ready(b));
-            let by_epoch = || epoch::compare(**one, **other);
-            by_readiness
-                .then_with(by_epoch)
-                .then_with(|| a.node.cmp(&b.node))
+        let claims = self.complete(key).filter_map(|report| {
+            Some((report.node.as_deref()?, *report.announces.get(&ip)?, report))
         });
-        best.map(|(_, report)| report)
+        announcers::owner(claims, |node| self.nodes.is_ready(node))
     }
 
     fn is_ready(&self, report: &Announcement) -> bool {

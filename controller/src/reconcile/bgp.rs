@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::Duration;
 
+use ferrolb_api::announcers::Reporter;
+use ferrolb_api::reason::Reason;
 use ferrolb_core::bgp::{Export, Group, Obstacle, Outcome};
 use ferrolb_core::change::Change;
 use ferrolb_core::config::{Config, Protocols};
@@ -38,10 +40,11 @@ impl BgpReport {
     fn entries(&self) -> BTreeSet<(IpAddr, bool, &Outcome)> {
         let groups = self.groups.iter();
         groups
-            .flat_map(|it| {
-                it.addresses
+            .flat_map(|group| {
+                group
+                    .addresses
                     .iter()
-                    .map(|ip| (*ip, self.is_failed, &it.outcome))
+                    .map(|ip| (*ip, self.is_failed, &group.outcome))
             })
             .collect()
     }
@@ -53,7 +56,7 @@ pub(super) enum BgpState {
     /// Some node exports a route. The text follows the address.
     Exported(String),
     /// No node exports a route: the condition's reason, and the cause with the next step.
-    Missing(&'static str, String),
+    Missing(Reason, String),
 }
 
 /// The reports of all nodes.
@@ -71,8 +74,8 @@ impl BgpReports {
     }
 
     pub(super) fn protocols(&self, view: &ServiceView, ip: IpAddr) -> Protocols {
-        self.config.as_ref().map_or(Protocols::Layer2, |it| {
-            it.protocols(ip, &view.labels.unpack())
+        self.config.as_ref().map_or(Protocols::Layer2, |config| {
+            config.protocols(ip, &view.labels.unpack())
         })
     }
 
@@ -112,8 +115,8 @@ impl BgpReports {
     ) -> BTreeSet<IpAddr> {
         let reports = nodes.into_iter().filter_map(|node| self.by_node.get(node));
         reports
-            .flat_map(|it| &it.groups)
-            .flat_map(|it| &it.addresses)
+            .flat_map(|report| &report.groups)
+            .flat_map(|group| &group.addresses)
             .copied()
             .collect()
     }
@@ -137,14 +140,15 @@ impl BgpReports {
         let mut exporters: BTreeMap<&BTreeSet<Export>, Vec<&str>> = BTreeMap::new();
         let mut hindered: BTreeMap<&Obstacle, Vec<&str>> = BTreeMap::new();
         for (node, report) in &self.by_node {
-            let Some(Group { outcome, .. }) =
-                report.groups.iter().find(|it| it.addresses.contains(&ip))
+            let Some(Group { outcome, .. }) = report
+                .groups
+                .iter()
+                .find(|group| group.addresses.contains(&ip))
             else {
                 continue;
             };
-            // A node that knows of its own trouble still reports, so its report counts.
-            let is_silent = !nodes.is_ready(node) && outcome.obstacle.is_none();
-            if report.is_failed || is_silent {
+            let reporter = Reporter::new(report.is_failed, nodes.is_ready(node));
+            if !reporter.vouches_for(outcome) {
                 hindered.entry(&Obstacle::Failed).or_default().push(node);
                 continue;
             }
@@ -179,40 +183,46 @@ impl BgpReports {
 
 fn unreported() -> BgpState {
     let text = "a BGPAdvertisement selects the address, but no ferrolb-bgp pod reports a route. Install ferrolb-bgp (docs/bgp.md), or check its pods";
-    BgpState::Missing("NoBGPSpeaker", text.to_owned())
+    BgpState::Missing(Reason::NoBGPSpeaker, text.to_owned())
 }
 
 /// The reason of the condition, and what the administrator can do.
-fn advice(obstacle: &Obstacle) -> (&'static str, &'static str) {
+fn advice(obstacle: &Obstacle) -> (Reason, &'static str) {
     match obstacle {
-        Obstacle::NotSelected => ("NotSelected", "Select a node in the BGPAdvertisement"),
+        Obstacle::NotSelected => (Reason::NotSelected, "Select a node in the BGPAdvertisement"),
         Obstacle::Failed => (
-            "NoEligibleNode",
+            Reason::NoEligibleNode,
             "Check the power and the network of the nodes",
         ),
-        Obstacle::Node { why } => (UnannouncedReason::from(why).as_str(), why.next_step()),
+        Obstacle::Node { why } => (UnannouncedReason::from(why).into(), why.next_step()),
         Obstacle::NoPeer => (
-            "NoBGPPeer",
+            Reason::NoBGPPeer,
             "Create a BGPPeer, or check peers, nodeSelectors and dualStackAddressFamily",
         ),
-        Obstacle::ProxyPending => ("NoEligibleNode", "Check kube-proxy"),
+        Obstacle::ProxyPending => (Reason::NoEligibleNode, "Check kube-proxy"),
         Obstacle::SessionDown { .. } => (
-            "BGPSessionDown",
+            Reason::BGPSessionDown,
             "Compare addresses, AS numbers and the password with the router's",
         ),
         Obstacle::NotExported { .. } => (
-            "NotExported",
+            Reason::NotExported,
             "Activate this IP family for the session on the router",
         ),
-        Obstacle::Bird { .. } | Obstacle::Unknown => ("NotExported", "Read the log of ferrolb-bgp"),
+        Obstacle::Bird { .. } | Obstacle::Unknown => {
+            (Reason::NotExported, "Read the log of ferrolb-bgp")
+        }
     }
 }
 
 fn peers(ip: IpAddr, exports: &BTreeSet<Export>) -> String {
-    let peers = exports.iter().map(|it| match IpNet::new(ip, it.length) {
-        Ok(net) if net != IpNet::from(ip) => format!("{} as {}", plain(&it.peer), net.trunc()),
-        _ => plain(&it.peer),
-    });
+    let peers = exports
+        .iter()
+        .map(|export| match IpNet::new(ip, export.length) {
+            Ok(net) if net != IpNet::from(ip) => {
+                format!("{} as {}", plain(&export.peer), net.trunc())
+            }
+            _ => plain(&export.peer),
+        });
     few(peers, " and ")
 }
 

@@ -6,7 +6,7 @@ use std::ops::Bound;
 
 use ferrolb_core::key::ObjectKey;
 
-/// The Services, and the one that was next last.
+/// The deferred Services, and the round-robin cursor.
 #[derive(Debug, Default)]
 pub(super) struct Deferred {
     keys: BTreeSet<ObjectKey>,

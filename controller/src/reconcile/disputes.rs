@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use ferrolb_api::reason::Reason;
 use ferrolb_core::deadlines::Deadlines;
 use ferrolb_core::key::ObjectKey;
 
@@ -104,15 +105,12 @@ impl Dispute {
     pub(super) fn postpone(&self, decision: Decision, view: &ServiceView) -> Decision {
         let ours = decision.write.as_deref().unwrap_or_default();
         let text = self.text(&list(ours), &list(&view.status));
-        let condition = Condition::new(ConditionStatus::False, "OtherProvider", text);
+        let condition = Condition::new(ConditionStatus::False, Reason::OtherProvider, text);
         let shown = view.allocated.as_ref();
         Decision {
             write: None,
             released: Vec::new(),
-            condition: match shown.is_some_and(|shown| shown.matches(&condition)) {
-                true => ConditionChange::Keep,
-                false => ConditionChange::Set(condition),
-            },
+            condition: ConditionChange::to(condition, shown),
             ..decision
         }
     }

@@ -3,9 +3,12 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use ferrolb_api::reason::Reason;
+use ferrolb_api::tenure::Tenure;
 use ferrolb_core::announcement::ForeignHost;
 
 use super::action::{Action, Notice, PoolAnnotation, ServiceNotice, StatusWrite};
+use super::condition_events::Remarks;
 use super::waits::Place;
 use crate::decide::{ConditionChange, Decision, Refusal, Released};
 use crate::service::{ConditionStatus, ServiceView};
@@ -14,14 +17,13 @@ use crate::service::{ConditionStatus, ServiceView};
 #[derive(Debug)]
 pub(super) struct Entry {
     pub(super) view: ServiceView,
-    /// Whether a status write is in flight; until it ends nothing is decided.
+    /// A status write is in flight. The next decision waits for the result.
     writing: bool,
-    /// Addresses of writes from this version whose outcome is unknown: a status may
-    /// show them already, so no other Service may have them. A new version settles
-    /// that: it shows what was written, and the API server refuses the rest.
+    /// Addresses in writes with an unknown result, which stay reserved for this Service. The next
+    /// resource version shows whether a write succeeded.
     unconfirmed: Vec<IpAddr>,
-    /// Addresses written that no version has shown yet; the Event follows when one
-    /// does, through the watch or in answer to the write.
+    /// Written addresses that no resource version has shown yet. The Event `IPAllocated` waits for
+    /// that version.
     pending: Vec<IpAddr>,
     /// The addresses that were decided upon and written last.
     written: Option<Vec<IpAddr>>,
@@ -32,10 +34,11 @@ pub(super) struct Entry {
     /// Whether no write of this leader has succeeded yet. What an earlier controller left is corrected
     /// only then, so that two controllers never answer each other without end.
     untouched: bool,
-    /// What was reported last, so that it is not repeated.
+    /// The causes in the latest Events, to avoid repeats.
     refused: Option<Refusal>,
     released: Vec<Released>,
     conflicts: BTreeMap<IpAddr, ForeignHost>,
+    pub(super) remarks: Remarks,
 }
 
 /// What the status of a Service should be, and what to report.
@@ -45,6 +48,9 @@ pub(super) struct Desired {
     /// The change of the condition `Announced`.
     pub(super) announced: ConditionChange,
     pub(super) pool: PoolAnnotation,
+    pub(super) tenures: Vec<(IpAddr, Tenure)>,
+    /// A BGP advertisement selects an address.
+    pub(super) is_routed: bool,
     /// The addresses that the user requests and another host uses or tests, with that host.
     pub(super) conflicts: BTreeMap<IpAddr, ForeignHost>,
 }
@@ -63,11 +69,11 @@ impl Entry {
             refused: None,
             released: Vec::new(),
             conflicts: BTreeMap::new(),
+            remarks: Remarks::default(),
         }
     }
 
-    /// Stores a version that is not older; whether it is the first to show the
-    /// addresses that were written.
+    /// Stores a newer version. Returns true for the first version that shows the pending addresses.
     pub(super) fn update(&mut self, view: ServiceView) -> bool {
         if self.view.version != view.version {
             self.unconfirmed.clear();
@@ -90,12 +96,12 @@ impl Entry {
         self.view.uid == view.uid && versions.is_some_and(|(known, other)| known > other)
     }
 
-    /// The Service by age.
+    /// The key that orders Services by age.
     pub(super) fn place(&self) -> Place {
         (self.view.created, self.view.key.clone())
     }
 
-    /// Whether nothing is being written, so that it can be decided upon.
+    /// Whether no status write is in flight.
     pub(super) fn is_idle(&self) -> bool {
         !self.writing
     }
@@ -115,48 +121,56 @@ impl Entry {
         self.writing = false;
     }
 
-    /// Notes that it succeeded.
+    /// Records a successful write.
     pub(super) fn succeed(&mut self) {
         self.failures = 0;
         self.untouched = false;
     }
 
-    /// Notes that it failed; how many have failed in a row.
+    /// Records a failed write, and returns the number of consecutive failures.
     pub(super) fn fail(&mut self) -> u32 {
         self.failures = self.failures.saturating_add(1);
         self.failures
     }
 
-    /// The write that leads to the desired status, and Events that were not sent
-    /// before. A write that only changes the text of a condition is left out unless
-    /// `text` is set; whether one was left out.
-    pub(super) fn apply(&mut self, desired: Desired, text: bool) -> (Vec<Action>, bool) {
+    /// Returns the status write and the new Events, and whether the write was deferred. A write
+    /// that is not urgent is deferred unless `is_writer_idle`.
+    pub(super) fn apply(&mut self, desired: Desired, is_writer_idle: bool) -> (Vec<Action>, bool) {
         let mut actions = self.notices(&desired);
         let Desired {
             decision,
             announced,
             pool,
             conflicts,
+            tenures,
+            is_routed,
         } = desired;
+        self.remarks = Remarks {
+            has_caveat: decision.caveats.needs_warning,
+            is_routed,
+        };
+        let tenures = self.tenure_changes(&tenures);
         let urgent = self.is_urgent(&decision);
         let changes = decision.changes_status()
             || announced != ConditionChange::Keep
+            || !tenures.is_empty()
             || (self.untouched && pool != PoolAnnotation::Keep);
-        let is_move = |it: &Released| it.why.is_conflict() && !self.released.contains(it);
+        let is_move =
+            |released: &Released| released.why.is_conflict() && !self.released.contains(released);
         self.moves = self
             .moves
             .saturating_add(decision.released.iter().any(is_move).into());
         self.released = decision.released;
         self.refused = decision.refusal;
         self.conflicts = conflicts;
-        if changes && (urgent || text) {
+        if changes && (urgent || is_writer_idle) {
             if decision.write.is_some() {
                 self.written.clone_from(&decision.write);
             }
-            let write = self.write(decision.write, decision.condition, announced, pool);
+            let write = self.write(decision.write, decision.condition, announced, tenures, pool);
             actions.push(Action::Write(write));
         }
-        (actions, changes && !urgent && !text)
+        (actions, changes && !urgent && !is_writer_idle)
     }
 
     /// Removes FerroLB's conditions from a Service of a class that FerroLB does not serve.
@@ -170,9 +184,19 @@ impl Entry {
             None,
             ConditionChange::Remove,
             ConditionChange::Remove,
+            self.tenure_changes(&[]),
             PoolAnnotation::Keep,
         );
         vec![Action::Write(write), self.notice(Notice::Abandoned)]
+    }
+
+    fn tenure_changes(&self, desired: &[(IpAddr, Tenure)]) -> BTreeMap<IpAddr, Option<Tenure>> {
+        let recorded = &self.view.tenures;
+        let old = recorded.iter().filter(|record| !desired.contains(record));
+        let new = desired.iter().filter(|record| !recorded.contains(record));
+        let mut changes: BTreeMap<_, _> = old.map(|(ip, _)| (*ip, None)).collect();
+        changes.extend(new.map(|(ip, tenure)| (*ip, Some(*tenure))));
+        changes
     }
 
     /// Whether addresses change, or whether the Service has what it requests.
@@ -205,12 +229,12 @@ impl Entry {
         notices.map(|notice| self.notice(notice)).collect()
     }
 
-    /// The reason why it is refused.
-    pub(super) fn refused_for(&self) -> Option<&'static str> {
+    /// The reason of the present refusal.
+    pub(super) fn refused_for(&self) -> Option<Reason> {
         self.refused.as_ref().map(Refusal::reason)
     }
 
-    /// Why it is refused.
+    /// The present refusal.
     pub(super) fn refusal(&self) -> Option<&Refusal> {
         self.refused.as_ref()
     }
@@ -220,6 +244,7 @@ impl Entry {
         addresses: Option<Vec<IpAddr>>,
         allocated: ConditionChange,
         announced: ConditionChange,
+        tenures: BTreeMap<IpAddr, Option<Tenure>>,
         pool: PoolAnnotation,
     ) -> StatusWrite {
         self.writing = true;
@@ -236,6 +261,7 @@ impl Entry {
             observed_allocated: self.view.allocated.clone(),
             announced,
             observed_announced: self.view.announced.clone(),
+            tenures,
             pool,
         }
     }

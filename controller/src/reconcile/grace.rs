@@ -36,7 +36,7 @@ impl Default for GracePeriods {
 }
 
 impl GracePeriods {
-    /// None yet; each will usually be this long.
+    /// `length` is the default length of a period.
     pub(super) fn new(length: Duration) -> Self {
         Self {
             length,
@@ -45,13 +45,13 @@ impl GracePeriods {
         }
     }
 
-    /// Notes that one of these addresses is not announced; whether that has lasted
-    /// for the whole grace. Other addresses have a grace of their own.
+    /// Starts or continues the grace period, and returns whether the period is over. A change of
+    /// addresses restarts the period.
     pub(super) fn is_over(&mut self, key: &ObjectKey, ips: &[IpAddr], now: Duration) -> bool {
         self.has_lasted(self.length, key, ips, now)
     }
 
-    /// The same with a grace of another length, also if it has begun with the usual one.
+    /// Like [`Self::is_over`], with another length. A running period keeps its start.
     pub(super) fn has_lasted(
         &mut self,
         length: Duration,
@@ -73,7 +73,7 @@ impl GracePeriods {
         since + length <= now
     }
 
-    /// Notes that there is no such address.
+    /// Cancels the Service's grace period.
     pub(super) fn end(&mut self, key: &ObjectKey) {
         self.periods.remove(key);
         self.due.remove(key);
@@ -84,7 +84,7 @@ impl GracePeriods {
         self.due.take_due(now)
     }
 
-    /// When the next one ends.
+    /// The next deadline.
     pub(super) fn next_timeout(&self) -> Option<Duration> {
         self.due.next_timeout()
     }

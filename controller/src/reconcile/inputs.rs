@@ -57,7 +57,7 @@ impl Reconciler {
 
     fn service_changed(&mut self, mut view: ServiceView) {
         if let Some(known) = self.services.get(&view.key) {
-            // The maps go on sharing the texts of one key, whichever version they have it from.
+            // Reuse the key's strings, which several maps share.
             view.key = known.view.key.clone();
         }
         let key = view.key.clone();
@@ -92,7 +92,7 @@ impl Reconciler {
         }
         let events = self
             .services
-            .see_conditions(&view, self.scope.context().class, self.now);
+            .condition_events(&view, self.scope.context().class);
         // Reported only now that the API server has what was written.
         if let Some(entry) = self.services.update(view) {
             let (view, context) = (&entry.view, self.scope.context());
@@ -167,10 +167,19 @@ impl Reconciler {
         let all = matches!(change, Change::Reset(_));
         let mut keys = self.announcements.apply(kind, change);
         if all {
-            // Those without any report are unannounced.
+            // A Service without a report is unannounced.
             keys.extend(self.services.keys().cloned());
         }
         keys.iter().for_each(|key| self.reconcile(key));
+    }
+
+    /// The number of speaker pods that report has changed.
+    pub fn speakers_changed(&mut self, count: usize) {
+        if self.announcements.lacks_speakers != (count == 0) {
+            self.announcements.lacks_speakers = count == 0;
+            let keys: Vec<_> = self.services.keys().cloned().collect();
+            keys.iter().for_each(|key| self.reconcile(key));
+        }
     }
 
     /// The reports of `ferrolb-bgp` have changed.

@@ -2,10 +2,9 @@
 //! reports of speakers come in; status writes and Events go out. Pure: time is
 //! passed in, no client, no await.
 //!
-//! It chooses addresses only while it leads, has complete lists of Services and Nodes
-//! made after it began to lead, and has a valid configuration. Before the first choice
-//! it claims every address that any status shows. An address becomes free only
-//! when the API server has confirmed that no status shows it any more.
+//! The reconciler assigns addresses only as leader, with a valid configuration, and with lists of
+//! Services and Nodes from its own term. First it claims every address that a status shows. An
+//! address becomes free only when the API server confirms that no status shows the address.
 //!
 //! Addresses are written at once. A condition of which only the text changes, or
 //! which reports the announcing node, is deferred until the writer is idle, and
@@ -13,7 +12,6 @@
 
 mod action;
 mod announced;
-mod announcement_state;
 mod announcements;
 mod bgp;
 mod cluster;
@@ -40,6 +38,7 @@ mod withheld;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use ferrolb_api::reason::Reason;
 use ferrolb_core::class::Classes;
 use ferrolb_core::key::ObjectKey;
 
@@ -48,7 +47,6 @@ use crate::decide::{Context, decide, is_ours, replay, without_configuration};
 use announcements::Announcements;
 use configuration::Configuration;
 use deferred::Deferred;
-use entry::Desired;
 use pools::Pools;
 use quarantine::Quarantine;
 use role::{List, Role};
@@ -90,10 +88,10 @@ pub struct Gauges<'a> {
     /// Services that wait for something to become available.
     pub waiting: usize,
     /// Services whose address request is not met, by reason.
-    pub refused: &'a BTreeMap<&'static str, usize>,
-    /// How full each pool is, by family; `None` if that is as it was at this revision.
+    pub refused: &'a BTreeMap<Reason, usize>,
+    /// The usage of each pool and family; `None` if unchanged since the caller's revision.
     pub usage: Option<Vec<(&'a str, Usage)>>,
-    /// The revision of that.
+    /// The revision of `usage`.
     pub revision: u64,
     /// How often a Service was looked at since the process began.
     pub decisions: u64,
@@ -117,7 +115,7 @@ impl Reconciler {
             role: Role::new(leads),
             scope: self.scope.take(),
             configuration: std::mem::take(&mut self.configuration),
-            services: self.services.anew(),
+            services: self.services.emptied(),
             now: self.now,
             ..Self::default()
         };
@@ -204,11 +202,11 @@ impl Reconciler {
         self.configuration.active().is_some()
     }
 
-    /// A list has arrived; with the last one it begins to choose.
+    /// Records a first list, and starts assigning once all lists have arrived.
     fn list_arrived(&mut self, list: List) {
         self.role.list(list);
         let Some(config) = self.configuration.active() else {
-            // Those that wait learn why.
+            // Pending Services get the reason `NoConfiguration`.
             let keys: Vec<_> = self.services.keys().cloned().collect();
             keys.iter().for_each(|key| self.reconcile(key));
             return;
@@ -259,9 +257,8 @@ impl Reconciler {
         self.reconcile_one(key, false);
     }
 
-    /// Decides about a Service; `text` is whether a write may change only the text
-    /// of a condition.
-    fn reconcile_one(&mut self, key: &ObjectKey, text: bool) {
+    /// Decides about a Service. Writes that are not urgent need `is_writer_idle`.
+    fn reconcile_one(&mut self, key: &ObjectKey, is_writer_idle: bool) {
         self.services.decisions += 1;
         let dispute = self.services.disputes.paused(key, self.now).cloned();
         if let Some(entry) = self.services.get_mut(key).filter(|entry| entry.is_idle()) {
@@ -282,32 +279,23 @@ impl Reconciler {
             if let Some(dispute) = dispute.filter(|_| decision.write.is_some()) {
                 decision = dispute.postpone(decision, &entry.view);
             }
-            let announcements = &mut self.announcements;
-            let desired = Desired {
-                announced: match missing {
-                    Some(why) => announced::unconfigured(&entry.view, context.class, why),
-                    None => announcements.condition_change(
-                        &entry.view,
-                        context.class,
-                        &decision,
-                        &self.allocator,
-                        self.now,
-                    ),
-                },
-                pool: match is_other_class {
-                    true => PoolAnnotation::Keep,
-                    false => PoolAnnotation::of(&entry.view, &decision, &self.allocator),
-                },
-                conflicts: announcements.conflicts(&entry.view, true),
+            let desired = self.announcements.desired(
+                &entry.view,
+                context.class,
                 decision,
-            };
+                missing,
+                &self.allocator,
+                self.now,
+            );
             let before = entry.refused_for();
-            let (actions, deferred) = entry.apply(desired, text);
+            let (actions, deferred) = entry.apply(desired, is_writer_idle);
             let now = entry.refused_for();
             if is_other_class {
                 self.actions.extend(entry.abandon());
             }
             self.services.count_refusal(before, now);
+            self.services
+                .schedule_reminder(key, context.class, self.now);
             self.actions.extend(actions);
             self.deferred.set(key, deferred);
         }

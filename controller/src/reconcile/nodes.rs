@@ -10,13 +10,12 @@ use ferrolb_core::change::Change;
 pub(super) struct Nodes(BTreeSet<String>);
 
 impl Nodes {
-    /// Whether a node is Ready. One that does not exist is not.
+    /// Whether a Node exists and is Ready.
     pub(super) fn is_ready(&self, name: &str) -> bool {
         self.0.contains(name)
     }
 
-    /// Stores a change; the Nodes that became Ready, or ceased to be. They change often
-    /// for other reasons.
+    /// Stores a change, and returns the Nodes whose readiness has changed.
     pub(super) fn apply(&mut self, change: Change<(String, bool), String>) -> BTreeSet<String> {
         match change {
             Change::Apply((name, true)) => {

@@ -27,20 +27,19 @@ impl Orphans {
         }
     }
 
-    /// Those left behind; each is returned once until [`Orphans::done`].
+    /// Returns each orphaned report once, until [`Orphans::done`].
     pub(super) fn take_due(&mut self, now: Duration) -> Vec<String> {
         self.due.take_due(now)
     }
 
-    /// Nothing is being done any more about one that was returned. If it is not gone, it is due
-    /// again later.
+    /// Ends the attempt to delete a report. A report that still exists becomes due again.
     pub(super) fn done(&mut self, name: &str, now: Duration) {
         if self.outdated.contains(name) {
             self.due.set(name.to_owned(), now + LEFT_BEHIND);
         }
     }
 
-    /// When the next one will have been left behind.
+    /// The next deadline.
     pub(super) fn next_timeout(&self) -> Option<Duration> {
         self.due.next_timeout()
     }

@@ -35,8 +35,8 @@ pub(super) struct Quarantine {
 }
 
 impl Quarantine {
-    /// Adds addresses, each with the host that uses or tests it; the Services that hold them.
-    /// Those in quarantine already stay as they are.
+    /// Quarantines addresses, and returns the Services that hold them. A running quarantine is not
+    /// extended.
     pub(super) fn add(
         &mut self,
         conflicts: BTreeMap<IpAddr, ForeignHost>,
@@ -86,14 +86,14 @@ impl Quarantine {
         allocator.readmit(ip);
     }
 
-    /// Ends those that have lasted long enough.
+    /// Ends the expired quarantines.
     pub(super) fn end_due(&mut self, allocator: &mut Allocator, now: Duration) {
         for ip in self.until.take_due(now) {
             self.end(ip, allocator);
         }
     }
 
-    /// When the next one ends.
+    /// The next deadline.
     pub(super) fn next_timeout(&self) -> Option<Duration> {
         self.until.next_timeout()
     }

@@ -30,7 +30,7 @@ impl Scope {
         }
     }
 
-    /// Notes whether a Service is being deleted; whether it begins to be.
+    /// Records whether a Service is terminating. Returns true when the deletion begins.
     pub(super) fn see(&mut self, view: &ServiceView) -> bool {
         if !view.deleting {
             self.leaving.remove(&view.key);
@@ -44,12 +44,12 @@ impl Scope {
         self.leaving.remove(key);
     }
 
-    /// The same class without what is known of namespaces.
+    /// An empty scope with the same classes.
     pub(super) fn take(&mut self) -> Self {
         Self::new(std::mem::take(&mut self.class))
     }
 
-    /// What decisions need of it.
+    /// The context of a decision.
     pub(super) fn context(&self) -> Context<'_> {
         Context {
             class: &self.class,
@@ -59,7 +59,7 @@ impl Scope {
         }
     }
 
-    /// Stores a change; the namespaces whose labels differ now.
+    /// Stores a change, and returns the namespaces whose labels have changed.
     pub(super) fn apply(&mut self, change: Change<(String, Labels), String>) -> BTreeSet<String> {
         match change {
             Change::Apply((name, labels)) => {

@@ -1,17 +1,17 @@
-//! The Services: how many are refused for which reason, and which of them other
-//! controllers serve, or should. Pure.
+//! The cache of Services, with counts of refusals and the timers for Events. Pure.
 
 use std::collections::btree_map::Entry as Slot;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::Duration;
 
+use ferrolb_api::reason::Reason;
 use ferrolb_core::class::Classes;
 use ferrolb_core::deadlines::Deadlines;
 use ferrolb_core::key::ObjectKey;
 
 use super::action::{Action, Notice};
-use super::condition_events::{self, REMINDER};
+use super::condition_events::{self, REMINDER, warnings};
 use super::disputes::{Disputes, known_provider};
 use super::entry::Entry;
 use super::grace::GracePeriods;
@@ -22,12 +22,12 @@ use crate::service::ServiceView;
 #[derive(Debug)]
 pub(super) struct Services {
     entries: BTreeMap<ObjectKey, Entry>,
-    /// How often one was looked at, since the process began.
+    /// The number of reconciliations since the process began.
     pub(super) decisions: u64,
-    refused: BTreeMap<&'static str, usize>,
-    /// Those whose addresses another controller writes, too.
+    refused: BTreeMap<Reason, usize>,
+    /// Services whose addresses another controller writes too.
     pub(super) disputes: Disputes,
-    /// Those of another class that have no address.
+    /// Services of another class that have no address.
     unserved: GracePeriods,
     /// When the warnings about a Service are repeated.
     reminders: Deadlines<ObjectKey, Duration>,
@@ -63,8 +63,8 @@ impl Services {
             .collect()
     }
 
-    /// None, after these.
-    pub(super) fn anew(&self) -> Self {
+    /// An empty cache that keeps the counter.
+    pub(super) fn emptied(&self) -> Self {
         Self {
             decisions: self.decisions,
             ..Self::default()
@@ -108,8 +108,8 @@ impl Services {
         missing.cloned().collect()
     }
 
-    /// Stores a version; the Service if it is the first version that shows the
-    /// addresses written.
+    /// Stores a version. Returns the Service if this version is the first to show its new
+    /// addresses.
     pub(super) fn update(&mut self, view: ServiceView) -> Option<&Entry> {
         match self.entries.entry(view.key.clone()) {
             Slot::Vacant(slot) => {
@@ -133,7 +133,7 @@ impl Services {
         Some(entry)
     }
 
-    /// Another client has replaced the addresses of a Service; the Event about it.
+    /// Records that another client has replaced the addresses, and returns the Event if one is due.
     pub(super) fn overwritten(&mut self, view: &ServiceView, now: Duration) -> Option<Action> {
         let entry = self.entries.get(&view.key)?;
         let writer = view.status_writer.as_deref();
@@ -167,23 +167,23 @@ impl Services {
     }
 
     /// The Events for the conditions in a new version of a Service.
-    pub(super) fn see_conditions(
-        &mut self,
-        view: &ServiceView,
-        class: &Classes,
-        now: Duration,
-    ) -> Vec<Action> {
-        let is_ours = is_ours(view, class);
-        if !is_ours || condition_events::warnings(view).next().is_none() {
-            self.reminders.remove(&view.key);
-        } else if !self.reminders.contains(&view.key) {
-            self.reminders.set(view.key.clone(), now + REMINDER);
-        }
-        let Some(entry) = self.get(&view.key).filter(|_| is_ours) else {
+    pub(super) fn condition_events(&self, view: &ServiceView, class: &Classes) -> Vec<Action> {
+        let Some(entry) = self.get(&view.key).filter(|_| is_ours(view, class)) else {
             return Vec::new();
         };
-        let notices = condition_events::changed(&entry.view, view).into_iter();
+        let notices = condition_events::changed(&entry.view, view, entry.remarks).into_iter();
         notices.map(|notice| entry.notice(notice)).collect()
+    }
+
+    /// Starts or stops repeating the warnings about a Service.
+    pub(super) fn schedule_reminder(&mut self, key: &ObjectKey, class: &Classes, now: Duration) {
+        let entry = self.get(key).filter(|entry| is_ours(&entry.view, class));
+        let warning = entry.and_then(|entry| warnings(&entry.view, entry.remarks).next());
+        if warning.is_none() {
+            self.reminders.remove(key);
+        } else if !self.reminders.contains(key) {
+            self.reminders.set(key.clone(), now + REMINDER);
+        }
     }
 
     /// The warnings that are due again.
@@ -191,9 +191,8 @@ impl Services {
         let mut actions = Vec::new();
         for key in self.reminders.take_due(now) {
             if let Some(entry) = self.entries.get(&key) {
-                actions.extend(
-                    condition_events::warnings(&entry.view).map(|notice| entry.notice(notice)),
-                );
+                let notices = warnings(&entry.view, entry.remarks);
+                actions.extend(notices.map(|notice| entry.notice(notice)));
                 self.reminders.set(key, now + REMINDER);
             }
         }
@@ -205,7 +204,7 @@ impl Services {
         self.entries.values_mut().for_each(|entry| entry.moves = 0);
     }
 
-    /// When time alone changes something.
+    /// The next deadline.
     pub(super) fn next_timeout(&self) -> Option<Duration> {
         let timeouts = [
             self.disputes.next_timeout(),
@@ -215,8 +214,8 @@ impl Services {
         timeouts.into_iter().flatten().min()
     }
 
-    /// A warning about other providers of load balancers, with those that wrote addresses of
-    /// Services that are served here. None is needed with a class: it keeps them apart.
+    /// Warns of other load balancers, and counts the Services that each has written. An
+    /// installation that serves only its own class needs no warning.
     pub(super) fn other_providers(&self, class: &Classes) -> Option<Action> {
         let mut counts: BTreeMap<&'static str, usize> = BTreeMap::new();
         let is_concerned = |entry: &&Entry| entry.view.has_ingress() && is_ours(&entry.view, class);
@@ -231,12 +230,8 @@ impl Services {
     }
 
     /// Counts that a Service is refused for another reason than before.
-    pub(super) fn count_refusal(
-        &mut self,
-        before: Option<&'static str>,
-        now: Option<&'static str>,
-    ) {
-        if let Some(count) = before.and_then(|before| self.refused.get_mut(before)) {
+    pub(super) fn count_refusal(&mut self, before: Option<Reason>, now: Option<Reason>) {
+        if let Some(count) = before.and_then(|before| self.refused.get_mut(&before)) {
             *count = count.saturating_sub(1);
         }
         if let Some(now) = now {
@@ -245,13 +240,14 @@ impl Services {
     }
 
     /// How many Services are refused, by reason.
-    pub(super) fn refused(&self) -> &BTreeMap<&'static str, usize> {
+    pub(super) fn refused(&self) -> &BTreeMap<Reason, usize> {
         &self.refused
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use super::Reason::{InvalidRequest, UnknownPool};
     use super::{Classes, Services};
     use crate::reconcile::Action;
     use crate::service::ServiceView;
@@ -301,10 +297,13 @@ mod tests {
     #[test]
     fn a_refusal_is_counted_under_its_last_reason() {
         let mut services = services(&["a"]);
-        services.count_refusal(None, Some("A"));
-        services.count_refusal(Some("A"), Some("B"));
-        assert_eq!(services.refused(), &[("A", 0), ("B", 1)].into());
-        services.count_refusal(Some("B"), None);
-        assert_eq!(services.refused()["B"], 0);
+        services.count_refusal(None, Some(UnknownPool));
+        services.count_refusal(Some(UnknownPool), Some(InvalidRequest));
+        assert_eq!(
+            services.refused(),
+            &[(UnknownPool, 0), (InvalidRequest, 1)].into()
+        );
+        services.count_refusal(Some(InvalidRequest), None);
+        assert_eq!(services.refused()[&InvalidRequest], 0);
     }
 }

@@ -69,7 +69,7 @@ fn refused(services: &Services) -> Vec<RefusedService> {
         let refusal = entry.refusal()?;
         Some(RefusedService {
             service: entry.view.key.to_string(),
-            reason: refusal.reason().to_owned(),
+            reason: refusal.reason().as_str().to_owned(),
             message: refusal.to_string(),
         })
     });

@@ -13,4 +13,6 @@ mod server;
 mod sharing;
 mod sources;
 mod stable;
+mod status;
+mod tenure;
 mod work;

@@ -6,6 +6,8 @@ use ferrolb_core::names::METALLB_GROUP;
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use serde::{Deserialize, Serialize};
 
+use crate::settings::Settings;
+
 /// The field of a report's `spec` in which the controller says that the node has failed.
 pub const NODE_FAILED: &str = "nodeFailed";
 
@@ -44,6 +46,9 @@ pub struct BgpState {
     pub sessions: Vec<SessionState>,
     /// Every address that has a BGP advertisement.
     pub groups: Vec<Group>,
+    /// The effective settings; absent in earlier releases.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub settings: Option<Settings>,
 }
 
 /// The session with one peer.

@@ -1,15 +1,19 @@
 //! MetalLB's resources as types; `config/crd` is generated from them. No schema is stricter than
-//! MetalLB's. Also the types of status objects and of `/state`.
+//! MetalLB's. Also the status that the programs exchange: reasons, reports, settings and `/state`.
 //!
 //! The `spec` types only generate the CRDs: `ferrolb-core` reads configuration objects
 //! in their raw form, to report every fault with its path. Pure: plain types.
 
+pub mod announcers;
 pub mod bgp;
 pub mod bgp_status;
 pub mod crds;
 pub mod l2;
 pub mod l2_status;
 pub mod pool;
+pub mod reason;
 pub mod report;
 pub mod selector;
+pub mod settings;
+pub mod tenure;
 pub mod views;

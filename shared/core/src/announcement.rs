@@ -1,11 +1,7 @@
-//! What a speaker reports to the controller about a Service, in an object of the
-//! shape of MetalLB's `ServiceL2Status`: which of its IPs the node announces,
-//! which another host on the LAN uses, and which no node announces and why.
-//! MetalLB's shape has no field for these, so they travel as annotations. Pure:
-//! text in, values out.
+//! The labels, names and annotations of the speakers' reports. Pure.
 //!
-//! There is one object per Service and node. Where two nodes name one IP, the
-//! higher epoch counts: the other object is about to go.
+//! MetalLB's `ServiceL2Status` has no fields for our data, so that kind needs the annotations. A
+//! `SpeakerReport` has fields, and repeats them as annotations for earlier releases.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
@@ -13,6 +9,7 @@ use std::net::IpAddr;
 use std::str::FromStr;
 
 use ipnet::IpNet;
+use serde::{Deserialize, Serialize};
 
 use crate::ineligible::Unannounced;
 use crate::key::NodeName;
@@ -85,11 +82,12 @@ pub fn read_silent_nodes(text: &str) -> BTreeSet<NodeName> {
 }
 
 /// A host on the LAN that is not a speaker and keeps an IP from being announced.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct ForeignHost {
     /// Its hardware address.
     pub mac: Mac,
     /// It only tests whether the IP is free (RFC 5227), and may take it.
+    #[serde(rename = "probing")]
     pub tests: bool,
 }
 

@@ -13,6 +13,16 @@ pub enum Classes {
 }
 
 impl Classes {
+    /// From `--load-balancer-class` and `--default-class`. An empty name counts as no class.
+    #[must_use]
+    pub fn new(name: &str, is_default: bool) -> Self {
+        match name {
+            "" => Self::Unset,
+            _ if is_default => Self::AndUnset(name.to_owned()),
+            _ => Self::Only(name.to_owned()),
+        }
+    }
+
     /// Whether a Service with this `spec.loadBalancerClass` is served.
     #[must_use]
     pub fn serve(&self, class: Option<&str>) -> bool {

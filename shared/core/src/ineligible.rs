@@ -188,20 +188,6 @@ impl UnannouncedReason {
         Self::AddressInUse,
     ];
 
-    /// As reason of a condition.
-    #[must_use]
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::NotSelected => "NotSelected",
-            Self::NoEligibleNode => "NoEligibleNode",
-            Self::NoEndpoint => "NoEndpoint",
-            Self::NoSpeaker => "NoSpeaker",
-            Self::NoLink => "NoLink",
-            Self::AddressInUse => "AddressInUse",
-            Self::NotAnnounced => "NotAnnounced",
-        }
-    }
-
     /// As value of a metric's label.
     #[must_use]
     pub fn label(self) -> &'static str {
@@ -311,11 +297,13 @@ impl Unannounced {
     /// All names in it, of nodes and of taints.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.nodes.iter().flat_map(|group| {
-            let taint = match &group.reason {
-                Ineligible::Draining { taint } => Some(taint),
+            let other = match &group.reason {
+                Ineligible::Draining { taint: name } | Ineligible::NodeAddress { of: name } => {
+                    Some(name)
+                }
                 _ => None,
             };
-            group.nodes.iter().chain(taint).map(String::as_str)
+            group.nodes.iter().chain(other).map(String::as_str)
         })
     }
 }

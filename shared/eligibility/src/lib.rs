@@ -16,10 +16,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use ferrolb_core::change::Change;
 use ferrolb_core::key::{NodeName, ObjectKey};
 
 pub use node_filter::{DRAIN_TAINTS, NodeFilter};
-pub use share::{even_share, excess};
+pub use share::{even_share, succession_key};
 pub use troubles::{Fitness, Troubles};
 pub use verdicts::{Verdict, Verdicts};
 pub use views::{Endpoint, NodeView, ServiceView, SliceView, Trouble};
@@ -84,6 +85,15 @@ impl Eligibility {
         }
     }
 
+    /// Follows the watch of the Services.
+    pub fn services_changed(&mut self, change: Change<ServiceView>) {
+        match change {
+            Change::Apply(service) => self.apply_service(service),
+            Change::Delete(key) => self.delete_service(&key),
+            Change::Reset(all) => self.reset_services(all),
+        }
+    }
+
     /// A Service exists and looks like this.
     pub fn apply_service(&mut self, service: ServiceView) {
         if self.service(&service.key) == Some(&service) {
@@ -118,6 +128,15 @@ impl Eligibility {
             .for_each(|view| self.apply_service(view));
     }
 
+    /// Follows the watch of the EndpointSlices.
+    pub fn slices_changed(&mut self, change: Change<SliceView>) {
+        match change {
+            Change::Apply(slice) => self.apply_slice(slice),
+            Change::Delete(key) => self.delete_slice(&key),
+            Change::Reset(all) => self.reset_slices(all),
+        }
+    }
+
     /// An EndpointSlice exists and looks like this.
     pub fn apply_slice(&mut self, slice: SliceView) {
         let known = self.slices.get(&slice.key);
@@ -145,6 +164,15 @@ impl Eligibility {
         self.slices_of.clear();
         self.stale.everything = true;
         slices.into_iter().for_each(|view| self.apply_slice(view));
+    }
+
+    /// Follows the watch of the Nodes.
+    pub fn nodes_changed(&mut self, change: Change<NodeView>) {
+        match change {
+            Change::Apply(node) => self.apply_node(node),
+            Change::Delete(key) => self.delete_node(&key.name),
+            Change::Reset(all) => self.reset_nodes(all),
+        }
     }
 
     /// A Node exists and looks like this.

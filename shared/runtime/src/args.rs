@@ -60,11 +60,8 @@ impl CommonArgs {
     /// The classes that are served. An empty name counts as no class.
     #[must_use]
     pub fn classes(&self) -> Classes {
-        match self.load_balancer_class.clone().filter(|it| !it.is_empty()) {
-            None => Classes::Unset,
-            Some(name) if self.default_class => Classes::AndUnset(name),
-            Some(name) => Classes::Only(name),
-        }
+        let name = self.load_balancer_class.as_deref().unwrap_or_default();
+        Classes::new(name, self.default_class)
     }
 }
 

@@ -10,7 +10,7 @@ use ferrolb_core::names::ACCEPTED_CONFIG_MAP;
 
 use crate::k8s::{Accepted, SpeakerPod, Update};
 use crate::layer2::policy::Policy;
-use ferrolb_eligibility::NodeFilter;
+use ferrolb_eligibility::{NodeFilter, ServiceView};
 
 /// The state of the watches.
 pub(super) struct ClusterState {
@@ -112,34 +112,34 @@ impl ClusterState {
         services.map(|service| service.key.to_string()).collect()
     }
 
+    /// The IPs that Services may gain or lose by a change that is not applied yet.
+    pub(super) fn ips_in(&self, change: &Change<ServiceView>) -> Vec<IpAddr> {
+        let known = &self.policy.eligibility;
+        let (before, after) = match change {
+            Change::Apply(service) => (known.service(&service.key), Some(service)),
+            Change::Delete(key) => (known.service(key), None),
+            Change::Reset(_) => return known.ips().collect(),
+        };
+        let both = before.into_iter().chain(after).filter(|_| before != after);
+        both.flat_map(|service| &service.ips).copied().collect()
+    }
+
     /// Applies a change.
     pub(super) fn apply(&mut self, update: Update) {
         match update {
             Update::Config(change) => self.apply_config(change),
-            Update::Service(change) => match change {
-                Change::Apply(service) => self.policy.eligibility.apply_service(service),
-                Change::Delete(key) => self.policy.eligibility.delete_service(&key),
-                Change::Reset(all) => {
-                    self.policy.eligibility.reset_services(all);
-                    self.synced.services = true;
-                }
-            },
-            Update::Slice(change) => match change {
-                Change::Apply(slice) => self.policy.eligibility.apply_slice(slice),
-                Change::Delete(key) => self.policy.eligibility.delete_slice(&key),
-                Change::Reset(all) => {
-                    self.policy.eligibility.reset_slices(all);
-                    self.synced.slices = true;
-                }
-            },
-            Update::Node(change) => match change {
-                Change::Apply(node) => self.policy.eligibility.apply_node(node),
-                Change::Delete(key) => self.policy.eligibility.delete_node(&key.name),
-                Change::Reset(all) => {
-                    self.policy.eligibility.reset_nodes(all);
-                    self.synced.nodes = true;
-                }
-            },
+            Update::Service(change) => {
+                self.synced.services |= matches!(change, Change::Reset(_));
+                self.policy.eligibility.services_changed(change);
+            }
+            Update::Slice(change) => {
+                self.synced.slices |= matches!(change, Change::Reset(_));
+                self.policy.eligibility.slices_changed(change);
+            }
+            Update::Node(change) => {
+                self.synced.nodes |= matches!(change, Change::Reset(_));
+                self.policy.eligibility.nodes_changed(change);
+            }
             // They concern the agent alone.
             Update::Access(_) | Update::Failing(_) => {}
             Update::Pod(change) => match change {

@@ -26,6 +26,12 @@ impl Engine {
             Update::Failing(fails) => self.agent.api_server_fails(fails, Instant::now()),
             _ => {}
         }
+        if let Update::Service(change) = &update {
+            // A Service can join or leave a shared IP without changing the election.
+            let mut touched = Touched::default();
+            touched.ips.extend(self.cluster.ips_in(change));
+            self.reporter.touch(touched);
+        }
         let concerns_peers = matches!(update, Update::Pod(_));
         let concerns_pools = matches!(update, Update::Config(_));
         self.cluster.apply(update);

@@ -1,5 +1,4 @@
-//! The Events of a speaker. Those about Services say what it did with an IP, for whoever
-//! owns the Service. Pure.
+//! The speaker's Events about Services and Nodes. Pure.
 
 use std::net::IpAddr;
 
@@ -8,8 +7,7 @@ use ferrolb_runtime::kube::events::{EventNote, reference};
 use crate::layer2::election::{Action, Cause};
 use ferrolb_eligibility::ServiceView;
 
-/// The Event about an action, if it deserves one, for one of the Services that
-/// have the IP.
+/// The Event about an action, for one Service that has the IP. Some actions have no Event.
 #[must_use]
 pub fn of_action(action: &Action, node: &str, service: &ServiceView) -> Option<EventNote> {
     let (warning, reason, verb, note) = match action {
@@ -43,8 +41,7 @@ pub fn of_action(action: &Action, node: &str, service: &ServiceView) -> Option<E
     Some(event(service, warning, reason, verb, note))
 }
 
-/// The Event for one of several Services that share an IP, if no node is eligible
-/// for all of them, so that the one that announces it serves only some.
+/// Warns that no node is eligible for all Services that share an IP.
 #[must_use]
 pub fn no_common_node(ip: IpAddr, service: &ServiceView, all: &[String]) -> EventNote {
     let all = all.join(", ");

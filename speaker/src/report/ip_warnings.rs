@@ -6,6 +6,7 @@ use std::fmt::{self, Display, Formatter};
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
+use ferrolb_api::reason::Reason;
 use ferrolb_core::ineligible::UnannouncedReason;
 
 /// For how long IPs are collected before they are logged.
@@ -45,7 +46,7 @@ impl Cause {
     #[must_use]
     pub fn reason(self) -> Option<&'static str> {
         match self {
-            Self::NoNode(reason) => Some(reason.as_str()),
+            Self::NoNode(reason) => Some(Reason::from(reason).as_str()),
             Self::NoCommonNode => None,
         }
     }

@@ -74,7 +74,7 @@ impl Layout<'_> {
         self.state
             .links
             .iter()
-            .filter(move |link| used.is_some_and(|it| it.contains(&link.index)))
+            .filter(move |link| used.is_some_and(|indices| indices.contains(&link.index)))
     }
 
     fn drops(&self, link: &LanLink, ip: IpAddr) -> bool {

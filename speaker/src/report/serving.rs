@@ -10,7 +10,7 @@ use ferrolb_core::ineligible::{Ineligible, Unannounced};
 use ferrolb_core::key::NodeName;
 use ferrolb_eligibility::{Fitness, Trouble};
 
-use super::l2_status::{L2Status, L2StatusChanges};
+use super::l2_status::{L2StatusChanges, Report};
 
 /// Why this node does not serve an IP for which it answers.
 #[derive(Debug, Clone)]
@@ -77,23 +77,24 @@ impl Serving {
                 let stages = self.advance(status, &before, &obstacle, now);
                 self.stages.insert(name.clone(), stages);
             }
-            content.take_if(|it| {
-                it.announces.is_empty() && it.conflicts.is_empty() && it.unannounced.is_empty()
-            });
+            content.take_if(|report| !report.has_ips());
         }
         self.is_resuming &= !changes.complete;
     }
 
     fn advance(
         &mut self,
-        status: &mut L2Status,
+        status: &mut Report,
         before: &[(IpAddr, Stage)],
         obstacle: impl Fn(IpAddr) -> Option<Obstacle>,
         now: Instant,
     ) -> Box<[(IpAddr, Stage)]> {
         let mut stages = Vec::new();
         for &(ip, _) in &status.announces {
-            let before = before.iter().find(|(it, _)| *it == ip).map(|(_, it)| *it);
+            let before = before
+                .iter()
+                .find(|(known, _)| *known == ip)
+                .map(|(_, stage)| *stage);
             let stage = match (
                 obstacle(ip),
                 before.or(self.is_resuming.then_some(Stage::Reported)),
@@ -149,9 +150,9 @@ mod tests {
             (70, "new", Fitness::Fit, "nothing"),
             (72, "new", Fitness::Fit, "announced"),
         ] {
-            let status = L2Status {
+            let status = Report {
                 announces: [([192, 0, 2, 1].into(), 1)].into(),
-                ..L2Status::default()
+                ..Report::default()
             };
             let mut changes = L2StatusChanges {
                 own: [(name.to_owned(), Some(status))].into(),

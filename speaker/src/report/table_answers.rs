@@ -9,7 +9,7 @@ use ferrolb_runtime::kube::events::EventNote;
 
 use super::events::node_warning;
 
-/// Until so long after its last hello, an answer may be the node's own.
+/// For this long after a node's last hello, an ARP reply may still come from the node itself.
 const OWN: Duration = Duration::from_millis(50);
 
 /// A node whose last hello is older was silent for another reason: hellos do not come through,
@@ -22,9 +22,9 @@ pub struct TableAnswers(BTreeMap<NodeName, Signs>);
 
 #[derive(Debug)]
 struct Signs {
-    /// When its speaker last answered a hello, which nobody else can; or a table in its name.
+    /// The time of the last authenticated hello, or of the last reply that came from a table.
     at: Instant,
-    /// Requests were answered with its hardware address since then, or by the table.
+    /// An ARP reply with the node's MAC address has arrived since `at`.
     answered: bool,
 }
 
@@ -35,7 +35,7 @@ impl TableAnswers {
         self.set(node, Signs { at, answered });
     }
 
-    /// A request was answered with the hardware address of a member, and certainly not by itself.
+    /// Records a reply with a member's MAC address that the member cannot have sent.
     pub fn table(&mut self, node: &NodeName, at: Instant) {
         let answered = true;
         self.set(node, Signs { at, answered });
@@ -50,22 +50,23 @@ impl TableAnswers {
         self.0.insert(node.clone(), signs);
     }
 
-    /// A request for a Service's IP was answered with the hardware address of a member. That means
-    /// nothing unless it `is_silent` to hellos: some members get one a second only.
+    /// Records a reply for a Service's IP with a member's MAC address. The reply counts only if the
+    /// member `is_silent` to hellos, because some members get only one hello a second.
     pub fn reply(&mut self, node: &str, is_silent: bool, at: Instant) {
         if let Some(known) = self.0.get_mut(node).filter(|_| is_silent) {
             known.answered |= at > known.at + OWN;
         }
     }
 
-    /// A member has failed. Whether something else answered in its name; true once.
+    /// Records a member's failure. Returns true, once, if another device has answered for the
+    /// member.
     pub fn failed(&mut self, node: &str, now: Instant) -> bool {
         let signs = self.0.remove(node);
         signs.is_some_and(|signs| signs.answered && now < signs.at + RECENT)
     }
 }
 
-/// The Event about it, on the Node that has failed.
+/// The Event on the failed Node.
 #[must_use]
 pub fn event(failed: &str) -> EventNote {
     let note = format!(

@@ -1,5 +1,4 @@
-//! Why each node that may not announce an IP may not, and which of the IPs that
-//! no node may announce this speaker reports. Pure.
+//! Why each node is ineligible for an IP, and which unannounced IPs this speaker reports. Pure.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::IpAddr;
@@ -74,7 +73,8 @@ impl<'a> ReasonSources<'a> {
     #[must_use]
     pub fn ineligible(&self, ip: IpAddr, desired: &DesiredIp) -> BTreeMap<NodeName, Ineligible> {
         let candidates = self.candidates.candidates().get(&ip);
-        let is_candidate = |node: &NodeName| candidates.is_some_and(|it| it.contains_key(node));
+        let is_candidate =
+            |node: &NodeName| candidates.is_some_and(|nodes| nodes.contains_key(node));
         let policy = |node: &NodeName| desired.nodes.get(node)?.reason();
         let members = self.peers.members().iter().map(|(node, _)| node);
         let nodes = self.nodes.iter().copied().chain(members);
@@ -103,7 +103,7 @@ impl<'a> ReasonSources<'a> {
         }
         let candidates = self.candidates.candidates().get(&ip);
         if let Some(trouble) = policy.fitness.trouble()
-            && candidates.is_some_and(|it| it.contains_key(node))
+            && candidates.is_some_and(|nodes| nodes.contains_key(node))
         {
             return trouble.into();
         }
@@ -121,7 +121,7 @@ impl<'a> ReasonSources<'a> {
     /// The members that can report: their speakers run, and are neither starting nor leaving.
     fn reporters(&self) -> BTreeSet<NodeName> {
         let others = self.peers.members().running();
-        let ready = others.filter(|(_, it)| !it.starting && !it.draining);
+        let ready = others.filter(|(_, member)| !member.starting && !member.draining);
         let own = (!self.leaving).then(|| self.node.to_owned());
         ready.map(|(node, _)| node.clone()).chain(own).collect()
     }
@@ -130,22 +130,21 @@ impl<'a> ReasonSources<'a> {
 /// The IPs that no node may announce.
 #[derive(Debug, Default)]
 pub struct UnannouncedIps {
-    /// Since when each has had no candidate.
+    /// Since when each IP has had no candidate.
     since: BTreeMap<IpAddr, Instant>,
-    /// When each is to be looked at again, in this order.
+    /// The deadlines of the IPs, in order.
     waiting: VecDeque<(Instant, IpAddr)>,
     reporters: Reporters,
 }
 
 impl UnannouncedIps {
-    /// The members have changed, and with them who reports what.
+    /// Assigns the reporters again after a change of members.
     pub fn members_changed(&mut self, sources: &ReasonSources<'_>) {
         self.reporters.set_members(sources.reporters());
     }
 
-    /// Why no node may announce an IP, if this speaker has to report it. Of the live
-    /// members the one with the highest rank for an IP reports it, eligible or not; so
-    /// the work is spread, and no two report the same.
+    /// Why no node may announce an IP, if this speaker is the IP's reporter. The reporter is the
+    /// live member with the highest rank for the IP, eligible or not.
     pub fn look(
         &mut self,
         ip: IpAddr,
@@ -170,7 +169,7 @@ impl UnannouncedIps {
             && desired
                 .nodes
                 .get(&of)
-                .is_some_and(|it| it.ineligible == Some(Ineligible::NoEndpoint))
+                .is_some_and(|node| node.ineligible == Some(Ineligible::NoEndpoint))
         {
             return Some(Unannounced::new(&[(of, Ineligible::NoEndpoint)].into()));
         }

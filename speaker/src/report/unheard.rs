@@ -1,6 +1,6 @@
-//! Speakers that the API server lists and gossip does not show: a firewall that drops gossip is
-//! the usual cause of many strange effects. If it drops hellos too, such a speaker looks like a
-//! foreign host, but for its address. Pure.
+//! Finds unheard speakers: the API server lists their pods, but gossip does not show them. The
+//! usual cause is a firewall. If hellos are dropped too, only its address tells such a speaker from
+//! a foreign host. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
@@ -13,15 +13,15 @@ use ferrolb_runtime::kube::events::EventNote;
 use super::events::node_warning;
 
 /// How long after its own start a speaker waits for the others: all may be starting.
-const PATIENCE: Duration = Duration::from_secs(30);
+const STARTUP_GRACE: Duration = Duration::from_secs(30);
 
 /// The most speakers that are named.
 const NAMED: usize = 3;
 
-/// For how long their hardware addresses are remembered: any host can make this node look.
-const LOOK: Duration = Duration::from_secs(1);
+/// How long the MAC addresses of unheard speakers are cached. Any host can trigger a lookup.
+const CACHE_LIFETIME: Duration = Duration::from_secs(1);
 
-/// When to look for such speakers, and their hardware addresses.
+/// The time of the next check, and the MAC addresses of unheard speakers.
 #[derive(Debug, Default)]
 pub struct UnheardCheck {
     due: Option<Instant>,
@@ -32,7 +32,7 @@ pub struct UnheardCheck {
 impl UnheardCheck {
     /// This speaker has started.
     pub fn started(&mut self, now: Instant) {
-        self.due = Some(now + PATIENCE);
+        self.due = Some(now + STARTUP_GRACE);
     }
 
     /// Whether to look now; once for each start.
@@ -40,42 +40,41 @@ impl UnheardCheck {
         self.due.take_if(|due| *due <= now).is_some()
     }
 
-    /// Whether to look for their hardware addresses before `node_of` is asked.
+    /// Whether the cached MAC addresses have expired.
     #[must_use]
     pub fn is_look_due(&self, now: Instant) -> bool {
-        self.looked_at.is_none_or(|at| now >= at + LOOK)
+        self.looked_at.is_none_or(|at| now >= at + CACHE_LIFETIME)
     }
 
-    /// These are their nodes by hardware address.
+    /// Caches the nodes of unheard speakers by MAC address.
     pub fn looked(&mut self, found: BTreeMap<Mac, NodeName>, now: Instant) {
         (self.nodes, self.looked_at) = (found, Some(now));
     }
 
-    /// The node of a host that claims an IP, if that is one of them. If so, they are soon to be
-    /// reported again.
+    /// The node of the unheard speaker with this MAC address. A match schedules another Event.
     pub fn node_of(&mut self, mac: Mac, now: Instant) -> Option<NodeName> {
         let node = self.nodes.get(&mac).cloned()?;
-        self.due.get_or_insert(now + PATIENCE);
+        self.due.get_or_insert(now + STARTUP_GRACE);
         Some(node)
     }
 
-    /// Whether this host was one of them at the last look.
+    /// Whether the cache has this MAC address.
     #[must_use]
     pub fn knows(&self, mac: Mac) -> bool {
         self.nodes.contains_key(&mac)
     }
 }
 
-/// The nodes of these speakers by hardware address, as far as they are neighbours. A router may
-/// answer for several neighbours, and is none of them. A second IPv6 address does not tell it from a
-/// node: every host has a link-local one beside others.
+/// Finds the speakers' MAC addresses in the neighbour table. Skips a MAC address with several IPv4
+/// addresses, which may be a router's. Every host has several IPv6 addresses.
 #[must_use]
 pub fn macs(
     speakers: &BTreeMap<SocketAddr, NodeName>,
     neighbours: &[(IpAddr, Mac)],
 ) -> BTreeMap<Mac, NodeName> {
     let speakers = speakers.iter();
-    let nodes: BTreeMap<IpAddr, &NodeName> = speakers.map(|(it, node)| (it.ip(), node)).collect();
+    let nodes: BTreeMap<IpAddr, &NodeName> =
+        speakers.map(|(socket, node)| (socket.ip(), node)).collect();
     let mut addresses: BTreeMap<Mac, BTreeSet<IpAddr>> = BTreeMap::new();
     for (ip, mac) in neighbours {
         addresses.entry(*mac).or_default().insert(*ip);
@@ -98,7 +97,10 @@ pub fn event(
 ) -> Option<EventNote> {
     let unheard: Vec<&SocketAddr> = expected.difference(heard).collect();
     let port = unheard.first()?.port();
-    let named = unheard.iter().take(NAMED).map(|it| it.ip().to_string());
+    let named = unheard
+        .iter()
+        .take(NAMED)
+        .map(|socket| socket.ip().to_string());
     let named = named.collect::<Vec<_>>().join(", ");
     let count = unheard.len();
     let more = if count > NAMED { ", …" } else { "" };
@@ -115,7 +117,7 @@ mod tests {
     use std::net::{IpAddr, SocketAddr};
     use std::time::{Duration, Instant};
 
-    use super::{LOOK, Mac, PATIENCE, UnheardCheck, event, macs};
+    use super::{CACHE_LIFETIME, Mac, STARTUP_GRACE, UnheardCheck, event, macs};
 
     fn speakers(last: impl IntoIterator<Item = u8>) -> BTreeSet<SocketAddr> {
         let all = last.into_iter();
@@ -140,11 +142,11 @@ mod tests {
     #[test]
     fn others_that_start_at_the_same_time_have_a_while_to_be_heard() {
         let (mut check, now) = (UnheardCheck::default(), Instant::now());
-        assert!(!check.is_due(now + PATIENCE * 9), "it has not started");
+        assert!(!check.is_due(now + STARTUP_GRACE * 9), "it has not started");
         check.started(now);
-        assert!(!check.is_due(now + PATIENCE - Duration::from_secs(1)));
-        assert!(check.is_due(now + PATIENCE));
-        assert!(!check.is_due(now + PATIENCE * 9), "only once");
+        assert!(!check.is_due(now + STARTUP_GRACE - Duration::from_secs(1)));
+        assert!(check.is_due(now + STARTUP_GRACE));
+        assert!(!check.is_due(now + STARTUP_GRACE * 9), "only once");
     }
 
     const SPEAKER: Mac = Mac([2, 0, 0, 0, 0, 2]);
@@ -158,9 +160,9 @@ mod tests {
         assert_eq!(check.node_of(SPEAKER, now), Some("b".to_owned()));
         assert!(check.knows(SPEAKER));
         assert_eq!(check.node_of(ROUTER, now), None);
-        assert!(check.is_due(now + PATIENCE), "it is named again");
+        assert!(check.is_due(now + STARTUP_GRACE), "it is named again");
         assert!(!check.is_look_due(now), "any host can cause a look");
-        assert!(check.is_look_due(now + LOOK));
+        assert!(check.is_look_due(now + CACHE_LIFETIME));
     }
 
     #[test]
@@ -179,7 +181,9 @@ mod tests {
         let at = |last: u8, mac| (IpAddr::from([192, 0, 2, last]), mac);
         let found = |last: &[u8]| {
             let all = speakers(last.iter().copied()).into_iter();
-            let all = all.map(|it| (it, format!("at {}", it.ip()))).collect();
+            let all = all
+                .map(|socket| (socket, format!("at {}", socket.ip())))
+                .collect();
             macs(&all, &[at(2, SPEAKER), at(3, ROUTER), at(4, ROUTER)])
         };
         let expected = BTreeMap::from([(SPEAKER, "at 192.0.2.2".to_owned())]);

@@ -1,14 +1,11 @@
 //! Watches the status objects that speakers write about nodes. The many objects about Services are
 //! not selected.
 
-use ferrolb_api::l2_status::ServiceL2Status;
-use ferrolb_api::report::ReportKind;
+use ferrolb_api::report::{Report, ReportKind};
 use ferrolb_core::announcement::{
-    NODE_LABEL, SERVICE_NAME_LABEL, SILENT_NODES, networks_name, read_silent_nodes,
-    silent_nodes_name,
+    NODE_LABEL, SERVICE_NAME_LABEL, networks_name, silent_nodes_name,
 };
 use ferrolb_core::change::Change;
-use ferrolb_core::text::is_plain;
 use ferrolb_runtime::kube::{self as runtime, Discovery, LastAnswers, Selection};
 use kube::core::DynamicObject;
 use kube::{Api, Client, ResourceExt};
@@ -40,15 +37,14 @@ pub(super) async fn watch(
 
 /// The admission policy binds an object's name and `status.node` to the node that wrote the object.
 fn report(object: DynamicObject) -> Option<NodeReport> {
-    let object: ServiceL2Status = object.try_parse().ok()?;
     let (name, label) = (object.name_any(), object.labels().get(NODE_LABEL)?);
     if name != networks_name(label) && name != silent_nodes_name(label) {
         return None;
     }
-    let silent = object.annotations().get(SILENT_NODES);
+    let (content, node) = Report::read(&object);
     Some(NodeReport {
         name,
-        silent: silent.map(|it| read_silent_nodes(it)).unwrap_or_default(),
-        by: object.status?.node.filter(|node| is_plain(node))?,
+        silent: content.silent_nodes,
+        by: node?,
     })
 }

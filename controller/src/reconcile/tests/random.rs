@@ -10,6 +10,7 @@ use proptest::prelude::*;
 use serde_json::json;
 
 use super::server::{World, report};
+use super::status::garble_messages;
 use crate::k8s::view;
 use crate::service::{Request, ServiceView};
 use crate::tests::key;
@@ -280,6 +281,37 @@ proptest! {
                 prop_assert_eq!(*ip, expected, "{} has moved", holder);
             }
             before = now;
+        }
+    }
+}
+
+/// The Services after a step and a change of leader, without versions and messages.
+fn decided(world: &mut World, step: &Step, edit: fn(&mut ServiceView)) -> Vec<ServiceView> {
+    take(world, step);
+    world.rest();
+    world.services.values_mut().for_each(edit);
+    world.restart();
+    world.rest();
+    let views = world.services.values().cloned().map(|mut view| {
+        garble_messages(&mut view);
+        (view.uid, view.version, view.created) = Default::default();
+        view
+    });
+    views.collect()
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(24))]
+
+    #[test]
+    fn nonsense_in_every_message_changes_no_decision(steps in prop::collection::vec(any_step(), 0..60)) {
+        let [mut plain, mut garbled] = [POOL; 2].map(World::new);
+        plain.install_speakers();
+        garbled.install_speakers();
+        let start = [Step::Create(0), Step::Create(1), Step::Announce(0), Step::Announce(1)];
+        for step in start.iter().chain(&steps) {
+            let expected = decided(&mut plain, step, |_| {});
+            prop_assert_eq!(decided(&mut garbled, step, garble_messages), expected);
         }
     }
 }

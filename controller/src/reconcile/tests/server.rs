@@ -11,30 +11,13 @@ use ferrolb_core::config::Config;
 use ferrolb_core::key::ObjectKey;
 
 use super::sources::Sources;
-use crate::decide::ConditionChange;
+use super::status::apply;
 use crate::reconcile::{
     Action, Announcement, BackgroundWrite, ClusterChange, ConfigState, NodeView, Notice,
-    PoolAnnotation, PoolNotice, Reconciler, ServiceNotice, StatusWrite, Written,
+    PoolNotice, Reconciler, ServiceNotice, StatusWrite, Written,
 };
-use crate::service::{Condition, ObservedCondition, ServiceView, hash};
+use crate::service::ServiceView;
 use crate::tests::{config, key, service};
-
-fn shown(condition: &Condition) -> ObservedCondition {
-    ObservedCondition {
-        status: condition.status,
-        reason: condition.reason.to_owned(),
-        message: condition.message.clone(),
-        since: String::new(),
-    }
-}
-
-fn apply_change(condition: &mut Option<ObservedCondition>, change: &ConditionChange) {
-    match change {
-        ConditionChange::Keep => {}
-        ConditionChange::Remove => *condition = None,
-        ConditionChange::Set(new) => *condition = Some(shown(new)),
-    }
-}
 
 /// The report of a speaker about a Service: the addresses it announces on `eth0`, with
 /// epochs. The object is named after node and Service.
@@ -264,18 +247,7 @@ impl World {
         match self.services.get(&write.key) {
             Some(view) if view.version == write.version => {
                 let mut view = view.clone();
-                if let Some(addresses) = &write.addresses {
-                    view.status.clone_from(addresses);
-                    view.ingress_is_canonical = true;
-                    view.status_writer = None;
-                }
-                apply_change(&mut view.allocated, &write.allocated);
-                apply_change(&mut view.announced, &write.announced);
-                match &write.pool {
-                    PoolAnnotation::Keep => {}
-                    PoolAnnotation::Remove => view.pool_annotation = None,
-                    PoolAnnotation::Set(pool) => view.pool_annotation = Some(hash(pool)),
-                }
+                apply(write, &mut view);
                 self.store(view);
                 Written::Done(Box::new(self.services[&write.key].clone()))
             }
@@ -360,7 +332,11 @@ impl World {
     /// The condition `Announced`: status, reason and message.
     pub(super) fn announced(&self, name: &str) -> Option<(&str, &str, &str)> {
         let shown = self.services[&key(name)].announced.as_ref()?;
-        Some((shown.status.as_str(), &shown.reason, &shown.message))
+        Some((
+            shown.status.as_str(),
+            shown.reason?.as_str(),
+            &shown.message,
+        ))
     }
 
     fn act(&mut self) {

@@ -116,11 +116,3 @@ fn each_reason_has_a_next_step_that_names_what_to_look_at() {
     assert_eq!(both.next_step(), No::LinkDown.next_step());
     assert_eq!(unannounced(&[]).next_step(), "Check the speaker pods");
 }
-
-#[test]
-fn condition_reasons_are_the_names_that_travel() {
-    for reason in UnannouncedReason::ALL {
-        let json = serde_json::to_value(reason).unwrap();
-        assert_eq!(json, reason.as_str());
-    }
-}

@@ -3,13 +3,12 @@
 //! Successors are ordered by preference, then by how little they exceed their share, then by
 //! rendezvous rank. All nodes with the same input compute the same order.
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
 use ferrolb_core::key::NodeName;
-use ferrolb_eligibility::{even_share, excess};
+use ferrolb_eligibility::{even_share, succession_key};
 
 use super::Preference;
 use super::eligible::Eligible;
@@ -86,8 +85,7 @@ impl Orphans {
             };
             let nodes = group.nodes.iter().zip(&orphan.ranks);
             let order = |((place, preference), rank): (&(usize, Preference), &u64)| {
-                let excess = excess(held[*place], group.share);
-                (Reverse(*preference), excess, Reverse(*rank))
+                succession_key(*preference, held[*place], group.share, *rank)
             };
             let mine = group.me.and_then(|me| nodes.clone().nth(me)).map(order);
             let position =

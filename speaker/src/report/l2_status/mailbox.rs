@@ -1,6 +1,5 @@
-//! Changes of status objects on their way to the writer, most from the engine, which
-//! never waits: what the writer has not taken yet is merged, so there is at most one
-//! change for each object. Not pure.
+//! Carries changes of reports to the writer. A sender never waits: pending changes are merged, so
+//! each object has at most one. Not pure.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -14,7 +13,7 @@ struct Mailbox {
     arrived: Notify,
 }
 
-/// The end of those who know what is to be reported.
+/// The sending end.
 #[derive(Debug, Clone)]
 pub struct ChangeSender(Arc<Mailbox>);
 

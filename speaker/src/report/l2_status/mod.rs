@@ -14,7 +14,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use std::net::IpAddr;
 
+pub use ferrolb_api::report::Report;
 use ferrolb_api::report::ReportKind;
+use ferrolb_api::settings::Settings;
 use ipnet::IpNet;
 use sha2::{Digest, Sha256};
 
@@ -27,49 +29,19 @@ use ferrolb_core::key::{NodeName, ObjectKey};
 /// The longest value of a label.
 const LONGEST_LABEL: usize = 63;
 
-/// What one node reports about one Service, or about itself.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct L2Status {
-    /// The Service; `None` if it is about the node.
-    pub service: Option<ObjectKey>,
-    /// Its IPs that the node answers for, in order, with the epoch of its claim on each. No map:
-    /// one with a single IP takes 300 bytes, and there are as many of these as Services.
-    pub announces: Box<[(IpAddr, Epoch)]>,
-    /// Its IPs that the node would answer for if another host did not use or test them.
-    pub conflicts: BTreeMap<IpAddr, ForeignHost>,
-    /// Its IPs that no node may announce and this node reports.
-    pub unannounced: BTreeMap<IpAddr, Unannounced>,
-    /// The interfaces on which it answers, each once and in order.
-    pub interfaces: Box<[String]>,
-    /// The node's own addresses with their networks.
-    pub networks: BTreeSet<IpNet>,
-    /// The other nodes whose kernel is silent.
-    pub silent_nodes: BTreeSet<NodeName>,
-}
-
-impl L2Status {
-    fn kind(&self) -> ReportKind {
-        match self.announces.is_empty() {
-            true => ReportKind::Speaker,
-            false => ReportKind::L2Status,
-        }
-    }
-}
-
 /// This node's objects that may have to be written, by name.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct L2StatusChanges {
     /// Their contents; `None` where there is nothing to report any more.
-    pub own: BTreeMap<String, Option<L2Status>>,
-    /// This node reports nothing any more; it comes before the rest.
+    pub own: BTreeMap<String, Option<Report>>,
+    /// Deletes all earlier reports of this node, before `own` applies.
     pub none_left: bool,
-    /// With these, everything there is to report has been said: other objects of this node are
-    /// left over.
+    /// The first pass over all IPs is complete, so any other object of this node is stale.
     pub complete: bool,
 }
 
 impl L2StatusChanges {
-    /// Adds later ones.
+    /// Merges later changes into these changes.
     pub fn merge(&mut self, later: Self) {
         if later.none_left {
             *self = later;
@@ -102,9 +74,9 @@ impl L2StatusChanges {
 /// What this node reports about one IP.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct IpStatus {
-    /// It answers for the IP, with this epoch of its claim.
+    /// The epoch of the node's claim, if the node answers for the IP.
     pub announces: Option<Epoch>,
-    /// The interfaces on which it does.
+    /// The interfaces on which the node answers.
     pub interfaces: BTreeSet<String>,
     /// Another host uses the IP, or tests it.
     pub conflict: Option<ForeignHost>,
@@ -112,7 +84,7 @@ pub struct IpStatus {
     pub unannounced: Option<Unannounced>,
 }
 
-/// What has been reported. A change of one IP leads to the objects of its Services.
+/// Maps a changed IP to the reports that must change.
 #[derive(Debug, Default)]
 pub struct Reported {
     /// The Services for which each IP is reported.
@@ -153,15 +125,12 @@ impl Reported {
 }
 
 /// What is reported about a Service with these IPs; none if there is nothing.
-fn l2_status(
-    service: &ObjectKey,
-    ips: impl Iterator<Item = (IpAddr, IpStatus)>,
-) -> Option<L2Status> {
+fn l2_status(service: &ObjectKey, ips: impl Iterator<Item = (IpAddr, IpStatus)>) -> Option<Report> {
     let mut ips = ips.peekable();
     ips.peek()?;
-    let mut status = L2Status {
+    let mut status = Report {
         service: Some(service.clone()),
-        ..L2Status::default()
+        ..Report::default()
     };
     // In order, so that the status equals the one that is read back.
     let mut announces: BTreeMap<IpAddr, Epoch> = BTreeMap::new();
@@ -189,12 +158,13 @@ pub fn name(service: &ObjectKey, node: &str) -> String {
     format!("{}-{}", label(node), hash(&format!("{service}/{node}")))
 }
 
-/// The object about a node's own addresses, which it has whether it announces anything or not.
+/// The report of a node's own addresses and settings. Every running speaker has this report.
 #[must_use]
-pub fn of_node(node: &str, networks: BTreeSet<IpNet>) -> L2StatusChanges {
-    let content = L2Status {
+pub fn of_node(node: &str, networks: BTreeSet<IpNet>, settings: &Settings) -> L2StatusChanges {
+    let content = Report {
         networks,
-        ..L2Status::default()
+        settings: Some(Box::new(settings.clone())),
+        ..Report::default()
     };
     L2StatusChanges {
         own: [(networks_name(&label(node)), Some(content))].into(),
@@ -205,9 +175,9 @@ pub fn of_node(node: &str, networks: BTreeSet<IpNet>) -> L2StatusChanges {
 /// The object in which `node` reports silent nodes. Without any, the object is deleted.
 #[must_use]
 pub fn of_silent_nodes(node: &str, silent_nodes: BTreeSet<NodeName>) -> L2StatusChanges {
-    let content = (!silent_nodes.is_empty()).then(|| L2Status {
+    let content = (!silent_nodes.is_empty()).then(|| Report {
         silent_nodes,
-        ..L2Status::default()
+        ..Report::default()
     });
     L2StatusChanges {
         own: [(silent_nodes_name(&label(node)), content)].into(),

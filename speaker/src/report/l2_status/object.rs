@@ -1,22 +1,16 @@
 //! The content of a status as an object of the API, and back. Pure.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use ferrolb_api::l2_status::{
     InterfaceInfo, ServiceL2Status, ServiceL2StatusSpec, ServiceL2StatusStatus,
 };
 use ferrolb_api::report::ReportKind;
-use ferrolb_core::announcement::{
-    ANNOUNCES, CONFLICTS, NETWORKS, NODE_LABEL, SERVICE_NAME_LABEL, SERVICE_NAMESPACE_LABEL,
-    SILENT_NODES, UNANNOUNCED, read_announces, read_conflicts, read_networks, read_silent_nodes,
-    read_unannounced, write, write_networks, write_unannounced,
-};
-use ferrolb_core::key::ObjectKey;
+use ferrolb_core::announcement::{NODE_LABEL, SERVICE_NAME_LABEL, SERVICE_NAMESPACE_LABEL};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::ResourceExt;
 use kube::core::DynamicObject;
+use serde_json::json;
 
-use crate::report::l2_status::{L2Status, label};
+use crate::report::l2_status::{Report, label};
 
 /// Who writes the objects.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,28 +28,7 @@ impl Author {
 }
 
 /// The object without its status.
-pub(super) fn object(name: &str, content: &L2Status, author: &Author) -> ServiceL2Status {
-    let mut annotations = BTreeMap::new();
-    if !content.announces.is_empty() {
-        let announces: BTreeMap<_, _> = content.announces.iter().copied().collect();
-        annotations.insert(ANNOUNCES.to_owned(), write(&announces));
-    }
-    if !content.conflicts.is_empty() {
-        annotations.insert(CONFLICTS.to_owned(), write(&content.conflicts));
-    }
-    if !content.unannounced.is_empty() {
-        annotations.insert(
-            UNANNOUNCED.to_owned(),
-            write_unannounced(&content.unannounced),
-        );
-    }
-    if !content.networks.is_empty() {
-        annotations.insert(NETWORKS.to_owned(), write_networks(&content.networks));
-    }
-    if !content.silent_nodes.is_empty() {
-        let nodes: Vec<&str> = content.silent_nodes.iter().map(String::as_str).collect();
-        annotations.insert(SILENT_NODES.to_owned(), nodes.join(","));
-    }
+pub(super) fn object(name: &str, content: &Report, author: &Author) -> ServiceL2Status {
     let of_service = content.service.iter().flat_map(|service| {
         [
             (SERVICE_NAME_LABEL, service.name.to_string()),
@@ -73,13 +46,13 @@ pub(super) fn object(name: &str, content: &L2Status, author: &Author) -> Service
     });
     let mut object = ServiceL2Status::new(name, ServiceL2StatusSpec {});
     object.metadata.labels = Some(labels.collect());
-    object.metadata.annotations = Some(annotations);
+    object.metadata.annotations = Some(content.annotations());
     object.metadata.owner_references = Some(owner.collect());
     object
 }
 
 /// The object with nothing but its status.
-pub(super) fn status(name: &str, content: &L2Status, author: &Author) -> ServiceL2Status {
+pub(super) fn status(name: &str, content: &Report, author: &Author) -> ServiceL2Status {
     let named = |name: &String| InterfaceInfo {
         name: Some(name.clone()),
     };
@@ -94,56 +67,36 @@ pub(super) fn status(name: &str, content: &L2Status, author: &Author) -> Service
     object
 }
 
-/// A whole `SpeakerReport`.
-pub(super) fn speaker_report(name: &str, content: &L2Status, author: &Author) -> DynamicObject {
-    let status = status(name, content, author)
-        .status
-        .map(|status| ServiceL2StatusStatus {
-            interfaces: Vec::new(),
-            ..status
-        });
+/// A whole `SpeakerReport`. The annotations have `content`, and the status has `fields`.
+pub(super) fn speaker_report(
+    name: &str,
+    content: &Report,
+    fields: &Report,
+    author: &Author,
+) -> DynamicObject {
+    let mut status = json!(fields);
+    status["node"] = json!(author.node);
+    if let Some(service) = &content.service {
+        status["serviceName"] = json!(*service.name);
+        status["serviceNamespace"] = json!(*service.namespace);
+    }
     DynamicObject {
         metadata: object(name, content, author).metadata,
-        data: serde_json::json!({"spec": {}, "status": status}),
+        data: json!({"spec": {}, "status": status}),
         ..DynamicObject::new(name, &ReportKind::Speaker.resource())
     }
 }
 
 /// The content of an object of this author; `None` if the object is not as the
 /// author would have written it, so that it has to be written again.
-pub(super) fn read(object: DynamicObject, author: &Author) -> Option<L2Status> {
-    let object: ServiceL2Status = object.try_parse().ok()?;
+pub(super) fn read(object: DynamicObject, author: &Author) -> Option<Report> {
     let owners = object.owner_references();
     let owned_by = owners.first().map(|owner| owner.uid.as_str());
     if owners.len() > 1 || owned_by != author.pod_uid() {
         return None;
     }
-    let conflicts = read_conflicts(annotation(&object, CONFLICTS));
-    let announces = read_announces(annotation(&object, ANNOUNCES));
-    let unannounced = read_unannounced(annotation(&object, UNANNOUNCED));
-    let networks = read_networks(annotation(&object, NETWORKS));
-    let silent_nodes = read_silent_nodes(annotation(&object, SILENT_NODES));
-    let status = object
-        .status
-        .filter(|status| status.node.as_ref() == Some(&author.node))?;
-    let service = status.service_namespace.zip(status.service_name);
-    let interfaces = status.interfaces.into_iter().filter_map(|one| one.name);
-    let interfaces: BTreeSet<String> = interfaces.collect();
-    Some(L2Status {
-        service: service.map(|(namespace, name)| ObjectKey::new(namespace, name)),
-        announces: announces.into_iter().collect(),
-        conflicts,
-        unannounced,
-        interfaces: interfaces.into_iter().collect(),
-        networks: networks.into_iter().collect(),
-        silent_nodes,
-    })
-}
-
-/// An annotation's text; empty without one.
-fn annotation<'a>(object: &'a impl ResourceExt, name: &str) -> &'a str {
-    let text = object.annotations().get(name);
-    text.map(String::as_str).unwrap_or_default()
+    let (report, node) = Report::read(&object);
+    (node? == author.node).then_some(report)
 }
 
 #[cfg(test)]
@@ -151,7 +104,7 @@ mod tests {
     use kube::core::DynamicObject;
 
     use super::{Author, ServiceL2Status, object, read, status};
-    use crate::report::l2_status::L2Status;
+    use crate::report::l2_status::Report;
     use ferrolb_core::ineligible::{Ineligible, Unannounced};
     use ferrolb_core::key::ObjectKey;
     use ferrolb_core::mac::Mac;
@@ -163,16 +116,17 @@ mod tests {
         }
     }
 
-    fn content() -> L2Status {
+    fn content() -> Report {
         let reasons = [("node-1".to_owned(), Ineligible::NoEndpoint)].into();
         let ip = |last: u8| format!("192.0.2.{last}").parse().unwrap();
-        L2Status {
+        Report {
             service: Some(ObjectKey::new("default", "web")),
             announces: [(ip(1), 7)].into(),
             conflicts: [(ip(2), Mac([2, 0, 0, 0, 0, 9]).into())].into(),
             unannounced: [(ip(3), Unannounced::new(&reasons))].into(),
             interfaces: ["eth0".to_owned()].into(),
             networks: [].into(),
+            settings: None,
             silent_nodes: ["node-2".to_owned(), "node-3".to_owned()].into(),
         }
     }
@@ -185,7 +139,7 @@ mod tests {
         }
     }
 
-    fn read_back(stored: &ServiceL2Status, by: &Author) -> Option<L2Status> {
+    fn read_back(stored: &ServiceL2Status, by: &Author) -> Option<Report> {
         let stored = serde_json::to_value(stored).unwrap();
         let object: DynamicObject = serde_json::from_value(stored).unwrap();
         read(object, by)

@@ -1,29 +1,28 @@
-//! The requests that make the objects on the API server as they should be. What is
-//! done for a change does not depend on how many objects there are. Pure.
+//! Plans the requests that bring the API server's objects to the desired state. The work for a
+//! change does not depend on the number of objects. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ferrolb_core::change::Change;
 
-use crate::report::l2_status::{L2Status, L2StatusChanges};
+use crate::report::l2_status::{L2StatusChanges, Report};
 
 /// A change of this node's objects on the API server: names, and contents where they can
 /// be read.
-pub(super) type Seen = Change<(String, Option<L2Status>), String>;
+pub(super) type Seen = Change<(String, Option<Report>), String>;
 
 /// The objects of this node, as they should be and as far as they are known.
 #[derive(Debug, Default)]
 pub(super) struct Objects {
-    desired: BTreeMap<String, Arc<L2Status>>,
+    desired: BTreeMap<String, Arc<Report>>,
     /// What is on the API server; `None` where the content is unknown.
-    known: BTreeMap<String, Option<Arc<L2Status>>>,
+    known: BTreeMap<String, Option<Arc<Report>>>,
     /// Objects that may have to be deleted.
     surplus: BTreeSet<String>,
     /// Objects that may have to be written.
     stale: BTreeSet<String>,
-    /// All that is to be reported is known. Until then nobody can tell what is left over from
-    /// the speaker before this one.
+    /// The desired state is complete. Until then, the previous speaker's objects stay.
     complete: bool,
 }
 
@@ -33,7 +32,7 @@ pub(super) enum Step {
     /// Write the content; the status only where it may differ.
     Write {
         name: String,
-        content: Arc<L2Status>,
+        content: Arc<Report>,
         status: bool,
     },
     /// Delete an object of this node.
@@ -52,7 +51,7 @@ impl Objects {
     }
 
     /// These are all objects of this node on the API server.
-    fn listed(&mut self, all: BTreeMap<String, Option<L2Status>>) {
+    fn listed(&mut self, all: BTreeMap<String, Option<Report>>) {
         let desired = &self.desired;
         let all = all.into_iter().map(|(name, content)| {
             let content = content.map(|content| shared(desired.get(&name), content));
@@ -69,7 +68,7 @@ impl Objects {
         self.surplus = surplus.cloned().collect();
     }
 
-    /// Somebody has deleted an object, perhaps this speaker.
+    /// Records a deletion by any client.
     fn deleted(&mut self, name: String) {
         self.known.remove(&name);
         if self.desired.contains_key(&name) {
@@ -77,7 +76,7 @@ impl Objects {
         }
     }
 
-    /// The engine wants other objects.
+    /// Updates the desired state.
     pub(super) fn change(&mut self, changes: L2StatusChanges) {
         if changes.none_left {
             self.desired.clear();
@@ -117,7 +116,7 @@ impl Objects {
         let write = self.stale.iter().filter_map(|name| {
             let content = desired.get(name)?;
             let before = known.get(name).and_then(Option::as_ref);
-            let same_status = |before: &Arc<L2Status>| {
+            let same_status = |before: &Arc<Report>| {
                 before.service == content.service && before.interfaces == content.interfaces
             };
             Some(Step::Write {
@@ -147,8 +146,8 @@ impl Objects {
     }
 }
 
-/// Takes the memory of another content if that is equal: almost all objects are as they should be.
-fn shared(other: Option<&Arc<L2Status>>, content: L2Status) -> Arc<L2Status> {
+/// Shares the memory of an equal report. Almost all observed reports equal the desired reports.
+fn shared(other: Option<&Arc<Report>>, content: Report) -> Arc<Report> {
     let same = other.filter(|other| ***other == content);
     same.cloned().unwrap_or_else(|| Arc::new(content))
 }
@@ -160,25 +159,25 @@ mod tests {
     use ferrolb_core::key::ObjectKey;
 
     use super::{Objects, Step};
-    use crate::report::l2_status::{L2Status, L2StatusChanges};
+    use crate::report::l2_status::{L2StatusChanges, Report};
 
-    fn content(epoch: u64, interface: &str) -> L2Status {
-        L2Status {
+    fn content(epoch: u64, interface: &str) -> Report {
+        Report {
             service: Some(ObjectKey::new("default", "web")),
             announces: [("192.0.2.1".parse().unwrap(), epoch)].into(),
             interfaces: [interface.to_owned()].into(),
-            ..L2Status::default()
+            ..Report::default()
         }
     }
 
-    fn wanted(content: Option<L2Status>) -> L2StatusChanges {
+    fn wanted(content: Option<Report>) -> L2StatusChanges {
         L2StatusChanges {
             own: [("l2-x".to_owned(), content)].into(),
             ..L2StatusChanges::default()
         }
     }
 
-    fn writes(content: L2Status, status: bool) -> Vec<Step> {
+    fn writes(content: Report, status: bool) -> Vec<Step> {
         vec![Step::Write {
             name: "l2-x".to_owned(),
             content: Arc::new(content),
@@ -187,7 +186,7 @@ mod tests {
     }
 
     /// With this object on the API server, and nothing wanted.
-    fn listed(content: Option<L2Status>) -> Objects {
+    fn listed(content: Option<Report>) -> Objects {
         let mut objects = Objects::default();
         objects.listed([("l2-x".to_owned(), content)].into());
         objects
@@ -280,7 +279,9 @@ mod tests {
     fn an_object_that_is_as_it_should_be_takes_memory_once() {
         let is_shared = |objects: &Objects| {
             let (known, desired) = (&objects.known["l2-x"], &objects.desired["l2-x"]);
-            known.as_ref().is_some_and(|it| Arc::ptr_eq(it, desired))
+            known
+                .as_ref()
+                .is_some_and(|known| Arc::ptr_eq(known, desired))
         };
         let mut objects = listed(Some(content(1, "eth0")));
         objects.change(wanted(Some(content(1, "eth0"))));

@@ -22,7 +22,7 @@ use tokio_util::sync::CancellationToken;
 use super::object::{self, Author};
 use super::plan::{Objects, Seen, Step};
 use crate::report::l2_status::mailbox::ChangeReceiver;
-use crate::report::l2_status::{L2Status, label};
+use crate::report::l2_status::{Report, label};
 
 /// Steps under way at once, and steps before the latest content is read again.
 const PARALLEL: usize = 8;
@@ -183,11 +183,20 @@ impl Writer {
         }
     }
 
-    async fn write(&self, name: &str, content: &L2Status, status: bool) -> Result<(), WriteError> {
+    async fn write(&self, name: &str, content: &Report, status: bool) -> Result<(), WriteError> {
         let params = PatchParams::apply(SPEAKER).force();
         if self.kind == ReportKind::Speaker {
-            let report = Patch::Apply(object::speaker_report(name, content, &self.author));
-            self.api.patch(name, &params, &report).await?;
+            let apply = async |fields: &Report| {
+                let report = object::speaker_report(name, content, fields, &self.author);
+                self.api.patch(name, &params, &Patch::Apply(report)).await
+            };
+            match apply(content).await {
+                // The CRD of an earlier release lacks the fields (500), or a list is too long (422).
+                Err(kube::Error::Api(status)) if matches!(status.code, 422 | 500) => {
+                    apply(&Report::default()).await?
+                }
+                written => written?,
+            };
             return Ok(());
         }
         let whole = Patch::Apply(object::object(name, content, &self.author));

@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use ferrolb_api::reason::Reason;
+use ferrolb_api::tenure::condition_type;
 use ferrolb_controller::config::{
     AcceptedWrite, ConfigMapView, ConfigObject, ConfigOutput, ConfigSources,
     Namespaces as SourceNamespaces, SourceEvent,
@@ -159,10 +161,15 @@ impl Core {
             if let ConditionChange::Set(condition) = change {
                 conditions.push(json!({
                     "type": kind, "status": condition.status.as_str(),
-                    "reason": condition.reason, "message": condition.message,
+                    "reason": condition.reason.as_str(), "message": condition.message,
                     "lastTransitionTime": "2001-01-01T00:00:00Z",
                 }));
             }
+        }
+        for (ip, tenure) in &write.tenures {
+            let kind = condition_type(*ip);
+            conditions.retain(|shown| shown["type"] != kind);
+            conditions.extend(tenure.map(|tenure| json!({"type": kind, "status": "True", "reason": tenure.texts().0, "message": "", "lastTransitionTime": "2001-01-01T00:00:00Z"})));
         }
         object["status"]["conditions"] = json!(conditions);
         self.store(place.clone(), object);
@@ -365,7 +372,10 @@ impl Backend for Core {
     async fn expect(&mut self, place: (&str, &str), what: &Expected) -> Result<(), String> {
         let key = (place.0.to_owned(), place.1.to_owned());
         let object = &self.services[&key];
-        let parts = |c: ObservedCondition| (c.status == ConditionStatus::True, c.reason, c.message);
+        let parts = |shown: ObservedCondition| {
+            let reason = shown.reason.map_or("", Reason::as_str).to_owned();
+            (shown.status == ConditionStatus::True, reason, shown.message)
+        };
         let condition = self.view(object).allocated.map(parts);
         let ingress = object["status"]["loadBalancer"]["ingress"].as_array();
         let shown = |entry: &Value| {

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use ferrolb_api::settings::Settings;
 use ferrolb_core::names::MARK_PODS;
 use ferrolb_speaker::report::l2_status::{of_node, of_silent_nodes};
 use k8s_openapi::api::core::v1::{Node, Pod, ServiceAccount};
@@ -52,7 +53,7 @@ async fn speakers(cluster: &Cluster, address_of_c: &str) -> Result<Vec<Speaker>,
         apply(&nodes, json!({"metadata": {"name": node}})).await?;
         let status = Patch::Merge(json!({ "status": status }));
         (nodes.patch_status(node, &PatchParams::default(), &status)).await?;
-        let own = of_node(node, ["10.9.0.1/24".parse()?].into());
+        let own = of_node(node, ["10.9.0.1/24".parse()?].into(), &Settings::default());
         speakers.push(Speaker::start(cluster, node, own).await?);
     }
     crate::reporting::reported(cluster, 3).await?;

@@ -12,6 +12,7 @@ mod burst;
 mod cases;
 mod cluster;
 mod configuration;
+mod contract;
 mod controller;
 mod crds;
 mod failed_nodes;
@@ -56,6 +57,7 @@ fn main() -> Result<ExitCode, Box<dyn Error>> {
     };
     let mut trials = trials(bench.clone());
     trials.extend(metallb_trials(bench.clone()));
+    trials.extend(release_trials(bench.clone()));
     trials.extend(
         cases::load()?
             .into_iter()
@@ -142,8 +144,6 @@ fn trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
         configuration::starts_before_the_api_server_does,
         configuration::the_gossip_key_is_made_once_and_never_overwritten,
         configuration::a_deleted_gossip_key_is_replaced_and_stays_beside_the_new_one,
-        released::released_routes_still_answer,
-        released::objects_of_the_first_release_open_unchanged,
         resources::resources_installed_later_are_read,
         resources::a_fault_in_a_resource_is_an_event_at_that_resource,
         resources::long_lists_are_accepted,
@@ -173,6 +173,17 @@ fn trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
         authors::a_status_that_somebody_deletes_is_back_within_seconds,
         reporting::a_repeated_event_is_counted_in_one_object,
         watching::a_speaker_reads_all_it_needs_with_the_rights_it_is_shipped_with,
+    ]
+}
+
+/// The claims about what earlier releases served and stored.
+fn release_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
+    claims![
+        bench,
+        released::released_routes_still_answer,
+        released::objects_of_the_first_release_open_unchanged,
+        contract::services_of_the_third_release_keep_their_addresses,
+        contract::reports_are_read_back_under_either_crd,
     ]
 }
 

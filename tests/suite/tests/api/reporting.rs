@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use ferrolb_api::l2_status::ServiceL2Status;
 use ferrolb_api::report::ReportKind;
+use ferrolb_api::settings::Settings;
 use ferrolb_core::announcement::{ANNOUNCES, NODE_LABEL};
 use ferrolb_core::ineligible::{Ineligible, Unannounced};
 use ferrolb_core::key::ObjectKey;
@@ -17,7 +18,7 @@ use ferrolb_runtime::ready::Readiness;
 use ferrolb_speaker::metrics::SpeakerMetrics;
 use ferrolb_speaker::report::l2_status::mailbox::{ChangeSender, mailbox};
 use ferrolb_speaker::report::l2_status::publisher::{Author, Publisher};
-use ferrolb_speaker::report::l2_status::{L2Status, L2StatusChanges, name, of_node};
+use ferrolb_speaker::report::l2_status::{L2StatusChanges, Report, name, of_node};
 use kube::api::{DeleteParams, ListParams};
 use kube::core::DynamicObject;
 use kube::{Api, Client, ResourceExt};
@@ -36,11 +37,11 @@ fn web() -> ObjectKey {
 
 /// The statuses of a node that announces 192.0.2.1 for `web`.
 pub(crate) fn announces(node: &str, epoch: u64) -> L2StatusChanges {
-    let status = L2Status {
+    let status = Report {
         service: Some(web()),
         announces: [([192, 0, 2, 1].into(), epoch)].into(),
         interfaces: ["eth0".to_owned()].into(),
-        ..L2Status::default()
+        ..Report::default()
     };
     L2StatusChanges {
         own: [(name(&web(), node), Some(status))].into(),
@@ -160,7 +161,11 @@ pub(crate) async fn only_an_announced_service_has_a_status_and_a_series(
     cluster.create("web", json!({})).await?;
     cluster.shows("web", &["192.0.2.1"]).await?;
     let speaker = Speaker::start(cluster, "node-1", announces("node-1", 1)).await?;
-    speaker.set(of_node("node-1", ["10.9.0.1/24".parse()?].into()));
+    speaker.set(of_node(
+        "node-1",
+        ["10.9.0.1/24".parse()?].into(),
+        &Settings::default(),
+    ));
     reported(cluster, 1).await?;
     shown(cluster, &[("node-1", "192.0.2.1=1")]).await?;
     let series =
@@ -168,10 +173,10 @@ pub(crate) async fn only_an_announced_service_has_a_status_and_a_series(
     assert!(String::from_utf8(speaker.metrics.render()?)?.contains(series));
 
     let why = Unannounced::new(&[("node-1".to_owned(), Ineligible::NoEndpoint)].into());
-    let status = L2Status {
+    let status = Report {
         service: Some(web()),
         unannounced: [([192, 0, 2, 1].into(), why)].into(),
-        ..L2Status::default()
+        ..Report::default()
     };
     speaker.set(L2StatusChanges {
         own: [(name(&web(), "node-1"), Some(status))].into(),

@@ -4,17 +4,13 @@
 use std::collections::BTreeSet;
 use std::fs;
 
+use ferrolb_api::reason::Reason;
+use ferrolb_api::tenure::Tenure::{Established, Inherited, Tentative};
+
 use crate::{checkout, read};
 
-/// What stands before a reason in the source.
-const BEFORE: [&str; 6] = [
-    "reason: ",
-    "true, ",
-    "false, ",
-    "True, ",
-    "False, ",
-    "Unknown, ",
-];
+/// What stands before the reason of an Event in the source.
+const BEFORE: [&str; 3] = ["reason: ", "true, ", "false, "];
 
 /// The source in these folders, without tests.
 fn source(folders: &[&str]) -> String {
@@ -45,13 +41,28 @@ fn is_reason(word: &str) -> bool {
 }
 
 #[test]
-fn the_reference_has_the_reasons_that_the_programs_give_and_no_others() {
+fn the_reference_has_the_reasons_of_conditions_and_no_others() {
+    let page = read(&checkout().join("docs/reference.md"));
+    let (table, _) = page.split_once("## Events").expect("the next table");
+    let cells = table.lines().filter_map(|row| row.split('|').nth(2));
+    let documented = cells.flat_map(|cell| cell.split('`').skip(1).step_by(2));
+    let tenures = [Tentative, Established, Inherited].map(|tenure| tenure.texts().0);
+    let given = Reason::ALL.iter().map(|reason| reason.as_str());
+    assert_eq!(
+        BTreeSet::from_iter(documented),
+        given.chain(tenures).collect()
+    );
+}
+
+#[test]
+fn the_reference_has_the_reasons_of_events_and_no_others() {
     let source = source(&["controller/src", "speaker/src", "shared"]);
     let page = read(&checkout().join("docs/reference.md"));
     let (tables, _) = page.split_once("## Objects").expect("the next table");
+    let (_, tables) = tables.split_once("## Events").expect("the table");
     let documented = tables.split('`').skip(1).step_by(2);
     let documented: BTreeSet<_> = documented.filter(|word| is_reason(word)).collect();
-    assert!(documented.len() > 30, "{documented:?}");
+    assert!(documented.len() > 20, "{documented:?}");
     let is_given = |word: &&&str| source.contains(&format!("\"{word}\""));
     let given: BTreeSet<_> = documented.iter().filter(is_given).copied().collect();
     assert_eq!(given, documented, "some reasons exist only in the table");

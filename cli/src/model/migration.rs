@@ -1,0 +1,28 @@
+//! Earlier releases publish no settings, so their pod templates are the only evidence.
+
+use ferrolb_api::settings::Settings;
+use ferrolb_core::class::Classes;
+use serde_json::Value;
+
+use super::objects::{flag, items};
+
+pub(super) fn settings(workload: &Value) -> Settings {
+    let flag = |name| flag(workload, name);
+    let taints = flag("drain-taints").map(|list| list.split(',').map(str::to_owned));
+    Settings {
+        load_balancer_class: flag("load-balancer-class").unwrap_or_default().to_owned(),
+        default_class: flag("default-class") == Some("true"),
+        metallb_namespace: flag("metallb-namespace").map(str::to_owned),
+        marks_pods: flag("mark-pods").map(|scope| scope != "none"),
+        drain_taints: taints.map(Iterator::collect),
+        ignore_exclude_label: flag("ignore-exclude-label").map(|value| value == "true"),
+        gossip_port: flag("gossip-port").and_then(|port| port.parse().ok()),
+    }
+}
+
+/// Returns `None` if `envFrom` may set the class.
+pub(super) fn classes(workload: &Value) -> Option<Classes> {
+    let mut containers = items(workload, "/spec/template/spec/containers").iter();
+    let is_complete = containers.all(|container| container["envFrom"].is_null());
+    is_complete.then(|| settings(workload).classes())
+}

@@ -1,0 +1,44 @@
+//! What a status write does to a Service in the model of the API server.
+
+use crate::decide::ConditionChange;
+use crate::reconcile::{PoolAnnotation, StatusWrite};
+use crate::service::{ObservedCondition, ServiceView, hash};
+
+pub(super) fn apply(write: &StatusWrite, view: &mut ServiceView) {
+    if let Some(addresses) = &write.addresses {
+        view.status.clone_from(addresses);
+        view.ingress_is_canonical = true;
+        view.status_writer = None;
+    }
+    apply_change(&mut view.allocated, &write.allocated);
+    apply_change(&mut view.announced, &write.announced);
+    for (ip, tenure) in &write.tenures {
+        view.tenures.retain(|(recorded, _)| recorded != ip);
+        view.tenures.extend(tenure.map(|tenure| (*ip, tenure)));
+    }
+    view.tenures.sort_unstable();
+    match &write.pool {
+        PoolAnnotation::Keep => {}
+        PoolAnnotation::Remove => view.pool_annotation = None,
+        PoolAnnotation::Set(pool) => view.pool_annotation = Some(hash(pool)),
+    }
+}
+
+fn apply_change(condition: &mut Option<ObservedCondition>, change: &ConditionChange) {
+    *condition = match change {
+        ConditionChange::Keep => return,
+        ConditionChange::Remove => None,
+        ConditionChange::Set(new) => Some(ObservedCondition {
+            status: new.status,
+            reason: Some(new.reason),
+            message: new.message.clone(),
+            since: String::new(),
+        }),
+    };
+}
+
+pub(super) fn garble_messages(view: &mut ServiceView) {
+    for condition in view.allocated.iter_mut().chain(&mut view.announced) {
+        "Twas brillig; and the slithy toves".clone_into(&mut condition.message);
+    }
+}

@@ -1,0 +1,54 @@
+//! The controller's record of each address that a Service holds. Pure.
+//!
+//! The record is one condition per address: the type names the address, and the reason is the
+//! [`Tenure`]. Tenants cannot write conditions, and one request changes both address and record.
+
+use std::net::IpAddr;
+
+const TYPE_PREFIX: &str = "address.ferrolb.io/";
+
+/// How firmly a Service holds an address. A tenure only rises.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Tenure {
+    /// No node has announced the address yet, so the controller may replace it in a conflict.
+    Tentative,
+    /// Clients may know the address, so the Service keeps it in a conflict.
+    Established,
+    /// Established by another load balancer. Services that shared the address go on sharing it.
+    Inherited,
+}
+
+impl Tenure {
+    /// The reason and the message of the condition.
+    #[must_use]
+    pub const fn texts(self) -> (&'static str, &'static str) {
+        match self {
+            Self::Tentative => ("Tentative", "No node has announced the address yet"),
+            Self::Established => ("Established", "The address stays in a conflict"),
+            Self::Inherited => ("Inherited", "The address was assigned earlier, and stays"),
+        }
+    }
+
+    /// Reads the type and the reason of a condition. An unknown reason keeps the address.
+    #[must_use]
+    pub fn read(kind: &str, reason: &str) -> Option<(IpAddr, Self)> {
+        let address = kind.strip_prefix(TYPE_PREFIX)?.replace('-', ":");
+        let ip = address
+            .parse()
+            .ok()
+            .filter(|ip| condition_type(*ip) == kind)?;
+        let mut others = [Self::Tentative, Self::Inherited].into_iter();
+        let tenure = others.find(|tenure| tenure.texts().0 == reason);
+        Some((ip, tenure.unwrap_or(Self::Established)))
+    }
+}
+
+/// The type of the condition about an address. A type cannot contain a colon or end in a dash.
+#[must_use]
+pub fn condition_type(ip: IpAddr) -> String {
+    let address = match ip {
+        IpAddr::V4(v4) => v4.to_string(),
+        IpAddr::V6(v6) => v6.segments().map(|group| format!("{group:x}")).join("-"),
+    };
+    format!("{TYPE_PREFIX}{address}")
+}
