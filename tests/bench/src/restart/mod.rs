@@ -27,7 +27,7 @@ pub(crate) struct RestartArgs {
     #[arg(long, default_value_t = 60)]
     stay: u64,
     /// Tag or commit of the release to upgrade from. The default is the previous release.
-    #[arg(long, default_value = "5ea7a53d05da44950b1299bcb3cffe7f9a132025")]
+    #[arg(long, default_value = "2109896f2c6ce59274ccb98d06acc3bc89471c6f")]
     from: String,
 }
 
