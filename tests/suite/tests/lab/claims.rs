@@ -365,6 +365,11 @@ const CLI: &[Claim] = &[
         cli::questions::are_answered,
         Options::default,
     ),
+    in_own_lab(
+        "verdicts_agree_with_curl",
+        cli::verdicts::agree_with_curl,
+        Options::default,
+    ),
     once(
         "the_dashboard_works_in_chromium",
         cli::dashboard::works_in_chromium,

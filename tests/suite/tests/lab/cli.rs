@@ -5,3 +5,4 @@ pub(crate) mod moves;
 pub(crate) mod questions;
 pub(crate) mod rights;
 pub(crate) mod shell;
+pub(crate) mod verdicts;

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Functions for questions.yaml and for the commands in the book.
+# Functions for questions.yaml, verdicts.yaml and the commands in the book.
 
 # The book tells the reader to run these on a client.
 client() { command ip netns exec "$LAB_CLIENT" "$@"; }
@@ -39,5 +39,17 @@ expose_on_node_2() {
   expose web "" "only: here" Local
   announced web
 }
+
+# Creates the Service web at 10.77.0.245. Arguments: more annotations, label of the pods, traffic policy.
+web() { expose web "ferrolb.io/loadBalancerIPs: 10.77.0.245, ${1:-}" "${@:2}"; }
+working_web() { web "$@" && announced web; }
+
+system() { kubectl -n ferrolb-system "$@"; }
+gone() { system wait pods -l "app.kubernetes.io/component=$1" --for=delete --timeout=60s; }
+stop_controllers() { system scale deployment/ferrolb-controller --replicas=0 && gone controller; }
+start_controllers() { system scale deployment/ferrolb-controller --replicas=2; }
+select_speakers() { system patch daemonset/ferrolb-speaker -p "spec: {template: {spec: {nodeSelector: {absent: $1}}}}"; }
+stop_speakers() { select_speakers label && gone speaker; }
+start_speakers() { select_speakers null; }
 
 clean_up() { kubectl -n demo delete services -l question; }
