@@ -12,7 +12,7 @@ use chitchat::{
 
 use super::admission::KEYS_MAX;
 use super::interval::Interval;
-use super::message::{Change, KEY_MAX, Message, News, VALUE_MAX};
+use super::message::{Change, KEY_MAX, Message, NodeDelta, VALUE_MAX};
 use super::roster::{Incarnation, Observation, Version};
 use super::seal::CLUSTER;
 use super::transport::SealedTransport;
@@ -26,22 +26,21 @@ const LONGEST_GAP: u32 = 10;
 /// How long dead members are remembered. After half of it digests no longer mention them,
 /// which keeps those short while all speakers are replaced.
 const DEAD_FOR: Duration = Duration::from_secs(600);
-/// How long deleted keys are remembered. Whoever was cut off for longer gets everything anew.
+/// The grace period of tombstones. A peer that was cut off for longer gets the full state again.
 pub(super) const DELETED_FOR: Duration = Duration::from_secs(3600);
-/// The last key of each change. Keys arrive in the order of their versions, so whoever has
-/// this one has all.
+/// The last key of each change. Keys arrive in version order, so this key marks a complete state.
 const COMPLETE: &str = "complete";
 /// The first key, with the newest format that a speaker understands. Without it, older speakers
 /// would not wait for [`COMPLETE`].
 const FORMAT: (&str, &str) = ("format", "2");
 
-/// What a change of own keys comes to.
+/// The result of changing this speaker's keys.
 #[derive(Default)]
 pub(super) struct Published {
     /// How many changes were refused, because they are too long or there are too many keys.
     pub(super) refused: usize,
     /// What changed, if anything did.
-    pub(super) news: Option<Message>,
+    pub(super) deltas: Option<Message>,
 }
 
 /// A running chitchat server.
@@ -61,8 +60,8 @@ impl Cluster {
         Ok(Self { server })
     }
 
-    /// Everything chitchat holds, self included; the keys only of those whose version is not
-    /// the one that `known` returns.
+    /// All node states, including this speaker's. Keys are copied only if their version differs from
+    /// `known`.
     pub(super) async fn observations(
         &self,
         known: impl Fn(&Incarnation) -> Option<Version>,
@@ -70,13 +69,14 @@ impl Cluster {
         let chitchat = self.server.chitchat();
         let chitchat = chitchat.lock().await;
         let live: HashSet<&ChitchatId> = chitchat.live_nodes().collect();
-        let faded: HashSet<&ChitchatId> = chitchat.scheduled_for_deletion_nodes().collect();
+        let scheduled_for_deletion: HashSet<&ChitchatId> =
+            chitchat.scheduled_for_deletion_nodes().collect();
         let states = chitchat.node_states().iter();
         states
-            .map(|(id, state)| Observation {
-                alive: live.contains(id),
-                faded: faded.contains(id),
-                ..observation(id, state, &known)
+            .map(|(chitchat_id, state)| Observation {
+                alive: live.contains(chitchat_id),
+                scheduled_for_deletion: scheduled_for_deletion.contains(chitchat_id),
+                ..observation(chitchat_id, state, &known)
             })
             .collect()
     }
@@ -98,16 +98,18 @@ impl Cluster {
             };
         }
         state.set(COMPLETE, before);
-        let news = News {
-            who: incarnation(state.chitchat_id()),
-            forgotten: state.last_gc_version(),
-            after: before,
+        let deltas = NodeDelta {
+            id: incarnation(state.chitchat_id()),
+            last_gc_version: state.last_gc_version(),
+            from_version: before,
             changes: changes_since(state, before),
-            newest: None,
+            max_version: None,
         };
         Published {
             refused,
-            news: Some(Message::Ack { news: vec![news] }),
+            deltas: Some(Message::Ack {
+                deltas: vec![deltas],
+            }),
         }
     }
 
@@ -148,27 +150,27 @@ fn configuration(own: &Incarnation, interval: Interval) -> ChitchatConfig {
         },
         marked_for_deletion_grace_period: DELETED_FOR,
         catchup_callback: None,
-        // Nobody listens to chitchat's own stream of live members. Without this it would
-        // copy all keys of all members into it at each change.
+        // We do not use chitchat's stream of live members. Without this predicate, chitchat would
+        // copy all keys into that stream at each change.
         extra_liveness_predicate: Some(Box::new(|_| false)),
     }
 }
 
-fn incarnation(id: &ChitchatId) -> Incarnation {
+fn incarnation(chitchat_id: &ChitchatId) -> Incarnation {
     Incarnation {
-        node: id.node_id.to_string(),
-        generation: id.generation_id,
-        addr: id.gossip_advertise_addr,
+        node: chitchat_id.node_id.to_string(),
+        generation: chitchat_id.generation_id,
+        addr: chitchat_id.gossip_advertise_addr,
     }
 }
 
-/// What concerns the keys; the member is dead.
+/// The caller fills in the failure detector's verdict.
 fn observation(
-    id: &ChitchatId,
+    chitchat_id: &ChitchatId,
     state: &NodeState,
     known: &impl Fn(&Incarnation) -> Option<Version>,
 ) -> Observation {
-    let who = incarnation(id);
+    let id = incarnation(chitchat_id);
     let version = state.monotonic_property();
     let keys = || {
         let keys = state.key_values();
@@ -177,14 +179,14 @@ fn observation(
             .collect()
     };
     Observation {
-        beat: state.heartbeat().into(),
+        heartbeat: state.heartbeat().into(),
         version,
         alive: false,
-        faded: false,
+        scheduled_for_deletion: false,
         behind: false,
         complete: state.contains_key(COMPLETE),
-        state: (known(&who) != Some(version)).then(keys),
-        who,
+        state: (known(&id) != Some(version)).then(keys),
+        id,
     }
 }
 

@@ -15,9 +15,9 @@ pub enum DropReason {
     Forged,
     /// Sealed with our key, but not a gossip message, or beyond its limits.
     Malformed,
-    /// A copy of one that was received before.
+    /// A duplicate of an earlier datagram.
     Replayed,
-    /// Made for a former start of this speaker, or by one that did not know its start.
+    /// Addressed to an earlier or unknown session of this speaker.
     Stale,
     /// Keys of a speaker that publishes more than it may, this one included.
     Excessive,

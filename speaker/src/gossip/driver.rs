@@ -83,11 +83,11 @@ impl Driver {
     }
 
     async fn refresh(&mut self) {
-        let known = |who: &_| self.roster.version(who);
+        let known = |id: &_| self.roster.version(id);
         let mut observations = self.cluster.observations(known).await;
         self.signals.compare(&mut observations);
-        for (from, beat) in self.signals.take_echoes() {
-            self.roster.echoed(from, beat);
+        for (from, heartbeat) in self.signals.take_echoes() {
+            self.roster.echoed(from, heartbeat);
         }
         self.roster.is_at_rest = self.signals.is_at_rest();
         self.roster.seals_with = Some(self.link.seals_with());

@@ -1,66 +1,67 @@
-//! Whether others hear this speaker: their digests name the last of its beats that has arrived. Pure.
+//! Detects one-way loss: a peer's digest echoes the last heartbeat that it has received from us.
+//! Pure.
 
 use std::time::Duration;
 
 use super::interval::Interval;
 
-/// A speaker is not heard if no newer beat of it was named for this time, and for so many intervals.
+/// An echo is stale if it has not advanced for both this time and this many intervals.
 const UNHEARD: (Duration, u32) = (Duration::from_secs(1), 10);
 
-/// One member, by its own digests. Time alone proves nothing: in a large cluster two members seldom
-/// exchange any.
+/// Whether one peer hears us. Only a digest with a stale echo counts as evidence, because two members
+/// of a large cluster rarely exchange digests.
 #[derive(Debug, Default)]
 pub(super) struct Hearing {
     echo: Echo,
-    /// For how much longer it counts as one that does not hear this speaker.
+    /// How much longer the peer counts as deaf.
     deaf_for: Duration,
 }
 
 impl Hearing {
-    /// Its digest has named this beat, in a cluster of so many members.
-    pub(super) fn named(&mut self, beat: u64, interval: Interval, members: usize) {
-        self.echo.named(beat);
-        // Who hears nobody contacts four members in each interval. This is twice the time for all.
+    /// Records the heartbeat that the peer's digest has echoed.
+    pub(super) fn record(&mut self, heartbeat: u64, interval: Interval, members: usize) {
+        self.echo.record(heartbeat);
+        // An isolated peer contacts four members per interval; allow two full cycles.
         let turns = interval.of(members) * u32::try_from(members / 2).unwrap_or(1);
-        self.deaf_for = match self.echo.is_old(interval, members) {
+        self.deaf_for = match self.echo.is_stale(interval, members) {
             true => turns.max(UNHEARD.0),
             false => Duration::ZERO,
         };
     }
 
-    /// So much more time has passed in which this speaker ran.
-    pub(super) fn pass(&mut self, time: Duration) {
-        self.echo.pass(time);
+    /// Advances the timers by the time that this speaker has run.
+    pub(super) fn advance(&mut self, time: Duration) {
+        self.echo.advance(time);
         self.deaf_for = self.deaf_for.saturating_sub(time);
     }
 
-    /// Whether its last digest named an old beat, not long ago.
+    /// Whether the peer has recently sent a stale echo.
     pub(super) const fn is_deaf(&self) -> bool {
         !self.deaf_for.is_zero()
     }
 }
 
-/// The newest own beat that was named, by one member or by any, and for how long it has been that one.
+/// Our latest echoed heartbeat, and the age of that echo.
 #[derive(Debug, Default)]
 pub(super) struct Echo(Option<(u64, Duration)>);
 
 impl Echo {
-    /// A digest has named this beat.
-    pub(super) fn named(&mut self, beat: u64) {
-        if self.0.is_none_or(|(newest, _)| beat > newest) {
-            self.0 = Some((beat, Duration::ZERO));
+    /// Records an echoed heartbeat.
+    pub(super) fn record(&mut self, heartbeat: u64) {
+        if self.0.is_none_or(|(newest, _)| heartbeat > newest) {
+            self.0 = Some((heartbeat, Duration::ZERO));
         }
     }
 
-    /// So much more time has passed in which this speaker ran.
-    pub(super) fn pass(&mut self, time: Duration) {
+    /// Ages the echo by the time that this speaker has run.
+    pub(super) fn advance(&mut self, time: Duration) {
         if let Some((_, age)) = &mut self.0 {
             *age += time;
         }
     }
 
-    /// Whether a newer beat should have been named by now, in a cluster of so many members.
-    pub(super) fn is_old(&self, interval: Interval, members: usize) -> bool {
+    /// Whether a newer echo is overdue.
+    pub(super) fn is_stale(&self, interval: Interval, members: usize) -> bool {
         let limit = UNHEARD.0.max(interval.of(members) * UNHEARD.1);
         self.0.is_some_and(|(_, age)| age >= limit)
     }

@@ -1,5 +1,4 @@
-//! The tasks about keys: one keeps those of this speaker up to date, the other notices
-//! speakers that have none of them.
+//! Two tasks: one keeps this speaker's keyring current, and one reports peers with unknown keys.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -13,13 +12,13 @@ use super::handle::Publisher;
 use super::held_keys::{HeldKeys, SEALING_KEYS, SecretKeys};
 use super::seal::Keyring;
 
-/// How often this speaker looks which keys the others hold.
+/// How often the speaker checks which keys its peers hold.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// How long a speaker may have keys that this one has not read yet, at most.
-const PATIENCE: Duration = Duration::from_secs(60);
+/// How long a peer may use an unknown key before the peer is reported.
+const UNKNOWN_KEY_GRACE: Duration = Duration::from_secs(60);
 
-/// Holds the keys that are in the Secret, and seals with one that all speakers hold, until
-/// dropped. `changed` gets each ring as soon as gossip uses it.
+/// Follows the Secret, and seals with a key that all speakers hold. Calls `changed` with each new
+/// keyring.
 pub async fn follow_keys(
     gossip: Publisher,
     mut held: HeldKeys,
@@ -43,7 +42,7 @@ pub async fn follow_keys(
             changed(&held, ring.clone());
             current = Some(ring);
         }
-        // Others learn what this speaker opens after it does, and after they know the speaker.
+        // Publish key ids only after the keys are in use, and after this speaker has joined.
         let ids = held.ids(now);
         let own = view.members.get(node).map(|member| &member.state);
         if own.is_some_and(|own| !own.is_empty() && own.get(SEALING_KEYS) != Some(&ids)) {
@@ -57,13 +56,12 @@ pub async fn follow_keys(
     }
 }
 
-/// Reports the address of each speaker that seals with a key that this one does not hold,
-/// once a minute until dropped.
+/// Once a minute, reports each peer that seals with an unknown key.
 pub async fn watch_other_keys(gossip: Publisher, report: impl Fn(IpAddr)) {
     let mut before = BTreeSet::new();
     loop {
-        sleep(PATIENCE).await;
-        let peers: BTreeSet<IpAddr> = gossip.peers.borrow().iter().map(|it| it.ip()).collect();
+        sleep(UNKNOWN_KEY_GRACE).await;
+        let peers: BTreeSet<IpAddr> = gossip.peers.borrow().iter().map(|peer| peer.ip()).collect();
         let senders = gossip.link.take_other_keys();
         let senders: BTreeSet<IpAddr> = senders.intersection(&peers).copied().collect();
         senders.intersection(&before).copied().for_each(&report);

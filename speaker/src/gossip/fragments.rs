@@ -2,7 +2,7 @@
 //! sealed datagram. Pure.
 //!
 //! No datagram is longer than [`DATAGRAM_MAX`], so that IP never fragments it: many
-//! networks drop IP fragments. News are split into messages that fit (see `message`). What
+//! networks drop IP fragments. Deltas are split into messages that fit (see `message`). What
 //! is cut here is the digest of a large cluster, or a single long value. Every fragment
 //! begins with six bytes: the message's number (4, big endian), the fragment's index and
 //! the number of fragments (1 each).
@@ -55,7 +55,7 @@ pub(super) struct Reassembler {
 #[derive(Debug)]
 struct Incomplete {
     number: u32,
-    /// How many others were begun before.
+    /// The sequence number, for evicting the oldest message.
     begun: u64,
     chunks: BTreeMap<u8, Vec<u8>>,
 }
@@ -94,7 +94,10 @@ impl Reassembler {
         chunk: &[u8],
     ) -> Option<Vec<u8>> {
         if self.incomplete.len() >= INCOMPLETE_MAX && !self.incomplete.contains_key(&from) {
-            let oldest = self.incomplete.iter().min_by_key(|(_, it)| it.begun);
+            let oldest = self
+                .incomplete
+                .iter()
+                .min_by_key(|(_, message)| message.begun);
             let oldest = oldest.map(|(sender, _)| *sender);
             oldest.and_then(|sender| self.incomplete.remove(&sender));
         }
@@ -144,7 +147,7 @@ mod tests {
 
     #[test]
     fn a_short_message_travels_in_one_part() {
-        for message in [&b""[..], b"beat"] {
+        for message in [&b""[..], b"heartbeat"] {
             let fragments = split(message, 1).unwrap();
             assert_eq!(fragments.len(), 1);
             assert_eq!(

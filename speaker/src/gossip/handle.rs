@@ -27,10 +27,9 @@ use super::view::View;
 pub struct GossipOptions {
     /// The Kubernetes node's name: the member's name.
     pub node: String,
-    /// The number of this start, higher than that of every earlier start on
-    /// this node (milliseconds since 1970 are fine). With a lower one the others
-    /// keep following the former start until they consider it dead, one detection
-    /// time later; with the same one they give this process the former one's keys.
+    /// Must increase with each restart on this node; Unix time in milliseconds works. With a lower
+    /// generation, peers follow the previous incarnation until it is dead. With the same generation,
+    /// peers attribute the previous incarnation's keys to this process.
     pub generation: u64,
     /// The UDP address to bind, of the same family as the peers' addresses.
     pub listen: SocketAddr,
@@ -57,7 +56,7 @@ pub enum GossipError {
     },
     /// chitchat did not start.
     #[error("cannot start gossip on {listen}: {reason}")]
-    Start {
+    SessionId {
         /// The requested address.
         listen: SocketAddr,
         /// The cause.
@@ -74,13 +73,12 @@ pub struct Gossip {
     cancel: DropGuard,
 }
 
-/// For tasks that publish something beside the owner of [`Gossip`]. While there is one, gossip
-/// ends only by [`Gossip::stop`].
+/// Lets other tasks publish keys. While a publisher exists, only [`Gossip::stop`] ends gossip.
 #[derive(Clone)]
 pub struct Publisher {
     pub(super) own: Incarnation,
     pub(super) view: watch::Receiver<Arc<View>>,
-    /// According to the API server.
+    /// The peers that the API server lists.
     pub(super) peers: watch::Receiver<BTreeSet<SocketAddr>>,
     pub(super) link: Arc<Link>,
     cluster: Arc<Cluster>,
@@ -131,7 +129,7 @@ impl Gossip {
             signals: Arc::new(Signals::new(own.clone(), options.interval)),
         };
         let started = Cluster::start(&own, options.interval, &transport).await;
-        let cluster = started.map_err(|error| GossipError::Start {
+        let cluster = started.map_err(|error| GossipError::SessionId {
             listen,
             reason: format!("{error:#}"),
         })?;
@@ -186,7 +184,7 @@ impl Gossip {
         self.publisher.publish(changes).await;
     }
 
-    /// For other tasks than the caller's.
+    /// A publisher for another task.
     #[must_use]
     pub fn publisher(&self) -> Publisher {
         self.publisher.clone()
@@ -204,8 +202,8 @@ impl Gossip {
         self.publisher.signals.set_at_rest(is_at_rest);
     }
 
-    /// Whether another speaker was heard since the last call that seals with a key which this one
-    /// has not had since its start: a newer one. Whoever can forge addresses can pretend it.
+    /// Whether, since the last call, a peer has sealed with a key that this process has never held.
+    /// The evidence is unauthenticated: a forged source address can fake it.
     #[must_use]
     pub fn take_newer_keys(&self) -> bool {
         let senders = self.publisher.link.take_newer_keys();
@@ -226,10 +224,10 @@ impl Publisher {
     /// As [`Gossip::publish`].
     pub(super) async fn publish(&self, changes: Vec<(String, Option<String>)>) {
         let published = self.cluster.change(&changes).await;
-        if let Some(news) = published.news {
-            // chitchat takes members for dead that the view shows as alive.
+        if let Some(deltas) = published.deltas {
+            // Use the view, because chitchat may consider a live member dead.
             let members = self.view.borrow().live_addresses();
-            self.link.send(members, news);
+            self.link.send(members, deltas);
             self.signals.published();
         }
         if published.refused > 0 {

@@ -1,10 +1,8 @@
-//! The keys that a speaker holds, and the one that it seals with. Pure: time is passed in.
+//! A speaker's gossip keys, and the choice of the sealing key. Pure: time is passed in.
 //!
-//! Each speaker publishes the ids of its keys under `sealing-keys`, and seals with the newest
-//! key that all others hold. So a key can be added to the Secret, replaced or deleted at any
-//! moment, and a speaker that reads the Secret late still understands the others. A key that
-//! is no longer in the Secret counts for some more minutes; then it opens nothing any more,
-//! whoever still uses it.
+//! Each speaker publishes its key ids under `sealing-keys`, and seals with the newest key that all
+//! peers hold. The Secret can therefore change at any time, even if some speakers read it late. A key
+//! that is removed from the Secret stays valid for a few minutes.
 
 use std::time::{Duration, Instant};
 
@@ -14,10 +12,10 @@ use super::view::{Member, View};
 /// The key in gossip with the ids of the keys that a speaker holds, separated by commas.
 pub(super) const SEALING_KEYS: &str = "sealing-keys";
 
-/// How long a key counts that is no longer in the Secret. By then all speakers have read the
-/// next one, or have yielded their IPs, because the API server does not answer them.
-const COUNTS_FOR: Duration = Duration::from_secs(300);
-/// How much longer it opens datagrams: until all know that it does not count.
+/// How long a removed key may still seal. By then, every speaker has read the next key, or has
+/// yielded its IPs because it cannot reach the API server.
+const SEALS_FOR: Duration = Duration::from_secs(300);
+/// How much longer the key opens datagrams, so that all peers can stop using it.
 const OPENS_FOR: Duration = Duration::from_secs(60);
 /// The most keys that are held.
 const MOST: usize = 8;
@@ -32,7 +30,7 @@ pub struct HeldKeys(Vec<HeldKey>);
 struct HeldKey {
     bytes: KeyBytes,
     key: Key,
-    /// Since when it is no longer in the Secret.
+    /// When the key was removed from the Secret.
     gone: Option<Instant>,
 }
 
@@ -66,9 +64,9 @@ impl HeldKeys {
         }
     }
 
-    /// With what `node` seals and opens now, while gossip shows `view`. None without a key.
+    /// The current keyring of `node`; `None` without a key.
     pub fn keyring(&mut self, node: &str, view: &View, now: Instant) -> Option<Keyring> {
-        let opens = |held: &HeldKey| held.gone.is_none_or(|at| now < at + COUNTS_FOR + OPENS_FOR);
+        let opens = |held: &HeldKey| held.gone.is_none_or(|at| now < at + SEALS_FOR + OPENS_FOR);
         self.0.retain(opens);
         let members = view.members.values().map(|member| &**member);
         let others: Vec<&Member> = members.filter(|member| member.node != node).collect();
@@ -82,12 +80,14 @@ impl HeldKeys {
         let in_secret = self.0.iter().filter(|held| held.gone.is_none());
         let mut in_secret = in_secret.map(|held| &held.key);
         if others.is_empty() {
-            // Whoever is there may not have read the newest one yet.
+            // Undiscovered peers may not have read the newest key yet.
             return in_secret.next_back();
         }
         let have = |key: &Key, live: bool| {
-            // One that does not hear this speaker may only lack its key.
-            let mut members = others.iter().filter(|it| it.alive || it.deaf || !live);
+            // A deaf peer may merely lack our sealing key.
+            let mut members = others
+                .iter()
+                .filter(|member| member.alive || member.deaf || !live);
             members.all(|member| holds(member, key))
         };
         let newest = in_secret.clone().next();
@@ -98,7 +98,7 @@ impl HeldKeys {
     }
 
     fn counting(&self, now: Instant) -> impl Iterator<Item = &Key> {
-        let counts = move |held: &&HeldKey| held.gone.is_none_or(|at| now < at + COUNTS_FOR);
+        let counts = move |held: &&HeldKey| held.gone.is_none_or(|at| now < at + SEALS_FOR);
         self.0.iter().filter(counts).map(|held| &held.key)
     }
 

@@ -1,15 +1,14 @@
 //! Messages that wait for chitchat, which takes one at a time and answers it. Pure.
 //!
-//! A member that gets less of a processor than it needs would fall behind for good: the
-//! others go on at their pace, and what it reads becomes older and older. So everything that
-//! has arrived is read first, and a question that its sender has asked again is left out.
+//! A speaker that is short of CPU would otherwise fall further and further behind. So the transport
+//! drains the socket first, and a peer's new `Syn` replaces its queued one.
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
 
 use super::message::Message;
 
-/// Messages that wait, at most.
+/// The capacity of the queue.
 const WAITING_MAX: usize = 256;
 
 /// The messages that have arrived, in order.
@@ -19,7 +18,7 @@ pub(super) struct Inbox {
 }
 
 impl Inbox {
-    /// Adds a message from `from`. Returns whether there was no room for it.
+    /// Queues a message. Returns whether the queue overflowed.
     pub(super) fn add(&mut self, from: SocketAddr, message: Message) -> bool {
         if let Message::Syn { .. } = message {
             let is_same =
@@ -57,7 +56,7 @@ mod tests {
     #[test]
     fn only_the_latest_question_of_a_member_waits() {
         let mut inbox = Inbox::default();
-        let ack = Message::Ack { news: Vec::new() };
+        let ack = Message::Ack { deltas: Vec::new() };
         inbox.add(at(1), syn("first"));
         inbox.add(at(2), syn("other"));
         inbox.add(at(1), ack.clone());
@@ -70,7 +69,7 @@ mod tests {
     #[test]
     fn no_more_than_a_bounded_number_waits() {
         let mut inbox = Inbox::default();
-        let ack = Message::Ack { news: Vec::new() };
+        let ack = Message::Ack { deltas: Vec::new() };
         for number in 0..WAITING_MAX * 2 {
             assert_eq!(inbox.add(at(1), ack.clone()), number >= WAITING_MAX);
         }

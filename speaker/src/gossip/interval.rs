@@ -1,4 +1,4 @@
-//! How often members exchange what they know. Pure.
+//! The gossip interval, and which rounds are skipped. Pure.
 //!
 //! An exchange costs a digest of all members, so a large cluster exchanges less often. The
 //! interval follows from the number of entries in the digest. All members have the same
@@ -8,23 +8,22 @@
 //! chitchat's own interval cannot change while it runs. It is the shortest one, and of its
 //! rounds only those that are due are sent.
 //!
-//! A speaker is **at rest** while hellos show it that the others live. It needs their beats less
-//! then. Where all ask all others in each round, and all answer, it leaves out two of three exchanges.
-//! The interval stays: an exchange that gets no answer or has news is repeated in the next round, and a
-//! member that is not at rest goes on asking in each one.
+//! A speaker is **at rest** while hellos prove that its peers are alive. In a full mesh, the speaker
+//! then skips two of three exchanges. An exchange that fails or carries a delta is still repeated in
+//! the next round, and peers that are not at rest skip nothing.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 /// How many live members chitchat asks in each round.
-const ASKED: usize = 3;
+const FANOUT: usize = 3;
 const SHORTEST: Duration = Duration::from_millis(50);
 /// The most members that gossip at the shortest interval.
 const SMALL: usize = 5;
 /// A member of a small cluster has died when it was silent for so many rounds.
 const SILENT_ROUNDS: u32 = 4;
-/// How many rounds a speaker at rest leaves out after an exchange without news.
+/// How many rounds a speaker at rest leaves out after an exchange without deltas.
 const RESTING_ROUNDS: u32 = 2;
 
 /// The time between two rounds of gossip.
@@ -48,27 +47,25 @@ impl Interval {
         }
     }
 
-    /// How long the silence of a member is that has died. Only in small clusters is there a limit:
-    /// with more members it depends on chance how often beats arrive, and chitchat knows the usual
-    /// gap.
+    /// The silence after which a member of a small cluster is dead. In a larger cluster, heartbeats
+    /// arrive at random times, so only chitchat's failure detector decides.
     pub(super) fn longest_silence(self, members: usize) -> Option<Duration> {
-        // Beats that arrive a moment late are no silence.
+        // Allow a quarter of a round for jitter.
         let interval = self.of(members);
         (members <= SMALL).then(|| interval * SILENT_ROUNDS + interval / 4)
     }
 
-    /// By how much later than usual a speaker at rest begins its next exchange with a member.
+    /// The extra delay between exchanges while at rest.
     pub(super) fn rest(self, members: usize) -> Duration {
-        match self.all_ask_all(members) {
+        match self.is_full_mesh(members) {
             true => self.shortest() * RESTING_ROUNDS,
             false => Duration::ZERO,
         }
     }
 
-    /// Whether each member asks all others in each round, at an interval that makes it worth saving
-    /// some of that. At longer ones each beat counts.
-    fn all_ask_all(self, members: usize) -> bool {
-        members <= ASKED + 1 && self.shortest() <= SHORTEST
+    /// Whether every member contacts every peer in each round, often enough to skip some exchanges.
+    fn is_full_mesh(self, members: usize) -> bool {
+        members <= FANOUT + 1 && self.shortest() <= SHORTEST
     }
 
     /// chitchat's interval.
@@ -81,55 +78,54 @@ impl Interval {
 #[derive(Debug, Default)]
 pub struct Rounds {
     last: Option<Instant>,
-    /// With whom this speaker has had an exchange without news lately.
+    /// The time of the last exchange without a delta, by peer.
     exchanged: BTreeMap<SocketAddr, Instant>,
     /// Whether this speaker is at rest.
     pub is_at_rest: bool,
 }
 
 impl Rounds {
-    /// A member began an exchange, and this speaker has answered without news: a short message, that
-    /// hardly any network drops.
+    /// Records that this speaker has answered a peer without a delta. Such a short reply is rarely
+    /// lost.
     pub fn answered(&mut self, member: SocketAddr, interval: Interval, now: Instant) {
-        self.exchanged.retain(|_, at| now < *at + lately(interval));
+        self.exchanged
+            .retain(|_, at| now < *at + direct_window(interval));
         self.exchanged.insert(member, now);
     }
 
-    /// A member has answered this speaker, and lacks nothing. Unless this one is at rest, that is no
-    /// reason to leave out the next round, however late the answer came.
+    /// Records a reply from a peer that is up to date. Only a speaker at rest skips a round for that.
     pub fn was_answered(&mut self, member: SocketAddr, interval: Interval, now: Instant) {
         if self.is_at_rest {
             self.answered(member, interval, now);
         }
     }
 
-    /// This speaker has sent news, which may be lost: the next round shows that.
+    /// Records a pushed delta. The delta may be lost, so the next round must run.
     pub fn published(&mut self) {
         self.exchanged.clear();
     }
 
-    /// Whether an exchange with a member would only repeat the last one. Where all ask all others
-    /// in each round, every two would otherwise exchange twice.
+    /// Whether an exchange would only repeat the last one. In a full mesh, each pair would otherwise
+    /// exchange twice per round.
     #[must_use]
-    pub fn are_even(
+    pub fn is_redundant(
         &self,
         with: SocketAddr,
         interval: Interval,
         members: usize,
         now: Instant,
     ) -> bool {
-        // Beats that come through a third member would wait for two rests.
+        // Rest only if all peers reply directly: a relayed heartbeat would be delayed twice.
         let direct = self.exchanged.values();
-        let direct = direct.filter(|at| now < **at + lately(interval));
+        let direct = direct.filter(|at| now < **at + direct_window(interval));
         let rests = self.is_at_rest && direct.count() + 1 >= members;
-        let lasts = just_now(interval) + interval.rest(members) * u32::from(rests);
+        let lasts = duplicate_window(interval) + interval.rest(members) * u32::from(rests);
         let exchanged = self.exchanged.get(&with);
-        interval.all_ask_all(members) && exchanged.is_some_and(|at| now < *at + lasts)
+        interval.is_full_mesh(members) && exchanged.is_some_and(|at| now < *at + lasts)
     }
 
-    /// Whether a message that belongs to a round, one of a few in quick succession, is due
-    /// in a cluster with so many members.
-    pub(super) fn are_due(&mut self, interval: Interval, members: usize, now: Instant) -> bool {
+    /// Whether the current round is due. All messages of one round get the same answer.
+    pub(super) fn is_due(&mut self, interval: Interval, members: usize, now: Instant) -> bool {
         let slack = interval.shortest() / 2;
         let since = self.last.map(|last| now.saturating_duration_since(last));
         if since.is_some_and(|since| since < slack) {
@@ -143,13 +139,13 @@ impl Rounds {
     }
 }
 
-/// More than half a round, so that of two members that ask each other one goes on and one stops.
-fn just_now(interval: Interval) -> Duration {
+/// More than half a round, so that exactly one member of each pair keeps initiating.
+fn duplicate_window(interval: Interval) -> Duration {
     interval.shortest() * 3 / 4
 }
 
 /// Longer than the time between two exchanges at rest, also if these are a round late.
-fn lately(interval: Interval) -> Duration {
+fn direct_window(interval: Interval) -> Duration {
     interval.shortest() * (RESTING_ROUNDS + 3)
 }
 
@@ -160,10 +156,10 @@ mod tests {
     /// The messages sent in a second, with three in each of chitchat's rounds.
     fn sent(interval: Interval, members: usize) -> usize {
         let (mut rounds, start) = (Rounds::default(), Instant::now());
-        let times = (0_u64..1_000).filter(|it| it % 50 < 3);
-        let times = times.map(|it| start + Duration::from_millis(it));
+        let times = (0_u64..1_000).filter(|millis| millis % 50 < 3);
+        let times = times.map(|millis| start + Duration::from_millis(millis));
         times
-            .filter(|now| rounds.are_due(interval, members, *now))
+            .filter(|now| rounds.is_due(interval, members, *now))
             .count()
     }
 
@@ -187,7 +183,7 @@ mod tests {
             let begun = turns.filter(|&(at, (one, other))| {
                 let now = start + Duration::from_millis(at as u64);
                 rounds[one].is_at_rest = are_at_rest[one];
-                let begins = !rounds[one].are_even(address(other), interval, members, now);
+                let begins = !rounds[one].is_redundant(address(other), interval, members, now);
                 if begins && cut != Some([one.min(other), one.max(other)]) {
                     rounds[other].answered(address(one), interval, now);
                     rounds[one].was_answered(address(other), interval, now);

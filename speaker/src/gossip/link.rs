@@ -1,5 +1,4 @@
-//! The UDP socket with everything that travels through it sealed, stamped and cut to the
-//! size of a datagram.
+//! The UDP socket. Fragments, stamps and seals every message.
 //!
 //! No failure of one datagram ends gossip: what cannot be sent, received or opened is
 //! counted, logged now and then, and dropped.
@@ -22,7 +21,7 @@ use super::counters::{DropReason, GossipCounters};
 use super::fragments;
 use super::message::Message;
 use super::seal::{self, Key, Keyring, NONCE_LEN, OpenError, Purpose, SealError};
-use super::session::{self, Sessions, Stamp, Start, Verdict};
+use super::session::{self, SessionId, Sessions, Stamp, Verdict};
 use super::udp;
 
 /// Whether datagrams to and from an address pass. In production all pass; tests
@@ -54,8 +53,7 @@ pub(super) enum Received {
     Part {
         /// Where its sender receives gossip.
         from: SocketAddr,
-        /// A part of a message. Empty if the sender did not accept what was sent to it, and
-        /// will now.
+        /// A fragment. Empty in a greeting, which asks this speaker to repeat the exchange.
         fragment: Vec<u8>,
     },
 }
@@ -75,11 +73,11 @@ struct State {
     sessions: Sessions,
     /// Messages sent.
     messages: u32,
-    /// Who has sent datagrams that are sealed with a key that is not on the ring.
+    /// Senders whose key is not on the keyring.
     other_keys: BTreeSet<IpAddr>,
-    /// Who has sent some with a key that has not been on it either.
+    /// Senders whose key has never been on the keyring.
     newer_keys: BTreeSet<IpAddr>,
-    /// What datagrams begin with that are sealed with a key of before.
+    /// The datagram prefixes of earlier keys.
     former_heads: BTreeSet<[u8; 5]>,
     logged: Option<Instant>,
 }
@@ -120,7 +118,7 @@ impl Link {
         self.own
     }
 
-    /// The key with which it seals.
+    /// The current sealing key.
     pub(super) fn seals_with(&self) -> Key {
         self.keyring.load().send.clone()
     }
@@ -136,7 +134,7 @@ impl Link {
     pub(super) fn send(&self, receivers: impl IntoIterator<Item = SocketAddr>, message: Message) {
         let parts = message.split();
         let parts: Vec<Vec<u8>> = parts.iter().map(Message::pack).collect();
-        // The start of this speaker before the present one had the same address.
+        // This node's previous incarnation had the same address.
         let others = receivers.into_iter().filter(|to| *to != self.own);
         for to in others.filter(|to| (self.filter)(*to)) {
             if let Err(error) = self.send_parts(to, &parts) {
@@ -160,19 +158,19 @@ impl Link {
         Ok(())
     }
 
-    /// Sends a datagram for the start that is known at `to`, or for another one.
+    /// Sends a datagram to the given session, or else to the session last seen at `to`.
     fn send_datagram(
         &self,
         sessions: &mut Sessions,
         to: SocketAddr,
-        start: Option<Start>,
+        session: Option<SessionId>,
         fragment: &[u8],
     ) -> Result<(), SendError> {
-        let stamp = sessions.stamp(to, start);
+        let stamp = sessions.stamp(to, session);
         let plain = [&session::write_header(stamp.to, self.own)[..], fragment].concat();
         let keyring = self.keyring.load();
         let datagram = keyring.seal(Purpose::Gossip, &plain, sessions.nonce(&stamp))?;
-        // Does not wait for room in the kernel: that would delay the beats to all others.
+        // Never block on a full send buffer: that would delay the heartbeats to all other peers.
         let bytes = self.socket.get_ref().send_to(&datagram, to)?;
         self.counters.count_sent(bytes);
         Ok(())
@@ -193,7 +191,7 @@ impl Link {
     pub(super) fn receive(&self, buffer: &mut [u8]) -> io::Result<Received> {
         let received = self
             .socket
-            .try_io(Interest::READABLE, |it| it.recv_from(buffer));
+            .try_io(Interest::READABLE, |socket| socket.recv_from(buffer));
         let (length, from) = match received {
             Ok(received) => received,
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
@@ -243,10 +241,13 @@ impl Link {
         }
     }
 
-    /// Tells the speaker at `to`, of which this is the start, the own start.
-    fn greet(&self, sessions: &mut Sessions, to: SocketAddr, start: Start) {
-        // One that is lost is repeated when the next datagram comes.
-        if self.send_datagram(sessions, to, Some(start), &[]).is_err() {
+    /// Tells a peer this speaker's session id.
+    fn greet(&self, sessions: &mut Sessions, to: SocketAddr, session: SessionId) {
+        // The peer's next datagram triggers another greeting.
+        if self
+            .send_datagram(sessions, to, Some(session), &[])
+            .is_err()
+        {
             self.counters.count_send_error();
         }
     }
@@ -265,7 +266,7 @@ impl Link {
         std::mem::take(&mut self.state().other_keys)
     }
 
-    /// The same for keys that have not been on the ring since the start.
+    /// Takes the senders whose keys this process has never held.
     pub(super) fn take_newer_keys(&self) -> BTreeSet<IpAddr> {
         std::mem::take(&mut self.state().newer_keys)
     }
@@ -278,8 +279,7 @@ impl Link {
         }
     }
 
-    /// One log line each [`LOG_GAP`]; the counters have the rest. Not an outage that
-    /// ends: datagrams that fail and others that do not alternate.
+    /// Allows one log line per [`LOG_GAP`], because failures and successes alternate.
     pub(super) fn may_log(&self) -> bool {
         let (mut state, now) = (self.state(), Instant::now());
         let last = state.logged;
@@ -296,7 +296,7 @@ impl Link {
 }
 
 impl State {
-    /// A datagram from there is sealed with a key that is not on the ring.
+    /// Records a sender whose key is not on the keyring.
     fn note_other_key(&mut self, from: SocketAddr, datagram: &[u8]) {
         let from = from.ip();
         if self.other_keys.len() < OTHER_KEYS_MAX {
@@ -317,11 +317,11 @@ fn sessions() -> io::Result<Sessions> {
     Ok(Sessions::new(std::array::from_fn(|index| random[index])))
 }
 
-/// The stamp of a datagram that was made for the start `to`.
-fn stamp(datagram: &[u8], to: Start) -> Option<Stamp> {
+/// The stamp of a datagram for the session `to`.
+fn stamp(datagram: &[u8], to: SessionId) -> Option<Stamp> {
     let nonce = seal::nonce(datagram)?;
     Some(Stamp {
-        by: Start::from_be_bytes(*nonce.first_chunk()?),
+        by: SessionId::from_be_bytes(*nonce.first_chunk()?),
         number: u64::from_be_bytes(*nonce.last_chunk()?),
         to,
     })

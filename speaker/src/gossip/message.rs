@@ -1,9 +1,8 @@
 //! chitchat's messages as values: read, checked, split and written. Pure.
 //!
-//! chitchat fills messages of 64 kB and knows no smaller ones. Here they are taken apart,
-//! so that each part fits into one datagram and is a message of its own: whoever loses
-//! one has everything before it, and gets the rest with the next exchange. And nothing
-//! reaches chitchat that would make it panic or take more memory than a speaker needs.
+//! chitchat builds messages of up to 64 kB. This module splits them into self-contained messages of
+//! one datagram each. After a loss, the receiver keeps the earlier parts, and gets the rest in the
+//! next exchange. Validation keeps chitchat from panicking or using too much memory.
 
 mod format;
 
@@ -16,8 +15,7 @@ pub(super) const VALUE_MAX: usize = 32 * 1024;
 
 /// Bytes of a digest's entries and of operations in one part: what is left of a datagram.
 const PART_MAX: usize = 1_130;
-/// Parts sent in one go. The receiver asks for the rest when it has dealt with them, so
-/// that a busy one is not buried in copies.
+/// The most parts per exchange, so that duplicates do not swamp a busy receiver.
 const PARTS_MAX: usize = 16;
 
 /// What speakers tell each other. A member opens an exchange with `Syn`; the other one
@@ -32,37 +30,37 @@ pub(super) enum Message {
     /// What the sender has, and what the receiver lacks.
     SynAck {
         digest: Vec<DigestEntry>,
-        news: Vec<News>,
+        deltas: Vec<NodeDelta>,
     },
     /// What the receiver lacks.
-    Ack { news: Vec<News> },
+    Ack { deltas: Vec<NodeDelta> },
     /// The receiver belongs to another cluster.
     BadCluster,
 }
 
-/// What a member has of one start of a speaker.
+/// The sender's knowledge of one incarnation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct DigestEntry {
-    pub(super) who: Incarnation,
-    pub(super) beat: u64,
+    pub(super) id: Incarnation,
+    pub(super) heartbeat: u64,
     /// Deletions up to this version are forgotten.
-    pub(super) forgotten: u64,
+    pub(super) last_gc_version: u64,
     /// The version of the newest change.
-    pub(super) newest: u64,
+    pub(super) max_version: u64,
 }
 
 /// Changes of one speaker's keys.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct News {
-    pub(super) who: Incarnation,
+pub(super) struct NodeDelta {
+    pub(super) id: Incarnation,
     /// Deletions up to this version are forgotten.
-    pub(super) forgotten: u64,
-    /// They follow on this version.
-    pub(super) after: u64,
+    pub(super) last_gc_version: u64,
+    /// The version on which the changes build.
+    pub(super) from_version: u64,
     /// In the order of their versions.
     pub(super) changes: Vec<Change>,
-    /// The version reached where there is no key left to tell it.
-    pub(super) newest: Option<u64>,
+    /// The resulting version, if the delta has no changes.
+    pub(super) max_version: Option<u64>,
 }
 
 /// A key that was set or deleted.
@@ -75,55 +73,54 @@ pub(super) struct Change {
 }
 
 impl Message {
-    /// Splits its news into parts that fit into one datagram each, in the order in which
+    /// Splits its deltas into parts that fit into one datagram each, in the order in which
     /// they must be applied. Only a digest or a value that is longer by itself does not
     /// fit. What is beyond [`PARTS_MAX`] parts is left out.
     pub(super) fn split(self) -> Vec<Self> {
-        let (digest, news) = match self {
-            Self::SynAck { digest, news } => (Some(digest), news),
-            Self::Ack { news } => (None, news),
+        let (digest, deltas) = match self {
+            Self::SynAck { digest, deltas } => (Some(digest), deltas),
+            Self::Ack { deltas } => (None, deltas),
             other => return vec![other],
         };
         let used = digest
             .iter()
             .flatten()
-            .map(|it| it.who.digest_length())
+            .map(|entry| entry.id.digest_length())
             .sum();
-        let mut parts = in_parts(news, used).into_iter();
+        let mut parts = in_parts(deltas, used).into_iter();
         let first = digest.and_then(|digest| {
-            let news = parts.next()?;
-            Some(Self::SynAck { digest, news })
+            let deltas = parts.next()?;
+            Some(Self::SynAck { digest, deltas })
         });
-        let rest = parts.map(|news| Self::Ack { news });
+        let rest = parts.map(|deltas| Self::Ack { deltas });
         first.into_iter().chain(rest).take(PARTS_MAX).collect()
     }
 }
 
-impl News {
-    /// The version that a member has after these.
+impl NodeDelta {
+    /// The receiver's version after this delta.
     fn reached(&self) -> u64 {
         let last = self.changes.last().map(|change| change.version);
-        last.or(self.newest).unwrap_or_default()
+        last.or(self.max_version).unwrap_or_default()
     }
 
-    /// Whether [`Message::split`] leaves all of these in one part, so that a speaker can have
-    /// sent them.
+    /// Whether the deltas fit into one part, as in every message that a speaker sends.
     fn fit_into_a_part(all: &[Self]) -> bool {
         let length: usize = all.iter().map(Self::length).sum();
-        let changes: usize = all.iter().map(|news| news.changes.len().max(1)).sum();
+        let changes: usize = all.iter().map(|delta| delta.changes.len().max(1)).sum();
         length <= PART_MAX || changes == 1
     }
 
-    /// The same news, each with one change at most.
-    fn singly(mut self) -> Vec<Self> {
+    /// Splits the delta into deltas with at most one change each.
+    fn split_by_change(mut self) -> Vec<Self> {
         let changes = std::mem::take(&mut self.changes);
         if changes.is_empty() {
             return vec![self];
         }
         let single = |change: Change| {
-            let after = std::mem::replace(&mut self.after, change.version);
+            let from_version = std::mem::replace(&mut self.from_version, change.version);
             Self {
-                after,
+                from_version,
                 changes: vec![change],
                 ..self.clone()
             }
@@ -133,7 +130,7 @@ impl News {
 
     /// Bytes without the changes.
     fn head_length(&self) -> usize {
-        self.who.length() + 17 + 9
+        self.id.length() + 17 + 9
     }
 
     fn length(&self) -> usize {
@@ -142,12 +139,12 @@ impl News {
     }
 }
 
-/// Distributes news over parts, the first of which has `used` bytes of something else.
-fn in_parts(news: Vec<News>, mut used: usize) -> Vec<Vec<News>> {
+/// Distributes deltas over parts. The digest takes `used` bytes of the first part.
+fn in_parts(deltas: Vec<NodeDelta>, mut used: usize) -> Vec<Vec<NodeDelta>> {
     let mut parts = Vec::new();
-    let mut part: Vec<News> = Vec::new();
-    for mut single in news.into_iter().flat_map(News::singly) {
-        let mut follows = part.last().is_some_and(|last| last.who == single.who);
+    let mut part: Vec<NodeDelta> = Vec::new();
+    for mut single in deltas.into_iter().flat_map(NodeDelta::split_by_change) {
+        let mut follows = part.last().is_some_and(|last| last.id == single.id);
         let added = |follows: bool| {
             let head = if follows { single.head_length() } else { 0 };
             single.length() - head

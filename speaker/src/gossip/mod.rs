@@ -1,7 +1,7 @@
 //! Gossip: which speakers are alive, and what each publishes about itself.
 //! Membership and state come from chitchat over UDP, each datagram sealed.
 //!
-//! Who does what:
+//! Modules:
 //! - `seal`, `session`, `fragments` and `message` define what a datagram holds and which
 //!   ones are accepted (pure);
 //! - `admission`, `inbox` and `interval` limit what chitchat learns and how often it speaks
@@ -13,8 +13,8 @@
 //! - `driver` is the task that owns the roster and keeps the members in touch;
 //! - [`Gossip`] is the handle for the rest of the speaker.
 //!
-//! Nothing here knows what a published key means but `sealing-keys`, decides who owns an IP,
-//! or reads the API server.
+//! Gossip interprets no published key except `sealing-keys`, elects no owner, and does not read the
+//! API server.
 
 mod admission;
 mod cluster;

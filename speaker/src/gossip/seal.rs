@@ -114,7 +114,7 @@ pub enum OpenError {
     Forged,
 }
 
-/// One shared key. Of it, only the id can be printed.
+/// A shared key. `Debug` prints only its id.
 #[derive(Clone)]
 pub struct Key {
     id: [u8; ID_LEN],
@@ -149,7 +149,7 @@ impl Key {
         hex(self.id)
     }
 
-    /// What a message that it seals begins with.
+    /// The prefix of every message that this key seals.
     fn head(&self) -> [u8; 1 + ID_LEN] {
         let [a, b, c, d] = self.id;
         [VERSION, a, b, c, d]
@@ -192,7 +192,7 @@ impl fmt::Debug for Key {
     }
 }
 
-/// What a sealed message is for. One sealed for one purpose does not open for another.
+/// The purpose of a sealed message. A message opens only for the same purpose.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Purpose {
     /// A fragment of a gossip message.
@@ -221,8 +221,7 @@ impl Keyring {
         Ok(Self { send, accept })
     }
 
-    /// What a message that this ring opens begins with, one for each key: enough to
-    /// drop most others without a look at the rest.
+    /// The message prefix of each accepted key, for filtering without decryption.
     pub fn heads(&self) -> impl Iterator<Item = [u8; 1 + ID_LEN]> {
         self.accept.iter().map(Key::head)
     }
@@ -237,7 +236,7 @@ impl Keyring {
     /// Seals a message with the key for sending; see [`Key::seal`].
     ///
     /// # Errors
-    /// As there.
+    /// See [`Key::seal`].
     pub fn seal(
         &self,
         purpose: Purpose,

@@ -1,21 +1,14 @@
-//! Which datagrams are new, and for whom they were made. Pure: random numbers and time are
-//! passed in.
+//! Replay protection. Pure: random numbers and time are passed in.
 //!
-//! Sealing shows that a speaker made a datagram, not when. Here is what keeps a recorded
-//! one from having any effect later:
+//! Sealing proves that a speaker made a datagram, but not when. Three rules make a replay harmless:
 //!
-//! - Each start of a speaker draws a random [`Start`] and numbers its datagrams. Both are
-//!   in the nonce, so the same number is never sealed twice.
-//! - Each datagram names the start of the speaker that it was made for. One made for an
-//!   earlier start, or for another speaker, is not accepted. So whatever was recorded before
-//!   this process began is worthless, and no clock is needed.
-//! - Of each start that is heard, the latest 64 numbers are remembered. A number that was
-//!   seen, or is lower than all of these, is not accepted.
+//! - Each process draws a random [`SessionId`] and numbers its datagrams. Both are in the nonce.
+//! - Each datagram names the receiver's session. A recording from before the receiver's start is
+//!   therefore refused, without any clock.
+//! - The receiver keeps a window of 64 numbers per session, and refuses duplicate and older numbers.
 //!
-//! A speaker that does not know the receiver's start yet, or knows a former one, is told by
-//! a greeting, and begins the exchange again. Datagrams also name the address at which their
-//! sender receives gossip. All answers go there and none to the UDP source, which anybody
-//! can forge.
+//! A sender that names the wrong session gets a greeting, and repeats the exchange. Replies go to the
+//! gossip address inside the sealed datagram, never to the UDP source, which can be forged.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
@@ -23,48 +16,48 @@ use std::time::{Duration, Instant};
 
 use super::seal::NONCE_LEN;
 
-/// One start of a speaker: a random number.
-pub(super) type Start = u64;
+/// A random number that identifies one speaker process.
+pub(super) type SessionId = u64;
 
 /// Bytes of the header in a datagram.
 pub(super) const HEADER_LEN: usize = 8 + 2 + 16;
 /// Greetings in a second, at most.
 const GREETINGS_MAX: u32 = 1_000;
 const SECOND: Duration = Duration::from_secs(1);
-/// Starts that are remembered, at most.
-const STARTS_MAX: usize = 4_096;
+/// The most sessions that are tracked.
+const SESSIONS_MAX: usize = 4_096;
 
 /// What identifies a datagram.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Stamp {
-    /// The start that made it.
-    pub(super) by: Start,
-    /// Its number among those of that start.
+    /// The sender's session.
+    pub(super) by: SessionId,
+    /// The sequence number within that session.
     pub(super) number: u64,
-    /// The start that it was made for; 0 where the sender does not know it.
-    pub(super) to: Start,
+    /// The receiver's session; 0 if unknown.
+    pub(super) to: SessionId,
 }
 
 /// What to do with a datagram.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Verdict {
-    /// It is new.
+    /// The datagram is new.
     Accept,
-    /// Its sender has to learn this speaker's start first.
+    /// The sender must first learn this speaker's session id.
     Greet,
-    /// It is a copy, or there were too many greetings.
+    /// The datagram is a duplicate, or greetings are rate-limited.
     Refuse,
 }
 
-/// What one start of a speaker remembers of the datagrams that it sends and receives.
+/// This speaker's session, and the replay windows of its peers.
 #[derive(Debug)]
 pub(super) struct Sessions {
-    /// Its start, and more random bytes that make nonces unique.
+    /// The session id, and more random bytes that make nonces unique.
     own: [u8; 16],
     next: u64,
-    /// The starts that are known to receive at these addresses.
-    at: BTreeMap<SocketAddr, Start>,
-    heard: BTreeMap<Start, Window>,
+    /// The last session seen at each address.
+    at: BTreeMap<SocketAddr, SessionId>,
+    heard: BTreeMap<SessionId, Window>,
     greetings: (Option<Instant>, u32),
 }
 
@@ -80,20 +73,19 @@ impl Sessions {
         }
     }
 
-    /// Whether so many starts were heard that it is time for new [`Sessions`], as after a
-    /// restart. To forget some of them would let their datagrams in again.
+    /// Whether the table is full, so that the speaker must begin a new session. Evicting a window
+    /// would allow replays.
     pub(super) fn are_full(&self) -> bool {
-        self.heard.len() > STARTS_MAX || self.at.len() > STARTS_MAX
+        self.heard.len() > SESSIONS_MAX || self.at.len() > SESSIONS_MAX
     }
 
-    /// The stamp of the next datagram to `receiver`, made for `start`, or for the one that
-    /// is known there.
-    pub(super) fn stamp(&mut self, receiver: SocketAddr, start: Option<Start>) -> Stamp {
+    /// The next stamp for `receiver`. The session defaults to the last one seen at that address.
+    pub(super) fn stamp(&mut self, receiver: SocketAddr, session: Option<SessionId>) -> Stamp {
         let number = self.next;
         self.next += 1;
-        let to = start.or_else(|| self.at.get(&receiver).copied());
+        let to = session.or_else(|| self.at.get(&receiver).copied());
         Stamp {
-            by: self.start(),
+            by: self.session(),
             number,
             to: to.unwrap_or_default(),
         }
@@ -109,14 +101,14 @@ impl Sessions {
 
     /// Judges a datagram of the speaker that receives gossip at `sender`.
     pub(super) fn receive(&mut self, stamp: &Stamp, sender: SocketAddr, now: Instant) -> Verdict {
-        if stamp.by == self.start() {
+        if stamp.by == self.session() {
             return Verdict::Refuse;
         }
-        if stamp.to != self.start() {
-            // Its sender numbers what it sends now higher than what it sent before.
+        if stamp.to != self.session() {
+            // A fresh datagram has a higher number than all earlier ones of its session.
             let heard = self.heard.get(&stamp.by);
-            let is_old = heard.is_some_and(|window| window.latest >= stamp.number);
-            return if is_old || !self.may_greet(now) {
+            let is_stale = heard.is_some_and(|window| window.latest >= stamp.number);
+            return if is_stale || !self.may_greet(now) {
                 Verdict::Refuse
             } else {
                 Verdict::Greet
@@ -129,9 +121,9 @@ impl Sessions {
         Verdict::Accept
     }
 
-    fn start(&self) -> Start {
-        let [start @ .., _, _, _, _, _, _, _, _] = self.own;
-        Start::from_be_bytes(start)
+    fn session(&self) -> SessionId {
+        let [session @ .., _, _, _, _, _, _, _, _] = self.own;
+        SessionId::from_be_bytes(session)
     }
 
     fn may_greet(&mut self, now: Instant) -> bool {
@@ -144,7 +136,7 @@ impl Sessions {
     }
 }
 
-/// The latest numbers of one start.
+/// The replay window of one session.
 #[derive(Debug, Default)]
 struct Window {
     latest: u64,
@@ -169,9 +161,9 @@ impl Window {
     }
 }
 
-/// What a datagram holds before a part of a message: the start that it was made for, and the
-/// address at which its sender receives gossip. A greeting holds nothing else.
-pub(super) fn write_header(to: Start, sender: SocketAddr) -> Vec<u8> {
+/// The header before a fragment: the receiver's session and the sender's gossip address. A greeting
+/// consists of the header alone.
+pub(super) fn write_header(to: SessionId, sender: SocketAddr) -> Vec<u8> {
     let mut header = to.to_be_bytes().to_vec();
     header.extend(sender.port().to_be_bytes());
     match sender.ip() {
@@ -183,13 +175,13 @@ pub(super) fn write_header(to: Start, sender: SocketAddr) -> Vec<u8> {
 }
 
 /// Reads what [`write_header`] wrote, and returns the rest.
-pub(super) fn read_header(datagram: &[u8]) -> Option<(Start, SocketAddr, &[u8])> {
+pub(super) fn read_header(datagram: &[u8]) -> Option<(SessionId, SocketAddr, &[u8])> {
     let (to, rest) = datagram.split_first_chunk()?;
     let (port, rest) = rest.split_first_chunk()?;
     let (ip, rest) = rest.split_first_chunk::<16>()?;
     let ip = IpAddr::from(*ip).to_canonical();
     let sender = SocketAddr::new(ip, u16::from_be_bytes(*port));
-    Some((Start::from_be_bytes(*to), sender, rest))
+    Some((SessionId::from_be_bytes(*to), sender, rest))
 }
 
 #[cfg(test)]

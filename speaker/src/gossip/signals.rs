@@ -12,7 +12,7 @@ use super::interval::{Interval, Rounds};
 use super::message::Message;
 use super::roster::{Incarnation, Observation, Roster};
 
-/// Shared by both.
+/// State that the transport and the driver share.
 #[derive(Debug)]
 pub(super) struct Signals {
     /// Notified each time chitchat has handled a message, a round or a command.
@@ -26,13 +26,13 @@ pub(super) struct Signals {
 struct State {
     admission: Admission,
     rounds: Rounds,
-    /// The newest version of each speaker's keys that anybody has named.
-    newest: BTreeMap<Incarnation, u64>,
-    /// The newest own beat in the digests of each sender, since these were last taken out.
+    /// The highest version of each incarnation in any digest.
+    max_version: BTreeMap<Incarnation, u64>,
+    /// Our latest heartbeat that each peer has echoed since the last update.
     echoes: BTreeMap<SocketAddr, Option<u64>>,
-    /// Whom the driver wants to reach now, whatever the interval.
+    /// Peers to contact now, regardless of the interval.
     contacts: BTreeSet<SocketAddr>,
-    /// Members that refused what was sent to them, and will accept it now.
+    /// Peers that have sent a greeting, and wait for a new exchange.
     greeted: BTreeSet<SocketAddr>,
 }
 
@@ -42,7 +42,7 @@ impl Signals {
         let state = State {
             admission: Admission::new(own.clone()),
             rounds: Rounds::default(),
-            newest: BTreeMap::new(),
+            max_version: BTreeMap::new(),
             echoes: BTreeMap::new(),
             contacts: BTreeSet::new(),
             greeted: BTreeSet::new(),
@@ -64,17 +64,17 @@ impl Signals {
     pub(super) fn may_begin(&self, to: SocketAddr, members: usize) -> bool {
         let (mut state, now) = (self.state(), Instant::now());
         state.contacts.remove(&to)
-            || (state.rounds.are_due(self.interval, members, now)
-                && !state.rounds.are_even(to, self.interval, members, now))
+            || (state.rounds.is_due(self.interval, members, now)
+                && !state.rounds.is_redundant(to, self.interval, members, now))
     }
 
-    /// A member gets an answer without news.
+    /// Records a reply to a peer that is up to date.
     pub(super) fn answered(&self, member: SocketAddr) {
         let now = Instant::now();
         self.state().rounds.answered(member, self.interval, now);
     }
 
-    /// A member has answered, and needs no news.
+    /// Records a reply from a peer that is up to date.
     pub(super) fn was_answered(&self, member: SocketAddr) {
         let now = Instant::now();
         self.state().rounds.was_answered(member, self.interval, now);
@@ -95,45 +95,45 @@ impl Signals {
         self.state().rounds.is_at_rest
     }
 
-    /// Removes from a message what chitchat must not get. Returns whether it was too much.
+    /// Applies the admission limits, and records the digest. Returns whether a limit was exceeded.
     pub(super) fn restrict(&self, from: SocketAddr, message: &mut Message) -> bool {
         let mut state = self.state();
         let excessive = state.admission.restrict(message);
         if let Message::Syn { digest, .. } | Message::SynAck { digest, .. } = message {
-            let own = digest.iter().find(|entry| entry.who == self.own);
+            let own = digest.iter().find(|entry| entry.id == self.own);
             let echo = state.echoes.entry(from).or_default();
-            *echo = own.map(|entry| entry.beat).max(*echo);
-            // Beats of a speaker arrive through others, too.
+            *echo = own.map(|entry| entry.heartbeat).max(*echo);
+            // Heartbeats also arrive through third members.
             for entry in digest {
-                let newest = state.newest.entry(entry.who.clone()).or_default();
-                *newest = entry.newest.max(*newest);
+                let max_version = state.max_version.entry(entry.id.clone()).or_default();
+                *max_version = entry.max_version.max(*max_version);
             }
         }
         excessive
     }
 
-    /// Takes out the newest own beat that each sender of a digest has named.
+    /// Takes our latest heartbeat that each peer has echoed.
     pub(super) fn take_echoes(&self) -> BTreeMap<SocketAddr, Option<u64>> {
         std::mem::take(&mut self.state().echoes)
     }
 
-    /// Notes which speakers have newer keys than these.
+    /// Marks the observations for which a digest has shown a newer version.
     pub(super) fn compare(&self, observations: &mut [Observation]) {
         let state = self.state();
         for seen in observations {
-            let newest = state.newest.get(&seen.who);
-            seen.behind = newest.is_some_and(|newest| *newest > seen.version.1);
+            let max_version = state.max_version.get(&seen.id);
+            seen.behind = max_version.is_some_and(|max_version| *max_version > seen.version.1);
         }
     }
 
-    /// Takes the starts that chitchat holds, with the number of their keys.
+    /// Records chitchat's incarnations and their key counts.
     pub(super) fn known(&self, known: BTreeMap<Incarnation, usize>) {
         let mut state = self.state();
-        state.newest.retain(|who, _| known.contains_key(who));
+        state.max_version.retain(|id, _| known.contains_key(id));
         state.admission.update(known);
     }
 
-    /// Deleted keys of these starts take no room any more.
+    /// Recounts the memory usage without deleted keys.
     pub(super) fn count(&self, roster: &Roster) {
         self.state().admission.count(roster.states());
     }

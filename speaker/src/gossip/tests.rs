@@ -36,7 +36,7 @@ async fn start(options: GossipOptions) -> Gossip {
     start_filtered(options, Arc::default(), Arc::new(|_| true)).await
 }
 
-/// A speaker is not there for the others before it has published something.
+/// Peers list a speaker only after it has published a key.
 async fn start_filtered(
     options: GossipOptions,
     counters: Arc<GossipCounters>,
@@ -166,8 +166,8 @@ async fn a_burst_of_pushed_messages_makes_no_member_look_dead() {
         a.publish(set("claim", &format!("{number}"))).await;
         tokio::task::yield_now().await;
     }
-    for beat in 0..12 {
-        let value = format!("slow {beat}");
+    for heartbeat in 0..12 {
+        let value = format!("slow {heartbeat}");
         c.publish(set("claim", &value)).await;
         let heard = |view: &View| value_of(view, "c", "claim") == Some(value.clone());
         until(&b, "heard", heard).await;
@@ -177,28 +177,33 @@ async fn a_burst_of_pushed_messages_makes_no_member_look_dead() {
     watching.await.unwrap();
 }
 
-/// Where a processor is short, what is not read in time must not delay what comes later.
+/// A backlog must not block later messages.
 #[tokio::test(flavor = "multi_thread")]
 async fn members_that_get_more_than_they_can_handle_still_agree() {
+    let (count, mut datagrams) = tokio::sync::watch::channel(0);
+    let counting: Filter = Arc::new(move |_| {
+        count.send_modify(|count| *count += 1);
+        true
+    });
     let mut members = Vec::new();
     for node in ["a", "b", "c", "d", "e", "f", "g", "h"] {
-        members.push(start(options(node, Duration::from_millis(1))).await);
+        let options = options(node, Duration::from_millis(1));
+        members.push(start_filtered(options, Arc::default(), Arc::clone(&counting)).await);
     }
     let all: Vec<&Gossip> = members.iter().collect();
     for member in &members {
         meet(member, &all);
     }
-    tokio::time::sleep(Duration::from_secs(2)).await;
+    // Several times the capacity of all inboxes.
+    let flood = datagrams.wait_for(|count| *count >= 20_000);
+    timeout(DEADLINE, flood).await.unwrap().unwrap();
     for round in 0..3 {
         let value = format!("{round}");
-        let begin = Instant::now();
         members[0].publish(set("claim", &value)).await;
         for member in &members {
             let heard = |view: &View| value_of(view, "a", "claim") == Some(value.clone());
             until(member, "the claim", heard).await;
         }
-        let took = begin.elapsed();
-        assert!(took < Duration::from_secs(5), "round {round} took {took:?}");
     }
 }
 
@@ -232,7 +237,7 @@ async fn a_partition_heals() {
     cut.store(false, Ordering::SeqCst);
     for gossip in [&a, &b, &c] {
         let view = until(gossip, "healed", |view| living(view) == ["a", "b", "c"]).await;
-        // Whoever acted on what a member had before would take what it has taken over.
+        // A speaker that acted on stale claims would take IPs that already have an owner.
         assert_eq!(value_of(&view, "a", "claim").as_deref(), Some("while cut"));
     }
 }

@@ -26,8 +26,8 @@ const DATAGRAM_MAX: usize = 65_535;
 const READ_MAX: usize = 256;
 /// Pause after a receive error, so that a lasting one does not spin.
 const RECEIVE_PAUSE: Duration = Duration::from_millis(5);
-/// The length of news as chitchat writes them if there are none.
-const NO_NEWS: usize = 1;
+/// The length of an empty delta in chitchat's encoding.
+const EMPTY_DELTA_LEN: usize = 1;
 
 /// Handed to chitchat, which asks it for a socket.
 #[derive(Clone)]
@@ -57,15 +57,13 @@ pub fn is_message(opened: &[u8]) -> bool {
         whole.ok().flatten()
     });
     let message = whole.and_then(|whole| Message::unpack(&whole).ok());
-    message.is_some_and(|it| for_chitchat(&it).is_ok())
+    message.is_some_and(|message| for_chitchat(&message).is_ok())
 }
 
-/// A message of another speaker as chitchat has it.
+/// Converts a peer's message to chitchat's type.
 ///
-/// At rest no message has news. For these chitchat reserves some 64 kB, also if there are none,
-/// whenever it reads or writes a message. The system has to provide them each time, which would be
-/// a large part of all that an idle speaker does. So messages without news are read and written
-/// here.
+/// chitchat allocates 64 kB whenever it encodes or decodes a delta, even an empty one. That would
+/// dominate an idle speaker's CPU time, so messages without deltas are converted here.
 fn for_chitchat(message: &Message) -> anyhow::Result<ChitchatMessage> {
     match message.write_digest_alone() {
         Some(digest) => Ok(ChitchatMessage::SynAck {
@@ -79,11 +77,11 @@ fn for_chitchat(message: &Message) -> anyhow::Result<ChitchatMessage> {
 /// A message of this speaker's own chitchat; none if it is malformed.
 fn from_chitchat(message: &ChitchatMessage) -> Option<Message> {
     let read = match message {
-        ChitchatMessage::Ack { delta } if delta.serialized_len() == NO_NEWS => {
-            let news = Vec::new();
-            return Some(Message::Ack { news });
+        ChitchatMessage::Ack { delta } if delta.serialized_len() == EMPTY_DELTA_LEN => {
+            let deltas = Vec::new();
+            return Some(Message::Ack { deltas });
         }
-        ChitchatMessage::SynAck { digest, delta } if delta.serialized_len() == NO_NEWS => {
+        ChitchatMessage::SynAck { digest, delta } if delta.serialized_len() == EMPTY_DELTA_LEN => {
             Message::read_own_digest(&digest.serialize_to_vec())
         }
         other => Message::read_own(&other.serialize_to_vec()),
@@ -103,10 +101,10 @@ impl Socket for SealedSocket {
     async fn send(&mut self, to: SocketAddr, message: ChitchatMessage) -> anyhow::Result<()> {
         let SealedTransport { link, signals } = &self.parts;
         match from_chitchat(&message) {
-            Some(Message::Ack { news }) if news.is_empty() => signals.was_answered(to),
+            Some(Message::Ack { deltas }) if deltas.is_empty() => signals.was_answered(to),
             Some(Message::Syn { digest, .. }) if !signals.may_begin(to, digest.len()) => {}
             Some(message) => {
-                if matches!(&message, Message::SynAck { news, .. } if news.is_empty()) {
+                if matches!(&message, Message::SynAck { deltas, .. } if deltas.is_empty()) {
                     signals.answered(to);
                 }
                 link.send([to], message);
@@ -123,8 +121,8 @@ impl Socket for SealedSocket {
         loop {
             match self.read_all() {
                 Ok(true) => {}
-                // To wait for a socket that is ready lets no other task run. The engine shares this
-                // thread, and any host can send faster than it is read here.
+                // Awaiting a ready socket does not yield. The engine shares this thread, and must not
+                // starve during a flood.
                 Ok(false) => yield_now().await,
                 Err(error) => {
                     self.parts.link.receive_failed(&error);
@@ -222,21 +220,21 @@ mod tests {
     }
 
     #[test]
-    fn messages_without_news_are_the_same_as_chitchat_makes_them() {
+    fn messages_without_deltas_are_the_same_as_chitchat_makes_them() {
         let entry = DigestEntry {
-            who: Incarnation {
+            id: Incarnation {
                 node: "worker-1".to_owned(),
                 generation: 7,
                 addr: ([192, 0, 2, 1], 9618).into(),
             },
-            beat: 5,
-            forgotten: 1,
-            newest: 3,
+            heartbeat: 5,
+            last_gc_version: 1,
+            max_version: 3,
         };
-        let (digest, news) = (vec![entry], Vec::new());
+        let (digest, deltas) = (vec![entry], Vec::new());
         for message in [
-            Message::Ack { news: Vec::new() },
-            Message::SynAck { digest, news },
+            Message::Ack { deltas: Vec::new() },
+            Message::SynAck { digest, deltas },
         ] {
             let made = ChitchatMessage::deserialize(&mut &message.write()[..]).unwrap();
             assert_eq!(for_chitchat(&message).unwrap(), made);

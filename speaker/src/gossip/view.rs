@@ -12,14 +12,13 @@ use ferrolb_core::key::NodeName;
 pub struct Member {
     /// Its Kubernetes node's name.
     pub node: NodeName,
-    /// Which start of that node's speaker this is; later starts have higher numbers.
+    /// Increases with each restart of the node's speaker.
     pub generation: u64,
     /// Where it receives gossip.
     pub addr: SocketAddr,
     /// Whether its heartbeats still arrive and it is not deaf. Always true for the speaker itself.
     pub alive: bool,
-    /// It is dead although its heartbeats arrive, because it does not hear this speaker. That ends
-    /// when it is alive again, or falls silent.
+    /// The member's heartbeats arrive, but the member does not hear this speaker. Excludes `alive`.
     pub deaf: bool,
     /// When its last heartbeat came, if it is dead.
     pub silent_since: Option<Instant>,
@@ -36,8 +35,7 @@ pub struct Member {
 pub struct View {
     /// The members by node name, one per node.
     pub members: BTreeMap<NodeName, Arc<Member>>,
-    /// Other starts of the speakers of these nodes, by node and then by generation, until
-    /// gossip forgets them.
+    /// The nodes' other incarnations, by node and generation, until gossip deletes them.
     pub former: Vec<Arc<Member>>,
 }
 

@@ -116,7 +116,7 @@ impl Member {
         let (interval, members) = (Interval::Fixed(self.interval), self.digest(now).len());
         let is_even = |to| {
             let rounds = &self.rounds;
-            rounds.are_even(gossip_address(to), interval, members, now)
+            rounds.is_redundant(gossip_address(to), interval, members, now)
         };
         chosen.retain(|to| !is_even(*to));
         let dead = self.peers.iter().filter(|(_, peer)| !peer.detector.live);
@@ -189,18 +189,18 @@ impl Member {
         });
         let own = (self.own, self.heartbeat, (&self.state, 0), (true, false));
         let all = peers.chain([own]);
-        let observations = all.map(|(who, beat, (state, newest), (alive, faded))| {
+        let observations = all.map(|(who, heartbeat, (state, newest), (alive, faded))| {
             let (who, version) = (incarnation(who), (0, state.version));
             let known = self.roster.version(&who) == Some(version);
             Observation {
-                beat,
+                heartbeat,
                 version,
                 alive,
-                faded,
+                scheduled_for_deletion: faded,
                 behind: newest > state.version,
                 complete: state.version > 0,
                 state: (!known).then(|| state.keys.clone()),
-                who,
+                id: who,
             }
         });
         let observations = observations.collect();

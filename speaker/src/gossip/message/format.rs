@@ -1,23 +1,22 @@
 //! The bytes of chitchat's messages: the format of chitchat 0.11, little endian. Pure.
 //!
 //! A message is the [`PREAMBLE`], its kind, a digest (kinds 0 and 1), the cluster's name
-//! (kind 0) and news (kinds 1 and 2). News are operations in blocks of up to 64 kB, which
+//! (kind 0) and deltas (kinds 1 and 2). Deltas are operations in blocks of up to 64 kB, which
 //! may be compressed. Between speakers a message is preceded by a byte that says whether it
 //! is compressed as a whole.
 
 use std::net::{IpAddr, SocketAddr};
 
-use super::{Change, DigestEntry, KEY_MAX, Message, News, VALUE_MAX};
+use super::{Change, DigestEntry, KEY_MAX, Message, NodeDelta, VALUE_MAX};
 use crate::gossip::roster::Incarnation;
 
 /// chitchat's magic number and the version of its format.
 const PREAMBLE: [u8; 3] = [0x53, 0xB0, 0];
-/// A message of another speaker, or its news, takes no more than this once it is unpacked.
+/// The size limit of a peer's decompressed message.
 const UNPACKED_MAX: usize = 1 << 18;
 /// The longest block.
 const BLOCK_MAX: usize = u16::MAX as usize;
-/// Versions and heartbeats grow by one. One that is higher was made up, and would
-/// overflow later.
+/// Versions and heartbeats grow by one, so a higher value is bogus and could overflow.
 const NUMBER_MAX: u64 = 1 << 48;
 /// What precedes a message that is compressed, and one that is not.
 const COMPRESSED: u8 = 1;
@@ -28,14 +27,14 @@ const LEVEL: i32 = 1;
 /// saves. Where there are few speakers, these are almost all messages.
 const SHORT: usize = 256;
 
-/// Not a message that chitchat makes, or one beyond the limits.
+/// The message is invalid or exceeds a limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::gossip) struct MalformedMessage;
 
 type Read<T> = Result<T, MalformedMessage>;
 
 impl Message {
-    /// Reads what this speaker's own chitchat made, whatever it unpacks to.
+    /// Reads a message from the local chitchat, without a size limit.
     ///
     /// # Errors
     /// When it is malformed.
@@ -43,24 +42,24 @@ impl Message {
         Self::read(bytes, usize::MAX)
     }
 
-    /// Reads what an answer of this speaker's own chitchat has beside news, of which it has none.
+    /// Reads the digest of a local `SynAck` that has no deltas.
     ///
     /// # Errors
     /// When it is malformed.
     pub(in crate::gossip) fn read_own_digest(bytes: &[u8]) -> Read<Self> {
         let digest = Reader(bytes).digest()?;
-        let news = Vec::new();
-        Ok(Self::SynAck { digest, news })
+        let deltas = Vec::new();
+        Ok(Self::SynAck { digest, deltas })
     }
 
-    /// Writes the digest of an answer without news; nothing of any other message.
+    /// Writes the digest of an answer without deltas; nothing of any other message.
     pub(in crate::gossip) fn write_digest_alone(&self) -> Option<Vec<u8>> {
-        let Self::SynAck { digest, news } = self else {
+        let Self::SynAck { digest, deltas } = self else {
             return None;
         };
         let mut out = Vec::new();
         write_digest(&mut out, digest);
-        news.is_empty().then_some(out)
+        deltas.is_empty().then_some(out)
     }
 
     /// Reads a message and checks all that chitchat takes for granted.
@@ -77,10 +76,10 @@ impl Message {
             },
             1 => Self::SynAck {
                 digest: reader.digest()?,
-                news: reader.news(unpacked_max)?,
+                deltas: reader.deltas(unpacked_max)?,
             },
             2 => Self::Ack {
-                news: reader.news(unpacked_max)?,
+                deltas: reader.deltas(unpacked_max)?,
             },
             3 => Self::BadCluster,
             _ => return Err(MalformedMessage),
@@ -98,21 +97,21 @@ impl Message {
                 write_digest(&mut out, digest);
                 write_text(&mut out, cluster);
             }
-            Self::SynAck { digest, news } => {
+            Self::SynAck { digest, deltas } => {
                 out.push(1);
                 write_digest(&mut out, digest);
-                write_news(&mut out, news);
+                write_deltas(&mut out, deltas);
             }
-            Self::Ack { news } => {
+            Self::Ack { deltas } => {
                 out.push(2);
-                write_news(&mut out, news);
+                write_deltas(&mut out, deltas);
             }
             Self::BadCluster => out.push(3),
         }
         out
     }
 
-    /// Writes it as it travels.
+    /// Encodes the message for the wire.
     pub(in crate::gossip) fn pack(&self) -> Vec<u8> {
         let plain = self.write();
         let is_long = plain.len() > SHORT;
@@ -132,9 +131,11 @@ impl Message {
             (&PLAIN, body) => Self::read(body, UNPACKED_MAX)?,
             _ => return Err(MalformedMessage),
         };
-        // What waits for chitchat takes memory, too.
+        // Queued messages use memory too.
         let is_part = match &message {
-            Self::SynAck { news, .. } | Self::Ack { news } => News::fit_into_a_part(news),
+            Self::SynAck { deltas, .. } | Self::Ack { deltas } => {
+                NodeDelta::fit_into_a_part(deltas)
+            }
             _ => true,
         };
         is_part.then_some(message).ok_or(MalformedMessage)
@@ -198,37 +199,37 @@ impl<'a> Reader<'a> {
         (0..self.short()?)
             .map(|_| {
                 Ok(DigestEntry {
-                    who: self.incarnation()?,
-                    beat: self.number()?,
-                    forgotten: self.number()?,
-                    newest: self.number()?,
+                    id: self.incarnation()?,
+                    heartbeat: self.number()?,
+                    last_gc_version: self.number()?,
+                    max_version: self.number()?,
                 })
             })
             .collect()
     }
 
-    fn news(&mut self, unpacked_max: usize) -> Read<Vec<News>> {
+    fn deltas(&mut self, unpacked_max: usize) -> Read<Vec<NodeDelta>> {
         let operations = self.unpack(unpacked_max)?;
         let mut reader = Reader(&operations);
-        let mut all: Vec<News> = Vec::new();
+        let mut all: Vec<NodeDelta> = Vec::new();
         while !reader.0.is_empty() {
             match (reader.array()?, all.last_mut()) {
-                ([0], _) => all.push(News {
-                    who: reader.incarnation()?,
-                    forgotten: reader.number()?,
-                    after: reader.number()?,
+                ([0], _) => all.push(NodeDelta {
+                    id: reader.incarnation()?,
+                    last_gc_version: reader.number()?,
+                    from_version: reader.number()?,
                     changes: Vec::new(),
-                    newest: None,
+                    max_version: None,
                 }),
-                ([1], Some(news)) if news.newest.is_none() => {
+                ([1], Some(delta)) if delta.max_version.is_none() => {
                     let change = reader.change()?;
-                    if change.version <= news.reached() {
+                    if change.version <= delta.reached() {
                         return Err(MalformedMessage);
                     }
-                    news.changes.push(change);
+                    delta.changes.push(change);
                 }
-                ([2], Some(news)) if news.changes.is_empty() && news.newest.is_none() => {
-                    news.newest = Some(reader.number()?);
+                ([2], Some(delta)) if delta.changes.is_empty() && delta.max_version.is_none() => {
+                    delta.max_version = Some(reader.number()?);
                 }
                 _ => return Err(MalformedMessage),
             }
@@ -287,10 +288,10 @@ fn write_text(out: &mut Vec<u8>, text: &str) {
     out.extend(&text.as_bytes()[..length.into()]);
 }
 
-fn write_incarnation(out: &mut Vec<u8>, who: &Incarnation) {
-    write_text(out, &who.node);
-    out.extend(who.generation.to_le_bytes());
-    match who.addr.ip() {
+fn write_incarnation(out: &mut Vec<u8>, id: &Incarnation) {
+    write_text(out, &id.node);
+    out.extend(id.generation.to_le_bytes());
+    match id.addr.ip() {
         IpAddr::V4(ip) => {
             out.push(4);
             out.extend(ip.octets());
@@ -300,27 +301,27 @@ fn write_incarnation(out: &mut Vec<u8>, who: &Incarnation) {
             out.extend(ip.octets());
         }
     }
-    out.extend(who.addr.port().to_le_bytes());
+    out.extend(id.addr.port().to_le_bytes());
 }
 
 fn write_digest(out: &mut Vec<u8>, digest: &[DigestEntry]) {
     let count = u16::try_from(digest.len()).unwrap_or(u16::MAX);
     out.extend(count.to_le_bytes());
     for entry in &digest[..count.into()] {
-        write_incarnation(out, &entry.who);
-        for number in [entry.beat, entry.forgotten, entry.newest] {
+        write_incarnation(out, &entry.id);
+        for number in [entry.heartbeat, entry.last_gc_version, entry.max_version] {
             out.extend(number.to_le_bytes());
         }
     }
 }
 
-fn write_news(out: &mut Vec<u8>, news: &[News]) {
+fn write_deltas(out: &mut Vec<u8>, deltas: &[NodeDelta]) {
     let mut operations = Vec::new();
-    for each in news {
+    for each in deltas {
         operations.push(0);
-        write_incarnation(&mut operations, &each.who);
-        operations.extend(each.forgotten.to_le_bytes());
-        operations.extend(each.after.to_le_bytes());
+        write_incarnation(&mut operations, &each.id);
+        operations.extend(each.last_gc_version.to_le_bytes());
+        operations.extend(each.from_version.to_le_bytes());
         for change in &each.changes {
             operations.push(1);
             write_text(&mut operations, &change.key);
@@ -328,9 +329,9 @@ fn write_news(out: &mut Vec<u8>, news: &[News]) {
             operations.extend(change.version.to_le_bytes());
             operations.push(change.deleted.into());
         }
-        if let Some(newest) = each.newest {
+        if let Some(max_version) = each.max_version {
             operations.push(2);
-            operations.extend(newest.to_le_bytes());
+            operations.extend(max_version.to_le_bytes());
         }
     }
     for block in operations.chunks(BLOCK_MAX) {

@@ -4,11 +4,11 @@
 use proptest::prelude::*;
 
 use super::format::MalformedMessage;
-use super::{Change, DigestEntry, Message, News, PARTS_MAX};
+use super::{Change, DigestEntry, Message, NodeDelta, PARTS_MAX};
 use crate::gossip::fragments;
 use crate::gossip::roster::Incarnation;
 
-fn who(number: u8) -> Incarnation {
+fn id(number: u8) -> Incarnation {
     Incarnation {
         node: format!("worker-{number}.example.org"),
         generation: 1_766_000_000_000 + u64::from(number),
@@ -18,15 +18,15 @@ fn who(number: u8) -> Incarnation {
 
 fn entry(number: u8) -> DigestEntry {
     DigestEntry {
-        who: who(number),
-        beat: 70_000 + u64::from(number) * 1_000,
-        forgotten: 0,
-        newest: 40,
+        id: id(number),
+        heartbeat: 70_000 + u64::from(number) * 1_000,
+        last_gc_version: 0,
+        max_version: 40,
     }
 }
 
 /// A speaker's keys, each with a value of `length` bytes that hardly compress.
-fn news(number: u8, keys: u64, length: usize) -> News {
+fn deltas(number: u8, keys: u64, length: usize) -> NodeDelta {
     let mut seed = u64::from(number) + 1;
     let mut noise = || {
         seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
@@ -38,18 +38,18 @@ fn news(number: u8, keys: u64, length: usize) -> News {
         version,
         deleted: false,
     });
-    News {
-        who: who(number),
-        forgotten: 0,
-        after: 0,
+    NodeDelta {
+        id: id(number),
+        last_gc_version: 0,
+        from_version: 0,
         changes: changes.collect(),
-        newest: None,
+        max_version: None,
     }
 }
 
-fn news_of(message: &Message) -> &[News] {
+fn deltas_of(message: &Message) -> &[NodeDelta] {
     match message {
-        Message::SynAck { news, .. } | Message::Ack { news } => news,
+        Message::SynAck { deltas, .. } | Message::Ack { deltas } => deltas,
         _ => &[],
     }
 }
@@ -57,12 +57,12 @@ fn news_of(message: &Message) -> &[News] {
 #[test]
 fn every_kind_is_read_back() {
     let digest = vec![entry(1), entry(2)];
-    let mut deleted = news(1, 2, 5);
+    let mut deleted = deltas(1, 2, 5);
     deleted.changes[1].deleted = true;
-    let bare = News {
+    let bare = NodeDelta {
         changes: Vec::new(),
-        newest: Some(9),
-        ..news(2, 0, 0)
+        max_version: Some(9),
+        ..deltas(2, 0, 0)
     };
     let cluster = "ferrolb".to_owned();
     let messages = [
@@ -72,10 +72,10 @@ fn every_kind_is_read_back() {
         },
         Message::SynAck {
             digest,
-            news: vec![deleted.clone(), bare],
+            deltas: vec![deleted.clone(), bare],
         },
         Message::Ack {
-            news: vec![deleted],
+            deltas: vec![deleted],
         },
         Message::BadCluster,
     ];
@@ -88,26 +88,26 @@ fn every_kind_is_read_back() {
 #[test]
 fn each_part_fits_into_one_datagram_and_follows_on_the_one_before() {
     let digest: Vec<DigestEntry> = (1..=10).map(entry).collect();
-    let all = [news(1, 12, 450), news(2, 3, 300)];
-    let news = all.to_vec();
-    let parts = Message::SynAck { digest, news }.split();
+    let all = [deltas(1, 12, 450), deltas(2, 3, 300)];
+    let deltas = all.to_vec();
+    let parts = Message::SynAck { digest, deltas }.split();
     assert!((5..=8).contains(&parts.len()), "{} parts", parts.len());
     let mut reached = [0, 0];
     for part in &parts {
         assert_eq!(fragments::split(&part.pack(), 1).unwrap().len(), 1);
-        for news in news_of(part) {
-            let speaker = usize::from(news.who == who(2));
-            assert_eq!(news.after, reached[speaker]);
-            reached[speaker] = news.reached();
+        for deltas in deltas_of(part) {
+            let speaker = usize::from(deltas.id == id(2));
+            assert_eq!(deltas.from_version, reached[speaker]);
+            reached[speaker] = deltas.reached();
         }
     }
     assert_eq!(reached, [12, 3]);
 }
 
 #[test]
-fn more_news_than_a_speaker_sends_at_once_are_refused() {
+fn more_deltas_than_a_speaker_sends_at_once_are_refused() {
     let whole = Message::Ack {
-        news: vec![news(1, 12, 450)],
+        deltas: vec![deltas(1, 12, 450)],
     };
     for part in whole.clone().split() {
         assert_eq!(Message::unpack(&part.pack()), Ok(part));
@@ -117,8 +117,8 @@ fn more_news_than_a_speaker_sends_at_once_are_refused() {
 
 #[test]
 fn no_more_is_sent_in_one_go_than_a_receiver_can_buffer() {
-    let news = vec![news(1, 160, 450)];
-    assert_eq!(Message::Ack { news }.split().len(), PARTS_MAX);
+    let deltas = vec![deltas(1, 160, 450)];
+    assert_eq!(Message::Ack { deltas }.split().len(), PARTS_MAX);
 }
 
 #[test]
@@ -141,14 +141,21 @@ fn only_messages_of_larger_clusters_are_compressed() {
 
 #[test]
 fn versions_that_would_make_chitchat_panic_are_refused() {
-    let read = |news: News| Message::read_own(&Message::Ack { news: vec![news] }.write());
-    assert!(read(news(1, 2, 1)).is_ok());
-    let mut falling = news(1, 2, 1);
+    let read = |deltas: NodeDelta| {
+        Message::read_own(
+            &Message::Ack {
+                deltas: vec![deltas],
+            }
+            .write(),
+        )
+    };
+    assert!(read(deltas(1, 2, 1)).is_ok());
+    let mut falling = deltas(1, 2, 1);
     falling.changes[1].version = 1;
-    let mut endless = news(1, 2, 1);
+    let mut endless = deltas(1, 2, 1);
     endless.changes[1].version = u64::MAX;
-    let mut lower = news(1, 2, 1);
-    lower.newest = Some(1);
+    let mut lower = deltas(1, 2, 1);
+    lower.max_version = Some(1);
     for made_up in [falling, endless, lower] {
         assert_eq!(read(made_up), Err(MalformedMessage));
     }
@@ -174,8 +181,8 @@ fn a_small_datagram_that_unpacks_to_much_is_refused() {
 
 #[test]
 fn the_own_chitchat_may_say_more_than_others_may() {
-    let news = (1..=8).map(|number| news(number, 160, 450)).collect();
-    let message = Message::Ack { news };
+    let deltas = (1..=8).map(|number| deltas(number, 160, 450)).collect();
+    let message = Message::Ack { deltas };
     assert_eq!(Message::read_own(&message.write()), Ok(message.clone()));
     assert_eq!(Message::unpack(&message.pack()), Err(MalformedMessage));
 }
@@ -193,7 +200,7 @@ proptest! {
     #[test]
     fn a_message_with_one_wrong_byte_never_panics(at in 0_usize..400, byte in any::<u8>()) {
         let digest = vec![entry(1), entry(2)];
-        let mut bytes = Message::SynAck { digest, news: vec![news(3, 3, 40)] }.write();
+        let mut bytes = Message::SynAck { digest, deltas: vec![deltas(3, 3, 40)] }.write();
         let at = at % bytes.len();
         bytes[at] = byte;
         if let Ok(message) = Message::read_own(&bytes) {

@@ -8,7 +8,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::{Incarnation, KEYS_LATE, Observation, Roster};
+use super::record::KEYS_TIMEOUT;
+use super::{Incarnation, Observation, Roster};
 use crate::gossip::interval::Interval;
 use crate::gossip::view::View;
 
@@ -23,14 +24,14 @@ fn incarnation(node: &str, generation: u64) -> Incarnation {
     }
 }
 
-fn observation(node: &str, generation: u64, beat: u64, alive: bool) -> Observation {
+fn observation(node: &str, generation: u64, heartbeat: u64, alive: bool) -> Observation {
     let value = format!("{node}/{generation}");
     Observation {
-        who: incarnation(node, generation),
-        beat,
+        id: incarnation(node, generation),
+        heartbeat,
         version: (0, 1),
         alive,
-        faded: false,
+        scheduled_for_deletion: false,
         behind: false,
         complete: true,
         state: Some(BTreeMap::from([("key".to_owned(), value)])),
@@ -153,11 +154,11 @@ fn a_member_whose_new_keys_never_arrive_lives_again_after_a_while() {
     let mut newcomer = observation("c", 1, 1, true);
     (back.behind, newcomer.behind) = (true, true);
     let mut update = |at| {
-        (back.beat, newcomer.beat) = (back.beat + 1, newcomer.beat + 1);
+        (back.heartbeat, newcomer.heartbeat) = (back.heartbeat + 1, newcomer.heartbeat + 1);
         roster.update(vec![back.clone(), newcomer.clone()], returned + at)
     };
     let mut at = Duration::ZERO;
-    while at < KEYS_LATE {
+    while at < KEYS_TIMEOUT {
         assert!(update(at).is_none(), "{at:?}");
         at += QUIET / 6;
     }
@@ -198,7 +199,7 @@ fn death(members: usize, stall: Duration) -> Option<Duration> {
     let moments = (0..40).map(|moment| stall + QUIET / 3 * moment / 2);
     let mut moments = [Duration::ZERO].into_iter().chain(moments);
     moments.find(|time| {
-        let beat = |node| {
+        let heartbeat = |node| {
             if node == "b" {
                 1
             } else {
@@ -207,7 +208,7 @@ fn death(members: usize, stall: Duration) -> Option<Duration> {
         };
         let all = nodes
             .iter()
-            .map(|node| observation(node, 1, beat(*node), true));
+            .map(|node| observation(node, 1, heartbeat(*node), true));
         let view = roster.update(all.collect(), start + *time);
         view.is_some_and(|view| !shown(&view, "b").1)
     })
@@ -222,15 +223,15 @@ fn in_a_small_cluster_four_silent_rounds_are_a_death() {
 }
 
 #[test]
-fn a_beat_that_waits_while_this_node_stalls_is_no_silence() {
+fn a_heartbeat_that_waits_while_this_node_stalls_is_no_silence() {
     let round = QUIET / 3;
     assert_eq!(death(3, round * 9), Some(round * (9 + 3) + round / 2));
 }
 
 #[test]
-fn who_died_in_a_small_cluster_returns_with_a_beat_only() {
+fn who_died_in_a_small_cluster_returns_with_a_heartbeat_only() {
     let (round, start) = (QUIET / 3, Instant::now());
-    let of_b = |beat| observation("b", 1, beat, true);
+    let of_b = |heartbeat| observation("b", 1, heartbeat, true);
     let mut roster = roster();
     let mut shows_b = |all: Vec<Observation>, rounds| {
         let view = roster.update(all, start + round * rounds);
@@ -248,7 +249,7 @@ fn who_died_in_a_small_cluster_returns_with_a_beat_only() {
 }
 
 #[test]
-fn relayed_beats_of_a_dead_member_do_not_revive_it() {
+fn relayed_heartbeats_of_a_dead_member_do_not_revive_it() {
     let (mut roster, now) = (roster(), Instant::now());
     let first = roster.update(vec![observation("b", 1, 1, false)], now);
     assert_eq!(shown(&first.unwrap(), "b"), (1, false));
@@ -336,8 +337,8 @@ fn changes(named: impl Fn(u64) -> [Option<Option<u64>>; 2]) -> Vec<u64> {
     let (mut roster, mut now) = (roster(), Instant::now());
     let rounds = (0..100).filter(|round| {
         for (node, digest) in ["b", "c"].into_iter().zip(named(*round)) {
-            if let Some(beat) = digest {
-                roster.echoed(incarnation(node, 1).addr, beat);
+            if let Some(heartbeat) = digest {
+                roster.echoed(incarnation(node, 1).addr, heartbeat);
             }
         }
         now += QUIET / 3;
@@ -349,7 +350,7 @@ fn changes(named: impl Fn(u64) -> [Option<Option<u64>>; 2]) -> Vec<u64> {
 
 #[test]
 fn a_member_is_dead_while_its_digests_show_that_it_does_not_hear_this_speaker() {
-    // An old beat, none, or no digest at all.
+    // An old heartbeat, none, or no digest at all.
     let dead = &[49, 60][..];
     for (meanwhile, expected) in [(Some(Some(9)), dead), (Some(None), dead), (None, &[])] {
         let changes = changes(|round| match round {

@@ -52,7 +52,7 @@ fn a_ring_knows_what_its_messages_begin_with() {
     assert!(
         !heads
             .iter()
-            .any(|head| ring(9).heads().any(|it| it == *head))
+            .any(|head| ring(9).heads().any(|other| other == *head))
     );
 }
 

@@ -4,7 +4,7 @@
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-use super::{GREETINGS_MAX, STARTS_MAX, Sessions, Stamp, Verdict, read_header, write_header};
+use super::{GREETINGS_MAX, SESSIONS_MAX, Sessions, Stamp, Verdict, read_header, write_header};
 
 fn at(host: u8) -> SocketAddr {
     ([10, 0, 0, host], 9618).into()
@@ -90,7 +90,9 @@ fn greetings_are_limited() {
     let replayed = start(1).stamp(at(2), None);
     let mut greeted = |now| {
         let verdicts = (0..GREETINGS_MAX * 2).map(|_| b.receive(&replayed, at(1), now));
-        verdicts.filter(|it| *it == Verdict::Greet).count()
+        verdicts
+            .filter(|verdict| *verdict == Verdict::Greet)
+            .count()
     };
     let most = usize::try_from(GREETINGS_MAX).unwrap();
     assert_eq!(greeted(now), most);
@@ -108,7 +110,7 @@ fn no_more_than_a_bounded_number_of_starts_is_remembered() {
         let stamp = Stamp { by, number: 1, to };
         assert_eq!(b.receive(&stamp, at(1), now), Verdict::Accept);
     }
-    assert_eq!(b.heard.len(), STARTS_MAX + 1);
+    assert_eq!(b.heard.len(), SESSIONS_MAX + 1);
 }
 
 #[test]

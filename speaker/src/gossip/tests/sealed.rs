@@ -154,7 +154,7 @@ async fn a_member_that_was_cut_off_while_the_key_was_replaced_is_understood_agai
     until(&b, "alone", |view| living(view) == ["b"]).await;
     secret.send_replace(bytes(&[2]));
     let has_both =
-        |view: &View| value_of(view, "a", SEALING_KEYS).is_some_and(|it| it.contains(','));
+        |view: &View| value_of(view, "a", SEALING_KEYS).is_some_and(|ids| ids.contains(','));
     until(&a, "both keys", has_both).await;
     assert_eq!(a.publisher().link.seals_with(), Key::new([2; 32]));
     // After a cut of less than a second, `b` would return as alive and not as deaf.

@@ -14,14 +14,18 @@ const SILENT: State = (false, false);
 struct Round {
     /// The key with which `a` seals.
     key: u8,
-    /// The beat of `b`, and whether it has published something that is not here.
-    beat: u64,
+    /// The heartbeat of `b`, and whether it has published something that is not here.
+    heartbeat: u64,
     behind: bool,
 }
 
-const fn usual(beat: u64) -> Round {
+const fn usual(heartbeat: u64) -> Round {
     let (key, behind) = (2, false);
-    Round { key, beat, behind }
+    Round {
+        key,
+        heartbeat,
+        behind,
+    }
 }
 
 fn key(number: u8) -> Key {
@@ -43,11 +47,11 @@ fn check(keys: &[u8], round: impl Fn(u64) -> Round, expected: &[State]) {
         let views = (0..120).filter_map(|number| {
             let round = round(number);
             roster.seals_with = Some(key(round.key));
-            let named = Some(number).filter(|it| !(30..90).contains(it));
+            let named = Some(number).filter(|number| !(30..90).contains(number));
             roster.echoed(incarnation("b", 1).addr, named.or(Some(9)));
             roster.echoed(incarnation("c", 1).addr, has_third.then_some(number));
             let a = holding(&[2, 1], observation("a", 5, number, true));
-            let mut b = holding(keys, observation("b", 1, round.beat, true));
+            let mut b = holding(keys, observation("b", 1, round.heartbeat, true));
             b.behind = round.behind;
             now += QUIET / 3;
             roster.update(vec![a, b], now)
@@ -81,7 +85,7 @@ fn a_change_of_keys_does_not_revive_it() {
 }
 
 #[test]
-fn it_is_deaf_only_while_its_beats_arrive() {
+fn it_is_deaf_only_while_its_heartbeats_arrive() {
     check(&[2], |number| usual(number.min(60)), &[ALIVE, DEAF, SILENT]);
 }
 

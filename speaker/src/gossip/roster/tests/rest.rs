@@ -4,14 +4,14 @@ use std::ops::Range;
 
 use super::*;
 
-/// The milliseconds after its last beat at which `b`, one of three, dies or returns. This speaker is
+/// The milliseconds after its last heartbeat at which `b`, one of three, dies or returns. This speaker is
 /// at rest during some.
 fn changes(at_rest: Range<u64>) -> Vec<u64> {
     let (mut roster, start) = (roster(), Instant::now());
-    let all = |beat| [("a", beat), ("b", 1), ("c", beat)];
+    let all = |heartbeat| [("a", heartbeat), ("b", 1), ("c", heartbeat)];
     let changes = (0..1_000).step_by(25).filter(|time| {
         roster.is_at_rest = at_rest.contains(time);
-        let all = all(1 + time).map(|(node, beat)| observation(node, 1, beat, true));
+        let all = all(1 + time).map(|(node, heartbeat)| observation(node, 1, heartbeat, true));
         let now = start + Duration::from_millis(*time);
         roster.update(all.to_vec(), now).is_some()
     });
