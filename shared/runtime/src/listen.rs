@@ -101,8 +101,12 @@ mod tests {
     async fn both_families_reach_the_wildcard() {
         let listener = super::listen(address("[::]:0")).unwrap();
         let port = listener.local_addr().unwrap().port();
-        tokio::net::TcpStream::connect(("127.0.0.1", port))
-            .await
-            .unwrap();
+        for client in ["127.0.0.1", "::1"] {
+            let _stream = tokio::net::TcpStream::connect((client, port))
+                .await
+                .unwrap();
+            let (_, peer) = listener.accept().await.unwrap();
+            assert_eq!(peer.ip().to_canonical().to_string(), client);
+        }
     }
 }
