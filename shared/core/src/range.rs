@@ -27,9 +27,12 @@ pub enum Family {
 }
 
 impl Family {
+    /// Both families.
+    pub const ALL: [Self; 2] = [Self::V4, Self::V6];
+
     /// The family of an address.
     #[must_use]
-    pub fn of(ip: IpAddr) -> Self {
+    pub const fn of(ip: IpAddr) -> Self {
         match ip {
             IpAddr::V4(_) => Self::V4,
             IpAddr::V6(_) => Self::V6,
@@ -80,7 +83,10 @@ pub enum RangeError {
     /// Not an IP address.
     #[error("{} is not an IP address{}", Quoted(.0), spelling::hint(.0))]
     Address(String),
-    /// A range in another notation, such as `10.0.0.*` or `10.0.0.1-10.0.0.9/24`.
+    /// A range in another notation, such as `10.0.0.1-10.0.0.9/24`, and its probable meaning.
+    #[error("{} is neither a prefix nor a range; write \"{}\"", Quoted(.0), .1)]
+    Misspelt(String, String),
+    /// Another notation whose meaning is not clear.
     #[error("{} must be written as a prefix (10.0.0.0/24) or as a range (10.0.0.1-10.0.0.9)", Quoted(.0))]
     Notation(String),
     /// An IPv4-mapped IPv6 address, which Kubernetes rejects.
@@ -237,7 +243,10 @@ impl FromStr for IpRange {
         let text = without_look_alikes(text);
         let text = spelling::unquoted(&text);
         if spelling::is_other_notation(text) {
-            return Err(RangeError::Notation(text.to_owned()));
+            return Err(match spelling::corrected(text) {
+                Some(corrected) => RangeError::Misspelt(text.to_owned(), corrected),
+                None => RangeError::Notation(text.to_owned()),
+            });
         }
         if let Some((first, last)) = text.split_once('-') {
             let first = address(first)?;

@@ -76,6 +76,26 @@ pub fn without_look_alikes(text: &str) -> Cow<'_, str> {
     }
 }
 
+/// Whether `written` is `name`, apart from case and up to two typing errors.
+#[must_use]
+pub fn resembles(written: &str, name: &str) -> bool {
+    is_plain(written) && strsim::osa_distance(&written.to_lowercase(), &name.to_lowercase()) <= 2
+}
+
+/// The first `most` items and the number of the others: `a, b and 3 more`.
+pub fn listed(items: impl IntoIterator<Item = impl fmt::Display>, most: usize) -> String {
+    let mut items = items.into_iter().fuse();
+    let first: Vec<_> = items
+        .by_ref()
+        .take(most)
+        .map(|item| item.to_string())
+        .collect();
+    match items.count() {
+        0 => first.join(", "),
+        more => format!("{} and {more} more", first.join(", ")),
+    }
+}
+
 /// Cuts a text to a length in bytes that the API server accepts.
 #[must_use]
 pub fn shortened(mut text: String, longest: usize) -> String {
@@ -110,7 +130,13 @@ impl fmt::Display for Quoted<'_> {
 mod tests {
     use thiserror::Error;
 
-    use super::{Chain, Quoted, shortened};
+    use super::{Chain, Quoted, listed, shortened};
+
+    #[test]
+    fn a_long_list_counts_the_rest() {
+        assert_eq!(listed(1..=2, 2), "1, 2");
+        assert_eq!(listed(1..=5, 2), "1, 2 and 3 more");
+    }
 
     #[test]
     fn a_quotation_has_an_end() {

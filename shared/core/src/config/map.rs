@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use encoding_rs::{UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 
 use crate::names::{CONFIG_KEY, LEGACY_CONFIG_KEY};
+use crate::range;
+use crate::text::listed;
 
 /// `kubectl create configmap --from-file` names the key after the file.
 const FILE_ENDINGS: [&str; 4] = [".yaml", ".yml", ".json", ".txt"];
@@ -35,12 +37,36 @@ pub fn text(mut data: BTreeMap<String, String>) -> Result<String, String> {
         (None, None) => match data.first_key_value() {
             Some((key, text)) if data.len() == 1 && is_file_name(key) => Ok(text.clone()),
             Some(_) => Err(format!(
-                "the ConfigMap has no key {CONFIG_KEY}, only {}; put the whole configuration below `{CONFIG_KEY}: |`",
-                data.into_keys().collect::<Vec<_>>().join(", ")
+                "the ConfigMap has no key {CONFIG_KEY}, only {}; {}",
+                listed(data.keys(), 10),
+                advice(&data)
             )),
             None => Err(format!("the ConfigMap has no key {CONFIG_KEY}")),
         },
     }
+}
+
+fn advice(data: &BTreeMap<String, String>) -> String {
+    let pools = data
+        .iter()
+        .filter_map(|(key, value)| kube_vip_pool(key, value));
+    match pools.collect::<Vec<_>>().join(", ").as_str() {
+        "" => format!("put the whole configuration below `{CONFIG_KEY}: |`"),
+        pools => format!("in place of kube-vip's keys, write `{CONFIG_KEY}: 'pools: [{pools}]'`"),
+    }
+}
+
+/// Translates kube-vip's `range-SCOPE` or `cidr-SCOPE`, where the scope is `global` or a namespace.
+fn kube_vip_pool(key: &str, ranges: &str) -> Option<String> {
+    let scope = key.strip_prefix("range-").or(key.strip_prefix("cidr-"))?;
+    let mut fields = format!("name: {key}, addresses: {:?}", range::items(ranges));
+    if key.starts_with("cidr-") {
+        fields += ", avoidBuggyIPs: true";
+    }
+    if scope != "global" {
+        fields += &format!(", serviceAllocation: {{namespaces: [{scope:?}]}}");
+    }
+    Some(format!("{{{fields}}}"))
 }
 
 fn is_file_name(key: &str) -> bool {

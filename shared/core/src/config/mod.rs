@@ -28,6 +28,7 @@ pub use fault::{Fault, Faults, Warning};
 pub use l2::{L2Advertisement, PreferredNodes};
 pub use pool::{Pool, ServiceAllocation};
 pub use protocols::Protocols;
+pub use read::passwords::{REDACTED, redact_peer};
 pub use selection::PoolSelection;
 pub use source::{Kind, Object, Sources};
 pub use write::write;

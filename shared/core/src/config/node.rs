@@ -76,11 +76,18 @@ impl<'a> Node<'a> {
         self.value.as_str()
     }
 
+    /// Accepts the booleans of YAML 1.1, as MetalLB, kubectl and Helm do. The parser leaves them as
+    /// strings, so that a pool may still be named `no`.
     pub(super) fn boolean(&self, found: &mut Findings) -> Option<bool> {
-        if self.value.as_bool().is_none() {
+        let boolean = match self.value.as_str().map(str::to_lowercase).as_deref() {
+            Some("y" | "yes" | "on" | "true") => Some(true),
+            Some("n" | "no" | "off" | "false") => Some(false),
+            _ => self.value.as_bool(),
+        };
+        if boolean.is_none() {
             self.type_fault("true or false", found);
         }
-        self.value.as_bool()
+        boolean
     }
 
     /// A whole number from `least` to `most`.
@@ -236,6 +243,8 @@ fn describe(value: &Value) -> String {
         Value::Null => "nothing".to_owned(),
         Value::Bool(value) => value.to_string(),
         Value::Number(value) => format!("the number {value}"),
+        // A whole section may have become one string.
+        Value::String(value) if value.to_lowercase().contains("password") => "a string".to_owned(),
         Value::String(value) => format!("{value:?}"),
         Value::Array(_) => "a list".to_owned(),
         Value::Object(_) => "a mapping".to_owned(),

@@ -6,6 +6,7 @@ use super::Config;
 mod bgp;
 mod lists;
 mod noise;
+mod passwords;
 mod resources;
 mod spelling;
 mod written;
@@ -60,7 +61,7 @@ pools:
     colour: red
   - name: ""
     addresses: ["10.0.0.300", 10.1.0.5, 17]
-    autoAssign: "yes"
+    autoAssign: maybe
   - addresses: []
   - seven
 seven: []
@@ -74,7 +75,7 @@ seven: []
             "pools[1].addresses[0]: \"10.0.0.300\" is not an IP address",
             "pools[1].addresses[1]: 10.1.0.5 has no prefix length; for a single address write \"10.1.0.5/32\"",
             "pools[1].addresses[2]: expected a string, found the number 17; put it in quotes",
-            "pools[1].autoAssign: expected true or false, found \"yes\"",
+            "pools[1].autoAssign: expected true or false, found \"maybe\"",
             "pools[2].name: is missing",
             "pools[2].addresses: must not be empty",
             "pools[3]: expected a mapping, found \"seven\"",

@@ -34,6 +34,26 @@ pub(super) fn is_other_notation(text: &str) -> bool {
     }
 }
 
+/// The usual spelling of `10.0.0.*`, of a range with prefix lengths, or of a range with another
+/// separator.
+pub(super) fn corrected(text: &str) -> Option<String> {
+    if let Some(network) = text.strip_suffix(".*") {
+        let network: Ipv4Addr = format!("{network}.0").parse().ok()?;
+        return Some(format!("{network}/24"));
+    }
+    let separators = ["-", "..", "~", " to "];
+    let ends = separators
+        .iter()
+        .find_map(|separator| text.split_once(separator))?;
+    let [first, last] = [ends.0, ends.1].map(|end| match end.trim().split_once('/') {
+        Some((address, length)) if length.parse::<u8>().is_ok() => address.trim(),
+        _ => end.trim(),
+    });
+    let first: IpAddr = first.parse().ok()?;
+    let last = short_end(first, last).or_else(|| last.parse().ok())?;
+    (first.is_ipv4() == last.is_ipv4() && first <= last).then(|| format!("{first}-{last}"))
+}
+
 /// The end of a range of which only the last byte (IPv4) or group (IPv6) is written.
 pub(super) fn short_end(first: IpAddr, end: &str) -> Option<IpAddr> {
     if !end.bytes().all(|digit| digit.is_ascii_hexdigit()) {

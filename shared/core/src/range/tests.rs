@@ -46,9 +46,15 @@ fn shorthand_and_look_alikes_mean_the_clean_range() {
 #[test]
 fn an_ambiguous_spelling_is_refused_with_the_fix() {
     for (text, advice) in [
-        ("10.0.0.1-10.0.0.9/24", "or as a range"),
-        ("10.0.0.1 to 10.0.0.9", "or as a range"),
-        ("10.0.0.*", "as a prefix"),
+        (
+            "10.0.0.240-10.0.0.250/24",
+            "write \"10.0.0.240-10.0.0.250\"",
+        ),
+        ("10.0.0.2/24 - 10.0.0.7/24", "write \"10.0.0.2-10.0.0.7\""),
+        ("fd77::2-7/64", "write \"fd77::2-fd77::7\""),
+        ("10.0.0.2 to 10.0.0.7", "write \"10.0.0.2-10.0.0.7\""),
+        ("10.0.7.*", "write \"10.0.7.0/24\""),
+        ("10.0.0.1-10.0.0.5-10.0.0.9", "or as a range"),
         ("10.0.0.240-10", "is reversed"),
         ("10.0.0.240-256", "is not an IP address"),
         ("fd77::-", "is not an IP address"),

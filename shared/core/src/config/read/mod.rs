@@ -8,6 +8,7 @@ mod bgp;
 mod entry;
 mod l2;
 mod legacy;
+pub(super) mod passwords;
 mod pool;
 mod selection;
 mod selector;
@@ -19,9 +20,7 @@ use self::selection::PoolReferences;
 use self::text::Document;
 use super::fault::Findings;
 use super::overlap;
-use super::{
-    Config, Faults, IMPLIED_ADVERTISEMENT, Kind, L2Advertisement, Loaded, Object, Sources,
-};
+use super::{Config, Faults, IMPLIED_ADVERTISEMENT, Kind, L2Advertisement, Loaded, Sources};
 
 /// Reads all sources as one configuration.
 pub(super) fn load(sources: &Sources, of_newer_version: bool) -> Result<Loaded, Faults> {
@@ -40,11 +39,15 @@ pub(super) fn load(sources: &Sources, of_newer_version: bool) -> Result<Loaded, 
 }
 
 fn config(sources: &Sources, found: &mut Findings) -> Config {
-    let tree = sources
+    let mut tree = sources
         .text
         .as_deref()
         .and_then(|text| text::tree(text, found));
-    let mut objects: Vec<&Object> = sources.objects.iter().collect();
+    let mut objects = sources.objects.clone();
+    // An accepted configuration has no passwords.
+    if !found.of_newer_version {
+        passwords::redact_sources(tree.as_mut(), &mut objects);
+    }
     objects.sort_by(|a, b| (a.kind, &a.name).cmp(&(b.kind, &b.name)));
     let mut reader = Reader::default();
     match tree.as_ref().map(|tree| text::document(tree, found)) {
@@ -52,7 +55,7 @@ fn config(sources: &Sources, found: &mut Findings) -> Config {
         Some(Some(Document::Legacy(root))) => legacy::read(&root, &mut reader, found),
         Some(None) | None => {}
     }
-    for object in objects {
+    for object in &objects {
         if let Some(entry) = Entry::object(object, found) {
             reader.entry(object.kind, &entry, found);
         }

@@ -42,7 +42,7 @@ pub(super) fn tree(text: &str, found: &mut Findings) -> Option<Value> {
         Ok(value) => return Some(value),
         Err(error) => error,
     };
-    found.fault("", yaml_problem(&error));
+    found.fault("", yaml_problem(&error, text));
     parse(text, DuplicateKeyPolicy::FirstWins).ok()
 }
 
@@ -119,8 +119,16 @@ fn parse(text: &str, duplicate_keys: DuplicateKeyPolicy) -> Result<Value, YamlEr
     }
 }
 
-fn yaml_problem(error: &YamlError) -> String {
+fn yaml_problem(error: &YamlError, text: &str) -> String {
+    let number = error.location().map_or(0, |location| location.line());
+    let mut lines = text.lines().zip(1..);
+    let has_password =
+        lines.any(|(line, at)| at == number && line.to_lowercase().contains("password"));
     match error.without_snippet() {
+        // The parser's messages quote keys, tags and numbers.
+        _ if has_password => {
+            format!("line {number}: invalid YAML or a duplicate key; put the password in quotes")
+        }
         YamlError::DuplicateMappingKey { key, location } => {
             let key = key.as_deref().unwrap_or_default();
             format!("line {}: duplicate key {key:?}", location.line())

@@ -1,7 +1,7 @@
 //! Texts as people and templates write them: each is either understood, or a fault with
 //! its place.
 
-use crate::config::{Config, Sources, load};
+use crate::config::{Config, Sources, load, map};
 
 const PLAIN: &str = "pools:\n  - name: lan\n    addresses:\n      - 10.0.0.0/30\n";
 
@@ -164,4 +164,36 @@ fn misplaced_text_is_one_fault_with_the_fix() {
         let fault = super::fault(text);
         assert!(fault.contains(advice), "{text}: {fault}");
     }
+}
+
+#[test]
+fn yaml_1_1_booleans_count_only_where_a_boolean_belongs() {
+    for (words, expected) in [("n no No OFF", false), ("Y yes on On", true)] {
+        for word in words.split(' ') {
+            let pool = format!("name: {word}, addresses: [10.0.0.0/30]");
+            for text in [
+                format!("address-pools: [{{{pool}, protocol: layer2, auto-assign: {word}}}]"),
+                format!("pools: [{{{pool}, autoAssign: {word}}}]"),
+            ] {
+                let pool = &Config::from_yaml(&text).unwrap().pools[0];
+                assert_eq!((&*pool.name, pool.auto_assign), (word, expected));
+            }
+        }
+    }
+}
+
+#[test]
+fn the_text_suggested_for_kube_vips_keys_is_valid() {
+    let data = [
+        ("range-global", "10.0.0.2-10.0.0.7,fd77::2-fd77::7"),
+        ("cidr-shop", "10.0.1.0/29"),
+    ];
+    let advice = map::text(data.map(|(key, value)| (key.into(), value.into())).into()).unwrap_err();
+    let data = serde_saphyr::from_str(advice.split('`').nth(1).unwrap()).unwrap();
+    let text = map::text(data).unwrap();
+    assert_eq!(
+        read(&text),
+        "cidr-shop=10.0.1.0/29 range-global=10.0.0.2-10.0.0.7+fd77::2-fd77::7"
+    );
+    assert!(text.contains("namespaces: [\"shop\"]"), "{text}");
 }

@@ -13,6 +13,7 @@ use crate::config::fault::Findings;
 use crate::config::{Bgp, CommunityAlias, Kind, Pool};
 
 pub(super) use community::value as community_value;
+pub(super) use peer::FIELDS as PEER_FIELDS;
 
 /// Paths needed by the checks that run when everything is read.
 #[derive(Default)]

@@ -11,7 +11,7 @@ use crate::config::node::{Mapping, Node};
 use crate::config::{BgpPeer, DynamicAsn, Neighbour, PeerAsn, Seconds, SecretName};
 use crate::range::address;
 
-const FIELDS: [&str; 20] = [
+pub(in crate::config::read) const FIELDS: [&str; 21] = [
     "myASN",
     "peerASN",
     "dynamicASN",
@@ -32,6 +32,7 @@ const FIELDS: [&str; 20] = [
     "ebgpMultiHop",
     "vrf",
     "dualStackAddressFamily",
+    DISABLE_MP,
 ];
 
 /// Deprecated and without effect, but accepted.
@@ -63,8 +64,7 @@ pub(super) fn field_paths(entry: &Entry<'_>) -> FieldPaths {
 /// Reads one peer. Empty strings and an AS number of 0 count as absent, since
 /// MetalLB's own programs write such fields that way.
 pub(super) fn read(entry: &Entry<'_>, found: &mut Findings) -> Option<BgpPeer> {
-    let known: Vec<&str> = FIELDS.iter().copied().chain([DISABLE_MP]).collect();
-    entry.check_fields(&known, found);
+    entry.check_fields(&FIELDS, found);
     let fields = &entry.fields;
     let my_asn = fields.required("myASN", found);
     let my_asn = my_asn.and_then(|node| number(&node, 1, u32::MAX, found));
