@@ -3,10 +3,11 @@
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket};
 
+use ferrolb_core::range::Family;
 use nix::sys::socket::{setsockopt, sockopt};
 use thiserror::Error;
 
-use crate::nft::{Family, Nft, PROBE_PORT, PROBE_TTL};
+use crate::nft::{Nft, PROBE_PORT, PROBE_TTL};
 
 const TCP_LOOSE: &str = "/proc/sys/net/netfilter/nf_conntrack_tcp_loose";
 

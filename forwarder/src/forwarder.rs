@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use ferrolb_core::forwarding::{Reply, Scope, Update};
+use ferrolb_core::range::Family;
 
 use crate::checks::{self, Problem};
-use crate::nft::{Batch, Family, Nft};
+use crate::nft::{Batch, Nft};
 use crate::plan::{Changes, Plan};
 
 /// How soon we notice a changed firewall, or a `flush ruleset`.

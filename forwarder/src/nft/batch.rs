@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use ferrolb_core::range::Family;
 use netlink_packet_core::{NLM_F_APPEND, NLM_F_CREATE, NLM_F_DUMP, NLM_F_REQUEST, NetlinkMessage};
 use netlink_packet_netfilter::nftables::{
     ChainAttribute, ChainMessage, Hook, HookNumber, ListAttribute, NfTablesMessage, RuleAttribute,
@@ -15,7 +16,7 @@ use netlink_packet_netfilter::{
 };
 
 use super::expressions::value;
-use super::family::Family;
+use super::family::Layout;
 use super::rules::{Chain, chains};
 use super::sets::{self, LEASE};
 use crate::plan::Element;
@@ -219,7 +220,10 @@ fn part_of_set(
 
 fn request(family: Family, message: NfTablesMessage, flags: u16) -> Vec<u8> {
     serialize(
-        NetfilterMessage::new(NetfilterHeader::new(family.layout().table, 0, 0), message),
+        NetfilterMessage::new(
+            NetfilterHeader::new(Layout::of(family).table, 0, 0),
+            message,
+        ),
         flags,
     )
 }

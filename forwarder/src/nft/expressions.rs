@@ -1,12 +1,13 @@
 //! Builds a rule from the expressions of the kernel's nftables machine. Pure.
 
+use ferrolb_core::range::Family;
 use netlink_packet_core::DefaultNla;
 use netlink_packet_netfilter::nftables::{
     Bitwise, ChecksumType, Cmp, DataAttribute, Expressions, Immediate, Lookup, Meta, MetaKey,
     Operator, Payload, Register, Verdict, VerdictAttribute,
 };
 
-use super::family::Family;
+use super::family::Layout;
 
 /// The first 32-bit register. A value longer than four bytes fills the following registers too.
 const VALUE: u32 = 8;
@@ -138,7 +139,10 @@ impl Rule {
 
     pub(super) fn set_ttl(self, family: Family, ttl: u8) -> Self {
         const CHECKSUM: u32 = 10;
-        let (offset, source) = (family.layout().ttl, Payload::SourceRegister(VALUE.into()));
+        let (offset, source) = (
+            Layout::of(family).ttl,
+            Payload::SourceRegister(VALUE.into()),
+        );
         match family {
             // The kernel updates the checksum by 16-bit words, so we write the next byte too.
             Family::V4 => {

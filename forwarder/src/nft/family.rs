@@ -1,15 +1,9 @@
 //! What differs between the IPv4 and the IPv6 table. Pure.
+//!
+//! The `inet` family has no `dup`, so each address family needs its own table.
 
-use std::net::IpAddr;
-
+use ferrolb_core::range::Family;
 use netlink_packet_netfilter::NetfilterProtoFamily;
-
-/// An address family. The `inet` family has no `dup`, so each family needs its own table.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Family {
-    V4,
-    V6,
-}
 
 /// A family's IP header, as lengths and offsets in bytes, and its ICMP numbers.
 pub(super) struct Layout {
@@ -26,19 +20,10 @@ pub(super) struct Layout {
     pub(super) too_big: u8,
 }
 
-impl Family {
-    pub(crate) const ALL: [Self; 2] = [Self::V4, Self::V6];
-
-    pub(crate) const fn of(ip: IpAddr) -> Self {
-        match ip {
-            IpAddr::V4(_) => Self::V4,
-            IpAddr::V6(_) => Self::V6,
-        }
-    }
-
-    pub(super) const fn layout(self) -> Layout {
-        match self {
-            Self::V4 => Layout {
+impl Layout {
+    pub(super) const fn of(family: Family) -> Self {
+        match family {
+            Family::V4 => Self {
                 table: NetfilterProtoFamily::IPv4,
                 header_length: 20,
                 address_length: 4,
@@ -49,7 +34,7 @@ impl Family {
                 echo_request: 8,
                 too_big: 3,
             },
-            Self::V6 => Layout {
+            Family::V6 => Self {
                 table: NetfilterProtoFamily::IPv6,
                 header_length: 40,
                 address_length: 16,

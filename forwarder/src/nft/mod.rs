@@ -11,6 +11,5 @@ mod sets;
 mod socket;
 
 pub(crate) use batch::Batch;
-pub(crate) use family::Family;
 pub(crate) use rules::{PROBE_PORT, PROBE_TTL};
 pub(crate) use socket::Nft;

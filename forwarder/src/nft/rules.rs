@@ -3,10 +3,11 @@
 //! No rule asks which node owns an address: a packet stays if conntrack knows its connection, and
 //! otherwise follows the maps.
 
+use ferrolb_core::range::Family;
 use netlink_packet_netfilter::nftables::{InetHookNumber, MetaKey, Operator};
 
 use super::expressions::{Conntrack, Field, Rule};
-use super::family::Family;
+use super::family::Layout;
 use super::sets::{LEASE, PROBED, name};
 use crate::plan::{SEARCH_TTL, SPREAD_TTL, Set};
 
@@ -40,7 +41,7 @@ pub(super) struct Chain {
 
 /// All chains; each comes before the chains that refer to it.
 pub(super) fn chains(family: Family) -> Vec<Chain> {
-    let layout = family.layout();
+    let layout = Layout::of(family);
     let client = [
         Field::network(layout.source, layout.address_length),
         SOURCE_PORT,
@@ -84,7 +85,7 @@ pub(super) fn chains(family: Family) -> Vec<Chain> {
 
 fn base_chains(family: Family) -> [Chain; 4] {
     use InetHookNumber::{LocalOut, PostRouting, PreRouting};
-    let layout = family.layout();
+    let layout = Layout::of(family);
     let from_lan_to = |set| {
         Rule::default()
             .meta(MetaKey::Iif)
@@ -183,7 +184,7 @@ impl Passing<'_> {
     }
 
     fn pass_icmp_error(&self, rule: Rule) -> Rule {
-        let layout = self.family.layout();
+        let layout = Layout::of(self.family);
         self.pass(
             rule.protocol(layout.icmp)
                 .load(ICMP_TYPE)
@@ -202,9 +203,12 @@ impl Passing<'_> {
 }
 
 const fn ttl(family: Family) -> Field {
-    Field::network(family.layout().ttl, 1)
+    Field::network(Layout::of(family).ttl, 1)
 }
 
 const fn destination(family: Family) -> Field {
-    Field::network(family.layout().destination, family.layout().address_length)
+    Field::network(
+        Layout::of(family).destination,
+        Layout::of(family).address_length,
+    )
 }

@@ -2,10 +2,11 @@
 
 use std::net::IpAddr;
 
+use ferrolb_core::range::Family;
 use netlink_packet_netfilter::nftables::{SetAttribute, SetFlags};
 
 use super::expressions::BUCKETS;
-use super::family::Family;
+use super::family::Layout;
 use crate::plan::{Element, NextHop, Set};
 
 /// The interfaces on which the rules apply. Its elements expire, which makes an abandoned table inert.
@@ -41,7 +42,7 @@ pub(super) const fn name(set: Set) -> &'static str {
 /// The name and the attributes of each set.
 pub(super) fn declarations(family: Family) -> [(&'static str, Vec<SetAttribute>); 7] {
     use SetAttribute::{DataLen, DataType, Flags, KeyLen, KeyType, Timeout, UserData};
-    let length = family.layout().address_length;
+    let length = Layout::of(family).address_length;
     let (address_type, header, ttl_field, destination_field) = match family {
         Family::V4 => (7, 12, 8, 12),
         Family::V6 => (8, 13, 7, 9),

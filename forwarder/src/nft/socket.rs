@@ -3,6 +3,7 @@
 use std::io;
 use std::os::fd::{AsRawFd, OwnedFd};
 
+use ferrolb_core::range::Family;
 use netlink_packet_core::{NetlinkMessage, NetlinkPayload};
 use netlink_packet_netfilter::nftables::{
     DataAttribute, ListAttribute, NfTablesMessage, SetElementAttribute, SetElementList,
@@ -15,7 +16,6 @@ use nix::sys::socket::{
 };
 
 use super::batch::{Batch, dump_request};
-use super::family::Family;
 use super::sets::{self, LEASE, PROBED};
 use crate::plan::{NextHop, Set};
 
