@@ -27,7 +27,7 @@ TOOLS := target/tools
 BIRD := target/bird/$(if $(filter aarch64,$(shell uname -m)),arm64,amd64)
 
 # The steps of `make test` and of `make test-full`. Each is a target too.
-SHORT := lint unit layers config allocation sim wire api manifests lab
+SHORT := lint unit layers config allocation sim wire api kubectl manifests lab
 FULL := docs sim-large api-cases lab-tool lab-long lab-hosts lab-bgp lab-forwarding lab-cli migration conformance go-vet kind-check image-check publish-check install-check
 
 # Scripts that are older than shellcheck in `lint`, and have findings. Add none.
@@ -214,7 +214,7 @@ publish: $(TOOLS)/crane $(TOOLS)/helm ## After `make release`: push image and ch
 
 .PHONY: $(SHORT) $(FULL)
 
-layers config allocation wire manifests:
+layers config allocation wire kubectl manifests:
 	$(CARGO_TEST) --test $@
 
 manifests: $(TOOLS)/helm $(TOOLS)/kustomize $(TOOLS)/promtool $(BIRD)

@@ -61,7 +61,7 @@ pub(crate) enum Command {
         /// Check a cluster before FerroLB is installed
         #[arg(long, conflicts_with = "filename")]
         pre: bool,
-        /// Check these files or directories without a cluster; - is standard input
+        /// Check these manifests, Helm values or directories without a cluster; - is standard input
         #[arg(short, long, num_args = 1..)]
         filename: Vec<PathBuf>,
         /// With -f: the controller's --metallb-namespace
@@ -85,6 +85,9 @@ pub(crate) enum Command {
         /// Accept that established connections to the address may break
         #[arg(long, required = true)]
         yes: bool,
+        /// Move the address even if this machine cannot measure the outage
+        #[arg(long)]
+        force: bool,
     },
     /// Write an archive for a bug report, without secrets
     Bundle {
@@ -136,7 +139,7 @@ pub(crate) enum Format {
     Yaml,
 }
 
-#[derive(Args)]
+#[derive(Args, Clone)]
 #[command(next_help_heading = "Cluster")]
 pub(crate) struct Connection {
     /// The namespace of the Services
@@ -160,14 +163,14 @@ pub(crate) struct Connection {
     /// The URL of the API server
     #[arg(short, long, global = true)]
     pub(crate) server: Option<String>,
-    /// The time limit of one request; 0 is no limit
-    #[arg(long, global = true, default_value = "15s", value_name = "TIME", value_parser = duration)]
-    pub(crate) request_timeout: Duration,
+    /// The time limit of one request; 0 is no limit [default: 15s, and 3s for a pod]
+    #[arg(long, global = true, value_name = "TIME", value_parser = duration)]
+    pub(crate) request_timeout: Option<Duration>,
     #[command(flatten)]
     pub(crate) credentials: Credentials,
 }
 
-#[derive(Args)]
+#[derive(Args, Clone)]
 #[command(next_help_heading = "Credentials")]
 pub(crate) struct Credentials {
     /// The kubeconfig user
@@ -228,7 +231,7 @@ fn target(text: &str) -> Result<Target, String> {
         });
     }
     match text.split_once('/').unwrap_or(("service", text)) {
-        ("service" | "svc", service) => Ok(Target::Service {
+        ("services" | "service" | "svc", service) => Ok(Target::Service {
             namespace: None,
             name: name(service)?,
         }),

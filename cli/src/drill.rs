@@ -28,8 +28,19 @@ const MOVE_TIMEOUT: Duration = Duration::from_secs(15);
 const AFTERWARDS: Duration = Duration::from_secs(3);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
+/// What to do with an address whose outage this machine cannot measure.
+#[derive(Clone, Copy)]
+pub(crate) enum IfUnreachable {
+    Refuse,
+    Move,
+}
+
 /// Returns no report if a signal has ended the drill.
-pub(crate) async fn run(session: &Session, target: &Target) -> Result<Option<Report>> {
+pub(crate) async fn run(
+    session: &Session,
+    target: &Target,
+    unreachable: IfUnreachable,
+) -> Result<Option<Report>> {
     let reader = Reader::new(session);
     let (snapshot, service) = match subject::read(&reader, target).await? {
         (snapshot, Subject::Service(service)) => (snapshot, service),
@@ -37,7 +48,12 @@ pub(crate) async fn run(session: &Session, target: &Target) -> Result<Option<Rep
     };
     let wanted = service.ips().find(|ip| *target == Target::Ip(*ip));
     let plan = plan(&snapshot, &service, wanted)?;
-    let address = reader.or_gap("measure the outage", reachable(&service, &plan).await);
+    let address = match (reachable(&service, &plan).await, unreachable) {
+        (Err(why), IfUnreachable::Refuse) => bail!(
+            "{why}, so the drill would measure nothing; add --force to move the address anyway"
+        ),
+        (address, _) => reader.or_gap("measure the outage", address),
+    };
     let interrupted = interruption()?;
     let (stop, stopped) = oneshot::channel();
     let probe = address.map(|address| tokio::spawn(probe(address, stopped)));

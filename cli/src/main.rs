@@ -31,6 +31,8 @@ use ferrolb_core::names::NAMESPACE;
 
 use args::{Cli, Command, Connection, Output};
 use cluster::connect::{Session, connect};
+use drill::IfUnreachable;
+use files::select::Namespaces;
 use question::{Detail, Question};
 use report::Exit;
 
@@ -84,9 +86,12 @@ async fn run(cli: Cli) -> Result<Exit> {
             metallb_namespace,
             ..
         } => {
-            let namespace = metallb_namespace.or(flags.ferrolb_namespace.clone());
+            let namespaces = Namespaces {
+                ferrolb: flags.ferrolb_namespace.as_deref().unwrap_or(NAMESPACE),
+                metallb: metallb_namespace.as_deref(),
+            };
             let files = files::input::read(&filename)?;
-            let report = files::check::check(&files, namespace.as_deref().unwrap_or(NAMESPACE));
+            let report = files::check::check(&files, namespaces);
             return terminal::show(&report, output);
         }
         Command::Status { wait: false, .. } => status(flags),
@@ -108,8 +113,13 @@ async fn run(cli: Cli) -> Result<Exit> {
         } => Question::Explain(target, Detail::WithEvents),
         Command::Explain { target, .. } => Question::Explain(target, Detail::Present),
         Command::Drain { node, .. } => Question::Drain(node),
-        Command::Drill { target, .. } => {
-            let report = drill::run(&connect(flags).await?, &target).await?;
+        Command::Drill { target, force, .. } => {
+            let unreachable = if force {
+                IfUnreachable::Move
+            } else {
+                IfUnreachable::Refuse
+            };
+            let report = drill::run(&connect(flags).await?, &target, unreachable).await?;
             return report.map_or(Ok(Exit::Interrupted), |it| terminal::show(&it, output));
         }
         Command::Bundle { file, since } => {

@@ -1,9 +1,8 @@
 //! Removes from an object whatever may hold a secret. Pure.
 
+use ferrolb_core::config::{REDACTED, redact_peer};
 use ferrolb_core::names::ANNOTATION_PREFIXES;
 use serde_json::Value;
-
-const REDACTED: &str = "<redacted>";
 
 /// Annotations and variables of other programs keep only their names. kubectl's annotation with the
 /// last applied manifest, for example, repeats a BGP password.
@@ -40,6 +39,11 @@ fn field(key: &str, value: &mut Value) {
         ("containers" | "initContainers" | "ephemeralContainers", Value::Array(all)) => {
             all.retain(is_ours);
             all.iter_mut().for_each(redact);
+        }
+        // Only a BGPPeer has this field, and its CRD keeps unknown fields.
+        ("spec", peer) if peer.get("myASN").is_some() => {
+            redact_peer(peer);
+            redact(peer);
         }
         (_, value) => redact(value),
     }

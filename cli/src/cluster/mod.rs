@@ -2,6 +2,7 @@
 
 pub(crate) mod collect;
 pub(crate) mod connect;
+pub(crate) mod page_cache;
 pub(crate) mod pods;
 pub(crate) mod reader;
 pub(crate) mod subject;

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
-use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use axum::body::{Body, Bytes, to_bytes};
@@ -21,8 +20,6 @@ use crate::model::drop_failed_candidates;
 use crate::model::install::{Install, http_port, node_of};
 use crate::model::objects::{name, namespace, text};
 
-/// A pod on a failed node never replies, and that is when the plugin is needed most.
-const POD_TIMEOUT: Duration = Duration::from_secs(3);
 pub(crate) const PARALLEL_PODS: usize = 32;
 const MAX_PAGE: usize = 64 << 20;
 
@@ -68,8 +65,17 @@ async fn fetch(reader: &Reader<'_>, pod: &Value, path: &str) -> Result<Bytes> {
 }
 
 pub(crate) async fn page(reader: &Reader<'_>, pod: &Value, path: &str) -> Option<Bytes> {
-    let reply = tokio::time::timeout(POD_TIMEOUT, Box::pin(fetch(reader, pod, path))).await;
-    let reply = reply.unwrap_or_else(|_| Err(anyhow!("no reply within {POD_TIMEOUT:?}")));
+    let (cache, limit) = (&reader.session.summaries, reader.session.pod_timeout);
+    let is_summary = path == excerpt([])
+        && pod["metadata"]["labels"]["app.kubernetes.io/component"] == "speaker";
+    if is_summary && let Some(page) = cache.get(pod) {
+        return Some(page);
+    }
+    let reply = tokio::time::timeout(limit, Box::pin(fetch(reader, pod, path))).await;
+    let reply = reply.unwrap_or_else(|_| Err(anyhow!("no reply within {limit:?}")));
+    if is_summary && let Ok(page) = &reply {
+        cache.insert(pod, page.clone());
+    }
     let action = match reply.as_ref().err().and_then(status_of) {
         Some(403) => format!("create pods/portforward in namespace {}", namespace(pod)),
         _ => format!("reach pod {} on {}", name(pod), node_of(pod)),

@@ -11,6 +11,7 @@ mod pages;
 use std::io::Write;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::{Context, Result};
 use axum::Router;
@@ -36,13 +37,17 @@ const HEADERS: [(&str, &str); 4] = [
     ("cache-control", "no-store"),
 ];
 
+/// A page reloads every two seconds, which is too often for a port-forward to every speaker.
+const SPEAKER_POLL_INTERVAL: Duration = Duration::from_secs(15);
+
 struct Site {
     session: Session,
     /// `/TOKEN/`
     base: String,
 }
 
-pub(crate) async fn serve(session: Session, port: u16) -> Result<Exit> {
+pub(crate) async fn serve(mut session: Session, port: u16) -> Result<Exit> {
+    session.summaries.lifetime = SPEAKER_POLL_INTERVAL;
     // An unusable cluster is an error now, not on the first page.
     collect::snapshot(&Reader::new(&session), &[], None).await?;
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await;

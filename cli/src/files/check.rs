@@ -2,240 +2,132 @@
 
 use std::collections::BTreeMap;
 
-use ferrolb_core::config::{self, Fault, Kind, Sources};
-use ferrolb_core::names::{CONFIG_MAP, METALLB_GROUP};
-use serde_json::Value;
+use ferrolb_core::config::{self, Fault, Sources};
 
-use super::positions::{Index, Position, Positions, join};
-use crate::checks::config::ignored_namespace;
-use crate::model::objects::{items, name, namespace, text};
+use super::documents::{self, Document, File, Form, invalid};
+use super::positions::{Index, join};
+use super::schema;
+use super::select::{self, Namespaces, Source, Sourced};
+use crate::model::objects::name;
 use crate::model::sources::{map_text, object};
 use crate::report::cell::{Cell, names, plural};
 use crate::report::finding::Level::{Problem, Warning};
 use crate::report::finding::{Finding, Level};
 use crate::report::{Report, Section};
 
-pub(crate) struct File {
-    pub(crate) name: String,
-    pub(crate) text: String,
-}
-
-impl File {
-    fn at(&self, (line, column): Position) -> String {
-        format!("{}:{line}:{column}", self.name)
-    }
-}
-
-/// Where a manifest is. `path` is empty, except for an item of a List.
-#[derive(Clone)]
-struct Place<'a> {
-    file: &'a File,
-    positions: &'a Positions,
-    path: String,
-}
-
-impl Place<'_> {
-    fn find(&self, field: &str) -> Position {
-        self.positions.find(&join(&self.path, field))
-    }
-
-    fn at(&self, field: &str) -> String {
-        self.file.at(self.find(field))
-    }
-}
-
-/// Where the text of the configuration is.
-struct TextPlace<'a> {
-    file: &'a File,
-    /// The key in a ConfigMap; none if the text is the whole file.
-    key: Option<Position>,
-    index: Index,
-}
-
+/// The input of the controller's reader, and the document behind each part.
 #[derive(Default)]
-struct Collected<'a> {
-    /// The namespace in which the controller reads MetalLB's resources.
-    namespace: &'a str,
+struct Input<'a> {
     sources: Sources,
-    text: Option<TextPlace<'a>>,
+    text: Option<(&'a Document<'a>, Index)>,
     /// By `Kind/name`, with which the path of a fault begins.
-    objects: BTreeMap<String, Place<'a>>,
-    skipped: usize,
-    findings: Vec<Finding>,
+    objects: BTreeMap<String, &'a Document<'a>>,
 }
 
-pub(crate) fn check(files: &[File], namespace: &str) -> Report {
-    let indices: Vec<_> = files.iter().map(|it| Index::of(&it.text)).collect();
-    let mut all = Collected {
-        namespace,
-        ..Collected::default()
-    };
-    files
+pub(crate) fn check(files: &[File], namespaces: Namespaces<'_>) -> Report {
+    let indices: Vec<_> = files.iter().map(|file| Index::of(&file.text)).collect();
+    let (mut documents, mut sources, mut findings) = (Vec::new(), Vec::new(), Vec::new());
+    for (file, index) in files.iter().zip(&indices) {
+        documents.extend(documents::split(file, index, &mut findings));
+    }
+    for document in &documents {
+        let source = select::source(document, &mut findings);
+        findings.extend(refusals(source, document));
+        sources.extend(source.map(|source| (source, document)));
+    }
+    let in_values = documents
         .iter()
-        .zip(&indices)
-        .for_each(|(file, index)| all.file(file, index));
-    let whole = names(files.iter().map(|it| &it.name));
-    if all.sources == Sources::default() && all.findings.is_empty() {
-        all.invalid(
-            &whole,
-            "found neither the ConfigMap ferrolb nor any of MetalLB's resources",
-        );
+        .find_map(|values| values.value["controller"]["flags"]["metallb-namespace"].as_str());
+    let metallb = namespaces.metallb.or(in_values);
+    let selected = select::select(
+        &sources,
+        Namespaces {
+            metallb,
+            ..namespaces
+        },
+        &mut findings,
+    );
+    let whole = names(files.iter().map(|file| &file.name));
+    if selected.is_empty() && Level::of(&findings) != Problem {
+        findings.push(invalid(&whole, "found neither the ConfigMap ferrolb, nor the Helm value config, nor any of MetalLB's resources"));
     }
     let mut summary = plural(files.len(), "file");
-    let (level, reason, faults) = match config::load(&all.sources) {
-        Ok(loaded) => {
-            summary += &format!(", {}", plural(loaded.config.pools.len(), "pool"));
-            (Warning, "ConfigWarning", loaded.warnings)
-        }
-        Err(faults) => (Problem, "ConfigInvalid", faults.iter().cloned().collect()),
-    };
-    for fault in faults {
-        let place = all.locate(&fault);
-        all.findings.push(level.finding(
-            reason,
-            place.as_ref().unwrap_or(&whole),
-            fault.to_string(),
-        ));
+    if let Some(pools) = Input::new(&selected, &mut findings).load(&whole, &mut findings) {
+        summary += &format!(", {}", plural(pools, "pool"));
     }
-    if all.skipped > 0 {
-        summary += &format!("; {} not checked", plural(all.skipped, "other object"));
+    if let skipped @ 1.. = documents.len() - selected.len() {
+        summary += &format!("; {} not checked", plural(skipped, "other object"));
     }
     let row = [
         Cell::text("files"),
-        Cell::result(Level::of(&all.findings)),
+        Cell::result(Level::of(&findings)),
         Cell::text(summary),
     ];
-    Report::new(
-        "Check",
-        vec![Section::table(
-            "checks",
-            ["check", "result", "summary"],
-            3,
-            [row],
-        )],
-        all.findings,
-    )
+    let table = Section::table("checks", ["check", "result", "summary"], 3, [row]);
+    Report::new("Check", vec![table], findings)
 }
 
-impl<'a> Collected<'a> {
-    fn invalid(&mut self, place: &str, message: impl Into<String>) {
-        self.findings
-            .push(Problem.finding("ConfigInvalid", place, message));
-    }
+/// Why the document would never reach the controller.
+fn refusals(source: Option<Source>, document: &Document<'_>) -> impl Iterator<Item = Finding> {
+    let violations = match (document.form, source) {
+        (Form::HelmValues, _) => schema::helm_values(&document.value),
+        (Form::Manifest, Some(Source::Resource(kind))) => schema::resource(kind, &document.value),
+        (Form::Manifest, Some(_)) => schema::config_map(&document.value),
+        _ => Vec::new(),
+    };
+    violations
+        .into_iter()
+        .map(|(path, cause)| invalid(&document.at(&path), format!("{path}: {cause}")))
+}
 
-    fn file(&mut self, file: &'a File, index: &'a Index) {
-        let options = serde_saphyr::options! { with_snippet: false };
-        let documents: Result<Vec<Value>, _> =
-            serde_saphyr::from_multiple_with_options(&file.text, options);
-        match documents {
-            // kubectl also skips a file that has only comments.
-            Ok(documents) if documents.iter().all(Value::is_null) => {}
-            Ok(documents)
-                if documents
-                    .iter()
-                    .any(|it| it.get("kind").or(it.get("apiVersion")).is_some()) =>
-            {
-                for (manifest, positions) in documents
-                    .iter()
-                    .filter(|it| it.is_object())
-                    .zip(&index.documents)
-                {
-                    self.manifest(
-                        manifest,
-                        Place {
-                            file,
-                            positions,
-                            path: String::new(),
-                        },
-                    );
-                }
+impl<'a> Input<'a> {
+    fn new(selected: &[Sourced<'a>], findings: &mut Vec<Finding>) -> Self {
+        let mut input = Self::default();
+        for &(source, document) in selected {
+            let value = &document.value;
+            if let Source::Resource(kind) = source {
+                input.sources.objects.push(object(kind, value));
+                input
+                    .objects
+                    .insert(format!("{kind}/{}", name(value)), document);
+                continue;
             }
-            Err(error) if file.text.contains("apiVersion") => self.invalid(
-                &file.at(index.error.unwrap_or((1, 1))),
-                format!("invalid YAML: {error}"),
-            ),
-            _ => self.text(file, None, file.text.clone()),
-        }
-    }
-
-    fn text(&mut self, file: &'a File, key: Option<Position>, text: String) {
-        if let Some(first) = &self.text {
-            let message = format!(
-                "the controller reads only one ConfigMap, and {} has one too; check each separately",
-                first.file.name
-            );
-            return self.invalid(&file.at(key.unwrap_or((1, 1))), message);
-        }
-        self.text = Some(TextPlace {
-            file,
-            key,
-            index: Index::of(&text),
-        });
-        self.sources.text = Some(text);
-    }
-
-    fn manifest(&mut self, manifest: &Value, place: Place<'a>) {
-        let kind = text(manifest, "/kind");
-        let is_legacy =
-            name(manifest) == "config" && text(manifest, "/data/config").contains("address-pools");
-        if kind.ends_with("List") {
-            for (index, item) in items(manifest, "/items").iter().enumerate() {
-                let path = join(&place.path, &format!("items[{index}]"));
-                self.manifest(item, Place { path, ..place });
-            }
-        } else if kind == "ConfigMap" && (name(manifest) == CONFIG_MAP || is_legacy) {
-            match map_text(manifest) {
+            let text = match (&input.text, document.form) {
+                (Some((first, _)), _) => Err(format!(
+                    "the controller reads only one ConfigMap, and {} has one too; check each separately",
+                    first.file.name
+                )),
+                (None, Form::Manifest) => map_text(value),
+                (None, Form::HelmValues) => Ok(value["config"].to_string()),
+                (None, Form::Text) => Ok(document.file.text.clone()),
+            };
+            match text {
                 Ok(text) => {
-                    let mut data = manifest["data"].as_object().into_iter().flatten();
-                    let key = data
-                        .find(|(_, it)| **it == *text)
-                        .map_or("", |(key, _)| key);
-                    self.text(place.file, Some(place.find(&join("data", key))), text);
+                    input.text = Some((document, Index::of(&text)));
+                    input.sources.text = Some(text);
                 }
-                Err(why) => self.invalid(&place.at("data"), why),
+                Err(why) => findings.push(invalid(&document.at("data"), why)),
             }
-        } else if text(manifest, "/apiVersion").starts_with(METALLB_GROUP) {
-            self.resource(manifest, place);
-        } else {
-            self.skipped += 1;
         }
+        input
     }
 
-    fn resource(&mut self, manifest: &Value, place: Place<'a>) {
-        let written = text(manifest, "/kind");
-        let Some(kind) = Kind::ALL.into_iter().find(|it| it.name() == written) else {
-            let kinds = Kind::ALL.map(Kind::name).join(", ");
-            return self.invalid(
-                &place.at("kind"),
-                format!("kind: {written:?} is not one of {kinds}"),
-            );
+    /// Runs the controller's reader. Returns the number of pools of a valid configuration.
+    fn load(&self, whole: &str, findings: &mut Vec<Finding>) -> Option<usize> {
+        let loaded = config::load(&self.sources);
+        let (level, reason, faults): (_, _, Vec<_>) = match &loaded {
+            Ok(loaded) => (Warning, "ConfigWarning", loaded.warnings.iter().collect()),
+            Err(faults) => (Problem, "ConfigInvalid", faults.iter().collect()),
         };
-        if name(manifest).is_empty() {
-            return self.invalid(
-                &place.at("metadata.name"),
-                "metadata.name: a string is required",
-            );
+        let problems = findings.iter().filter(|finding| finding.level == Problem);
+        let refused: Vec<_> = problems.map(|finding| finding.subject.clone()).collect();
+        for fault in faults {
+            let place = self.locate(fault).unwrap_or_else(|| whole.to_owned());
+            if !refused.contains(&place) {
+                findings.push(level.finding(reason, &place, fault.to_string()));
+            }
         }
-        let version = format!("{METALLB_GROUP}/{}", kind.version());
-        if manifest["apiVersion"] != *version {
-            self.invalid(
-                &place.at("apiVersion"),
-                format!(
-                    "apiVersion: {} is not served for {kind}; write {version}",
-                    manifest["apiVersion"]
-                ),
-            );
-        }
-        if !["", self.namespace].contains(&namespace(manifest)) {
-            self.findings.push(ignored_namespace(
-                &place.at("metadata.namespace"),
-                self.namespace,
-                namespace(manifest),
-            ));
-        }
-        self.sources.objects.push(object(kind, manifest));
-        self.objects
-            .insert(format!("{kind}/{}", name(manifest)), place);
+        loaded.ok().map(|loaded| loaded.config.pools.len())
     }
 
     fn locate(&self, fault: &Fault) -> Option<String> {
@@ -243,24 +135,40 @@ impl<'a> Collected<'a> {
             .path
             .split_once(' ')
             .unwrap_or((&fault.path, "metadata.name"));
-        if let Some(place) = self.objects.get(object) {
-            return Some(place.at(field));
+        if let Some(document) = self.objects.get(object) {
+            return Some(document.at(field));
         }
-        let TextPlace { file, key, index } = self.text.as_ref()?;
-        let field = index.documents.first().map(|it| it.find(&fault.path));
+        let ((document, index), text) = self.text.as_ref().zip(self.sources.text.as_ref())?;
+        let field = index
+            .documents
+            .first()
+            .map(|positions| positions.find(&fault.path));
         let (line, column) = index
             .error
             .filter(|_| fault.path.is_empty())
             .or(field)
             .unwrap_or((1, 1));
-        let Some(key) = *key else {
-            return Some(file.at((line, column)));
+        let position = match document.form {
+            Form::Text => (line, column),
+            Form::HelmValues => document.find(&join("config", &fault.path)),
+            // In a literal block, each line of the text is an indented line of the file. Any other
+            // style of string gets the position of its key.
+            Form::Manifest => {
+                let mut data = document.value["data"].as_object().into_iter().flatten();
+                let key = data
+                    .find(|(_, value)| *value == text)
+                    .map_or("", |(key, _)| key);
+                let key = document.find(&join("data", key));
+                let lines = document
+                    .file
+                    .text
+                    .lines()
+                    .nth(key.0 + line - 1)
+                    .zip(text.lines().nth(line - 1));
+                let indent = lines.and_then(|(outer, inner)| outer.strip_suffix(inner));
+                indent.map_or(key, |indent| (key.0 + line, indent.len() + column))
+            }
         };
-        // In a literal block, each line of the text is an indented line of the file. Any other
-        // style of string gets the position of its key.
-        let inner = self.sources.text.as_ref()?.lines().nth(line - 1);
-        let lines = file.text.lines().nth(key.0 + line - 1).zip(inner);
-        let indent = lines.and_then(|(outer, inner)| outer.strip_suffix(inner));
-        Some(file.at(indent.map_or(key, |it| (key.0 + line, it.len() + column))))
+        Some(document.file.at(position))
     }
 }

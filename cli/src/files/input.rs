@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, ensure};
 use ferrolb_core::config::map::decode;
 
-use super::check::File;
+use super::documents::File;
 
 /// A ConfigMap holds 1 MiB; a file may have other manifests too.
 const MAX_MIB: u64 = 4;

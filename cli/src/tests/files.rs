@@ -1,6 +1,8 @@
 //! The positions that `check -f` reports.
 
-use crate::files::check::{File, check};
+use crate::files::check::check;
+use crate::files::documents::File;
+use crate::files::select::Namespaces;
 
 const MAP: &str =
     "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: ferrolb}\ndata:\n  config.yaml: ";
@@ -13,7 +15,13 @@ fn places(texts: &[&str]) -> Vec<String> {
         name: name.to_string(),
         text: (*text).to_owned(),
     });
-    let report = check(&files.collect::<Vec<_>>(), "ferrolb-system");
+    let report = check(
+        &files.collect::<Vec<_>>(),
+        Namespaces {
+            ferrolb: "ferrolb-system",
+            metallb: None,
+        },
+    );
     report.findings.into_iter().map(|it| it.subject).collect()
 }
 
@@ -44,6 +52,12 @@ fn fault_has_line_and_column() {
         (format!("{POOL}  a: b: c"), "0:5:7"),
         (POOL.replace("IPAddress", "Address"), "0:2:1"),
         (format!("kind: List\nitems:\n- {item}"), "0:4:4"),
+        (
+            "bgp: {enabled: true}\nconfig:\n  pools:\n  - {name: a, addresses: [x]}".to_owned(),
+            "0:4:27",
+        ),
+        ("config: {pools: []}\nspeakers: {}".to_owned(), "0:2:1"),
+        ("config:\n  address-pools: []".to_owned(), "0:2:3"),
         ("kind: Service".to_owned(), "0"),
     ] {
         assert_eq!(places(&[&text]), [place], "{text}");
@@ -79,4 +93,34 @@ fn samples_are_valid() {
     ] {
         assert_eq!(places(&[sample]), [""; 0], "{sample}");
     }
+}
+
+#[test]
+fn ignored_config_map_is_named() {
+    let pool = format!("{POOL}  addresses: [10.0.0.0/24]");
+    let map = format!("{MAP}'pools: [{{name: a, addresses: [10.0.0.0/24]}}]'");
+    let foreign = format!("{MAP}'pools: [{{size: 5}}]'").replace("ferrolb", "database");
+    assert_eq!(places(&[&pool, &foreign]), [""; 0]);
+    for (metadata, expected) in [
+        ("ferolb", &["1:3:12"][..]),
+        ("ferrolb-config", &["1:3:12"]),
+        ("ferrolb, namespace: default", &["1:3:27"]),
+        ("ferrolb-accepted", &[]),
+        ("lan", &["1:3:12"]),
+    ] {
+        assert_eq!(
+            places(&[&pool, &map.replace("ferrolb", metadata)]),
+            expected,
+            "{metadata}"
+        );
+    }
+}
+
+#[test]
+fn old_config_map_needs_the_metallb_namespace() {
+    let map = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: config, namespace: old}\ndata: {config: 'address-pools: []'}";
+    let values = "controller: {flags: {metallb-namespace: old}}";
+    assert_eq!(places(&[map]), ["0:3:12"]);
+    assert_eq!(places(&[map, values]), [""; 0]);
+    assert_eq!(places(&[map, values, "pools: []"]), ["0:3:12"]);
 }

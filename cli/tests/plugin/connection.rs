@@ -61,6 +61,11 @@ fn silent_pod_or_server_does_not_hang() {
     let mock = Mock::start();
     mock.set("portforward", Reply::Never);
     mock.expect("nodes", 0, &["? cannot reach pod speaker on a: no reply"]);
+    mock.expect(
+        "nodes --request-timeout 3100ms",
+        0,
+        &["speaker on a: no reply within 3.1s"],
+    );
     mock.set("deployments?ferrolb", Reply::Never);
     mock.expect(
         "status --request-timeout 100ms",
@@ -96,10 +101,14 @@ fn commands_other_than_drill_only_read() {
 #[test]
 fn explain_lists_only_nodes_without_a_selector() {
     let mock = Mock::start();
-    mock.expect("explain svc/web", 0, &[]);
+    for kind in ["svc", "service", "services"] {
+        mock.expect(&format!("explain {kind}/web"), 0, &[]);
+    }
     for request in mock.take_requests() {
         assert!(
-            !request.contains("/services?") && !request.contains("/events"),
+            !request.contains("/services?")
+                && !request.contains("namespaces/services")
+                && !request.contains("/events"),
             "{request}"
         );
         let is_selective = !request.contains("labelSelector= ");

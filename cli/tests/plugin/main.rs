@@ -4,6 +4,7 @@
 mod checks;
 mod connection;
 mod dashboard;
+mod drill;
 mod evidence;
 mod mock;
 mod output;

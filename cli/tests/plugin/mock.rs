@@ -187,7 +187,7 @@ impl Mock {
         std::mem::take(&mut self.server.lock().unwrap().requests)
     }
 
-    fn command(&self, words: &str) -> Command {
+    pub(crate) fn command(&self, words: &str) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_kubectl-ferrolb"));
         command
             .args(words.split(' '))

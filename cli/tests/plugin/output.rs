@@ -125,11 +125,10 @@ fn completion_offers_commands_flags_and_values() {
 #[test]
 fn bundle_has_no_secrets_and_overwrites_nothing() {
     let mock = Mock::start();
-    let spec =
-        json!({"myASN": 1, "peerASN": 2, "peerAddress": "192.0.2.99", "password": "hunter2"});
+    let spec = json!({"myASN": 1, "peerASN": 2, "peerAddress": "192.0.2.99", "password": "hunter2", "pasword": "hunter2", "password:hunter2": 1});
     let applied = json!({"kubectl.kubernetes.io/last-applied-configuration": spec.to_string()});
     mock.list("bgppeers", &[json!({"metadata": {"name": "r", "namespace": "lb", "annotations": applied}, "spec": spec})]);
-    let text = "pools: []\nbgpPeers: [{name: x, password: hunter2}, {name: y, pasword: hunter2}]";
+    let text = "pools: []\nbgpPeers: [{name: x, password: hunter2}, {name: y, pasword: hunter2}, {password: a,hunter2}]";
     mock.object(
         "lb/configmaps/ferrolb",
         json!({"data": {"config.yaml": text}}),

@@ -70,6 +70,7 @@ impl ApiFlags {
             format!("--advertise-address={}", self.advertise),
             format!("--bind-address={}", self.bind),
             format!("--secure-port={}", self.port),
+            format!("--client-ca-file={}", self.pki.ca().display()),
             format!("--tls-cert-file={}", self.pki.cert("apiserver").display()),
             format!(
                 "--tls-private-key-file={}",

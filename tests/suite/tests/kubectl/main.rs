@@ -1,0 +1,44 @@
+//! Runs the plugin beside the real kubectl, against a real API server on loopback. Both must accept
+//! the same kubeconfigs and the same files.
+#![cfg(test)]
+
+mod files;
+mod kubeconfigs;
+mod oidc;
+mod site;
+
+use std::sync::Arc;
+
+use libtest_mimic::{Arguments, Trial};
+
+use crate::site::Site;
+
+macro_rules! claims {
+    ($($claim:path),* $(,)?) => { [$((stringify!($claim), $claim as fn(&Site))),*] };
+}
+
+fn main() -> std::process::ExitCode {
+    let claims = claims![
+        files::check_agrees_with_the_api_server_and_the_reader,
+        kubeconfigs::files_are_merged_like_kubectls,
+        kubeconfigs::the_proxy_is_kubectls,
+        kubeconfigs::an_exec_plugin_runs_once,
+        kubeconfigs::certificates_that_rustls_refuses_work,
+        kubeconfigs::the_relay_is_private_and_ends_with_the_plugin,
+        oidc::the_login_survives_the_plugin,
+    ];
+    let site = Arc::new(Site::start());
+    let trials = claims.map(|(name, claim)| {
+        let site = Arc::clone(&site);
+        Trial::test(name, move || {
+            claim(&site);
+            Ok(())
+        })
+    });
+    // The claims share the site's folder.
+    let arguments = Arguments {
+        test_threads: Some(1),
+        ..Arguments::from_args()
+    };
+    libtest_mimic::run(&arguments, trials.into()).exit_code()
+}
