@@ -9,3 +9,4 @@ mod evidence;
 mod mock;
 mod output;
 mod port_forward;
+mod released;
