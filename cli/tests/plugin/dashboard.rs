@@ -3,7 +3,7 @@
 use std::io::{Read, Write};
 use std::net::TcpStream;
 
-use crate::mock::Mock;
+use crate::mock::{Mock, Reply};
 
 fn request(url: &str, method: &str, headers: &str) -> String {
     let (address, path) = url
@@ -73,5 +73,18 @@ fn text_from_the_cluster_is_escaped() {
             "{reply}"
         );
         assert!(reply.contains("default-src 'none'"));
+    }
+}
+
+#[test]
+fn reload_opens_no_new_port_forward_to_a_speaker() {
+    let mock = Mock::start();
+    mock.set("portforward", Reply::State(serde_json::json!({})));
+    let mut dashboard = mock.spawn("dashboard --request-timeout 1m");
+    let url = dashboard.line();
+    for expected in [1, 0] {
+        request(&url, "GET", "Host: localhost");
+        let requests = mock.take_requests().concat();
+        assert_eq!(requests.matches("speaker/portforward").count(), expected);
     }
 }
