@@ -2,6 +2,7 @@
 
 use std::fmt::Display;
 
+use ferrolb_core::text::listed;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
@@ -92,10 +93,5 @@ pub(crate) fn plural(count: usize, noun: &str) -> String {
 
 /// Names for a sentence: the first five, and a count of the others.
 pub(crate) fn names(all: impl IntoIterator<Item = impl Display>) -> String {
-    let mut all = all.into_iter();
-    let first: Vec<_> = all.by_ref().take(5).map(|it| it.to_string()).collect();
-    match all.count() {
-        0 => first.join(", "),
-        more => format!("{} and {more} more", first.join(", ")),
-    }
+    listed(all, 5)
 }

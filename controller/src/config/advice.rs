@@ -2,6 +2,7 @@
 
 use ferrolb_core::key::ObjectKey;
 use ferrolb_core::names::CONFIG_MAP;
+use ferrolb_core::text::listed;
 
 use super::Namespaces;
 use super::maps::{LEGACY_CONFIG_MAP, Seen};
@@ -57,9 +58,9 @@ pub(super) fn deleted() -> String {
 
 /// These pools were deleted together with their CRD; `None` without pools.
 pub(super) fn orphaned(pools: &[&str], namespace: &str) -> Option<String> {
-    let names = pools.chunks(NAMED).next()?.join(", ");
-    let more = if pools.len() > NAMED { " and more" } else { "" };
+    pools.first()?;
+    let names = listed(pools, NAMED);
     Some(format!(
-        "Configuration missing: the CRD of IPAddressPool was deleted, and with it {names}{more}. These pools and their advertisements stay in force, and this ConfigMap shows them. Install the CRDs (kubectl apply -k config/crd), then create the objects again in namespace {namespace}. To release a pool, create and delete it"
+        "Configuration missing: the CRD of IPAddressPool was deleted, and with it {names}. These pools and their advertisements stay in force, and this ConfigMap shows them. Install the CRDs (kubectl apply -k config/crd), then create the objects again in namespace {namespace}. To release a pool, create and delete it"
     ))
 }
