@@ -143,8 +143,10 @@ impl Author {
         let (kind, node) = (bgp_status::service_statuses(), &self.args.node_name);
         let (api, name) = (self.api(&kind), format!("{}-{uid}", self.args.pod_name));
         let Some((service, peers)) = content else {
-            api.delete(&name, &DeleteParams::default()).await?;
-            return Ok(());
+            return match api.delete(&name, &DeleteParams::default()).await {
+                Err(kube::Error::Api(status)) if status.code == 404 => Ok(()),
+                deleted => Ok(deleted.map(drop)?),
+            };
         };
         let mut object = self.object(&kind, &name);
         let labels = &mut object["metadata"]["labels"];

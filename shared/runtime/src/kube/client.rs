@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
+use hyper::Uri;
 use hyper_util::client::legacy;
-use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::TokioExecutor;
 use kube::Client;
 use kube::client::ConfigExt;
@@ -13,13 +13,10 @@ use kube::config::{Config, InferConfigError};
 use thiserror::Error;
 use tower::retry::RetryLayer;
 use tower::timeout::TimeoutLayer;
-use tower::{BoxError, ServiceBuilder};
+use tower::{BoxError, ServiceBuilder, ServiceExt};
 
-/// After this time without a packet from the API server its host is asked whether
-/// it still has the connection, again after each gap, and given up after some.
-const KEEP_ALIVE: Duration = Duration::from_secs(15);
-const KEEP_ALIVE_GAP: Duration = Duration::from_secs(5);
-const KEEP_ALIVE_QUESTIONS: u32 = 3;
+use super::connector;
+use super::failover::Failover;
 
 /// The longest the beginning of an answer is waited for.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
@@ -45,21 +42,20 @@ pub async fn client() -> Result<Client, ClientError> {
     let config = Config::infer()
         .await
         .map_err(|error| ClientError::Config(Box::new(error)))?;
-    with_keep_alive(config).map_err(ClientError::Client)
+    client_with(config).map_err(ClientError::Client)
 }
 
-/// Kube's own client waits for ever for the answer of an API server that hangs, or
-/// that lost its power after it had received the request.
-fn with_keep_alive(config: Config) -> kube::Result<Client> {
-    let mut tcp = HttpConnector::new();
-    tcp.enforce_http(false);
-    tcp.set_connect_timeout(config.connect_timeout);
-    tcp.set_keepalive(Some(KEEP_ALIVE));
-    tcp.set_keepalive_interval(Some(KEEP_ALIVE_GAP));
-    tcp.set_keepalive_retries(Some(KEEP_ALIVE_QUESTIONS));
-    // Keep-alive does not count while a request is not acknowledged.
-    tcp.set_tcp_user_timeout(Some(KEEP_ALIVE + KEEP_ALIVE_GAP * KEEP_ALIVE_QUESTIONS));
+/// A client with this configuration. Unlike kube's own client, it does not wait for an API server
+/// that hangs or whose node has died.
+///
+/// # Errors
+/// When the configuration names unusable certificates.
+pub fn client_with(config: Config) -> kube::Result<Client> {
+    let tcp = tower::service_fn(|server: Uri| {
+        connector::race(move || connector::tcp().oneshot(server.clone()))
+    });
     let tls = config.rustls_https_connector_with_connector(tcp)?;
+    let new_pool = move || legacy::Client::builder(TokioExecutor::new()).build(tls.clone());
     let service = ServiceBuilder::new()
         .layer(config.base_uri_layer())
         .layer(RetryLayer::new(RetryPolicy::server_retry()))
@@ -67,6 +63,6 @@ fn with_keep_alive(config: Config) -> kube::Result<Client> {
         .layer(config.extra_headers_layer()?)
         .map_err(BoxError::from)
         .layer(TimeoutLayer::new(ANSWER_TIMEOUT))
-        .service(legacy::Client::builder(TokioExecutor::new()).build(tls));
+        .service(Failover::new(new_pool).into_service());
     Ok(Client::new(service, config.default_namespace))
 }

@@ -3,9 +3,12 @@
 //! waited for; it is never a reason to exit.
 
 mod client;
+mod connector;
 mod discovery;
 pub mod events;
+mod failover;
 mod items;
+mod json_patch;
 mod last_answers;
 mod list;
 pub mod objects;
@@ -14,9 +17,11 @@ mod selection;
 mod trimmed;
 mod watch;
 
-pub use client::{ClientError, client};
+pub use client::{ClientError, client, client_with};
 pub use discovery::Discovery;
+pub use failover::suspect_control_plane;
 pub use ferrolb_core::change::Change;
+pub use json_patch::json_patch;
 pub use last_answers::{LastAnswer, LastAnswers};
 pub use list::{ReadError, list};
 pub use selection::Selection;

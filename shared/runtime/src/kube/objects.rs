@@ -112,6 +112,8 @@ pub struct PodCondition {
     pub kind: String,
     /// `True`, `False` or `Unknown`.
     pub status: String,
+    /// Why the condition has this status.
+    pub reason: Option<String>,
 }
 
 /// What a container does.

@@ -16,6 +16,8 @@ pub struct Selection {
     fields: Option<String>,
     /// Only some API servers know the field.
     narrower: Option<String>,
+    /// The oldest resource version that a list may have; none for a consistent read.
+    oldest_version: Option<String>,
 }
 
 impl Selection {
@@ -47,6 +49,13 @@ impl Selection {
         self
     }
 
+    /// Lists from the API server's cache, which does not wait for etcd but may lag behind it.
+    #[must_use]
+    pub fn cached(mut self) -> Self {
+        self.oldest_version = Some("0".to_owned());
+        self
+    }
+
     /// Does without the fields that only some API servers know; whether there were any.
     pub(super) fn widen(&mut self) -> bool {
         self.narrower.take().is_some()
@@ -57,7 +66,9 @@ impl Selection {
         ListParams {
             label_selector: self.labels.clone(),
             field_selector: self.all_fields(),
-            limit: Some(PAGE),
+            // The cache has no pages, and kube drops the version from a request with a limit.
+            limit: self.oldest_version.is_none().then_some(PAGE),
+            resource_version: self.oldest_version.clone(),
             continue_token,
             ..ListParams::default()
         }

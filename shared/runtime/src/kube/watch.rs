@@ -21,6 +21,8 @@ use kube::{Api, Resource, ResourceExt};
 use serde::de::DeserializeOwned;
 use tokio::time::Instant;
 
+use super::connector::is_dead_host;
+use super::failover::suspect_control_plane;
 use super::last_answers::LastAnswer;
 use super::list::{ANSWER_TIMEOUT, ReadError, read_list, within};
 use super::room::Room;
@@ -155,7 +157,18 @@ where
                 sink(Change::Reset(all)).await;
             }
             let begun = Instant::now();
-            self.watch(view, sink).await?;
+            match self.watch(view, sink).await {
+                // Another API server can go on from our version. If none answers, the next request
+                // fails, and a list follows.
+                Err(ReadError::Request(kube::Error::ReadEvents(error))) if is_dead_host(&error) => {
+                    tracing::debug!(
+                        watch = self.answer.name(),
+                        "the API server's host is silent; reconnecting"
+                    );
+                    suspect_control_plane(&self.api.clone().into_client()).await;
+                }
+                ended => ended?,
+            }
             if begun.elapsed() < SHORTEST {
                 return Err(ReadError::Ended);
             }

@@ -8,7 +8,7 @@ use ferrolb_api::report::ReportKind;
 use ferrolb_core::announcement::NODE_LABEL;
 use ferrolb_core::names::SPEAKER;
 use ferrolb_core::text::Chain;
-use ferrolb_runtime::kube::{Discovery, LastAnswers, Selection, watch};
+use ferrolb_runtime::kube::{Discovery, LastAnswers, Selection, suspect_control_plane, watch};
 use ferrolb_runtime::outage::Outage;
 use ferrolb_runtime::retry::{Pauses, backoff};
 use futures::StreamExt;
@@ -178,7 +178,12 @@ impl Writer {
                 name,
                 content,
                 status,
-            } => self.write(name, content, *status).await,
+            } => {
+                if !content.silent_nodes.is_empty() {
+                    suspect_control_plane(&self.client).await;
+                }
+                self.write(name, content, *status).await
+            }
             Step::Delete { name } => self.delete(name).await,
         }
     }

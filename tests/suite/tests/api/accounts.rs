@@ -2,7 +2,6 @@
 //! missing in `config/rbac` fails the claims that need it.
 
 use std::path::Path;
-use std::time::Duration;
 
 use ferrolb_core::names::{CONTROLLER, NAMESPACE, SPEAKER};
 use ferrolb_lab::apiserver::ApiServer;
@@ -83,6 +82,5 @@ async fn client(kubeconfig: &Path, user: Option<AuthInfo>) -> Result<Client, Fai
     let options = KubeConfigOptions::default();
     let mut config = Config::from_custom_kubeconfig(kubeconfig, &options).await?;
     config.auth_info = user.unwrap_or(config.auth_info);
-    config.connect_timeout = Some(Duration::from_secs(5));
-    Ok(Client::try_from(config)?)
+    Ok(ferrolb_runtime::kube::client_with(config)?)
 }

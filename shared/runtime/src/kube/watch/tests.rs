@@ -26,6 +26,8 @@ enum Answer {
     Complete(String),
     /// This much of the text, and then nothing more.
     Hangs(String),
+    /// The connection times out.
+    HostDies,
     Refused(u16),
     /// The answer for a kind whose CRD was deleted.
     NoSuchPage,
@@ -37,6 +39,13 @@ impl Answer {
         let (code, body) = match self {
             Self::Complete(all) => (200, Body::from(all)),
             Self::Hangs(part) => (200, Body::from_stream(text(part).chain(stream::pending()))),
+            Self::HostDies => {
+                let timeout = async {
+                    tokio::time::sleep(Duration::from_secs(2)).await;
+                    Err::<Bytes, _>(std::io::Error::from(std::io::ErrorKind::TimedOut))
+                };
+                (200, Body::from_stream(stream::once(timeout)))
+            }
             Self::NoSuchPage => (404, Body::from("404 page not found\n")),
             Self::Refused(code) => {
                 let status = json!({"kind": "Status", "status": "Failure", "code": code,
@@ -314,4 +323,21 @@ async fn a_kind_that_vanishes_and_returns_is_listed_again() {
     ];
     let changes = tokio::time::timeout(SILENCE, run(answers, Selection::all(), 2));
     assert_eq!(changes.await.unwrap().0, [reset(&["a"]), reset(&["b"])]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_watch_on_a_dead_host_goes_on_without_a_list_or_a_pause() {
+    let begun = Instant::now();
+    let answers = vec![
+        Answer::Complete(list(&[], "")),
+        Answer::HostDies,
+        // For the request that starts the client's recovery.
+        Answer::Complete(String::new()),
+        Answer::Hangs(event("ADDED", &map("a", 6))),
+    ];
+    let changes = tokio::time::timeout(SILENCE, run(answers, Selection::all(), 2));
+    let (seen, queries) = changes.await.unwrap();
+    assert_eq!(seen, [reset(&[]), Change::Apply("a".to_owned())]);
+    assert!(queries[3].contains("resourceVersion=5"), "{queries:?}");
+    assert_eq!(begun.elapsed(), Duration::from_secs(2));
 }

@@ -1,0 +1,117 @@
+//! The failover against a modelled control plane, in virtual time.
+
+use std::io::{self, ErrorKind};
+use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::SeqCst;
+
+use super::*;
+
+const SECOND: Duration = Duration::from_secs(1);
+const NEVER: Duration = Duration::from_secs(3_600);
+
+/// From the number of the pool and the time of a request: the delay and the status of the answer.
+type Model = fn(usize, Duration) -> (Duration, Result<u16, ErrorKind>);
+
+struct Cluster {
+    client: Client,
+    attempts: Arc<AtomicUsize>,
+}
+
+impl Cluster {
+    fn new(model: Model) -> Self {
+        let (start, pools) = (Instant::now(), AtomicUsize::new(0));
+        let attempts = Arc::new(AtomicUsize::new(0));
+        let counter = Arc::clone(&attempts);
+        let failover = Failover::new(move || {
+            let (pool, counter) = (pools.fetch_add(1, SeqCst), Arc::clone(&counter));
+            tower::service_fn(move |_: Request<Body>| {
+                counter.fetch_add(1, SeqCst);
+                let (delay, status) = model(pool, start.elapsed());
+                async move {
+                    sleep(delay).await;
+                    let response = Response::builder().status(status?);
+                    io::Result::Ok(response.body(Body::empty()).unwrap())
+                }
+            })
+        });
+        let client = Client::new(failover.into_service(), "default");
+        Self { client, attempts }
+    }
+
+    /// The status, the time until the answer, and the number of attempts.
+    async fn send(&self, method: Method) -> (Option<u16>, Duration, usize) {
+        let (start, request) = (Instant::now(), Request::builder().method(method));
+        let answer = self.client.send(request.body(Body::empty()).unwrap()).await;
+        let status = answer.ok().map(|response| response.status().as_u16());
+        (status, start.elapsed(), self.attempts.swap(0, SeqCst))
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn slow_server_gets_each_request_once() {
+    let cluster = Cluster::new(|_, _| (SECOND * 9, Ok(200)));
+    for method in [Method::GET, Method::PATCH, Method::PATCH] {
+        assert_eq!(cluster.send(method).await, (Some(200), SECOND * 9, 1));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn recovery_repeats_no_read_or_post_and_ends_with_the_first_write() {
+    let cluster = Cluster::new(|_, _| (SECOND, Ok(200)));
+    suspect_control_plane(&cluster.client).await;
+    for (method, attempts) in [
+        (Method::GET, 1),
+        (Method::POST, 1),
+        (Method::PATCH, 4),
+        (Method::PATCH, 1),
+    ] {
+        assert_eq!(cluster.send(method).await, (Some(200), SECOND, attempts));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn write_that_etcd_lost_succeeds_right_after_the_election() {
+    let cluster = Cluster::new(|_, at| match at < SECOND * 2 {
+        true => (SECOND * 7, Ok(500)),
+        false => (Duration::ZERO, Ok(200)),
+    });
+    let ((status, time, _), ()) = tokio::join!(cluster.send(Method::PATCH), async {
+        sleep(SECOND).await;
+        suspect_control_plane(&cluster.client).await;
+    });
+    assert_eq!((status, time), (Some(200), SECOND * 2));
+}
+
+#[tokio::test(start_paused = true)]
+async fn repeats_end_if_etcd_finds_no_leader() {
+    let cluster = Cluster::new(|_, _| (NEVER, Ok(500)));
+    suspect_control_plane(&cluster.client).await;
+    assert_eq!(cluster.send(Method::PATCH).await, (Some(500), NEVER, 61));
+}
+
+#[tokio::test(start_paused = true)]
+async fn dead_connection_replaces_the_pool() {
+    let model: Model = |pool, _| match pool {
+        0 => (SECOND, Err(ErrorKind::TimedOut)),
+        _ => (Duration::ZERO, Ok(200)),
+    };
+    assert_eq!(
+        Cluster::new(model).send(Method::GET).await,
+        (Some(200), SECOND, 2)
+    );
+    assert_eq!(
+        Cluster::new(model).send(Method::POST).await,
+        (None, SECOND, 1)
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn conflict_with_the_first_attempt_is_not_returned() {
+    let cluster = Cluster::new(|_, at| match at.is_zero() {
+        true => (REPEAT_AFTER * 3 / 2, Ok(200)),
+        false => (Duration::ZERO, Ok(409)),
+    });
+    suspect_control_plane(&cluster.client).await;
+    assert_eq!(cluster.send(Method::PATCH).await.0, Some(200));
+}
