@@ -1144,6 +1144,23 @@ metadata:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
     app.kubernetes.io/version: 0.2.0
+  name: ferrolb-spread-controllers
+  namespace: ferrolb-system
+rules:
+- apiGroups:
+  - ""
+  resources:
+  - pods
+  verbs:
+  - delete
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  labels:
+    app.kubernetes.io/name: ferrolb
+    app.kubernetes.io/part-of: ferrolb
+    app.kubernetes.io/version: 0.2.0
   name: ferrolb-viewer
   namespace: ferrolb-system
 rules:
@@ -1316,6 +1333,12 @@ rules:
   - pods/status
   verbs:
   - patch
+- apiGroups:
+  - discovery.k8s.io
+  resources:
+  - endpointslices
+  verbs:
+  - patch
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -1479,6 +1502,24 @@ subjects:
   namespace: ferrolb-system
 ---
 apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  labels:
+    app.kubernetes.io/name: ferrolb
+    app.kubernetes.io/part-of: ferrolb
+    app.kubernetes.io/version: 0.2.0
+  name: ferrolb-spread-controllers
+  namespace: ferrolb-system
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: ferrolb-spread-controllers
+subjects:
+- kind: ServiceAccount
+  name: ferrolb-controller
+  namespace: ferrolb-system
+---
+apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
   labels:
@@ -1635,6 +1676,53 @@ spec:
         nodeTaintsPolicy: Honor
         topologyKey: kubernetes.io/hostname
         whenUnsatisfiable: DoNotSchedule
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  labels:
+    app.kubernetes.io/name: ferrolb
+    app.kubernetes.io/part-of: ferrolb
+    app.kubernetes.io/version: 0.2.0
+  name: ferrolb-failed-endpoints
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: request.userInfo.username == 'system:serviceaccount:ferrolb-system:ferrolb-controller'
+    name: by-the-controller
+  matchConstraints:
+    resourceRules:
+    - apiGroups:
+      - discovery.k8s.io
+      apiVersions:
+      - v1
+      operations:
+      - UPDATE
+      resources:
+      - endpointslices
+  validations:
+  - expression: oldObject.metadata.?labels[?'endpointslice.kubernetes.io/managed-by'].orValue('')
+      == 'endpointslice-controller.k8s.io'
+    message: FerroLB may only change EndpointSlices that Kubernetes derives from pods
+  - expression: variables.rest[0] == variables.rest[1]
+    message: FerroLB may not add, remove or redirect endpoints
+  - expression: object.endpoints.all(e, !e.?conditions.?ready.orValue(true) && !e.?conditions.?serving.orValue(true)
+      || e in oldObject.endpoints)
+    message: FerroLB may only set the conditions ready and serving of an endpoint
+      to false
+  - expression: '[dyn(object), dyn(oldObject)].all(slice, slice.all(key, key in [''metadata'',
+      ''endpoints''] || key in dyn(object) && key in dyn(oldObject) && dyn(object)[key]
+      == dyn(oldObject)[key]))'
+    message: FerroLB may not change other fields of an EndpointSlice
+  - expression: '[dyn(object.metadata), dyn(oldObject.metadata)].all(metadata, metadata.all(key,
+      key in [''managedFields'', ''generation''] || key in dyn(object.metadata) &&
+      key in dyn(oldObject.metadata) && dyn(object.metadata)[key] == dyn(oldObject.metadata)[key]))'
+    message: FerroLB may not change the metadata of an EndpointSlice
+  variables:
+  - expression: '[dyn(object), dyn(oldObject)].map(slice, slice.endpoints.map(e, [
+      dyn(e.size()), e.addresses, dyn(e.?hostname), dyn(e.?targetRef), dyn(e.?nodeName),
+      dyn(e.?zone), dyn(e.?hints), dyn(e.?deprecatedTopology), dyn(e.?conditions.?terminating)]))'
+    name: rest
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -1821,6 +1909,46 @@ spec:
     name: oldLabel
 ---
 apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  labels:
+    app.kubernetes.io/name: ferrolb
+    app.kubernetes.io/part-of: ferrolb
+    app.kubernetes.io/version: 0.2.0
+  name: ferrolb-spread-controllers
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: request.userInfo.username == 'system:serviceaccount:ferrolb-system:ferrolb-controller'
+    name: by-the-controller
+  matchConstraints:
+    resourceRules:
+    - apiGroups:
+      - ""
+      apiVersions:
+      - v1
+      operations:
+      - DELETE
+      resources:
+      - pods
+  validations:
+  - expression: oldObject.spec.?serviceAccountName.orValue('') == 'ferrolb-controller'
+    message: FerroLB may only delete the pods of its controller
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  labels:
+    app.kubernetes.io/name: ferrolb
+    app.kubernetes.io/part-of: ferrolb
+    app.kubernetes.io/version: 0.2.0
+  name: ferrolb-failed-endpoints
+spec:
+  policyName: ferrolb-failed-endpoints
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   labels:
@@ -1869,6 +1997,19 @@ metadata:
   name: ferrolb-speaker-statuses
 spec:
   policyName: ferrolb-speaker-statuses
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  labels:
+    app.kubernetes.io/name: ferrolb
+    app.kubernetes.io/part-of: ferrolb
+    app.kubernetes.io/version: 0.2.0
+  name: ferrolb-spread-controllers
+spec:
+  policyName: ferrolb-spread-controllers
   validationActions:
   - Deny
 ---
@@ -2004,6 +2145,59 @@ spec:
       maxUnavailable: 34%
     type: RollingUpdate
 ---
+apiVersion: flowcontrol.apiserver.k8s.io/v1
+kind: FlowSchema
+metadata:
+  labels:
+    app.kubernetes.io/name: ferrolb
+    app.kubernetes.io/part-of: ferrolb
+    app.kubernetes.io/version: 0.2.0
+  name: ferrolb-failed-nodes
+spec:
+  distinguisherMethod:
+    type: ByUser
+  matchingPrecedence: 1000
+  priorityLevelConfiguration:
+    name: workload-high
+  rules:
+  - resourceRules:
+    - apiGroups:
+      - ""
+      - discovery.k8s.io
+      - coordination.k8s.io
+      clusterScope: true
+      namespaces:
+      - '*'
+      resources:
+      - pods
+      - pods/status
+      - services
+      - endpointslices
+      - leases
+      verbs:
+      - get
+      - list
+      - patch
+    subjects:
+    - kind: ServiceAccount
+      serviceAccount:
+        name: ferrolb-controller
+        namespace: ferrolb-system
+  - resourceRules:
+    - apiGroups:
+      - ferrolb.io
+      namespaces:
+      - ferrolb-system
+      resources:
+      - speakerreports
+      verbs:
+      - patch
+    subjects:
+    - kind: ServiceAccount
+      serviceAccount:
+        name: ferrolb-speaker
+        namespace: ferrolb-system
+---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -2015,6 +2209,8 @@ metadata:
   name: ferrolb-controller
   namespace: ferrolb-system
 spec:
+  egress:
+  - {}
   ingress:
   - ports:
     - port: http
@@ -2024,3 +2220,4 @@ spec:
       app.kubernetes.io/name: ferrolb
   policyTypes:
   - Ingress
+  - Egress

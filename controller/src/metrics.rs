@@ -66,6 +66,7 @@ pub struct FailedNodeMetrics {
     /// The nodes that have failed.
     pub nodes: IntGauge,
     marks: IntCounterVec,
+    slice_writes: IntCounterVec,
 }
 
 impl FailedNodeMetrics {
@@ -81,7 +82,18 @@ impl FailedNodeMetrics {
                 "result",
                 &WriteResult::ALL.map(WriteResult::label),
             )?,
+            slice_writes: registry.counters(
+                "ferrolb_controller_endpoint_slice_writes_total",
+                "Writes that set the endpoints of marked pods not ready, by result",
+                "result",
+                &WriteResult::ALL.map(WriteResult::label),
+            )?,
         })
+    }
+
+    /// Counts a write to an EndpointSlice.
+    pub fn slice_write_ended(&self, result: WriteResult) {
+        self.slice_writes.with_label_values(&[result.label()]).inc();
     }
 
     /// Counts a write to a pod's status.

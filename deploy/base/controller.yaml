@@ -34,6 +34,7 @@ spec:
           tolerationSeconds: 5
       topologySpreadConstraints:
         # On two nodes if there are two that are not down or cordoned, also after a rollout.
+        # If the second node comes later, the active controller deletes the standby.
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule

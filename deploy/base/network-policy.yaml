@@ -11,7 +11,11 @@ metadata:
 spec:
   podSelector:
     matchLabels: *labels
-  policyTypes: [Ingress]
+  policyTypes: [Ingress, Egress]
+  # Under a default-deny policy, the controller must still reach the API server and the kubelets. Their
+  # addresses and the API server's port differ between clusters.
+  egress:
+    - {}
   ingress:
     - ports:
         - port: http

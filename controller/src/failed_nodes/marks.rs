@@ -1,4 +1,4 @@
-//! Chooses the pods of a failed node that are marked not ready.
+//! Chooses the pods of a failed node that are marked not ready, and the endpoints that must follow.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -50,15 +50,41 @@ pub struct Service {
     pub name: String,
     /// Whether FerroLB serves it.
     pub is_served: bool,
+    /// `publishNotReadyAddresses`: its endpoints stay ready whatever their pods say.
+    pub publishes_not_ready: bool,
     /// Its annotation.
     pub choice: Choice,
+}
+
+/// An EndpointSlice.
+#[derive(Debug, Clone)]
+pub struct Slice {
+    /// Its name.
+    pub name: String,
+    /// Its resource version.
+    pub version: String,
+    /// The name of its Service.
+    pub service: String,
+    /// Whether Kubernetes derives the slice from pods. Nothing would undo a change of another slice.
+    pub follows_pods: bool,
+    /// Its ready endpoints.
+    pub ready: Vec<Endpoint>,
+}
+
+/// The order in which pods are marked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Priority {
+    /// The pod is behind a Service that FerroLB serves.
+    Served,
+    /// The pod is only behind other Services.
+    Other,
 }
 
 /// A ready endpoint of a Service.
 #[derive(Debug, Clone)]
 pub struct Endpoint {
-    /// The name of the Service.
-    pub service: String,
+    /// Its position in the slice.
+    pub index: usize,
     /// The uid of its pod.
     pub pod: Option<String>,
     /// Its node.
@@ -71,34 +97,85 @@ pub struct Endpoint {
 pub fn markable<'a>(
     scope: Scope,
     services: &[Service],
-    endpoints: &'a [Endpoint],
+    slices: &'a [Slice],
     silent: &BTreeSet<NodeName>,
-) -> BTreeSet<&'a str> {
-    let services: BTreeMap<&str, &Service> = services.iter().map(|it| (&*it.name, it)).collect();
-    let is_lost = |it: &&Endpoint| it.node.as_ref().is_some_and(|node| silent.contains(node));
-    let (lost, survivors): (Vec<_>, Vec<_>) = endpoints.iter().partition(is_lost);
-    let surviving: BTreeSet<&str> = survivors.iter().map(|it| &*it.service).collect();
-    let (mut wanted, mut protected) = (BTreeSet::new(), BTreeSet::new());
-    for endpoint in lost {
-        let Some((pod, service)) = endpoint
-            .pod
-            .as_deref()
-            .zip(services.get(&*endpoint.service))
-        else {
+) -> BTreeMap<&'a str, Priority> {
+    let services = by_name(services);
+    let is_lost = |endpoint: &Endpoint| {
+        endpoint
+            .node
+            .as_ref()
+            .is_some_and(|node| silent.contains(node))
+    };
+    let surviving = slices
+        .iter()
+        .filter(|slice| !slice.ready.iter().all(is_lost));
+    let surviving: BTreeSet<&str> = surviving.map(|slice| &*slice.service).collect();
+    let (mut wanted, mut protected) = (BTreeMap::new(), BTreeSet::new());
+    for slice in slices {
+        let Some(service) = services.get(&*slice.service) else {
             continue;
         };
+        let lost = slice.ready.iter().filter(|endpoint| is_lost(endpoint));
+        let pods = lost.filter_map(|endpoint| endpoint.pod.as_deref());
         let is_in_scope = match scope {
             Scope::Served => service.is_served || service.choice == Choice::In,
             Scope::All => true,
             Scope::None => false,
         };
         if service.choice == Choice::Out || !surviving.contains(&*service.name) {
-            protected.insert(pod);
+            protected.extend(pods);
         } else if is_in_scope {
-            wanted.insert(pod);
+            for pod in pods {
+                let priority = wanted.entry(pod).or_insert(Priority::Other);
+                if service.is_served {
+                    *priority = Priority::Served;
+                }
+            }
         }
     }
-    &wanted - &protected
+    wanted.retain(|pod, _| !protected.contains(pod));
+    wanted
+}
+
+/// The slices in which Kubernetes has yet to set `marked` pods not ready, with the positions of those
+/// endpoints. The slices of served Services come first.
+#[must_use]
+pub fn lagging<'a>(
+    services: &[Service],
+    slices: &'a [Slice],
+    marked: &BTreeSet<&str>,
+) -> Vec<(&'a Slice, Vec<usize>)> {
+    let services = by_name(services);
+    let is_marked = |endpoint: &&Endpoint| {
+        endpoint
+            .pod
+            .as_deref()
+            .is_some_and(|pod| marked.contains(pod))
+    };
+    let (mut served, mut others) = (Vec::new(), Vec::new());
+    for slice in slices.iter().filter(|slice| slice.follows_pods) {
+        let indices: Vec<usize> = slice
+            .ready
+            .iter()
+            .filter(is_marked)
+            .map(|endpoint| endpoint.index)
+            .collect();
+        match services.get(&*slice.service) {
+            Some(service) if service.publishes_not_ready || indices.is_empty() => {}
+            Some(service) if service.is_served => served.push((slice, indices)),
+            Some(_) => others.push((slice, indices)),
+            None => {}
+        }
+    }
+    [served, others].concat()
+}
+
+fn by_name(services: &[Service]) -> BTreeMap<&str, &Service> {
+    services
+        .iter()
+        .map(|service| (&*service.name, service))
+        .collect()
 }
 
 #[cfg(test)]
@@ -107,23 +184,74 @@ mod tests {
     use super::*;
 
     /// Each Service is served or not, has a choice, and has pods whose names begin with their
-    /// node. The nodes `x` and `y` are silent.
-    fn marked(scope: Scope, services: &[(bool, Choice, &str)]) -> String {
-        let (mut all, mut endpoints) = (Vec::new(), Vec::new());
-        for (number, &(is_served, choice, pods)) in services.iter().enumerate() {
-            endpoints.extend(pods.split(' ').map(|pod| Endpoint {
-                service: number.to_string(),
-                pod: Some(pod.to_owned()),
-                node: Some(pod[..1].to_owned()),
-            }));
-            all.push(Service {
-                name: number.to_string(),
-                is_served,
-                choice,
+    /// node.
+    fn objects(services: &[(bool, Choice, &str)]) -> (Vec<Service>, Vec<Slice>) {
+        let objects = services
+            .iter()
+            .enumerate()
+            .map(|(number, &(is_served, choice, pods))| {
+                let ready = pods.split(' ').enumerate().map(|(index, pod)| Endpoint {
+                    index,
+                    pod: Some(pod.to_owned()),
+                    node: Some(pod[..1].to_owned()),
+                });
+                let name = number.to_string();
+                let slice = Slice {
+                    name: name.clone(),
+                    version: String::new(),
+                    service: name.clone(),
+                    follows_pods: true,
+                    ready: ready.collect(),
+                };
+                let service = Service {
+                    name,
+                    is_served,
+                    publishes_not_ready: false,
+                    choice,
+                };
+                (service, slice)
             });
-        }
+        objects.unzip()
+    }
+
+    /// The pods in the order of their marks, if the nodes `x` and `y` are silent.
+    fn marked(scope: Scope, services: &[(bool, Choice, &str)]) -> String {
+        let (services, slices) = objects(services);
         let silent = ["x".to_owned(), "y".to_owned()].into();
-        Vec::from_iter(markable(scope, &all, &endpoints, &silent)).join(" ")
+        let wanted = markable(scope, &services, &slices, &silent);
+        let mut pods = Vec::from_iter(wanted.keys().copied());
+        pods.sort_by_key(|pod| wanted[pod]);
+        pods.join(" ")
+    }
+
+    #[test]
+    fn pods_behind_served_services_go_first() {
+        let (internal, served) = ((false, Unset, "a1 x1 x2"), (true, Unset, "a1 x2 x3"));
+        assert_eq!(
+            marked(Scope::All, &[internal, served, internal]),
+            "x2 x3 x1"
+        );
+    }
+
+    #[test]
+    fn only_endpoints_that_kubernetes_would_change_are_withdrawn() {
+        let web = (true, Unset, "a1 x2 x1");
+        let (mut services, mut slices) = objects(&[
+            (false, Unset, "x1 a1"),
+            web,
+            web,
+            web,
+            (true, Unset, "a1 x2"),
+        ]);
+        services[2].publishes_not_ready = true;
+        slices[3].follows_pods = false;
+        let found = lagging(&services, &slices, &["x1"].into());
+        let found = Vec::from_iter(
+            found
+                .into_iter()
+                .map(|(slice, indices)| (&*slice.name, indices)),
+        );
+        assert_eq!(found, [("1", vec![2]), ("0", vec![0])]);
     }
 
     #[test]

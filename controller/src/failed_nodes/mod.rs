@@ -4,4 +4,6 @@
 //! Every replica does this, with or without the Lease: the active replica may be on the failed node.
 
 pub mod marks;
+pub mod spread;
 pub mod verdicts;
+pub mod witness;

@@ -2,12 +2,15 @@
 //!
 //! A node has failed if two other nodes report its kernel silent and it does not reply to the
 //! controller either. In a cluster of two nodes, the controller's probe is the second witness.
+//! A blocked probe is no witness for either side.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use ferrolb_api::views::{SilentNode, Verdict};
 use ferrolb_core::change::Change;
 use ferrolb_core::key::NodeName;
+
+use super::witness::Probe;
 
 /// The number of speakers that must report a node, if the cluster has that many other nodes.
 const WITNESSES: usize = 2;
@@ -24,31 +27,25 @@ pub struct NodeReport {
     pub silent: BTreeSet<NodeName>,
 }
 
-/// The result of the controller's latest probe of a node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Probe {
-    /// The node's kernel accepted or refused a connection.
-    Replied,
-    /// The node did not reply.
-    Silent,
-}
-
 /// The evidence and the verdicts.
 #[derive(Debug, Default)]
 pub struct Verdicts {
-    reports: BTreeMap<String, NodeReport>,
+    /// The objects by name, as each watch last saw them.
+    reports: BTreeMap<usize, BTreeMap<String, NodeReport>>,
     probes: BTreeMap<NodeName, Probe>,
     nodes: Vec<SilentNode>,
 }
 
 impl Verdicts {
-    /// The speakers' status objects have changed.
-    pub fn reports_changed(&mut self, change: Change<NodeReport, String>) {
+    /// One of several redundant watches has seen a change of the speakers' status objects. A report
+    /// counts as long as any watch shows it.
+    pub fn reports_changed(&mut self, watch: usize, change: Change<NodeReport, String>) {
         let by_name = |report: NodeReport| (report.name.clone(), report);
+        let reports = self.reports.entry(watch).or_default();
         match change {
-            Change::Apply(report) => self.reports.extend([by_name(report)]),
-            Change::Delete(name) => drop(self.reports.remove(&name)),
-            Change::Reset(all) => self.reports = all.into_iter().map(by_name).collect(),
+            Change::Apply(report) => reports.extend([by_name(report)]),
+            Change::Delete(name) => drop(reports.remove(&name)),
+            Change::Reset(all) => *reports = all.into_iter().map(by_name).collect(),
         }
         self.judge();
     }
@@ -66,9 +63,10 @@ impl Verdicts {
     }
 
     fn judge(&mut self) {
-        let speakers: BTreeSet<&NodeName> = self.reports.values().map(|it| &it.by).collect();
+        let reports = self.reports.values().flat_map(BTreeMap::values);
+        let speakers: BTreeSet<&NodeName> = reports.clone().map(|report| &report.by).collect();
         let mut witnesses: BTreeMap<&NodeName, BTreeSet<&NodeName>> = BTreeMap::new();
-        for report in self.reports.values() {
+        for report in reports {
             for node in &report.silent {
                 if *node != report.by && speakers.contains(node) {
                     witnesses.entry(node).or_default().insert(&report.by);
@@ -88,9 +86,10 @@ impl Verdicts {
                 Some(Probe::Replied) => Verdict::Reachable,
                 // Otherwise one speaker could have the same pods marked again and again.
                 _ if failed.contains(node) => Verdict::Failed,
-                Some(Probe::Silent) if is_majority => Verdict::MajoritySilent,
+                Some(Probe::Silent | Probe::Blocked) if is_majority => Verdict::MajoritySilent,
                 Some(Probe::Silent) if by.len() >= needed => Verdict::Failed,
-                Some(Probe::Silent) | None => Verdict::Unconfirmed,
+                Some(Probe::Blocked) if by.len() >= WITNESSES => Verdict::Failed,
+                Some(Probe::Silent | Probe::Blocked) | None => Verdict::Unconfirmed,
             },
             reported_by: by.into_iter().cloned().collect(),
         });
@@ -100,7 +99,7 @@ impl Verdicts {
 
 #[cfg(test)]
 mod tests {
-    use super::Probe::{Replied, Silent};
+    use super::Probe::{Blocked, Replied, Silent};
     use super::Verdict::{Failed, MajoritySilent, Reachable, Unconfirmed};
     use super::*;
 
@@ -116,9 +115,9 @@ mod tests {
     fn cluster(nodes: &str, reports: &[(char, &str)], probes: &[(char, Probe)]) -> Verdicts {
         let mut verdicts = Verdicts::default();
         let all = nodes.chars().map(|node| report(node, ""));
-        verdicts.reports_changed(Change::Reset(all.collect()));
+        verdicts.reports_changed(0, Change::Reset(all.collect()));
         for (by, silent) in reports {
-            verdicts.reports_changed(Change::Apply(report(*by, silent)));
+            verdicts.reports_changed(0, Change::Apply(report(*by, silent)));
         }
         for (node, probe) in probes {
             verdicts.probed(node.to_string(), *probe);
@@ -150,11 +149,33 @@ mod tests {
     #[test]
     fn one_node_cannot_be_two_witnesses_even_if_the_controller_reaches_no_node() {
         let mut verdicts = cluster("abc", &[('a', "cx"), ('c', "c")], &[('c', Silent)]);
-        verdicts.reports_changed(Change::Apply(NodeReport {
-            name: "another".to_owned(),
-            ..report('a', "c")
-        }));
+        verdicts.reports_changed(
+            0,
+            Change::Apply(NodeReport {
+                name: "another".to_owned(),
+                ..report('a', "c")
+            }),
+        );
         assert_eq!(all(&verdicts), [Unconfirmed]);
+    }
+
+    #[test]
+    fn blocked_probe_neither_condemns_nor_acquits() {
+        let blocked = [('b', Blocked)];
+        assert_eq!(all(&cluster("ab", &[('a', "b")], &blocked)), [Unconfirmed]);
+        assert_eq!(
+            all(&cluster("abc", &[('a', "b"), ('c', "b")], &blocked)),
+            [Failed]
+        );
+    }
+
+    #[test]
+    fn any_watch_can_bring_a_report_but_two_watches_are_not_two_witnesses() {
+        let mut verdicts = cluster("abc", &[('a', "c")], &[('c', Silent)]);
+        verdicts.reports_changed(1, Change::Reset(vec![report('a', "c")]));
+        assert_eq!(all(&verdicts), [Unconfirmed]);
+        verdicts.reports_changed(1, Change::Apply(report('b', "c")));
+        assert_eq!(all(&verdicts), [Failed]);
     }
 
     #[test]
@@ -185,7 +206,7 @@ mod tests {
             ('a', "c", &[Unconfirmed]),
             ('b', "c", &[Unconfirmed]),
         ] {
-            verdicts.reports_changed(Change::Apply(report(by, silent)));
+            verdicts.reports_changed(0, Change::Apply(report(by, silent)));
             assert_eq!(all(&verdicts), expected, "{by}: {silent}");
         }
     }

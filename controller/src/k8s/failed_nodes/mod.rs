@@ -1,31 +1,44 @@
 //! The task that follows the speakers' reports about silent nodes. It runs a probe for each reported
-//! node, and marks the pods of each failed node. At rest it only holds one quiet watch.
+//! node, and marks the pods of each failed node. At rest it only holds watches.
 
+mod marker;
+mod nodes;
 mod pods;
 mod probe;
 mod reports;
+mod slices;
+mod spread;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ferrolb_api::views::{SilentNode, Verdict};
 use ferrolb_core::key::NodeName;
-use ferrolb_runtime::kube::LastAnswers;
 use ferrolb_runtime::kube::events::{EventNote, reference};
+use ferrolb_runtime::kube::{LastAnswers, suspect_control_plane};
+use futures::{StreamExt, future, stream};
+use kube::Api;
 use tokio::sync::{mpsc, watch};
 use tokio_util::task::AbortOnDropHandle;
 
-pub use self::pods::Marker;
+pub use self::marker::Marker;
+use self::nodes::Hosts;
+use self::probe::Prober;
 use crate::failed_nodes::verdicts::Verdicts;
 
 /// Room for reports and probe results that have not been judged yet.
 const BACKLOG: usize = 64;
+/// The number of redundant watches of the reports. A watch on the failed node's own API server is deaf
+/// for up to two seconds, and each connection may reach another API server.
+const REPORT_WATCHES: usize = 3;
 
 /// What the task works with.
 pub struct FailedNodes {
     /// Marks pods; the task shares its client, Events and metrics.
     pub marker: Arc<Marker>,
-    /// The namespace of the speakers.
+    /// The name of this replica's pod.
+    pub pod_name: String,
+    /// The namespace of the speakers and the controllers.
     pub namespace: String,
     /// When the API server last answered each watch.
     pub answers: LastAnswers,
@@ -57,25 +70,61 @@ impl FailedNodes {
     /// Runs until dropped.
     pub async fn run(self) {
         let client = &self.marker.client;
-        let (report, mut reports) = mpsc::channel(BACKLOG);
-        let (result, mut results) = mpsc::channel(BACKLOG);
-        let watching = reports::watch(client.clone(), &self.namespace, &self.answers, report);
-        tokio::pin!(watching);
+        let (sender, hosts) = watch::channel(Hosts::new());
+        let pods = Api::namespaced(client.clone(), &self.namespace);
+        tokio::join!(
+            nodes::watch(client.clone(), &self.answers, sender),
+            spread::run(
+                pods,
+                &self.pod_name,
+                hosts.clone(),
+                self.marker.leadership.clone()
+            ),
+            self.follow_reports(hosts),
+        );
+    }
+
+    async fn follow_reports(&self, hosts: watch::Receiver<Hosts>) {
+        let client = &self.marker.client;
+        let (mut watches, mut reports) = (Vec::new(), stream::SelectAll::new());
+        for number in 0..REPORT_WATCHES {
+            let (sender, mut changes) = mpsc::channel(BACKLOG);
+            watches.push(reports::watch(
+                client.clone(),
+                &self.namespace,
+                &self.answers,
+                sender,
+            ));
+            let changes = stream::poll_fn(move |context| changes.poll_recv(context));
+            reports.push(stream::repeat(number).zip(changes));
+        }
+        let mut watching = future::join_all(watches);
+        let (results, mut probed) = mpsc::channel(BACKLOG);
+        let prober = Prober {
+            hosts,
+            verdicts: self.verdicts.subscribe(),
+            results,
+        };
         let mut verdicts = Verdicts::default();
         let (mut probes, mut failures) = (PerNode::default(), PerNode::default());
         loop {
             tokio::select! {
-                () = &mut watching => return,
-                Some(change) = reports.recv() => verdicts.reports_changed(change),
-                Some((node, probe)) = results.recv() => verdicts.probed(node, probe),
+                _ = &mut watching => return,
+                Some((watch, change)) = reports.next() => verdicts.reports_changed(watch, change),
+                Some((node, probe)) = probed.recv() => verdicts.probed(node, probe),
             }
             let nodes = verdicts.nodes();
             log_changes(&self.verdicts.send_replace(nodes.to_vec()), nodes);
-            probes.follow(nodes.iter(), |it| {
-                probe::run(client.clone(), it.node.clone(), result.clone())
+            probes.follow(nodes.iter(), |silent| {
+                let (client, probing) = (client.clone(), prober.clone().run(silent.node.clone()));
+                async move {
+                    tokio::join!(suspect_control_plane(&client), probing);
+                }
             });
-            let failed = nodes.iter().filter(|it| it.verdict == Verdict::Failed);
-            failures.follow(failed, |it| self.handle_failure(it));
+            let failed = nodes
+                .iter()
+                .filter(|silent| silent.verdict == Verdict::Failed);
+            failures.follow(failed, |silent| self.handle_failure(silent, prober.clone()));
             let count = i64::try_from(failures.0.len()).unwrap_or(i64::MAX);
             self.marker.metrics.failed_nodes.nodes.set(count);
         }
@@ -83,17 +132,26 @@ impl FailedNodes {
 
     /// Marks the node's pods. Only the active replica writes the Event about the Node, so that there
     /// is one Event.
-    fn handle_failure(&self, failed: &SilentNode) -> impl Future<Output = ()> + use<> {
+    fn handle_failure(
+        &self,
+        failed: &SilentNode,
+        prober: Prober,
+    ) -> impl Future<Output = ()> + use<> {
         let (marker, mut leadership) = (Arc::clone(&self.marker), self.marker.leadership.clone());
         let (node, event) = (failed.node.clone(), event(failed));
-        let verdicts = self.verdicts.subscribe();
         async move {
             let report = async {
                 if leadership.wait_for(|it| it.until.is_some()).await.is_ok() {
                     marker.events.send(event);
                 }
             };
-            tokio::join!(marker.mark_node(&node, verdicts), report);
+            let mark = async {
+                tokio::select! {
+                    () = marker.mark_node(&node, &prober.verdicts) => {}
+                    () = prober.watch_for_return(&node) => {}
+                }
+            };
+            tokio::join!(mark, report);
         }
     }
 }

@@ -5,20 +5,18 @@ use std::io::ErrorKind;
 use std::net::IpAddr;
 use std::time::Duration;
 
+use ferrolb_api::views::{SilentNode, Verdict};
 use ferrolb_core::key::NodeName;
-use ferrolb_core::range::address;
-use ferrolb_core::text::Chain;
-use ferrolb_runtime::kube::objects::Node;
-use ferrolb_runtime::kube::{Selection, list};
-use ferrolb_runtime::retry::{backoff, retry};
+use ferrolb_runtime::outage::Outage;
 use futures::StreamExt;
+use futures::future::join_all;
 use futures::stream::FuturesUnordered;
-use kube::{Api, Client};
 use tokio::net::TcpStream;
-use tokio::sync::mpsc;
-use tokio::time::{sleep, timeout};
+use tokio::sync::{mpsc, watch};
+use tokio::time::{Instant, sleep, timeout_at};
 
-use crate::failed_nodes::verdicts::Probe;
+use super::nodes::Hosts;
+use crate::failed_nodes::witness::{Probe, Reply};
 
 const KUBELET_PORT: u16 = 10250;
 /// One probe opens a connection after each of these delays, because TCP repeats a lost SYN only
@@ -28,51 +26,101 @@ const ATTEMPTS: [Duration; 2] = [Duration::ZERO, Duration::from_millis(30)];
 const TIMEOUT: Duration = Duration::from_millis(80);
 /// The pause between two probes.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// The most addresses of one node that are probed.
-const MAX_ADDRESSES: usize = 4;
+/// The most reporting nodes that are probed as a control.
+const MAX_CONTROLS: usize = 3;
 
-/// Probes a node until dropped. A node without an address gets no result, and so no verdict.
-pub(super) async fn run(client: Client, node: NodeName, results: mpsc::Sender<(NodeName, Probe)>) {
-    let named = Selection::all().fields(&format!("metadata.name={node}"));
-    let read = || list(Api::all(client.clone()), named.clone(), internal_addresses);
-    let failed = |error| tracing::debug!(node, error = %Chain(&error), "cannot read the Node");
-    let addresses = retry(backoff(TIMEOUT, INTERVAL * 10), read, failed).await;
-    let addresses = addresses.concat();
-    if addresses.is_empty() {
-        tracing::warn!(node, "cannot probe this node, because it has no InternalIP");
-        return;
-    }
-    loop {
-        let result = (node.clone(), probe(&addresses).await);
-        if results.send(result).await.is_err() {
-            return;
+/// Probes reported nodes.
+#[derive(Clone)]
+pub(super) struct Prober {
+    pub(super) hosts: watch::Receiver<Hosts>,
+    pub(super) verdicts: watch::Receiver<Vec<SilentNode>>,
+    pub(super) results: mpsc::Sender<(NodeName, Probe)>,
+}
+
+impl Prober {
+    /// Probes a node until dropped. A node without an address gets no result, and so no verdict.
+    pub(super) async fn run(mut self, node: NodeName) {
+        drop(self.hosts.wait_for(|hosts| hosts.contains_key(&node)).await);
+        let mut warnings = Outage::default();
+        loop {
+            match self.probe(&node).await {
+                result @ None if warnings.failed(result) => {
+                    tracing::warn!(node, "cannot probe this node, because it has no InternalIP");
+                }
+                result @ Some(Probe::Blocked) if warnings.failed(result) => tracing::warn!(
+                    node,
+                    "healthy nodes fail the probe too, so only the speakers judge this node; \
+                     let the controller reach TCP port {KUBELET_PORT} of all nodes"
+                ),
+                _ => {}
+            }
+            sleep(INTERVAL).await;
         }
-        sleep(INTERVAL).await;
+    }
+
+    /// Probes a failed node at short intervals until dropped. The node's return then ends the verdict
+    /// at once, which cancels the requests that a slow API server has delayed.
+    pub(super) async fn watch_for_return(&self, node: &str) {
+        loop {
+            let next = sleep(TIMEOUT);
+            match self.probe(node).await {
+                Some(Probe::Blocked) => sleep(INTERVAL).await,
+                _ => next.await,
+            }
+        }
+    }
+
+    /// Probes once, and passes the result on.
+    async fn probe(&self, node: &str) -> Option<Probe> {
+        let suspect = self.reply(node).await?;
+        let controls = self.controls(node, suspect);
+        let controls = join_all(controls.iter().map(|control| self.reply(control))).await;
+        let result = Probe::judge(suspect, &Vec::from_iter(controls.into_iter().flatten()));
+        // The receiver outlives the probes.
+        drop(self.results.send((node.to_owned(), result)).await);
+        Some(result)
+    }
+
+    /// The nodes that report `node`, if a control can change the verdict: a kubelet logs each probe.
+    fn controls(&self, node: &str, suspect: Reply) -> Vec<NodeName> {
+        let verdicts = self.verdicts.borrow();
+        let reported = verdicts.iter().filter(|silent| silent.node == node);
+        let undecided = reported.filter(|silent| {
+            !matches!(
+                (suspect, silent.verdict),
+                (Reply::Accepted, _) | (Reply::None, Verdict::Failed)
+            )
+        });
+        let witnesses = undecided.flat_map(|silent| &silent.reported_by);
+        witnesses.take(MAX_CONTROLS).cloned().collect()
+    }
+
+    /// The best reply from any of the node's addresses; `None` for a node without an address.
+    async fn reply(&self, node: &str) -> Option<Reply> {
+        let addresses = self.hosts.borrow().get(node)?.addresses.clone();
+        if addresses.is_empty() {
+            return None;
+        }
+        let mut attempts = FuturesUnordered::new();
+        for ip in addresses {
+            attempts.extend(ATTEMPTS.map(|delay| connect(ip, delay)));
+        }
+        let (mut best, deadline) = (Reply::None, Instant::now() + TIMEOUT);
+        while best != Reply::Accepted
+            && let Ok(Some(reply)) = timeout_at(deadline, attempts.next()).await
+        {
+            best = best.max(reply);
+        }
+        Some(best)
     }
 }
 
-/// An ExternalIP may belong to a NAT router, which replies for a dead node too.
-fn internal_addresses(node: Node) -> Option<Vec<IpAddr>> {
-    let all = node.status.addresses?.into_iter();
-    let internal = all.filter(|it| it.type_ == "InternalIP");
-    let addresses = internal.filter_map(|it| address(&it.address).ok());
-    Some(addresses.take(MAX_ADDRESSES).collect())
-}
-
-async fn probe(addresses: &[IpAddr]) -> Probe {
-    let attempts = addresses
-        .iter()
-        .flat_map(|ip| ATTEMPTS.map(|delay| replies(*ip, delay)));
-    let attempts: FuturesUnordered<_> = attempts.collect();
-    match timeout(TIMEOUT, attempts.any(std::future::ready)).await {
-        Ok(true) => Probe::Replied,
-        Ok(false) | Err(_) => Probe::Silent,
-    }
-}
-
-async fn replies(ip: IpAddr, delay: Duration) -> bool {
+async fn connect(ip: IpAddr, delay: Duration) -> Reply {
     sleep(delay).await;
-    let refusals = [ErrorKind::ConnectionRefused, ErrorKind::ConnectionReset];
     let connected = TcpStream::connect((ip, KUBELET_PORT)).await;
-    connected.map_or_else(|error| refusals.contains(&error.kind()), |_| true)
+    match connected.map_err(|error| error.kind()) {
+        Ok(_) => Reply::Accepted,
+        Err(ErrorKind::ConnectionRefused | ErrorKind::ConnectionReset) => Reply::Refused,
+        Err(_) => Reply::None,
+    }
 }

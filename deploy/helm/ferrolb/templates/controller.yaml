@@ -52,6 +52,7 @@ spec:
         {{- end }}
       topologySpreadConstraints:
         # On two nodes if there are two that are not down or cordoned, also after a rollout.
+        # If the second node comes later, the active controller deletes the standby.
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
@@ -154,7 +155,11 @@ spec:
     matchLabels:
       app.kubernetes.io/name: ferrolb
       app.kubernetes.io/component: controller
-  policyTypes: [Ingress]
+  policyTypes: [Ingress, Egress]
+  # Under a default-deny policy, the controller must still reach the API server and the kubelets. Their
+  # addresses and the API server's port differ between clusters.
+  egress:
+    - {}
   ingress:
     - ports:
         - port: http

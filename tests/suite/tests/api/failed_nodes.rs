@@ -1,6 +1,11 @@
 //! Claims about the pods of a failed node: which the controller marks, on whose word, and what else
 //! its right allows. No kubelet runs here, so the claims write what kubelets would.
 
+pub(crate) mod delays;
+pub(crate) mod endpoints;
+pub(crate) mod replicas;
+
+use std::net::{Ipv4Addr, TcpListener};
 use std::time::Duration;
 
 use ferrolb_api::settings::Settings;
@@ -14,6 +19,7 @@ use kube::{Api, ResourceExt};
 use libtest_mimic::Failed;
 use serde_json::{Value, json};
 
+use self::endpoints::{restore, withdrawn};
 use crate::authors::refused;
 use crate::cluster::Cluster;
 use crate::controller::Controller;
@@ -44,15 +50,34 @@ where
     Ok(api.patch(name, &force(), &Patch::Apply(&value)).await?)
 }
 
+/// The address of the nodes a and b: a loopback address that no other test process has.
+fn healthy_address() -> Ipv4Addr {
+    Ipv4Addr::from_bits(Ipv4Addr::new(127, 64, 0, 0).to_bits() + std::process::id())
+}
+
+/// Until this is dropped, the nodes a and b accept the controller's probes. Otherwise they refuse them.
+fn healthy_kubelets() -> std::io::Result<TcpListener> {
+    TcpListener::bind((healthy_address(), 10250))
+}
+
+/// Creates or changes a Ready node.
+async fn set_node(cluster: &Cluster, node: &str, address: &str) -> Outcome {
+    let nodes = Api::<Node>::all(cluster.admin.clone());
+    apply(&nodes, json!({"metadata": {"name": node}})).await?;
+    let status = Patch::Merge(json!({"status": {
+        "addresses": [{"type": "InternalIP", "address": address}],
+        "conditions": [{"type": "Ready", "status": "True"}],
+    }}));
+    (nodes.patch_status(node, &PatchParams::default(), &status)).await?;
+    Ok(())
+}
+
 /// The nodes a, b and c with their speakers. Node c has this address.
 async fn speakers(cluster: &Cluster, address_of_c: &str) -> Result<Vec<Speaker>, Failed> {
     resources::install(cluster).await?;
-    let (nodes, mut speakers) = (Api::<Node>::all(cluster.admin.clone()), Vec::new());
-    for (node, address) in [("a", REPLIES), ("b", REPLIES), ("c", address_of_c)] {
-        let status = json!({"addresses": [{"type": "InternalIP", "address": address}]});
-        apply(&nodes, json!({"metadata": {"name": node}})).await?;
-        let status = Patch::Merge(json!({ "status": status }));
-        (nodes.patch_status(node, &PatchParams::default(), &status)).await?;
+    let (healthy, mut speakers) = (healthy_address().to_string(), Vec::new());
+    for (node, address) in [("a", &*healthy), ("b", &*healthy), ("c", address_of_c)] {
+        set_node(cluster, node, address).await?;
         let own = of_node(node, ["10.9.0.1/24".parse()?].into(), &Settings::default());
         speakers.push(Speaker::start(cluster, node, own).await?);
     }
@@ -91,8 +116,12 @@ async fn service(cluster: &Cluster, name: &str, more: Value, nodes: &[&str]) -> 
         let target = json!({"kind": "Pod", "name": pod, "uid": uid});
         endpoints.push(json!({"addresses": ["10.8.0.1"], "nodeName": node, "targetRef": target}));
     }
+    let labels = json!({
+        "kubernetes.io/service-name": name,
+        "endpointslice.kubernetes.io/managed-by": "endpointslice-controller.k8s.io",
+    });
     let slice = json!({
-        "metadata": {"name": name, "labels": {"kubernetes.io/service-name": name}},
+        "metadata": {"name": name, "labels": labels},
         "addressType": "IPv4", "endpoints": endpoints,
     });
     let slices = Api::<EndpointSlice>::default_namespaced(cluster.admin.clone());
@@ -170,14 +199,16 @@ pub(crate) async fn a_failed_nodes_pods_are_marked_once_and_without_the_lease(
     let standby = cluster.controller_with_long_lease().await?;
     report(&speakers, &["c"]);
     marked(cluster, &["in-c", "web-c"]).await?;
+    withdrawn(cluster, &["in-c", "web-c"]).await?;
     cluster.event("web-c", REASON, &["node c"]).await?;
     shows(&standby, "failed", &["a", "b"]).await?;
     standby.metric("ferrolb_controller_failed_nodes", 1).await?;
     standby.metric("ferrolb_controller_leader", 0).await?;
 
-    set_ready(cluster, "web-c").await?;
+    restore(cluster, "web").await?;
     let_the_controller_act().await;
     marked(cluster, &["in-c"]).await?;
+    withdrawn(cluster, &["in-c"]).await?;
 
     report(&speakers, &[]);
     standby.metric("ferrolb_controller_failed_nodes", 0).await?;
@@ -192,6 +223,7 @@ pub(crate) async fn no_pod_is_marked_on_one_report_or_while_the_node_replies(
 ) -> Outcome {
     service(cluster, "web", json!({}), &["a", "c"]).await?;
     let controller = cluster.controller().await?;
+    let _kubelets = healthy_kubelets()?;
     for (address, witnesses, verdict) in [
         (SILENT, &["a"][..], "unconfirmed"),
         (REPLIES, &["a", "b"], "reachable"),
@@ -210,6 +242,17 @@ pub(crate) async fn no_pod_is_marked_on_one_report_or_while_the_node_replies(
     Ok(())
 }
 
+pub(crate) async fn a_refusal_that_healthy_nodes_give_too_acquits_no_node(
+    cluster: &mut Cluster,
+) -> Outcome {
+    let speakers = speakers(cluster, REPLIES).await?;
+    let controller = cluster.controller().await?;
+    report(&speakers, &["c"]);
+    shows(&controller, "failed", &["a", "b"]).await?;
+    speakers.into_iter().for_each(Speaker::kill);
+    Ok(())
+}
+
 pub(crate) async fn without_the_right_to_mark_pods_all_else_works(
     cluster: &mut Cluster,
 ) -> Outcome {
@@ -217,10 +260,10 @@ pub(crate) async fn without_the_right_to_mark_pods_all_else_works(
     service(cluster, "web", json!({}), &["a", "c"]).await?;
     let controller = cluster.controller().await?;
     report(&speakers, &["c"]);
-    marked(cluster, &["web-c"]).await?;
+    withdrawn(cluster, &["web-c"]).await?;
     report(&speakers, &[]);
     shows(&controller, "", &[]).await?;
-    set_ready(cluster, "web-c").await?;
+    restore(cluster, "web").await?;
     cluster.audit.check()?;
 
     let bindings = Api::<ClusterRoleBinding>::all(cluster.admin.clone());

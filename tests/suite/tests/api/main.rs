@@ -56,6 +56,7 @@ fn main() -> Result<ExitCode, Box<dyn Error>> {
         false => Some(Arc::new(Bench::start()?)),
     };
     let mut trials = trials(bench.clone());
+    trials.extend(failed_node_trials(bench.clone()));
     trials.extend(metallb_trials(bench.clone()));
     trials.extend(release_trials(bench.clone()));
     trials.extend(
@@ -161,10 +162,6 @@ fn trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
         speakers::a_node_that_is_not_ready_makes_its_announcements_uncertain,
         speakers::an_address_that_another_host_uses_is_replaced_unless_it_is_requested,
         speakers::objects_left_behind_by_a_dead_speaker_are_deleted,
-        failed_nodes::a_failed_nodes_pods_are_marked_once_and_without_the_lease,
-        failed_nodes::no_pod_is_marked_on_one_report_or_while_the_node_replies,
-        failed_nodes::without_the_right_to_mark_pods_all_else_works,
-        failed_nodes::the_controller_may_change_nothing_of_a_pod_but_the_mark,
         reporting::the_statuses_of_a_speaker_show_what_it_announces,
         authors::a_speaker_reports_only_about_its_own_node,
         authors::an_event_of_a_speaker_names_its_node,
@@ -198,5 +195,23 @@ fn metallb_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
         reporting::only_an_announced_service_has_a_status_and_a_series,
         metallb::helm_uninstall_of_metallb_releases_nothing,
         metallb::helm_uninstall_leaves_crds_that_were_taken_out_of_the_release,
+    ]
+}
+
+/// The claims about a failed node's pods.
+fn failed_node_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
+    use failed_nodes::{delays, endpoints, replicas};
+    claims![
+        bench,
+        failed_nodes::a_failed_nodes_pods_are_marked_once_and_without_the_lease,
+        failed_nodes::no_pod_is_marked_on_one_report_or_while_the_node_replies,
+        failed_nodes::without_the_right_to_mark_pods_all_else_works,
+        failed_nodes::the_controller_may_change_nothing_of_a_pod_but_the_mark,
+        failed_nodes::a_refusal_that_healthy_nodes_give_too_acquits_no_node,
+        endpoints::endpoints_follow_the_marks_only_as_kubernetes_would_and_only_with_the_right,
+        endpoints::the_controller_may_only_set_endpoints_not_ready,
+        delays::no_namespace_waits_for_another,
+        delays::a_delayed_write_marks_no_node_that_is_back,
+        replicas::the_controller_deletes_a_standby_on_its_node_and_may_delete_no_speaker,
     ]
 }

@@ -1,0 +1,60 @@
+//! Decides what the controller's own probe of a node proves.
+//!
+//! A NetworkPolicy or a firewall can drop or reject the probe, which looks like a dead node or a live
+//! kernel. So the controller probes healthy nodes as a control.
+
+/// How a connection to a node's kubelet port ended, from the weakest sign of life to the strongest.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Reply {
+    /// Nothing came back.
+    None,
+    /// The node's kernel or a filter refused the connection.
+    Refused,
+    /// The connection was established.
+    Accepted,
+}
+
+/// The result of the controller's latest probe of a node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Probe {
+    /// The node's kernel accepted or refused a connection.
+    Replied,
+    /// The node did not reply.
+    Silent,
+    /// The probe of a healthy node failed in the same way, so the probe proves nothing.
+    Blocked,
+}
+
+impl Probe {
+    /// One control that fails is enough, because many network plugins never block a pod's own node.
+    #[must_use]
+    pub fn judge(suspect: Reply, controls: &[Reply]) -> Self {
+        match suspect {
+            Reply::None | Reply::Refused if controls.contains(&suspect) => Self::Blocked,
+            Reply::None => Self::Silent,
+            Reply::Refused | Reply::Accepted => Self::Replied,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Probe;
+    use super::Reply::{Accepted, None, Refused};
+
+    #[test]
+    fn probe_counts_only_if_healthy_nodes_reply_differently() {
+        for (suspect, control, expected) in [
+            (None, Accepted, Probe::Silent),
+            (None, Refused, Probe::Silent),
+            (None, None, Probe::Blocked),
+            (Refused, Accepted, Probe::Replied),
+            (Refused, None, Probe::Replied),
+            (Refused, Refused, Probe::Blocked),
+            (Accepted, Accepted, Probe::Replied),
+        ] {
+            let judged = Probe::judge(suspect, &[Accepted, control]);
+            assert_eq!(judged, expected, "{suspect:?}, {control:?}");
+        }
+    }
+}

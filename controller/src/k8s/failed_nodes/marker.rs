@@ -1,0 +1,357 @@
+//! Takes a failed node's pods out of their Services: first the marks, then the EndpointSlices that have
+//! not followed. It lists only that node's pods, and the Services and slices of their namespaces.
+//!
+//! Each namespace has its own requests and retries. Each pod is marked at most once for each verdict.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Once};
+use std::time::Duration;
+
+use ferrolb_api::views::{SilentNode, Verdict};
+use ferrolb_core::class::Classes;
+use ferrolb_core::key::NodeName;
+use ferrolb_core::names::MARK_PODS;
+use ferrolb_core::text::Chain;
+use ferrolb_runtime::kube::events::EventNote;
+use ferrolb_runtime::kube::objects::Service;
+use ferrolb_runtime::kube::{ReadError, Selection, list};
+use ferrolb_runtime::outage::Outage;
+use ferrolb_runtime::retry::{Pauses, backoff};
+use futures::StreamExt;
+use futures::future::join_all;
+use futures::stream::FuturesUnordered;
+use kube::{Api, Client, ResourceExt};
+use tokio::sync::{Semaphore, watch};
+use tokio::time::sleep;
+
+use super::pods::{self, NodePod};
+use super::slices;
+use crate::decide::is_ours;
+use crate::failed_nodes::marks::{self, Choice, Priority, Scope, Slice, lagging, markable};
+use crate::k8s::events::EventSender;
+use crate::k8s::leadership::Leadership;
+use crate::k8s::view;
+use crate::metrics::{ControllerMetrics, WriteResult};
+
+/// The most namespaces that have requests in flight, and the most writes in flight in each.
+const PARALLEL: usize = 8;
+/// The time that the EndpointSlice controller gets to follow the marks.
+const SLICE_GRACE: Duration = Duration::from_millis(50);
+/// The first and the longest pause after a pass that failed.
+const PAUSES: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(30));
+
+/// Marks pods and their endpoints.
+pub struct Marker {
+    /// The API server.
+    pub client: Client,
+    /// Whose pods are marked.
+    pub scope: Scope,
+    /// The class of the Services that FerroLB serves.
+    pub class: Classes,
+    /// Sends Events.
+    pub events: EventSender,
+    /// The metrics.
+    pub metrics: Arc<ControllerMetrics>,
+    /// Whether this replica holds the Lease. Marking does not wait for that.
+    pub leadership: watch::Receiver<Leadership>,
+    /// The warning about a missing right to pods.
+    pub pods_warning: Once,
+    /// The warning about a missing right to EndpointSlices.
+    pub slices_warning: Once,
+}
+
+impl Marker {
+    /// Marks the pods of a failed node, and retries until that is done or forbidden.
+    pub(super) async fn mark_node(&self, node: &str, verdicts: &watch::Receiver<Vec<SilentNode>>) {
+        let mut retries = Retries::new(self, node);
+        let all = loop {
+            match list(
+                Api::all(self.client.clone()),
+                pods::on_node(node).cached(),
+                pods::view,
+            )
+            .await
+            {
+                Ok(all) => break all,
+                Err(error) if retries.pause_after(&error).await => {}
+                Err(_) => return,
+            }
+        };
+        let mut by_namespace: BTreeMap<String, Vec<NodePod>> = BTreeMap::new();
+        for pod in all {
+            by_namespace
+                .entry(pod.namespace.clone())
+                .or_default()
+                .push(pod);
+        }
+        let turns = Semaphore::new(PARALLEL);
+        let namespaces = self.in_own_order(by_namespace.into_iter().map(|(name, pods)| {
+            let namespace = Namespace {
+                marker: self,
+                node,
+                verdicts,
+                name,
+                pods: Some(pods),
+                done: BTreeSet::new(),
+                events: Vec::new(),
+            };
+            namespace.run(&turns)
+        }));
+        let pods: usize = join_all(namespaces).await.into_iter().sum();
+        tracing::info!(node, pods, "marked pods of the failed node not ready");
+    }
+
+    /// The two replicas start at opposite ends of a list, so that they share the work.
+    fn in_own_order<T>(&self, items: impl Iterator<Item = T>) -> Vec<T> {
+        let mut items: Vec<T> = items.collect();
+        if self.leadership.borrow().until.is_none() {
+            items.reverse();
+        }
+        items
+    }
+
+    fn service(&self, object: &Service) -> marks::Service {
+        let choice = Choice::read(object.annotations().get(MARK_PODS).map(String::as_str));
+        let (namespace, name) = (object.namespace(), object.name_any());
+        let ignored = |problem: String| {
+            tracing::warn!(namespace, service = name, problem, "ignoring an annotation");
+            Choice::Unset
+        };
+        let publishes = object
+            .spec
+            .as_ref()
+            .and_then(|spec| spec.publish_not_ready_addresses);
+        marks::Service {
+            is_served: is_ours(&view::service(object), &self.class),
+            publishes_not_ready: publishes == Some(true),
+            choice: choice.unwrap_or_else(ignored),
+            name,
+        }
+    }
+}
+
+/// The work in one namespace for one verdict.
+struct Namespace<'a> {
+    marker: &'a Marker,
+    node: &'a str,
+    verdicts: &'a watch::Receiver<Vec<SilentNode>>,
+    name: String,
+    /// The node's pods for the first pass. Later passes list them again.
+    pods: Option<Vec<NodePod>>,
+    /// The uids of the pods that either replica has marked.
+    done: BTreeSet<String>,
+    /// The Events of the current pass.
+    events: Vec<EventNote>,
+}
+
+impl Namespace<'_> {
+    /// Returns the number of marked pods. `turns` is a fair queue, so the first pass of every namespace
+    /// starts before any Event and before any pass for pods of a lower priority.
+    async fn run(mut self, turns: &Semaphore) -> usize {
+        let mut retries = Retries::new(self.marker, self.node);
+        let mut next = Some(Priority::Served);
+        while let Some(priority) = next {
+            let turn = turns.acquire().await;
+            let passed = self.pass(priority).await;
+            drop(turn);
+            // Events would compete with the marks of the namespaces that still wait.
+            drop(turns.acquire().await);
+            for event in self.events.drain(..) {
+                self.marker.events.send(event);
+            }
+            next = match passed {
+                Ok(left) => left,
+                // A pod that cannot be marked must not hold up the pods of a lower priority.
+                Err(error) => {
+                    retries
+                        .pause_after(&error)
+                        .await
+                        .then_some(match is_outdated(&error) {
+                            true => priority,
+                            false => Priority::Other,
+                        })
+                }
+            };
+        }
+        self.done.len()
+    }
+
+    /// Handles the pods down to `priority`, and returns the priority of the pods that are left.
+    async fn pass(&mut self, priority: Priority) -> Result<Option<Priority>, ReadError> {
+        let pods = match self.pods.take() {
+            Some(pods) => pods,
+            None => list(self.api(), pods::on_node(self.node), pods::view).await?,
+        };
+        let service = |object: Service| Some(self.marker.service(&object));
+        let services = list(self.api(), Selection::all().cached(), service);
+        let (services, slices) = tokio::try_join!(services, self.slices())?;
+        let wanted = markable(self.marker.scope, &services, &slices, &self.silent_nodes());
+        let (mut marked, mut due, mut left) = (BTreeSet::new(), Vec::new(), None);
+        for pod in &pods {
+            match wanted.get(&*pod.uid) {
+                Some(&lower) if lower > priority => left = Some(lower),
+                Some(_) if pod.is_marked => marked.extend([&*pod.uid]),
+                Some(_) if !self.done.contains(&pod.uid) => due.push(pod),
+                Some(_) | None => {}
+            }
+        }
+        let marks = self
+            .marker
+            .in_own_order(due.into_iter().map(|pod| self.mark(pod)));
+        let (written, outcome) = write_all(marks).await;
+        for pod in written {
+            marked.insert(&pod.uid);
+            self.events.push(pods::event(self.node, pod));
+        }
+        self.done.extend(marked.iter().map(|&uid| uid.to_owned()));
+        if !marked.is_empty() {
+            sleep(SLICE_GRACE).await;
+            self.withdraw_lagging(&services, marked).await?;
+        }
+        outcome.map(|()| left)
+    }
+
+    async fn mark<'p>(&self, pod: &'p NodePod) -> Result<&'p NodePod, ReadError> {
+        let written = pods::mark(self.api(), self.node, pod).await;
+        self.marker
+            .metrics
+            .failed_nodes
+            .mark_ended(result(&written));
+        written.map(|()| pod)
+    }
+
+    /// Writes the slices that still show `marked` pods as ready. The safeguards are checked again.
+    async fn withdraw_lagging(
+        &self,
+        services: &[marks::Service],
+        mut marked: BTreeSet<&str>,
+    ) -> Result<(), ReadError> {
+        let slices = self.slices().await?;
+        let wanted = markable(self.marker.scope, services, &slices, &self.silent_nodes());
+        marked.retain(|uid| wanted.contains_key(uid));
+        let mut writes = Vec::new();
+        for (slice, indices) in lagging(services, &slices, &marked) {
+            writes.push(async move {
+                let written = slices::withdraw(self.api(), slice, &indices).await;
+                self.marker
+                    .metrics
+                    .failed_nodes
+                    .slice_write_ended(result(&written));
+                written
+            });
+        }
+        match write_all(writes).await.1 {
+            Err(error) if error.code() == Some(403) => {
+                self.marker
+                    .slices_warning
+                    .call_once(|| warn_about_slices(&error));
+                Ok(())
+            }
+            outcome => outcome,
+        }
+    }
+
+    async fn slices(&self) -> Result<Vec<Slice>, ReadError> {
+        list(self.api(), Selection::all().cached(), slices::view).await
+    }
+
+    /// The nodes whose endpoints may be lost.
+    fn silent_nodes(&self) -> BTreeSet<NodeName> {
+        let verdicts = self.verdicts.borrow();
+        let nodes = verdicts
+            .iter()
+            .filter(|silent| silent.verdict != Verdict::Reachable);
+        nodes.map(|silent| silent.node.clone()).collect()
+    }
+
+    fn api<K>(&self) -> Api<K>
+    where
+        K: kube::Resource<Scope = k8s_openapi::NamespaceResourceScope, DynamicType = ()>,
+    {
+        Api::namespaced(self.marker.client.clone(), &self.name)
+    }
+}
+
+/// The pauses and warnings after failed requests.
+struct Retries<'a> {
+    warning: &'a Once,
+    node: &'a str,
+    pauses: Pauses,
+    outage: Outage,
+}
+
+impl<'a> Retries<'a> {
+    fn new(marker: &'a Marker, node: &'a str) -> Self {
+        Self {
+            warning: &marker.pods_warning,
+            node,
+            pauses: Pauses::new(backoff(PAUSES.0, PAUSES.1)),
+            outage: Outage::default(),
+        }
+    }
+
+    /// Waits for the next attempt. Returns false at once if the request was forbidden.
+    async fn pause_after(&mut self, error: &ReadError) -> bool {
+        if error.code() == Some(403) {
+            self.warning.call_once(|| warn_about_pods(error));
+            return false;
+        }
+        if !is_outdated(error) && self.outage.failed(()) {
+            tracing::warn!(node = self.node, error = %Chain(error), "cannot mark pods; retrying");
+        }
+        sleep(self.pauses.next_pause()).await;
+        true
+    }
+}
+
+/// Returns the results of the writes that succeeded, and the last error. No write starts after an
+/// outdated object, because another writer has got there.
+async fn write_all<T>(
+    writes: Vec<impl Future<Output = Result<T, ReadError>>>,
+) -> (Vec<T>, Result<(), ReadError>) {
+    let mut waiting = writes.into_iter();
+    let (mut running, mut written, mut outcome) = (FuturesUnordered::new(), Vec::new(), Ok(()));
+    loop {
+        let room = PARALLEL - running.len();
+        running.extend(waiting.by_ref().take(room));
+        match running.next().await {
+            Some(Ok(object)) => written.push(object),
+            Some(Err(error)) => {
+                if is_outdated(&error) {
+                    waiting = Vec::new().into_iter();
+                }
+                outcome = Err(error);
+            }
+            None => return (written, outcome),
+        }
+    }
+}
+
+fn result(written: &Result<(), ReadError>) -> WriteResult {
+    match written {
+        Ok(()) => WriteResult::Done,
+        Err(error) if is_outdated(error) => WriteResult::Outdated,
+        Err(_) => WriteResult::Failed,
+    }
+}
+
+/// Whether an object has changed or is gone since it was listed.
+fn is_outdated(error: &ReadError) -> bool {
+    matches!(error.code(), Some(404 | 409))
+}
+
+fn warn_about_pods(error: &ReadError) {
+    tracing::warn!(
+        error = %Chain(error),
+        "no right to mark pods, so a failed node's pods get traffic until Kubernetes notices; \
+         apply config/rbac/failed-nodes.yaml, or set --mark-pods=none"
+    );
+}
+
+fn warn_about_slices(error: &ReadError) {
+    tracing::warn!(
+        error = %Chain(error),
+        "no right to patch EndpointSlices, so marked pods get traffic until the controller manager \
+         removes them; apply config/rbac/failed-nodes.yaml"
+    );
+}
