@@ -65,6 +65,9 @@ pub(crate) fn pids(dirs: &Dirs, nodes: u8, component: Component) -> Result<Vec<i
             .flat_map(|node| pids_on(dirs, node, Product::Controller.name()))
             .collect(),
         Component::Speaker(node) => pids_on(dirs, node, Product::Speaker.name()),
+        Component::Api | Component::Etcd if control_plane::is_on_nodes(dirs) => {
+            return Err(LabError::ControlPlaneOnNodes);
+        }
         Component::Api => pid_of(dirs, "kube-apiserver"),
         Component::Etcd => pid_of(dirs, "etcd"),
     };
@@ -146,6 +149,9 @@ pub(crate) fn copy_etcd(dirs: &Dirs, from: &str, to: &str) -> Result<(), LabErro
 }
 
 fn stop_program(dirs: &Dirs, program: &str) -> Result<(), LabError> {
+    if control_plane::is_on_nodes(dirs) {
+        return Err(LabError::ControlPlaneOnNodes);
+    }
     if let Some(proc) = procs::alive(dirs, program) {
         proc.signal(Signal::SIGKILL);
         let what = format!("{program} to exit");

@@ -1,6 +1,6 @@
 //! The control plane of a lab: etcd, kube-apiserver, kube-controller-manager and
 //! kube-scheduler in their own network namespace on the LAN, and the relay through which
-//! the root namespace reaches them.
+//! the root namespace reaches them. Nodes can run the four programs instead, as k3s servers do.
 
 use std::time::Duration;
 
@@ -8,8 +8,8 @@ use crate::cgroup::Group;
 use crate::credentials::{self, User};
 use crate::dirs::Dirs;
 use crate::error::LabError;
-use crate::flags::{self, ApiFlags, EtcdFlags};
-use crate::options::Options;
+use crate::flags::{self, ApiFlags, ETCD_CLIENT_PORT, ETCD_PEER_PORT, EtcdFlags};
+use crate::options::{ControlPlane, Options};
 use crate::pki::Pki;
 use crate::plan::{self, Network};
 use crate::relay::{self, Order};
@@ -34,12 +34,18 @@ pub(crate) const ADMIN_ON_LAN: &str = "admin-on-lan";
 /// Writes certificates, tokens and kubeconfigs, except the administrator's kubeconfig: its
 /// server address is known only when the relay listens.
 pub(crate) fn prepare(dirs: &Dirs, options: &Options) -> Result<(), LabError> {
-    let (v4, v6) = (Network::Lan.v4(plan::API), Network::Lan.v6(plan::API));
-    let host = options
-        .node_addresses
-        .primary(v4.clone(), format!("[{v6}]"));
-    let url = format!("https://{host}:{}", plan::API_PORT);
-    let names = [
+    let hosts = options.control_plane.hosts();
+    let url = |host: u8| {
+        format!(
+            "https://{}",
+            options.node_addresses.socket(host, plan::API_PORT)
+        )
+    };
+    let addresses = hosts
+        .iter()
+        .flat_map(|&host| [Network::Lan.v4(host), Network::Lan.v6(host)]);
+    let addresses: Vec<String> = addresses.collect();
+    let mut names = vec![
         "kubernetes",
         "kubernetes.default",
         "kubernetes.default.svc",
@@ -47,31 +53,26 @@ pub(crate) fn prepare(dirs: &Dirs, options: &Options) -> Result<(), LabError> {
         "127.0.0.1",
         plan::API_SERVICE,
         plan::API_SERVICE_V6,
-        &v4,
-        &v6,
     ];
+    names.extend(addresses.iter().map(String::as_str));
     let pki = Pki::create(&dirs.file("pki"), &names)?;
     let mut users = vec![User::admin()?];
     files::write(&dirs.file("admin.token"), &users[0].token)?;
     let on_lan = kubeconfig(dirs, ADMIN_ON_LAN);
-    credentials::write_kubeconfig(&on_lan, &url, &pki.ca(), &users[0])?;
-    for (file, user) in COMPONENTS {
-        let user = User::fresh(user, None)?;
-        credentials::write_kubeconfig(&kubeconfig(dirs, file), &url, &pki.ca(), &user)?;
-        users.push(user);
-    }
-    for node in 1..=options.nodes {
-        let user = User::fresh(
-            &format!("system:node:{}", plan::node_name(node)),
-            Some("system:nodes"),
-        )?;
-        credentials::write_kubeconfig(
-            &dirs.node(node).join("kubelet.kubeconfig"),
-            &url,
-            &pki.ca(),
-            &user,
-        )?;
-        users.push(user);
+    credentials::write_kubeconfig(&on_lan, &url(hosts[0]), &pki.ca(), &users[0])?;
+    // A server uses its own API server, and the workers take turns.
+    for (node, &host) in (1..=options.nodes).zip(hosts.iter().cycle()) {
+        let kubelet = format!("system:node:{}", plan::node_name(node));
+        let components = COMPONENTS.map(|(file, name)| (file, name, None));
+        for (file, name, group) in
+            components
+                .into_iter()
+                .chain([("kubelet", &*kubelet, Some("system:nodes"))])
+        {
+            let (file, user) = (node_kubeconfig(dirs, node, file), User::fresh(name, group)?);
+            credentials::write_kubeconfig(&file, &url(host), &pki.ca(), &user)?;
+            users.push(user);
+        }
     }
     credentials::write_tokens(&dirs.file("tokens.csv"), &users)
 }
@@ -81,8 +82,13 @@ pub(crate) fn kubeconfig(dirs: &Dirs, user: &str) -> std::path::PathBuf {
     dirs.file(&format!("{user}.kubeconfig"))
 }
 
-/// Creates the namespace and starts etcd, the API server and the relay.
-pub(crate) fn start(dirs: &Dirs) -> Result<(), LabError> {
+/// The kubeconfig with which a program reaches the API server of a node.
+pub(crate) fn node_kubeconfig(dirs: &Dirs, node: u8, user: &str) -> std::path::PathBuf {
+    dirs.node(node).join(format!("{user}.kubeconfig"))
+}
+
+/// Creates the namespace and starts the relay; also etcd and the API server, unless nodes run them.
+pub(crate) fn start(dirs: &Dirs, options: &Options) -> Result<(), LabError> {
     let netns = dirs.name(API);
     netns::create(&netns)?;
     lan::plug(
@@ -96,17 +102,19 @@ pub(crate) fn start(dirs: &Dirs) -> Result<(), LabError> {
         },
     )?;
     let group = cgroup_records::create(dirs, API)?;
-    start_etcd(dirs)?;
-    start_api(dirs)?;
-    start_relay(dirs, &group)
+    if options.control_plane == ControlPlane::Apart {
+        start_etcd(dirs)?;
+        start_api(dirs)?;
+    }
+    start_relay(dirs, &group, options)
 }
 
 /// Starts etcd, with the data of an earlier one if there are any.
 pub(crate) fn start_etcd(dirs: &Dirs) -> Result<(), LabError> {
     let flags = EtcdFlags {
         data: dirs.file("etcd"),
-        client: 2379,
-        peer: 2380,
+        client: ETCD_CLIENT_PORT,
+        peer: ETCD_PEER_PORT,
     };
     let group = cgroup_records::read(dirs, API)?;
     spawn_program(dirs, &group, "etcd", flags.args())
@@ -114,11 +122,22 @@ pub(crate) fn start_etcd(dirs: &Dirs) -> Result<(), LabError> {
 
 /// Starts the API server, which takes some seconds to be ready.
 pub(crate) fn start_api(dirs: &Dirs) -> Result<(), LabError> {
-    let addresses = files::read_json::<Options>(&dirs.file("lab.json"))?.node_addresses;
+    let args = api_args(dirs, plan::API, &files::read_json(&dirs.file("lab.json"))?);
+    spawn_program(
+        dirs,
+        &cgroup_records::read(dirs, API)?,
+        "kube-apiserver",
+        args,
+    )
+}
+
+/// The arguments of the API server on the machine `host`.
+fn api_args(dirs: &Dirs, host: u8, options: &Options) -> Vec<String> {
+    let addresses = options.node_addresses;
     let flags = ApiFlags {
         addresses,
-        etcd: 2379,
-        advertise: addresses.primary(Network::Lan.v4(plan::API), Network::Lan.v6(plan::API)),
+        etcd: ETCD_CLIENT_PORT,
+        advertise: addresses.primary(Network::Lan.v4(host), Network::Lan.v6(host)),
         bind: "0.0.0.0".to_owned(),
         port: plan::API_PORT,
         pki: Pki::at(&dirs.file("pki")),
@@ -126,36 +145,60 @@ pub(crate) fn start_api(dirs: &Dirs) -> Result<(), LabError> {
         nodes: true,
         audit: None,
     };
-    spawn_program(
-        dirs,
-        &cgroup_records::read(dirs, API)?,
-        "kube-apiserver",
-        flags.args(),
-    )
+    flags.args()
 }
 
-/// Starts kube-controller-manager and kube-scheduler, which need the API server.
-pub(crate) fn start_controllers(dirs: &Dirs, options: &Options) -> Result<(), LabError> {
-    let group = cgroup_records::read(dirs, API)?;
-    let pki = Pki::at(&dirs.file("pki"));
+/// kube-controller-manager and kube-scheduler, with the arguments for the API server of `node`.
+fn controllers(dirs: &Dirs, node: u8, options: &Options) -> [(&'static str, Vec<String>); 2] {
     let manager = flags::controller_manager(
-        &kubeconfig(dirs, "controller-manager"),
-        &pki,
+        &node_kubeconfig(dirs, node, "controller-manager"),
+        &Pki::at(&dirs.file("pki")),
         &dirs.file("volume-plugins"),
-        options.timing.clocks(),
+        options,
     );
-    spawn_program(dirs, &group, "kube-controller-manager", manager)?;
-    spawn_program(
-        dirs,
-        &group,
-        "kube-scheduler",
-        flags::scheduler(&kubeconfig(dirs, "scheduler")),
-    )
+    let scheduler = flags::scheduler(&node_kubeconfig(dirs, node, "scheduler"), options);
+    [
+        ("kube-controller-manager", manager),
+        ("kube-scheduler", scheduler),
+    ]
 }
 
-/// Whether the process of the API server is running.
+/// Starts the [`controllers`], unless nodes run them. They need the API server.
+pub(crate) fn start_controllers(dirs: &Dirs, options: &Options) -> Result<(), LabError> {
+    if options.control_plane == ControlPlane::Apart {
+        let group = cgroup_records::read(dirs, API)?;
+        for (program, args) in controllers(dirs, 1, options) {
+            spawn_program(dirs, &group, program, args)?;
+        }
+    }
+    Ok(())
+}
+
+/// The programs of the control plane on a node, with their arguments; none on a worker.
+pub(crate) fn programs_on(
+    dirs: &Dirs,
+    node: u8,
+    options: &Options,
+) -> Vec<(&'static str, Vec<String>)> {
+    if node > options.control_plane.servers() {
+        return Vec::new();
+    }
+    let etcd = flags::etcd_member(node, &dirs.node(node).join("etcd"), options);
+    let api = api_args(dirs, plan::node_host(node), options);
+    let mut programs = vec![("etcd", etcd), ("kube-apiserver", api)];
+    programs.extend(controllers(dirs, node, options));
+    programs
+}
+
+/// Whether the nodes of this lab run its control plane.
+pub(crate) fn is_on_nodes(dirs: &Dirs) -> bool {
+    let options = files::read_json::<Options>(&dirs.file("lab.json"));
+    options.is_ok_and(|options| options.control_plane != ControlPlane::Apart)
+}
+
+/// Whether the process of the API server is running. A node restarts its own API server.
 pub(crate) fn api_runs(dirs: &Dirs) -> bool {
-    procs::alive(dirs, "kube-apiserver").is_some()
+    is_on_nodes(dirs) || procs::alive(dirs, "kube-apiserver").is_some()
 }
 
 /// Waits until the API server reports ready.
@@ -186,11 +229,14 @@ pub(crate) fn kubectl(dirs: &Dirs) -> std::process::Command {
     command
 }
 
-fn start_relay(dirs: &Dirs, group: &Group) -> Result<(), LabError> {
+fn start_relay(dirs: &Dirs, group: &Group, options: &Options) -> Result<(), LabError> {
+    let hosts = options.control_plane.hosts().into_iter();
     let port_file = dirs.file("relay.port");
     let order = Order {
         netns: dirs.name(API),
-        target: ([10, 77, 0, plan::API], plan::API_PORT).into(),
+        targets: hosts
+            .map(|host| options.node_addresses.socket(host, plan::API_PORT))
+            .collect(),
         port_file: port_file.clone(),
     };
     let order = serde_json::to_string(&order).map_err(|source| LabError::Parse {

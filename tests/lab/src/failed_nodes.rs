@@ -11,6 +11,8 @@ const SYSTEM: &str = "--namespace=ferrolb-system";
 const CONTROLLER: &str = "deployment/ferrolb-controller";
 /// Kubernetes needs up to a minute to notice a failed node.
 const TIMEOUT: Duration = Duration::from_secs(120);
+/// Each kubectl takes CPU time from the cluster that is being measured.
+const POLL_PAUSE: Duration = Duration::from_millis(500);
 
 /// Sets the controller's `--mark-pods`, and waits for the rollout.
 pub fn set_scope(lab: &Lab, scope: &str) -> Result<(), LabError> {
@@ -58,8 +60,33 @@ pub fn wait_for_pods(lab: &Lab, namespace: &str, node: u8, ready: bool) -> Resul
         if pods.iter().all(|it| it.starts_with("True") == ready) {
             return Ok(());
         }
-        // Each kubectl takes CPU time from the cluster that is being measured.
-        std::thread::sleep(Duration::from_millis(500));
+        std::thread::sleep(POLL_PAUSE);
         Err(pods.join(", "))
     })
+}
+
+/// Waits until every endpoint on `node` is ready, or until none is. `slices` has kubectl's arguments
+/// that select the EndpointSlices.
+pub fn wait_for_endpoints(lab: &Lab, slices: &str, node: u8, ready: bool) -> Result<(), LabError> {
+    let node = plan::node_name(node);
+    let path = format!(r#"{{.items[*].endpoints[?(@.nodeName=="{node}")].conditions.ready}}"#);
+    let get = format!("get endpointslices {slices} --request-timeout=2s -ojsonpath={path}");
+    wait::until(
+        &format!("ready={ready} in the endpoints on {node}"),
+        TIMEOUT,
+        || {
+            let found = lab
+                .kubectl(get.split(' '))
+                .map_err(|error| error.sentence())?;
+            if found
+                .trim()
+                .split(' ')
+                .all(|value| value.parse() == Ok(ready))
+            {
+                return Ok(());
+            }
+            std::thread::sleep(POLL_PAUSE);
+            Err(found)
+        },
+    )
 }

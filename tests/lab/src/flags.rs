@@ -3,11 +3,15 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::options::{Clocks, NodeAddresses, Options};
+use crate::options::{NodeAddresses, Options, Timing};
 use crate::pki::Pki;
 use crate::plan::{self, Network};
 
-/// Flags of etcd.
+/// etcd's ports in a lab.
+pub(crate) const ETCD_CLIENT_PORT: u16 = 2379;
+pub(crate) const ETCD_PEER_PORT: u16 = 2380;
+
+/// Flags of an etcd with one member.
 #[derive(Debug, Clone)]
 pub(crate) struct EtcdFlags {
     /// Its data directory.
@@ -22,20 +26,41 @@ impl EtcdFlags {
     /// The command line, without the program.
     #[must_use]
     pub(crate) fn args(&self) -> Vec<String> {
-        let client = format!("http://127.0.0.1:{}", self.client);
-        let peer = format!("http://127.0.0.1:{}", self.peer);
-        vec![
-            format!("--data-dir={}", self.data.display()),
-            format!("--listen-client-urls={client}"),
-            format!("--advertise-client-urls={client}"),
-            format!("--listen-peer-urls={peer}"),
-            format!("--initial-advertise-peer-urls={peer}"),
-            format!("--initial-cluster=default={peer}"),
-            "--log-level=warn".to_owned(),
-            // Durability is not needed in a lab, and fsync is slow.
-            "--unsafe-no-fsync".to_owned(),
-        ]
+        etcd(
+            &self.data,
+            self.client,
+            &[format!("127.0.0.1:{}", self.peer)],
+            0,
+        )
     }
+}
+
+/// The command line of the member of etcd on a node.
+pub(crate) fn etcd_member(node: u8, data: &Path, options: &Options) -> Vec<String> {
+    let hosts = options.control_plane.hosts().into_iter();
+    let peers: Vec<String> = hosts
+        .map(|host| options.node_addresses.socket(host, ETCD_PEER_PORT))
+        .collect();
+    etcd(data, ETCD_CLIENT_PORT, &peers, usize::from(node - 1))
+}
+
+fn etcd(data: &Path, client_port: u16, peers: &[String], own: usize) -> Vec<String> {
+    let members = peers.iter().enumerate();
+    let members: Vec<String> = members
+        .map(|(index, peer)| format!("member-{index}=http://{peer}"))
+        .collect();
+    vec![
+        format!("--name=member-{own}"),
+        format!("--data-dir={}", data.display()),
+        format!("--listen-client-urls=http://127.0.0.1:{client_port}"),
+        format!("--advertise-client-urls=http://127.0.0.1:{client_port}"),
+        format!("--listen-peer-urls=http://{}", peers[own]),
+        format!("--initial-advertise-peer-urls=http://{}", peers[own]),
+        format!("--initial-cluster={}", members.join(",")),
+        "--log-level=warn".to_owned(),
+        // Durability is not needed in a lab, and fsync is slow.
+        "--unsafe-no-fsync".to_owned(),
+    ]
 }
 
 /// Flags of kube-apiserver.
@@ -131,15 +156,15 @@ fn without_nodes() -> Vec<String> {
     ]
 }
 
-/// kube-controller-manager's command line. With the default request rate, starting its
-/// controllers takes five seconds.
+/// kube-controller-manager's command line.
 pub(crate) fn controller_manager(
     kubeconfig: &Path,
     pki: &Pki,
     plugins: &Path,
-    clocks: Clocks,
+    options: &Options,
 ) -> Vec<String> {
-    vec![
+    let clocks = options.timing.clocks();
+    let mut args = vec![
         format!("--kubeconfig={}", kubeconfig.display()),
         "--use-service-account-credentials=true".to_owned(),
         format!(
@@ -147,23 +172,30 @@ pub(crate) fn controller_manager(
             pki.key("tokens").display()
         ),
         format!("--root-ca-file={}", pki.ca().display()),
-        "--leader-elect=false".to_owned(),
+        leader_elect(options),
         "--allocate-node-cidrs=false".to_owned(),
         "--bind-address=127.0.0.1".to_owned(),
         // The default would be created in the host's /usr.
         format!("--flex-volume-plugin-dir={}", plugins.display()),
-        "--kube-api-qps=1000".to_owned(),
-        "--kube-api-burst=1000".to_owned(),
         format!("--node-monitor-grace-period={}s", clocks.grace),
         format!("--node-monitor-period={}s", clocks.monitor),
-    ]
+    ];
+    if options.timing == Timing::Fast {
+        // With the default request rate, starting the controllers takes five seconds.
+        args.extend(["--kube-api-qps=1000", "--kube-api-burst=1000"].map(str::to_owned));
+    }
+    args
+}
+
+fn leader_elect(options: &Options) -> String {
+    format!("--leader-elect={}", options.control_plane.servers() > 0)
 }
 
 /// kube-scheduler's command line.
-pub(crate) fn scheduler(kubeconfig: &Path) -> Vec<String> {
+pub(crate) fn scheduler(kubeconfig: &Path, options: &Options) -> Vec<String> {
     vec![
         format!("--kubeconfig={}", kubeconfig.display()),
-        "--leader-elect=false".to_owned(),
+        leader_elect(options),
         "--bind-address=127.0.0.1".to_owned(),
     ]
 }

@@ -10,7 +10,7 @@ pub use crate::components::Component;
 use crate::dirs::Dirs;
 use crate::error::LabError;
 pub use crate::faults::FailureMode;
-pub use crate::options::{NodeAddresses, Options, ProxyMode, Timing, Uplink};
+pub use crate::options::{ControlPlane, NodeAddresses, Options, ProxyMode, Timing, Uplink};
 use crate::progress::Progress;
 use crate::tools::Release;
 use crate::{

@@ -45,6 +45,7 @@ pub mod progress;
 pub mod relay;
 pub mod router;
 pub mod run;
+pub mod servers;
 pub mod spawn;
 pub mod status;
 pub mod tools;

@@ -39,7 +39,10 @@ pub(crate) fn read(dirs: &Dirs, nodes: u8, name: &str) -> Result<String, LabErro
     match program {
         "speaker" | "bgp" => pods(dirs, node, program),
         program if NODE_PROGRAMS.contains(&program) => files::read(&dirs.node_log(node, program)),
-        _ => Err(unknown()),
+        _ => match CONTROL_PLANE.iter().find(|(short, _)| *short == program) {
+            Some((_, file)) => files::read(&dirs.node_log(node, file)),
+            None => Err(unknown()),
+        },
     }
 }
 

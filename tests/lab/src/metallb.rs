@@ -26,7 +26,26 @@ pub fn install(
     pools: &[(&str, Value)],
     progress: &dyn Progress,
 ) -> Result<(), LabError> {
-    install_with(lab, copy, &configuration(pools).to_string(), progress)
+    install_with(
+        lab,
+        &copy_manifest(copy)?,
+        &configuration(pools).to_string(),
+        progress,
+    )
+}
+
+/// Installs MetalLB for the Services of one `loadBalancerClass`, so that it can run beside FerroLB.
+pub fn install_for_class(
+    lab: &Lab,
+    class: &str,
+    pools: &[(&str, Value)],
+    progress: &dyn Progress,
+) -> Result<(), LabError> {
+    let manifest = manifest()?.replace(
+        "- args:\n",
+        &format!("- args:\n        - --lb-class={class}\n"),
+    );
+    install_with(lab, &manifest, &configuration(pools).to_string(), progress)
 }
 
 /// Installs MetalLB in its native BGP mode, with `config/samples/bgp.yaml` as far as that mode has
@@ -47,26 +66,24 @@ pub fn install_for_bgp(
         .replace("  enableGracefulRestart: true\n  bfdProfile: fast\n", "")
         .replace("ferrolb-system", NAMESPACE)
         .replace("10.90.0.0/24", pool);
-    install_with(lab, copy, &objects, progress)
+    install_with(lab, &copy_manifest(copy)?, &objects, progress)
 }
 
 fn install_with(
     lab: &Lab,
-    copy: &Path,
+    manifest: &str,
     objects: &str,
     progress: &dyn Progress,
 ) -> Result<(), LabError> {
     Tools::standard().ensure(Need::MetalLb, progress)?;
-    let manifest = manifest()?;
-    files::write(copy, &manifest)?;
-    add_images(lab, &manifest)?;
+    add_images(lab, manifest)?;
     let apply =
         |text: &str| run::with_input(lab.kubectl_command().args(["apply", "-f", "-"]), text);
     // The webhooks come last, or they would refuse the pools until the controller is ready.
     apply(manifest.split(WEBHOOKS).next().unwrap_or_default())?;
     lab.kubectl(["wait", "--for=condition=Established", "crds", "--all"])?;
     apply(objects)?;
-    apply(&manifest)?;
+    apply(manifest)?;
     for workload in ["deployment/controller", "daemonset/speaker"] {
         lab.kubectl([
             "-n",
@@ -90,6 +107,12 @@ pub fn source() -> Result<PathBuf, LabError> {
 
 fn manifest() -> Result<String, LabError> {
     files::read(&source()?.join("config/manifests").join(MANIFEST))
+}
+
+fn copy_manifest(copy: &Path) -> Result<String, LabError> {
+    let manifest = manifest()?;
+    files::write(copy, &manifest)?;
+    Ok(manifest)
 }
 
 fn add_images(lab: &Lab, manifest: &str) -> Result<(), LabError> {

@@ -3,6 +3,8 @@
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
+use crate::plan::{self, Network};
+
 /// The options with which a lab is started.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Options {
@@ -20,6 +22,9 @@ pub struct Options {
     /// The interface that has a node's addresses.
     #[serde(default)]
     pub uplink: Uplink,
+    /// Where the control plane runs.
+    #[serde(default)]
+    pub control_plane: ControlPlane,
 }
 
 impl Default for Options {
@@ -31,6 +36,40 @@ impl Default for Options {
             timing: Timing::Fast,
             node_addresses: NodeAddresses::default(),
             uplink: Uplink::default(),
+            control_plane: ControlPlane::default(),
+        }
+    }
+}
+
+/// Where etcd, the API server, the controller manager and the scheduler run.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
+#[serde(rename_all = "kebab-case")]
+pub enum ControlPlane {
+    /// On the machine `api`, which is no node.
+    #[default]
+    Apart,
+    /// On node 1.
+    OneNode,
+    /// On each of the nodes 1 to 3, with elected leaders.
+    ThreeNodes,
+}
+
+impl ControlPlane {
+    /// The number of nodes that run the control plane, counted from node 1.
+    #[must_use]
+    pub const fn servers(self) -> u8 {
+        match self {
+            Self::Apart => 0,
+            Self::OneNode => 1,
+            Self::ThreeNodes => 3,
+        }
+    }
+
+    /// The last part of each API server's address.
+    pub(crate) fn hosts(self) -> Vec<u8> {
+        match self {
+            Self::Apart => vec![plan::API],
+            Self::OneNode | Self::ThreeNodes => (1..=self.servers()).map(plan::node_host).collect(),
         }
     }
 }
@@ -57,6 +96,12 @@ impl NodeAddresses {
             Self::Ipv6Only => vec![v6],
             _ => vec![v4, v6],
         }
+    }
+
+    /// A machine's address in the cluster's primary family, with a port.
+    pub(crate) fn socket(self, host: u8, port: u16) -> String {
+        let (v4, v6) = (Network::Lan.v4(host), Network::Lan.v6(host));
+        self.primary(format!("{v4}:{port}"), format!("[{v6}]:{port}"))
     }
 
     /// The value for the cluster's primary family.
@@ -101,7 +146,7 @@ impl ProxyMode {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
 #[serde(rename_all = "lowercase")]
 pub enum Timing {
-    /// Upstream's defaults: a dead node is NotReady after about 50 s.
+    /// Upstream's intervals and request rates: a dead node is NotReady after about 50 s.
     Default,
     /// A dead node is NotReady after about 6 s, which keeps tests short.
     Fast,

@@ -55,6 +55,8 @@ pub struct Target {
     pub every: Duration,
     /// The host that HTTP requests name, if it is not the address.
     pub host: Option<&'static str>,
+    /// HTTP probes take turns among this many consecutive IPv4 addresses.
+    pub addresses: u8,
 }
 
 impl Target {
@@ -65,6 +67,7 @@ impl Target {
             addr: addr.into(),
             every: Duration::from_millis(2),
             host: None,
+            addresses: 1,
         }
     }
 
@@ -75,6 +78,7 @@ impl Target {
             addr: addr.into(),
             every: Duration::from_millis(20),
             host: None,
+            addresses: 1,
         }
     }
 }

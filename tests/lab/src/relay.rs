@@ -1,10 +1,11 @@
 //! Makes the API server reachable from the root namespace: a process that listens on
 //! 127.0.0.1 there and connects from the control plane's namespace. It keeps its port as
-//! long as the lab exists.
+//! long as the lab exists. Of several API servers, it stays with one until that one fails.
 
 use std::io;
-use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::net::{Shutdown, TcpListener, TcpStream};
 use std::path::Path;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -12,16 +13,17 @@ use serde::{Deserialize, Serialize};
 use crate::error::LabError;
 use crate::{files, netns};
 
-/// Timeout of a connection to the API server.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+/// The timeout of one connection attempt, and the number of attempts.
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
+const ATTEMPTS: usize = 10;
 
 /// The order for the relay process.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Order {
     /// The namespace to connect from.
     pub(crate) netns: String,
-    /// The API server.
-    pub(crate) target: SocketAddr,
+    /// Address and port of each API server.
+    pub(crate) targets: Vec<String>,
     /// The file that stores the port, which is reused after a restart.
     pub(crate) port_file: std::path::PathBuf,
 }
@@ -35,10 +37,12 @@ pub fn serve(order: &str) -> Result<(), LabError> {
     let listener = listen(&order.port_file)?;
     // The listener stays in the namespace in which it was created.
     netns::join(&order.netns)?;
-    for connection in listener.incoming().flatten() {
-        let target = order.target;
-        std::thread::spawn(move || forward(&connection, target));
-    }
+    let (targets, current) = (&order.targets, &AtomicUsize::new(0));
+    std::thread::scope(|scope| {
+        for client in listener.incoming().flatten() {
+            scope.spawn(move || connect(targets, current).map(|server| forward(&client, &server)));
+        }
+    });
     Ok(())
 }
 
@@ -60,18 +64,28 @@ fn listen(port_file: &Path) -> Result<TcpListener, LabError> {
     Ok(listener)
 }
 
+fn connect(targets: &[String], current: &AtomicUsize) -> Option<TcpStream> {
+    let in_turn = targets
+        .iter()
+        .enumerate()
+        .cycle()
+        .skip(current.load(Ordering::Relaxed));
+    in_turn.take(ATTEMPTS).find_map(|(index, target)| {
+        let server = TcpStream::connect_timeout(&target.parse().ok()?, CONNECT_TIMEOUT).ok()?;
+        current.store(index, Ordering::Relaxed);
+        Some(server)
+    })
+}
+
 /// Forwards one connection until either side closes it. Errors are not reported: the
 /// peers see a closed connection.
-fn forward(client: &TcpStream, target: SocketAddr) {
-    let Ok(server) = TcpStream::connect_timeout(&target, CONNECT_TIMEOUT) else {
-        return;
-    };
+fn forward(client: &TcpStream, server: &TcpStream) {
     let _no_delay = client
         .set_nodelay(true)
         .and_then(|()| server.set_nodelay(true));
     std::thread::scope(|scope| {
-        scope.spawn(|| one_way(client, &server));
-        one_way(&server, client);
+        scope.spawn(|| one_way(client, server));
+        one_way(server, client);
     });
 }
 

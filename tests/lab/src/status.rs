@@ -19,7 +19,9 @@ pub fn text(lab: &Lab) -> String {
         dirs.root().display(),
         dirs.prefix()
     );
-    let api = if control_plane::api_runs(dirs) {
+    let api = if control_plane::is_on_nodes(dirs) {
+        "relay to the nodes"
+    } else if control_plane::api_runs(dirs) {
         "running"
     } else {
         "stopped"

@@ -45,7 +45,7 @@ pub(crate) fn options(dirs: &Dirs) -> Result<Options, LabError> {
 pub(crate) fn is_complete(dirs: &Dirs) -> bool {
     dirs.file("env").exists()
         && procs::alive(dirs, "relay").is_some()
-        && procs::alive(dirs, "etcd").is_some()
+        && (procs::alive(dirs, "etcd").is_some() || control_plane::is_on_nodes(dirs))
 }
 
 /// Starts the lab; on an interrupt, removes it again.
@@ -73,8 +73,10 @@ fn check(dirs: &Dirs, options: &Options) -> Result<(), LabError> {
     if options.proxy_mode == ProxyMode::Iptables {
         tools::require(&["iptables"])?;
     }
-    if options.nodes == 0 || options.nodes > plan::MAX_NODES {
+    let min = options.control_plane.servers().max(1);
+    if !(min..=plan::MAX_NODES).contains(&options.nodes) {
         return Err(LabError::NodeCount {
+            min,
             max: plan::MAX_NODES,
         });
     }
@@ -141,7 +143,7 @@ fn start(dirs: &Dirs, options: &Options, progress: &dyn Progress) -> Result<(), 
     progress.step("creating the LAN, the control plane and the client");
     lan::create(dirs)?;
     control_plane::prepare(dirs, options)?;
-    control_plane::start(dirs)?;
+    control_plane::start(dirs, options)?;
     lan::machine(dirs, "client", plan::CLIENT)?;
     interrupt::check()?;
     progress.step(&format!("switching on {}", count_of_nodes(options.nodes)));

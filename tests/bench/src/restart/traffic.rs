@@ -91,6 +91,7 @@ fn probe(
             addr,
             every,
             host: None,
+            addresses: 1,
         };
         let probe = Probe::start(client, target)?;
         probe.expect("an answer to the probes", TIMEOUT, |_| true)?;

@@ -9,7 +9,7 @@ use std::process::{Command, ExitCode};
 use clap::{Args, Parser, Subcommand};
 use ferrolb_lab::demo::{self, Topic};
 use ferrolb_lab::dirs::Dirs;
-use ferrolb_lab::lab::{FailureMode, Lab, Options, ProxyMode, Timing};
+use ferrolb_lab::lab::{ControlPlane, FailureMode, Lab, Options, ProxyMode, Timing};
 use ferrolb_lab::probe::command::ProbeArgs;
 use ferrolb_lab::progress::Stderr;
 use ferrolb_lab::router::{Router, Software};
@@ -140,6 +140,9 @@ struct UpArgs {
     /// When Kubernetes marks a dead node NotReady: fast = 6 s, default = 50 s.
     #[arg(long, value_enum, default_value = "fast")]
     kubernetes_timing: Timing,
+    /// Where the control plane runs.
+    #[arg(long, value_enum, default_value = "apart")]
+    control_plane: ControlPlane,
     /// Add ferrolb-bgp, the machine `router` with this software, and the client `remote` behind it.
     #[arg(long, value_enum, conflicts_with = "bare")]
     router: Option<Software>,
@@ -152,6 +155,7 @@ impl UpArgs {
             bare: self.bare,
             proxy_mode: self.proxy_mode,
             timing: self.kubernetes_timing,
+            control_plane: self.control_plane,
             ..Options::default()
         }
     }

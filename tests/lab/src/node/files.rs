@@ -42,7 +42,21 @@ pub(super) fn write(dirs: &Dirs, node: u8, options: &Options) -> Result<PathBuf,
 
 fn order_for(dirs: &Dirs, node: u8, options: &Options, tools: &Tools) -> NodeOrder {
     let dir = dirs.node(node);
-    let kubeconfig = dir.join("kubelet.kubeconfig");
+    let kubeconfig = |user| control_plane::node_kubeconfig(dirs, node, user);
+    let kubelet = flags::kubelet(
+        node,
+        options.node_addresses,
+        &dir.join("kubelet.yaml"),
+        &kubeconfig("kubelet"),
+    );
+    let mut programs = control_plane::programs_on(dirs, node, options);
+    programs.extend([
+        ("kubelet", kubelet),
+        (
+            "kube-proxy",
+            flags::proxy(node, options, &kubeconfig("proxy")),
+        ),
+    ]);
     let service = |name: &str, args: Vec<String>| Service {
         name: name.to_owned(),
         program: tools.program(name),
@@ -61,21 +75,10 @@ fn order_for(dirs: &Dirs, node: u8, options: &Options, tools: &Tools) -> NodeOrd
                 dir.join("containerd.toml").display()
             )],
         ),
-        services: vec![
-            service(
-                "kubelet",
-                flags::kubelet(
-                    node,
-                    options.node_addresses,
-                    &dir.join("kubelet.yaml"),
-                    &kubeconfig,
-                ),
-            ),
-            service(
-                "kube-proxy",
-                flags::proxy(node, options, &control_plane::kubeconfig(dirs, "proxy")),
-            ),
-        ],
+        services: programs
+            .into_iter()
+            .map(|(name, args)| service(name, args))
+            .collect(),
     }
 }
 

@@ -2,59 +2,13 @@
 
 use ferrolb_lab::lab::Options;
 
-use crate::failure::Failure;
-use crate::fixture::Fixture;
+use crate::claim::{Claim, in_own_lab, once, unless_stalled};
 use crate::{
     advertisements, announced, arp_inspection, bgp, chaos, cli, controller, dropped_hellos,
     failed_nodes, failover, fitness, foreign_hosts, forwarding, helm, idle_connections, install,
     kernels, layouts, many, migration, nics, priority, reasons, requests, restarts, restore,
-    service, without_ipv6,
+    servers, service, without_ipv6,
 };
-
-/// A claim about a cluster with FerroLB.
-#[derive(Clone, Copy)]
-pub(crate) struct Claim {
-    pub(crate) name: &'static str,
-    pub(crate) check: Check,
-    pub(crate) repeat: Repeat,
-    /// The options of a lab that no other claim uses.
-    pub(crate) own_lab: Option<fn() -> Options>,
-}
-
-type Check = fn(&Fixture) -> Result<(), Failure>;
-
-/// Whether a claim is checked again after it has failed.
-#[derive(Clone, Copy)]
-pub(crate) enum Repeat {
-    Never,
-    /// For claims that no address moves or no connection breaks.
-    /// Peers rightly take the addresses of a speaker that got
-    /// no CPU time, so a run in which `ferrolb_speaker_stalls_total` rose proves nothing.
-    AfterStall,
-}
-
-const fn once(name: &'static str, check: Check) -> Claim {
-    Claim {
-        name,
-        check,
-        repeat: Repeat::Never,
-        own_lab: None,
-    }
-}
-
-const fn unless_stalled(name: &'static str, check: Check) -> Claim {
-    Claim {
-        repeat: Repeat::AfterStall,
-        ..once(name, check)
-    }
-}
-
-const fn in_own_lab(name: &'static str, check: Check, options: fn() -> Options) -> Claim {
-    Claim {
-        own_lab: Some(options),
-        ..once(name, check)
-    }
-}
 
 /// Each group with the prefix of its test names, by which the Makefile selects the group.
 pub(crate) const GROUPS: [(&str, &[Claim]); 7] = [
@@ -118,6 +72,11 @@ const SHORT: &[Claim] = &[
         "a_router_spreads_an_address_and_drops_a_failed_node",
         bgp::spreads_and_fails_over,
     ),
+    in_own_lab(
+        "a_default_service_survives_the_leading_server",
+        servers::a_default_service_survives_the_leading_server,
+        servers::three_servers,
+    ),
 ];
 
 /// `make lab-long`.
@@ -125,6 +84,14 @@ const LONG: &[Claim] = &[
     once(
         "a_default_service_survives_power_loss",
         failed_nodes::survives_power_loss,
+    ),
+    once(
+        "a_rejected_probe_acquits_no_node",
+        failed_nodes::a_rejected_probe_acquits_no_node,
+    ),
+    once(
+        "controllers_on_one_node_spread_again",
+        failed_nodes::controllers_spread_again,
     ),
     once(
         "a_mark_that_the_kubelet_undoes_is_not_repeated",
@@ -270,6 +237,11 @@ const LONG: &[Claim] = &[
 
 /// `make lab-hosts`: the kernels, NICs and switches of real machines.
 const HOSTS: &[Claim] = &[
+    in_own_lab(
+        "late_reports_mark_no_pod_of_the_only_server",
+        servers::late_reports_mark_no_pod_of_the_only_server,
+        servers::one_server,
+    ),
     once(
         "a_pool_of_many_prefixes_silences_no_node",
         kernels::a_pool_of_many_prefixes_silences_no_node,

@@ -18,10 +18,10 @@ const BOUND: Duration = Duration::from_secs(3);
 /// kube-proxy updates its rules at most once a second.
 const PROXY_LAG: Duration = Duration::from_secs(1);
 /// Several times as long as a verdict takes.
-const OBSERVATION: Duration = Duration::from_secs(4);
+pub(crate) const OBSERVATION: Duration = Duration::from_secs(4);
 
 /// Runs `claim` while the sample Service with the default policy exists and every node serves it.
-fn with_default_service(
+pub(crate) fn with_default_service(
     fixture: &Fixture,
     claim: impl FnOnce(Probe) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
@@ -136,4 +136,31 @@ pub(crate) fn a_node_that_replies_to_arp_is_not_reported(fixture: &Fixture) -> R
         ensure(!is_reported, || "a speaker reported node-2".into())
     })?;
     Ok(lab.heal(2)?)
+}
+
+/// A rule rejects the controller's probes as a NetworkPolicy may, which looks like a live kernel's reply.
+pub(crate) fn a_rejected_probe_acquits_no_node(fixture: &Fixture) -> Result<(), Failure> {
+    fixture.on_nodes(
+        "nft 'table inet deny { chain egress { type filter hook forward priority 0; \
+         tcp dport 10250 reject with tcp reset; }; }'",
+    )?;
+    survives(fixture, FailureMode::Link)?;
+    fixture.on_nodes("nft delete table inet deny")
+}
+
+/// Both replicas start while only one node is usable, as after a first installation.
+pub(crate) fn controllers_spread_again(fixture: &Fixture) -> Result<(), Failure> {
+    let on_first_node = |expected: usize| {
+        fixture.wait(&format!("{expected} of the controllers on node-1"), || {
+            let pods = fixture.pods("controller", Some(1))?;
+            ensure(pods.len() == expected, || format!("{pods:?}"))
+        })
+    };
+    fixture.kubectl("cordon node-2 node-3")?;
+    fixture.lab.restart("controller")?;
+    on_first_node(2)?;
+    fixture.kubectl("uncordon node-2 node-3")?;
+    on_first_node(1)?;
+    fixture.settle()?;
+    on_first_node(1)
 }

@@ -7,6 +7,7 @@ mod announced;
 mod arp_inspection;
 mod bgp;
 mod chaos;
+mod claim;
 mod claims;
 mod cli;
 mod commands;
@@ -34,6 +35,7 @@ mod requests;
 mod restarts;
 mod restore;
 mod runner;
+mod servers;
 mod service;
 mod speakers;
 mod without_ipv6;
@@ -46,7 +48,8 @@ use rand::SeedableRng;
 use rand::seq::SliceRandom;
 use rand_xorshift::XorShiftRng;
 
-use crate::claims::{Claim, GROUPS};
+use crate::claim::Claim;
+use crate::claims::GROUPS;
 
 fn main() -> Result<ExitCode, Box<dyn Error>> {
     let mut arguments = Arguments::from_args();

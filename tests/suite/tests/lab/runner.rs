@@ -7,7 +7,7 @@ use std::time::Instant;
 use ferrolb_lab::lab::Lab;
 use ferrolb_lab::{interrupt, progress};
 
-use crate::claims::{Claim, Repeat};
+use crate::claim::{Claim, Repeat};
 use crate::failure::Failure;
 use crate::fixture::{Fixture, directory, note};
 use crate::{logs, speakers};

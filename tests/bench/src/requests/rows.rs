@@ -1,0 +1,64 @@
+//! The rows of the table: which node fails, how, and what runs on it.
+
+use clap::ValueEnum;
+use ferrolb_lab::lab::{ControlPlane, FailureMode};
+
+/// Each node has one pod unless the name says otherwise.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(super) enum Row {
+    /// The owner is one of three servers, leads nothing, and loses its link.
+    LinkServer,
+    /// That server runs the active controller manager.
+    LinkManager,
+    /// That server leads etcd too.
+    LinkEtcd,
+    LinkOwner,
+    LinkOther,
+    LinkController,
+    PowerOwner,
+    PowerOther,
+    PowerController,
+    /// The owner loses its link; its pod is behind two more Services.
+    LinkThreeServices,
+    /// Node 1 loses its link, and has 40 pods behind 20 Services in 20 namespaces.
+    LinkNamespaces,
+    /// Node 1 loses its link, and has 30 pods.
+    #[value(name = "link-30-pods")]
+    Link30Pods,
+    /// Node 1 loses its link, and has 100 pods.
+    #[value(name = "link-100-pods")]
+    Link100Pods,
+    /// The owner loses its link; requests pass a proxy without retries.
+    LinkIngress,
+}
+
+impl Row {
+    pub(super) fn name(self) -> String {
+        let value = self.to_possible_value();
+        value
+            .map(|value| value.get_name().to_owned())
+            .unwrap_or_default()
+    }
+
+    pub(super) const fn how(self) -> FailureMode {
+        match self {
+            Self::PowerOwner | Self::PowerOther | Self::PowerController => FailureMode::Power,
+            _ => FailureMode::Link,
+        }
+    }
+
+    pub(super) const fn control_plane(self) -> ControlPlane {
+        match self {
+            Self::LinkServer | Self::LinkManager | Self::LinkEtcd => ControlPlane::ThreeNodes,
+            _ => ControlPlane::Apart,
+        }
+    }
+
+    /// Whether the row's Service is like the baselines, which have one pod on each node.
+    pub(super) const fn has_baselines(self) -> bool {
+        !matches!(
+            self,
+            Self::LinkNamespaces | Self::Link30Pods | Self::Link100Pods | Self::LinkIngress
+        )
+    }
+}
