@@ -12,7 +12,6 @@ use ferrolb_core::class::Classes;
 use ferrolb_core::key::NodeName;
 use ferrolb_core::names::MARK_PODS;
 use ferrolb_core::text::Chain;
-use ferrolb_runtime::kube::events::EventNote;
 use ferrolb_runtime::kube::objects::Service;
 use ferrolb_runtime::kube::{ReadError, Selection, list};
 use ferrolb_runtime::outage::Outage;
@@ -37,6 +36,8 @@ use crate::metrics::{ControllerMetrics, WriteResult};
 const PARALLEL: usize = 8;
 /// The time that the EndpointSlice controller gets to follow the marks.
 const SLICE_GRACE: Duration = Duration::from_millis(50);
+/// The Event about a mark waits this long, so that it does not compete with the other marks.
+const EVENT_DELAY: Duration = Duration::from_secs(3);
 /// The first and the longest pause after a pass that failed.
 const PAUSES: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(30));
 
@@ -93,7 +94,6 @@ impl Marker {
                 name,
                 pods: Some(pods),
                 done: BTreeSet::new(),
-                events: Vec::new(),
             };
             namespace.run(&turns)
         }));
@@ -140,13 +140,11 @@ struct Namespace<'a> {
     pods: Option<Vec<NodePod>>,
     /// The uids of the pods that either replica has marked.
     done: BTreeSet<String>,
-    /// The Events of the current pass.
-    events: Vec<EventNote>,
 }
 
 impl Namespace<'_> {
     /// Returns the number of marked pods. `turns` is a fair queue, so the first pass of every namespace
-    /// starts before any Event and before any pass for pods of a lower priority.
+    /// starts before any pass for pods of a lower priority.
     async fn run(mut self, turns: &Semaphore) -> usize {
         let mut retries = Retries::new(self.marker, self.node);
         let mut next = Some(Priority::Served);
@@ -154,11 +152,6 @@ impl Namespace<'_> {
             let turn = turns.acquire().await;
             let passed = self.pass(priority).await;
             drop(turn);
-            // Events would compete with the marks of the namespaces that still wait.
-            drop(turns.acquire().await);
-            for event in self.events.drain(..) {
-                self.marker.events.send(event);
-            }
             next = match passed {
                 Ok(left) => left,
                 // A pod that cannot be marked must not hold up the pods of a lower priority.
@@ -199,10 +192,7 @@ impl Namespace<'_> {
             .marker
             .in_own_order(due.into_iter().map(|pod| self.mark(pod)));
         let (written, outcome) = write_all(marks).await;
-        for pod in written {
-            marked.insert(&pod.uid);
-            self.events.push(pods::event(self.node, pod));
-        }
+        marked.extend(written.into_iter().map(|pod| &*pod.uid));
         self.done.extend(marked.iter().map(|&uid| uid.to_owned()));
         if !marked.is_empty() {
             sleep(SLICE_GRACE).await;
@@ -217,7 +207,13 @@ impl Namespace<'_> {
             .metrics
             .failed_nodes
             .mark_ended(result(&written));
-        written.map(|()| pod)
+        written?;
+        let (events, event) = (self.marker.events.clone(), pods::event(self.node, pod));
+        tokio::spawn(async move {
+            sleep(EVENT_DELAY).await;
+            events.send(event);
+        });
+        Ok(pod)
     }
 
     /// Writes the slices that still show `marked` pods as ready. The safeguards are checked again.

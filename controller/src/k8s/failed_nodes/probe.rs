@@ -13,7 +13,7 @@ use futures::future::join_all;
 use futures::stream::FuturesUnordered;
 use tokio::net::TcpStream;
 use tokio::sync::{mpsc, watch};
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::nodes::Hosts;
 use crate::failed_nodes::witness::{Probe, Reply};
@@ -42,7 +42,13 @@ impl Prober {
     pub(super) async fn run(mut self, node: NodeName) {
         drop(self.hosts.wait_for(|hosts| hosts.contains_key(&node)).await);
         let mut warnings = Outage::default();
+        let witnesses = |verdicts: &[SilentNode]| {
+            let reported = verdicts.iter().find(|silent| silent.node == node);
+            reported.map(|silent| silent.reported_by.len())
+        };
+        let mut most = None;
         loop {
+            most = most.max(witnesses(&self.verdicts.borrow()));
             match self.probe(&node).await {
                 result @ None if warnings.failed(result) => {
                     tracing::warn!(node, "cannot probe this node, because it has no InternalIP");
@@ -54,7 +60,11 @@ impl Prober {
                 ),
                 _ => {}
             }
-            sleep(INTERVAL).await;
+            // A further witness is a further control, which may show that the probe is blocked.
+            let more = self
+                .verdicts
+                .wait_for(|verdicts| witnesses(verdicts) > most);
+            drop(timeout(INTERVAL, more).await);
         }
     }
 
