@@ -20,25 +20,25 @@ spec:
             description: BFDProfile configures failure detection for BGP sessions.
             properties:
               detectMultiplier:
-                description: Number of missed packets after which the session is down.
+                description: Number of missed packets after which the session is down; 3 by default.
                 format: int32
                 maximum: 255.0
                 minimum: 2.0
                 nullable: true
                 type: integer
               echoInterval:
-                description: Minimum interval between received echo packets, in milliseconds.
+                description: "Without effect: BIRD has no echo mode."
                 format: int32
                 maximum: 60000.0
                 minimum: 10.0
                 nullable: true
                 type: integer
               echoMode:
-                description: Whether echo packets are sent.
+                description: Without effect, apart from a ConfigWarning Event.
                 nullable: true
                 type: boolean
               minimumTtl:
-                description: Minimum TTL of packets received in multi-hop sessions.
+                description: Without effect, apart from a ConfigWarning Event.
                 format: int32
                 maximum: 254.0
                 minimum: 1.0
@@ -49,14 +49,14 @@ spec:
                 nullable: true
                 type: boolean
               receiveInterval:
-                description: Minimum interval between received packets, in milliseconds.
+                description: Minimum interval between received packets, in milliseconds; 300 by default.
                 format: int32
                 maximum: 60000.0
                 minimum: 10.0
                 nullable: true
                 type: integer
               transmitInterval:
-                description: Minimum interval between sent packets, in milliseconds.
+                description: Minimum interval between sent packets, in milliseconds; 300 by default.
                 format: int32
                 maximum: 60000.0
                 minimum: 10.0

@@ -12,7 +12,7 @@ use libtest_mimic::Failed;
 use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
-use crate::{Outcome, resources};
+use crate::{Outcome, resources, wait};
 
 const UPSTREAM: &str = "upstream.example";
 
@@ -54,6 +54,53 @@ pub(crate) async fn our_crds_accept_what_metallbs_accept(cluster: &mut Cluster) 
         true => Ok(()),
         false => Err(differences.join("\n").into()),
     }
+}
+
+/// Earlier releases stored any field of a BGP advertisement, with any type.
+pub(crate) async fn a_misspelt_field_is_refused_and_a_stored_one_opens(
+    cluster: &mut Cluster,
+) -> Outcome {
+    resources::install(cluster).await?;
+    let kubectl = |words: &str, input: &str| {
+        run::with_input(cluster.server.kubectl().args(words.split(' ')), input)
+    };
+    let object = "{apiVersion: metallb.io/v1beta1, kind: BGPAdvertisement, metadata: {name: typo}, \
+        spec: {ipAddressPool: [a], peers: [b], localPref: high}}";
+    let apply = |more: &str| {
+        kubectl(
+            &format!("-n default apply -f -{more}"),
+            &format!("---\n{object}"),
+        )
+    };
+    let open = json!([{
+        "op": "replace", "path": "/spec/versions/0/schema/openAPIV3Schema/properties/spec",
+        "value": {"type": "object", "x-kubernetes-preserve-unknown-fields": true},
+    }]);
+    kubectl(
+        &format!("patch crd bgpadvertisements.metallb.io --type=json -p {open}"),
+        "",
+    )?;
+    wait::until("the earlier schema", async || apply("")).await?;
+    resources::install(cluster).await?;
+    wait::until("the refusal", async || {
+        match apply(" --server-side --dry-run=server") {
+            Err(error) if error.sentence().contains("ipAddressPool") => Ok(()),
+            other => Err(format!("{other:?}")),
+        }
+    })
+    .await?;
+    let stored = kubectl(
+        "-n default get bgpadvertisement typo -ojsonpath={.spec.peers},{.spec.localPref}",
+        "",
+    )?;
+    assert_eq!(stored, r#"["b"],high"#);
+    kubectl("-n default label bgpadvertisement typo still=writable", "")?;
+    let fields = kubectl("explain bgppeer.spec", "")?;
+    assert!(
+        fields.contains("holdTime") && fields.contains("passwordSecret"),
+        "{fields}"
+    );
+    Ok(())
 }
 
 /// The objects that MetalLB's CRD accepts, and that ours refuses or stores with another meaning.

@@ -189,6 +189,7 @@ fn metallb_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
     claims![
         bench,
         crds::our_crds_accept_what_metallbs_accept,
+        crds::a_misspelt_field_is_refused_and_a_stored_one_opens,
         metallb::a_pending_service_names_the_ignored_pool,
         metallb::the_old_config_map_is_read_where_it_is,
         metallb::an_address_without_a_configuration_is_reported_and_kept,
