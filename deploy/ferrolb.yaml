@@ -27,25 +27,26 @@ spec:
             description: BFDProfile configures failure detection for BGP sessions.
             properties:
               detectMultiplier:
-                description: Number of missed packets after which the session is down.
+                description: Number of missed packets after which the session is down;
+                  3 by default.
                 format: int32
                 maximum: 255
                 minimum: 2
                 nullable: true
                 type: integer
               echoInterval:
-                description: Minimum interval between received echo packets, in milliseconds.
+                description: 'Without effect: BIRD has no echo mode.'
                 format: int32
                 maximum: 60000
                 minimum: 10
                 nullable: true
                 type: integer
               echoMode:
-                description: Whether echo packets are sent.
+                description: Without effect, apart from a ConfigWarning Event.
                 nullable: true
                 type: boolean
               minimumTtl:
-                description: Minimum TTL of packets received in multi-hop sessions.
+                description: Without effect, apart from a ConfigWarning Event.
                 format: int32
                 maximum: 254
                 minimum: 1
@@ -56,14 +57,16 @@ spec:
                 nullable: true
                 type: boolean
               receiveInterval:
-                description: Minimum interval between received packets, in milliseconds.
+                description: Minimum interval between received packets, in milliseconds;
+                  300 by default.
                 format: int32
                 maximum: 60000
                 minimum: 10
                 nullable: true
                 type: integer
               transmitInterval:
-                description: Minimum interval between sent packets, in milliseconds.
+                description: Minimum interval between sent packets, in milliseconds;
+                  300 by default.
                 format: int32
                 maximum: 60000
                 minimum: 10
@@ -105,16 +108,24 @@ spec:
             description: BGPAdvertisement announces addresses by BGP.
             properties:
               aggregationLength:
-                description: Length of the announced IPv4 prefixes.
+                description: |-
+                  Length of the announced IPv4 prefixes; 32 by default. An aggregate draws the traffic of all its
+                  addresses, so do not use it alone with policy Local.
                 format: int32
                 minimum: 1
                 nullable: true
                 type: integer
               aggregationLengthV6:
-                description: Length of the announced IPv6 prefixes.
+                description: Length of the announced IPv6 prefixes; 128 by default.
                 format: int32
                 nullable: true
                 type: integer
+              communities:
+                description: Values such as `65000:1` and `large:1:2:3`, or names
+                  from a Community.
+                items:
+                  type: string
+                type: array
               ipAddressPoolSelectors:
                 description: Pools by label.
                 items:
@@ -157,8 +168,92 @@ spec:
                 items:
                   type: string
                 type: array
+              localPref:
+                description: Local preference, only for iBGP. If several advertisements
+                  match a route, the highest counts.
+                format: int64
+                nullable: true
+                type: integer
+              nodeSelectors:
+                description: Nodes that export the routes. Empty means all nodes.
+                items:
+                  description: |-
+                    A Kubernetes label selector. All requirements must match; an empty selector matches
+                    everything.
+                  properties:
+                    matchExpressions:
+                      description: Further requirements.
+                      items:
+                        description: A requirement on a label.
+                        properties:
+                          key:
+                            description: The label key.
+                            type: string
+                          operator:
+                            description: In, NotIn, Exists or DoesNotExist.
+                            type: string
+                          values:
+                            description: Distinct values for In and NotIn; empty for
+                              Exists and DoesNotExist.
+                            items:
+                              type: string
+                            type: array
+                        required:
+                        - key
+                        - operator
+                        type: object
+                      type: array
+                    matchLabels:
+                      additionalProperties:
+                        type: string
+                      description: Labels that must have these values.
+                      type: object
+                  type: object
+                  x-kubernetes-map-type: atomic
+                type: array
+              peers:
+                description: Peers by name. Empty means all peers.
+                items:
+                  type: string
+                type: array
+              serviceSelectors:
+                description: Services that are announced. Empty means all Services.
+                items:
+                  description: |-
+                    A Kubernetes label selector. All requirements must match; an empty selector matches
+                    everything.
+                  properties:
+                    matchExpressions:
+                      description: Further requirements.
+                      items:
+                        description: A requirement on a label.
+                        properties:
+                          key:
+                            description: The label key.
+                            type: string
+                          operator:
+                            description: In, NotIn, Exists or DoesNotExist.
+                            type: string
+                          values:
+                            description: Distinct values for In and NotIn; empty for
+                              Exists and DoesNotExist.
+                            items:
+                              type: string
+                            type: array
+                        required:
+                        - key
+                        - operator
+                        type: object
+                      type: array
+                    matchLabels:
+                      additionalProperties:
+                        type: string
+                      description: Labels that must have these values.
+                      type: object
+                  type: object
+                  x-kubernetes-map-type: atomic
+                type: array
             type: object
-            x-kubernetes-preserve-unknown-fields: true
           status:
             type: object
         title: BGPAdvertisement
@@ -193,12 +288,123 @@ spec:
           spec:
             description: BGPPeer is a BGP neighbour.
             properties:
+              bfdProfile:
+                description: Name of a BFDProfile.
+                nullable: true
+                type: string
+              connectTime:
+                description: Interval of connection attempts; 5 s by default.
+                nullable: true
+                type: string
+              disableMP:
+                description: Deprecated and without effect.
+                nullable: true
+                type: boolean
+              dualStackAddressFamily:
+                description: Whether the session carries both IP families, and not
+                  only that of `peerAddress`.
+                nullable: true
+                type: boolean
+              dynamicASN:
+                description: '`internal` or `external`, in place of `peerASN`.'
+                nullable: true
+                type: string
+              ebgpMultiHop:
+                description: Multihop for an eBGP peer in the node's subnet. Other
+                  peers get multihop anyway.
+                nullable: true
+                type: boolean
+              enableGracefulRestart:
+                description: Whether the router keeps the routes for up to 20 s while
+                  the pod is replaced.
+                nullable: true
+                type: boolean
+              holdTime:
+                description: 'Hold time, such as `9s`. Unset or `0s`: three times
+                  `keepaliveTime`, or 90 s.'
+                nullable: true
+                type: string
+              interface:
+                description: |-
+                  Interface for unnumbered BGP, in place of `peerAddress`. Exactly one neighbour must send IPv6
+                  router advertisements there.
+                nullable: true
+                type: string
+              keepaliveTime:
+                description: Interval of keepalives; a third of the hold time by default.
+                nullable: true
+                type: string
+              localASN:
+                description: AS number that this peer sees in place of `myASN`.
+                format: int64
+                maximum: 4294967295
+                minimum: 0
+                nullable: true
+                type: integer
               myASN:
-                description: Local AS number.
+                description: AS number of the nodes.
                 format: int64
                 maximum: 4294967295
                 minimum: 0
                 type: integer
+              nodeSelectors:
+                description: Nodes that open the session. Empty means all nodes.
+                items:
+                  description: |-
+                    A Kubernetes label selector. All requirements must match; an empty selector matches
+                    everything.
+                  properties:
+                    matchExpressions:
+                      description: Further requirements.
+                      items:
+                        description: A requirement on a label.
+                        properties:
+                          key:
+                            description: The label key.
+                            type: string
+                          operator:
+                            description: In, NotIn, Exists or DoesNotExist.
+                            type: string
+                          values:
+                            description: Distinct values for In and NotIn; empty for
+                              Exists and DoesNotExist.
+                            items:
+                              type: string
+                            type: array
+                        required:
+                        - key
+                        - operator
+                        type: object
+                      type: array
+                    matchLabels:
+                      additionalProperties:
+                        type: string
+                      description: Labels that must have these values.
+                      type: object
+                  type: object
+                  x-kubernetes-map-type: atomic
+                type: array
+              password:
+                description: 'TCP MD5 password: up to 80 bytes, without a double quote
+                  or a line break.'
+                nullable: true
+                type: string
+              passwordSecret:
+                description: Secret of type `kubernetes.io/basic-auth` with the password.
+                  It is read every ten seconds.
+                nullable: true
+                properties:
+                  name:
+                    description: Name of the Secret.
+                    nullable: true
+                    type: string
+                  namespace:
+                    description: 'Without effect: the Secret is in the namespace of
+                      MetalLB''s resources.'
+                    nullable: true
+                    type: string
+                type: object
+                x-kubernetes-map-type: atomic
               peerASN:
                 description: AS number of the peer.
                 format: int64
@@ -207,13 +413,32 @@ spec:
                 nullable: true
                 type: integer
               peerAddress:
-                description: Address of the peer.
+                description: Address of the peer; 127.0.0.1 for a routing daemon on
+                  the node.
+                nullable: true
+                type: string
+              peerPort:
+                description: TCP port of the peer; 179 by default.
+                format: int64
+                nullable: true
+                type: integer
+              routerID:
+                description: BGP identifier; by default the Node's IPv4 address, or
+                  else a hash of its name.
+                nullable: true
+                type: string
+              sourceAddress:
+                description: Local address of the session. Use `nodeSelectors` to
+                  select the node that has it.
+                nullable: true
+                type: string
+              vrf:
+                description: VRF of the session, which must exist on the node.
                 nullable: true
                 type: string
             required:
             - myASN
             type: object
-            x-kubernetes-preserve-unknown-fields: true
           status:
             type: object
         title: BGPPeer
@@ -231,12 +456,123 @@ spec:
           spec:
             description: BGPPeer is a BGP neighbour.
             properties:
+              bfdProfile:
+                description: Name of a BFDProfile.
+                nullable: true
+                type: string
+              connectTime:
+                description: Interval of connection attempts; 5 s by default.
+                nullable: true
+                type: string
+              disableMP:
+                description: Deprecated and without effect.
+                nullable: true
+                type: boolean
+              dualStackAddressFamily:
+                description: Whether the session carries both IP families, and not
+                  only that of `peerAddress`.
+                nullable: true
+                type: boolean
+              dynamicASN:
+                description: '`internal` or `external`, in place of `peerASN`.'
+                nullable: true
+                type: string
+              ebgpMultiHop:
+                description: Multihop for an eBGP peer in the node's subnet. Other
+                  peers get multihop anyway.
+                nullable: true
+                type: boolean
+              enableGracefulRestart:
+                description: Whether the router keeps the routes for up to 20 s while
+                  the pod is replaced.
+                nullable: true
+                type: boolean
+              holdTime:
+                description: 'Hold time, such as `9s`. Unset or `0s`: three times
+                  `keepaliveTime`, or 90 s.'
+                nullable: true
+                type: string
+              interface:
+                description: |-
+                  Interface for unnumbered BGP, in place of `peerAddress`. Exactly one neighbour must send IPv6
+                  router advertisements there.
+                nullable: true
+                type: string
+              keepaliveTime:
+                description: Interval of keepalives; a third of the hold time by default.
+                nullable: true
+                type: string
+              localASN:
+                description: AS number that this peer sees in place of `myASN`.
+                format: int64
+                maximum: 4294967295
+                minimum: 0
+                nullable: true
+                type: integer
               myASN:
-                description: Local AS number.
+                description: AS number of the nodes.
                 format: int64
                 maximum: 4294967295
                 minimum: 0
                 type: integer
+              nodeSelectors:
+                description: Nodes that open the session. Empty means all nodes.
+                items:
+                  description: |-
+                    A Kubernetes label selector. All requirements must match; an empty selector matches
+                    everything.
+                  properties:
+                    matchExpressions:
+                      description: Further requirements.
+                      items:
+                        description: A requirement on a label.
+                        properties:
+                          key:
+                            description: The label key.
+                            type: string
+                          operator:
+                            description: In, NotIn, Exists or DoesNotExist.
+                            type: string
+                          values:
+                            description: Distinct values for In and NotIn; empty for
+                              Exists and DoesNotExist.
+                            items:
+                              type: string
+                            type: array
+                        required:
+                        - key
+                        - operator
+                        type: object
+                      type: array
+                    matchLabels:
+                      additionalProperties:
+                        type: string
+                      description: Labels that must have these values.
+                      type: object
+                  type: object
+                  x-kubernetes-map-type: atomic
+                type: array
+              password:
+                description: 'TCP MD5 password: up to 80 bytes, without a double quote
+                  or a line break.'
+                nullable: true
+                type: string
+              passwordSecret:
+                description: Secret of type `kubernetes.io/basic-auth` with the password.
+                  It is read every ten seconds.
+                nullable: true
+                properties:
+                  name:
+                    description: Name of the Secret.
+                    nullable: true
+                    type: string
+                  namespace:
+                    description: 'Without effect: the Secret is in the namespace of
+                      MetalLB''s resources.'
+                    nullable: true
+                    type: string
+                type: object
+                x-kubernetes-map-type: atomic
               peerASN:
                 description: AS number of the peer.
                 format: int64
@@ -245,13 +581,32 @@ spec:
                 nullable: true
                 type: integer
               peerAddress:
-                description: Address of the peer.
+                description: Address of the peer; 127.0.0.1 for a routing daemon on
+                  the node.
+                nullable: true
+                type: string
+              peerPort:
+                description: TCP port of the peer; 179 by default.
+                format: int64
+                nullable: true
+                type: integer
+              routerID:
+                description: BGP identifier; by default the Node's IPv4 address, or
+                  else a hash of its name.
+                nullable: true
+                type: string
+              sourceAddress:
+                description: Local address of the session. Use `nodeSelectors` to
+                  select the node that has it.
+                nullable: true
+                type: string
+              vrf:
+                description: VRF of the session, which must exist on the node.
                 nullable: true
                 type: string
             required:
             - myASN
             type: object
-            x-kubernetes-preserve-unknown-fields: true
           status:
             type: object
         title: BGPPeer
@@ -1229,6 +1584,8 @@ rules:
   - apiextensions.k8s.io
   resourceNames:
   - ipaddresspools.metallb.io
+  - bgppeers.metallb.io
+  - bgpadvertisements.metallb.io
   resources:
   - customresourcedefinitions
   verbs:

@@ -1,7 +1,7 @@
 //! Whether the configuration is in force, and whether the pools have room.
 
 use ferrolb_api::views::{PoolState, QuarantinedAddress};
-use ferrolb_core::config::{Faults, Loaded};
+use ferrolb_core::config::{Bgp, Faults, Loaded};
 
 use super::outcome::Outcome;
 use crate::book;
@@ -25,7 +25,8 @@ pub(crate) fn configuration(snapshot: &Snapshot) -> Option<Outcome> {
     let mut summary = match (snapshot.config(), &loaded) {
         (Some(_), Err(_)) => "rejected; the last valid configuration stays in force".to_owned(),
         (None, Err(_)) => "rejected".to_owned(),
-        (Some(config), Ok(_)) => {
+        (Some(config), Ok(loaded)) => {
+            findings.extend(lost_bgp_objects(&config.bgp, &loaded.config.bgp));
             if sources.map.is_null() && !sources.has_pool_in(read) && !config.pools.is_empty() {
                 let message = "The ConfigMap and all IPAddressPools were deleted. The last configuration stays in force.";
                 findings.push(
@@ -59,6 +60,16 @@ pub(crate) fn configuration(snapshot: &Snapshot) -> Option<Outcome> {
         ignored_namespace(&subject, read, namespace(object))
     }));
     Some(Outcome::new(summary, findings))
+}
+
+fn lost_bgp_objects(in_force: &Bgp, sources: &Bgp) -> Option<Finding> {
+    let is_lost = sources.peers.len() < in_force.peers.len()
+        || sources.advertisements.len() < in_force.advertisements.len();
+    is_lost.then(|| {
+        let message = "BGP peers or advertisements that are in force no longer exist. If their CRD was deleted, no other change takes effect.";
+        let finding = Warning.finding("ConfigMissing", "configuration", message);
+        finding.next("Create the objects again.").see(book::MIGRATE)
+    })
 }
 
 pub(crate) fn ignored_namespace(subject: &str, read: &str, found: &str) -> Finding {

@@ -64,3 +64,11 @@ pub(super) fn orphaned(pools: &[&str], namespace: &str) -> Option<String> {
         "Configuration missing: the CRD of IPAddressPool was deleted, and with it {names}. These pools and their advertisements stay in force, and this ConfigMap shows them. Install the CRDs (kubectl apply -k config/crd), then create the objects again in namespace {namespace}. To release a pool, create and delete it"
     ))
 }
+
+/// These BGP objects were deleted together with their CRD.
+pub(super) fn lost_routes(objects: &[String], namespace: &str) -> String {
+    let names = listed(objects, NAMED);
+    format!(
+        "a CRD was deleted, and with it {names}. The last configuration and its routes stay in force, and no other change takes effect. Install the CRDs (kubectl apply -k config/crd), then create the objects again in namespace {namespace}. To drop an object, create and delete it"
+    )
+}

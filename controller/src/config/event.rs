@@ -18,7 +18,9 @@ pub enum SourceEvent {
     /// The controller has no right to read MetalLB's old ConfigMap.
     LegacyForbidden,
     /// The CRD of `IPAddressPool`.
-    PoolCrd(PoolCrd),
+    PoolCrd(Crd),
+    /// The CRD of a BGP kind, read before each change of its objects; `None` without the right.
+    BgpCrd(Kind, Option<Crd>),
     /// The ConfigMap that stores the accepted configuration.
     Accepted(Option<ConfigMapView>),
     /// Objects of a kind, in all namespaces.
@@ -27,9 +29,9 @@ pub enum SourceEvent {
     Served(Vec<Kind>),
 }
 
-/// The state of the CRD of `IPAddressPool`.
+/// The state of a CRD.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum PoolCrd {
+pub enum Crd {
     /// The CRD has this `metadata.uid`.
     Installed(String),
     /// The CRD does not exist or is being deleted.

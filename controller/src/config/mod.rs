@@ -4,6 +4,7 @@
 
 mod accepted;
 mod advice;
+mod bgp_crds;
 mod event;
 mod maps;
 mod namespaces;
@@ -15,8 +16,9 @@ mod sources;
 mod tests;
 
 pub use accepted::AcceptedWrite;
+pub use bgp_crds::ROUTING_KINDS;
 pub use event::{
-    ConfigLog, ConfigMapView, ConfigNotice, ConfigObject, ConfigOutput, PoolCrd, SourceEvent,
+    ConfigLog, ConfigMapView, ConfigNotice, ConfigObject, ConfigOutput, Crd, SourceEvent,
 };
 pub use ferrolb_core::config::map::decode;
 pub use maps::LEGACY_CONFIG_MAP;

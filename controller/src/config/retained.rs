@@ -15,7 +15,7 @@ use ferrolb_core::range::IpRange;
 
 use super::accepted::Accepted;
 use super::objects::Objects;
-use super::{ConfigObject, PoolCrd};
+use super::{ConfigObject, Crd};
 
 /// How long a deleted object stays in force.
 pub(super) const GRACE: Duration = Duration::from_secs(30);
@@ -43,9 +43,9 @@ pub(super) struct Retained {
     /// The deleted pools that had `autoAssign`, which an orphan keeps.
     automatic: BTreeSet<String>,
     /// The CRD as last watched.
-    crd: Option<PoolCrd>,
+    crd: Option<Crd>,
     /// The CRD that the previous leader recorded, until it is compared with `crd`.
-    recorded_crd: Option<PoolCrd>,
+    recorded_crd: Option<Crd>,
     /// The uids of the pools that still existed when the CRD vanished.
     doomed: BTreeSet<String>,
 }
@@ -54,7 +54,7 @@ impl Retained {
     /// Notes a deleted object.
     pub(super) fn deleted(&mut self, deleted: ConfigObject, now: Duration) {
         let is_doomed = self.doomed.remove(&deleted.uid);
-        let stay = match is_doomed || self.crd == Some(PoolCrd::Gone) {
+        let stay = match is_doomed || self.crd == Some(Crd::Gone) {
             true => Stay::Orphaned,
             false => Stay::Until(now + GRACE),
         };
@@ -76,18 +76,18 @@ impl Retained {
             }
         }
         self.recorded_crd = accepted.sources(CRD).next().map(|(_, uid)| match uid {
-            DELETED => PoolCrd::Gone,
-            uid => PoolCrd::Installed(uid.to_owned()),
+            DELETED => Crd::Gone,
+            uid => Crd::Installed(uid.to_owned()),
         });
         self.compare_crds();
     }
 
     /// Notes the state of the CRD; whether the state is new.
-    pub(super) fn crd_changed(&mut self, crd: PoolCrd, objects: &Objects) -> bool {
+    pub(super) fn crd_changed(&mut self, crd: Crd, objects: &Objects) -> bool {
         if self.crd.as_ref() == Some(&crd) {
             return false;
         }
-        if crd == PoolCrd::Gone || matches!(self.crd, Some(PoolCrd::Installed(_))) {
+        if crd == Crd::Gone || matches!(self.crd, Some(Crd::Installed(_))) {
             self.doomed = objects.pools().map(|pool| pool.uid.clone()).collect();
             self.orphan_all();
         }
@@ -102,7 +102,7 @@ impl Retained {
             return;
         };
         let is_replaced = self.recorded_crd.take().is_some_and(|old| old != *crd);
-        if is_replaced || *crd == PoolCrd::Gone {
+        if is_replaced || *crd == Crd::Gone {
             self.orphan_all();
         }
     }
@@ -142,8 +142,8 @@ impl Retained {
         let crd = self.crd.as_ref().or(self.recorded_crd.as_ref());
         let crd = crd.filter(|_| !objects.are_empty() || !self.objects.is_empty());
         let crd = crd.map(|crd| match crd {
-            PoolCrd::Installed(uid) => format!("{CRD}/{}@{uid}", POOL.plural()),
-            PoolCrd::Gone => format!("{CRD}/{}@{DELETED}", POOL.plural()),
+            Crd::Installed(uid) => format!("{CRD}/{}@{uid}", POOL.plural()),
+            Crd::Gone => format!("{CRD}/{}@{DELETED}", POOL.plural()),
         });
         let deleted = self.objects.iter().map(|((kind, name), stay)| match stay {
             Stay::Until(_) => format!("{kind}/{name}@{DELETED}"),

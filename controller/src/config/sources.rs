@@ -8,6 +8,7 @@ use ferrolb_core::names::{ACCEPTED_CONFIG_MAP, CONFIG_MAP};
 
 use super::accepted::{self, Accepted, AcceptedWrite};
 use super::advice;
+use super::bgp_crds::BgpCrds;
 use super::maps::{LEGACY_CONFIG_MAP, Map, Seen};
 use super::objects::Objects;
 use super::retained::Retained;
@@ -25,6 +26,7 @@ pub struct ConfigSources {
     objects: Objects,
     accepted: Accepted,
     retained: Retained,
+    bgp_crds: BgpCrds,
     /// Whether the sources differ from what was read last.
     changed: bool,
     /// Whether they were read at all.
@@ -49,6 +51,7 @@ impl ConfigSources {
             config_map: Seen::Unlisted,
             accepted: Accepted::default(),
             retained: Retained::default(),
+            bgp_crds: BgpCrds::default(),
             changed: true,
             read: false,
             now: Duration::ZERO,
@@ -71,6 +74,7 @@ impl ConfigSources {
             SourceEvent::PoolCrd(crd) => {
                 self.changed |= self.retained.crd_changed(crd, &self.objects)
             }
+            SourceEvent::BgpCrd(kind, crd) => drop(self.bgp_crds.0.insert(kind, crd)),
             SourceEvent::Accepted(map) => self.accepted.stored(map),
             SourceEvent::Served(kinds) => self.objects.served(kinds),
             SourceEvent::Objects(kind, change) => {
@@ -181,6 +185,10 @@ impl ConfigSources {
         match load(&Sources { text, objects }) {
             Ok(mut loaded) => {
                 if let Some(in_force) = self.accepted.config() {
+                    let lost = self.bgp_crds.lost(&self.accepted, &loaded.config);
+                    if !lost.is_empty() {
+                        return self.rejected_for(&lost, outputs);
+                    }
                     self.retained.add(&mut loaded.config, in_force, self.now);
                 }
                 for warning in loaded.warnings {
@@ -228,6 +236,14 @@ impl ConfigSources {
         })
     }
 
+    /// The state while these BGP objects are gone together with their CRD.
+    fn rejected_for(&self, lost: &[String], outputs: &mut Vec<ConfigOutput>) -> ConfigState {
+        let why = advice::lost_routes(lost, &self.namespaces.metallb);
+        let notice = self.missing_notice(format!("Configuration missing: {why}"));
+        outputs.extend(notice.map(ConfigOutput::Notice));
+        self.rejected(Faults::whole(why), outputs)
+    }
+
     fn made_from(&self) -> String {
         let map = self.text_source();
         let map = map.map(|map| format!("ConfigMap/{}@{}", map.name, map.version));
@@ -236,15 +252,20 @@ impl ConfigSources {
             format!("{kind}/{name}@{}", entry.generation)
         });
         let retained = self.retained.record(&self.objects);
-        accepted::made_from(map.into_iter().chain(retained).chain(objects))
+        let crds = self.bgp_crds.record(&self.objects);
+        accepted::made_from(map.into_iter().chain(retained).chain(crds).chain(objects))
     }
 
     /// Reports that sources of the configuration in force are missing.
     fn missing(&self, state: &ConfigState) -> Option<ConfigNotice> {
-        let uid = self.accepted.uid()?;
         let orphaned = advice::orphaned(&self.retained.orphans(), &self.namespaces.metallb);
         let note = orphaned
             .or_else(|| matches!(state, ConfigState::Absent(Some(_))).then(advice::deleted))?;
+        self.missing_notice(note)
+    }
+
+    fn missing_notice(&self, note: String) -> Option<ConfigNotice> {
+        let uid = self.accepted.uid()?;
         Some(ConfigNotice {
             kind: "ConfigMap",
             namespace: self.namespaces.own.clone(),

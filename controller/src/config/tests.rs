@@ -17,6 +17,7 @@ use crate::reconcile::ConfigState;
 const POOL: Kind = Kind::IpAddressPool;
 
 mod accepted;
+mod bgp_crds;
 mod legacy;
 mod orphans;
 mod retained;

@@ -25,8 +25,8 @@ use super::leadership::Leadership;
 use super::status_objects;
 use super::{accepted_writer, cluster_ranges};
 use crate::config::{
-    ConfigLog, ConfigMapView, ConfigObject, ConfigOutput, ConfigSources, LEGACY_CONFIG_MAP,
-    Namespaces, Peers, PoolCrd, SourceEvent, decode,
+    ConfigLog, ConfigMapView, ConfigObject, ConfigOutput, ConfigSources, Crd, LEGACY_CONFIG_MAP,
+    Namespaces, Peers, ROUTING_KINDS, SourceEvent, decode,
 };
 use crate::reconcile::PoolObject;
 
@@ -35,6 +35,8 @@ pub(super) const DISCOVERY: Duration = Duration::from_secs(5);
 
 /// The first and the longest pause between attempts to read MetalLB's ConfigMap.
 const LEGACY_RETRY: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(60));
+
+const CRD_RETRY: Duration = Duration::from_secs(1);
 
 /// On whose behalf the sources are watched.
 pub(super) struct Role {
@@ -174,18 +176,45 @@ async fn legacy_config_map(maps: Api<ConfigMap>, sinks: Sinks) {
 
 /// Watches the CRD of pools, to tell its deletion from the deletion of a pool.
 async fn pool_crd(client: Client, sinks: Sinks) {
-    let crds = ApiResource::erase::<CustomResourceDefinition>(&());
-    let api: Api<DynamicObject> = Api::all_with(client, &crds);
-    let only = named(&format!("{}.{METALLB_GROUP}", Kind::IpAddressPool.plural()));
-    let view = |crd: DynamicObject| {
-        crd.uid()
-            .filter(|_| crd.metadata.deletion_timestamp.is_none())
-    };
-    watch(api, only, sinks.answers.of("pool CRD"), view, |change| {
-        let crd = change.single().map_or(PoolCrd::Gone, PoolCrd::Installed);
-        sinks.event(SourceEvent::PoolCrd(crd))
-    })
+    let (api, only) = crd_of(client, Kind::IpAddressPool);
+    watch(
+        api,
+        only,
+        sinks.answers.of("pool CRD"),
+        live_uid,
+        |change| {
+            let crd = change.single().map_or(Crd::Gone, Crd::Installed);
+            sinks.event(SourceEvent::PoolCrd(crd))
+        },
+    )
     .await;
+}
+
+/// The API server marks a CRD before it deletes the objects, so a read after their deletion shows the
+/// cause. A watch could report the two in any order. `None` without the right.
+async fn read_crd(client: &Client, kind: Kind) -> Option<Crd> {
+    loop {
+        let (api, only) = crd_of(client.clone(), kind);
+        match list(api, only, live_uid).await {
+            Ok(mut uids) => return Some(uids.pop().map_or(Crd::Gone, Crd::Installed)),
+            Err(error) if error.code() == Some(403) => return None,
+            Err(error) => tracing::debug!(%kind, error = %Chain(&error), "cannot read a CRD"),
+        }
+        tokio::time::sleep(CRD_RETRY).await;
+    }
+}
+
+fn crd_of(client: Client, kind: Kind) -> (Api<DynamicObject>, Selection) {
+    let crds = ApiResource::erase::<CustomResourceDefinition>(&());
+    (
+        Api::all_with(client, &crds),
+        named(&format!("{}.{METALLB_GROUP}", kind.plural())),
+    )
+}
+
+fn live_uid(crd: DynamicObject) -> Option<String> {
+    crd.uid()
+        .filter(|_| crd.metadata.deletion_timestamp.is_none())
 }
 
 fn map(object: &ConfigMap) -> ConfigMapView {
@@ -204,7 +233,7 @@ fn map(object: &ConfigMap) -> ConfigMapView {
 
 /// Only those in `namespace` count. While `leading`, the engine is interested in pools, too.
 async fn objects(client: Client, kind: Kind, namespace: String, leading: bool, sinks: Sinks) {
-    let api: Api<DynamicObject> = Api::all_with(client, &resource(kind));
+    let api: Api<DynamicObject> = Api::all_with(client.clone(), &resource(kind));
     let view = |one: DynamicObject| {
         let pool = status_objects::pool(&one);
         let mut read = object(kind, one);
@@ -225,6 +254,10 @@ async fn objects(client: Client, kind: Kind, namespace: String, leading: bool, s
                 if let Some(pools) = pools {
                     sinks.input(Input::Pools(pools)).await;
                 }
+            }
+            if ROUTING_KINDS.contains(&kind) {
+                let crd = read_crd(&client, kind).await;
+                sinks.event(SourceEvent::BgpCrd(kind, crd)).await;
             }
             let objects = change.map(|(object, _)| object);
             sinks.event(SourceEvent::Objects(kind, objects)).await;

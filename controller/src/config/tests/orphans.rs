@@ -5,12 +5,12 @@ use ferrolb_core::config::{Config, Kind};
 use serde_json::json;
 
 use super::{GRACE, POOL, config_map, no_config_map, ours, sources_after, stored};
-use crate::config::{ConfigSources, PoolCrd, SourceEvent};
+use crate::config::{ConfigSources, Crd, SourceEvent};
 
 const ADVERTISEMENT: Kind = Kind::L2Advertisement;
 
 fn crd(uid: Option<&str>) -> SourceEvent {
-    SourceEvent::PoolCrd(uid.map_or(PoolCrd::Gone, |uid| PoolCrd::Installed(uid.to_owned())))
+    SourceEvent::PoolCrd(uid.map_or(Crd::Gone, |uid| Crd::Installed(uid.to_owned())))
 }
 
 fn none(kind: Kind) -> SourceEvent {

@@ -20,10 +20,10 @@ rules:
   - apiGroups: [metallb.io]
     resources: [ipaddresspools, l2advertisements, bgpadvertisements, bgppeers, bfdprofiles, communities]
     verbs: [list, watch]
-  # Pools that vanish together with their CRD stay in force.
+  # Pools and BGP resources that vanish together with their CRD stay in force.
   - apiGroups: [apiextensions.k8s.io]
     resources: [customresourcedefinitions]
-    resourceNames: [ipaddresspools.metallb.io]
+    resourceNames: [ipaddresspools.metallb.io, bgppeers.metallb.io, bgpadvertisements.metallb.io]
     verbs: [list, watch]
   # Counts of free addresses. Pools are where --metallb-namespace says.
   - apiGroups: [metallb.io]
