@@ -360,6 +360,24 @@ tests:
               summary: "The BGP session of a with tor is down"
               runbook: docs/alerts.md#ferrolbbgpsessiondown
 
+  - name: FerrolbBFDDown
+    interval: 1m
+    input_series:
+      - {series: 'ferrolb_bgp_session_up{node="a",peer="tor"}', values: 1x10}
+      - {series: 'ferrolb_bgp_bfd_up{node="a",peer="tor"}', values: 0x10}
+      - {series: 'ferrolb_bgp_session_up{node="b",peer="tor"}', values: 0x10}
+      - {series: 'ferrolb_bgp_bfd_up{node="b",peer="tor"}', values: 0x10}
+      - {series: 'ferrolb_bgp_session_up{node="c",peer="tor"}', values: 1x10}
+      - {series: 'ferrolb_bgp_bfd_up{node="c",peer="tor"}', values: 1x10}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: FerrolbBFDDown
+        exp_alerts:
+          - exp_labels: {severity: warning, node: a, peer: tor}
+            exp_annotations:
+              summary: "BFD of a with tor is down, so failover waits for the hold time"
+              runbook: docs/alerts.md#ferrolbbfddown
+
   - name: FerrolbBGPNotApplied
     interval: 1m
     input_series:

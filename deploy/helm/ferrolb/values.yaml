@@ -82,6 +82,8 @@ bgp:
   enabled: false
   # By default, image.repository with -bgp appended, and image.tag.
   image: {repository: "", tag: "", digest: ""}
+  # Gives BIRD the capability NET_ADMIN, without which BFD stays down on Linux before 5.17.
+  netAdmin: false
   # Flags without the leading dashes, for example {drain-seconds: 10}.
   flags: {}
   nodeSelector: {}

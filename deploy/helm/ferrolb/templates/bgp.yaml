@@ -30,6 +30,11 @@
 {{- $_ := set . "resources" ($bgp.resources | default .resources) }}
 {{- end }}
 
+{{- if $bgp.netAdmin }}
+{{- $capabilities := (last $pod.containers).securityContext.capabilities }}
+{{- $_ := set $capabilities "add" (append $capabilities.add "NET_ADMIN") }}
+{{- end }}
+
 {{- $flags := deepCopy ($bgp.flags | default dict) }}
 {{- if .Values.defaultClass }}
 {{- $_ := set $flags "default-class" true }}

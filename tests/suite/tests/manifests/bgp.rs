@@ -58,6 +58,15 @@ fn values_reach_the_pods_and_only_bird_has_a_capability() {
 }
 
 #[test]
+fn net_admin_is_only_for_bird() {
+    let objects = rendered(&json!({"bgp": {"enabled": true, "netAdmin": true}}));
+    let pod = &objects.get("DaemonSet ferrolb-system/ferrolb-bgp")["spec"]["template"]["spec"];
+    let added =
+        [0, 1].map(|index| &pod["containers"][index]["securityContext"]["capabilities"]["add"]);
+    assert_eq!(json!(added), json!([null, ["NET_RAW", "NET_ADMIN"]]));
+}
+
+#[test]
 fn bird_accepts_the_golden_files() {
     let (architecture, loader) = match cfg!(target_arch = "aarch64") {
         true => ("arm64", "lib/ld-linux-aarch64.so.1"),

@@ -157,6 +157,13 @@ spec:
           annotations:
             summary: "The BGP session of {{ $labels.node }} with {{ $labels.peer }} is down"
             runbook: docs/alerts.md#ferrolbbgpsessiondown
+        - alert: FerrolbBFDDown
+          expr: ferrolb_bgp_bfd_up == 0 and ferrolb_bgp_session_up == 1
+          for: 2m
+          labels: {severity: warning}
+          annotations:
+            summary: "BFD of {{ $labels.node }} with {{ $labels.peer }} is down, so failover waits for the hold time"
+            runbook: docs/alerts.md#ferrolbbfddown
         - alert: FerrolbBGPNotApplied
           expr: ferrolb_bgp_config_applied == 0
           for: 2m
