@@ -28,7 +28,8 @@ spec:
                 type: boolean
             type: object
           status:
-            description: The same as /state of ferrolb-bgp.
+            description: The same as /state of ferrolb-bgp. Between two pods, only
+              node and awaited.
             type: object
             x-kubernetes-preserve-unknown-fields: true
         type: object

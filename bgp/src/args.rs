@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use clap::{Parser, Subcommand, value_parser};
 use ferrolb_api::settings::Settings;
+use ferrolb_core::mac::Mac;
 use ferrolb_eligibility::{DRAIN_TAINTS, NodeFilter};
 use ferrolb_runtime::args::CommonArgs;
 use ferrolb_runtime::version;
@@ -42,7 +43,7 @@ pub struct Args {
     #[arg(long, env = "FERROLB_BGP_PORT", default_value_t = 9622, value_parser = value_parser!(u16).range(1024..))]
     pub bgp_port: u16,
 
-    /// Seconds between the graceful shutdown community and the withdrawal in a drain, at most 10.
+    /// Seconds for which routes are a last resort before the node withdraws them, at most 10.
     #[arg(long, env = "FERROLB_DRAIN_SECONDS", default_value_t = 5, value_parser = value_parser!(u64).range(..=10))]
     pub drain_seconds: u64,
 
@@ -53,6 +54,11 @@ pub struct Args {
     /// Export routes in spite of the label `node.kubernetes.io/exclude-from-external-load-balancers`.
     #[arg(long, env = "FERROLB_IGNORE_EXCLUDE_LABEL")]
     pub ignore_exclude_label: bool,
+
+    /// MAC addresses whose ARP and neighbour discovery replies are no address conflict, such as a router
+    /// with proxy ARP; separated by commas.
+    #[arg(long, env = "FERROLB_IGNORE_MACS", value_delimiter = ',')]
+    pub ignore_macs: Vec<Mac>,
 
     /// The health port of kube-proxy on loopback. The first route waits for kube-proxy, or for ten seconds if the
     /// port is closed. 0 turns the check off.
@@ -90,10 +96,9 @@ impl Args {
             ignore_exclude_label: self.ignore_exclude_label,
             ..NodeFilter::default()
         };
-        Plan::new(
-            self.node_name.clone(),
-            filter,
-            Duration::from_secs(self.drain_seconds),
-        )
+        let drain = Duration::from_secs(self.drain_seconds);
+        let mut plan = Plan::new(self.node_name.clone(), filter, drain);
+        plan.lan.ignored_macs.extend(&self.ignore_macs);
+        plan
     }
 }

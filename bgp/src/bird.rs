@@ -16,8 +16,8 @@ use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::render;
-use crate::report::{self, Seen};
-use crate::sessions::Session;
+use crate::replies::Seen;
+use crate::sessions::{Distance, Session};
 
 const PROGRAM: &str = "/usr/sbin/bird";
 /// The last file that BIRD has accepted.
@@ -123,30 +123,34 @@ impl Bird {
         let shown = self
             .request(&format!("show protocols all {symbol}"))
             .await?;
-        let mut state = report::read_session(&session.peer.name, &shown.text);
+        let mut seen = Seen::new(&session.peer.name, &shown.text);
         match &session.transport {
-            Err(why) => state.state.clone_from(why),
-            Ok(transport) if session.bfd().is_some() => {
-                let shown = self
-                    .request(&format!(
-                        "show bfd sessions {}",
-                        render::bfd_symbol(transport.vrf)
-                    ))
-                    .await?;
-                state.bfd = report::read_bfd(transport.path.neighbour, &shown.text);
+            Err(why) => seen.session.state.clone_from(why),
+            Ok(transport) => {
+                let (path, peer) = (transport.path, session.peer);
+                let expects_link = !peer.ebgp_multi_hop && !peer.is_internal();
+                if !seen.session.is_established()
+                    && expects_link
+                    && path.distance == Distance::Routed
+                {
+                    seen.session.state += "; peerAddress is in no subnet of the node";
+                }
+                if let Some(profile) = session.bfd() {
+                    let command =
+                        format!("show bfd sessions {}", render::bfd_symbol(transport.vrf));
+                    let shown = self.request(&command).await?;
+                    seen.read_bfd(path.neighbour, render::multiplier(profile), &shown.text);
+                }
             }
-            Ok(_) => {}
         }
-        if let Some(before) = before.filter(|it| it.session == state) {
+        if let Some(before) = before.filter(|before| before.session == seen.session) {
             return Ok(before.clone());
         }
         let routes = self
             .request(&format!("show route exported {symbol}"))
             .await?;
-        Ok(Seen {
-            session: state,
-            exported: report::read_prefixes(&routes.text),
-        })
+        seen.read_routes(&routes.text);
+        Ok(seen)
     }
 
     fn command(&self) -> Command {

@@ -1,5 +1,6 @@
 //! The task that owns the plan. It gives each change to BIRD at once, and reads BIRD back every second.
 
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
@@ -14,13 +15,16 @@ use tokio_util::sync::CancellationToken;
 
 use crate::bird::Bird;
 use crate::health_checks::HealthChecks;
-use crate::k8s::Author;
+use crate::history::History;
+use crate::host::{self, Host};
+use crate::k8s::{Author, Handover};
 use crate::metrics::BgpMetrics;
 use crate::phase::Phase;
 use crate::plan::{Exit, Plan, Standing, Update};
-use crate::report::{self, Seen, ServicePeers};
+use crate::render;
+use crate::replies::Seen;
+use crate::report::{self, ServicePeers};
 use crate::sessions::{Paths, sessions};
-use crate::{host, render};
 
 const TICK: Duration = Duration::from_secs(1);
 /// The time in which BIRD sends the withdrawals at the end of a drain.
@@ -39,8 +43,26 @@ pub(crate) struct Outputs {
     pub(crate) metrics: BgpMetrics,
     pub(crate) report: watch::Sender<Option<BgpState>>,
     pub(crate) statuses: watch::Sender<ServicePeers>,
-    /// Holds back a rollout until the sessions are back.
+    /// Turns the watch of the other nodes' reports on and off.
+    pub(crate) needs_successors: watch::Sender<bool>,
+    /// Holds back a rollout until BIRD runs and the previous pod's sessions are back.
     pub(crate) unready: Option<Guard>,
+}
+
+impl Outputs {
+    pub(crate) fn new(
+        metrics: BgpMetrics,
+        needs_successors: watch::Sender<bool>,
+        unready: Guard,
+    ) -> Self {
+        Self {
+            metrics,
+            report: watch::Sender::default(),
+            statuses: watch::Sender::default(),
+            needs_successors,
+            unready: Some(unready),
+        }
+    }
 }
 
 /// How far BIRD and the reported state have followed the plan.
@@ -64,6 +86,7 @@ pub(crate) struct Engine {
     /// The file that BIRD runs with.
     file: String,
     seen: Vec<Seen>,
+    history: History,
     state: BgpState,
 }
 
@@ -80,12 +103,14 @@ impl Engine {
             paths: Paths::new(),
             file: String::new(),
             seen: Vec::new(),
+            history: History::default(),
             state: BgpState::default(),
         }
     }
 
-    /// Runs until stopped; then drains the node, unless another pod follows.
-    pub(crate) async fn run(mut self, mut inputs: Inputs) -> Result<()> {
+    /// Runs until stopped; then drains the node, unless another pod follows. Returns what a pod that
+    /// replaces this pod must know.
+    pub(crate) async fn run(mut self, mut inputs: Inputs) -> Result<Option<Handover>> {
         let _hold = self.bird.hold()?;
         let mut ticks = interval(TICK);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -106,7 +131,8 @@ impl Engine {
             }
             self.configure().await;
         }
-        let exit = self.plan.stop(self.author.is_deleted().await);
+        let is_deleted = self.author.is_deleted().await;
+        let exit = self.plan.stop(is_deleted);
         tracing::info!(?exit, "stopping");
         if exit == Exit::Drain {
             self.configure().await;
@@ -116,7 +142,20 @@ impl Engine {
             }
             sleep(WITHDRAWAL).await;
         }
-        Ok(())
+        Ok(self.handover().filter(|_| is_deleted))
+    }
+
+    /// Before the first report, the handover of the previous pod is still in place.
+    fn handover(&self) -> Option<Handover> {
+        let established = self
+            .state
+            .sessions
+            .iter()
+            .filter(|session| session.is_established());
+        let peers = established.map(|session| session.peer.clone());
+        let awaited: BTreeSet<_> = peers.chain(self.history.awaited()).collect();
+        let node_uid = self.plan.cluster.own_details()?.uid.clone();
+        (!awaited.is_empty()).then_some(Handover { node_uid, awaited })
     }
 
     async fn apply(&mut self, updates: Vec<Update>) {
@@ -148,7 +187,9 @@ impl Engine {
     }
 
     async fn find_paths(&mut self) {
-        let paths = host::paths(&self.plan.cluster).await;
+        let host = Host::read();
+        self.plan.set_subnets(host.subnets());
+        let paths = host.paths(&self.plan.cluster).await;
         if paths != self.paths {
             (self.paths, self.progress) = (paths, Progress::Planned);
         }
@@ -162,6 +203,9 @@ impl Engine {
         if self.plan.update(now) {
             self.checks.follow(self.plan.pending_checks());
             self.progress = Progress::Planned;
+            self.outputs
+                .needs_successors
+                .send_replace(self.plan.standing.needs_successors());
         }
         let is_checked =
             self.checks.is_empty() && !matches!(self.plan.standing, Standing::Starting(_));
@@ -197,6 +241,10 @@ impl Engine {
             self.progress = Progress::Planned;
             self.configure().await;
         }
+        if self.plan.lan.is_probing() {
+            let cache = host::resolutions().await;
+            self.plan.probed(&cache).into_iter().for_each(host::solicit);
+        }
         let has_changed = self.observe().await;
         let are_up = self.state.sessions.iter().all(|it| it.is_established());
         if self.phase.publishes(are_up, has_changed, Instant::now()) {
@@ -224,13 +272,20 @@ impl Engine {
                 .await;
             seen.push(observed.unwrap_or_else(|cause| {
                 error.get_or_insert(cause.to_string());
-                Seen {
-                    session: report::read_session(&session.peer.name, ""),
-                    ..Seen::default()
-                }
+                Seen::new(&session.peer.name, "")
             }));
         }
-        if is_current && seen == self.seen && error == self.state.error {
+        let (states, now) = (
+            Vec::from_iter(seen.iter().map(|seen| &seen.session)),
+            Instant::now(),
+        );
+        self.history
+            .update(&self.plan.cluster.report.awaited, &states, now);
+        let is_reported = self
+            .history
+            .warnings(now)
+            .all(|due| self.state.warnings.contains(&due));
+        if is_current && is_reported && seen == self.seen && error == self.state.error {
             return false;
         }
         if self.progress == Progress::Applied {
@@ -238,6 +293,8 @@ impl Engine {
         }
         let mut state = report::state(&self.plan, &sessions, &seen, error.as_deref());
         state.settings = Some(self.author.args.published());
+        state.awaited = self.history.awaited();
+        state.warnings.extend(self.history.warnings(now));
         log_changes(&self.state, &state);
         self.outputs.metrics.show(&state);
         (self.state, self.seen) = (state, seen);
@@ -245,7 +302,7 @@ impl Engine {
     }
 
     fn publish(&mut self) {
-        if self.state.error.is_none() {
+        if self.state.error.is_none() && self.state.awaited.is_empty() {
             self.outputs.unready = None;
         }
         self.outputs

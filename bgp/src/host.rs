@@ -1,120 +1,227 @@
-//! Asks the kernel how the node reaches its peers. Needs no privilege, and sends no packet.
+//! Asks the kernel about the node's subnets, its neighbours and its paths to the peers. Needs no
+//! privilege.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket};
 
 use ferrolb_core::config::{BgpPeer, Neighbour};
+use ferrolb_core::mac::Mac;
 use futures::TryStreamExt;
 use ipnet::IpNet;
-use netlink_packet_route::neighbour::{NeighbourAddress, NeighbourAttribute, NeighbourFlags};
+use netlink_packet_route::neighbour::{
+    NeighbourAddress, NeighbourAttribute, NeighbourFlags, NeighbourMessage, NeighbourState,
+};
 use nix::ifaddrs::getifaddrs;
-use nix::net::if_::if_nametoindex;
+use nix::net::if_::{InterfaceFlags, if_nametoindex};
 use nix::sys::socket::SockaddrStorage;
 
-use crate::plan::Cluster;
-use crate::sessions::{self, Path, Paths};
+use crate::plan::{Cluster, Resolution};
+use crate::sessions::{self, Distance, Path, Paths};
 
-/// The paths to the peers that select this node.
-pub(crate) async fn paths(cluster: &Cluster) -> Paths {
-    let (networks, mut paths) = (networks(), Paths::new());
-    for peer in sessions::peers(cluster) {
-        paths.insert(peer.name.clone(), path(peer, &networks).await);
-    }
-    paths
+/// The port on which hosts ignore datagrams (RFC 863).
+const DISCARD: u16 = 9;
+
+/// The addresses of the node's interfaces.
+pub(crate) struct Host(Vec<Address>);
+
+struct Address {
+    own: IpAddr,
+    /// On a point-to-point link, the address of the other end.
+    network: IpNet,
+    flags: InterfaceFlags,
 }
 
-async fn path(peer: &BgpPeer, networks: &[IpNet]) -> Result<Path, String> {
-    let index = |field: &str, name: &str| {
-        if_nametoindex(name).map_err(|_| format!("{field}: the node has no interface {name:?}"))
-    };
-    if let Some(vrf) = &peer.vrf {
-        index("vrf", vrf)?;
+impl Host {
+    pub(crate) fn read() -> Self {
+        let ip = |address: SockaddrStorage| {
+            let ipv4 = address.as_sockaddr_in().map(|v4| IpAddr::V4(v4.ip()));
+            ipv4.or(address.as_sockaddr_in6().map(|v6| v6.ip().into()))
+        };
+        let addresses = getifaddrs().into_iter().flatten().filter_map(|entry| {
+            let own = ip(entry.address?)?;
+            let far = entry.destination.and_then(ip).unwrap_or(own);
+            Some(Address {
+                own,
+                network: IpNet::with_netmask(far, ip(entry.netmask?)?).ok()?,
+                flags: entry.flags,
+            })
+        });
+        Self(addresses.collect())
     }
-    let neighbour = match &peer.neighbour {
-        Neighbour::Address(IpAddr::V6(ip)) if ip.is_unicast_link_local() => {
+
+    /// The subnets in which hosts find each other by ARP or neighbour discovery.
+    pub(crate) fn subnets(&self) -> BTreeSet<IpNet> {
+        let without_neighbours = InterfaceFlags::IFF_LOOPBACK | InterfaceFlags::IFF_NOARP;
+        let shared = self
+            .0
+            .iter()
+            .filter(|address| !address.flags.intersects(without_neighbours));
+        let networks = shared.map(|address| address.network.trunc());
+        networks
+            .filter(|network| network.prefix_len() < network.max_prefix_len())
+            .collect()
+    }
+
+    /// The paths to the peers that select this node.
+    pub(crate) async fn paths(&self, cluster: &Cluster) -> Paths {
+        let mut paths = Paths::new();
+        for peer in sessions::peers(cluster) {
+            paths.insert(peer.name.clone(), self.path(peer).await);
+        }
+        paths
+    }
+
+    fn has(&self, ip: IpAddr) -> bool {
+        ip.is_loopback() || self.0.iter().any(|address| address.own == ip)
+    }
+
+    async fn path(&self, peer: &BgpPeer) -> Result<Path, String> {
+        if let Some(vrf) = &peer.vrf {
+            index("vrf", vrf)?;
+        }
+        if let Some(source) = peer.source_address.filter(|source| !self.has(*source)) {
+            return Err(format!(
+                "sourceAddress: {source} is no address of this node; give the peer nodeSelectors"
+            ));
+        }
+        let neighbour = match &peer.neighbour {
+            Neighbour::Address(IpAddr::V6(ip)) if ip.is_unicast_link_local() => {
+                return Err(
+                    "peerAddress: a link-local address needs the field interface instead"
+                        .to_owned(),
+                );
+            }
+            Neighbour::Address(ip) => *ip,
+            Neighbour::Interface(name) => return unnumbered(name).await,
+        };
+        let distance = if self.has(neighbour) {
+            Distance::SameHost
+        } else if self
+            .0
+            .iter()
+            .any(|address| address.network.contains(&neighbour))
+        {
+            Distance::OnLink
+        } else {
+            Distance::Routed
+        };
+        // Connecting a UDP socket only looks up the route.
+        let chosen = || {
+            connect(neighbour)
+                .and_then(|socket| socket.local_addr())
+                .ok()
+        };
+        let source = peer
+            .source_address
+            .or_else(|| Some(chosen().filter(|_| peer.vrf.is_none())?.ip()));
+        let is_multihop = peer.ebgp_multi_hop || distance != Distance::OnLink;
+        if source.is_none() && peer.bfd_profile.is_some() && is_multihop {
             return Err(
-                "peerAddress: a link-local address needs the field interface instead".to_owned(),
+                "sourceAddress: needed for multihop BFD in a VRF or without a route".to_owned(),
             );
         }
-        Neighbour::Address(ip) => *ip,
-        Neighbour::Interface(name) => {
-            return match routers(index("interface", name)?).await.unwrap_or_default()[..] {
-                [neighbour] => Ok(Path {
-                    neighbour,
-                    source: None,
-                    is_on_link: true,
-                }),
-                ref found => Err(format!(
-                    "interface: {} neighbours send IPv6 router advertisements on {name:?}; exactly one must",
-                    found.len()
-                )),
-            };
-        }
-    };
-    let is_on_link = networks.iter().any(|it| it.contains(&neighbour));
-    let source = peer
-        .source_address
-        .or_else(|| source(neighbour).filter(|_| peer.vrf.is_none()));
-    if !is_on_link && !peer.is_internal() && !peer.ebgp_multi_hop {
-        return Err("peerAddress: in no subnet of the node; set ebgpMultiHop".to_owned());
-    }
-    if source.is_none() && peer.bfd_profile.is_some() && (peer.ebgp_multi_hop || !is_on_link) {
-        return Err(
-            "sourceAddress: needed for multihop BFD in a VRF or without a route".to_owned(),
-        );
-    }
-    Ok(Path {
-        neighbour,
-        source,
-        is_on_link,
-    })
-}
-
-/// The subnets of all interfaces.
-fn networks() -> Vec<IpNet> {
-    let ip = |it: SockaddrStorage| {
-        it.as_sockaddr_in()
-            .map(|it| IpAddr::V4(it.ip()))
-            .or(it.as_sockaddr_in6().map(|it| it.ip().into()))
-    };
-    let addresses = getifaddrs().into_iter().flatten();
-    addresses
-        .filter_map(|it| {
-            IpNet::with_netmask(ip(it.destination.or(it.address)?)?, ip(it.netmask?)?).ok()
+        Ok(Path {
+            neighbour,
+            source,
+            distance,
         })
-        .collect()
+    }
 }
 
-/// Connecting a UDP socket only looks up the route.
-fn source(neighbour: IpAddr) -> Option<IpAddr> {
+fn index(field: &str, name: &str) -> Result<u32, String> {
+    if_nametoindex(name).map_err(|_| format!("{field}: the node has no interface {name:?}"))
+}
+
+/// The path to the one router whose link-local address is in an interface's neighbour cache.
+async fn unnumbered(name: &str) -> Result<Path, String> {
+    let index = index("interface", name)?;
+    let cache = neighbour_cache().await;
+    let routers = cache.iter().filter(|entry| {
+        entry.header.ifindex == index && entry.header.flags.contains(NeighbourFlags::Router)
+    });
+    let is_link_local = |ip: &IpAddr| matches!(ip, IpAddr::V6(v6) if v6.is_unicast_link_local());
+    let found: Vec<_> = routers
+        .filter_map(destination)
+        .filter(is_link_local)
+        .collect();
+    match found[..] {
+        [neighbour] => Ok(Path {
+            neighbour,
+            source: None,
+            distance: Distance::OnLink,
+        }),
+        _ => Err(format!(
+            "interface: {} neighbours send IPv6 router advertisements on {name:?}; exactly one must",
+            found.len()
+        )),
+    }
+}
+
+fn connect(neighbour: IpAddr) -> io::Result<UdpSocket> {
     let any: IpAddr = if neighbour.is_ipv6() {
         Ipv6Addr::UNSPECIFIED.into()
     } else {
         Ipv4Addr::UNSPECIFIED.into()
     };
-    let socket = UdpSocket::bind((any, 0)).ok()?;
-    socket.connect((neighbour, 179)).ok()?;
-    Some(socket.local_addr().ok()?.ip())
+    let socket = UdpSocket::bind((any, 0))?;
+    socket.connect((neighbour, DISCARD))?;
+    Ok(socket)
 }
 
-/// The link-local addresses of the routers in an interface's neighbour cache.
-async fn routers(index: u32) -> Option<Vec<IpAddr>> {
-    let (connection, handle, _) = rtnetlink::new_connection().ok()?;
-    let all: Vec<_> = tokio::select! {
-        () = connection => return None,
-        all = handle.neighbours().get().execute().try_collect() => all.ok()?,
-    };
-    let routers = all.iter().filter(|it| {
-        it.header.ifindex == index && it.header.flags.contains(NeighbourFlags::Router)
-    });
-    let addresses = routers
-        .flat_map(|it| &it.attributes)
-        .filter_map(|it| match it {
-            NeighbourAttribute::Destination(NeighbourAddress::Inet6(ip))
-                if ip.is_unicast_link_local() =>
-            {
-                Some(IpAddr::V6(*ip))
+/// Makes the kernel resolve an address, by an empty datagram. [`resolutions`] shows the result.
+pub(crate) fn solicit(ip: IpAddr) {
+    if let Err(error) = connect(ip).and_then(|socket| socket.send(&[])) {
+        tracing::debug!(%ip, %error, "cannot probe an address");
+    }
+}
+
+/// The addresses that the kernel has resolved, or is resolving.
+pub(crate) async fn resolutions() -> BTreeMap<IpAddr, Resolution> {
+    let read = |entry: &NeighbourMessage| {
+        let resolution = match entry.header.state {
+            NeighbourState::Reachable | NeighbourState::Permanent => {
+                Resolution::Reachable(mac(entry)?)
             }
+            NeighbourState::Incomplete
+            | NeighbourState::Stale
+            | NeighbourState::Delay
+            | NeighbourState::Probe => Resolution::Pending,
+            _ => return None,
+        };
+        Some((destination(entry)?, resolution))
+    };
+    neighbour_cache().await.iter().filter_map(read).collect()
+}
+
+/// Empty if the kernel does not reply.
+async fn neighbour_cache() -> Vec<NeighbourMessage> {
+    let Ok((connection, handle, _)) = rtnetlink::new_connection() else {
+        return Vec::new();
+    };
+    tokio::select! {
+        () = connection => Vec::new(),
+        all = handle.neighbours().get().execute().try_collect() => all.unwrap_or_default(),
+    }
+}
+
+fn destination(entry: &NeighbourMessage) -> Option<IpAddr> {
+    entry
+        .attributes
+        .iter()
+        .find_map(|attribute| match attribute {
+            NeighbourAttribute::Destination(NeighbourAddress::Inet(ip)) => Some((*ip).into()),
+            NeighbourAttribute::Destination(NeighbourAddress::Inet6(ip)) => Some((*ip).into()),
             _ => None,
-        });
-    Some(addresses.collect())
+        })
+}
+
+fn mac(entry: &NeighbourMessage) -> Option<Mac> {
+    entry
+        .attributes
+        .iter()
+        .find_map(|attribute| match attribute {
+            NeighbourAttribute::LinkLayerAddress(octets) => octets[..].try_into().ok().map(Mac),
+            _ => None,
+        })
 }

@@ -10,13 +10,20 @@ use ferrolb_core::config::{BfdProfile, BgpPeer, DynamicAsn, PeerAsn};
 use ipnet::IpNet;
 
 use crate::plan::{Cluster, Plan};
-use crate::sessions::{Attributes, Session, Text, Transport, hash};
+use crate::sessions::{Attributes, Distance, Session, Text, Transport, hash};
 
 /// Without the limit, one dead peer would delay the exports after a restart by four minutes.
 const HEAD: &str = "log stderr { info, remote, warning, error, auth, fatal, bug };
 graceful restart wait 10;
-protocol device { }
 ";
+
+/// How long a router keeps the routes in a graceful restart. That is enough to replace a pod, and
+/// short because some routers take the death of a node for a restart.
+pub(crate) const RESTART_SECONDS: u16 = 20;
+
+/// How often a last resort repeats our AS number. The route then loses against a node in another
+/// rack too, whose path has a leaf and a spine in it.
+const PREPENDS: usize = 3;
 
 /// An unnumbered router learns our address from these advertisements, which offer no route or prefix.
 const ADVERTISE_ADDRESS: &str =
@@ -28,7 +35,10 @@ pub(crate) fn file(plan: &Plan, sessions: &[Session<'_>], port: u16) -> String {
     let id = cluster
         .address(false)
         .unwrap_or_else(|| Ipv4Addr::from(hash(&cluster.node).max(1)).into());
-    let mut text = format!("router id {id};\n{HEAD}");
+    // BIRD takes an interface for down until the next scan if the kernel lists it before its VRF.
+    let has_vrf = sessions.iter().any(|session| session.peer.vrf.is_some());
+    let scan = if has_vrf { "scan time 2; " } else { "" };
+    let mut text = format!("router id {id};\n{HEAD}protocol device {{ {scan}}}\n");
     let usable = || {
         sessions
             .iter()
@@ -52,7 +62,7 @@ pub(crate) fn file(plan: &Plan, sessions: &[Session<'_>], port: u16) -> String {
         text.push('\n');
         for (family, ipv6) in [("ipv4", false), ("ipv6", true)]
             .into_iter()
-            .filter(|(_, it)| session.carries(*it))
+            .filter(|(_, it)| session.peer.carries(*it))
         {
             let table = format!("table {symbol}_{family};");
             text += &format!(
@@ -106,6 +116,9 @@ fn options(session: &Session<'_>, transport: &Transport<'_>, port: u16) -> Vec<S
         // NO_EXPORT and NO_ADVERTISE are meant for the router.
         "interpret communities off".to_owned(),
     ];
+    if peer.enable_graceful_restart {
+        lines.push(format!("graceful restart time {RESTART_SECONDS}"));
+    }
     lines.extend(source.map(|ip| format!("source address {ip}")));
     lines.extend(peer.router_id.map(|id| format!("router id {id}")));
     for (option, text) in [
@@ -121,45 +134,49 @@ fn options(session: &Session<'_>, transport: &Transport<'_>, port: u16) -> Vec<S
 
 /// Routers run single-hop BFD with an iBGP neighbour on their link, so that session must be direct.
 fn is_direct(peer: &BgpPeer, transport: &Transport<'_>) -> bool {
-    transport.interface.is_some() || (transport.path.is_on_link && !peer.ebgp_multi_hop)
+    transport.interface.is_some()
+        || (transport.path.distance == Distance::OnLink && !peer.ebgp_multi_hop)
 }
 
-/// BIRD's default wait after an error would keep a returned node away for minutes.
+/// `0s` counts as unset, because MetalLB's conversion stores it for a peer without timers. BIRD's
+/// default wait after an error would keep a returned node away for minutes.
 fn timers(peer: &BgpPeer) -> String {
-    let keepalive = peer.keepalive_time.map(|it| it.0).filter(|it| *it > 0);
-    let hold = peer
-        .hold_time
-        .map_or(keepalive.unwrap_or(30).saturating_mul(3), |it| it.0);
-    let keepalive = keepalive.or(Some(hold / 3).filter(|it| *it > 0));
-    let keepalive = keepalive
-        .map(|it| format!(" keepalive time {it};"))
-        .unwrap_or_default();
+    let [hold, keepalive] = [peer.hold_time, peer.keepalive_time]
+        .map(|time| time.map(|seconds| seconds.0).filter(|seconds| *seconds > 0));
+    let hold = hold.unwrap_or(keepalive.unwrap_or(30).saturating_mul(3));
+    let keepalive = keepalive.unwrap_or(hold / 3);
     let retry = peer.connect_time.map_or(5, |it| it.0);
     format!(
-        "hold time {hold};{keepalive} connect delay time 1; connect retry time {retry}; error wait time 1, 10"
+        "hold time {hold}; keepalive time {keepalive}; connect delay time 1; connect retry time {retry}; error wait time 1, 10"
     )
+}
+
+/// The number of lost BFD packets after which the router takes the node for dead.
+pub(crate) fn multiplier(profile: &BfdProfile) -> u16 {
+    profile.detect_multiplier.unwrap_or(3)
 }
 
 fn bfd(profile: &BfdProfile) -> String {
     let [receive, transmit] =
         [profile.receive_interval, profile.transmit_interval].map(|it| it.unwrap_or(300));
-    let (multiplier, passive) = (
-        profile.detect_multiplier.unwrap_or(3),
-        switch(profile.passive_mode),
-    );
+    let (multiplier, passive) = (multiplier(profile), switch(profile.passive_mode));
     format!(
         "bfd {{ min rx interval {receive} ms; min tx interval {transmit} ms; multiplier {multiplier}; passive {passive}; }}"
     )
 }
 
-/// For the other IP family, BIRD finds a next hop by itself only on a direct session.
+/// For the other IP family, BIRD finds a next hop by itself only on a direct session. Towards a daemon
+/// on the node, BIRD would choose the neighbour's own address, and drop the route.
 fn next_hop(cluster: &Cluster, peer: &BgpPeer, transport: &Transport<'_>, ipv6: bool) -> String {
     let is_other_family = transport.path.neighbour.is_ipv6() != ipv6;
     match cluster
         .address(ipv6)
         .filter(|_| transport.interface.is_none())
     {
-        Some(ip) if is_other_family && !is_direct(peer, transport) => {
+        Some(ip)
+            if (is_other_family && !is_direct(peer, transport))
+                || transport.path.distance == Distance::SameHost =>
+        {
             format!("next hop address {ip}")
         }
         None if is_other_family && !ipv6 => "next hop self; extended next hop on".to_owned(),
@@ -182,6 +199,9 @@ fn route(prefix: IpNet, attributes: &Attributes, peer: &BgpPeer) -> String {
         Some(attributes.local_pref).filter(|it| *it > 0)
     } else {
         commands += "bgp_community.add((65535,0)); ";
+        if !peer.is_internal() {
+            commands += &format!("bgp_path.prepend({}); ", peer.presented_asn()).repeat(PREPENDS);
+        }
         Some(0)
     };
     commands.extend(

@@ -3,65 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use ferrolb_api::bgp_status::{BgpState, SessionState};
-use ferrolb_core::bgp::{Export, Group, Obstacle, Outcome};
+use ferrolb_api::bgp_status::BgpState;
+use ferrolb_core::bgp::{Export, Group, Obstacle, Outcome, Side};
 use ferrolb_core::key::ObjectKey;
-use ipnet::IpNet;
+use ferrolb_core::range::Family;
 
 use crate::plan::{Decision, Offer, Plan};
+use crate::replies::Seen;
 use crate::sessions::Session;
-
-/// What BIRD shows of one session.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Seen {
-    pub(crate) session: SessionState,
-    pub(crate) exported: BTreeSet<IpNet>,
-}
 
 /// The peers to which each Service is exported, by the Service's uid.
 pub(crate) type ServicePeers = BTreeMap<String, (ObjectKey, Vec<String>)>;
-
-/// Reads the reply to `show protocols all NAME`.
-pub(crate) fn read_session(peer: &str, reply: &str) -> SessionState {
-    let values = |name: &'static str| {
-        reply
-            .lines()
-            .filter_map(move |line| Some(line.trim().strip_prefix(name)?.trim()))
-    };
-    let state = match (values("BGP state:").next(), values("Last error:").next()) {
-        (Some(state @ "Established"), _) => state,
-        // The state changes with each attempt, and every change would rewrite conditions.
-        (_, Some(error)) => error,
-        (Some(_), None) => "no reply yet",
-        (None, None) => "not configured in BIRD",
-    };
-    let exported = values("Routes:")
-        .flat_map(|it| it.split(", "))
-        .filter_map(|it| it.strip_suffix(" exported")?.parse::<usize>().ok());
-    SessionState {
-        peer: peer.to_owned(),
-        state: state.to_owned(),
-        bfd: None,
-        prefixes: exported.sum(),
-    }
-}
-
-/// Reads the state of one neighbour in the reply to `show bfd sessions`.
-pub(crate) fn read_bfd(neighbour: IpAddr, reply: &str) -> Option<String> {
-    reply.lines().find_map(|line| {
-        let mut words = line.split_whitespace();
-        words.next().filter(|it| it.parse() == Ok(neighbour))?;
-        words.nth(1).map(str::to_owned)
-    })
-}
-
-/// Reads the reply to `show route`.
-pub(crate) fn read_prefixes(reply: &str) -> BTreeSet<IpNet> {
-    reply
-        .lines()
-        .filter_map(|line| line.split_whitespace().next()?.parse().ok())
-        .collect()
-}
 
 /// The node's state. `seen` has one entry for each of `sessions`; `error` is BIRD's.
 pub(crate) fn state(
@@ -77,10 +29,15 @@ pub(crate) fn state(
             .or_default()
             .insert(*ip);
     }
+    let config = plan.cluster.config.iter();
     BgpState {
         node: plan.cluster.node.clone(),
         error: error.map(str::to_owned),
         settings: None,
+        awaited: BTreeSet::new(),
+        warnings: config
+            .flat_map(|config| plan.lan.warnings(config))
+            .collect(),
         sessions: seen.iter().map(|it| it.session.clone()).collect(),
         groups: groups
             .into_iter()
@@ -97,7 +54,8 @@ fn outcome(
     error: Option<&str>,
 ) -> Outcome {
     let mut exports = BTreeSet::new();
-    let mut obstacle = match &decision.offer {
+    let mut of_session = None;
+    let of_node = match &decision.offer {
         Offer::Nothing(why) | Offer::LastResort(why) => Some(why.clone()),
         Offer::After(_) => Some(Obstacle::ProxyPending),
         Offer::Route => None,
@@ -112,22 +70,29 @@ fn outcome(
                 });
                 continue;
             }
-            obstacle = Some(match error {
+            of_session = Some(match error {
                 Some(error) => Obstacle::Bird {
                     error: error.to_owned(),
                 },
+                None if seen.dropped.contains(&Family::of(ip)) => Obstacle::NoNextHop { peer },
                 None if seen.session.is_established() => Obstacle::NotExported { peer },
                 None => Obstacle::SessionDown {
                     peer,
                     error: seen.session.state.clone(),
+                    side: match session.transport {
+                        Ok(_) => Side::Router,
+                        Err(_) => Side::Node,
+                    },
                 },
             });
         }
     }
-    Outcome {
-        obstacle: obstacle.or(exports.is_empty().then_some(Obstacle::NoPeer)),
-        exports,
-    }
+    // Other nodes must learn that an export is a last resort, whatever else is wrong.
+    let obstacle = match exports.is_empty() {
+        true => of_session.or(of_node).or(Some(Obstacle::NoPeer)),
+        false => of_node.or(of_session),
+    };
+    Outcome { exports, obstacle }
 }
 
 /// The Services with an exported address.

@@ -12,7 +12,7 @@ use ferrolb_core::names::BGP;
 use ferrolb_runtime::http::{self, Pages};
 use ferrolb_runtime::kube::{LastAnswers, client};
 use ferrolb_runtime::metrics::Metrics;
-use ferrolb_runtime::ready::{Guard, Readiness};
+use ferrolb_runtime::ready::Readiness;
 use ferrolb_runtime::tasks::Tasks;
 use ferrolb_runtime::{shutdown, state_page};
 use tokio::sync::{mpsc, watch};
@@ -21,11 +21,12 @@ use tokio_util::sync::CancellationToken;
 use crate::args::{Args, Command};
 use crate::bird::Bird;
 use crate::engine::{Engine, Inputs, Outputs};
+use crate::host::Host;
 use crate::k8s::{self, Author};
 use crate::metrics::BgpMetrics;
 use crate::plan::{Proxy, Update};
+use crate::render;
 use crate::sessions::sessions;
-use crate::{host, render};
 
 /// Changes that wait for the engine.
 const BACKLOG: usize = 256;
@@ -59,7 +60,8 @@ pub async fn run(args: Args) -> Result<()> {
         cancel: &cancel,
         tasks: &mut tasks,
     };
-    k8s::watch(watcher, &args);
+    let needs_successors = watch::Sender::new(false);
+    k8s::watch(watcher, &args, needs_successors.subscribe());
     if let Some(Command::Print) = args.command {
         return print(&args, updates).await;
     }
@@ -71,7 +73,8 @@ pub async fn run(args: Args) -> Result<()> {
             proxy_watch::watch(port, health, cancel.clone()),
         ),
     }
-    let unready = readiness.expect("BIRD");
+    let unready = readiness.expect("BIRD and its sessions");
+    let outputs = Outputs::new(metrics, needs_successors, unready);
     let (state, requests) = state_page::channel();
     let pages = Pages {
         program: BGP,
@@ -88,30 +91,25 @@ pub async fn run(args: Args) -> Result<()> {
         stop: shutdown::on_signal()?,
     };
     tokio::select! {
-        result = announce(Author { client, args }, inputs, metrics, unready) => result,
+        result = announce(Author { client, args }, inputs, outputs) => result,
         result = tasks.run(&cancel) => Ok(result?),
     }
 }
 
 /// Runs the engine and the writers until the engine ends.
-async fn announce(
-    author: Author,
-    inputs: Inputs,
-    metrics: BgpMetrics,
-    unready: Guard,
-) -> Result<()> {
-    let outputs = Outputs {
-        metrics,
-        report: watch::Sender::default(),
-        statuses: watch::Sender::default(),
-        unready: Some(unready),
-    };
+async fn announce(author: Author, inputs: Inputs, outputs: Outputs) -> Result<()> {
     let (report, statuses) = (outputs.report.subscribe(), outputs.statuses.subscribe());
-    tokio::select! {
-        result = Engine::new(author.clone(), outputs).run(inputs) => result,
-        () = author.keep_report(report) => Ok(()),
-        () = author.keep_statuses(statuses) => Ok(()),
+    let handover = tokio::select! {
+        handover = Engine::new(author.clone(), outputs).run(inputs) => handover?,
+        () = author.keep_report(report) => None,
+        () = author.keep_statuses(statuses) => None,
+    };
+    if let Some(handover) = handover
+        && let Err(error) = author.hand_over(&handover).await
+    {
+        tracing::info!("the next pod will not wait for the sessions: {error:#}");
     }
+    Ok(())
 }
 
 /// Prints the file that the node gets once its health checks pass.
@@ -139,7 +137,7 @@ async fn print(args: &Args, mut updates: mpsc::Receiver<Update>) -> Result<()> {
     plan.proxy = Proxy::Working;
     plan.update(Instant::now());
     plan.passed(&plan.pending_checks());
-    let sessions = sessions(&plan.cluster, &host::paths(&plan.cluster).await);
+    let sessions = sessions(&plan.cluster, &Host::read().paths(&plan.cluster).await);
     let mut out = std::io::stdout();
     for session in &sessions {
         if let Err(why) = &session.transport {

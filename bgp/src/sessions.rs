@@ -17,8 +17,18 @@ pub(crate) struct Path {
     pub(crate) neighbour: IpAddr,
     /// The source address that the kernel chooses.
     pub(crate) source: Option<IpAddr>,
-    /// The neighbour is in a subnet of the node.
-    pub(crate) is_on_link: bool,
+    pub(crate) distance: Distance,
+}
+
+/// Where a neighbour is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Distance {
+    /// A routing daemon on the node itself.
+    SameHost,
+    /// In a subnet of the node.
+    OnLink,
+    /// Behind a router.
+    Routed,
 }
 
 /// The path to each peer, or why there is none.
@@ -96,7 +106,17 @@ pub(crate) fn sessions<'a>(cluster: &'a Cluster, paths: &Paths) -> Vec<Session<'
             transport: transport(peer, cluster, paths),
         })
     };
-    peers(cluster).filter_map(session).collect()
+    let mut all: Vec<Session<'a>> = Vec::new();
+    for mut session in peers(cluster).filter_map(session) {
+        if let Some(first) = all.iter().find(|first| first.blocks(&session)) {
+            session.transport = Err(format!(
+                "peer {} has the session with this address and port; merge the two peers",
+                first.peer.name
+            ));
+        }
+        all.push(session);
+    }
+    all
 }
 
 /// A hash that is the same in every release.
@@ -138,19 +158,19 @@ fn transport<'a>(
 }
 
 impl Session<'_> {
+    /// BIRD runs one session for each address, port and VRF.
+    fn blocks(&self, other: &Self) -> bool {
+        let (own, theirs) = (self.peer, other.peer);
+        self.transport.is_ok()
+            && (&own.neighbour, own.peer_port, &own.vrf)
+                == (&theirs.neighbour, theirs.peer_port, &theirs.vrf)
+    }
+
     pub(crate) fn bfd(&self) -> Option<&BfdProfile> {
         self.bgp
             .bfd_profiles
             .iter()
             .find(|it| self.peer.bfd_profile.as_ref() == Some(&it.name))
-    }
-
-    /// Whether the session carries an IP family. Routes have no part in this, so they reset no session.
-    pub(crate) fn carries(&self, ipv6: bool) -> bool {
-        match self.peer.neighbour {
-            Neighbour::Address(ip) => ip.is_ipv6() == ipv6 || self.peer.dual_stack_address_family,
-            Neighbour::Interface(_) => true,
-        }
     }
 
     /// The prefixes in which this peer is to get an address, each with its advertisement.
@@ -160,7 +180,8 @@ impl Session<'_> {
         decision: &Decision,
     ) -> impl Iterator<Item = (IpNet, &BgpAdvertisement)> {
         let is_offered = matches!(decision.offer, Offer::Route | Offer::LastResort(_))
-            && self.carries(ip.is_ipv6());
+            && self.peer.carries(ip.is_ipv6())
+            && !decision.left_to_others.contains(&self.peer.name);
         decision.advertisements.iter().filter_map(move |index| {
             let it = self
                 .bgp

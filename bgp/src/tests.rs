@@ -1,6 +1,10 @@
 //! From objects to BIRD's file, and from BIRD's replies to the report. The suite `manifests` gives the
 //! golden files to BIRD.
 
+mod lan;
+mod replies;
+mod successors;
+
 use std::net::{IpAddr, Ipv4Addr};
 use std::time::{Duration, Instant};
 
@@ -9,17 +13,19 @@ use ferrolb_core::bgp::{Obstacle, Password};
 use ferrolb_core::change::Change::{Apply, Reset};
 use ferrolb_core::config::{Config, Neighbour};
 use ferrolb_core::key::ObjectKey;
-use ferrolb_eligibility::{Endpoint, NodeFilter, NodeView, ServiceView, SliceView};
+use ferrolb_eligibility::{Endpoint, NodeFilter, NodeView, ServiceView, SliceView, Trouble};
 
-use crate::plan::{Exit, Plan, Proxy, Update};
+use crate::plan::{Exit, NodeDetails, OwnReport, Plan, Proxy, ServiceDetails, Update};
 use crate::render;
-use crate::report::{self, Seen};
-use crate::sessions::{Path, Paths, sessions};
+use crate::replies::Seen;
+use crate::report;
+use crate::sessions::{Distance, Path, Paths, sessions};
 
 const SMALLEST: &str = include_str!("../golden/smallest.yaml");
 const NODE_IP: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 77, 0, 11));
 const ROUTE: &str = "route 10.90.0.1/32 unreachable;";
-const LAST_RESORT: &str = "route 10.90.0.1/32 unreachable { bgp_community.add((65535,0)); };";
+const LAST_RESORT: &str = "route 10.90.0.1/32 unreachable { bgp_community.add((65535,0)); \
+    bgp_path.prepend(64512); bgp_path.prepend(64512); bgp_path.prepend(64512); };";
 
 /// Node `a` of two, and a dual-stack Service whose endpoint is on `b`.
 struct World {
@@ -49,7 +55,11 @@ impl World {
                 Ok(Path {
                     neighbour,
                     source: Some(NODE_IP),
-                    is_on_link: !peer.ebgp_multi_hop,
+                    distance: match peer.ebgp_multi_hop {
+                        _ if neighbour.is_loopback() => Distance::SameHost,
+                        true => Distance::Routed,
+                        false => Distance::OnLink,
+                    },
                 }),
             );
             plan.cluster.passwords.insert(
@@ -59,23 +69,16 @@ impl World {
         }
         plan.proxy = Proxy::Working;
         plan.apply(Update::Config(Apply(Ok(Box::new(config)))));
-        let service = ServiceView {
-            key: ObjectKey::new("demo", "web"),
-            uid: "uid".to_owned(),
-            labels: [].into(),
-            ips: ["10.90.0.1", "fd90::1"]
-                .map(|it| it.parse().unwrap())
-                .into(),
-            local: health_port.is_some(),
-            affinity: false,
-            spread: false,
-        };
-        plan.apply(Update::Service(Apply((service, health_port))));
         let mut world = Self {
             plan,
             paths,
             now: Instant::now(),
         };
+        let details = ServiceDetails {
+            health_port,
+            ..ServiceDetails::default()
+        };
+        world.service(&["10.90.0.1", "fd90::1"], details);
         world.node("a", "");
         world.node("b", "");
         world.endpoint("b", false);
@@ -91,10 +94,46 @@ impl World {
             trouble: None,
             shutting_down: false,
         };
-        self.plan.apply(Update::Node(Apply((
-            node,
-            vec![NODE_IP, "fd77::11".parse().unwrap()],
-        ))));
+        self.apply_node(node);
+    }
+
+    fn trouble(&mut self, name: &str, trouble: Option<Trouble>) {
+        let node = self.plan.cluster.eligibility.nodes()[name].clone();
+        self.apply_node(NodeView { trouble, ..node });
+    }
+
+    fn apply_node(&mut self, node: NodeView) {
+        let host = if node.name == "a" { 11 } else { 12 };
+        let addresses = [format!("10.77.0.{host}"), format!("fd77::{host}")];
+        let details = NodeDetails {
+            addresses: addresses.map(|ip| ip.parse().unwrap()).into(),
+            ..NodeDetails::default()
+        };
+        self.plan.apply(Update::Node(Apply((node, details))));
+    }
+
+    fn service(&mut self, ips: &[&str], details: ServiceDetails) {
+        let service = ServiceView {
+            key: ObjectKey::new("demo", "web"),
+            uid: "uid".to_owned(),
+            labels: [].into(),
+            ips: ips.iter().map(|ip| ip.parse().unwrap()).collect(),
+            local: details.health_port.is_some(),
+            affinity: false,
+            spread: false,
+        };
+        self.plan.apply(Update::Service(Apply((service, details))));
+    }
+
+    /// The obstacle of each address, if BIRD shows these sessions.
+    fn obstacles(&mut self, seen: &[Seen]) -> Vec<Option<Obstacle>> {
+        self.file();
+        let sessions = sessions(&self.plan.cluster, &self.paths);
+        let groups = report::state(&self.plan, &sessions, seen, None).groups;
+        groups
+            .into_iter()
+            .map(|group| group.outcome.obstacle)
+            .collect()
     }
 
     fn endpoint(&mut self, node: &str, terminating: bool) {
@@ -210,22 +249,6 @@ fn lasting_trouble_makes_routes_a_last_resort() {
 }
 
 #[test]
-fn a_drain_warns_before_it_withdraws() {
-    let exclude = "node.kubernetes.io/exclude-from-external-load-balancers";
-    for (mark, without_successor) in [("drain", LAST_RESORT), (exclude, "")] {
-        let mut world = World::new(SMALLEST, None);
-        world.file();
-        world.node("a", mark);
-        assert_eq!(
-            [0, 4, 1].map(|it| world.routes_after(it)),
-            [LAST_RESORT, LAST_RESORT, ""]
-        );
-        world.node("b", mark);
-        assert_eq!(world.routes_after(0), without_successor);
-    }
-}
-
-#[test]
 fn only_a_deleted_pod_leaves_its_routes() {
     let mut world = World::new(SMALLEST, None);
     assert_eq!(world.plan.stop(true), Exit::Restart);
@@ -238,60 +261,28 @@ fn only_a_deleted_pod_leaves_its_routes() {
 fn a_failed_node_withdraws_at_once() {
     let mut world = World::new(SMALLEST, None);
     for (is_failed, routes) in [(false, ROUTE), (true, ""), (false, ROUTE)] {
-        world.plan.apply(Update::Report(Apply(is_failed)));
+        world.plan.apply(Update::Report(Apply(OwnReport {
+            is_failed,
+            ..OwnReport::default()
+        })));
         assert_eq!(world.routes_after(0), routes);
     }
 }
 
 #[test]
-fn the_report_follows_bird_and_not_the_plan() {
-    let mut world = World::new(SMALLEST, None);
-    world.file();
-    let peer = || "router".to_owned();
-    let down = Obstacle::SessionDown {
-        peer: peer(),
-        error: "Received: Bad peer AS".to_owned(),
-    };
-    for (protocol, routes, expected) in [
-        (
-            "  BGP state:  Established",
-            "Table t:\n 10.90.0.1/32  unreachable",
-            None,
-        ),
-        (
-            "  BGP state:  Established",
-            "",
-            Some(Obstacle::NotExported { peer: peer() }),
-        ),
-        (
-            "  BGP state:  Idle\n  Last error:  Received: Bad peer AS",
-            "",
-            Some(down),
-        ),
-    ] {
-        let seen = Seen {
-            session: report::read_session("router", protocol),
-            exported: report::read_prefixes(routes),
-        };
-        let state = report::state(
-            &world.plan,
-            &sessions(&world.plan.cluster, &world.paths),
-            &[seen],
-            None,
-        );
-        assert_eq!(
-            report::service_peers(&world.plan, &state).is_empty(),
-            expected.is_some()
-        );
-        let obstacles: Vec<_> = state
-            .groups
-            .into_iter()
-            .map(|it| it.outcome.obstacle)
-            .collect();
-        assert_eq!(
-            obstacles,
-            [Some(Obstacle::NoPeer), expected],
-            "IPv6, then IPv4"
-        );
-    }
+fn a_hold_time_of_zero_is_the_default() {
+    let zero = SMALLEST.replace("peerASN", "holdTime: 0s, keepaliveTime: 0s, peerASN");
+    assert_eq!(
+        World::new(&zero, None).file(),
+        World::new(SMALLEST, None).file()
+    );
+}
+
+#[test]
+fn a_daemon_on_the_node_gets_the_nodes_address_as_next_hop() {
+    let file = World::new(&SMALLEST.replace("10.77.0.1", "127.0.0.1"), None).file();
+    assert!(
+        file.contains("multihop") && file.contains("next hop address 10.77.0.11"),
+        "{file}"
+    );
 }

@@ -10,6 +10,7 @@ pub(crate) const CONFIG: &str = "docs/troubleshoot.md#the-configuration-has-no-e
 pub(crate) const PODS: &str = "docs/troubleshoot.md#a-pod-of-ferrolb-is-not-ready";
 pub(crate) const GOSSIP: &str = "docs/troubleshoot.md#speakers-do-not-hear-each-other";
 pub(crate) const BGP: &str = "docs/troubleshoot.md#a-bgp-route-is-missing";
+pub(crate) const BGP_TIMERS: &str = "docs/bgp.md#when-a-node-dies";
 pub(crate) const FAILOVER: &str = "docs/troubleshoot.md#failover-is-slow";
 pub(crate) const FORWARDING: &str = "docs/forwarding.md#when-a-node-cannot-forward";
 pub(crate) const PREPARE: &str = "docs/before-you-install.md";

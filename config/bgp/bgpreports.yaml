@@ -20,6 +20,6 @@ spec:
               properties:
                 nodeFailed: {type: boolean, description: Set by the controller; the node withdraws its routes.}
             status:
-              description: The same as /state of ferrolb-bgp.
+              description: The same as /state of ferrolb-bgp. Between two pods, only node and awaited.
               type: object
               x-kubernetes-preserve-unknown-fields: true

@@ -1,39 +1,37 @@
 //! The watches, and the writers of status objects.
 
+mod views;
 mod writers;
 
-use std::net::IpAddr;
-
-use ferrolb_api::bgp_status;
-use ferrolb_cluster::convert;
+use ferrolb_api::bgp_status::{self, BgpState};
 use ferrolb_cluster::watches::{Watched, Watcher};
+use ferrolb_core::change::Change;
 use ferrolb_core::names::{BGP, PASSWORDS_KEY};
-use ferrolb_eligibility::NodeView;
-use ferrolb_runtime::kube::objects::{Node, Service};
+use ferrolb_runtime::kube::{self as runtime, LastAnswers, Selection};
 use k8s_openapi::api::core::v1::Secret;
-use kube::Api;
+use kube::core::DynamicObject;
+use kube::{Api, ResourceExt};
+use tokio::sync::{mpsc, watch};
 
-pub(crate) use self::writers::Author;
+pub(crate) use self::writers::{Author, Handover};
 use crate::args::Args;
 use crate::plan::Update;
 
 /// Starts one watch for each variant of [`Update`].
-pub(crate) fn watch(mut watcher: Watcher<'_, Update>, args: &Args) {
+pub(crate) fn watch(
+    mut watcher: Watcher<'_, Update>,
+    args: &Args,
+    needs_successors: watch::Receiver<bool>,
+) {
     let (client, namespace, classes) = (
         watcher.client,
         &args.common.namespace,
         args.common.classes(),
     );
-    let service = move |object: Service| {
-        let port = object.spec.as_ref()?.health_check_node_port;
-        Some((
-            convert::service(&object, &classes)?,
-            port.and_then(|it| it.try_into().ok()),
-        ))
-    };
+    let service = move |object| views::service(&object, &classes);
     watcher.services(service, |(view, _)| view.size(), Update::Service);
     watcher.slices(Update::Slice);
-    watcher.nodes(node, Update::Node);
+    watcher.nodes(views::node, Update::Node);
     watcher.accepted(namespace, Update::Config);
     let passwords =
         |secret: Secret| serde_json::from_slice(&secret.data?.get(PASSWORDS_KEY)?.0).ok();
@@ -44,21 +42,51 @@ pub(crate) fn watch(mut watcher: Watcher<'_, Update>, args: &Args) {
     );
     let reports = Api::namespaced_with(client.clone(), namespace, &bgp_status::reports());
     watcher.watch(
-        Watched::named("report", reports, &args.node_name),
-        |it| Some(bgp_status::is_failed(&it)),
+        Watched::named("report", reports.clone(), &args.node_name),
+        |report| Some(views::own_report(&report)),
         Update::Report,
     );
+    let exports = watch_exports(
+        reports,
+        watcher.answers.clone(),
+        watcher.updates,
+        needs_successors,
+    );
+    watcher.tasks.spawn_infallible("exports", exports);
 }
 
-fn node(object: Node) -> (NodeView, Vec<IpAddr>) {
-    let internal = object
-        .status
-        .addresses
-        .iter()
-        .flatten()
-        .filter(|it| it.type_ == "InternalIP");
-    (
-        convert::node(&object),
-        internal.filter_map(|it| it.address.parse().ok()).collect(),
-    )
+/// Watches all reports only while they are needed, because every node reports about every address.
+async fn watch_exports(
+    reports: Api<DynamicObject>,
+    answers: LastAnswers,
+    updates: mpsc::Sender<Update>,
+    mut is_needed: watch::Receiver<bool>,
+) {
+    let view = |mut report: DynamicObject| {
+        let state: BgpState = serde_json::from_value(report.data["status"].take()).ok()?;
+        (!bgp_status::is_failed(&report)).then(|| (report.name_any(), state.groups))
+    };
+    // The receiver is gone only during shutdown.
+    let sink = |change| async {
+        updates
+            .send(Update::Exports(change))
+            .await
+            .unwrap_or_default()
+    };
+    while is_needed.wait_for(|needed| *needed).await.is_ok() {
+        let watching = runtime::watch(
+            reports.clone(),
+            Selection::all(),
+            answers.of("exports"),
+            view,
+            sink,
+        );
+        tokio::select! {
+            () = watching => {}
+            _ = async { is_needed.wait_for(|needed| !needed).await.is_ok() } => {}
+        }
+        sink(Change::Reset(Vec::new())).await;
+    }
+    // The end of a task would end the program before the engine has handed over.
+    std::future::pending().await
 }

@@ -1,6 +1,7 @@
 //! Writes the node's `BGPReport` and its `ServiceBGPStatus` objects. The pod owns both, so they go with
 //! the pod. Only the latest state is written, and no route waits for a write.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::Result;
@@ -32,6 +33,13 @@ const POD_TIMEOUT: Duration = Duration::from_secs(3);
 const POD_LABEL: &str = "ferrolb.io/pod-uid";
 const LONGEST_LABEL: usize = 63;
 
+/// What a deleted pod leaves in the report for the next pod.
+pub(crate) struct Handover {
+    pub(crate) node_uid: String,
+    /// The peers whose sessions must come back.
+    pub(crate) awaited: BTreeSet<String>,
+}
+
 /// This pod, as a client of the API server.
 #[derive(Clone)]
 pub(crate) struct Author {
@@ -47,6 +55,28 @@ impl Author {
         matches!(pod, Ok(Ok(pod)) if pod.as_ref().is_none_or(|it| it.metadata.deletion_timestamp.is_some()))
     }
 
+    /// Replaces the report by the handover, which belongs to the Node and so outlives this pod. Readers
+    /// take a report without `groups` for a deleted report.
+    pub(crate) async fn hand_over(&self, handover: &Handover) -> Result<()> {
+        let node = &self.args.node_name;
+        let mut report = self.object(&bgp_status::reports(), node);
+        report["metadata"]["ownerReferences"] =
+            json!([{"apiVersion": "v1", "kind": "Node", "name": node, "uid": handover.node_uid}]);
+        report["status"] = json!({"node": node, "awaited": handover.awaited});
+        Ok(timeout(POD_TIMEOUT, self.apply_report(report)).await??)
+    }
+
+    async fn apply_report(&self, report: Value) -> kube::Result<()> {
+        let (api, params) = (
+            self.api(&bgp_status::reports()),
+            PatchParams::apply(BGP).force(),
+        );
+        let applied = api
+            .patch(&self.args.node_name, &params, &Patch::Apply(report))
+            .await;
+        applied.map(drop)
+    }
+
     /// Writes the report after each change, until the engine ends.
     pub(crate) async fn keep_report(&self, mut states: watch::Receiver<Option<BgpState>>) {
         let (kind, mut outage) = (bgp_status::reports(), Outage::default());
@@ -57,16 +87,8 @@ impl Author {
             sleep(REPORT_DELAY).await;
             let mut object = self.object(&kind, &state.node);
             object["status"] = json!(state);
-            match self
-                .api(&kind)
-                .patch(
-                    &state.node,
-                    &PatchParams::apply(BGP).force(),
-                    &Patch::Apply(object),
-                )
-                .await
-            {
-                Ok(_) => outage = Outage::default(),
+            match self.apply_report(object).await {
+                Ok(()) => outage = Outage::default(),
                 Err(error) => {
                     if outage.failed(()) {
                         tracing::warn!(%error, "cannot write the BGPReport; retrying");

@@ -1,11 +1,11 @@
 //! What the API server last reported.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::mem::{Discriminant, discriminant};
 use std::net::{IpAddr, SocketAddr};
 
 use ferrolb_cluster::convert::Accepted;
-use ferrolb_core::bgp::Passwords;
+use ferrolb_core::bgp::{Group, Passwords};
 use ferrolb_core::change::Change;
 use ferrolb_core::config::Config;
 use ferrolb_core::key::{NodeName, ObjectKey};
@@ -14,34 +14,60 @@ use ferrolb_eligibility::{Eligibility, NodeView, ServiceView, SliceView};
 /// A change that a watch reports.
 #[derive(Debug)]
 pub(crate) enum Update {
-    /// A Service with its `healthCheckNodePort`.
-    Service(Change<(ServiceView, Option<u16>)>),
+    Service(Change<(ServiceView, ServiceDetails)>),
     Slice(Change<SliceView>),
-    /// A Node with its internal addresses.
-    Node(Change<(NodeView, Vec<IpAddr>)>),
+    Node(Change<(NodeView, NodeDetails)>),
     Config(Change<Accepted>),
     Passwords(Change<Passwords>),
-    /// Whether this node's report says that the node has failed.
-    Report(Change<bool>),
+    Report(Change<OwnReport>),
+    /// The reports of all nodes, which are watched only while this node looks for successors.
+    Exports(Change<(NodeName, Vec<Group>)>),
 }
 
-/// The number of variants of [`Update`]. Each watch begins with a list.
+/// What only BGP needs of a Service.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct ServiceDetails {
+    /// `spec.healthCheckNodePort`
+    pub(crate) health_port: Option<u16>,
+    /// The addresses that no node has announced yet, or that another host may use.
+    pub(crate) unproven: Vec<IpAddr>,
+}
+
+/// What only BGP needs of a Node.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct NodeDetails {
+    pub(crate) uid: String,
+    /// The internal addresses.
+    pub(crate) addresses: Vec<IpAddr>,
+}
+
+/// What the controller and the previous pod have written into this node's report.
+#[derive(Debug, Default)]
+pub(crate) struct OwnReport {
+    /// The controller has found our node silent.
+    pub(crate) is_failed: bool,
+    /// The peers whose sessions must come back.
+    pub(crate) awaited: BTreeSet<String>,
+}
+
+/// The number of watches that always run. Each watch begins with a list.
 const WATCHES: usize = 6;
 
 /// The cluster as one node sees it.
 #[derive(Debug, Default)]
 pub(crate) struct Cluster {
     pub(crate) node: NodeName,
-    /// The internal addresses of our Node.
-    pub(crate) addresses: Vec<IpAddr>,
     pub(crate) eligibility: Eligibility,
     /// The last configuration that could be read.
     pub(crate) config: Option<Config>,
     /// The last passwords; deleting their Secret resets no session.
     pub(crate) passwords: Passwords,
-    /// The controller has found our node silent.
-    pub(crate) is_failed: bool,
-    pub(super) health_ports: BTreeMap<ObjectKey, u16>,
+    pub(crate) report: OwnReport,
+    /// What each node reports, without the nodes that have failed.
+    pub(super) exports: BTreeMap<NodeName, Vec<Group>>,
+    pub(super) nodes: BTreeMap<NodeName, NodeDetails>,
+    /// Only the Services that have any details.
+    pub(super) services: BTreeMap<ObjectKey, ServiceDetails>,
     pub(super) listed: HashSet<Discriminant<Update>>,
 }
 
@@ -55,66 +81,106 @@ impl Cluster {
         self.eligibility.nodes().get(&self.node)
     }
 
+    pub(crate) fn own_details(&self) -> Option<&NodeDetails> {
+        self.nodes.get(&self.node)
+    }
+
     /// Our Node's address in one IP family.
     pub(crate) fn address(&self, ipv6: bool) -> Option<IpAddr> {
-        self.addresses
-            .iter()
-            .copied()
-            .find(|it| it.is_ipv6() == ipv6)
+        let mut addresses = self.own_details()?.addresses.iter().copied();
+        addresses.find(|ip| ip.is_ipv6() == ipv6)
+    }
+
+    /// The node that has this address itself.
+    pub(super) fn node_with(&self, ip: IpAddr) -> Option<&NodeName> {
+        let mut nodes = self.nodes.iter();
+        nodes.find_map(|(name, node)| node.addresses.contains(&ip).then_some(name))
+    }
+
+    /// Whether no Service with this address shows that the address is ours on the LAN.
+    pub(super) fn is_unproven(&self, ip: IpAddr) -> bool {
+        self.eligibility.services_of(ip).all(|service| {
+            let details = self.services.get(&service.key);
+            details.is_some_and(|details| details.unproven.contains(&ip))
+        })
     }
 
     /// Where the node's proxy tells whether it has rules for the local endpoints of a Service.
     pub(super) fn health_check(&self, service: &ObjectKey, ip: IpAddr) -> Option<SocketAddr> {
-        let port = *self.health_ports.get(service)?;
-        Some(SocketAddr::new(
-            self.address(ip.is_ipv6())
-                .or(self.addresses.first().copied())?,
-            port,
-        ))
+        let port = self.services.get(service)?.health_port?;
+        let address = self.address(ip.is_ipv6()).or(self.address(ip.is_ipv4()))?;
+        Some(SocketAddr::new(address, port))
     }
 
-    pub(super) fn apply(&mut self, update: Update) {
-        self.listed.insert(discriminant(&update));
+    /// Stores a change. Returns whether all decisions are stale for a cause that `eligibility` does
+    /// not track.
+    pub(super) fn apply(&mut self, update: Update) -> bool {
+        if !matches!(update, Update::Exports(_)) {
+            self.listed.insert(discriminant(&update));
+        }
         match update {
             Update::Service(change) => self.apply_service(change),
             Update::Slice(change) => self.eligibility.slices_changed(change),
-            Update::Node(change) => self.apply_node(change),
+            Update::Node(change) => return self.apply_node(change),
             Update::Config(change) => {
                 if let Some(Ok(config)) = change.single() {
                     self.config = Some(*config);
+                    return true;
                 }
             }
             Update::Passwords(change) => {
                 if let Some(passwords) = change.single() {
                     self.passwords = passwords;
+                    return true;
                 }
             }
-            Update::Report(change) => self.is_failed = change.single().unwrap_or_default(),
+            Update::Report(change) => {
+                let was_failed = self.report.is_failed;
+                self.report = change.single().unwrap_or_default();
+                return was_failed != self.report.is_failed;
+            }
+            Update::Exports(change) => {
+                match change {
+                    Change::Apply(report) => self.exports.extend([report]),
+                    Change::Delete(key) => drop(self.exports.remove(&*key.name)),
+                    Change::Reset(all) => self.exports = all.into_iter().collect(),
+                }
+                return true;
+            }
         }
+        false
     }
 
-    fn apply_service(&mut self, change: Change<(ServiceView, Option<u16>)>) {
+    fn apply_service(&mut self, change: Change<(ServiceView, ServiceDetails)>) {
         match &change {
             Change::Apply((ServiceView { key, .. }, _)) | Change::Delete(key) => {
-                self.health_ports.remove(key);
+                self.services.remove(key);
             }
-            Change::Reset(_) => self.health_ports.clear(),
+            Change::Reset(_) => self.services.clear(),
         }
-        let change = change.map(|(service, port)| {
-            self.health_ports
-                .extend(port.map(|port| (service.key.clone(), port)));
+        let change = change.map(|(service, details)| {
+            if details != ServiceDetails::default() {
+                self.services.insert(service.key.clone(), details);
+            }
             service
         });
         self.eligibility.services_changed(change);
     }
 
-    fn apply_node(&mut self, change: Change<(NodeView, Vec<IpAddr>)>) {
-        let change = change.map(|(node, addresses)| {
-            if node.name == self.node {
-                self.addresses = addresses;
-            }
+    /// Returns whether the addresses of a node have changed.
+    fn apply_node(&mut self, change: Change<(NodeView, NodeDetails)>) -> bool {
+        match &change {
+            Change::Apply(_) => {}
+            Change::Delete(key) => drop(self.nodes.remove(&*key.name)),
+            Change::Reset(_) => self.nodes.clear(),
+        }
+        let mut has_changed = false;
+        let change = change.map(|(node, details)| {
+            has_changed |= self.nodes.get(&node.name) != Some(&details);
+            self.nodes.insert(node.name.clone(), details);
             node
         });
         self.eligibility.nodes_changed(change);
+        has_changed
     }
 }

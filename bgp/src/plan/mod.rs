@@ -1,20 +1,28 @@
 //! Decides for each address whether this node exports a route, and why not. Pure.
 
 mod cluster;
+mod lan;
 mod standing;
+mod successors;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::time::{Duration, Instant};
 
 use ferrolb_core::bgp::Obstacle;
+use ferrolb_core::change::Change;
 use ferrolb_core::ineligible::Ineligible;
 use ferrolb_core::key::NodeName;
 use ferrolb_core::selector::admits;
-use ferrolb_eligibility::{Eligibility, NodeFilter, NodeView, ServiceView, Troubles, Verdict};
+use ferrolb_eligibility::{
+    Eligibility, Fitness, NodeFilter, NodeView, ServiceView, Trouble, Troubles,
+};
+use ipnet::IpNet;
 
-pub(crate) use self::cluster::{Cluster, Update};
+pub(crate) use self::cluster::{Cluster, NodeDetails, OwnReport, ServiceDetails, Update};
+pub(crate) use self::lan::{Lan, Resolution};
 pub(crate) use self::standing::{PROXY_TIMEOUT, Proxy, Standing};
+use self::successors::{CORDON, served_peers};
 
 /// What the node offers for an address, from the worst to the best.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -22,7 +30,7 @@ pub(crate) enum Offer {
     Nothing(Obstacle),
     /// No route until this health check passes.
     After(SocketAddr),
-    /// A route with the community GRACEFUL_SHUTDOWN (RFC 8326).
+    /// A route that loses against the routes of other nodes.
     LastResort(Obstacle),
     Route,
 }
@@ -33,6 +41,14 @@ pub(crate) struct Decision {
     pub(crate) offer: Offer,
     /// The indices of the advertisements that select the address and this node.
     pub(crate) advertisements: Vec<usize>,
+    /// The peers that get no route in spite of the offer, because another node serves them.
+    pub(crate) left_to_others: BTreeSet<String>,
+}
+
+impl Decision {
+    fn has_route(&self) -> bool {
+        matches!(self.offer, Offer::Route | Offer::LastResort(_)) && self.left_to_others.is_empty()
+    }
 }
 
 /// How the process ends.
@@ -48,6 +64,7 @@ pub(crate) enum Exit {
 #[derive(Debug)]
 pub(crate) struct Plan {
     pub(crate) cluster: Cluster,
+    pub(crate) lan: Lan,
     pub(crate) proxy: Proxy,
     pub(crate) standing: Standing,
     pub(crate) decisions: BTreeMap<IpAddr, Decision>,
@@ -57,6 +74,8 @@ pub(crate) struct Plan {
     troubles: Troubles,
     /// Every decision must be made again.
     is_stale: bool,
+    /// The decisions about these addresses must be made again.
+    stale_ips: BTreeSet<IpAddr>,
 }
 
 impl Plan {
@@ -67,6 +86,7 @@ impl Plan {
                 eligibility: Eligibility::new(filter.clone()),
                 ..Cluster::default()
             },
+            lan: Lan::default(),
             proxy: Proxy::Unchecked,
             standing: Standing::Starting(Ineligible::ProxyUnhealthy),
             decisions: BTreeMap::new(),
@@ -75,14 +95,28 @@ impl Plan {
             drain,
             troubles: Troubles::default(),
             is_stale: true,
+            stale_ips: BTreeSet::new(),
         }
     }
 
     pub(crate) fn apply(&mut self, update: Update) {
-        let was_failed = self.cluster.is_failed;
-        self.is_stale |= matches!(update, Update::Config(_) | Update::Passwords(_));
-        self.cluster.apply(update);
-        self.is_stale |= was_failed != self.cluster.is_failed;
+        if let Update::Service(Change::Apply((service, _))) = &update {
+            self.stale_ips.extend(&service.ips);
+        }
+        self.is_stale |= self.cluster.apply(update);
+    }
+
+    /// The node's interfaces are in these subnets.
+    pub(crate) fn set_subnets(&mut self, subnets: BTreeSet<IpNet>) {
+        self.is_stale |= subnets != self.lan.subnets;
+        self.lan.subnets = subnets;
+    }
+
+    /// Takes in the kernel's neighbour cache, and returns the addresses to solicit.
+    pub(crate) fn probed(&mut self, cache: &BTreeMap<IpAddr, Resolution>) -> Vec<IpAddr> {
+        let (solicit, changed) = self.lan.advance(cache);
+        self.stale_ips.extend(changed);
+        solicit
     }
 
     /// SIGTERM has arrived. If the pod is not deleted, the signal comes from a node that shuts down.
@@ -123,6 +157,7 @@ impl Plan {
     /// Brings the decisions up to date; false if BIRD's configuration is certain to stay the same.
     pub(crate) fn update(&mut self, now: Instant) -> bool {
         let mut stale = self.cluster.eligibility.take_stale();
+        stale.ips.append(&mut self.stale_ips);
         let node = &self.cluster.node;
         self.troubles.set_failing_proxies(
             (!self.proxy.forwards(now))
@@ -138,9 +173,12 @@ impl Plan {
             .own_node()
             .map_or(Some(Ineligible::NoNode), |it| self.filter.check(it));
         let goes = goes.or((self.exit == Some(Exit::Drain)).then_some(Ineligible::ShuttingDown));
-        let standing = self
-            .standing
-            .next(goes, self.troubles.fitness(node), self.drain, now);
+        // The network plugin says that it cannot forward; the other troubles are mere signs.
+        let fitness = match self.cluster.own_node().and_then(|own| own.trouble) {
+            Some(trouble @ Trouble::NetworkUnavailable) => Fitness::Unfit(trouble),
+            _ => self.troubles.fitness(node),
+        };
+        let standing = self.standing.next(goes, fitness, self.drain, now);
         let mut changed =
             std::mem::take(&mut self.is_stale) || stale.everything || standing != self.standing;
         self.standing = standing;
@@ -153,11 +191,29 @@ impl Plan {
             );
         }
         for ip in stale.ips {
+            self.lan.track(ip, self.needs_probe(ip));
             let decision = self.decide(ip);
             changed |= self.decisions.remove(&ip) != decision;
             self.decisions.extend(decision.map(|it| (ip, it)));
         }
         changed
+    }
+
+    fn needs_probe(&self, ip: IpAddr) -> bool {
+        let Cluster {
+            config,
+            eligibility,
+            ..
+        } = &self.cluster;
+        let is_routed = |service: &ServiceView| {
+            config.iter().any(|config| {
+                config
+                    .bgp_advertisements(ip, &service.labels)
+                    .next()
+                    .is_some()
+            })
+        };
+        self.cluster.is_unproven(ip) && eligibility.services_of(ip).any(is_routed)
     }
 
     /// Of the Services that share an address, the best offer counts.
@@ -192,24 +248,10 @@ impl Plan {
                 .map(|(index, _)| *index)
                 .collect()
         };
-        let verdicts = self.cluster.eligibility.verdicts(service, ip);
-        let has_successor = || {
-            self.cluster.eligibility.nodes().values().any(|it| {
-                it.trouble.is_none()
-                    && verdicts.of(&it.name).ineligible.is_none()
-                    && !selecting(it).is_empty()
-            })
-        };
         let advertisements = self.cluster.own_node().map(selecting).unwrap_or_default();
         let check = self.cluster.health_check(&service.key, ip);
-        let has_route = self
-            .decisions
-            .get(&ip)
-            .is_some_and(|it| matches!(it.offer, Offer::Route | Offer::LastResort(_)));
-        let offer = match (
-            self.offer(verdicts.of(&self.cluster.node), has_successor),
-            check,
-        ) {
+        let has_route = self.decisions.get(&ip).is_some_and(Decision::has_route);
+        let offer = match (self.offer(service, ip), check) {
             _ if advertisements.is_empty() => Offer::Nothing(Obstacle::NotSelected),
             (Offer::Route, Some(check)) if !has_route => Offer::After(check),
             // The exclude label hides a missing endpoint, and a drain must not add a route.
@@ -220,27 +262,58 @@ impl Plan {
             }
             (offer, _) => offer,
         };
+        let left_to_others = match (&self.standing, &offer) {
+            (Standing::Sidelined(_) | Standing::Drained(_), Offer::LastResort(_)) => {
+                served_peers(&self.cluster, &self.filter, ip)
+            }
+            _ => BTreeSet::new(),
+        };
         Some(Decision {
             offer,
             advertisements,
+            left_to_others,
         })
     }
 
-    fn offer(&self, verdict: Verdict, has_successor: impl Fn() -> bool) -> Offer {
+    /// Why a route would take the traffic of another host.
+    fn other_use(&self, ip: IpAddr) -> Option<Obstacle> {
+        match self.cluster.node_with(ip) {
+            Some(node) if *node == self.cluster.node => None,
+            Some(node) => Some(Ineligible::NodeAddress { of: node.clone() }.into()),
+            None => self.lan.obstacle(ip),
+        }
+    }
+
+    fn offer(&self, service: &ServiceView, ip: IpAddr) -> Offer {
+        if let Some(obstacle) = self.other_use(ip) {
+            return Offer::Nothing(obstacle);
+        }
+        let verdict = self
+            .cluster
+            .eligibility
+            .verdicts(service, ip)
+            .of(&self.cluster.node);
+        let is_cordoned = self
+            .cluster
+            .own_node()
+            .is_some_and(|own| own.taints.contains(CORDON));
         let no_endpoint = Ineligible::NoEndpoint;
         match &self.standing {
-            _ if self.cluster.is_failed => Offer::Nothing(Obstacle::Failed),
+            _ if self.cluster.report.is_failed => Offer::Nothing(Obstacle::Failed),
             _ if verdict.ineligible.as_ref() == Some(&no_endpoint) => {
                 Offer::Nothing(no_endpoint.into())
             }
             Standing::Serving if verdict.is_terminating => Offer::LastResort(no_endpoint.into()),
+            // With policy Local, the traffic leaves when the drain evicts the pods.
+            Standing::Serving if is_cordoned && !service.local => {
+                let taint = CORDON.to_owned();
+                Offer::LastResort(Ineligible::Draining { taint }.into())
+            }
             Standing::Serving => Offer::Route,
-            Standing::Unfit(why) | Standing::Draining(why, _) => {
+            Standing::Unfit(why, _) | Standing::Sidelined(why) | Standing::Draining(why, _) => {
                 Offer::LastResort(why.clone().into())
             }
-            Standing::Drained(why @ (Ineligible::Draining { .. } | Ineligible::ShuttingDown))
-                if self.exit.is_none() && !has_successor() =>
-            {
+            Standing::Drained(why) if self.exit.is_none() && self.standing.needs_successors() => {
                 Offer::LastResort(why.clone().into())
             }
             Standing::Starting(why) | Standing::Drained(why) => Offer::Nothing(why.clone().into()),

@@ -1,4 +1,4 @@
-//! The state of the node as a whole: starting, serving, draining or drained.
+//! The state of the node as a whole: starting, serving, unfit or draining.
 
 use std::time::{Duration, Instant};
 
@@ -15,8 +15,10 @@ pub(crate) enum Standing {
     /// The node has not been able to forward since this process began.
     Starting(Ineligible),
     Serving,
-    /// The node's trouble has lasted, so its routes are a last resort.
-    Unfit(Ineligible),
+    /// The node cannot forward. Its routes are a last resort until this time.
+    Unfit(Ineligible, Instant),
+    /// The node still cannot forward, and keeps only the routes that no other node exports.
+    Sidelined(Ineligible),
     /// The routes are a last resort until this time, and are withdrawn then.
     Draining(Ineligible, Instant),
     Drained(Ineligible),
@@ -33,16 +35,29 @@ impl Standing {
     ) -> Self {
         let trouble = fitness.trouble().filter(|it| *it != Trouble::KubeletSilent);
         match (self, goes, trouble) {
-            (Self::Serving | Self::Unfit(_), Some(why), _) => Self::Draining(why, now + drain),
+            (Self::Serving | Self::Unfit(..), Some(why), _) => Self::Draining(why, now + drain),
             (Self::Draining(_, until), Some(why), _) if now < *until => Self::Draining(why, *until),
             (Self::Starting(_), _, Some(trouble)) | (Self::Drained(_), None, Some(trouble)) => {
                 Self::Starting(trouble.into())
             }
             (_, Some(why), _) => Self::Drained(why),
-            (_, None, Some(trouble)) if fitness == Fitness::Unfit(trouble) => {
-                Self::Unfit(trouble.into())
-            }
+            (_, None, Some(trouble)) if fitness == Fitness::Unfit(trouble) => match self {
+                Self::Serving => Self::Unfit(trouble.into(), now + drain),
+                Self::Unfit(_, until) if now < *until => Self::Unfit(trouble.into(), *until),
+                _ => Self::Sidelined(trouble.into()),
+            },
             (_, None, _) => Self::Serving,
+        }
+    }
+
+    /// Whether the node's routes depend on the exports of the other nodes, now or soon.
+    pub(crate) fn needs_successors(&self) -> bool {
+        match self {
+            Self::Starting(_) | Self::Serving => false,
+            Self::Unfit(..) | Self::Sidelined(_) => true,
+            Self::Draining(why, _) | Self::Drained(why) => {
+                matches!(why, Ineligible::Draining { .. } | Ineligible::ShuttingDown)
+            }
         }
     }
 }

@@ -2,8 +2,9 @@
 
 use std::net::IpAddr;
 
-use ferrolb_core::config::{Config, IMPLIED_ADVERTISEMENT};
+use ferrolb_core::config::{BgpPeer, Config, IMPLIED_ADVERTISEMENT, Pool};
 use ferrolb_core::names::ALLOW_SHARED_IP_NAMESPACES;
+use ferrolb_core::range::Family;
 use ferrolb_core::special_use::special_use;
 use serde_json::Value;
 
@@ -32,6 +33,7 @@ pub(crate) fn differences(snapshot: &Snapshot, around: &Surroundings) -> Option<
         .find_map(|(_, it)| flag(it, "lb-class"));
     if let Ok(loaded) = &loaded {
         findings.extend(announcements(&loaded.config));
+        findings.extend(lost_families(&loaded.config));
         for (ip, mut services) in snapshot.holders() {
             services.retain(|it| it.spec.load_balancer_class.as_deref() == class);
             findings.extend(address(snapshot, &loaded.config, ip, &services));
@@ -91,6 +93,32 @@ fn announcements(config: &Config) -> impl Iterator<Item = Finding> {
         )
     });
     implied.into_iter().chain(bgp)
+}
+
+/// Before 0.15, MetalLB's FRR modes sent both IP families over every session.
+fn lost_families(config: &Config) -> impl Iterator<Item = Finding> {
+    let lost = |pool: &Pool| {
+        let is_advertised = |peer: &&BgpPeer| {
+            let mut advertisements = config.bgp.advertisements.iter();
+            advertisements.any(|routed| routed.pools.selects(pool) && routed.is_for(&peer.name))
+        };
+        let peers: Vec<_> = config.bgp.peers.iter().filter(is_advertised).collect();
+        let mut families = pool.ranges.iter().map(|range| range.family());
+        families.find(|family| {
+            !peers.is_empty() && !peers.iter().any(|peer| peer.carries(*family == Family::V6))
+        })
+    };
+    config.pools.iter().filter_map(move |pool| {
+        let message = format!(
+            "No BGP session would carry the {} addresses of this pool.",
+            lost(pool)?
+        );
+        let finding = Warning.finding("FamilyNotCarried", &format!("pool {}", pool.name), message);
+        Some(
+            finding
+                .next("Set dualStackAddressFamily on the peer, or add a peer of that IP family."),
+        )
+    })
 }
 
 fn address(

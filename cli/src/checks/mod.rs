@@ -1,6 +1,7 @@
 //! The checks behind `status` and `check`. Each turns a snapshot into a summary and findings, or
 //! returns `None` if its input could not be read. Checks look at reasons, never at messages. Pure.
 
+pub(crate) mod bgp;
 pub(crate) mod config;
 pub(crate) mod metallb;
 pub(crate) mod network;

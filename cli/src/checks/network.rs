@@ -1,4 +1,4 @@
-//! Whether the nodes can announce, hear each other, and reach their BGP peers.
+//! Whether the nodes can announce, and hear each other.
 
 use std::collections::BTreeMap;
 
@@ -142,44 +142,4 @@ pub(crate) fn gossip(snapshot: &Snapshot) -> Option<Outcome> {
         );
     }
     Some(Outcome::new(summary, findings))
-}
-
-pub(crate) fn sessions(snapshot: &Snapshot) -> Option<Outcome> {
-    let (reports, config) = (snapshot.bgp.as_ref()?, snapshot.config()?);
-    let all = || {
-        reports
-            .iter()
-            .flat_map(|report| report.sessions.iter().map(|it| (&report.node, it)))
-    };
-    let errors = reports
-        .iter()
-        .filter_map(|it| Some(Problem.finding("NotExported", &it.node, it.error.as_ref()?)));
-    let mut findings: Vec<_> = errors.collect();
-    for peer in &config.bgp.peers {
-        let subject = format!("peer {}", peer.name);
-        let (up, down): (Vec<_>, Vec<_>) = all()
-            .filter(|(_, it)| it.peer == peer.name)
-            .partition(|(_, it)| it.is_established());
-        if !down.is_empty() {
-            let level = if up.is_empty() { Problem } else { Warning };
-            let nodes = names(
-                down.iter()
-                    .map(|(node, it)| format!("{node} ({})", it.state)),
-            );
-            findings.push(level.finding(
-                "BGPSessionDown",
-                &subject,
-                format!("The session is down on {nodes}."),
-            ));
-        } else if up.is_empty() {
-            let message =
-                "No node reports a session: ferrolb-bgp does not run, or the peer selects no node.";
-            findings.push(Warning.finding("NoBGPSession", &subject, message));
-        }
-    }
-    let up = all().filter(|(_, it)| it.is_established()).count();
-    Some(Outcome::new(
-        format!("{up}/{} established", all().count()),
-        findings.into_iter().map(|it| it.see(book::BGP)),
-    ))
 }

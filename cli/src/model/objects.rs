@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use ferrolb_api::announcers::{self, Reporter};
-use ferrolb_api::bgp_status::{BgpState, NODE_FAILED};
+use ferrolb_api::bgp_status::{BgpState, NODE_FAILED, SessionState};
 use ferrolb_core::announcement::{ANNOUNCES, read_announces};
 use ferrolb_core::bgp::Obstacle;
 use ferrolb_core::selector::Labels;
@@ -136,7 +136,11 @@ fn bgp_state(report: &Value, nodes: Option<&[Node]>) -> Option<BgpState> {
         "is not Ready"
     };
     for session in state.sessions.iter_mut().filter(|_| !is_alive) {
-        (session.state, session.bfd, session.prefixes) = (format!("the node {cause}"), None, 0);
+        *session = SessionState {
+            peer: std::mem::take(&mut session.peer),
+            state: format!("the node {cause}"),
+            ..SessionState::default()
+        };
     }
     Some(state)
 }

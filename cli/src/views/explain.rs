@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::{lists, node_roles};
 use crate::book;
-use crate::checks::{config, network, services};
+use crate::checks::{bgp, config, network, services};
 use crate::model::Snapshot;
 use crate::model::service::Service;
 use crate::report::cell::{Cell, age, names};
@@ -71,6 +71,8 @@ pub(crate) fn service(snapshot: &Snapshot, service: &Service, slices: Option<&[V
                 "kubectl -n {namespace} label service {name} {AVOID_NODE}-"
             ))
     }));
+    let pool_warnings = service.ips().map(|ip| bgp::pool_warnings(snapshot, ip));
+    findings.extend(pool_warnings.max_by_key(Vec::len).unwrap_or_default());
     findings.extend(deletion(service));
     Report::new("Explanation", sections, findings)
 }

@@ -10,7 +10,7 @@ use ferrolb_core::range::Family;
 use serde_json::json;
 
 use crate::checks::outcome::Outcome;
-use crate::checks::{config, network, pods, services};
+use crate::checks::{bgp, config, network, pods, services};
 use crate::model::Snapshot;
 use crate::model::install::{Component, version_of};
 use crate::model::objects::{Node, is_ready};
@@ -220,7 +220,7 @@ pub(crate) fn peers(snapshot: &Snapshot) -> Report {
     Report::new(
         "PeerList",
         vec![sessions(snapshot)],
-        findings([network::sessions(snapshot)]),
+        findings([bgp::sessions(snapshot), bgp::failover(snapshot)]),
     )
     .requires(snapshot.accepted.as_ref().and(snapshot.bgp.as_ref()))
 }
@@ -235,13 +235,15 @@ pub(super) fn sessions(snapshot: &Snapshot) -> Section {
     });
     Section::table(
         "sessions",
-        ["peer", "address", "asn", "node", "prefixes", "bfd", "state"],
-        7,
+        [
+            "peer", "address", "asn", "node", "prefixes", "bfd", "state", "failover",
+        ],
+        8,
         rows,
     )
 }
 
-fn session(peer: &BgpPeer, node: &str, session: &SessionState) -> [Cell; 7] {
+fn session(peer: &BgpPeer, node: &str, session: &SessionState) -> [Cell; 8] {
     [
         Cell::text(&peer.name),
         match &peer.neighbour {
@@ -260,6 +262,7 @@ fn session(peer: &BgpPeer, node: &str, session: &SessionState) -> [Cell; 7] {
         } else {
             Level::Problem
         }),
+        Cell::optional(session.timers.map(bgp::outage)),
     ]
 }
 

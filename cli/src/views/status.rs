@@ -1,7 +1,7 @@
 //! `status` and `check`: one row for each check, then the findings.
 
 use crate::checks::outcome::Outcome;
-use crate::checks::{config, metallb, network, pods, services, surroundings};
+use crate::checks::{bgp, config, metallb, network, pods, services, surroundings};
 use crate::model::install::Component;
 use crate::model::{Snapshot, Surroundings};
 use crate::report::cell::Cell;
@@ -23,6 +23,9 @@ pub(crate) fn status(snapshot: &Snapshot) -> Report {
 pub(crate) fn check(snapshot: &Snapshot, around: &Surroundings) -> Report {
     let mut checks = cluster(snapshot, around);
     checks.extend(installation(snapshot));
+    if has_peers(snapshot) {
+        checks.push(("bgp-failover", bgp::failover(snapshot)));
+    }
     report("Check", checks)
 }
 
@@ -62,14 +65,20 @@ fn installation(snapshot: &Snapshot) -> Checks {
         checks.push(("speakers", pods::component(install, Component::Speaker)));
         checks.push(("gossip", network::gossip(snapshot)));
     }
-    if snapshot.config().is_some_and(|it| !it.bgp.peers.is_empty()) {
+    if has_peers(snapshot) {
         checks.push(("bgp", pods::component(install, Component::Bgp)));
-        checks.push(("sessions", network::sessions(snapshot)));
+        checks.push(("sessions", bgp::sessions(snapshot)));
     }
     checks.push(("nodes", network::nodes(snapshot)));
     checks.push(("configuration", config::configuration(snapshot)));
     checks.push(("pools", config::pools(snapshot)));
     checks
+}
+
+fn has_peers(snapshot: &Snapshot) -> bool {
+    snapshot
+        .config()
+        .is_some_and(|config| !config.bgp.peers.is_empty())
 }
 
 fn report(kind: &'static str, checks: Checks) -> Report {

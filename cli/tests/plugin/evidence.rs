@@ -28,7 +28,7 @@ fn state(node: &str) -> Value {
     })
 }
 
-fn bgp_report(node: &str) -> Value {
+pub(crate) fn bgp_report(node: &str) -> Value {
     json!({"spec": {"nodeFailed": false}, "status": {
         "node": node,
         "sessions": [{"peer": "router", "state": "Established"}],
@@ -36,7 +36,7 @@ fn bgp_report(node: &str) -> Value {
     }})
 }
 
-fn bgp_only() -> Mock {
+pub(crate) fn bgp_only() -> Mock {
     let mock = Mock::start();
     let config = "pools: [{name: lan, addresses: [192.0.2.0/28]}]\n\
         bgpAdvertisements: [{name: all}]\n\

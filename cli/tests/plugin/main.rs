@@ -1,6 +1,7 @@
 //! Runs the plugin against a mock API server on loopback. `make lab-cli` uses a real cluster.
 #![cfg(test)]
 
+mod bgp;
 mod checks;
 mod connection;
 mod dashboard;

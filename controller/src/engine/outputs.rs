@@ -43,6 +43,10 @@ impl Running {
                     tracing::warn!(pool, reason, note, "pool needs attention");
                     self.engine.events.pool(notice);
                 }
+                Action::NotifyNode { node, reason, note } => {
+                    tracing::warn!(node, reason, note, "node needs attention");
+                    self.engine.events.node(&node, reason, note);
+                }
                 Action::Background(write) => self.engine.background.push(write),
                 Action::Retry { key, failures } => {
                     let at = tokio::time::Instant::now() + retry_delay(failures);

@@ -1,5 +1,6 @@
 //! The leader's part in BGP: it watches the nodes' reports, flags failed nodes in them, and hands out
-//! passwords. Nothing starts before the configuration has BGP resources and `ferrolb-bgp` is installed.
+//! passwords. All of this runs only while the configuration has BGP resources, and once `ferrolb-bgp` is
+//! installed.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -36,9 +37,20 @@ pub(super) async fn run(
     mut configured: watch::Receiver<Peers>,
     verdicts: watch::Receiver<Vec<SilentNode>>,
 ) {
-    if configured.wait_for(Peers::are_used).await.is_err() {
-        return;
+    while configured.wait_for(Peers::are_used).await.is_ok() {
+        serve(&client, &namespaces, &sinks, &mut configured, &verdicts).await;
+        sinks.input(Input::Bgp(Change::Reset(Vec::new()))).await;
     }
+}
+
+/// Runs until the configuration has no BGP resources, so that the rights for BGP can then be removed.
+async fn serve(
+    client: &Client,
+    namespaces: &Namespaces,
+    sinks: &Sinks,
+    configured: &mut watch::Receiver<Peers>,
+    verdicts: &watch::Receiver<Vec<SilentNode>>,
+) {
     let resource = bgp_status::reports();
     let api = Api::namespaced_with(client.clone(), &namespaces.own, &resource);
     let mut discovery = Discovery::new(client.clone(), [((), resource)], config_sources::DISCOVERY);
@@ -53,17 +65,12 @@ pub(super) async fn run(
         });
         sinks.input(Input::Bgp(change.by_name()))
     };
-    tokio::join!(
-        runtime::watch(
-            api.clone(),
-            Selection::all(),
-            sinks.answers.of("BGPReports"),
-            report,
-            sink
-        ),
-        flag_failed_nodes(&api, flags, verdicts),
-        bgp_passwords::keep(&client, &namespaces, &sinks, configured),
-    );
+    let answers = sinks.answers.of("BGPReports");
+    tokio::select! {
+        () = runtime::watch(api.clone(), Selection::all(), answers, report, sink) => {}
+        () = flag_failed_nodes(&api, flags, verdicts.clone()) => {}
+        () = bgp_passwords::keep(client, namespaces, sinks, configured) => {}
+    }
 }
 
 /// The admission policy binds a report's name to the node that wrote the report.
@@ -73,6 +80,8 @@ fn report(mut object: DynamicObject) -> Option<BgpReport> {
         node: object.name_any(),
         is_failed: bgp_status::is_failed(&object),
         groups: serde_json::from_value(groups).ok()?,
+        warnings: serde_json::from_value(object.data["status"]["warnings"].take())
+            .unwrap_or_default(),
     })
 }
 

@@ -13,6 +13,7 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::api::PostParams;
 use kube::{Api, Client, ResourceExt};
 use tokio::sync::watch;
+use tokio::time::timeout;
 
 use super::input::{Input, Sinks};
 use crate::config::{ConfigNotice, Namespaces, Peers, password};
@@ -23,18 +24,18 @@ const INTERVAL: Duration = Duration::from_secs(10);
 /// MetalLB requires this type. It also keeps a peer from naming a token or a TLS key.
 const SECRET_TYPE: &str = "kubernetes.io/basic-auth";
 
-/// Keeps the Secret up to date until dropped.
+/// Keeps the Secret up to date until the configuration has no BGP resources.
 pub(super) async fn keep(
     client: &Client,
     namespaces: &Namespaces,
     sinks: &Sinks,
-    mut configured: watch::Receiver<Peers>,
+    configured: &mut watch::Receiver<Peers>,
 ) {
     let (mut outage, mut reported) = (Outage::default(), BTreeSet::new());
     loop {
-        let peers = match &*configured.borrow_and_update() {
-            Peers::Valid(bgp) => Some(bgp.peers.clone()),
-            Peers::Unused | Peers::Stored => None,
+        let (peers, is_last) = match &*configured.borrow_and_update() {
+            state @ Peers::Valid(bgp) => (Some(bgp.peers.clone()), !state.are_used()),
+            state => (None, !state.are_used()),
         };
         if let Some(peers) = peers {
             match write(client, namespaces, &peers).await {
@@ -48,13 +49,13 @@ pub(super) async fn keep(
                     }
                     reported = problems;
                 }
-                Err(error) if outage.failed(()) => {
+                Err(error) if !is_last && outage.failed(()) => {
                     tracing::warn!(error = %Chain(&error), "cannot store the BGP passwords; retrying")
                 }
                 Err(_) => {}
             }
         }
-        if let Ok(Err(_)) = tokio::time::timeout(INTERVAL, configured.changed()).await {
+        if is_last || matches!(timeout(INTERVAL, configured.changed()).await, Ok(Err(_))) {
             return;
         }
     }

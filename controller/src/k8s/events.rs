@@ -130,6 +130,17 @@ impl EventSender {
         });
     }
 
+    /// Reports at a Node. kubectl describe looks for those Events under the name in place of the uid.
+    pub fn node(&self, node: &str, reason: &'static str, note: String) {
+        self.send(EventNote {
+            regarding: events::reference("v1", "Node", None, node, node),
+            warning: true,
+            reason,
+            action: "Announce",
+            note,
+        });
+    }
+
     /// Reports at an object of the configuration.
     pub fn object(&self, notice: &ConfigNotice) {
         let (namespace, name) = (&notice.namespace, &notice.name);

@@ -52,6 +52,15 @@ pub enum Action {
     NotifyOtherProviders(BTreeMap<&'static str, usize>),
     /// Report how full a pool is, as an Event.
     NotifyPool(PoolNotice),
+    /// Report a mistake that `ferrolb-bgp` has found, as an Event of its Node.
+    NotifyNode {
+        /// The name of the Node.
+        node: String,
+        /// The reason of the Event.
+        reason: &'static str,
+        /// The message of the Event.
+        note: String,
+    },
     /// Do a write that can wait, and call
     /// [`Reconciler::background_ended`](super::Reconciler::background_ended) afterwards.
     Background(BackgroundWrite),

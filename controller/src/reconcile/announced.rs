@@ -24,6 +24,10 @@ use crate::service::{Condition, ServiceView};
 /// keeps its addresses for up to five minutes.
 const REPLACEMENT: Duration = Duration::from_secs(310);
 
+/// How long a routed address may lack a route. When an endpoint moves, the reports of two nodes arrive
+/// up to this far apart.
+const REPORT_SKEW: Duration = Duration::from_secs(1);
+
 impl Announcements {
     /// Completes the decision about a Service's addresses to the whole status. `unconfigured` says
     /// why no configuration is active.
@@ -95,9 +99,18 @@ impl Announcements {
         let reason = worst.unwrap_or(Reason::Announced);
         let (status, shown) = (status_of(reason), view.announcement_of(addresses));
         let was_announced = shown.is_some_and(|shown| shown.status == True);
+        let mut each = addresses.iter().zip(&reasons);
+        let lacks_route = each.any(|(ip, reason)| {
+            self.bgp.protocols(view, *ip) == Protocols::Bgp
+                && status_of(*reason) == False
+                && *reason != Reason::NoBGPSpeaker
+        });
         let is_due = if !self.listed || status != False || reason == Reason::AddressConflict {
             self.grace.end(&view.key);
             self.listed
+        } else if was_announced && lacks_route {
+            self.grace
+                .has_lasted(REPORT_SKEW, &view.key, addresses, now)
         } else if reason == Reason::NotAnnounced && was_announced && !self.lacks_speakers {
             self.grace
                 .has_lasted(REPLACEMENT, &view.key, addresses, now)
@@ -127,7 +140,7 @@ impl Announcements {
         let addresses = view.status.iter();
         let addresses = addresses.filter(|ip| stays(**ip) == staying);
         let conflicts = addresses.filter_map(|ip| {
-            let (host, _) = self.foreign_host(&view.key, *ip)?;
+            let (host, _) = self.foreign_host(view, *ip)?;
             Some((*ip, host))
         });
         conflicts.collect()

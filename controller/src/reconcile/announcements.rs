@@ -153,8 +153,17 @@ impl Announcements {
 
     /// Another host that uses or tests an address of a Service, and the node that saw it, which
     /// exists and is Ready. While any node announces the address there is no conflict: a speaker
-    /// that has just started may not know all others yet.
-    pub(super) fn foreign_host(&self, key: &ObjectKey, ip: IpAddr) -> Option<(ForeignHost, &str)> {
+    /// that has just started may not know all others yet. `ferrolb-bgp` would take a speaker for
+    /// another host, so its reports count only for an address that no speaker announces.
+    pub(super) fn foreign_host(
+        &self,
+        view: &ServiceView,
+        ip: IpAddr,
+    ) -> Option<(ForeignHost, &str)> {
+        let key = &view.key;
+        if self.bgp.protocols(view, ip) == Protocols::Bgp {
+            return self.bgp.foreign_host(ip, &self.nodes);
+        }
         if self.owner(key, ip).is_some() {
             return None;
         }
@@ -185,7 +194,7 @@ impl Announcements {
         }
     }
 
-    /// An address counts as announced if either protocol announces it.
+    /// An address counts as announced if either protocol announces it, unless another host uses it.
     pub(super) fn state_of(
         &self,
         view: &ServiceView,
@@ -197,6 +206,7 @@ impl Announcements {
         let bgp = (protocols != Protocols::Layer2).then(|| self.bgp.state_of(ip, &self.nodes));
         let (reason, text) = match (bgp, protocols) {
             (None, _) => (reason, on_lan),
+            _ if reason == Reason::AddressConflict => (reason, on_lan),
             (Some(BgpState::Exported(routes)), Protocols::Bgp) => (Reason::Announced, routes),
             (Some(BgpState::Missing(reason, why)), Protocols::Bgp) => (reason, why),
             (Some(BgpState::Missing(_, why)), _) => {
@@ -240,7 +250,7 @@ impl Announcements {
             let place = format!("the kernel of {node}");
             return by(Reason::AnsweredByNode, place, self.nodes.is_ready(&node));
         }
-        if let Some((host, node)) = self.foreign_host(&view.key, ip) {
+        if let Some((host, node)) = self.foreign_host(view, ip) {
             let (mac, does) = (host.mac, host.does());
             let text = format!(
                 "another host ({mac}) {does}, seen by {node}. \

@@ -5,8 +5,10 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use ferrolb_api::announcers::Reporter;
+use ferrolb_api::bgp_status::BgpWarning;
 use ferrolb_api::reason::Reason;
-use ferrolb_core::bgp::{Export, Group, Obstacle, Outcome};
+use ferrolb_core::announcement::ForeignHost;
+use ferrolb_core::bgp::{Export, Group, Obstacle, Outcome, Side};
 use ferrolb_core::change::Change;
 use ferrolb_core::config::{Config, Protocols};
 use ferrolb_core::deadlines::Deadlines;
@@ -34,9 +36,19 @@ pub struct BgpReport {
     pub is_failed: bool,
     /// What the node does about each address.
     pub groups: Vec<Group>,
+    /// The mistakes that the node has found.
+    pub warnings: BTreeSet<BgpWarning>,
 }
 
 impl BgpReport {
+    fn outcome(&self, ip: IpAddr) -> Option<&Outcome> {
+        let group = self
+            .groups
+            .iter()
+            .find(|group| group.addresses.contains(&ip));
+        group.map(|group| &group.outcome)
+    }
+
     fn entries(&self) -> BTreeSet<(IpAddr, bool, &Outcome)> {
         let groups = self.groups.iter();
         groups
@@ -66,6 +78,8 @@ pub(super) struct BgpReports {
     config: Option<Config>,
     by_node: BTreeMap<NodeName, BgpReport>,
     deleted: Deadlines<NodeName, Duration>,
+    /// The warnings that still need an Event, each with the node that has reported it.
+    pub(super) new_warnings: Vec<(NodeName, BgpWarning)>,
 }
 
 impl BgpReports {
@@ -96,6 +110,14 @@ impl BgpReports {
         let mut changed = BTreeSet::new();
         for report in present {
             self.deleted.remove(&report.node);
+            let new = report
+                .warnings
+                .iter()
+                .filter(|warning| !self.is_known(&report.node, warning));
+            let new: Vec<_> = new
+                .map(|warning| (report.node.clone(), warning.clone()))
+                .collect();
+            self.new_warnings.extend(new);
             let before = self.by_node.remove(&report.node).unwrap_or_default();
             changed.extend(
                 before
@@ -106,6 +128,25 @@ impl BgpReports {
             self.by_node.insert(report.node.clone(), report);
         }
         changed
+    }
+
+    /// All nodes find the same mistake in a pool, and one Event is enough.
+    fn is_known(&self, node: &str, warning: &BgpWarning) -> bool {
+        let is_about_pool = matches!(warning, BgpWarning::PoolInSubnet { .. });
+        let mut reports = self.by_node.values();
+        reports.any(|report| {
+            (is_about_pool || report.node == node) && report.warnings.contains(warning)
+        })
+    }
+
+    /// Another host that answers for an address, and the Ready node that saw the host.
+    pub(super) fn foreign_host(&self, ip: IpAddr, nodes: &Nodes) -> Option<(ForeignHost, &str)> {
+        let reports = self.by_node.values();
+        let mut live = reports.filter(|report| !report.is_failed && nodes.is_ready(&report.node));
+        live.find_map(|report| match report.outcome(ip)?.obstacle {
+            Some(Obstacle::Conflict { mac }) => Some((mac.into(), report.node.as_str())),
+            _ => None,
+        })
     }
 
     /// The addresses in the reports of these nodes.
@@ -140,11 +181,7 @@ impl BgpReports {
         let mut exporters: BTreeMap<&BTreeSet<Export>, Vec<&str>> = BTreeMap::new();
         let mut hindered: BTreeMap<&Obstacle, Vec<&str>> = BTreeMap::new();
         for (node, report) in &self.by_node {
-            let Some(Group { outcome, .. }) = report
-                .groups
-                .iter()
-                .find(|group| group.addresses.contains(&ip))
-            else {
+            let Some(outcome) = report.outcome(ip) else {
                 continue;
             };
             let reporter = Reporter::new(report.is_failed, nodes.is_ready(node));
@@ -200,6 +237,15 @@ fn advice(obstacle: &Obstacle) -> (Reason, &'static str) {
             "Create a BGPPeer, or check peers, nodeSelectors and dualStackAddressFamily",
         ),
         Obstacle::ProxyPending => (Reason::NoEligibleNode, "Check kube-proxy"),
+        Obstacle::Probing => (Reason::NotExported, "Wait a few seconds"),
+        Obstacle::Conflict { .. } => (Reason::AddressConflict, "Request another address"),
+        Obstacle::NoNextHop { .. } => (
+            Reason::NotExported,
+            "Give the node an address in this IP family; for a peer on the node, use peerAddress 127.0.0.1",
+        ),
+        Obstacle::SessionDown {
+            side: Side::Node, ..
+        } => (Reason::BGPSessionDown, "Correct the BGPPeer"),
         Obstacle::SessionDown { .. } => (
             Reason::BGPSessionDown,
             "Compare addresses, AS numbers and the password with the router's",

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use ferrolb_api::bgp_status::BgpWarning;
 use ferrolb_api::report::ReportKind;
 use ferrolb_core::change::Change;
 use ferrolb_core::key::ObjectKey;
@@ -185,6 +186,16 @@ impl Reconciler {
     /// The reports of `ferrolb-bgp` have changed.
     pub fn bgp_changed(&mut self, change: Change<BgpReport, String>) {
         let ips = self.announcements.bgp.apply(change, self.now);
+        for (node, warning) in std::mem::take(&mut self.announcements.bgp.new_warnings) {
+            let Some((reason, message, cure)) = warning.texts() else {
+                continue;
+            };
+            let note = format!("{message} {cure}");
+            self.actions.push(match warning {
+                BgpWarning::PoolInSubnet { pool, .. } => self.pools.notice(pool, reason, note),
+                _ => Action::NotifyNode { node, reason, note },
+            });
+        }
         for key in self.services.showing(&ips) {
             self.reconcile(&key);
         }

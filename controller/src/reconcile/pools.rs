@@ -111,14 +111,20 @@ impl Pools {
         let pool = pool.map(|index| allocator.pool(index).name.clone());
         let pool = pool.unwrap_or_default();
         let named: Vec<_> = ips.iter().copied().collect();
+        let note = format!(
+            "Host {mac} answers for {} at once. If the host belongs to another cluster, give each cluster its own range. If the host is a router with proxy ARP, turn that off for this pool, or let speakers ignore the router (--ignore-macs)",
+            list(&named)
+        );
+        self.notice(pool, "ProxyARP", note)
+    }
+
+    /// A warning at the object of a pool, or else at the ConfigMap.
+    pub(super) fn notice(&self, pool: String, reason: &'static str, note: String) -> Action {
         Action::NotifyPool(PoolNotice {
             uid: self.objects.get(&pool).map(|object| object.uid.clone()),
             pool,
-            reason: "ProxyARP",
-            note: format!(
-                "Host {mac} answers for {} at once. If the host belongs to another cluster, give each cluster its own range. If the host is a router with proxy ARP, turn that off for this pool, or let speakers ignore the router (--ignore-macs)",
-                list(&named)
-            ),
+            reason,
+            note,
         })
     }
 
@@ -131,15 +137,7 @@ impl Pools {
         }
         self.reported = Some(allocator.revision());
         let warnings = self.withheld.update(allocator).into_iter();
-        let warnings = warnings.map(|((pool, reason), note)| {
-            let uid = self.objects.get(&pool).map(|object| object.uid.clone());
-            Action::NotifyPool(PoolNotice {
-                pool,
-                uid,
-                reason,
-                note,
-            })
-        });
+        let warnings = warnings.map(|((pool, reason), note)| self.notice(pool, reason, note));
         let mut actions: Vec<Action> = warnings.collect();
         let usage = allocator.usage();
         let mut counts: BTreeMap<&str, IPAddressPoolStatus> = BTreeMap::new();

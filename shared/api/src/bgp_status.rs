@@ -1,8 +1,13 @@
 //! The two kinds in which `ferrolb-bgp` reports: one `BGPReport` per node for the controller, and
 //! MetalLB's `ServiceBGPStatus` for other tools. Their CRDs are in `config/bgp`.
 
+use std::collections::BTreeSet;
+use std::time::Duration;
+
 use ferrolb_core::bgp::Group;
 use ferrolb_core::names::METALLB_GROUP;
+use ferrolb_core::text::Quoted;
+use ipnet::IpNet;
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use serde::{Deserialize, Serialize};
 
@@ -46,6 +51,13 @@ pub struct BgpState {
     pub sessions: Vec<SessionState>,
     /// Every address that has a BGP advertisement.
     pub groups: Vec<Group>,
+    /// Mistakes that keep no route from being exported.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub warnings: BTreeSet<BgpWarning>,
+    /// The peers with which the previous pod had a session, and this pod has had none yet. The pod
+    /// is not ready while there is any.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub awaited: BTreeSet<String>,
     /// The effective settings; absent in earlier releases.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub settings: Option<Settings>,
@@ -64,6 +76,88 @@ pub struct SessionState {
     pub bfd: Option<String>,
     /// The number of exported prefixes.
     pub prefixes: usize,
+    /// The timers of an established session; absent in earlier releases.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub timers: Option<Timers>,
+}
+
+/// How long the router keeps the routes of a dead node, as negotiated.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct Timers {
+    /// The hold time; 0 turns the hold timer off.
+    pub hold_seconds: u16,
+    /// The router's detection time, while BFD is up.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub bfd_milliseconds: Option<u32>,
+    /// The restart time; 0 without graceful restart. Some routers add it to the detection time.
+    pub restart_seconds: u16,
+}
+
+impl Timers {
+    /// The longest time until the router notices a dead node; `None` if no timer runs.
+    #[must_use]
+    pub fn detection(self) -> Option<Duration> {
+        let hold = (self.hold_seconds > 0).then(|| Duration::from_secs(self.hold_seconds.into()));
+        let bfd = self
+            .bfd_milliseconds
+            .map(u64::from)
+            .map(Duration::from_millis);
+        hold.into_iter().chain(bfd).min()
+    }
+
+    /// The longest time for which any router keeps the routes of a dead node.
+    #[must_use]
+    pub fn worst_case(self) -> Option<Duration> {
+        Some(self.detection()? + Duration::from_secs(self.restart_seconds.into()))
+    }
+}
+
+/// A mistake that a node has found. The controller and the plugin report it in the same words.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(tag = "kind")]
+pub enum BgpWarning {
+    /// Only BGP announces a pool that overlaps a subnet of the node.
+    PoolInSubnet {
+        /// The name of the pool.
+        pool: String,
+        /// The subnet.
+        subnet: IpNet,
+    },
+    /// The BGP session is established, but BFD stays down.
+    BfdDown {
+        /// The name of the peer.
+        peer: String,
+    },
+    /// A warning of a newer version.
+    #[serde(other)]
+    Unknown,
+}
+
+impl BgpWarning {
+    /// The reason, the message and the cure; `None` for a warning of a newer version.
+    #[must_use]
+    pub fn texts(&self) -> Option<(&'static str, String, &'static str)> {
+        match self {
+            Self::PoolInSubnet { pool, subnet } => Some((
+                "RoutedPoolInSubnet",
+                format!(
+                    "Only BGP announces pool {}, which overlaps the nodes' subnet {subnet}. Clients in that subnet do not use the router, and cannot reach the addresses.",
+                    Quoted(pool)
+                ),
+                "Add an L2Advertisement for the pool, or move the pool to another prefix.",
+            )),
+            Self::BfdDown { peer } => Some((
+                "BFDDown",
+                format!(
+                    "BFD with peer {} stays down, so the router notices a dead node only after the hold time.",
+                    Quoted(peer)
+                ),
+                "Turn on BFD on the router, and open UDP port 3784 (multihop: 4784) on the node. Before Linux 5.17, set the Helm value bgp.netAdmin. For a strict router, start net.ipv4.ip_local_port_range at 49152.",
+            )),
+            Self::Unknown => None,
+        }
+    }
 }
 
 impl SessionState {

@@ -8,6 +8,7 @@ use std::net::IpAddr;
 use serde::{Deserialize, Serialize};
 
 use crate::ineligible::Ineligible;
+use crate::mac::Mac;
 
 /// The password of every peer, by the peer's name. A peer without an entry gets no session, so a
 /// session never starts without its password.
@@ -91,15 +92,25 @@ pub enum Obstacle {
     NoPeer,
     /// The Service's health check on the node does not pass yet.
     ProxyPending,
+    /// The address is new and in a subnet of the node, so the node first asks whether a host has it.
+    Probing,
     /// A session is not established.
     SessionDown {
         /// The name of the peer.
         peer: String,
         /// The state and the last error, or why the node cannot configure the session.
         error: String,
+        /// Where to look for the cause.
+        #[serde(default)]
+        side: Side,
     },
     /// A session is established, but BIRD does not export the route.
     NotExported {
+        /// The name of the peer.
+        peer: String,
+    },
+    /// BIRD drops the routes of this IP family, because it has no valid next hop for them.
+    NoNextHop {
         /// The name of the peer.
         peer: String,
     },
@@ -108,9 +119,24 @@ pub enum Obstacle {
         /// The cause.
         error: String,
     },
+    /// Another host on the node's subnet answers for the address.
+    Conflict {
+        /// The MAC address of that host.
+        mac: Mac,
+    },
     /// A newer version reports a cause that this version does not know.
     #[serde(other)]
     Unknown,
+}
+
+/// The end of a session that keeps the session down.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Side {
+    /// The node cannot use the peer's settings, and does not connect.
+    Node,
+    /// The node connects, and the router refuses or does not reply.
+    #[default]
+    Router,
 }
 
 impl From<Ineligible> for Obstacle {
@@ -128,7 +154,12 @@ impl Display for Obstacle {
             Self::Node { why } => write!(f, "{why}"),
             Self::NoPeer => f.write_str("no BGPPeer for this advertisement and IP family on"),
             Self::ProxyPending => f.write_str("the Service's health check fails on"),
-            Self::SessionDown { peer, error } => write!(f, "session with {peer} down ({error}) on"),
+            Self::Probing => f.write_str("the probe for an address conflict still runs on"),
+            Self::SessionDown { peer, error, .. } => {
+                write!(f, "session with {peer} down ({error}) on")
+            }
+            Self::NoNextHop { peer } => write!(f, "no valid next hop for {peer} on"),
+            Self::Conflict { mac } => write!(f, "another host ({mac}) uses it, seen by"),
             Self::NotExported { peer } => write!(f, "no export to {peer} on"),
             Self::Bird { error } => write!(f, "{error} on"),
             Self::Unknown => write!(f, "{}", Ineligible::Unknown),

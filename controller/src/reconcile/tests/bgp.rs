@@ -1,6 +1,7 @@
 //! From the reports of `ferrolb-bgp` to the condition `Announced`.
 
-use ferrolb_core::bgp::{Export, Group, Obstacle, Outcome};
+use ferrolb_api::bgp_status::BgpWarning;
+use ferrolb_core::bgp::{Export, Group, Obstacle, Outcome, Side};
 use ferrolb_core::change::Change;
 use ferrolb_core::ineligible::Ineligible;
 
@@ -34,8 +35,16 @@ fn reported(node: &str, outcome: Result<u8, Obstacle>) -> BgpReport {
     };
     BgpReport {
         node: node.to_owned(),
-        is_failed: false,
         groups: vec![group],
+        ..BgpReport::default()
+    }
+}
+
+fn down(side: Side) -> Obstacle {
+    Obstacle::SessionDown {
+        peer: "tor".to_owned(),
+        error: "Bad\npeer AS".to_owned(),
+        side,
     }
 }
 
@@ -69,15 +78,11 @@ fn condition_and_event_name_nodes_peers_and_obstacles() {
 
 #[test]
 fn the_obstacle_closest_to_an_export_is_the_reason() {
-    let down = Obstacle::SessionDown {
-        peer: "tor".to_owned(),
-        error: "Bad\npeer AS".to_owned(),
-    };
     let text = condition(
         &mut world(""),
         vec![
             reported("n1", Err(Obstacle::NotSelected)),
-            reported("n2", Err(down)),
+            reported("n2", Err(down(Side::Router))),
         ],
     );
     assert!(
@@ -126,5 +131,81 @@ fn either_protocol_announces_an_address() {
     assert!(
         condition(&mut world, reports)
             .starts_with("True Announced 10.0.0.1 by BGP from n2 to tor; not on layer 2")
+    );
+}
+
+#[test]
+fn a_cause_on_the_node_is_not_blamed_on_the_router() {
+    let text = condition(&mut world(""), vec![reported("n1", Err(down(Side::Node)))]);
+    assert!(text.ends_with("Correct the BGPPeer"), "{text}");
+}
+
+#[test]
+fn a_lost_route_shows_after_a_second() {
+    let mut world = world("");
+    condition(&mut world, vec![reported("n1", Ok(32))]);
+    world
+        .controller
+        .bgp_changed(Change::Apply(reported("n1", Err(down(Side::Router)))));
+    for reason in ["Announced", "BGPSessionDown"] {
+        world.rest();
+        assert_eq!(world.announced("web").unwrap().1, reason);
+        world.pass(1);
+    }
+}
+
+#[test]
+fn a_routed_address_of_another_host_is_replaced() {
+    let mac = "02:00:00:00:00:99".parse().unwrap();
+    for (layer_2, expected) in [
+        ("", "10.0.0.2"),
+        ("l2Advertisements: [{name: l}]", "10.0.0.1"),
+    ] {
+        let mut world = world(layer_2);
+        world.configure(&format!(
+            "[{{name: a, addresses: [10.0.0.1-10.0.0.2]}}]\nbgpAdvertisements: [{{name: b}}]\n{layer_2}"
+        ));
+        condition(
+            &mut world,
+            vec![reported("n1", Err(Obstacle::Conflict { mac }))],
+        );
+        assert_eq!(
+            world.status("web"),
+            [expected],
+            "with layer 2, the host may be a speaker"
+        );
+    }
+}
+
+#[test]
+fn a_route_does_not_hide_a_conflict_on_layer_2() {
+    let mut world = world("l2Advertisements: [{name: l}]");
+    condition(&mut world, vec![reported("n2", Ok(32))]);
+    let mut conflict = report("n1", "web", &[]);
+    conflict.conflicts = [([10, 0, 0, 1].into(), "02:00:00:00:00:99".parse().unwrap())].into();
+    world.announce(conflict);
+    let text = condition(&mut world, vec![reported("n2", Ok(32))]);
+    assert!(text.starts_with("False AddressConflict"), "{text}");
+}
+
+#[test]
+fn all_nodes_cause_one_warning_about_a_pool() {
+    let mut world = world("");
+    let warning = BgpWarning::PoolInSubnet {
+        pool: "a".to_owned(),
+        subnet: "10.0.0.0/24".parse().unwrap(),
+    };
+    let reports = ["n1", "n2"].map(|node| BgpReport {
+        warnings: [warning.clone()].into(),
+        ..reported(node, Ok(32))
+    });
+    condition(&mut world, reports.to_vec());
+    condition(&mut world, reports.to_vec());
+    let notices = world.pool_notices.iter();
+    assert_eq!(
+        notices
+            .filter(|notice| notice.reason == "RoutedPoolInSubnet")
+            .count(),
+        1
     );
 }

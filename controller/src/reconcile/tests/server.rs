@@ -359,7 +359,9 @@ impl World {
                 Action::Retry { key, .. } => self.retries.push(key),
                 Action::Background(write) => self.background.push(write),
                 Action::NotifyPool(watch_events) => self.pool_notices.push(watch_events),
-                Action::NotifyConfig(_) | Action::NotifyOtherProviders(_) => {}
+                Action::NotifyConfig(_)
+                | Action::NotifyOtherProviders(_)
+                | Action::NotifyNode { .. } => {}
             }
         }
     }

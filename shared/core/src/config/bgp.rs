@@ -48,7 +48,7 @@ pub struct BgpPeer {
     pub source_address: Option<IpAddr>,
     /// `peerPort` (default 179).
     pub peer_port: u16,
-    /// `holdTime`: 0, or at least 3 s.
+    /// `holdTime`: at least 3 s, or 0 for the default.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hold_time: Option<Seconds>,
     /// `keepaliveTime`: at most the hold time.
@@ -92,6 +92,15 @@ impl BgpPeer {
     #[must_use]
     pub fn presented_asn(&self) -> u32 {
         self.local_asn.unwrap_or(self.my_asn)
+    }
+
+    /// Whether the session carries an IP family. Routes have no part in this, so they reset no session.
+    #[must_use]
+    pub fn carries(&self, ipv6: bool) -> bool {
+        match self.neighbour {
+            Neighbour::Address(ip) => ip.is_ipv6() == ipv6 || self.dual_stack_address_family,
+            Neighbour::Interface(_) => true,
+        }
     }
 
     /// Whether the session is iBGP.

@@ -1,0 +1,112 @@
+//! Reads Services, Nodes and reports as far as the plan needs them. Pure.
+
+use std::net::IpAddr;
+
+use ferrolb_api::bgp_status;
+use ferrolb_api::reason::Reason;
+use ferrolb_api::tenure::Tenure;
+use ferrolb_cluster::convert;
+use ferrolb_core::class::Classes;
+use ferrolb_core::names::ANNOUNCED;
+use ferrolb_eligibility::{NodeView, ServiceView};
+use ferrolb_runtime::kube::objects::{Node, Service};
+use kube::ResourceExt;
+use kube::core::DynamicObject;
+use serde_json::from_value;
+
+use crate::plan::{NodeDetails, OwnReport, ServiceDetails};
+
+pub(super) fn service(
+    object: &Service,
+    classes: &Classes,
+) -> Option<(ServiceView, ServiceDetails)> {
+    let view = convert::service(object, classes)?;
+    let port = object.spec.as_ref()?.health_check_node_port;
+    let details = ServiceDetails {
+        health_port: port.and_then(|port| port.try_into().ok()),
+        unproven: view
+            .ips
+            .iter()
+            .copied()
+            .filter(|ip| !is_proven(object, *ip))
+            .collect(),
+    };
+    Some((view, details))
+}
+
+/// Whether some node has announced an address, and no conflict is known. The controller of an earlier
+/// release records no tenure.
+fn is_proven(service: &Service, ip: IpAddr) -> bool {
+    let conditions = || {
+        service
+            .status
+            .iter()
+            .flat_map(|status| status.conditions.iter().flatten())
+    };
+    let announced = conditions().find(|condition| condition.type_ == ANNOUNCED);
+    let mut tenures =
+        conditions().filter_map(|condition| Tenure::read(&condition.type_, &condition.reason));
+    match (announced, tenures.find(|(held, _)| *held == ip)) {
+        (Some(shown), _) if shown.reason == Reason::AddressConflict.as_str() => false,
+        (_, Some((_, tenure))) => tenure > Tenure::Tentative,
+        (shown, None) => shown.is_some_and(|shown| shown.status == "True"),
+    }
+}
+
+pub(super) fn node(object: Node) -> (NodeView, NodeDetails) {
+    let addresses = object.status.addresses.iter().flatten();
+    let internal = addresses.filter(|address| address.type_ == "InternalIP");
+    let details = NodeDetails {
+        uid: object.uid().unwrap_or_default(),
+        addresses: internal
+            .filter_map(|entry| entry.address.parse().ok())
+            .collect(),
+    };
+    (convert::node(&object), details)
+}
+
+pub(super) fn own_report(report: &DynamicObject) -> OwnReport {
+    OwnReport {
+        is_failed: bgp_status::is_failed(report),
+        awaited: from_value(report.data["status"]["awaited"].clone()).unwrap_or_default(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, from_value, json};
+
+    use super::{ANNOUNCED, is_proven};
+
+    fn condition(kind: &str, status: &str, reason: &str) -> Value {
+        json!({"type": kind, "status": status, "reason": reason, "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"})
+    }
+
+    #[test]
+    fn an_address_is_proven_by_its_tenure_and_until_a_conflict() {
+        let tenure = |reason| condition("address.ferrolb.io/10.0.0.1", "True", reason);
+        let announced = || condition(ANNOUNCED, "True", "Announced");
+        let missing = |reason| condition(ANNOUNCED, "False", reason);
+        for (conditions, expected) in [
+            (json!([]), false),
+            (json!([announced()]), true),
+            (json!([announced(), tenure("Tentative")]), false),
+            (json!([tenure("Inherited")]), true),
+            (
+                json!([missing("BGPSessionDown"), tenure("Established")]),
+                true,
+            ),
+            (
+                json!([missing("AddressConflict"), tenure("Established")]),
+                false,
+            ),
+        ] {
+            let service = from_value(json!({"metadata": {}, "status": {"conditions": conditions}}));
+            assert_eq!(
+                is_proven(&service.unwrap(), [10, 0, 0, 1].into()),
+                expected,
+                "{conditions}"
+            );
+        }
+    }
+}
