@@ -121,11 +121,10 @@ impl Plan {
 
     /// SIGTERM has arrived. If the pod is not deleted, the signal comes from a node that shuts down.
     pub(crate) fn stop(&mut self, is_pod_deleted: bool) -> Exit {
-        let stays = self
-            .cluster
-            .eligibility
-            .why_node_goes(&self.cluster.node)
-            .is_none();
+        let stays = match self.cluster.own_node() {
+            Some(own) => self.filter.check(own).is_none(),
+            None => !self.cluster.is_listed(),
+        };
         self.is_stale = true;
         *self.exit.insert(if is_pod_deleted && stays {
             Exit::Restart

@@ -6,7 +6,7 @@ use ferrolb_core::ineligible::Ineligible;
 use ferrolb_eligibility::Trouble::NetworkUnavailable;
 
 use super::{LAST_RESORT, NODE_IP, ROUTE, SMALLEST, World};
-use crate::plan::Update;
+use crate::plan::{Exit, Update};
 
 const CORDON: &str = "node.kubernetes.io/unschedulable";
 
@@ -45,6 +45,7 @@ fn a_cordon_makes_routes_a_last_resort_and_withdraws_none() {
         [LAST_RESORT; 2]
     );
     assert!(!world.plan.standing.needs_successors());
+    assert_eq!(world.plan.stop(true), Exit::Restart, "nor does a rollout");
     world.node("a", "");
     assert_eq!(world.routes_after(0), ROUTE);
 }

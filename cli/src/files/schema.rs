@@ -1,7 +1,7 @@
 //! What the API server or Helm would refuse, by the schemas that FerroLB ships. Pure.
 
 use ferrolb_api::crds;
-use ferrolb_core::config::Kind;
+use ferrolb_core::config::{Kind, redact_peer};
 use ferrolb_core::names::METALLB_GROUP;
 use ferrolb_core::text::is_plain;
 use serde_json::{Value, json};
@@ -39,7 +39,12 @@ pub(super) fn resource(kind: Kind, manifest: &Value) -> Violations {
     let mut schema = json!(version.schema)["openAPIV3Schema"].take();
     // The API server drops the status of an applied object.
     schema["properties"]["status"] = json!({});
-    object(schema, manifest)
+    let mut manifest = manifest.clone();
+    if let Some(peer) = manifest.get_mut("spec").filter(|_| kind == Kind::BgpPeer) {
+        // An unknown field may be a mistyped password.
+        redact_peer(peer);
+    }
+    object(schema, &manifest)
 }
 
 pub(super) fn config_map(manifest: &Value) -> Violations {

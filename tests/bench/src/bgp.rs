@@ -1,4 +1,6 @@
-//! BGP against an FRR router: FerroLB first, then MetalLB's native mode with the same Services.
+//! BGP against real routers: FerroLB first, then MetalLB's native mode with the same Services.
+
+mod power;
 
 use std::time::{Duration, Instant};
 
@@ -37,6 +39,12 @@ pub(crate) struct BgpArgs {
     /// Link failures that are timed.
     #[arg(long, default_value_t = 3)]
     links: usize,
+    /// Drains and power cuts that are timed with FerroLB.
+    #[arg(long, default_value_t = 3)]
+    cuts: usize,
+    /// The same with MetalLB, where each trial waits for the hold time of 90 seconds.
+    #[arg(long, default_value_t = 3)]
+    metallb_cuts: usize,
 }
 
 struct Bench<'a> {
@@ -66,6 +74,8 @@ fn measure(args: &BgpArgs, lab: &Lab) -> Result<()> {
     )?;
     let runtime = Runtime::new()?;
     let client = runtime.block_on(client::client(&lab.dirs().file("admin.kubeconfig")))?;
+    bgp::install(lab)?;
+    power::with_ferrolb(lab, args.cuts)?;
     let bench = Bench {
         args,
         lab,
@@ -77,7 +87,6 @@ fn measure(args: &BgpArgs, lab: &Lab) -> Result<()> {
         kubectl(lab, &format!("apply -f config/samples/{sample}.yaml"))?;
     }
     kubectl(lab, "-n ferrolb-system delete configmap ferrolb")?;
-    bgp::install(lab)?;
     bench.disruptions()?;
     kubectl(lab, "delete -f config/samples/service-routed.yaml")?;
     // MetalLB's native mode has no BFD.
@@ -97,7 +106,8 @@ fn measure(args: &BgpArgs, lab: &Lab) -> Result<()> {
         )?;
     }
     Router::start(lab, Software::Frr)?;
-    bench.compare()
+    bench.compare()?;
+    power::with_metallb(lab, args.metallb_cuts)
 }
 
 impl Bench<'_> {
@@ -105,7 +115,10 @@ impl Bench<'_> {
         self.router.expect(IP, &ALL)?;
         for disruption in Disruption::ALL {
             let probe = Probe::start(&self.router.client(), Target::http(HTTP))?;
-            let (changes, seen) = (disruption.cause(self.router)?.len(), probe.finish()?);
+            let (changes, seen) = (
+                disruption.cause(&[self.router])?.concat().len(),
+                probe.finish()?,
+            );
             print(&format!(
                 "FerroLB, {disruption:?}: {} of {} requests lost, {changes} route changes",
                 seen.lost, seen.sent

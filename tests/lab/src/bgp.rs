@@ -1,5 +1,7 @@
 //! `ferrolb-bgp` in a lab, and the disruptions that its tests and its bench share.
 
+pub mod power;
+
 use std::time::Duration;
 
 use ferrolb_image::bird;
@@ -10,7 +12,7 @@ use crate::error::LabError;
 use crate::lab::Lab;
 use crate::procs::Proc;
 use crate::progress::Stderr;
-use crate::router::Router;
+use crate::router::{Monitor, Router, code_block};
 use crate::{components, ferrolb, run, tools, wait};
 
 /// The address of `config/samples/service-routed.yaml`.
@@ -60,6 +62,20 @@ pub fn kubectl(lab: &Lab, words: &str) -> Result<String, LabError> {
     )
 }
 
+/// The configuration of the book's smallest setup, with a peer for each of these routers.
+pub fn smallest_setup(routers: &[Router<'_>]) -> Result<String, LabError> {
+    let text = code_block("## The smallest setup")?;
+    let peer = text
+        .lines()
+        .find_map(|line| line.strip_prefix("bgpPeers: [")?.strip_suffix(']'));
+    let (peer, first) = (peer.unwrap_or_default(), routers[0]);
+    let peers = routers.iter().map(|router| {
+        peer.replace(&first.name(), &router.name())
+            .replace(&first.address(), &router.address())
+    });
+    Ok(text.replace(peer, &Vec::from_iter(peers).join(", ")))
+}
+
 /// The pids of a program on a node.
 #[must_use]
 pub fn pids(lab: &Lab, node: u8, program: &str) -> Vec<i32> {
@@ -83,18 +99,20 @@ impl Disruption {
     /// Every disruption.
     pub const ALL: [Self; 4] = [Self::Drain, Self::KillBgp, Self::KillBird, Self::Rollout];
 
-    /// Causes the disruption and waits for the recovery. Returns the changes of the route to [`IP`].
-    pub fn cause(self, router: Router<'_>) -> Result<Vec<String>, LabError> {
-        let lab = router.lab;
+    /// Causes the disruption and waits for the recovery. Returns each router's changes of the route to
+    /// [`IP`].
+    pub fn cause(self, routers: &[Router<'_>]) -> Result<Vec<Vec<String>>, LabError> {
+        let lab = routers[0].lab;
         let all: Vec<u8> = (1..=lab.nodes()).collect();
-        router.expect(IP, &all)?;
-        let (monitor, before) = (router.monitor(IP)?, router.connections()?);
+        expect(routers, IP, &all)?;
+        let monitors = routers.iter().map(|router| router.monitor(IP));
+        let monitors = monitors.collect::<Result<Vec<_>, _>>()?;
         match self {
             Self::Drain => {
                 let taint = "taint node node-1 karpenter.sh/disrupted:PreferNoSchedule";
                 kubectl(lab, taint)?;
                 expect_state(lab, "\"prefixes\": 0")?;
-                router.expect(IP, &all[1..])?;
+                expect(routers, IP, &all[1..])?;
                 kubectl(lab, &format!("{taint}-"))?;
             }
             Self::KillBgp => {
@@ -102,11 +120,15 @@ impl Disruption {
                 expect_state(lab, "Established")?;
             }
             Self::KillBird => {
+                let before = routers.iter().map(|router| router.connections());
+                let before = before.collect::<Result<Vec<_>, _>>()?;
                 kill(lab, "bird")?;
-                wait::until("a new session", TIMEOUT, || match router.connections() {
-                    Ok(now) if now != before && now.len() == before.len() => Ok(()),
-                    other => Err(format!("{other:?}")),
-                })?;
+                for (router, before) in routers.iter().zip(before) {
+                    wait::until("a new session", TIMEOUT, || match router.connections() {
+                        Ok(now) if now != before && now.len() == before.len() => Ok(()),
+                        other => Err(format!("{other:?}")),
+                    })?;
+                }
             }
             Self::Rollout => {
                 lab.kubectl(["-n", ferrolb::NAMESPACE, "rollout", "restart", WORKLOAD])?;
@@ -114,9 +136,17 @@ impl Disruption {
             }
         }
         std::thread::sleep(AFTERWARDS);
-        router.expect(IP, &all)?;
-        Ok(monitor.changes.try_iter().map(|(_, line)| line).collect())
+        expect(routers, IP, &all)?;
+        let lines = |monitor: Monitor| monitor.changes.try_iter().map(|(_, line)| line).collect();
+        Ok(monitors.into_iter().map(lines).collect())
     }
+}
+
+/// Waits until exactly these nodes are the next hops of a prefix on every router.
+pub fn expect(routers: &[Router<'_>], prefix: &str, nodes: &[u8]) -> Result<(), LabError> {
+    routers
+        .iter()
+        .try_for_each(|router| router.expect(prefix, nodes).map(drop))
 }
 
 /// Kills a program on the first node. BIRD's parent, which is `ferrolb-bgp` too, stays.

@@ -3,8 +3,9 @@
 
 /// Last part of the address of the LAN's bridge.
 pub const GATEWAY: u8 = 1;
-/// Last part of the address of the BGP router, if the lab has one.
-pub const ROUTER: u8 = 2;
+/// The places for BGP routers: the last part of the router's address, and the number of the network
+/// behind it, as in 10.80.0.0/24 and `fd80::/64`.
+pub const ROUTERS: [(u8, u8); 3] = [(2, 80), (3, 83), (4, 84)];
 /// Last part of the control plane's address.
 pub const API: u8 = 10;
 /// Last part of the client's address.

@@ -198,9 +198,11 @@ fn routes(node: u8, nodes: u8) -> String {
         Network::Lan.v6(plan::GATEWAY),
     );
     let mut lines = format!("route add default via {v4}\nroute add default via {v6}\n");
-    // The network behind the BGP router.
-    let (v4, v6) = (Network::Lan.v4(plan::ROUTER), Network::Lan.v6(plan::ROUTER));
-    lines += &format!("route add 10.80.0.0/24 via {v4}\nroute add fd80::/64 via {v6}\n");
+    for (router, behind) in plan::ROUTERS {
+        let (v4, v6) = (Network::Lan.v4(router), Network::Lan.v6(router));
+        lines +=
+            &format!("route add 10.{behind}.0.0/24 via {v4}\nroute add fd{behind}::/64 via {v6}\n");
+    }
     for other in (1..=nodes).filter(|other| *other != node) {
         let host = plan::node_host(other);
         lines += &format!(

@@ -8,8 +8,8 @@ use crate::error::LabError;
 use crate::progress::Progress;
 use crate::{files, run};
 
-/// A DNS server, a proxy and two routers.
-const PACKAGES: &str = "bind9 haproxy bird2 frr";
+/// A DNS server, a proxy, three routers, and jq for the routes of GoBGP.
+const PACKAGES: &str = "bind9 haproxy bird2 frr gobgpd jq";
 
 /// Downloads and unpacks the packages, unless that was done before.
 pub(super) fn ensure(tools: &Tools, progress: &dyn Progress) -> Result<(), LabError> {

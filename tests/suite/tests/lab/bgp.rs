@@ -1,9 +1,12 @@
 //! Claims about BGP, observed on a real router and on a client behind it.
 
 pub(crate) mod fields;
+pub(crate) mod maintenance;
 pub(crate) mod metallb;
+pub(crate) mod mistakes;
+pub(crate) mod neighbours;
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use ferrolb_lab::bgp::{self, Disruption, HTTP, IP, kubectl};
 use ferrolb_lab::lab::FailureMode;
@@ -24,15 +27,28 @@ const CONDITION: &str = "get service routed -ojsonpath={.status.conditions}";
 /// The address of a dual-stack Service with policy `Cluster`.
 const CLUSTER_IP: &str = "10.90.0.2";
 
-/// Configures one peer and one advertisement of all pools. The pool `lan` is on layer 2 as well.
+/// `{}` in base64.
+const NO_PASSWORDS: &str = "e30=";
+
+/// Configures one peer and one advertisement of all pools. The fixture's pools are on layer 2 as well.
 fn configure(fixture: &Fixture, peer: &str, advertisement: &str) -> Result<(), Failure> {
     fixture.apply(&configuration(&format!(
         "- {{name: routed, addresses: [10.90.0.0/24, 'fd90::/64']}}\n\
-         l2Advertisements: [{{name: lan, ipAddressPools: [lan]}}]\n\
+         l2Advertisements: [{{name: lan, ipAddressPools: [lan, wide]}}]\n\
          bfdProfiles: [{{name: default}}]\n\
          bgpPeers: [{{name: router, myASN: 64512, {peer}}}]\n\
          bgpAdvertisements: [{{name: all, {advertisement}}}]\n"
     )))
+}
+
+/// The book's smallest setup for these routers, beside the fixture's pools.
+fn smallest_setup(routers: &[Router<'_>]) -> Result<String, Failure> {
+    let text = bgp::smallest_setup(routers)?;
+    let (_, rest) = text.split_once('\n').unwrap_or_default();
+    Ok(format!(
+        "- {{name: routed, addresses: [10.90.0.0/24, 'fd90::/64']}}\n\
+         l2Advertisements: [{{name: lan, ipAddressPools: [lan, wide]}}]\n{rest}"
+    ))
 }
 
 /// Runs a check with `ferrolb-bgp`, an FRR router with BFD, and a Service of each policy.
@@ -40,33 +56,57 @@ fn with_bgp(
     fixture: &Fixture,
     check: impl FnOnce(Router<'_>) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
-    let lab = &fixture.lab;
     configure(fixture, &format!("{PEER}, bfdProfile: default"), "")?;
+    let routers = [Router::start(&fixture.lab, Software::Frr)?];
+    installed(fixture, &routers, || check(routers[0]))
+}
+
+/// The same with the book's smallest setup and all three routers, which have no BFD.
+fn with_plain_routers(
+    fixture: &Fixture,
+    check: impl FnOnce(&[Router<'_>]) -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    let routers = Router::start_all(&fixture.lab)?;
+    fixture.apply(&configuration(&smallest_setup(&routers)?))?;
+    installed(fixture, &routers, || check(&routers))
+}
+
+/// Removes BGP as the book says. The runner fails the claim if the controller then misses a right.
+fn installed(
+    fixture: &Fixture,
+    routers: &[Router<'_>],
+    check: impl FnOnce() -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    let lab = &fixture.lab;
     kubectl(lab, "apply -f config/samples/service-routed.yaml")?;
     let mut dual = service("dual", "echo", "Cluster");
     dual["spec"]["ipFamilyPolicy"] = json!("RequireDualStack");
     dual["metadata"]["annotations"] = json!({"ferrolb.io/loadBalancerIPs": "10.90.0.2,fd90::2"});
     fixture.apply(&dual)?;
-    let router = Router::start(lab, Software::Frr)?;
     bgp::install(lab)?;
-    router.expect(IP, &ALL)?;
-    check(router)?;
+    bgp::expect(routers, IP, &ALL)?;
+    check()?;
     let log = lab.logs("bgp-2")?;
     ensure(
         log.contains("session changed") && !log.contains("forbidden") && !log.contains("panicked"),
         || log,
     )?;
-    fixture.read_logs()?;
     fixture.kubectl("delete service routed dual")?;
     fixture.apply(&configuration(""))?;
+    let passwords = "-n ferrolb-system get secret ferrolb-bgp -ojsonpath={.data}";
+    fixture.shows(passwords, NO_PASSWORDS)?;
     kubectl(lab, "delete -f deploy/ferrolb-bgp.yaml")?;
-    // The leader goes on watching the reports, and has lost the right to do so.
-    kubectl(
-        lab,
-        "-n ferrolb-system delete pods -l app.kubernetes.io/component=controller",
-    )?;
-    router.remove()?;
-    fixture.ignore_denials_so_far()
+    Ok(routers.iter().try_for_each(|router| router.remove())?)
+}
+
+/// Creates a default Service with one annotation.
+fn expose(fixture: &Fixture, name: &str, annotation: &str, value: &str) -> Result<(), Failure> {
+    let mut object = service(name, "echo", "Cluster");
+    object["metadata"]["annotations"] = json!({annotation: value});
+    if value.contains(',') {
+        object["spec"]["ipFamilyPolicy"] = json!("RequireDualStack");
+    }
+    fixture.apply(&object)
 }
 
 /// Starts requests from behind the router, and waits until every node has answered.
@@ -95,6 +135,18 @@ fn received(router: Router<'_>, prefix: &str, parts: &[&str]) -> Result<String, 
             }
         },
     )?)
+}
+
+/// Fails if a wait succeeds only after this time, as it would by a timer of the router.
+fn within<T, E: Into<Failure>>(
+    limit: Duration,
+    wait: impl FnOnce() -> Result<T, E>,
+) -> Result<(), Failure> {
+    let start = Instant::now();
+    wait().map_err(Into::into)?;
+    ensure(start.elapsed() < limit, || {
+        format!("it took {:?}, not under {limit:?}", start.elapsed())
+    })
 }
 
 pub(crate) fn spreads_and_fails_over(fixture: &Fixture) -> Result<(), Failure> {
@@ -135,34 +187,48 @@ pub(crate) fn spreads_and_fails_over(fixture: &Fixture) -> Result<(), Failure> {
 }
 
 pub(crate) fn survives_disruptions(fixture: &Fixture) -> Result<(), Failure> {
-    with_bgp(fixture, |frr| {
-        disrupt(frr)?;
-        // With BFD, a BIRD router drops the routes of a restarting neighbour.
-        configure(fixture, PEER, "")?;
-        let bird = Router::start(&fixture.lab, Software::Bird)?;
-        bird.expect(IP, &ALL)?;
-        disrupt(bird)?;
-        a_failed_node_withdraws(fixture, bird)?;
-        a_node_that_shuts_down_withdraws(fixture, bird)
+    with_plain_routers(fixture, |routers| {
+        // Only with FRR: with BFD, a BIRD router drops the routes of a restarting neighbour.
+        routers[0].enable_bfd()?;
+        let text =
+            smallest_setup(routers)?.replace("name: router,", "name: router, bfdProfile: default,");
+        fixture.apply(&configuration(&format!(
+            "{text}bfdProfiles: [{{name: default}}]"
+        )))?;
+        answers(
+            fixture,
+            "kubectl ferrolb peers | grep -c 'Up *Established'",
+            0,
+            &["3"],
+        )?;
+        disrupt(routers)?;
+        a_failed_node_withdraws(fixture, routers[1])?;
+        a_node_that_shuts_down_withdraws(fixture, routers[1])
     })
 }
 
-fn disrupt(router: Router<'_>) -> Result<(), Failure> {
+fn disrupt(routers: &[Router<'_>]) -> Result<(), Failure> {
     for disruption in Disruption::ALL {
-        let probe = requests(router)?;
-        let (changes, seen) = (disruption.cause(router)?, probe.finish()?);
-        note(&format!(
-            "{disruption:?}: {} of {} requests lost, {} route changes",
-            seen.lost,
-            seen.sent,
-            changes.len()
-        ));
-        // A drain changes the next hops twice, and each change can rehash a request that is under way.
-        ensure(
-            changes.is_empty() != (disruption == Disruption::Drain)
-                && seen.lost <= changes.len().min(2),
-            || format!("{changes:?}"),
-        )?;
+        bgp::expect(routers, IP, &ALL)?;
+        let probes = routers.iter().map(|router| requests(*router));
+        let probes = probes.collect::<Result<Vec<_>, _>>()?;
+        let changes = disruption.cause(routers)?;
+        for ((router, probe), changes) in routers.iter().zip(probes).zip(changes) {
+            let seen = probe.finish()?;
+            note(&format!(
+                "{:?}, {disruption:?}: {} of {} requests lost, {} route changes",
+                router.software,
+                seen.lost,
+                seen.sent,
+                changes.len()
+            ));
+            // A drain changes the next hops twice, and each change can rehash a request that is under way.
+            ensure(
+                changes.is_empty() != (disruption == Disruption::Drain)
+                    && seen.lost <= changes.len().min(2),
+                || format!("{changes:?}"),
+            )?;
+        }
     }
     Ok(())
 }
@@ -185,16 +251,16 @@ fn a_failed_node_withdraws(fixture: &Fixture, router: Router<'_>) -> Result<(), 
     Ok(())
 }
 
-/// With graceful restart and without BFD, the router would keep the routes for two minutes. First
+/// With graceful restart, the router would keep the routes for the restart time. First
 /// systemd alone stops the containers, then the kubelet does.
 fn a_node_that_shuts_down_withdraws(fixture: &Fixture, router: Router<'_>) -> Result<(), Failure> {
     for pid in bgp::pids(&fixture.lab, 3, "ferrolb-bgp") {
         kill(Pid::from_raw(pid), Signal::SIGTERM)?;
     }
-    router.expect(CLUSTER_IP, &[1, 2])?;
+    within(SOON, || router.expect(CLUSTER_IP, &[1, 2]))?;
     router.expect(CLUSTER_IP, &ALL)?;
     fixture.lab.fail(3, FailureMode::Shutdown)?;
-    router.expect(CLUSTER_IP, &[1, 2])?;
+    within(SOON / 2, || router.expect(CLUSTER_IP, &[1, 2]))?;
     fixture.lab.heal(3)?;
     router.expect(IP, &ALL)?;
     fixture.settle()

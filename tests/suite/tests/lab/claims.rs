@@ -317,9 +317,16 @@ const MIGRATION: &[Claim] = &[once(
 /// `make lab-bgp`, which compiles MetalLB.
 const BGP: &[Claim] = &[
     once(
-        "both_routers_follow_drains_and_keep_routes_in_restarts",
+        "all_routers_follow_drains_and_keep_routes_in_restarts",
         bgp::survives_disruptions,
     ),
+    once("maintenance_loses_nothing", bgp::maintenance::loses_nothing),
+    once(
+        "neighbours_keep_their_traffic",
+        bgp::neighbours::keep_their_traffic,
+    ),
+    once("mistakes_are_named", bgp::mistakes::are_named),
+    once("a_bad_rollout_stops", bgp::mistakes::a_bad_rollout_stops),
     once(
         "the_fields_of_peers_and_advertisements_reach_the_router",
         bgp::fields::reach_the_router,

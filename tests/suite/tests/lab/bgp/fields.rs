@@ -1,11 +1,11 @@
 //! The fields of peers and advertisements, against FRR.
 
 use ferrolb_lab::bgp::{self, IP, kubectl};
-use ferrolb_lab::router::Router;
+use ferrolb_lab::router::{Router, gobgp_table};
 
-use super::{ALL, CONDITION, PEER, configure, received, with_bgp};
+use super::{ALL, CONDITION, PEER, configure, received, smallest_setup, with_bgp};
 use crate::failure::{Failure, ensure};
-use crate::fixture::Fixture;
+use crate::fixture::{Fixture, configuration};
 
 const PASSWORD: &str = "open-sesame";
 
@@ -13,6 +13,9 @@ pub(crate) fn reach_the_router(fixture: &Fixture) -> Result<(), Failure> {
     with_bgp(fixture, |router| {
         attributes_reset_no_session(fixture, router)?;
         a_refused_file_changes_nothing(fixture, router)?;
+        another_port_and_source_with_passive_bfd(fixture, router)?;
+        ipv4_routes_over_ipv6(fixture, router)?;
+        peers_outside_of_the_subnet(fixture, router)?;
         a_session_with_options(fixture, router)?;
         a_pod_writes_only_its_own_report(fixture)?;
         an_unnumbered_session(fixture, router)
@@ -59,6 +62,65 @@ fn a_refused_file_changes_nothing(fixture: &Fixture, router: Router<'_>) -> Resu
     ensure(router.connections()? == before, || {
         "a session was reset".to_owned()
     })
+}
+
+fn another_port_and_source_with_passive_bfd(
+    fixture: &Fixture,
+    router: Router<'_>,
+) -> Result<(), Failure> {
+    fixture.on("node-1", "ip address add 10.77.0.21/24 dev eth0")?;
+    let redirect = "nft add table ip port
+        nft add chain ip port in '{ type nat hook prerouting priority 0; }'
+        nft add rule ip port in tcp dport 1179 redirect to :179";
+    fixture.on("router", redirect)?;
+    on_router(router, "neighbor 10.77.0.21 peer-group nodes")?;
+    let peer = "name: router, sourceAddress: 10.77.0.21, peerPort: 1179, bfdProfile: passive,";
+    let setup = smallest_setup(&[router])?.replace("name: router,", peer);
+    fixture.apply(&configuration(
+        &(setup + "bfdProfiles: [{name: passive, passiveMode: true}]"),
+    ))?;
+    received(router, IP, &["10.77.0.21 from 10.77.0.21"])?;
+    bgp::expect_state(&fixture.lab, r#""bfd": "Up""#)?;
+    let sockets = fixture.on("node-1", "ss -tnH state established dport = :1179")?;
+    ensure(sockets.contains("10.77.0.21"), || sockets)?;
+    on_router(router, "no neighbor 10.77.0.21")?;
+    fixture
+        .on("node-1", "ip address delete 10.77.0.21/24 dev eth0")
+        .map(drop)
+}
+
+fn ipv4_routes_over_ipv6(fixture: &Fixture, router: Router<'_>) -> Result<(), Failure> {
+    on_router(
+        router,
+        "neighbor fd77::11 remote-as 64512\nneighbor fd77::11 passive",
+    )?;
+    configure(
+        fixture,
+        "peerASN: 64513, peerAddress: 'fd77::2', dualStackAddressFamily: true",
+        "",
+    )?;
+    received(router, IP, &["10.77.0.11 from fd77::11"])?;
+    router.expect(IP, &[1])?;
+    on_router(router, "no neighbor fd77::11")
+}
+
+/// MetalLB's native mode connects to both peers without `ebgpMultiHop`.
+fn peers_outside_of_the_subnet(fixture: &Fixture, router: Router<'_>) -> Result<(), Failure> {
+    router.start_gobgp_on(1)?;
+    let local = "{name: local, myASN: 64512, peerASN: 64513, peerAddress: 127.0.0.1";
+    configure(
+        fixture,
+        &format!("peerASN: 64513, peerAddress: 10.80.0.1}}, {local}"),
+        "",
+    )?;
+    fixture.shows(
+        CONDITION,
+        "from node-1 to local and router, from node-2, node-3 to router",
+    )?;
+    router.expect(IP, &ALL)?;
+    let table = gobgp_table(&fixture.lab.node_namespace(1))?;
+    let has_route = |row: &str| row.contains(IP) && row.contains("10.77.0.11");
+    ensure(table.lines().any(has_route), || table.clone())
 }
 
 fn a_session_with_options(fixture: &Fixture, router: Router<'_>) -> Result<(), Failure> {

@@ -6,12 +6,13 @@ use ferrolb_lab::progress::Silent;
 use ferrolb_lab::router::{Router, Software};
 use serde_json::json;
 
-use super::{ALL, CONDITION, received, requests};
+use super::{ALL, CONDITION, expose, received, requests};
 use crate::commands::{commands, folder, run_all, shell};
 use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, note, service};
+use crate::fixture::{Fixture, note};
 
 const DOCUMENT: &str = "docs/migrate.md";
+const REQUEST: &str = "metallb.io/loadBalancerIPs";
 
 /// The router of the samples.
 const SAMPLE_ROUTER: &str = "configure\nno router bgp 64513\nrouter bgp 64512
@@ -51,9 +52,11 @@ pub(crate) fn migrates_and_reads_samples(fixture: &Fixture) -> Result<(), Failur
     ));
     let after = addresses()?;
     ensure(before == after, || format!("{before} became {after}"))?;
+    a_peer_in_v1beta1_still_applies(fixture)?;
     routes(fixture, "add")?;
     advertisement_samples(fixture, router)?;
     peer_samples(fixture, router)?;
+    routes_outlive_their_crds(fixture, router)?;
     routes(fixture, "delete")?;
     fixture.kubectl("delete service routed example labelled")?;
     fixture.read_logs()?;
@@ -67,20 +70,35 @@ pub(crate) fn migrates_and_reads_samples(fixture: &Fixture) -> Result<(), Failur
     fixture.install_ferrolb()
 }
 
+/// MetalLB's CRD would ask the stopped controller to convert the peer.
+fn a_peer_in_v1beta1_still_applies(fixture: &Fixture) -> Result<(), Failure> {
+    fixture.apply(&json!({
+        "apiVersion": "metallb.io/v1beta1", "kind": "BGPPeer",
+        "metadata": {"name": "router", "namespace": "metallb-system"},
+        "spec": {"myASN": 64512, "peerASN": 64513, "peerAddress": "10.77.0.2", "holdTime": "12s"},
+    }))?;
+    Ok(bgp::expect_state(&fixture.lab, r#""holdSeconds": 12"#)?)
+}
+
+/// The peer has a password, which must outlive the peer's object too.
+fn routes_outlive_their_crds(fixture: &Fixture, router: Router<'_>) -> Result<(), Failure> {
+    let before = router.connections()?;
+    fixture.kubectl("delete crd bgpadvertisements.metallb.io bgppeers.metallb.io")?;
+    let events = "-n ferrolb-system get events --field-selector=reason=ConfigMissing";
+    fixture.shows(events, "BGPPeer/")?;
+    fixture.read_logs()?;
+    fixture.kubectl("-n ferrolb-system delete pods -l app.kubernetes.io/component=controller")?;
+    expose(fixture, "later", REQUEST, "10.91.0.8")?;
+    received(router, "10.91.0.8/32", &["3 available"])?;
+    let after = router.connections()?;
+    ensure(before == after, || format!("{before:?} became {after:?}"))?;
+    fixture.kubectl("delete service later").map(drop)
+}
+
 /// Adds or deletes the samples' peer addresses on the router, and the nodes' routes to them.
 fn routes(fixture: &Fixture, verb: &str) -> Result<(), Failure> {
     fixture.on("router", &format!("ip address {verb} 172.30.0.3/32 dev lo; ip address {verb} fc00:f853:ccd:e793::5/128 dev lo"))?;
     fixture.on_nodes(&format!("ip route {verb} 172.30.0.3 via 10.77.0.2; ip route {verb} fc00:f853:ccd:e793::5 via fd77::2"))
-}
-
-/// Creates a Service that requests these addresses.
-fn expose(fixture: &Fixture, name: &str, ips: &str) -> Result<(), Failure> {
-    let mut object = service(name, "echo", "Cluster");
-    object["metadata"]["annotations"] = json!({"metallb.io/loadBalancerIPs": ips});
-    if ips.contains(',') {
-        object["spec"]["ipFamilyPolicy"] = json!("RequireDualStack");
-    }
-    fixture.apply(&object)
 }
 
 fn theirs(fixture: &Fixture, words: &str) -> Result<String, Failure> {
@@ -108,7 +126,12 @@ fn advertisement_samples(fixture: &Fixture, router: Router<'_>) -> Result<(), Fa
     with("apply", "deployment_bgp")?;
     fixture.kubectl("-n default delete deployment,service nginx --cascade=foreground")?;
     fixture.kubectl("uncordon node-1 node-2 node-3")?;
-    expose(fixture, "example", "192.168.10.7,fc00:f853:ccd:e799::7")?;
+    expose(
+        fixture,
+        "example",
+        REQUEST,
+        "192.168.10.7,fc00:f853:ccd:e799::7",
+    )?;
     shows(
         "192.168.10.7/32",
         &["3 available", "localpref 100", "internal"],
@@ -119,7 +142,7 @@ fn advertisement_samples(fixture: &Fixture, router: Router<'_>) -> Result<(), Fa
         "apiVersion": "metallb.io/v1beta1", "kind": "IPAddressPool", "spec": {"addresses": ["10.91.0.0/24"]},
         "metadata": {"name": "bgp-with-advertisement", "namespace": "metallb-system", "labels": {"test": "bgp-with-advertisement"}},
     }))?;
-    expose(fixture, "labelled", "10.91.0.7")?;
+    expose(fixture, "labelled", REQUEST, "10.91.0.7")?;
     for (name, parts) in [
         (
             "bgpadvertisement_communities_localpref",
