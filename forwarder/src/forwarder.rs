@@ -55,7 +55,7 @@ impl Forwarder {
         // If the kernel refuses the read, it refuses the write too, and we report that.
         let plan = self
             .plan
-            .get_or_insert_with(|| Plan::recover(nft.next_hops().unwrap_or_default()));
+            .get_or_insert_with(|| Plan::recover(&nft.maps().unwrap_or_default()));
         let changes = plan.apply(update);
         let mut writer = Writer {
             nft,
@@ -107,8 +107,7 @@ impl Writer<'_> {
     fn change(&mut self, mut written: Written, changes: &Changes) -> Result<Written, Problem> {
         let links = &self.plan.lan().links;
         let mut batch = Batch::new(written.families.clone());
-        batch.remove(&changes.removed);
-        batch.add(&changes.added);
+        batch.change(changes);
         if written.links != *links || self.now >= written.renewed + self.lease / RENEWALS {
             batch.lease(links, self.lease);
             (written.links, written.renewed) = (links.clone(), self.now);
@@ -130,7 +129,7 @@ impl Writer<'_> {
         let (families, links) = (self.families(), self.plan.lan().links.clone());
         let mut batch = Batch::new(families.clone());
         batch.replace_tables();
-        batch.add(&self.plan.elements());
+        batch.change(&self.plan.everything());
         for family in Family::ALL {
             if self.nft.is_leased(family)? {
                 batch.lease(&links, self.lease);

@@ -17,9 +17,9 @@ use netlink_packet_netfilter::{
 
 use super::expressions::value;
 use super::family::Layout;
-use super::rules::{Chain, chains};
-use super::sets::{self, LEASE};
-use crate::plan::Element;
+use super::rules::{self, Chain};
+use super::sets::{self, Declaration, LEASE};
+use crate::plan::{Changes, Element, Group};
 
 const TABLE: &str = "ferrolb";
 /// A netlink attribute holds 64 kB.
@@ -58,26 +58,38 @@ impl Batch {
         }
         for family in self.families.clone() {
             self.create(family, NfTablesMessage::NewTable(table()));
-            for (id, (name, mut attributes)) in (1..).zip(sets::declarations(family)) {
-                attributes.extend([
-                    SetAttribute::Table(TABLE.into()),
-                    SetAttribute::Name(name.into()),
-                    SetAttribute::Id(id),
-                ]);
-                self.create(family, NfTablesMessage::NewSet(SetMessage { attributes }));
+            for set in sets::fixed(family) {
+                self.set(family, set);
             }
-            chains(family)
-                .into_iter()
-                .for_each(|chain| self.chain(family, chain));
+            for chain in rules::fixed(family) {
+                self.chain(family, chain);
+            }
         }
     }
 
-    pub(crate) fn add(&mut self, elements: &[Element]) {
-        self.elements(Verb::Add, elements);
-    }
-
-    pub(crate) fn remove(&mut self, elements: &[Element]) {
-        self.elements(Verb::Remove, elements);
+    pub(crate) fn change(&mut self, changes: &Changes) {
+        let families = self.families.clone();
+        let has_table = |group: &&Group| families.contains(&group.family);
+        for group in changes.created.iter().filter(has_table) {
+            self.set(group.family, sets::buckets(group.family, group.number));
+            self.chain(group.family, rules::spread(*group));
+        }
+        self.elements(Verb::Remove, &changes.removed);
+        self.elements(Verb::Add, &changes.added);
+        for group in changes.deleted.iter().filter(has_table) {
+            let attributes = vec![
+                ChainAttribute::Table(TABLE.into()),
+                ChainAttribute::Name(sets::chain_of(group.number)),
+            ];
+            let chain = NfTablesMessage::DeleteChain(ChainMessage { attributes });
+            self.delete(group.family, chain);
+            let attributes = vec![
+                SetAttribute::Table(TABLE.into()),
+                SetAttribute::Name(sets::map_of(group.number)),
+            ];
+            let map = NfTablesMessage::DeleteSet(SetMessage { attributes });
+            self.delete(group.family, map);
+        }
     }
 
     /// Activates the rules on exactly these links, for this long.
@@ -120,10 +132,20 @@ impl Batch {
         })
     }
 
+    fn set(&mut self, family: Family, (name, mut attributes): Declaration) {
+        // The kernel demands an id, but we refer to sets by name.
+        attributes.extend([
+            SetAttribute::Table(TABLE.into()),
+            SetAttribute::Name(name),
+            SetAttribute::Id(1),
+        ]);
+        self.create(family, NfTablesMessage::NewSet(SetMessage { attributes }));
+    }
+
     fn chain(&mut self, family: Family, chain: Chain) {
         let mut attributes = vec![
             ChainAttribute::Table(TABLE.into()),
-            ChainAttribute::Name(chain.name.into()),
+            ChainAttribute::Name(chain.name.clone()),
         ];
         if let Some((kind, hook, priority)) = chain.hook {
             let hook = vec![
@@ -142,7 +164,7 @@ impl Batch {
         for rule in chain.rules {
             let attributes = vec![
                 RuleAttribute::Table(TABLE.into()),
-                RuleAttribute::Chain(chain.name.into()),
+                RuleAttribute::Chain(chain.name.clone()),
                 RuleAttribute::Expressions(rule.0.into_iter().map(Into::into).collect()),
             ];
             self.create(family, NfTablesMessage::NewRule(RuleMessage { attributes }));
@@ -162,7 +184,7 @@ impl Batch {
             let (key, data) = sets::encode(element);
             let data = data
                 .filter(|_| verb == Verb::Add)
-                .map(|data| SetElementAttribute::Data(value(&data)));
+                .map(SetElementAttribute::Data);
             [SetElementAttribute::Key(value(&key))]
                 .into_iter()
                 .chain(data)
@@ -170,7 +192,7 @@ impl Batch {
         };
         for ((family, set), elements) in by_set {
             for chunk in elements.chunks(ELEMENTS_PER_MESSAGE) {
-                let message = part_of_set(sets::name(set), chunk.iter().map(attributes));
+                let message = part_of_set(&set, chunk.iter().map(attributes));
                 match verb {
                     Verb::Add => self.create(family, NfTablesMessage::NewSetElement(message)),
                     Verb::Remove => self.delete(family, NfTablesMessage::DeleteSetElement(message)),

@@ -198,10 +198,14 @@ impl Rule {
     }
 
     pub(super) fn goto(self, chain: &str) -> Self {
-        self.verdict(vec![
-            VerdictAttribute::Code(Verdict::Goto),
-            VerdictAttribute::Chain(chain.to_owned()),
-        ])
+        self.immediate(Register::Verdict, goto(chain))
+    }
+
+    /// `vmap @MAP`
+    pub(super) fn verdict_from(self, map: &str) -> Self {
+        let mut verdict = lookup(map);
+        verdict.push(Lookup::DestinationRegister(Register::Verdict));
+        self.then(Expressions::Lookup(verdict))
     }
 
     /// An expression for which the netlink crate has no type.
@@ -255,6 +259,13 @@ fn lookup(set: &str) -> Vec<Lookup> {
         Lookup::Set(set.to_owned()),
         Lookup::SourceRegister(VALUE.into()),
     ]
+}
+
+pub(super) fn goto(chain: &str) -> DataAttribute {
+    DataAttribute::Verdict(vec![
+        VerdictAttribute::Code(Verdict::Goto),
+        VerdictAttribute::Chain(chain.to_owned()),
+    ])
 }
 
 pub(super) fn value(bytes: &[u8]) -> DataAttribute {

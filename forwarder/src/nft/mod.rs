@@ -1,7 +1,6 @@
 //! Our nftables tables, over netlink: one table `ferrolb` for each address family.
 //!
-//! The rules are fixed; every change is a change of set elements. Numbers without a name in the
-//! netlink crates are from `linux/netfilter/nf_tables.h`.
+//! Numbers without a name in the netlink crates are from `linux/netfilter/nf_tables.h`.
 
 mod batch;
 mod expressions;

@@ -1,15 +1,16 @@
-//! The chains of a table. `docs/forwarding.md` shows them as `nft list` prints them. Pure.
+//! The chains of a table. `docs/forwarding-rules.md` shows them as `nft list` prints them. Pure.
 //!
 //! No rule asks which node owns an address: a packet stays if conntrack knows its connection, and
 //! otherwise follows the maps.
 
+use ferrolb_core::forwarding::SpreadBy;
 use ferrolb_core::range::Family;
 use netlink_packet_netfilter::nftables::{InetHookNumber, MetaKey, Operator};
 
 use super::expressions::{Conntrack, Field, Rule};
 use super::family::Layout;
-use super::sets::{LEASE, PROBED, name};
-use crate::plan::{SEARCH_TTL, SPREAD_TTL, Set};
+use super::sets::{ADDRESSES, LEASE, OWNERS, PROBED, SPREAD, chain_of, map_of};
+use crate::plan::{Group, SEARCH_TTL, SPREAD_TTL};
 
 /// The UDP port of the firewall probe: discard.
 pub(crate) const PROBE_PORT: u16 = 9;
@@ -33,15 +34,32 @@ const BEFORE_KUBE_PROXY: i32 = -120;
 const AFTER_FIREWALLS: i32 = 1000;
 
 pub(super) struct Chain {
-    pub(super) name: &'static str,
+    pub(super) name: String,
     /// For a base chain: its type, hook and priority.
     pub(super) hook: Option<(&'static str, InetHookNumber, i32)>,
     pub(super) rules: Vec<Rule>,
 }
 
-/// All chains; each comes before the chains that refer to it.
-pub(super) fn chains(family: Family) -> Vec<Chain> {
-    let layout = Layout::of(family);
+/// The chains that every table has; each comes before the chains that refer to it.
+pub(super) fn fixed(family: Family) -> Vec<Chain> {
+    let passing = Passing {
+        family,
+        map: OWNERS,
+        key: &[ttl(family), destination(family)],
+        client: &[],
+        quoted: &[],
+    };
+    let keep = Chain {
+        name: "keep".to_owned(),
+        hook: None,
+        rules: passing.search(),
+    };
+    [keep].into_iter().chain(base_chains(family)).collect()
+}
+
+/// The chain of a group.
+pub(super) fn spread(group: Group) -> Chain {
+    let layout = Layout::of(group.family);
     let client = [
         Field::network(layout.source, layout.address_length),
         SOURCE_PORT,
@@ -54,52 +72,40 @@ pub(super) fn chains(family: Family) -> Vec<Chain> {
         ),
         Field::transport(ICMP_HEADER_LENGTH + layout.header_length + 2, 2),
     ];
-    let spread = |fields: usize| {
-        Passing {
-            family,
-            map: Set::Buckets,
-            client: &client[..fields],
-            quoted: &quoted[..fields],
-        }
-        .spread()
+    let fields = match group.by {
+        SpreadBy::Flow => 2,
+        SpreadBy::Client => 1,
     };
-    let keep = Passing {
-        family,
-        map: Set::Owners,
-        client: &[],
-        quoted: &[],
-    }
-    .search();
-    let regular = [
-        ("keep", keep),
-        ("spread_flows", spread(2)),
-        ("spread_clients", spread(1)),
-    ];
-    let regular = regular.map(|(name, rules)| Chain {
-        name,
+    let passing = Passing {
+        family: group.family,
+        map: &map_of(group.number),
+        key: &[ttl(group.family)],
+        client: &client[..fields],
+        quoted: &quoted[..fields],
+    };
+    Chain {
+        name: chain_of(group.number),
         hook: None,
-        rules,
-    });
-    regular.into_iter().chain(base_chains(family)).collect()
+        rules: passing.spread(),
+    }
 }
 
 fn base_chains(family: Family) -> [Chain; 4] {
     use InetHookNumber::{LocalOut, PostRouting, PreRouting};
     let layout = Layout::of(family);
-    let from_lan_to = |set| {
+    let from_lan = || {
         Rule::default()
             .meta(MetaKey::Iif)
             .member_of(LEASE)
             .load(destination(family))
-            .member_of(name(set))
     };
     let entry = vec![
         Rule::default().conntrack(Conntrack::Confirmed).accept(),
-        from_lan_to(Set::ByFlow).goto("spread_flows"),
-        from_lan_to(Set::ByClient).goto("spread_clients"),
-        from_lan_to(Set::Addresses).goto("keep"),
+        from_lan().verdict_from(SPREAD),
+        from_lan().member_of(ADDRESSES).goto("keep"),
     ];
-    let ping = from_lan_to(Set::Addresses)
+    let ping = from_lan()
+        .member_of(ADDRESSES)
         .protocol(layout.icmp)
         .load(ICMP_TYPE)
         .is(&[layout.echo_request])
@@ -111,7 +117,7 @@ fn base_chains(family: Family) -> [Chain; 4] {
         .load(DESTINATION_PORT)
         .is(&PROBE_PORT.to_be_bytes())
         .load(destination(family))
-        .member_of(name(Set::Addresses));
+        .member_of(ADDRESSES);
     let probe_end = probe.clone().meta(MetaKey::Oif).record_in(PROBED).discard();
     let base = [
         ("entry", ("filter", PreRouting, AFTER_CONNTRACK), entry),
@@ -128,7 +134,7 @@ fn base_chains(family: Family) -> [Chain; 4] {
         ),
     ];
     base.map(|(name, hook, rules)| Chain {
-        name,
+        name: name.to_owned(),
         hook: Some(hook),
         rules,
     })
@@ -137,7 +143,9 @@ fn base_chains(family: Family) -> [Chain; 4] {
 /// How a chain finds a packet's next hop.
 struct Passing<'a> {
     family: Family,
-    map: Set,
+    map: &'a str,
+    /// The key of the map, before the bucket.
+    key: &'a [Field],
     /// The fields that select the bucket.
     client: &'a [Field],
     /// Those fields inside an ICMP error.
@@ -194,11 +202,7 @@ impl Passing<'_> {
     }
 
     fn pass(&self, rule: Rule, hashed: &[Field]) -> Rule {
-        rule.pass(
-            name(self.map),
-            &[ttl(self.family), destination(self.family)],
-            hashed,
-        )
+        rule.pass(self.map, self.key, hashed)
     }
 }
 

@@ -3,21 +3,36 @@
 use std::net::IpAddr;
 
 use ferrolb_core::range::Family;
-use netlink_packet_netfilter::nftables::{SetAttribute, SetFlags};
+use netlink_packet_netfilter::nftables::{DataAttribute, SetAttribute, SetFlags, VerdictAttribute};
 
-use super::expressions::BUCKETS;
+use super::expressions::{BUCKETS, goto, value};
 use super::family::Layout;
-use crate::plan::{Element, NextHop, Set};
+use crate::plan::{Element, Holder, NextHop};
 
 /// The interfaces on which the rules apply. Its elements expire, which makes an abandoned table inert.
 pub(super) const LEASE: &str = "lease";
 /// Has an element for a moment after a probe has passed the firewall.
 pub(super) const PROBED: &str = "probed";
 const PROBED_MS: u64 = 1_500;
+/// Every address.
+pub(super) const ADDRESSES: &str = "addresses";
+/// The next hops of the addresses that are not spread.
+pub(super) const OWNERS: &str = "owners";
+/// The chain of each spread address. A group's chain has this name with a number.
+pub(super) const SPREAD: &str = "spread";
+/// A group's map has this name with a number. Earlier releases had one such map for all addresses.
+pub(super) const BUCKETS_MAP: &str = "buckets";
+
+/// `NFT_DATA_VERDICT`
+const TYPE_VERDICT: u32 = 0xffff_ff00;
 
 // The kernel only stores the following numbers. The `nft` program needs them to print a set, and
 // defines them in its `datatype.h`, `expression.h` and `proto.h`.
-const TYPE_INTEGER: u32 = 4;
+//
+// Before version 1.0.3, `nft` ignores the `typeof` of our maps, and aborts if a part of a key has the
+// type `integer`, which has no size. So the TTL and the bucket get types of their sizes.
+const TYPE_PROTOCOL: u32 = 12;
+const TYPE_MARK: u32 = 19;
 const TYPE_IFINDEX: u32 = 20;
 /// The type of a concatenation has this many bits for each part.
 const TYPE_BITS: u32 = 6;
@@ -29,71 +44,104 @@ const HOST_ENDIAN: u32 = 1;
 const KEY_TYPEOF: u8 = 3;
 const DATA_TYPEOF: u8 = 4;
 
-pub(super) const fn name(set: Set) -> &'static str {
-    match set {
-        Set::Addresses => "addresses",
-        Set::ByFlow => "by_flow",
-        Set::ByClient => "by_client",
-        Set::Owners => "owners",
-        Set::Buckets => "buckets",
+/// A set's name and attributes.
+pub(super) type Declaration = (String, Vec<SetAttribute>);
+
+/// A part of a map's key.
+struct KeyPart {
+    kind: u32,
+    length: u32,
+    typeof_: Vec<u8>,
+}
+
+/// The name of a group's chain.
+pub(super) fn chain_of(group: u32) -> String {
+    format!("{SPREAD}_{group}")
+}
+
+/// The name of a group's map.
+pub(super) fn map_of(group: u32) -> String {
+    format!("{BUCKETS_MAP}_{group}")
+}
+
+/// The sets that every table has.
+pub(super) fn fixed(family: Family) -> Vec<Declaration> {
+    let mut probed = interfaces(SetFlags::Timeout | SetFlags::Eval);
+    probed.push(SetAttribute::Timeout(PROBED_MS));
+    let sets = [
+        (LEASE, interfaces(SetFlags::Timeout)),
+        (PROBED, probed),
+        (ADDRESSES, key(&[address(family)])),
+        (OWNERS, next_hops(family, address(family))),
+        (SPREAD, verdicts(&[address(family)])),
+    ];
+    sets.map(|(name, attributes)| (name.to_owned(), attributes))
+        .into()
+}
+
+/// The map of a group.
+pub(super) fn buckets(family: Family, group: u32) -> Declaration {
+    let bucket = KeyPart {
+        kind: TYPE_MARK,
+        length: 4,
+        typeof_: expression(EXPR_NUMGEN, &numbers(&[0, BUCKETS, 0])),
+    };
+    (map_of(group), next_hops(family, bucket))
+}
+
+fn address(family: Family) -> KeyPart {
+    let (kind, destination_field) = match family {
+        Family::V4 => (7, [12, 12]),
+        Family::V6 => (8, [13, 9]),
+    };
+    KeyPart {
+        kind,
+        length: Layout::of(family).address_length,
+        typeof_: expression(EXPR_PAYLOAD, &numbers(&destination_field)),
     }
 }
 
-/// The name and the attributes of each set.
-pub(super) fn declarations(family: Family) -> [(&'static str, Vec<SetAttribute>); 7] {
-    use SetAttribute::{DataLen, DataType, Flags, KeyLen, KeyType, Timeout, UserData};
-    let length = Layout::of(family).address_length;
-    let (address_type, header, ttl_field, destination_field) = match family {
-        Family::V4 => (7, 12, 8, 12),
-        Family::V6 => (8, 13, 7, 9),
-    };
-    let ttl = (
-        TYPE_INTEGER,
-        4,
-        expression(EXPR_PAYLOAD, &numbers(&[header, ttl_field])),
-    );
-    let address = (
-        address_type,
-        length,
-        expression(EXPR_PAYLOAD, &numbers(&[header, destination_field])),
-    );
-    let bucket = (
-        TYPE_INTEGER,
-        4,
-        expression(EXPR_NUMGEN, &numbers(&[0, BUCKETS, 0])),
-    );
-    let map = |key: &[&(u32, u32, Vec<u8>)]| {
-        let parts = list(key.iter().map(|(_, _, typeof_)| typeof_));
-        vec![
-            Flags(SetFlags::Map),
-            KeyType(
-                key.iter()
-                    .fold(0, |all, (kind, ..)| all << TYPE_BITS | kind),
-            ),
-            KeyLen(key.iter().map(|(_, length, _)| length).sum()),
-            DataType(address_type),
-            DataLen(length),
-            UserData(
-                [
-                    tlv(KEY_TYPEOF, &expression(EXPR_CONCAT, &parts)),
-                    tlv(DATA_TYPEOF, &address.2),
-                ]
-                .concat(),
-            ),
-        ]
-    };
-    let addresses = |set| (name(set), vec![KeyType(address_type), KeyLen(length)]);
-    let mut probed = interfaces(SetFlags::Timeout | SetFlags::Eval);
-    probed.push(Timeout(PROBED_MS));
-    [
-        (LEASE, interfaces(SetFlags::Timeout)),
-        (PROBED, probed),
-        addresses(Set::Addresses),
-        addresses(Set::ByFlow),
-        addresses(Set::ByClient),
-        (name(Set::Owners), map(&[&ttl, &address])),
-        (name(Set::Buckets), map(&[&ttl, &address, &bucket])),
+fn key(parts: &[KeyPart]) -> Vec<SetAttribute> {
+    let kinds = parts.iter().map(|part| part.kind);
+    vec![
+        SetAttribute::KeyType(kinds.fold(0, |all, kind| all << TYPE_BITS | kind)),
+        SetAttribute::KeyLen(parts.iter().map(|part| part.length).sum()),
     ]
+}
+
+fn verdicts(parts: &[KeyPart]) -> Vec<SetAttribute> {
+    let mut attributes = key(parts);
+    attributes.extend([
+        SetAttribute::Flags(SetFlags::Map),
+        SetAttribute::DataType(TYPE_VERDICT),
+    ]);
+    attributes
+}
+
+/// A map from the TTL and one more value to a node's address.
+fn next_hops(family: Family, second: KeyPart) -> Vec<SetAttribute> {
+    let ttl_field = match family {
+        Family::V4 => [12, 8],
+        Family::V6 => [13, 7],
+    };
+    let ttl = KeyPart {
+        kind: TYPE_PROTOCOL,
+        length: 4,
+        typeof_: expression(EXPR_PAYLOAD, &numbers(&ttl_field)),
+    };
+    let key_typeof = expression(EXPR_CONCAT, &list([&ttl.typeof_, &second.typeof_]));
+    let (mut attributes, node) = (key(&[ttl, second]), address(family));
+    let typeofs = [
+        tlv(KEY_TYPEOF, &key_typeof),
+        tlv(DATA_TYPEOF, &node.typeof_),
+    ];
+    attributes.extend([
+        SetAttribute::Flags(SetFlags::Map),
+        SetAttribute::DataType(node.kind),
+        SetAttribute::DataLen(node.length),
+        SetAttribute::UserData(typeofs.concat()),
+    ]);
+    attributes
 }
 
 fn interfaces(flags: SetFlags) -> Vec<SetAttribute> {
@@ -125,43 +173,64 @@ fn tlv(kind: u8, value: &[u8]) -> Vec<u8> {
 }
 
 /// The table and the set of an element.
-pub(super) const fn place(element: &Element) -> (Family, Set) {
+pub(super) fn place(element: &Element) -> (Family, String) {
     match *element {
-        Element::Member(set, ip) => (Family::of(ip), set),
-        Element::NextHop(hop) if hop.bucket.is_some() => (Family::of(hop.ip), Set::Buckets),
-        Element::NextHop(hop) => (Family::of(hop.ip), Set::Owners),
+        Element::Address(ip) => (Family::of(ip), ADDRESSES.to_owned()),
+        Element::Spread(ip, _) => (Family::of(ip), SPREAD.to_owned()),
+        Element::NextHop(NextHop { holder, via, .. }) => match holder {
+            Holder::Address(_) => (Family::of(via), OWNERS.to_owned()),
+            Holder::Group(group) => (Family::of(via), map_of(group)),
+        },
     }
 }
 
 /// The key of an element, and its value if it belongs to a map. Each part of a key fills whole registers.
-pub(super) fn encode(element: &Element) -> (Vec<u8>, Option<Vec<u8>>) {
+pub(super) fn encode(element: &Element) -> (Vec<u8>, Option<DataAttribute>) {
     match *element {
-        Element::Member(_, ip) => (octets(ip), None),
+        Element::Address(ip) => (octets(ip), None),
+        Element::Spread(ip, group) => (octets(ip), Some(goto(&chain_of(group)))),
         Element::NextHop(hop) => {
-            let mut key = [vec![hop.ttl, 0, 0, 0], octets(hop.ip)].concat();
-            key.extend(
-                hop.bucket
-                    .into_iter()
-                    .flat_map(|bucket| u32::from(bucket).to_ne_bytes()),
-            );
-            (key, Some(octets(hop.via)))
+            let mut key = vec![hop.ttl, 0, 0, 0];
+            if let Holder::Address(ip) = hop.holder {
+                key.extend(octets(ip));
+            }
+            let bucket = hop.bucket.map(|bucket| u32::from(bucket).to_ne_bytes());
+            key.extend(bucket.into_iter().flatten());
+            (key, Some(value(&octets(hop.via))))
         }
     }
 }
 
-/// Reads an element of a map.
-pub(super) fn decode(key: &[u8], value: &[u8]) -> Option<NextHop> {
+/// Reads an element of a map. `group` is the group of that map, if it has one.
+pub(super) fn decode(group: Option<u32>, key: &[u8], data: &DataAttribute) -> Option<Element> {
+    let via = match data {
+        DataAttribute::Value(via) => via,
+        DataAttribute::Verdict(verdict) => {
+            let group = verdict.iter().find_map(|attribute| match attribute {
+                VerdictAttribute::Chain(chain) => chain.rsplit_once('_')?.1.parse().ok(),
+                _ => None,
+            });
+            return Some(Element::Spread(from_octets(key)?, group?));
+        }
+        _ => return None,
+    };
     let (&[ttl, ..], rest) = key.split_first_chunk::<4>()?;
-    let (ip, bucket) = rest.split_at_checked(value.len())?;
+    let (holder, bucket) = match group {
+        Some(group) => (Holder::Group(group), rest),
+        None => {
+            let (ip, bucket) = rest.split_at_checked(via.len())?;
+            (Holder::Address(from_octets(ip)?), bucket)
+        }
+    };
     let bucket = bucket
         .first_chunk()
         .and_then(|bytes| u32::from_ne_bytes(*bytes).try_into().ok());
-    Some(NextHop {
-        ip: address(ip)?,
+    Some(Element::NextHop(NextHop {
+        holder,
         bucket,
         ttl,
-        via: address(value)?,
-    })
+        via: from_octets(via)?,
+    }))
 }
 
 fn octets(ip: IpAddr) -> Vec<u8> {
@@ -171,7 +240,7 @@ fn octets(ip: IpAddr) -> Vec<u8> {
     }
 }
 
-fn address(bytes: &[u8]) -> Option<IpAddr> {
+fn from_octets(bytes: &[u8]) -> Option<IpAddr> {
     let v4 = <[u8; 4]>::try_from(bytes).map(IpAddr::from);
     v4.or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from))
         .ok()

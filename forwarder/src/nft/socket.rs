@@ -1,5 +1,6 @@
 //! The netlink socket: commits transactions and reads sets.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::os::fd::{AsRawFd, OwnedFd};
 
@@ -16,8 +17,8 @@ use nix::sys::socket::{
 };
 
 use super::batch::{Batch, dump_request};
-use super::sets::{self, LEASE, PROBED};
-use crate::plan::{NextHop, Set};
+use super::sets::{self, BUCKETS_MAP, LEASE, OWNERS, PROBED, SPREAD};
+use crate::plan::Element;
 
 /// A transaction is one datagram. This is a limit, and reserves no memory.
 const SEND_BUFFER: usize = 64 << 20;
@@ -46,19 +47,31 @@ impl Nft {
     }
 
     /// The elements of all maps.
-    pub(crate) fn next_hops(&mut self) -> io::Result<Vec<NextHop>> {
-        use DataAttribute::Value;
-        use SetElementAttribute::{Data, Key};
-        let mut hops = Vec::new();
+    pub(crate) fn maps(&mut self) -> io::Result<Vec<Element>> {
+        let mut all = Vec::new();
         for family in Family::ALL {
-            for map in [Set::Owners, Set::Buckets] {
-                hops.extend(self.read(family, sets::name(map), |element| match element {
-                    [Key(Value(key)), Data(Value(value)), ..] => sets::decode(key, value),
-                    _ => None,
-                })?);
+            let mut groups = BTreeSet::new();
+            for map in [OWNERS, SPREAD, BUCKETS_MAP] {
+                for element in self.map(family, map, None)? {
+                    if let Element::Spread(_, group) = element {
+                        groups.insert(group);
+                    }
+                    all.push(element);
+                }
+            }
+            for group in groups {
+                all.extend(self.map(family, &sets::map_of(group), Some(group))?);
             }
         }
-        Ok(hops)
+        Ok(all)
+    }
+
+    fn map(&mut self, family: Family, map: &str, group: Option<u32>) -> io::Result<Vec<Element>> {
+        use SetElementAttribute::{Data, Key};
+        self.read(family, map, |element| match element {
+            [Key(DataAttribute::Value(key)), Data(data), ..] => sets::decode(group, key, data),
+            _ => None,
+        })
     }
 
     /// A missing set counts as empty.

@@ -3,6 +3,7 @@
 //! The packets of a spread address are hashed into buckets; any other address has one bucket. Each
 //! bucket has a [`Trail`] of the nodes that may know its connections.
 
+mod groups;
 #[cfg(test)]
 mod tests;
 mod trail;
@@ -10,47 +11,47 @@ mod trail;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use ferrolb_core::forwarding::{Hop, Lan, MAX_SPREAD, Route, Scope, SpreadBy, Update};
+use ferrolb_core::forwarding::{Hop, Lan, Route, Scope, SpreadBy, Update};
+use ferrolb_core::range::Family;
 
-use trail::{Ranks, Trail};
+pub(crate) use groups::Group;
+use groups::{Groups, Step, Trails};
+use trail::Trail;
 pub(crate) use trail::{SEARCH_TTL, SPREAD_TTL};
-
-/// The sets and maps that hold addresses of Services.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Set {
-    /// Every address.
-    Addresses,
-    /// The addresses that are spread by flow.
-    ByFlow,
-    /// The addresses that are spread by client.
-    ByClient,
-    /// The next hops of the addresses that are not spread.
-    Owners,
-    /// The next hops of the spread addresses.
-    Buckets,
-}
 
 /// An element of a set or map.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Element {
-    Member(Set, IpAddr),
+    /// The address of a Service.
+    Address(IpAddr),
+    /// An address with the number of its group.
+    Spread(IpAddr, u32),
     NextHop(NextHop),
 }
 
-/// A packet for `ip` with this TTL, in this bucket if the address is spread, goes to `via`.
+/// Whose trail a next hop is on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Holder {
+    Address(IpAddr),
+    Group(u32),
+}
+
+/// A packet with this TTL, in this bucket if its address is spread, goes to `via`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct NextHop {
-    pub(crate) ip: IpAddr,
+    pub(crate) holder: Holder,
     pub(crate) bucket: Option<u8>,
     pub(crate) ttl: u8,
     pub(crate) via: IpAddr,
 }
 
-/// The difference between two plans.
+/// The difference between two plans, in the order in which the kernel must apply it.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Changes {
+    pub(crate) created: Vec<Group>,
     pub(crate) removed: Vec<Element>,
     pub(crate) added: Vec<Element>,
+    pub(crate) deleted: Vec<Group>,
 }
 
 /// What this node's tables should hold.
@@ -58,28 +59,53 @@ pub(crate) struct Changes {
 pub(crate) struct Plan {
     lan: Lan,
     addresses: BTreeMap<IpAddr, Address>,
-    spread: BTreeSet<IpAddr>,
+    groups: Groups,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Address {
     route: Route,
-    /// By bucket; the only key of an address that is not spread is `None`.
-    trails: BTreeMap<Option<u8>, Trail>,
+    trails: Trails,
 }
 
 impl Plan {
-    /// Continues the trails that an earlier process left in the kernel.
-    pub(crate) fn recover(mut hops: Vec<NextHop>) -> Self {
+    /// Continues the trails that an earlier process left in the kernel. Earlier releases had buckets for
+    /// each address.
+    pub(crate) fn recover(elements: &[Element]) -> Self {
+        let mut hops = BTreeMap::<Holder, BTreeMap<Option<u8>, Vec<(u8, IpAddr)>>>::new();
+        let mut holders = BTreeMap::new();
+        for element in elements {
+            match *element {
+                Element::Address(_) => {}
+                Element::Spread(ip, number) => drop(holders.insert(ip, Holder::Group(number))),
+                Element::NextHop(hop) => {
+                    let buckets = hops.entry(hop.holder).or_default();
+                    let next_hops = buckets.entry(hop.bucket).or_default();
+                    next_hops.push((hop.ttl, hop.via));
+                    if let Holder::Address(ip) = hop.holder {
+                        holders.insert(ip, hop.holder);
+                    }
+                }
+            }
+        }
         let mut plan = Self::default();
-        hops.sort_unstable();
-        for hops in hops.chunk_by(|a, b| (a.ip, a.bucket) == (b.ip, b.bucket)) {
-            let trail = Trail::recover(hops.iter().map(|hop| (hop.ttl, hop.via)));
-            plan.addresses
-                .entry(hops[0].ip)
-                .or_default()
-                .trails
-                .insert(hops[0].bucket, trail);
+        for (ip, holder) in holders {
+            let Some(buckets) = hops.get(&holder) else {
+                continue;
+            };
+            let trail =
+                |bucket| Trail::recover(buckets.get(&bucket).into_iter().flatten().copied());
+            let group = match buckets.contains_key(&None) {
+                true => None,
+                false => {
+                    let trails = (0..=u8::MAX).map(Some).map(trail).collect();
+                    // The first update says by what the address is spread.
+                    (plan.groups).join((Family::of(ip), SpreadBy::Flow), trails, usize::MAX)
+                }
+            };
+            let trails = group.map_or(Trails::Owners(trail(None)), Trails::Buckets);
+            let route = Route::default();
+            plan.addresses.insert(ip, Address { route, trails });
         }
         plan
     }
@@ -95,46 +121,73 @@ impl Plan {
             }
         }
         self.lan = update.lan;
-        self.spread.retain(|ip| !routes.contains_key(ip));
-        let live = self
-            .lan
-            .peers
-            .values()
-            .flatten()
-            .map(|address| Hop::Via(*address));
+        let peers = self.lan.peers.values().flatten();
+        let live = peers.map(|address| Hop::Via(*address));
         let live = live.chain([Hop::Here]).collect();
         let mut changes = Changes::default();
         for (ip, route) in routes {
-            let before = self.addresses.remove(&ip);
-            let old = before
-                .as_ref()
-                .map(|it| it.elements(ip))
-                .unwrap_or_default();
-            let mut new = BTreeSet::new();
-            if let Some(mut route) = route {
-                route.spread.take_if(|_| self.spread.len() >= MAX_SPREAD);
-                self.spread.extend(route.spread.as_ref().map(|_| ip));
-                let after = before
-                    .unwrap_or_default()
-                    .follow(ip, route, &self.lan, &live);
-                new = after.elements(ip);
-                self.addresses.insert(ip, after);
+            let before = self.addresses.remove(&ip).map(|address| address.trails);
+            if let Some(Trails::Buckets(group)) = before {
+                self.groups.leave(group);
             }
+            let after = route.map(|route| {
+                let former = before.unwrap_or(Trails::Owners(Trail::default()));
+                let trails = self.follow(ip, &route, former, &live);
+                self.addresses.insert(ip, Address { route, trails });
+                trails
+            });
+            let [old, new] = [before, after].map(|trails| elements(ip, trails));
             changes.removed.extend(old.difference(&new));
             changes.added.extend(new.difference(&old));
         }
+        self.groups.settle(&mut changes);
         changes
+    }
+
+    /// Puts the node for new connections at the head of each trail. A dead node leaves the trails for
+    /// good: it would swallow packets now, and after a reboot it would not know the rest of a trail.
+    fn follow(
+        &mut self,
+        ip: IpAddr,
+        route: &Route,
+        former: Trails,
+        live: &BTreeSet<Hop>,
+    ) -> Trails {
+        let hop = |node: &String| self.lan.hop(ip, node);
+        let owner = route.owner.as_ref().and_then(hop);
+        let step = route.spread.as_ref().map(|spread| Step {
+            former,
+            family: Family::of(ip),
+            by: spread.by,
+            owner,
+            serving: (spread.nodes.iter())
+                .filter_map(|node| Some((node.clone(), hop(node)?)))
+                .collect(),
+        });
+        let is_live = |hop: &Hop| live.contains(hop);
+        if let Some(group) = step.and_then(|step| self.groups.follow(step, is_live)) {
+            return Trails::Buckets(group);
+        }
+        let former = match &former {
+            Trails::Owners(trail) => std::slice::from_ref(trail),
+            Trails::Buckets(group) => self.groups.trails(*group),
+        };
+        let former = former.iter().flat_map(Trail::hops).filter(is_live);
+        Trails::Owners(Trail::of(owner.into_iter().chain(former)))
     }
 
     pub(crate) const fn lan(&self) -> &Lan {
         &self.lan
     }
 
-    pub(crate) fn elements(&self) -> Vec<Element> {
-        self.addresses
-            .iter()
-            .flat_map(|(ip, it)| it.elements(*ip))
-            .collect()
+    /// The changes that fill empty tables.
+    pub(crate) fn everything(&self) -> Changes {
+        let mut changes = Changes::default();
+        self.groups.create_all(&mut changes);
+        for (ip, address) in &self.addresses {
+            changes.added.extend(elements(*ip, Some(address.trails)));
+        }
+        changes
     }
 
     /// The lowest and the highest address, which cover each family in use.
@@ -144,63 +197,20 @@ impl Plan {
     }
 }
 
-impl Address {
-    /// Puts the node for new connections at the head of each trail. A dead node leaves the trails for
-    /// good: it would swallow packets now, and after a reboot it would not know the rest of a trail.
-    fn follow(self, ip: IpAddr, route: Route, lan: &Lan, live: &BTreeSet<Hop>) -> Self {
-        let owner = route.owner.as_ref().and_then(|node| lan.hop(ip, node));
-        let is_live = |hop: &Hop| live.contains(hop);
-        let trails = match &route.spread {
-            None => {
-                let former = self.trails.values().flat_map(Trail::hops).filter(is_live);
-                [(None, Trail::of(owner.into_iter().chain(former)))].into()
-            }
-            Some(spread) => {
-                let ranks = Ranks::new(
-                    spread
-                        .nodes
-                        .iter()
-                        .filter_map(|node| Some((node.as_str(), lan.hop(ip, node)?))),
-                );
-                let trail = |bucket| {
-                    let ranked = ranks.of(bucket);
-                    let head = ranked.first().copied().or(owner);
-                    let former = self.trails.get(&Some(bucket)).or(self.trails.get(&None));
-                    let former = former.into_iter().flat_map(Trail::hops).filter(is_live);
-                    // A node that has just joined knows no former nodes, but the owner does.
-                    Trail::of(head.into_iter().chain(former).chain(owner).chain(ranked))
-                };
-                (0..=u8::MAX)
-                    .map(|bucket| (Some(bucket), trail(bucket)))
-                    .collect()
-            }
-        };
-        Self { route, trails }
-    }
-
-    fn elements(&self, ip: IpAddr) -> BTreeSet<Element> {
-        let spread = self.route.spread.as_ref().map(|spread| match spread.by {
-            SpreadBy::Flow => Set::ByFlow,
-            SpreadBy::Client => Set::ByClient,
-        });
-        let members = spread
-            .into_iter()
-            .chain([Set::Addresses])
-            .map(|set| Element::Member(set, ip));
-        let hops = self.trails.iter().flat_map(|(&bucket, trail)| {
-            let first = trail.first_hop().filter(|_| bucket.is_some());
-            first
-                .into_iter()
-                .chain(trail.search())
-                .map(move |(ttl, via)| {
-                    Element::NextHop(NextHop {
-                        ip,
-                        bucket,
-                        ttl,
-                        via,
-                    })
-                })
-        });
-        members.chain(hops).collect()
+/// The elements that belong to one address alone.
+fn elements(ip: IpAddr, trails: Option<Trails>) -> BTreeSet<Element> {
+    let next_hop = |(ttl, via)| {
+        Element::NextHop(NextHop {
+            holder: Holder::Address(ip),
+            bucket: None,
+            ttl,
+            via,
+        })
+    };
+    let address = Element::Address(ip);
+    match trails {
+        None => BTreeSet::new(),
+        Some(Trails::Owners(trail)) => trail.search().map(next_hop).chain([address]).collect(),
+        Some(Trails::Buckets(group)) => [address, Element::Spread(ip, group.number)].into(),
     }
 }

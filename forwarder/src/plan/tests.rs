@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ferrolb_core::forwarding::Spread;
+use ferrolb_core::forwarding::{MAX_NODE_SETS, Spread};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
@@ -52,24 +52,55 @@ fn update(me: u8, live: &[u8], route: &Route) -> Update {
     }
 }
 
-fn next_hops(plan: &Plan) -> Vec<NextHop> {
-    let hop = |element| match element {
-        Element::NextHop(hop) => Some(hop),
-        Element::Member(..) => None,
-    };
-    plan.elements().into_iter().filter_map(hop).collect()
+/// What the changes of a plan add up to.
+#[derive(Default)]
+struct Kernel {
+    groups: BTreeSet<u32>,
+    elements: BTreeSet<Element>,
 }
 
-/// Each node's plan, and the elements that its changes add up to.
+impl Kernel {
+    /// Panics where the real kernel would refuse the transaction.
+    fn commit(&mut self, changes: &Changes) {
+        let created = changes.created.iter();
+        created.for_each(|group| assert!(self.groups.insert(group.number)));
+        let (removed, added) = (changes.removed.iter(), changes.added.iter());
+        removed.for_each(|element| assert!(self.elements.remove(element)));
+        added.for_each(|element| assert!(self.elements.insert(*element)));
+        let deleted = changes.deleted.iter();
+        deleted.for_each(|group| assert!(self.groups.remove(&group.number)));
+        self.elements.retain(|element| match element {
+            Element::Spread(_, group) => {
+                assert!(self.groups.contains(group));
+                true
+            }
+            Element::NextHop(NextHop {
+                holder: Holder::Group(group),
+                ..
+            }) => self.groups.contains(group),
+            _ => true,
+        });
+    }
+
+    /// The elements as a release with buckets for each address would have them.
+    fn unshared(&self) -> Vec<Element> {
+        let holder = Holder::Address(ip(SERVICE));
+        let unshare = |element: &Element| match *element {
+            Element::NextHop(hop) => Some(Element::NextHop(NextHop { holder, ..hop })),
+            _ => None,
+        };
+        self.elements.iter().filter_map(unshare).collect()
+    }
+}
+
+/// Each node's plan and kernel.
 #[derive(Default)]
-struct Cluster([(Plan, BTreeSet<Element>); 6]);
+struct Cluster([(Plan, Kernel); 6]);
 
 impl Cluster {
     fn tell(&mut self, node: u8, live: &[u8], route: &Route) {
         let (plan, kernel) = &mut self.0[usize::from(node)];
-        let changes = plan.apply(update(node, live, route));
-        assert!(changes.removed.iter().all(|it| kernel.remove(it)));
-        assert!(changes.added.iter().all(|it| kernel.insert(*it)));
+        kernel.commit(&plan.apply(update(node, live, route)));
     }
 
     fn tell_all(&mut self, live: &[u8], route: &Route) {
@@ -77,18 +108,19 @@ impl Cluster {
     }
 
     fn next(&self, node: u8, bucket: u8, ttl: u8) -> Option<u8> {
-        let has = |bucket, via| {
-            self.0[usize::from(node)]
-                .1
-                .contains(&Element::NextHop(NextHop {
-                    ip: ip(SERVICE),
-                    bucket,
-                    ttl,
-                    via,
-                }))
+        let kernel = &self.0[usize::from(node)].1;
+        let (holder, bucket) = match kernel.groups.first() {
+            Some(group) => (Holder::Group(*group), Some(bucket)),
+            None => (Holder::Address(ip(SERVICE)), None),
         };
-        ALL.into_iter()
-            .find(|to| has(None, ip(*to)) || has(Some(bucket), ip(*to)))
+        ALL.into_iter().find(|to| {
+            kernel.elements.contains(&Element::NextHop(NextHop {
+                holder,
+                bucket,
+                ttl,
+                via: ip(*to),
+            }))
+        })
     }
 
     /// The node that gets a new connection of each bucket.
@@ -182,25 +214,56 @@ fn turning_spread_on_and_off_breaks_nothing_on_four_nodes() {
     assert_eq!(cluster.broken(0, &connections), 0);
 }
 
+/// Gives these addresses routes, and returns the changes.
+fn route_all(plan: &mut Plan, routes: impl Iterator<Item = (u8, Route)>) -> Changes {
+    plan.apply(Update {
+        routes: routes
+            .map(|(host, route)| (ip(host), Some(route)))
+            .collect(),
+        ..update(0, &ALL, &keep(0))
+    })
+}
+
 #[test]
-fn a_change_touches_one_address_and_spread_has_a_limit() {
+fn addresses_on_the_same_nodes_share_their_buckets_whichever_node_owns_them() {
     let mut plan = Plan::default();
-    let routes = (100..=SERVICE)
-        .map(|host| (ip(host), Some(spread(0, &[]))))
-        .collect();
-    let added = plan
-        .apply(Update {
-            routes,
-            ..update(0, &ALL, &keep(0))
-        })
-        .added;
-    assert_eq!(
-        added
-            .iter()
-            .filter(|it| matches!(it, Element::Member(Set::ByFlow, _)))
-            .count(),
-        MAX_SPREAD
-    );
+    route_all(&mut plan, (100..200).map(|host| (host, keep(host % 6))));
+    let routes = (100..200).map(|host| (host, spread(host % 6, &ALL)));
+    assert_eq!(route_all(&mut plan, routes).created.len(), 1);
+    let moved = route_all(&mut plan, [(100, spread(1, &ALL))].into_iter());
+    assert_eq!(moved, Changes::default());
+}
+
+#[test]
+fn addresses_on_three_nodes_share_their_buckets_whatever_their_history() {
+    let mut plan = Plan::default();
+    for (host, first) in [(100, &[0][..]), (101, &[1, 2]), (102, &[2, 0])] {
+        for nodes in [first, &ALL[..3]] {
+            route_all(&mut plan, [(host, spread(nodes[0], nodes))].into_iter());
+        }
+    }
+    assert_eq!(plan.everything().created.len(), 1);
+}
+
+#[test]
+fn addresses_give_up_their_history_when_there_are_too_many_groups() {
+    let mut plan = Plan::default();
+    let subset = |bits: u8| Vec::from_iter(ALL.into_iter().filter(|node| bits >> node & 1 == 1));
+    for step in [|host| host % 64, |host| host / 4, |_| 0b1111] as [fn(u8) -> u8; 3] {
+        let routes = (0..=255).map(|host| (host, spread(0, &subset(step(host)))));
+        route_all(&mut plan, routes);
+        let everything = plan.everything();
+        let is_spread = |element: &&Element| matches!(element, Element::Spread(..));
+        assert_eq!(everything.added.iter().filter(is_spread).count(), 256);
+        assert!(everything.created.len() <= 2 * MAX_NODE_SETS);
+    }
+    assert!(plan.everything().created.len() <= MAX_NODE_SETS + 1);
+}
+
+#[test]
+fn a_change_touches_one_address() {
+    let mut plan = Plan::default();
+    route_all(&mut plan, (100..=SERVICE).map(|host| (host, keep(0))));
     let moved = plan.apply(update(0, &ALL, &keep(1)));
     assert_eq!((moved.removed.len(), moved.added.len()), (0, 2));
     plan.apply(Update {
@@ -252,15 +315,19 @@ proptest! {
     }
 
     #[test]
-    fn a_restarted_forwarder_keeps_every_next_hop(
+    fn a_restarted_or_upgraded_forwarder_keeps_every_next_hop(
         routes in proptest::collection::vec(route(), 1..6),
     ) {
-        let mut plan = Plan::default();
+        let mut cluster = Cluster::default();
         for route in routes {
-            plan.apply(update(0, &ALL, &route));
-            let mut restarted = Plan::recover(next_hops(&plan));
-            restarted.apply(update(0, &ALL, &route));
-            prop_assert_eq!(restarted.elements(), plan.elements());
+            cluster.tell(0, &ALL, &route);
+            let before = &cluster.0[0].1;
+            for found in [Vec::from_iter(before.elements.clone()), before.unshared()] {
+                let (mut restarted, mut after) = (Plan::recover(&found), Kernel::default());
+                restarted.apply(update(0, &ALL, &route));
+                after.commit(&restarted.everything());
+                prop_assert_eq!(after.unshared(), before.unshared());
+            }
         }
     }
 }

@@ -17,7 +17,7 @@ pub(crate) const SEARCH_TTL: u8 = 16;
 const SEARCH_TTLS: [u8; 4] = [SEARCH_TTL, SEARCH_TTL - 1, SEARCH_TTL - 2, SEARCH_TTL - 3];
 
 /// The node that gets new connections, then its predecessors, latest first.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Trail([Option<Hop>; SEARCH_TTLS.len()]);
 
 impl Trail {

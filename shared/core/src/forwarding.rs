@@ -10,9 +10,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::key::NodeName;
 
-/// The most addresses that are spread. Each has up to 1,280 entries in the kernel, and a node's
-/// failure rewrites most of them.
-pub const MAX_SPREAD: usize = 100;
+/// The most addresses that are spread.
+pub const MAX_SPREAD: usize = 1_000;
+/// The most different sets of nodes that serve spread addresses. Each has up to 1,280 entries in the
+/// kernel, which kube-proxy reads in each sync.
+pub const MAX_NODE_SETS: usize = 100;
 
 /// One message of the speaker.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -106,7 +108,7 @@ pub struct Spread {
 }
 
 /// The part of a packet that selects its node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum SpreadBy {
     /// The client's address and port.
     Flow,

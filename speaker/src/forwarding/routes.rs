@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-use ferrolb_core::forwarding::{MAX_SPREAD, Route, Scope, Spread, Update};
+use ferrolb_core::forwarding::{MAX_NODE_SETS, MAX_SPREAD, Route, Scope, Spread, Update};
 use ferrolb_core::key::NodeName;
 
 use super::members::Members;
@@ -51,10 +51,16 @@ impl Routes {
         if scope == Scope::All {
             ips.extend(state.candidates.desired().keys());
         }
+        let mut node_sets = BTreeSet::new();
         let spread = annotated
             .iter()
             .take(MAX_SPREAD)
             .filter_map(|ip| Some((*ip, self.spread_of(*ip, state, now)?)))
+            .filter(|(ip, spread)| {
+                let nodes = (ip.is_ipv4(), spread.by, spread.nodes.clone());
+                node_sets.contains(&nodes)
+                    || (node_sets.len() < MAX_NODE_SETS && node_sets.insert(nodes))
+            })
             .collect();
         let before = std::mem::replace(&mut self.spread, spread);
         ips.extend(
@@ -86,7 +92,7 @@ impl Routes {
         }
         let Some(serving) = self.serving(ip) else {
             return Some(format!(
-                "at most {MAX_SPREAD} addresses are spread. Remove the annotation from other Services"
+                "at most {MAX_SPREAD} addresses are spread, over at most {MAX_NODE_SETS} different sets of nodes. Remove the annotation from other Services"
             ));
         };
         let node = fit_nodes(ip, state).find(|node| !serving.contains(node))?;

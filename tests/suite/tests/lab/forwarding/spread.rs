@@ -170,7 +170,7 @@ fn affinity(fixture: &Fixture, ips: &[IpAddr]) -> Result<(), Failure> {
     breaks_nothing(fixture, "affinity turned on", ips, || {
         fixture.kubectl(r#"patch service local -p {"spec":{"sessionAffinity":"ClientIP"}}"#)?;
         fixture.wait("the tables", || {
-            fixture.on_nodes("nft list set ip6 ferrolb by_client | grep fd77")
+            fixture.on_nodes("nft list table ip6 ferrolb | grep 'jhash ip6 saddr mod'")
         })
     })?;
     for ip in ips {
