@@ -12,6 +12,7 @@ pub(crate) const GOSSIP: &str = "docs/troubleshoot.md#speakers-do-not-hear-each-
 pub(crate) const BGP: &str = "docs/troubleshoot.md#a-bgp-route-is-missing";
 pub(crate) const FAILOVER: &str = "docs/troubleshoot.md#failover-is-slow";
 pub(crate) const FORWARDING: &str = "docs/forwarding.md#when-a-node-cannot-forward";
+pub(crate) const DETOUR: &str = "docs/forwarding.md#the-detour";
 pub(crate) const PREPARE: &str = "docs/before-you-install.md";
 pub(crate) const INSTALL: &str = "docs/install.md";
 pub(crate) const PLATFORMS: &str = "docs/where-it-works.md";

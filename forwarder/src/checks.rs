@@ -1,60 +1,86 @@
-//! The conditions under which this node must not pass packets on, and the checks for them.
+//! Checks the node's settings, its firewall and its Service proxy. Our rules record and drop the probes,
+//! so that none leaves the node.
 
+use std::collections::BTreeSet;
 use std::io;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket};
+use std::net::{IpAddr, SocketAddr};
+use std::os::fd::AsRawFd;
 
+use ferrolb_core::forwarding::{Protocol, ServicePort};
 use ferrolb_core::range::Family;
-use nix::sys::socket::{setsockopt, sockopt};
-use thiserror::Error;
+use nix::errno::Errno;
+use nix::sys::socket::{
+    AddressFamily, MsgFlags, SockFlag, SockType, SockaddrStorage, connect, send, setsockopt,
+    socket, sockopt,
+};
 
-use crate::nft::{Nft, PROBE_PORT, PROBE_TTL};
+use crate::nft::{Nft, PROBE_PORT, PROBE_TTL, SAMPLE_TTL};
+use crate::problem::Problem;
+use crate::proxy::Fate;
 
 const TCP_LOOSE: &str = "/proc/sys/net/netfilter/nf_conntrack_tcp_loose";
 
-/// Each text continues "Node X does not forward: ".
-#[derive(Debug, Error)]
-pub(crate) enum Problem {
-    #[error(
-        "the kernel refused the nftables rules: {0}. The forwarder needs NET_ADMIN and the modules \
-        nft_ct, nft_dup_ipv4, nft_dup_ipv6, nft_hash and nft_redir"
-    )]
-    Kernel(#[from] io::Error),
-    #[error(
-        "the node's firewall drops untracked packets. Accept `ct state untracked` in its output chain"
-    )]
-    Firewall,
-    #[error(
-        "net.netfilter.nf_conntrack_tcp_loose is 0, so conntrack takes other nodes' connections for \
-        invalid. Set it to 1"
-    )]
-    StrictConntrack,
-}
-
-/// Checks the node with one Service address of each family.
-pub(crate) fn run(nft: &mut Nft, samples: impl Iterator<Item = IpAddr>) -> Result<(), Problem> {
+/// Why this node must not pass packets on; `ips` has one Service address of each family.
+pub(crate) fn passing(
+    nft: &mut Nft,
+    ips: impl Iterator<Item = IpAddr>,
+) -> io::Result<Option<Problem>> {
     if std::fs::read_to_string(TCP_LOOSE).is_ok_and(|value| value.trim() == "0") {
-        return Err(Problem::StrictConntrack);
+        return Ok(Some(Problem::StrictConntrack));
     }
-    for ip in samples {
+    for ip in ips {
+        // The datagram crosses the firewall as a passed packet does: untracked, through the output hook.
+        let discard = ServicePort {
+            address: SocketAddr::new(ip, PROBE_PORT),
+            protocol: Protocol::Udp,
+        };
         // Any other result, such as a missing route, says nothing about the firewall.
-        let was_dropped = probe(ip).is_err_and(|it| it.raw_os_error() == Some(nix::libc::EPERM));
+        let was_dropped = probe(discard, PROBE_TTL) == Err(Errno::EPERM);
         if was_dropped && !nft.has_probe_passed(Family::of(ip))? {
-            return Err(Problem::Firewall);
+            return Ok(Some(Problem::Firewall));
         }
     }
-    Ok(())
+    Ok(None)
 }
 
-/// Sends a datagram that crosses the node's firewall as a passed packet does: untracked, through the
-/// output hook. Our last rule records the datagram and drops it, so it never leaves the node.
-fn probe(ip: IpAddr) -> io::Result<usize> {
-    let socket = match ip {
-        IpAddr::V4(_) => UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?,
-        IpAddr::V6(_) => UdpSocket::bind((Ipv6Addr::UNSPECIFIED, 0))?,
+/// Starts a connection to each sample, and reads what netfilter saw of it. An eBPF proxy changes the
+/// destination in the socket already.
+pub(crate) fn proxy(nft: &mut Nft, samples: &[ServicePort]) -> io::Result<Option<Fate>> {
+    let is_sent = |sample: &&ServicePort| {
+        // Netfilter drops a datagram with an error, and a SYN without one.
+        let outcome = probe(**sample, SAMPLE_TTL);
+        matches!(outcome, Ok(()) | Err(Errno::EINPROGRESS))
+            || (outcome == Err(Errno::EPERM) && sample.protocol == Protocol::Udp)
     };
-    match ip {
-        IpAddr::V4(_) => socket.set_ttl(PROBE_TTL.into())?,
-        IpAddr::V6(_) => setsockopt(&socket, sockopt::Ipv6Ttl, &PROBE_TTL.into())?,
+    let sent = samples.iter().filter(is_sent);
+    let sent: BTreeSet<IpAddr> = sent.map(|sample| sample.address.ip()).collect();
+    Ok(if sent.is_empty() {
+        None
+    } else if !sent.is_subset(&nft.seen_samples()?) {
+        Some(Fate::Intercepted)
+    } else if nft.translated_samples()?.is_empty() {
+        Some(Fate::Untranslated)
+    } else {
+        Some(Fate::Translated)
+    })
+}
+
+/// Sends one SYN, or one empty datagram.
+fn probe(port: ServicePort, ttl: u8) -> Result<(), Errno> {
+    let kind = match port.protocol {
+        Protocol::Tcp => SockType::Stream,
+        Protocol::Udp => SockType::Datagram,
+    };
+    let family = match port.address {
+        SocketAddr::V4(_) => AddressFamily::Inet,
+        SocketAddr::V6(_) => AddressFamily::Inet6,
+    };
+    let flags = SockFlag::SOCK_CLOEXEC | SockFlag::SOCK_NONBLOCK;
+    let socket = socket(family, kind, flags, None)?;
+    match port.address {
+        SocketAddr::V4(_) => setsockopt(&socket, sockopt::Ipv4Ttl, &ttl.into())?,
+        SocketAddr::V6(_) => setsockopt(&socket, sockopt::Ipv6Ttl, &ttl.into())?,
     }
-    socket.send_to(&[], (ip, PROBE_PORT))
+    connect(socket.as_raw_fd(), &SockaddrStorage::from(port.address))?;
+    send(socket.as_raw_fd(), &[], MsgFlags::empty()).map(drop)
 }

@@ -15,6 +15,7 @@ use crate::kept::KeptState;
 use crate::layer2::agent::Settings;
 use crate::layer2::announcer::AnnounceOptions;
 use crate::layer2::arp_budget::ArpLimit;
+use crate::layer2::liveness::silence::{Coverage, SilenceWatch};
 use crate::layer2::liveness::timers;
 use crate::report::l2_status::publisher::Author;
 use ferrolb_eligibility::{DRAIN_TAINTS, NodeFilter};
@@ -69,8 +70,8 @@ pub struct Args {
     pub detect_time_ms: Option<u64>,
 
     /// Milliseconds for which another node's kernel must be silent before this speaker reports the
-    /// node to the controller, at most 60000. That node's detect time applies if it is longer. 0
-    /// reports no node.
+    /// node to the controller and starts a detour, at most 60000. That node's detect time applies if it
+    /// is longer. 0 turns both off.
     #[arg(long, env = "FERROLB_NODE_SILENCE_MS", default_value_t = 250, value_parser = value_parser!(u64).range(..=60_000))]
     pub node_silence_ms: u64,
 
@@ -179,6 +180,17 @@ impl Args {
     #[must_use]
     pub fn node_silence(&self) -> Option<Duration> {
         (self.node_silence_ms > 0).then(|| Duration::from_millis(self.node_silence_ms))
+    }
+
+    /// The watch for silent nodes. It covers all peers with forwarding, since a detour needs this node's own
+    /// evidence.
+    #[must_use]
+    pub fn silence_watch(&self) -> SilenceWatch {
+        let coverage = match self.forwarder_socket {
+            Some(_) => Coverage::All,
+            None => Coverage::Watched,
+        };
+        SilenceWatch::new(self.node_name.clone(), self.node_silence(), coverage)
     }
 
     /// The length of a stall that mutes this speaker. The detect time follows from it.

@@ -52,6 +52,7 @@ pub struct SpeakerMetrics {
 pub struct ForwardingMetrics {
     active: IntGauge,
     serving: IntGaugeVec,
+    detours: IntGauge,
 }
 
 /// What the neighbour table shows about the other speakers.
@@ -195,7 +196,16 @@ impl ForwardingMetrics {
                 "1 for each node that gets new connections to a spread IP; set by the owner",
                 &["ip", "serving_node"],
             )?,
+            detours: metrics.gauge(
+                "ferrolb_speaker_detours",
+                "Addresses of Services whose new connections this node sends around a silent node",
+            )?,
         })
+    }
+
+    /// Sets the number of addresses with a detour; a shared address counts for each of its Services.
+    pub fn set_detours(&self, count: usize) {
+        self.detours.set(count.try_into().unwrap_or(i64::MAX));
     }
 
     /// Replaces the pairs of IP and serving node in `before` by the pairs in `now`.

@@ -162,7 +162,7 @@ async fn start(
         gossip,
         wire,
         port_checks,
-        silent_nodes: SilentNodes::new(args.node_name.clone(), args.node_silence(), kernel_checks),
+        silent_nodes: SilentNodes::new(args.silence_watch(), kernel_checks),
         exclude,
         node_filter: args.node_filter(),
         metrics: counters,
@@ -233,6 +233,7 @@ fn spawn_watches(
         ignored: &ignored,
         readiness: process.readiness,
         cancel: process.done,
+        forwards: process.args.forwarder_socket.is_some(),
     };
     let args = process.args;
     watches.spawn(tasks, &args.common.namespace, args.common.classes());

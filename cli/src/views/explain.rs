@@ -1,10 +1,12 @@
 //! `explain`: one Service from its request to its clients.
 
+use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use ferrolb_api::views::Ownership;
 use ferrolb_core::config::Pool;
+use ferrolb_core::forwarding::Ability;
 use ferrolb_core::names::{
     ADDRESS_POOL, ALLOCATED, ALLOW_SHARED_IP, ANNOUNCED, AVOID_NODE, LOAD_BALANCER_IPS,
 };
@@ -71,8 +73,28 @@ pub(crate) fn service(snapshot: &Snapshot, service: &Service, slices: Option<&[V
                 "kubectl -n {namespace} label service {name} {AVOID_NODE}-"
             ))
     }));
+    findings.extend(detour(snapshot, service));
     findings.extend(deletion(service));
     Report::new("Explanation", sections, findings)
+}
+
+fn detour(snapshot: &Snapshot, service: &Service) -> Option<Finding> {
+    let key = service.key();
+    let forwarding = snapshot
+        .speakers
+        .values()
+        .flat_map(|state| &state.forwarding);
+    let detours = forwarding.flat_map(|view| &view.detours);
+    let detours = detours.filter(|detour| detour.service == key);
+    let silent: BTreeSet<_> = detours.flat_map(|detour| &detour.silent_nodes).collect();
+    (!silent.is_empty()).then(|| {
+        let message = format!(
+            "New connections take a detour around the pods on {}, which the speakers cannot reach. The detour ends by itself.",
+            names(silent)
+        );
+        let finding = Warning.finding("Detour", &key, message);
+        finding.next("kubectl ferrolb nodes").see(book::DETOUR)
+    })
 }
 
 /// A Service keeps its addresses until its last finalizer is gone.
@@ -293,7 +315,7 @@ fn how_to_test(snapshot: &Snapshot, service: &Service) -> Option<Finding> {
         .speakers
         .values()
         .flat_map(|it| &it.forwarding)
-        .any(|it| it.active)
+        .any(|view| view.active || view.abilities.contains(&Ability::Ping))
     {
         true => "Ping reaches only the owner, not the Service.",
         false => "A Service does not answer ping.",

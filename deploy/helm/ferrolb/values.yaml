@@ -92,7 +92,8 @@ bgp:
   resources: {}
 
 # Adds a container with NET_ADMIN to the speaker's pod. Connections then survive planned moves, ping is
-# answered, and the annotation ferrolb.io/spread lets all nodes serve an address. See docs/forwarding.md.
+# answered, new connections avoid a failed node even without an API server, and the annotation
+# ferrolb.io/spread lets all nodes serve an address. See docs/forwarding.md.
 forwarding:
   enabled: false
   # Replaces the chart's resources for that container, unless it is empty.

@@ -1,8 +1,8 @@
 //! The netlink messages of one nftables transaction. Pure.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
+use std::collections::BTreeSet;
 
+use ferrolb_core::forwarding::Ability;
 use ferrolb_core::range::Family;
 use netlink_packet_core::{NLM_F_APPEND, NLM_F_CREATE, NLM_F_DUMP, NLM_F_REQUEST, NetlinkMessage};
 use netlink_packet_netfilter::nftables::{
@@ -12,101 +12,111 @@ use netlink_packet_netfilter::nftables::{
 };
 use netlink_packet_netfilter::none::ControlMessage;
 use netlink_packet_netfilter::{
-    NetfilterHeader, NetfilterMessage, NetfilterProtoFamily, NetfilterSubsystem,
+    NetfilterHeader, NetfilterMessage, NetfilterMessageInner, NetfilterProtoFamily,
+    NetfilterSubsystem,
 };
 
-use super::expressions::value;
 use super::family::Layout;
-use super::rules::{self, Chain};
-use super::sets::{self, Declaration, LEASE};
-use crate::plan::{Changes, Element, Group};
+use super::rules::Chain;
+use super::sets::{Declaration, Entry};
 
-const TABLE: &str = "ferrolb";
 /// A netlink attribute holds 64 kB.
 const ELEMENTS_PER_MESSAGE: usize = 512;
 
-/// Changes that the kernel applies all at once, or not at all.
+/// One of our tables.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Table {
+    Main,
+    Detour,
+    /// Exists only within a transaction.
+    Trial(Ability),
+}
+
+impl Table {
+    fn name(self) -> String {
+        let name = match self {
+            Self::Main => "ferrolb",
+            Self::Detour => "ferrolb-detour",
+            Self::Trial(Ability::Passing) => "ferrolb-trial-passing",
+            Self::Trial(Ability::Ping) => "ferrolb-trial-ping",
+            Self::Trial(Ability::Detour) => "ferrolb-trial-detour",
+        };
+        name.to_owned()
+    }
+
+    fn message(self) -> TableMessage {
+        TableMessage {
+            attributes: vec![TableAttribute::Name(self.name())],
+        }
+    }
+
+    fn whole_set(self, set: &str) -> SetElementMessage {
+        SetElementMessage {
+            attributes: vec![
+                SetElementList::Table(self.name()),
+                SetElementList::Set(set.into()),
+            ],
+        }
+    }
+
+    /// The request for all elements of a set.
+    pub(super) fn dump_request(self, family: Family, set: &str) -> Vec<u8> {
+        let message = NfTablesMessage::GetSetElement(self.whole_set(set));
+        request(Layout::of(family).table, message, NLM_F_DUMP)
+    }
+
+    /// A request that fails if the table does not exist.
+    pub(super) fn get_request(self, family: Family) -> Vec<u8> {
+        request(
+            Layout::of(family).table,
+            NfTablesMessage::GetTable(self.message()),
+            0,
+        )
+    }
+}
+
+/// Changes of one table that the kernel applies all at once, or not at all.
 pub(crate) struct Batch {
+    table: Table,
     families: BTreeSet<Family>,
     messages: Vec<u8>,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Verb {
-    Add,
-    Remove,
-}
-
 impl Batch {
-    /// An empty transaction on the tables of these families. It ignores elements of other families.
-    pub(crate) const fn new(families: BTreeSet<Family>) -> Self {
+    /// An empty transaction on the tables of these families.
+    pub(crate) const fn new(table: Table, families: BTreeSet<Family>) -> Self {
         Self {
+            table,
             families,
             messages: Vec::new(),
         }
     }
 
-    /// Deletes our tables, and creates the tables of this batch's families with empty sets.
-    pub(crate) fn replace_tables(&mut self) {
-        let table = || TableMessage {
-            attributes: vec![TableAttribute::Name(TABLE.into())],
-        };
+    /// Deletes the table in every family.
+    pub(crate) fn delete_tables(&mut self) {
         for family in Family::ALL {
             // Deleting a missing table would fail the transaction.
-            self.create(family, NfTablesMessage::NewTable(table()));
-            self.delete(family, NfTablesMessage::DeleteTable(table()));
-        }
-        for family in self.families.clone() {
-            self.create(family, NfTablesMessage::NewTable(table()));
-            for set in sets::fixed(family) {
-                self.set(family, set);
-            }
-            for chain in rules::fixed(family) {
-                self.chain(family, chain);
-            }
+            self.create(family, NfTablesMessage::NewTable(self.table.message()));
+            self.delete(family, NfTablesMessage::DeleteTable(self.table.message()));
         }
     }
 
-    pub(crate) fn change(&mut self, changes: &Changes) {
-        let families = self.families.clone();
-        let has_table = |group: &&Group| families.contains(&group.family);
-        for group in changes.created.iter().filter(has_table) {
-            self.set(group.family, sets::buckets(group.family, group.number));
-            self.chain(group.family, rules::spread(*group));
-        }
-        self.elements(Verb::Remove, &changes.removed);
-        self.elements(Verb::Add, &changes.added);
-        for group in changes.deleted.iter().filter(has_table) {
-            let attributes = vec![
-                ChainAttribute::Table(TABLE.into()),
-                ChainAttribute::Name(sets::chain_of(group.number)),
-            ];
-            let chain = NfTablesMessage::DeleteChain(ChainMessage { attributes });
-            self.delete(group.family, chain);
-            let attributes = vec![
-                SetAttribute::Table(TABLE.into()),
-                SetAttribute::Name(sets::map_of(group.number)),
-            ];
-            let map = NfTablesMessage::DeleteSet(SetMessage { attributes });
-            self.delete(group.family, map);
-        }
+    pub(super) fn families(&self) -> BTreeSet<Family> {
+        self.families.clone()
     }
 
-    /// Activates the rules on exactly these links, for this long.
-    pub(crate) fn lease(&mut self, links: &BTreeSet<u32>, time: Duration) {
-        let timeout = SetElementAttribute::Timeout(time.as_millis().try_into().unwrap_or(1).max(1));
-        let element = |link: &u32| {
-            vec![
-                SetElementAttribute::Key(value(&link.to_ne_bytes())),
-                timeout.clone(),
-            ]
-        };
-        for family in self.families.clone() {
-            self.delete(family, NfTablesMessage::DeleteSetElement(whole_set(LEASE)));
-            self.create(
-                family,
-                NfTablesMessage::NewSetElement(part_of_set(LEASE, links.iter().map(element))),
-            );
+    pub(super) fn create_table(
+        &mut self,
+        family: Family,
+        sets: Vec<Declaration>,
+        chains: Vec<Chain>,
+    ) {
+        self.create(family, NfTablesMessage::NewTable(self.table.message()));
+        for set in sets {
+            self.create_set(family, set);
+        }
+        for chain in chains {
+            self.create_chain(family, chain);
         }
     }
 
@@ -132,38 +142,43 @@ impl Batch {
         })
     }
 
-    fn set(&mut self, family: Family, (name, mut attributes): Declaration) {
+    pub(super) fn create_set(&mut self, family: Family, (name, mut attributes): Declaration) {
         // The kernel demands an id, but we refer to sets by name.
         attributes.extend([
-            SetAttribute::Table(TABLE.into()),
+            SetAttribute::Table(self.table.name()),
             SetAttribute::Name(name),
             SetAttribute::Id(1),
         ]);
         self.create(family, NfTablesMessage::NewSet(SetMessage { attributes }));
     }
 
-    fn chain(&mut self, family: Family, chain: Chain) {
-        let mut attributes = vec![
-            ChainAttribute::Table(TABLE.into()),
-            ChainAttribute::Name(chain.name.clone()),
+    pub(super) fn delete_set(&mut self, family: Family, name: String) {
+        let attributes = vec![
+            SetAttribute::Table(self.table.name()),
+            SetAttribute::Name(name),
         ];
+        self.delete(
+            family,
+            NfTablesMessage::DeleteSet(SetMessage { attributes }),
+        );
+    }
+
+    pub(super) fn create_chain(&mut self, family: Family, chain: Chain) {
+        let mut message = self.chain(chain.name.clone());
         if let Some((kind, hook, priority)) = chain.hook {
             let hook = vec![
                 Hook::Number(HookNumber::Inet(hook)),
                 Hook::Priority(priority.cast_unsigned()),
             ];
-            attributes.extend([
+            message.attributes.extend([
                 ChainAttribute::Type(kind.into()),
                 ChainAttribute::Hook(hook),
             ]);
         }
-        self.create(
-            family,
-            NfTablesMessage::NewChain(ChainMessage { attributes }),
-        );
+        self.create(family, NfTablesMessage::NewChain(message));
         for rule in chain.rules {
             let attributes = vec![
-                RuleAttribute::Table(TABLE.into()),
+                RuleAttribute::Table(self.table.name()),
                 RuleAttribute::Chain(chain.name.clone()),
                 RuleAttribute::Expressions(rule.0.into_iter().map(Into::into).collect()),
             ];
@@ -171,83 +186,76 @@ impl Batch {
         }
     }
 
-    fn elements(&mut self, verb: Verb, elements: &[Element]) {
-        let mut by_set: BTreeMap<_, Vec<&Element>> = BTreeMap::new();
-        for element in elements {
-            by_set
-                .entry(sets::place(element))
-                .or_default()
-                .push(element);
+    pub(super) fn delete_chain(&mut self, family: Family, name: String) {
+        self.delete(family, NfTablesMessage::DeleteChain(self.chain(name)));
+    }
+
+    pub(super) fn add_entries(&mut self, family: Family, set: &str, entries: &[Entry]) {
+        for chunk in entries.chunks(ELEMENTS_PER_MESSAGE) {
+            let message = self.part_of_set(set, chunk.iter().map(|entry| &entry.0[..]));
+            self.create(family, NfTablesMessage::NewSetElement(message));
         }
-        by_set.retain(|(family, _), _| self.families.contains(family));
-        let attributes = |element: &&Element| {
-            let (key, data) = sets::encode(element);
-            let data = data
-                .filter(|_| verb == Verb::Add)
-                .map(SetElementAttribute::Data);
-            [SetElementAttribute::Key(value(&key))]
-                .into_iter()
-                .chain(data)
-                .collect()
-        };
-        for ((family, set), elements) in by_set {
-            for chunk in elements.chunks(ELEMENTS_PER_MESSAGE) {
-                let message = part_of_set(&set, chunk.iter().map(attributes));
-                match verb {
-                    Verb::Add => self.create(family, NfTablesMessage::NewSetElement(message)),
-                    Verb::Remove => self.delete(family, NfTablesMessage::DeleteSetElement(message)),
-                }
-            }
+    }
+
+    pub(super) fn remove_entries(&mut self, family: Family, set: &str, entries: &[Entry]) {
+        for chunk in entries.chunks(ELEMENTS_PER_MESSAGE) {
+            let message = self.part_of_set(set, chunk.iter().map(|entry| &entry.0[..1]));
+            self.delete(family, NfTablesMessage::DeleteSetElement(message));
         }
+    }
+
+    pub(super) fn replace_entries(
+        &mut self,
+        family: Family,
+        set: &str,
+        entries: impl Iterator<Item = Entry>,
+    ) {
+        let all = self.table.whole_set(set);
+        self.delete(family, NfTablesMessage::DeleteSetElement(all));
+        self.add_entries(family, set, &Vec::from_iter(entries));
+    }
+
+    fn chain(&self, name: String) -> ChainMessage {
+        ChainMessage {
+            attributes: vec![
+                ChainAttribute::Table(self.table.name()),
+                ChainAttribute::Name(name),
+            ],
+        }
+    }
+
+    fn part_of_set<'a>(
+        &self,
+        set: &str,
+        elements: impl Iterator<Item = &'a [SetElementAttribute]>,
+    ) -> SetElementMessage {
+        let elements = elements.map(|element| ListAttribute::Element(element.to_vec()));
+        let mut message = self.table.whole_set(set);
+        (message.attributes).push(SetElementList::Elements(elements.collect()));
+        message
     }
 
     fn create(&mut self, family: Family, message: NfTablesMessage) {
-        self.messages
-            .extend(request(family, message, NLM_F_CREATE | NLM_F_APPEND));
+        self.messages.extend(request(
+            Layout::of(family).table,
+            message,
+            NLM_F_CREATE | NLM_F_APPEND,
+        ));
     }
 
     fn delete(&mut self, family: Family, message: NfTablesMessage) {
-        self.messages.extend(request(family, message, 0));
+        self.messages
+            .extend(request(Layout::of(family).table, message, 0));
     }
 }
 
-/// The request for all elements of a set.
-pub(super) fn dump_request(family: Family, set: &str) -> Vec<u8> {
-    request(
-        family,
-        NfTablesMessage::GetSetElement(whole_set(set)),
-        NLM_F_DUMP,
-    )
-}
-
-fn whole_set(set: &str) -> SetElementMessage {
-    SetElementMessage {
-        attributes: vec![
-            SetElementList::Table(TABLE.into()),
-            SetElementList::Set(set.into()),
-        ],
-    }
-}
-
-fn part_of_set(
-    set: &str,
-    elements: impl Iterator<Item = Vec<SetElementAttribute>>,
-) -> SetElementMessage {
-    let mut message = whole_set(set);
-    message.attributes.push(SetElementList::Elements(
-        elements.map(ListAttribute::Element).collect(),
-    ));
-    message
-}
-
-fn request(family: Family, message: NfTablesMessage, flags: u16) -> Vec<u8> {
-    serialize(
-        NetfilterMessage::new(
-            NetfilterHeader::new(Layout::of(family).table, 0, 0),
-            message,
-        ),
-        flags,
-    )
+pub(super) fn request(
+    family: NetfilterProtoFamily,
+    message: impl Into<NetfilterMessageInner>,
+    flags: u16,
+) -> Vec<u8> {
+    let header = NetfilterHeader::new(family, 0, 0);
+    serialize(NetfilterMessage::new(header, message), flags)
 }
 
 fn serialize(message: NetfilterMessage, flags: u16) -> Vec<u8> {

@@ -1,5 +1,7 @@
 //! Builds a rule from the expressions of the kernel's nftables machine. Pure.
 
+use std::net::SocketAddr;
+
 use ferrolb_core::range::Family;
 use netlink_packet_core::DefaultNla;
 use netlink_packet_netfilter::nftables::{
@@ -7,55 +9,23 @@ use netlink_packet_netfilter::nftables::{
     Operator, Payload, Register, Verdict, VerdictAttribute,
 };
 
-use super::family::Layout;
+use super::family::{Layout, octets};
+use super::field::{Field, PROTOCOL};
 
 /// The first 32-bit register. A value longer than four bytes fills the following registers too.
 const VALUE: u32 = 8;
 /// The input of the hash, behind the longest map key.
 const HASH_INPUT: u32 = VALUE + 8;
 /// Without a seed, each kernel would choose a random one.
-const HASH_SEED: u32 = 1;
+const BUCKET_SEED: u32 = 1;
+/// The choice of an endpoint must not depend on the choice of a node.
+const ENDPOINT_SEED: u32 = 2;
 pub(super) const BUCKETS: u32 = 256;
 
 const DROP: u32 = 0;
 const ACCEPT: u32 = 1;
 const NETWORK_HEADER: u32 = 1;
 const TRANSPORT_HEADER: u32 = 2;
-
-/// A part of a packet.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Field {
-    base: u32,
-    offset: u32,
-    length: u32,
-}
-
-impl Field {
-    pub(super) const fn network(offset: u32, length: u32) -> Self {
-        Self {
-            base: NETWORK_HEADER,
-            offset,
-            length,
-        }
-    }
-
-    pub(super) const fn transport(offset: u32, length: u32) -> Self {
-        Self {
-            base: TRANSPORT_HEADER,
-            offset,
-            length,
-        }
-    }
-
-    fn attributes(self, register: Payload) -> Vec<Payload> {
-        vec![
-            register,
-            Payload::Base(self.base),
-            Payload::Offset(self.offset),
-            Payload::Len(self.length),
-        ]
-    }
-}
 
 /// What conntrack says about a packet.
 #[derive(Debug, Clone, Copy)]
@@ -64,6 +34,8 @@ pub(super) enum Conntrack {
     Confirmed,
     New,
     Invalid,
+    /// NAT has changed the connection's destination.
+    Translated,
 }
 
 /// A rule. A test applies to the value that was loaded last, and ends the rule if it fails.
@@ -72,14 +44,12 @@ pub(super) struct Rule(pub(super) Vec<Expressions>);
 
 impl Rule {
     pub(super) fn load(self, field: Field) -> Self {
-        self.concatenate(&[field], VALUE).0
+        self.load_all(&[field])
     }
 
-    pub(super) fn meta(self, key: MetaKey) -> Self {
-        self.then(Expressions::Meta(vec![
-            Meta::Key(key),
-            Meta::DestinationRegister(VALUE.into()),
-        ]))
+    /// Loads the fields as one key.
+    pub(super) fn load_all(self, fields: &[Field]) -> Self {
+        self.concatenate(fields, VALUE).0
     }
 
     pub(super) fn compare(self, operator: Operator, bytes: &[u8]) -> Self {
@@ -95,15 +65,48 @@ impl Rule {
     }
 
     pub(super) fn protocol(self, number: u8) -> Self {
-        self.meta(MetaKey::L4Proto).is(&[number])
+        self.load(PROTOCOL).is(&[number])
     }
 
     pub(super) fn has_any<const N: usize>(self, bits: [u8; N]) -> Self {
-        self.mask(bits, [0; N]).compare(Operator::NotEqual, &[0; N])
+        self.mask(&bits, &[0; N])
+            .compare(Operator::NotEqual, &[0; N])
     }
 
-    pub(super) fn has_none(self, bits: u8) -> Self {
-        self.mask([bits], [0]).is(&[0])
+    /// `VALUE & mask == bytes`
+    pub(super) fn masked_is(self, mask: &[u8], bytes: &[u8]) -> Self {
+        self.mask(mask, &vec![0; mask.len()]).is(bytes)
+    }
+
+    /// Matches share number `index` of `count` equal shares.
+    pub(super) fn hashes_to(self, hashed: &[Field], index: u32, count: u32) -> Self {
+        let rule = self.hash(hashed, VALUE, count, ENDPOINT_SEED);
+        rule.is(&index.to_ne_bytes())
+    }
+
+    pub(super) fn add_mark(self, bits: u32) -> Self {
+        self.load(Field::Meta(MetaKey::Mark))
+            .mask(&(!bits).to_ne_bytes(), &bits.to_ne_bytes())
+            .then(Expressions::Meta(vec![
+                Meta::Key(MetaKey::Mark),
+                Meta::SourceRegister(VALUE.into()),
+            ]))
+    }
+
+    pub(super) fn dnat(self, to: SocketAddr) -> Self {
+        const DNAT: u32 = 1;
+        const PORT: u32 = VALUE + 4;
+        let family = u8::from(Layout::of(Family::of(to.ip())).table).into();
+        // NFTA_NAT_TYPE, _FAMILY, _REG_ADDR_MIN, _REG_PROTO_MIN
+        let nat = [
+            number(1, DNAT),
+            number(2, family),
+            number(3, VALUE),
+            number(5, PORT),
+        ];
+        self.immediate(VALUE.into(), value(&octets(to.ip())))
+            .immediate(PORT.into(), value(&to.port().to_be_bytes()))
+            .other("nat", nat)
     }
 
     pub(super) fn conntrack(self, what: Conntrack) -> Self {
@@ -113,6 +116,7 @@ impl Rule {
             Conntrack::Confirmed => (STATUS, 8),
             Conntrack::New => (STATE, 8),
             Conntrack::Invalid => (STATE, 1),
+            Conntrack::Translated => (STATUS, 32),
         };
         // NFTA_CT_DREG, _KEY
         self.other("ct", [number(1, VALUE), number(2, key)])
@@ -146,40 +150,31 @@ impl Rule {
         match family {
             // The kernel updates the checksum by 16-bit words, so we write the next byte too.
             Family::V4 => {
-                let word = Field::network(offset, 2);
-                let mut write = word.attributes(source);
+                let mut write = payload(source, NETWORK_HEADER, offset, 2);
                 write.extend([
                     Payload::CsumType(ChecksumType::Inet),
                     Payload::CsumOffset(CHECKSUM),
                 ]);
-                self.load(word)
-                    .mask([0, 0xff], [ttl, 0])
+                self.load(Field::Network { offset, length: 2 })
+                    .mask(&[0, 0xff], &[ttl, 0])
                     .then(Expressions::Payload(write))
             }
             Family::V6 => self
                 .immediate(VALUE.into(), value(&[ttl]))
-                .then(Expressions::Payload(
-                    Field::network(offset, 1).attributes(source),
-                )),
+                .then(Expressions::Payload(payload(
+                    source,
+                    NETWORK_HEADER,
+                    offset,
+                    1,
+                ))),
         }
     }
 
     /// `dup to KEY . jhash HASHED map @MAP drop`. The packet stays if the map lacks the key.
     pub(super) fn pass(self, map: &str, key: &[Field], hashed: &[Field]) -> Self {
-        let (rule, bucket) = self.concatenate(key, VALUE);
-        let (mut rule, end) = rule.concatenate(hashed, HASH_INPUT);
+        let (mut rule, bucket) = self.concatenate(key, VALUE);
         if !hashed.is_empty() {
-            // NFTA_HASH_SREG, _DREG, _LEN, _MODULUS, _SEED
-            rule = rule.other(
-                "hash",
-                [
-                    number(1, HASH_INPUT),
-                    number(2, bucket),
-                    number(3, 4 * (end - HASH_INPUT)),
-                    number(4, BUCKETS),
-                    number(5, HASH_SEED),
-                ],
-            );
+            rule = rule.hash(hashed, bucket, BUCKETS, BUCKET_SEED);
         }
         let mut next_hop = lookup(map);
         next_hop.push(Lookup::DestinationRegister(VALUE.into()));
@@ -190,11 +185,11 @@ impl Rule {
     }
 
     pub(super) fn discard(self) -> Self {
-        self.verdict(vec![VerdictAttribute::Code(Verdict::Other(DROP))])
+        self.immediate(Register::Verdict, verdict(DROP))
     }
 
     pub(super) fn accept(self) -> Self {
-        self.verdict(vec![VerdictAttribute::Code(Verdict::Other(ACCEPT))])
+        self.immediate(Register::Verdict, verdict(ACCEPT))
     }
 
     pub(super) fn goto(self, chain: &str) -> Self {
@@ -210,35 +205,41 @@ impl Rule {
 
     /// An expression for which the netlink crate has no type.
     pub(super) fn other<const N: usize>(self, name: &str, attributes: [DefaultNla; N]) -> Self {
-        self.then(Expressions::Other {
-            expression_type: name.to_owned(),
-            attributes: attributes.into(),
-        })
+        self.then(other(name, attributes))
     }
 
     /// Loads the fields from `register` on, and returns the next free register.
     fn concatenate(mut self, fields: &[Field], mut register: u32) -> (Self, u32) {
         for field in fields {
-            self = self.then(Expressions::Payload(
-                field.attributes(Payload::DestinationRegister(register.into())),
-            ));
-            register += field.length.div_ceil(4);
+            self.0.push(read(*field, register));
+            register += field.registers();
         }
         (self, register)
     }
 
-    fn mask<const N: usize>(self, and: [u8; N], xor: [u8; N]) -> Self {
+    fn hash(self, hashed: &[Field], register: u32, modulus: u32, seed: u32) -> Self {
+        let (rule, end) = self.concatenate(hashed, HASH_INPUT);
+        // NFTA_HASH_SREG, _DREG, _LEN, _MODULUS, _SEED
+        rule.other(
+            "hash",
+            [
+                number(1, HASH_INPUT),
+                number(2, register),
+                number(3, 4 * (end - HASH_INPUT)),
+                number(4, modulus),
+                number(5, seed),
+            ],
+        )
+    }
+
+    fn mask(self, and: &[u8], xor: &[u8]) -> Self {
         self.then(Expressions::Bitwise(vec![
             Bitwise::SourceRegister(VALUE.into()),
             Bitwise::DestinationRegister(VALUE.into()),
-            Bitwise::Length(N as u32),
-            Bitwise::Mask(value(&and)),
-            Bitwise::Xor(value(&xor)),
+            Bitwise::Length(and.len() as u32),
+            Bitwise::Mask(value(and)),
+            Bitwise::Xor(value(xor)),
         ]))
-    }
-
-    fn verdict(self, verdict: Vec<VerdictAttribute>) -> Self {
-        self.immediate(Register::Verdict, DataAttribute::Verdict(verdict))
     }
 
     fn immediate(self, register: Register, data: DataAttribute) -> Self {
@@ -254,11 +255,69 @@ impl Rule {
     }
 }
 
+/// The expression that loads a field into a register.
+fn read(field: Field, register: u32) -> Expressions {
+    let into = Payload::DestinationRegister(register.into());
+    match field {
+        Field::Network { offset, length } => {
+            Expressions::Payload(payload(into, NETWORK_HEADER, offset, length))
+        }
+        Field::Transport { offset, length } => {
+            Expressions::Payload(payload(into, TRANSPORT_HEADER, offset, length))
+        }
+        Field::Meta(key) => {
+            let into = Meta::DestinationRegister(register.into());
+            Expressions::Meta(vec![Meta::Key(key), into])
+        }
+        Field::OriginalDestination(family) => {
+            // NFT_CT_DST_IP, _DST_IP6
+            let key = if family == Family::V4 { 20 } else { 22 };
+            // NFTA_CT_DREG, _KEY, _DIRECTION
+            let attributes = [
+                number(1, register),
+                number(2, key),
+                DefaultNla::new(3, vec![0]),
+            ];
+            other("ct", attributes)
+        }
+    }
+}
+
+fn other<const N: usize>(name: &str, attributes: [DefaultNla; N]) -> Expressions {
+    Expressions::Other {
+        expression_type: name.to_owned(),
+        attributes: attributes.into(),
+    }
+}
+
+fn payload(register: Payload, base: u32, offset: u32, length: u32) -> Vec<Payload> {
+    vec![
+        register,
+        Payload::Base(base),
+        Payload::Offset(offset),
+        Payload::Len(length),
+    ]
+}
+
+/// The key that consists of these parts; each fills whole registers.
+pub(super) fn concatenation(parts: &[&[u8]]) -> Vec<u8> {
+    let mut key = Vec::new();
+    for part in parts {
+        key.extend(*part);
+        key.resize(key.len().next_multiple_of(4), 0);
+    }
+    key
+}
+
 fn lookup(set: &str) -> Vec<Lookup> {
     vec![
         Lookup::Set(set.to_owned()),
         Lookup::SourceRegister(VALUE.into()),
     ]
+}
+
+fn verdict(code: u32) -> DataAttribute {
+    DataAttribute::Verdict(vec![VerdictAttribute::Code(Verdict::Other(code))])
 }
 
 pub(super) fn goto(chain: &str) -> DataAttribute {

@@ -2,6 +2,8 @@
 //!
 //! The `inet` family has no `dup`, so each address family needs its own table.
 
+use std::net::IpAddr;
+
 use ferrolb_core::range::Family;
 use netlink_packet_netfilter::NetfilterProtoFamily;
 
@@ -47,4 +49,17 @@ impl Layout {
             },
         }
     }
+}
+
+pub(super) fn octets(ip: IpAddr) -> Vec<u8> {
+    match ip {
+        IpAddr::V4(ip) => ip.octets().into(),
+        IpAddr::V6(ip) => ip.octets().into(),
+    }
+}
+
+pub(super) fn from_octets(bytes: &[u8]) -> Option<IpAddr> {
+    let v4 = <[u8; 4]>::try_from(bytes).map(IpAddr::from);
+    v4.or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from))
+        .ok()
 }

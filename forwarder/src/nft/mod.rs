@@ -1,14 +1,19 @@
-//! Our nftables tables, over netlink: one table `ferrolb` for each address family.
+//! Our nftables tables and conntrack, over netlink. Each address family has a table `ferrolb`, and during a
+//! detour a table `ferrolb-detour`.
 //!
 //! Numbers without a name in the netlink crates are from `linux/netfilter/nf_tables.h`.
 
 mod batch;
+mod conntrack;
+mod contents;
+mod detour;
 mod expressions;
 mod family;
+mod field;
 mod rules;
 mod sets;
 mod socket;
 
-pub(crate) use batch::Batch;
-pub(crate) use rules::{PROBE_PORT, PROBE_TTL};
+pub(crate) use batch::{Batch, Table};
+pub(crate) use rules::{PROBE_PORT, PROBE_TTL, SAMPLE_TTL};
 pub(crate) use socket::Nft;

@@ -1,69 +1,113 @@
-//! The chains of a table. `docs/forwarding-rules.md` shows them as `nft list` prints them. Pure.
+//! The chains of the table `ferrolb`. `docs/forwarding-rules.md` shows them as `nft list` prints them. Pure.
 //!
 //! No rule asks which node owns an address: a packet stays if conntrack knows its connection, and
 //! otherwise follows the maps.
 
-use ferrolb_core::forwarding::SpreadBy;
-use ferrolb_core::range::Family;
-use netlink_packet_netfilter::nftables::{InetHookNumber, MetaKey, Operator};
+use std::collections::BTreeSet;
 
-use super::expressions::{Conntrack, Field, Rule};
+use ferrolb_core::forwarding::{Ability, Protocol, SpreadBy};
+use ferrolb_core::range::Family;
+use netlink_packet_netfilter::nftables::InetHookNumber::{self, LocalOut, PostRouting, PreRouting};
+use netlink_packet_netfilter::nftables::{MetaKey, Operator};
+
+use super::expressions::{Conntrack, Rule};
 use super::family::Layout;
-use super::sets::{ADDRESSES, LEASE, OWNERS, PROBED, SPREAD, chain_of, map_of};
+use super::field::{DESTINATION_PORT, Field, SOURCE_PORT, destination, source, ttl};
+use super::sets::{
+    ADDRESSES, LEASE, OWNERS, PING_LEASE, PROBED, SAMPLES, SEEN, SPREAD, TRANSLATED, chain_of,
+    map_of,
+};
 use crate::plan::{Group, SEARCH_TTL, SPREAD_TTL};
 
 /// The UDP port of the firewall probe: discard.
 pub(crate) const PROBE_PORT: u16 = 9;
 /// The TTL of the firewall probe. A passed packet has a lower TTL.
 pub(crate) const PROBE_TTL: u8 = SPREAD_TTL + 1;
+/// The TTL of a probe to a Service.
+pub(crate) const SAMPLE_TTL: u8 = PROBE_TTL + 1;
 
-const TCP: u8 = 6;
-const UDP: u8 = 17;
+const TCP: u8 = Protocol::Tcp.number();
+const UDP: u8 = Protocol::Udp.number();
 const FIN: u8 = 1;
 const SYN: u8 = 2;
 const RST: u8 = 4;
 const ICMP_HEADER_LENGTH: u32 = 8;
-const SOURCE_PORT: Field = Field::transport(0, 2);
-const DESTINATION_PORT: Field = Field::transport(2, 2);
 const TCP_FLAGS: Field = Field::transport(13, 1);
 const ICMP_TYPE: Field = Field::transport(0, 1);
 
 const BEFORE_CONNTRACK: i32 = -300;
 const AFTER_CONNTRACK: i32 = -190;
 const BEFORE_KUBE_PROXY: i32 = -120;
+const AFTER_NAT: i32 = -99;
 const AFTER_FIREWALLS: i32 = 1000;
+
+/// The type, hook and priority of a base chain.
+type Hook = (&'static str, InetHookNumber, i32);
 
 pub(super) struct Chain {
     pub(super) name: String,
-    /// For a base chain: its type, hook and priority.
-    pub(super) hook: Option<(&'static str, InetHookNumber, i32)>,
+    pub(super) hook: Option<Hook>,
     pub(super) rules: Vec<Rule>,
 }
 
-/// The chains that every table has; each comes before the chains that refer to it.
-pub(super) fn fixed(family: Family) -> Vec<Chain> {
-    let passing = Passing {
-        family,
-        map: OWNERS,
-        key: &[ttl(family), destination(family)],
-        client: &[],
-        quoted: &[],
+impl Chain {
+    pub(super) const fn regular(name: String, rules: Vec<Rule>) -> Self {
+        let hook = None;
+        Self { name, hook, rules }
+    }
+
+    pub(super) fn base(name: &str, hook: Hook, rules: Vec<Rule>) -> Self {
+        let (name, hook) = (name.to_owned(), Some(hook));
+        Self { name, hook, rules }
+    }
+}
+
+/// The chains of a table with these abilities; each comes before the chains that refer to it.
+pub(super) fn fixed(family: Family, abilities: &BTreeSet<Ability>) -> Vec<Chain> {
+    let arrives = |lease| {
+        let on_link = Rule::default()
+            .load(Field::Meta(MetaKey::Iif))
+            .member_of(lease);
+        on_link.load(destination(family))
     };
-    let keep = Chain {
-        name: "keep".to_owned(),
-        hook: None,
-        rules: passing.search(),
-    };
-    [keep].into_iter().chain(base_chains(family)).collect()
+    let mut chains = Vec::new();
+    if abilities.contains(&Ability::Passing) {
+        let passing = Passing {
+            family,
+            map: OWNERS,
+            key: &[ttl(family), destination(family)],
+            client: &[],
+            quoted: &[],
+        };
+        let entry = vec![
+            Rule::default().conntrack(Conntrack::Confirmed).accept(),
+            arrives(LEASE).verdict_from(SPREAD),
+            arrives(LEASE).member_of(ADDRESSES).goto("keep"),
+        ];
+        chains.extend([
+            Chain::regular("keep".to_owned(), passing.search()),
+            Chain::base("entry", ("filter", PreRouting, AFTER_CONNTRACK), entry),
+        ]);
+    }
+    if abilities.contains(&Ability::Ping) {
+        let layout = Layout::of(family);
+        let ping = arrives(PING_LEASE)
+            .member_of(ADDRESSES)
+            .protocol(layout.icmp)
+            .load(ICMP_TYPE)
+            .is(&[layout.echo_request])
+            .other("redir", []);
+        let hook = ("nat", PreRouting, BEFORE_KUBE_PROXY);
+        chains.push(Chain::base("ping", hook, vec![ping]));
+    }
+    chains.extend(probes(family));
+    chains
 }
 
 /// The chain of a group.
 pub(super) fn spread(group: Group) -> Chain {
     let layout = Layout::of(group.family);
-    let client = [
-        Field::network(layout.source, layout.address_length),
-        SOURCE_PORT,
-    ];
+    let client = [source(group.family), SOURCE_PORT];
     // An ICMP error comes from a router, and quotes our packet to the client.
     let quoted = [
         Field::transport(
@@ -83,61 +127,41 @@ pub(super) fn spread(group: Group) -> Chain {
         client: &client[..fields],
         quoted: &quoted[..fields],
     };
-    Chain {
-        name: chain_of(group.number),
-        hook: None,
-        rules: passing.spread(),
-    }
+    Chain::regular(chain_of(group.number), passing.spread())
 }
 
-fn base_chains(family: Family) -> [Chain; 4] {
-    use InetHookNumber::{LocalOut, PostRouting, PreRouting};
-    let layout = Layout::of(family);
-    let from_lan = || {
-        Rule::default()
-            .meta(MetaKey::Iif)
-            .member_of(LEASE)
-            .load(destination(family))
-    };
-    let entry = vec![
-        Rule::default().conntrack(Conntrack::Confirmed).accept(),
-        from_lan().verdict_from(SPREAD),
-        from_lan().member_of(ADDRESSES).goto("keep"),
-    ];
-    let ping = from_lan()
-        .member_of(ADDRESSES)
-        .protocol(layout.icmp)
-        .load(ICMP_TYPE)
-        .is(&[layout.echo_request])
-        .other("redir", []);
-    let probe = Rule::default()
-        .load(ttl(family))
-        .is(&[PROBE_TTL])
+/// Two probes that the forwarder sends through the output hook. One shows whether the firewall lets passed
+/// packets out. The other goes to a Service, and shows whether netfilter sees and translates it.
+fn probes(family: Family) -> [Chain; 3] {
+    let with_ttl = |value| Rule::default().load(ttl(family)).is(&[value]);
+    let probe = with_ttl(PROBE_TTL)
         .protocol(UDP)
         .load(DESTINATION_PORT)
         .is(&PROBE_PORT.to_be_bytes())
         .load(destination(family))
         .member_of(ADDRESSES);
-    let probe_end = probe.clone().meta(MetaKey::Oif).record_in(PROBED).discard();
-    let base = [
-        ("entry", ("filter", PreRouting, AFTER_CONNTRACK), entry),
-        ("ping", ("nat", PreRouting, BEFORE_KUBE_PROXY), vec![ping]),
-        (
-            "probe_start",
-            ("filter", LocalOut, BEFORE_CONNTRACK),
-            vec![probe.other("notrack", [])],
-        ),
-        (
-            "probe_end",
-            ("filter", PostRouting, AFTER_FIREWALLS),
-            vec![probe_end],
-        ),
+    let sample = |address| with_ttl(SAMPLE_TTL).load(address).member_of(SAMPLES);
+    let (current, original) = (destination(family), Field::OriginalDestination(family));
+    let start = vec![
+        probe.clone().other("notrack", []),
+        sample(current).load(current).record_in(SEEN),
     ];
-    base.map(|(name, hook, rules)| Chain {
-        name: name.to_owned(),
-        hook: Some(hook),
-        rules,
-    })
+    let translated = sample(original).conntrack(Conntrack::Translated);
+    let nat = vec![
+        translated.load(original).record_in(TRANSLATED),
+        sample(original).discard(),
+    ];
+    let end = vec![
+        probe
+            .load(Field::Meta(MetaKey::Oif))
+            .record_in(PROBED)
+            .discard(),
+    ];
+    [
+        Chain::base("probe_start", ("filter", LocalOut, BEFORE_CONNTRACK), start),
+        Chain::base("probe_nat", ("filter", LocalOut, AFTER_NAT), nat),
+        Chain::base("probe_end", ("filter", PostRouting, AFTER_FIREWALLS), end),
+    ]
 }
 
 /// How a chain finds a packet's next hop.
@@ -175,7 +199,7 @@ impl Passing<'_> {
         vec![
             self.limit_ttl(SEARCH_TTL),
             self.pass(
-                flags(Rule::default().conntrack(Conntrack::New)).has_none(SYN),
+                flags(Rule::default().conntrack(Conntrack::New)).masked_is(&[SYN], &[0]),
                 self.client,
             ),
             self.pass(flags(Rule::default()).has_any([FIN | RST]), self.client),
@@ -204,15 +228,4 @@ impl Passing<'_> {
     fn pass(&self, rule: Rule, hashed: &[Field]) -> Rule {
         rule.pass(self.map, self.key, hashed)
     }
-}
-
-const fn ttl(family: Family) -> Field {
-    Field::network(Layout::of(family).ttl, 1)
-}
-
-const fn destination(family: Family) -> Field {
-    Field::network(
-        Layout::of(family).destination,
-        Layout::of(family).address_length,
-    )
 }

@@ -1,16 +1,27 @@
 //! The sets and maps of a table, and the bytes of their elements. Pure.
 
-use std::net::IpAddr;
+use std::time::Duration;
 
 use ferrolb_core::range::Family;
-use netlink_packet_netfilter::nftables::{DataAttribute, SetAttribute, SetFlags, VerdictAttribute};
+use netlink_packet_netfilter::nftables::{
+    DataAttribute, SetAttribute, SetElementAttribute, SetFlags, VerdictAttribute,
+};
 
 use super::expressions::{BUCKETS, goto, value};
-use super::family::Layout;
+use super::family::{Layout, from_octets, octets};
 use crate::plan::{Element, Holder, NextHop};
 
-/// The interfaces on which the rules apply. Its elements expire, which makes an abandoned table inert.
+/// The interfaces on which packets are passed on, or the protocols that take a detour. Its elements expire,
+/// which makes an abandoned table inert.
 pub(super) const LEASE: &str = "lease";
+/// The interfaces on which ping is answered.
+pub(super) const PING_LEASE: &str = "ping_lease";
+/// The addresses of the Services that we probe.
+pub(super) const SAMPLES: &str = "samples";
+/// Has such an address for a moment after a probe has reached netfilter.
+pub(super) const SEEN: &str = "seen";
+/// Has such an address for a moment after netfilter has sent a probe to an endpoint.
+pub(super) const TRANSLATED: &str = "translated";
 /// Has an element for a moment after a probe has passed the firewall.
 pub(super) const PROBED: &str = "probed";
 const PROBED_MS: u64 = 1_500;
@@ -22,6 +33,10 @@ pub(super) const OWNERS: &str = "owners";
 pub(super) const SPREAD: &str = "spread";
 /// A group's map has this name with a number. Earlier releases had one such map for all addresses.
 pub(super) const BUCKETS_MAP: &str = "buckets";
+/// The chain of each port with a detour.
+pub(super) const PORTS: &str = "ports";
+/// The clients whose session affinity leads to a silent node, each with the address of the Service.
+pub(super) const STRANDED: &str = "stranded";
 
 /// `NFT_DATA_VERDICT`
 const TYPE_VERDICT: u32 = 0xffff_ff00;
@@ -32,6 +47,7 @@ const TYPE_VERDICT: u32 = 0xffff_ff00;
 // Before version 1.0.3, `nft` ignores the `typeof` of our maps, and aborts if a part of a key has the
 // type `integer`, which has no size. So the TTL and the bucket get types of their sizes.
 const TYPE_PROTOCOL: u32 = 12;
+const TYPE_PORT: u32 = 13;
 const TYPE_MARK: u32 = 19;
 const TYPE_IFINDEX: u32 = 20;
 /// The type of a concatenation has this many bits for each part.
@@ -46,6 +62,29 @@ const DATA_TYPEOF: u8 = 4;
 
 /// A set's name and attributes.
 pub(super) type Declaration = (String, Vec<SetAttribute>);
+
+/// An element of a set: its key, and then its value or its timeout.
+pub(super) struct Entry(pub(super) Vec<SetElementAttribute>);
+
+impl Entry {
+    pub(super) fn key(key: Vec<u8>) -> Self {
+        Self(vec![SetElementAttribute::Key(DataAttribute::Value(key))])
+    }
+
+    pub(super) fn mapping(key: Vec<u8>, data: DataAttribute) -> Self {
+        Self::key(key).with(SetElementAttribute::Data(data))
+    }
+
+    pub(super) fn expiring(key: Vec<u8>, time: Duration) -> Self {
+        let milliseconds = time.as_millis().try_into().unwrap_or(1).max(1);
+        Self::key(key).with(SetElementAttribute::Timeout(milliseconds))
+    }
+
+    fn with(mut self, attribute: SetElementAttribute) -> Self {
+        self.0.push(attribute);
+        self
+    }
+}
 
 /// A part of a map's key.
 struct KeyPart {
@@ -64,19 +103,54 @@ pub(super) fn map_of(group: u32) -> String {
     format!("{BUCKETS_MAP}_{group}")
 }
 
-/// The sets that every table has.
+/// The sets of the table `ferrolb`, without those of groups.
 pub(super) fn fixed(family: Family) -> Vec<Declaration> {
-    let mut probed = interfaces(SetFlags::Timeout | SetFlags::Eval);
-    probed.push(SetAttribute::Timeout(PROBED_MS));
-    let sets = [
-        (LEASE, interfaces(SetFlags::Timeout)),
-        (PROBED, probed),
-        (ADDRESSES, key(&[address(family)])),
+    let addresses = || key(&[address(family)]);
+    let recent = |key| {
+        let mut attributes = with(key, SetFlags::Timeout | SetFlags::Eval);
+        attributes.push(SetAttribute::Timeout(PROBED_MS));
+        attributes
+    };
+    named([
+        (LEASE, with(interfaces(), SetFlags::Timeout)),
+        (PING_LEASE, with(interfaces(), SetFlags::Timeout)),
+        (PROBED, recent(interfaces())),
+        (SAMPLES, addresses()),
+        (SEEN, recent(addresses())),
+        (TRANSLATED, recent(addresses())),
+        (ADDRESSES, addresses()),
         (OWNERS, next_hops(family, address(family))),
         (SPREAD, verdicts(&[address(family)])),
-    ];
+    ])
+}
+
+/// The sets of the table `ferrolb-detour`.
+pub(super) fn of_detours(family: Family) -> Vec<Declaration> {
+    let part = |kind, length| KeyPart {
+        kind,
+        length,
+        typeof_: Vec::new(),
+    };
+    let port = [address(family), part(TYPE_PROTOCOL, 4), part(TYPE_PORT, 4)];
+    let client = [address(family), address(family)];
+    named([
+        (
+            LEASE,
+            with(key(&[part(TYPE_PROTOCOL, 1)]), SetFlags::Timeout),
+        ),
+        (STRANDED, with(key(&client), SetFlags::Eval)),
+        (PORTS, verdicts(&port)),
+    ])
+}
+
+fn named<const N: usize>(sets: [(&str, Vec<SetAttribute>); N]) -> Vec<Declaration> {
     sets.map(|(name, attributes)| (name.to_owned(), attributes))
         .into()
+}
+
+fn with(mut attributes: Vec<SetAttribute>, flags: SetFlags) -> Vec<SetAttribute> {
+    attributes.push(SetAttribute::Flags(flags));
+    attributes
 }
 
 /// The map of a group.
@@ -110,11 +184,8 @@ fn key(parts: &[KeyPart]) -> Vec<SetAttribute> {
 }
 
 fn verdicts(parts: &[KeyPart]) -> Vec<SetAttribute> {
-    let mut attributes = key(parts);
-    attributes.extend([
-        SetAttribute::Flags(SetFlags::Map),
-        SetAttribute::DataType(TYPE_VERDICT),
-    ]);
+    let mut attributes = with(key(parts), SetFlags::Map);
+    attributes.push(SetAttribute::DataType(TYPE_VERDICT));
     attributes
 }
 
@@ -144,9 +215,8 @@ fn next_hops(family: Family, second: KeyPart) -> Vec<SetAttribute> {
     attributes
 }
 
-fn interfaces(flags: SetFlags) -> Vec<SetAttribute> {
+fn interfaces() -> Vec<SetAttribute> {
     vec![
-        SetAttribute::Flags(flags),
         SetAttribute::KeyType(TYPE_IFINDEX),
         SetAttribute::KeyLen(4),
         SetAttribute::UserData(tlv(KEY_BYTE_ORDER, &HOST_ENDIAN.to_ne_bytes())),
@@ -184,11 +254,11 @@ pub(super) fn place(element: &Element) -> (Family, String) {
     }
 }
 
-/// The key of an element, and its value if it belongs to a map. Each part of a key fills whole registers.
-pub(super) fn encode(element: &Element) -> (Vec<u8>, Option<DataAttribute>) {
+/// Each part of a key fills whole registers.
+pub(super) fn encode(element: &Element) -> Entry {
     match *element {
-        Element::Address(ip) => (octets(ip), None),
-        Element::Spread(ip, group) => (octets(ip), Some(goto(&chain_of(group)))),
+        Element::Address(ip) => Entry::key(octets(ip)),
+        Element::Spread(ip, group) => Entry::mapping(octets(ip), goto(&chain_of(group))),
         Element::NextHop(hop) => {
             let mut key = vec![hop.ttl, 0, 0, 0];
             if let Holder::Address(ip) = hop.holder {
@@ -196,7 +266,7 @@ pub(super) fn encode(element: &Element) -> (Vec<u8>, Option<DataAttribute>) {
             }
             let bucket = hop.bucket.map(|bucket| u32::from(bucket).to_ne_bytes());
             key.extend(bucket.into_iter().flatten());
-            (key, Some(value(&octets(hop.via))))
+            Entry::mapping(key, value(&octets(hop.via)))
         }
     }
 }
@@ -231,17 +301,4 @@ pub(super) fn decode(group: Option<u32>, key: &[u8], data: &DataAttribute) -> Op
         ttl,
         via: from_octets(via)?,
     }))
-}
-
-fn octets(ip: IpAddr) -> Vec<u8> {
-    match ip {
-        IpAddr::V4(ip) => ip.octets().into(),
-        IpAddr::V6(ip) => ip.octets().into(),
-    }
-}
-
-fn from_octets(bytes: &[u8]) -> Option<IpAddr> {
-    let v4 = <[u8; 4]>::try_from(bytes).map(IpAddr::from);
-    v4.or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from))
-        .ok()
 }

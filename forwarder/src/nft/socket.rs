@@ -1,23 +1,28 @@
-//! The netlink socket: commits transactions and reads sets.
+//! The netlink socket: commits transactions, reads sets and deletes conntrack entries.
 
 use std::collections::BTreeSet;
 use std::io;
+use std::net::IpAddr;
 use std::os::fd::{AsRawFd, OwnedFd};
 
+use ferrolb_core::forwarding::Detour;
 use ferrolb_core::range::Family;
-use netlink_packet_core::{NetlinkMessage, NetlinkPayload};
+use netlink_packet_core::{NLM_F_DUMP, NetlinkMessage, NetlinkPayload};
+use netlink_packet_netfilter::conntrack::ConntrackMessage;
 use netlink_packet_netfilter::nftables::{
     DataAttribute, ListAttribute, NfTablesMessage, SetElementAttribute, SetElementList,
 };
-use netlink_packet_netfilter::{NetfilterMessage, NetfilterMessageInner};
+use netlink_packet_netfilter::{NetfilterMessage, NetfilterMessageInner, NetfilterProtoFamily};
 use nix::errno::Errno;
 use nix::sys::socket::{
     AddressFamily, MsgFlags, SockFlag, SockProtocol, SockType, recv, send, setsockopt, socket,
     sockopt,
 };
 
-use super::batch::{Batch, dump_request};
-use super::sets::{self, BUCKETS_MAP, LEASE, OWNERS, PROBED, SPREAD};
+use super::batch::{Batch, Table, request};
+use super::conntrack::{Lost, identity};
+use super::family::from_octets;
+use super::sets::{self, BUCKETS_MAP, LEASE, OWNERS, PROBED, SEEN, SPREAD, TRANSLATED};
 use crate::plan::Element;
 
 /// A transaction is one datagram. This is a limit, and reserves no memory.
@@ -25,7 +30,7 @@ const SEND_BUFFER: usize = 64 << 20;
 /// An error quotes the message that caused it.
 const LONGEST_REPLY: usize = 64 << 10;
 
-/// Access to nftables. The socket is opened on first use, and again after an error, which can leave
+/// Access to nftables and conntrack. The socket is opened on first use, and again after an error, which can leave
 /// replies unread.
 #[derive(Debug, Default)]
 pub(crate) struct Nft(Option<OwnedFd>);
@@ -37,9 +42,44 @@ impl Nft {
             .map_or(Ok(()), |datagram| self.exchange(&datagram, |_| ()))
     }
 
-    /// Whether a family's table exists and is active.
-    pub(crate) fn is_leased(&mut self, family: Family) -> io::Result<bool> {
-        Ok(!self.read(family, LEASE, |_| Some(()))?.is_empty())
+    /// Fails if a table does not exist, as after a `flush ruleset`.
+    pub(crate) fn expect_table(&mut self, table: Table, family: Family) -> io::Result<()> {
+        self.exchange(&table.get_request(family), |_| ())
+    }
+
+    /// Whether the rules that pass packets on are active in any family.
+    pub(crate) fn is_passing(&mut self) -> io::Result<bool> {
+        Family::ALL.into_iter().try_fold(false, |any, family| {
+            Ok(any || !self.read(family, LEASE, |_| Some(()))?.is_empty())
+        })
+    }
+
+    pub(crate) fn seen_samples(&mut self) -> io::Result<BTreeSet<IpAddr>> {
+        self.addresses_in(SEEN)
+    }
+
+    pub(crate) fn translated_samples(&mut self) -> io::Result<BTreeSet<IpAddr>> {
+        self.addresses_in(TRANSLATED)
+    }
+
+    /// Returns the number of deleted conntrack entries.
+    pub(crate) fn delete_stuck_flows(&mut self, detours: &[Detour]) -> io::Result<usize> {
+        let (lost, mut deletions) = (Lost::of(detours), Vec::new());
+        // Each dump walks the whole hash table, so one dump covers both families.
+        let all = ConntrackMessage::Get(Vec::new());
+        let dump = request(NetfilterProtoFamily::Unspec, all, NLM_F_DUMP);
+        self.exchange(&dump, |message| {
+            if let NetfilterMessageInner::Conntrack(ConntrackMessage::New(entry)) = message.inner
+                && lost.is_stuck(&entry)
+            {
+                let deletion = ConntrackMessage::Delete(identity(entry));
+                deletions.push(request(message.header.family, deletion, 0));
+            }
+        })?;
+        for deletion in &deletions {
+            unless_missing(self.exchange(deletion, |_| ()))?;
+        }
+        Ok(deletions.len())
     }
 
     pub(crate) fn has_probe_passed(&mut self, family: Family) -> io::Result<bool> {
@@ -66,6 +106,17 @@ impl Nft {
         Ok(all)
     }
 
+    fn addresses_in(&mut self, set: &str) -> io::Result<BTreeSet<IpAddr>> {
+        let mut all = BTreeSet::new();
+        for family in Family::ALL {
+            all.extend(self.read(family, set, |element| match element {
+                [SetElementAttribute::Key(DataAttribute::Value(key)), ..] => from_octets(key),
+                _ => None,
+            })?);
+        }
+        Ok(all)
+    }
+
     fn map(&mut self, family: Family, map: &str, group: Option<u32>) -> io::Result<Vec<Element>> {
         use SetElementAttribute::{Data, Key};
         self.read(family, map, |element| match element {
@@ -82,10 +133,10 @@ impl Nft {
         decode: impl Fn(&[SetElementAttribute]) -> Option<T>,
     ) -> io::Result<Vec<T>> {
         let mut elements = Vec::new();
-        match self.exchange(&dump_request(family, set), |it| elements.extend(decode(it))) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-            _ => Ok(elements),
-        }
+        let outcome = self.exchange(&Table::Main.dump_request(family, set), |message| {
+            elements.extend(elements_of(message).filter_map(|element| decode(&element)));
+        });
+        unless_missing(outcome).map(|()| elements)
     }
 
     /// The kernel handles a request inside `send` and continues a dump inside `recv`. So an empty queue
@@ -93,7 +144,7 @@ impl Nft {
     fn exchange(
         &mut self,
         request: &[u8],
-        mut on_element: impl FnMut(&[SetElementAttribute]),
+        mut on_message: impl FnMut(NetfilterMessage),
     ) -> io::Result<()> {
         let socket = self.0.take().map_or_else(open, Ok)?;
         send(socket.as_raw_fd(), request, MsgFlags::empty())?;
@@ -101,11 +152,18 @@ impl Nft {
         loop {
             match recv(socket.as_raw_fd(), &mut buffer, MsgFlags::MSG_DONTWAIT) {
                 Err(Errno::EAGAIN) => break,
-                length => parse(&buffer[..length?], &mut on_element)?,
+                length => parse(&buffer[..length?], &mut on_message)?,
             }
         }
         self.0 = Some(socket);
         Ok(())
+    }
+}
+
+fn unless_missing(outcome: io::Result<()>) -> io::Result<()> {
+    match outcome {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        outcome => outcome,
     }
 }
 
@@ -122,10 +180,7 @@ fn open() -> io::Result<OwnedFd> {
     Ok(socket)
 }
 
-fn parse(
-    mut datagram: &[u8],
-    on_element: &mut impl FnMut(&[SetElementAttribute]),
-) -> io::Result<()> {
+fn parse(mut datagram: &[u8], on_message: &mut impl FnMut(NetfilterMessage)) -> io::Result<()> {
     while !datagram.is_empty() {
         let message =
             NetlinkMessage::<NetfilterMessage>::deserialize(datagram).map_err(io::Error::other)?;
@@ -134,18 +189,16 @@ fn parse(
             .unwrap_or_default();
         match message.payload {
             NetlinkPayload::Error(error) => return Err(error.into()),
-            NetlinkPayload::InnerMessage(message) => {
-                elements(message).for_each(|it| on_element(&it))
-            }
+            NetlinkPayload::InnerMessage(message) => on_message(message),
             _ => {}
         }
     }
     Ok(())
 }
 
-fn elements(message: NetfilterMessage) -> impl Iterator<Item = Vec<SetElementAttribute>> {
+fn elements_of(message: NetfilterMessage) -> impl Iterator<Item = Vec<SetElementAttribute>> {
     let attributes = match message.inner {
-        NetfilterMessageInner::NfTables(NfTablesMessage::NewSetElement(it)) => it.attributes,
+        NetfilterMessageInner::NfTables(NfTablesMessage::NewSetElement(set)) => set.attributes,
         _ => Vec::new(),
     };
     let items = attributes

@@ -54,6 +54,17 @@ pub(crate) struct Changes {
     pub(crate) deleted: Vec<Group>,
 }
 
+impl Changes {
+    /// For tables without the rules that pass packets on.
+    pub(crate) fn keep_only_addresses(&mut self) {
+        self.created.clear();
+        self.deleted.clear();
+        for elements in [&mut self.removed, &mut self.added] {
+            elements.retain(|element| matches!(element, Element::Address(_)));
+        }
+    }
+}
+
 /// What this node's tables should hold.
 #[derive(Debug, Default)]
 pub(crate) struct Plan {

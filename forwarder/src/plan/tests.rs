@@ -49,6 +49,8 @@ fn update(me: u8, live: &[u8], route: &Route) -> Update {
             peers: peers.map(|node| (name(*node), vec![ip(*node)])).collect(),
         },
         routes: [(ip(SERVICE), Some(route.clone()))].into(),
+        samples: Vec::new(),
+        detours: None,
     }
 }
 

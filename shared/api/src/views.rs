@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use ferrolb_core::forwarding::Ability;
 use ferrolb_core::ineligible::{Ineligible, UnannouncedReason};
 use ferrolb_core::key::NodeName;
 use serde::{Deserialize, Serialize};
@@ -141,11 +142,29 @@ pub struct SpeakerState {
 /// Whether a node passes packets to other nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ForwardingView {
-    /// Whether the node's rules are up to date.
+    /// Whether the node's rules for keep and spread are up to date.
     pub active: bool,
-    /// Otherwise the cause and the fix.
+    /// The cause and the fix, if an ability is missing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problem: Option<String>,
+    /// The parts of forwarding that work on this node.
+    #[serde(default)]
+    pub abilities: Vec<Ability>,
+    /// The addresses whose new connections this node sends around silent nodes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub detours: Vec<DetourView>,
+}
+
+/// A detour for one address of a Service.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct DetourView {
+    /// Namespace and name.
+    pub service: String,
+    /// The address.
+    pub ip: IpAddr,
+    /// The nodes whose endpoints get no new connections.
+    pub silent_nodes: Vec<NodeName>,
 }
 
 /// The nodes that serve a spread address.

@@ -15,7 +15,7 @@ use kube::ResourceExt;
 use ferrolb_eligibility::{Endpoint, NodeView, ServiceView, SliceView, Trouble};
 
 /// Well-known label: the Service an EndpointSlice belongs to.
-const SERVICE_LABEL: &str = "kubernetes.io/service-name";
+pub(crate) const SERVICE_LABEL: &str = "kubernetes.io/service-name";
 
 /// What a kubelet says in the condition `Ready` from when systemd begins to shut its machine down,
 /// if it has a `shutdownGracePeriod`.

@@ -5,6 +5,7 @@ use std::convert::identity;
 use std::fmt::Debug;
 
 use ferrolb_core::change::Change;
+use ferrolb_core::class::Classes;
 use ferrolb_core::names::ACCEPTED_CONFIG_MAP;
 use ferrolb_eligibility::SliceView;
 use ferrolb_runtime::kube::objects::{Node, Service};
@@ -18,6 +19,7 @@ use serde::de::DeserializeOwned;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
+use crate::backends::{Backends, Frontend};
 use crate::convert::{self, Accepted};
 
 /// Selects EndpointSlices of Services with a virtual IP, as kube-proxy does: one of
@@ -79,24 +81,49 @@ impl<U: Send + 'static> Watcher<'_, U> {
         size: fn(&V) -> usize,
         wrap: fn(Change<V>) -> U,
     ) {
-        let services = Watched {
-            what: "services",
-            api: Api::all(self.client.clone()),
-            selection: Selection::all().fields_if_supported("spec.type=LoadBalancer"),
-            size: Some(size),
-        };
-        self.watch(services, view, wrap);
+        self.watch(self.load_balancers("services", size), view, wrap);
     }
 
     /// Watches EndpointSlices.
     pub fn slices(&mut self, wrap: fn(Change<SliceView>) -> U) {
-        let slices = Watched {
-            what: "endpointslices",
+        let slices = self.endpoint_slices("endpointslices", SliceView::size);
+        self.watch(slices, |object| convert::slice(&object), wrap);
+    }
+
+    /// Watches Services and EndpointSlices once more, for their ports and addresses. These watches have
+    /// memory budgets of their own, so that they never cost a Service its announcement.
+    pub fn backends(
+        &mut self,
+        classes: Classes,
+        wrap_service: fn(Change<Frontend>) -> U,
+        wrap_slice: fn(Change<Backends>) -> U,
+    ) {
+        let services = self.load_balancers("service ports", Frontend::size);
+        let read = move |object| Frontend::read(&object, &classes);
+        self.watch(services, read, wrap_service);
+        let slices = self.endpoint_slices("endpoint addresses", Backends::size);
+        self.watch(slices, |object| Backends::read(&object), wrap_slice);
+    }
+
+    fn load_balancers<V>(&self, what: &'static str, size: fn(&V) -> usize) -> Watched<Service, V> {
+        Watched {
+            what,
+            api: Api::all(self.client.clone()),
+            selection: Selection::all().fields_if_supported("spec.type=LoadBalancer"),
+            size: Some(size),
+        }
+    }
+
+    fn endpoint_slices<K, V>(&self, what: &'static str, size: fn(&V) -> usize) -> Watched<K, V>
+    where
+        K: Resource<DynamicType = ()>,
+    {
+        Watched {
+            what,
             api: Api::all(self.client.clone()),
             selection: Selection::all().labels(WITH_VIRTUAL_IP),
-            size: Some(SliceView::size),
-        };
-        self.watch(slices, |object| convert::slice(&object), wrap);
+            size: Some(size),
+        }
     }
 
     /// Watches all Nodes.

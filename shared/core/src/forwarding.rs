@@ -2,7 +2,7 @@
 //! image, so this format is not versioned. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use ipnet::IpNet;
@@ -27,6 +27,10 @@ pub struct Update {
     pub lan: Lan,
     /// The addresses of Services; no route removes an address.
     pub routes: BTreeMap<IpAddr, Option<Route>>,
+    /// A few ports with ready endpoints. Probes to them show whether the Service proxy uses netfilter.
+    pub samples: Vec<ServicePort>,
+    /// All detours, if they have changed.
+    pub detours: Option<Vec<Detour>>,
 }
 
 /// Which addresses an update names.
@@ -41,12 +45,72 @@ pub enum Scope {
 /// The forwarder's answer to an update.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reply {
-    /// The kernel has the rules.
-    Active,
+    /// The kernel has the rules, except for these abilities; each has its cause and the fix.
+    Applied(BTreeMap<Ability, String>),
     /// The forwarder has just started, and needs every address.
     SendAll,
-    /// This node passes no packets on; the text has the cause and the fix.
-    Failed(String),
+}
+
+/// A part of forwarding. A node can have each without the others.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Ability {
+    /// Passing packets to other nodes, for keep and spread.
+    Passing,
+    /// Answering ping.
+    Ping,
+    /// Sending new connections around the endpoints on a silent node.
+    Detour,
+}
+
+impl Ability {
+    /// Every ability.
+    pub const ALL: [Self; 3] = [Self::Passing, Self::Ping, Self::Detour];
+}
+
+/// A transport protocol.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Protocol {
+    /// TCP.
+    Tcp,
+    /// UDP.
+    Udp,
+}
+
+impl Protocol {
+    /// The number in an IP header.
+    #[must_use]
+    pub const fn number(self) -> u8 {
+        match self {
+            Self::Tcp => 6,
+            Self::Udp => 17,
+        }
+    }
+}
+
+/// One port on one address of a Service.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct ServicePort {
+    /// The address and the port.
+    pub address: SocketAddr,
+    /// The protocol.
+    pub protocol: Protocol,
+}
+
+/// A port whose new connections this node sends to live endpoints itself, because kube-proxy may still use
+/// the endpoints on a silent node.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Detour {
+    /// The port.
+    pub port: ServicePort,
+    /// What selects the endpoint.
+    pub by: SpreadBy,
+    /// The only clients that may connect, if the Service limits them.
+    pub source_ranges: Option<Vec<IpNet>>,
+    /// The ready endpoints on other nodes; never empty.
+    pub live: Vec<SocketAddr>,
+    /// The endpoints on silent nodes.
+    pub lost: Vec<SocketAddr>,
 }
 
 /// The live nodes that forward, as one node sees them.
@@ -107,7 +171,7 @@ pub struct Spread {
     pub nodes: Vec<NodeName>,
 }
 
-/// The part of a packet that selects its node.
+/// The part of a packet that selects its node or its endpoint.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum SpreadBy {
     /// The client's address and port.

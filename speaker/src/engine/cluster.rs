@@ -140,8 +140,8 @@ impl ClusterState {
                 self.synced.nodes |= matches!(change, Change::Reset(_));
                 self.policy.eligibility.nodes_changed(change);
             }
-            // They concern the agent alone.
-            Update::Access(_) | Update::Failing(_) => {}
+            // They concern the agent or forwarding alone.
+            Update::Access(_) | Update::Failing(_) | Update::Frontend(_) | Update::Backends(_) => {}
             Update::Pod(change) => match change {
                 Change::Apply((key, pod)) => drop(self.pods.insert(key, pod)),
                 Change::Delete(key) => drop(self.pods.remove(&key)),

@@ -5,28 +5,36 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use ferrolb_api::views::{ForwardingView, SpreadView};
-use ferrolb_core::forwarding::Lan;
+use ferrolb_api::views::{DetourView, ForwardingView, SpreadView};
+use ferrolb_core::forwarding::{Ability, Scope};
 use ferrolb_core::key::NodeName;
+use ipnet::IpNet;
 
 use super::report::{ReportSources, Reporter};
+use crate::forwarding::detours::Detours;
+use crate::forwarding::directory::Directory;
 use crate::forwarding::exchange::Exchange;
 use crate::forwarding::health::{Health, Status};
 use crate::forwarding::routes::Routes;
 use crate::forwarding::warnings::{Subject, Warnings};
-use crate::host::proxy::ProxyHealth;
+use crate::host::interfaces::Links;
+use crate::host::strict_arp::uses_ipvs;
 use crate::layer2::agent::AgentState;
 use crate::layer2::election::Touched;
 use crate::layer2::forwarder_key::{Forwarder, KEY};
 use crate::layer2::gossip_keys::KeyChange;
+use crate::layer2::liveness::silence::SilenceWatch;
 use crate::report::events;
 
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
+const IPVS: &str = "kube-proxy runs in IPVS mode, which takes the packets that the node passes on. Use the mode nftables or iptables, or remove the annotation";
 
 /// With the option off, this only warns about annotations that have no effect.
 pub(super) struct Forwarding {
     node: NodeName,
     enabled: Option<Enabled>,
+    /// Empty while the option is off.
+    pub(super) directory: Directory,
     /// The addresses whose Services ask for spread.
     annotated: BTreeSet<IpAddr>,
     published: Option<Forwarder>,
@@ -40,6 +48,9 @@ struct Enabled {
     exchange: Exchange,
     health: Health,
     routes: Routes,
+    detours: Detours,
+    /// IPVS works with all rules but those of spread, and makes our probes of the proxy meaningless.
+    uses_ipvs: bool,
 }
 
 impl Forwarding {
@@ -50,7 +61,10 @@ impl Forwarding {
                 exchange: Exchange::new(socket, now),
                 health: Health::new(restart_limit, now),
                 routes: Routes::new(node.clone()),
+                detours: Detours::default(),
+                uses_ipvs: false,
             }),
+            directory: Directory::default(),
             node,
             annotated: BTreeSet::new(),
             published: None,
@@ -65,14 +79,26 @@ impl Forwarding {
         self.published.is_some()
     }
 
-    pub(super) fn proxy_checked(&mut self, health: ProxyHealth) {
+    pub(super) fn links_changed(&mut self, links: &Links) {
         if let Some(enabled) = &mut self.enabled {
-            enabled.health.proxy_checked(health);
+            enabled.uses_ipvs = uses_ipvs(links);
+        }
+    }
+
+    pub(super) fn pools_changed(&mut self, networks: impl FnOnce() -> Vec<IpNet>) {
+        if self.enabled.is_some() {
+            self.directory.pools_changed(networks());
         }
     }
 
     /// Sends the forwarder what has changed.
-    pub(super) fn follow(&mut self, touched: &Touched, state: &AgentState<'_>, now: Instant) {
+    pub(super) fn follow(
+        &mut self,
+        touched: &Touched,
+        state: &AgentState<'_>,
+        silence: &SilenceWatch,
+        now: Instant,
+    ) {
         for ip in &touched.ips {
             match state.candidates.desired().get(ip).and_then(|it| it.spread) {
                 Some(_) => self.annotated.insert(*ip),
@@ -83,23 +109,30 @@ impl Forwarding {
             exchange,
             health,
             routes,
+            detours,
+            uses_ipvs,
         }) = &mut self.enabled
         else {
             return;
         };
         routes.touch(touched);
+        let members = state.peers.members().iter().map(|(node, _)| node);
+        let silent = silence.unreachable().collect();
+        detours.follow(members, &silent, &self.directory, now);
         if let Some(reply) = exchange.take_reply(now) {
             health.replied(reply, now);
         }
         // Until we have settled, the tables of the previous speaker are better than ours.
         if let Some(scope) = exchange
-            .due(routes.has_changes(), now)
+            .due(routes.has_changes() || detours.has_changes(), now)
             .filter(|_| state.settled)
         {
-            let mut update = routes.update((scope, health.lease), &self.annotated, state, now);
-            if health.is_bypassed() {
-                update.lan = Lan::default();
-            }
+            let (spread, samples) = match uses_ipvs {
+                true => (&BTreeSet::new(), Vec::new()),
+                false => (&self.annotated, self.directory.samples()),
+            };
+            let mut update = routes.update((scope, health.lease), spread, state, now);
+            (update.samples, update.detours) = (samples, detours.take(scope == Scope::All));
             exchange.send(update);
         }
     }
@@ -112,10 +145,11 @@ impl Forwarding {
     }
 
     pub(super) fn view(&self) -> Option<ForwardingView> {
-        let status = self.status();
-        (status != Status::Off).then(|| ForwardingView {
-            active: status == Status::Active,
-            problem: status.problem().map(str::to_owned),
+        Some(ForwardingView {
+            abilities: self.enabled.as_ref()?.health.abilities(Instant::now()),
+            active: self.status() == Status::Active,
+            problem: self.problem().map(str::to_owned),
+            detours: self.detours().to_vec(),
         })
     }
 
@@ -132,10 +166,12 @@ impl Forwarding {
         let nodes = routes
             .and_then(|it| it.serving(ip))
             .filter(|nodes| !nodes.is_empty());
-        let own = self
-            .status()
-            .problem()
-            .map(|problem| format!("on node {}, {problem}", self.node));
+        let uses_ipvs = self
+            .enabled
+            .as_ref()
+            .is_some_and(|enabled| enabled.uses_ipvs);
+        let own = self.status().problem().or(uses_ipvs.then_some(IPVS));
+        let own = own.map(|problem| format!("on node {}, {problem}", self.node));
         Some(SpreadView {
             nodes: nodes.map_or_else(|| vec![self.node.clone()], <[_]>::to_vec),
             problem: own.or_else(|| routes?.shortfall(ip, state)),
@@ -162,7 +198,7 @@ impl Forwarding {
                     .get(node)
                     .is_some_and(|it| it.forwarder.is_some())
             });
-        let own = status.problem().filter(|_| is_expected);
+        let own = self.problem().filter(|_| is_expected);
         let mut problems = Vec::from_iter(own.map(|it| (Subject::Node, it.to_owned())));
         let mut serving = BTreeSet::new();
         for &ip in &self.annotated {
@@ -171,10 +207,9 @@ impl Forwarding {
                 serving.extend(view.nodes.into_iter().map(|node| [ip.to_string(), node]));
             }
         }
-        sources
-            .metrics
-            .forwarding
-            .set(status == Status::Active, &self.serving, &serving);
+        let metrics = &sources.metrics.forwarding;
+        metrics.set(status == Status::Active, &self.serving, &serving);
+        metrics.set_detours(self.detours().len());
         self.serving = serving;
         for (subject, problem) in self.warnings.update(problems, now) {
             match subject {
@@ -198,6 +233,22 @@ impl Forwarding {
                 }
             }
         }
+    }
+
+    /// Why this node lacks any ability.
+    fn problem(&self) -> Option<&str> {
+        let other = || self.enabled.as_ref()?.health.problem();
+        self.status().problem().or_else(other)
+    }
+
+    /// The detours that the kernel has.
+    fn detours(&self) -> &[DetourView] {
+        let is_able = |enabled: &&Enabled| {
+            let abilities = enabled.health.abilities(Instant::now());
+            abilities.contains(&Ability::Detour)
+        };
+        let enabled = self.enabled.as_ref().filter(is_able);
+        enabled.map_or(&[], |enabled| enabled.detours.views())
     }
 
     fn status(&self) -> Status<'_> {

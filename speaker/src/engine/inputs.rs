@@ -24,6 +24,8 @@ impl Engine {
                 self.agent.api_server_answers(answers, Instant::now());
             }
             Update::Failing(fails) => self.agent.api_server_fails(fails, Instant::now()),
+            Update::Frontend(change) => return self.forwarding.directory.services_changed(change),
+            Update::Backends(change) => return self.forwarding.directory.slices_changed(change),
             _ => {}
         }
         if let Update::Service(change) = &update {
@@ -37,6 +39,8 @@ impl Engine {
         self.cluster.apply(update);
         if concerns_pools {
             self.wire.set_networks(self.cluster.policy.networks());
+            self.forwarding
+                .pools_changed(|| self.cluster.policy.networks());
         }
         if concerns_peers {
             self.gossip.set_peers(self.cluster.peers());
@@ -60,7 +64,6 @@ impl Engine {
 
     /// The health of this node's kube-proxy changed. It takes effect with the next view.
     pub(super) async fn proxy_changed(&mut self, health: ProxyHealth) {
-        self.forwarding.proxy_checked(health);
         self.gossip.publish(vec![gossip_keys::proxy(health)]).await;
     }
 
@@ -71,6 +74,7 @@ impl Engine {
         let dropping_before = self.links.dropping_clients();
         let left_out_before = self.links.left_out();
         let flapped = self.links.update(links);
+        self.forwarding.links_changed(links);
         let left_out = self.links.left_out();
         if left_out > left_out_before {
             tracing::warn!(

@@ -194,8 +194,8 @@ impl Engine {
         }
         self.agent.poll(now);
         self.carry_out(now).await;
-        self.share_changes(now);
         (self.silent_nodes).poll(&mut self.agent, &self.wire, &self.reporter, now);
+        self.share_changes(now);
         let is_at_rest = self.agent.state().monitor.needs_no_gossip();
         self.gossip.set_at_rest(is_at_rest);
         self.guards.check_joined(&self.agent, &self.cluster);
@@ -208,7 +208,8 @@ impl Engine {
     /// Tells the other parts what the agent has changed. Only forwarding acts at once.
     fn share_changes(&mut self, now: Instant) {
         let touched = self.agent.take_touched();
-        self.forwarding.follow(&touched, &self.agent.state(), now);
+        let (state, silence) = (self.agent.state(), &self.silent_nodes.watch);
+        self.forwarding.follow(&touched, &state, silence, now);
         if touched.any() {
             self.kept.schedule.changed();
         }

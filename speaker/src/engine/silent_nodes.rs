@@ -1,7 +1,7 @@
 //! Sends the probes of the silence watch, and reports silent nodes to the controller.
 
 use std::collections::BTreeSet;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use ferrolb_core::key::NodeName;
 
@@ -21,11 +21,11 @@ pub struct SilentNodes {
 }
 
 impl SilentNodes {
-    /// Node `me` reports the nodes that are silent for `silence_time`; none turns that off.
+    /// Sends the TCP probes of `watch` with `checks`.
     #[must_use]
-    pub const fn new(me: NodeName, silence_time: Option<Duration>, checks: PortChecks) -> Self {
+    pub const fn new(watch: SilenceWatch, checks: PortChecks) -> Self {
         Self {
-            watch: SilenceWatch::new(me, silence_time),
+            watch,
             port_checks: checks,
             reported: BTreeSet::new(),
         }

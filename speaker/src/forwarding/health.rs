@@ -2,9 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use ferrolb_core::forwarding::Reply;
+use ferrolb_core::forwarding::{Ability, Reply};
 
-use crate::host::proxy::ProxyHealth;
 use crate::layer2::forwarder_key::Forwarder;
 
 /// A forwarder that is silent for longer counts as restarting.
@@ -20,7 +19,7 @@ pub(crate) enum Status<'a> {
     /// The forwarder does not answer, but its last rules are still active.
     Waiting,
     Active,
-    /// The node behaves as without the option, for this reason.
+    /// The node passes no packets on, for this reason.
     Failed(&'a str),
 }
 
@@ -50,22 +49,11 @@ impl<'a> Status<'a> {
     }
 }
 
-/// What we know about kube-proxy on this node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Proxy {
-    Unchecked,
-    /// Another proxy may take the packets before netfilter sees them.
-    NeverSeen,
-    /// Its rules stay while it restarts.
-    Seen,
-}
-
 /// The evidence about a node that has a forwarder.
 #[derive(Debug)]
 pub(crate) struct Health {
     /// How long the rules outlive the last update.
     pub(crate) lease: Duration,
-    proxy: Proxy,
     reply: Reply,
     replied: Instant,
 }
@@ -74,7 +62,6 @@ impl Health {
     pub(crate) fn new(restart_limit: Duration, now: Instant) -> Self {
         Self {
             lease: restart_limit.max(SHORTEST_LEASE),
-            proxy: Proxy::Unchecked,
             reply: Reply::SendAll,
             replied: now,
         }
@@ -84,28 +71,35 @@ impl Health {
         (self.reply, self.replied) = (reply, now);
     }
 
-    pub(crate) fn proxy_checked(&mut self, health: ProxyHealth) {
-        self.proxy = match health {
-            ProxyHealth::Absent if self.proxy != Proxy::Seen => Proxy::NeverSeen,
-            _ => Proxy::Seen,
-        };
-    }
-
-    /// Whether the node should have no rules at all.
-    pub(crate) fn is_bypassed(&self) -> bool {
-        self.proxy == Proxy::NeverSeen
-    }
-
+    /// Whether this node passes packets on.
     pub(crate) fn status(&self, now: Instant) -> Status<'_> {
         match &self.reply {
-            _ if self.is_bypassed() => Status::Failed(
-                "kube-proxy does not answer on its health port, and a replacement may bypass netfilter. If your proxy uses netfilter, set --proxy-health-port=0",
-            ),
-            Reply::Failed(problem) => Status::Failed(problem),
-            Reply::Active if now < self.replied + SILENCE => Status::Active,
+            Reply::Applied(missing) if missing.contains_key(&Ability::Passing) => {
+                Status::Failed(&missing[&Ability::Passing])
+            }
+            Reply::Applied(_) if now < self.replied + SILENCE => Status::Active,
             // The peers must stop using this node before its lease ends.
             _ if now < self.replied + self.lease * 4 / 5 => Status::Waiting,
             _ => Status::Failed(NO_ANSWER),
+        }
+    }
+
+    /// The abilities that the forwarder has just confirmed.
+    pub(crate) fn abilities(&self, now: Instant) -> Vec<Ability> {
+        let works = |ability: &Ability| match &self.reply {
+            Reply::Applied(missing) => !missing.contains_key(ability),
+            Reply::SendAll => false,
+        };
+        let is_recent = now < self.replied + SILENCE;
+        let all = Ability::ALL.into_iter();
+        all.filter(|ability| is_recent && works(ability)).collect()
+    }
+
+    /// The cause and the fix for the first ability that the forwarder lacks.
+    pub(crate) fn problem(&self) -> Option<&str> {
+        match &self.reply {
+            Reply::Applied(missing) => missing.values().next().map(String::as_str),
+            Reply::SendAll => None,
         }
     }
 }

@@ -38,7 +38,7 @@ impl Routes {
         self.unsent.any()
     }
 
-    /// The next update; `annotated` has the addresses whose Services ask for spread.
+    /// The next update, without samples and detours; `annotated` has the addresses whose Services ask for spread.
     pub(crate) fn update(
         &mut self,
         (scope, lease): (Scope, Duration),
@@ -77,6 +77,8 @@ impl Routes {
                 .into_iter()
                 .map(|ip| (ip, self.route(ip, state)))
                 .collect(),
+            samples: Vec::new(),
+            detours: None,
         }
     }
 

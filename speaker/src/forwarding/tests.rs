@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use clap::Parser;
-use ferrolb_core::forwarding::{Reply, Scope, SpreadBy, Update};
+use ferrolb_core::forwarding::{Ability, Reply, Scope, SpreadBy, Update};
 use ferrolb_core::mac::Mac;
 
 use super::health::{Health, Status};
@@ -15,7 +15,6 @@ use super::routes::Routes;
 use super::warnings::{Subject, Warnings};
 use crate::args::Args;
 use crate::gossip::{Member, View};
-use crate::host::proxy::ProxyHealth;
 use crate::layer2::agent::Agent;
 use crate::layer2::forwarder_key::{Forwarder, KEY};
 use crate::layer2::gossip_keys;
@@ -139,7 +138,7 @@ fn a_restarted_speaker_uses_its_peers_at_once_and_then_sends_only_changes() {
 fn a_silent_forwarder_takes_part_until_shortly_before_its_lease_ends() {
     let start = Instant::now();
     let mut health = Health::new(300 * SECOND, start);
-    health.replied(Reply::Active, start);
+    health.replied(Reply::Applied([].into()), start);
     let keys = [1, 200, 250].map(|seconds| health.status(start + seconds * SECOND).key());
     assert_eq!(
         keys,
@@ -148,20 +147,14 @@ fn a_silent_forwarder_takes_part_until_shortly_before_its_lease_ends() {
 }
 
 #[test]
-fn a_missing_kube_proxy_stops_forwarding_but_its_restart_does_not() {
+fn a_node_that_cannot_pass_packets_gets_none_and_keeps_its_other_abilities() {
     let now = Instant::now();
     let mut health = Health::new(SECOND, now);
-    health.replied(Reply::Active, now);
-    let active = [
-        ProxyHealth::Absent,
-        ProxyHealth::Healthy,
-        ProxyHealth::Absent,
-    ]
-    .map(|proxy| {
-        health.proxy_checked(proxy);
-        health.status(now) == Status::Active
-    });
-    assert_eq!(active, [false, true, true]);
+    let missing = [(Ability::Passing, "no dup".to_owned())];
+    health.replied(Reply::Applied(missing.into()), now);
+    assert_eq!(health.status(now), Status::Failed("no dup"));
+    assert_eq!(health.abilities(now), [Ability::Ping, Ability::Detour]);
+    assert_eq!(health.abilities(now + 5 * SECOND), []);
 }
 
 #[test]

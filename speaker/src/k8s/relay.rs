@@ -38,7 +38,12 @@ impl Relay {
                 let changes = self.nodes.differences(change, node_key).into_iter();
                 changes.map(Update::Node).collect()
             }
-            Update::Pod(_) | Update::Config(_) | Update::Access(_) | Update::Failing(_) => {
+            Update::Frontend(_)
+            | Update::Backends(_)
+            | Update::Pod(_)
+            | Update::Config(_)
+            | Update::Access(_)
+            | Update::Failing(_) => {
                 vec![update]
             }
         }

@@ -1,5 +1,6 @@
 //! What the engine hears of the API server. Pure.
 
+use ferrolb_cluster::backends::{Backends, Frontend};
 use ferrolb_cluster::convert::Accepted;
 use ferrolb_core::change::Change;
 use ferrolb_core::key::ObjectKey;
@@ -14,6 +15,10 @@ pub enum Update {
     Service(Change<ServiceView>),
     /// An EndpointSlice.
     Slice(Change<SliceView>),
+    /// The ports of a Service; only with forwarding.
+    Frontend(Change<Frontend>),
+    /// The addresses in an EndpointSlice; only with forwarding.
+    Backends(Change<Backends>),
     /// A Node.
     Node(Change<NodeView>),
     /// A speaker's pod, by name.

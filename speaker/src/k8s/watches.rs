@@ -38,6 +38,8 @@ pub struct Watches<'a> {
     pub readiness: &'a Readiness,
     /// Ends the watches.
     pub cancel: &'a CancellationToken,
+    /// Whether forwarding is on, which needs ports and the addresses of endpoints.
+    pub forwards: bool,
 }
 
 impl Watches<'_> {
@@ -57,6 +59,9 @@ impl Watches<'_> {
             cancel: self.cancel,
             tasks,
         };
+        if self.forwards {
+            watcher.backends(classes.clone(), Update::Frontend, Update::Backends);
+        }
         let service = move |object| convert::service(&object, &classes);
         watcher.services(service, ServiceView::size, Update::Service);
         watcher.slices(Update::Slice);

@@ -3,6 +3,7 @@
 //! status names all its images. Pure.
 
 use k8s_openapi::api::core::v1::{NodeAddress, NodeCondition, ServiceSpec, ServiceStatus, Taint};
+use k8s_openapi::api::discovery::v1::EndpointPort;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::Resource;
 use serde::Deserialize;
@@ -156,6 +157,31 @@ pub struct Endpoint {
     pub conditions: EndpointConditions,
     /// Its pod; an endpoint that was entered by hand may have none.
     pub target_ref: Option<TargetRef>,
+}
+
+/// An EndpointSlice, for a reader that needs to know where the packets go.
+#[derive(Resource, Debug, Clone, Default, Deserialize)]
+#[resource(inherit = "k8s_openapi::api::discovery::v1::EndpointSlice")]
+pub struct AddressSlice {
+    /// Without annotations of others.
+    #[serde(deserialize_with = "metadata")]
+    pub metadata: ObjectMeta,
+    /// The ports of each endpoint.
+    pub ports: Option<Vec<EndpointPort>>,
+    /// `null` without any.
+    pub endpoints: Option<Vec<AddressEndpoint>>,
+}
+
+/// An endpoint with its addresses.
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct AddressEndpoint {
+    /// IP addresses, or names in a slice of type `FQDN`.
+    pub addresses: Vec<String>,
+    /// Its node; one outside of the cluster has none.
+    pub node_name: Option<String>,
+    /// Whether it can be used.
+    pub conditions: EndpointConditions,
 }
 
 /// `targetRef` of an endpoint.

@@ -30,12 +30,22 @@ pub enum KernelProbe {
     Request(Adjacency),
 }
 
+/// Which dead peers a node probes. It reports only those whose watcher it is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Coverage {
+    /// The peers whose watcher it is.
+    Watched,
+    /// All peers that share a link with it.
+    All,
+}
+
 /// Probes the kernels of the peers that are dead in gossip.
 #[derive(Debug)]
 pub struct SilenceWatch {
     me: NodeName,
     /// The least silence that is reported; none turns the watch off.
     silence_time: Option<Duration>,
+    coverage: Coverage,
     kernels: BTreeMap<NodeName, Kernel>,
 }
 
@@ -45,6 +55,7 @@ struct Kernel {
     next_probe: Instant,
     /// The requests to which we expect replies.
     requested: Vec<Adjacency>,
+    is_watched: bool,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -59,6 +70,8 @@ struct Paths {
     adjacencies: Vec<Adjacency>,
     ports: BTreeSet<SocketAddr>,
     detect_time: Duration,
+    /// Whether we are among the highest ranked live nodes that share a link with the kernel.
+    is_watched: bool,
 }
 
 impl Kernel {
@@ -67,6 +80,7 @@ impl Kernel {
             state: KernelState::Probing(Misses::default()),
             next_probe,
             requested: Vec::new(),
+            is_watched: false,
         }
     }
 
@@ -88,10 +102,11 @@ impl Kernel {
 impl SilenceWatch {
     /// The watch of node `me`.
     #[must_use]
-    pub const fn new(me: NodeName, silence_time: Option<Duration>) -> Self {
+    pub const fn new(me: NodeName, silence_time: Option<Duration>, coverage: Coverage) -> Self {
         Self {
             me,
             silence_time,
+            coverage,
             kernels: BTreeMap::new(),
         }
     }
@@ -113,10 +128,12 @@ impl SilenceWatch {
             if now < kernel.next_probe {
                 continue;
             }
-            let Some(paths) = paths(&self.me, node, peers, links) else {
+            let is_covered = |paths: &Paths| paths.is_watched || self.coverage == Coverage::All;
+            let Some(paths) = paths(&self.me, node, peers, links).filter(is_covered) else {
                 *kernel = Kernel::new(now + SLOW_INTERVAL);
                 continue;
             };
+            kernel.is_watched = paths.is_watched;
             if kernel.probe(silence_time.max(paths.detect_time), now) {
                 kernel.requested = paths.adjacencies;
                 probes.extend(kernel.requested.iter().copied().map(KernelProbe::Request));
@@ -152,6 +169,16 @@ impl SilenceWatch {
 
     /// The nodes to report.
     pub fn silent(&self) -> impl Iterator<Item = &NodeName> {
+        let is_watched = |node: &&NodeName| {
+            self.kernels
+                .get(*node)
+                .is_some_and(|kernel| kernel.is_watched)
+        };
+        self.unreachable().filter(is_watched)
+    }
+
+    /// All nodes whose kernel does not reply to us.
+    pub fn unreachable(&self) -> impl Iterator<Item = &NodeName> {
         let kernels = self.kernels.iter();
         let silent = kernels.filter(|(_, it)| matches!(it.state, KernelState::Silent));
         silent.map(|(node, _)| node)
@@ -164,7 +191,7 @@ impl SilenceWatch {
     }
 }
 
-/// The paths to `node`, if `me` is among the highest ranked live nodes that share a link with it.
+/// The paths to `node`, if `me` shares a link with it.
 fn paths(me: &NodeName, node: &NodeName, peers: &Peers, links: &[LanLink]) -> Option<Paths> {
     let peer = peers.get(node)?;
     let own = adjacencies(links, &peer.links);
@@ -172,7 +199,7 @@ fn paths(me: &NodeName, node: &NodeName, peers: &Peers, links: &[LanLink]) -> Op
     let higher = running.filter(|other| pair_rank(node, other) > pair_rank(node, me));
     let higher = higher.filter_map(|other| peers.get(other));
     let mut higher = higher.filter(|other| !adjacencies(&other.links, &peer.links).is_empty());
-    if own.is_empty() || higher.nth(WATCHERS - 1).is_some() {
+    if own.is_empty() {
         return None;
     }
     let gossip = peers.view().members.get(node)?.addr;
@@ -182,6 +209,7 @@ fn paths(me: &NodeName, node: &NodeName, peers: &Peers, links: &[LanLink]) -> Op
         ports: ports.chain([gossip]).collect(),
         adjacencies: own,
         detect_time: detect_time(peer.mute_after),
+        is_watched: higher.nth(WATCHERS - 1).is_none(),
     })
 }
 

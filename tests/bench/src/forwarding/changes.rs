@@ -4,7 +4,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use ferrolb_core::forwarding::{Lan, MAX_SPREAD, Reply, Route, Scope, Spread, SpreadBy, Update};
+use ferrolb_core::forwarding::{Lan, Reply, Route, Scope, Spread, SpreadBy, Update};
 use ferrolb_forwarder::Forwarder;
 use ferrolb_lab::{netns, plan};
 
@@ -24,40 +24,52 @@ pub(super) fn measure() -> Result<Table> {
             "a node fails ms",
         ],
     );
-    let namespace = format!("ferrolb-bench-{}", std::process::id());
     for addresses in [10, 100, 1_000] {
-        netns::create(&namespace)?;
-        let row = netns::enter(&namespace, || row(addresses));
-        netns::delete(&namespace)?;
-        table.row(row??);
+        table.row(in_namespace(|| row(addresses))?);
     }
     Ok(table)
 }
 
-/// A tenth of the addresses are spread.
-fn row(addresses: u32) -> Result<Vec<String>> {
-    let spread = (addresses / 10).min(MAX_SPREAD.try_into()?);
-    let (mut forwarder, now) = (Forwarder::default(), Instant::now());
-    let network = "10.0.0.0/8".parse()?;
-    let mut apply = |scope, nodes: u8, routes: Vec<(IpAddr, Option<Route>)>| {
-        let peers = (2..=nodes)
-            .map(|node| (plan::node_name(node), vec![[10, 0, 0, node].into()]))
-            .collect();
-        let lan = Lan {
+/// Does the work in an empty network namespace.
+pub(super) fn in_namespace<T: Send>(work: impl FnOnce() -> Result<T> + Send) -> Result<T> {
+    let namespace = format!("ferrolb-bench-{}", std::process::id());
+    netns::create(&namespace)?;
+    let outcome = netns::enter(&namespace, work);
+    netns::delete(&namespace)?;
+    outcome?
+}
+
+/// An update for node 1 of so many nodes.
+pub(super) fn update(
+    scope: Scope,
+    nodes: u8,
+    routes: Vec<(IpAddr, Option<Route>)>,
+) -> Result<Update> {
+    let peers = (2..=nodes).map(|node| (plan::node_name(node), vec![[10, 0, 0, node].into()]));
+    Ok(Update {
+        scope,
+        lease: Duration::from_secs(300),
+        lan: Lan {
             me: plan::node_name(1),
             links: [1].into(),
-            networks: vec![network],
-            peers,
-        };
-        let update = Update {
-            scope,
-            lease: Duration::from_secs(300),
-            lan,
-            routes: routes.into_iter().collect(),
-        };
+            networks: vec!["10.0.0.0/8".parse()?],
+            peers: peers.collect(),
+        },
+        routes: routes.into_iter().collect(),
+        samples: Vec::new(),
+        detours: None,
+    })
+}
+
+/// A tenth of the addresses are spread.
+fn row(addresses: u32) -> Result<Vec<String>> {
+    let spread = addresses / 10;
+    let (mut forwarder, now) = (Forwarder::default(), Instant::now());
+    let mut apply = |scope, nodes, routes| {
+        let update = update(scope, nodes, routes)?;
         let start = Instant::now();
         let reply = forwarder.apply(update, now);
-        ensure!(reply == Reply::Active, "{reply:?}");
+        ensure!(reply == Reply::Applied([].into()), "{reply:?}");
         Ok(start.elapsed().as_secs_f64() * 1e3)
     };
     apply(
@@ -90,7 +102,7 @@ fn row(addresses: u32) -> Result<Vec<String>> {
     Ok(cells)
 }
 
-fn route(number: u32, owner: u8, spread_over: Option<u8>) -> (IpAddr, Option<Route>) {
+pub(super) fn route(number: u32, owner: u8, spread_over: Option<u8>) -> (IpAddr, Option<Route>) {
     let ip = Ipv4Addr::from_bits(Ipv4Addr::new(10, 1, 0, 0).to_bits() + number);
     let spread = spread_over.map(|nodes| Spread {
         by: SpreadBy::Flow,

@@ -55,6 +55,7 @@ pub(crate) async fn a_speaker_reads_all_it_needs_with_the_rights_it_is_shipped_w
         ignored: &ignored_objects(&Metrics::default())?,
         readiness: &readiness,
         cancel: &cancel,
+        forwards: false,
     };
     watches.spawn(&mut tasks, NAMESPACE, Default::default());
     wait::until("all lists", async || {

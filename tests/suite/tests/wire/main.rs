@@ -9,6 +9,7 @@ mod answering;
 mod discovering;
 mod flooding;
 mod following;
+mod forwarding;
 mod greeting;
 mod host;
 mod lan;
@@ -25,7 +26,7 @@ use libtest_mimic::{Arguments, Failed, Trial};
 /// A claim; it panics if it does not hold.
 type Claim = fn();
 
-const CLAIMS: [(&str, Claim); 43] = [
+const CLAIMS: [(&str, Claim); 47] = [
     (
         "answers_arping_only_for_owned_ips",
         answering::answers_arping_only_for_owned_ips,
@@ -194,6 +195,22 @@ const CLAIMS: [(&str, Claim); 43] = [
     (
         "the_engine_is_told_when_frames_were_lost",
         flooding::the_engine_is_told_when_frames_were_lost,
+    ),
+    (
+        "an_upgrade_and_a_restart_keep_the_former_nodes",
+        forwarding::an_upgrade_and_a_restart_keep_the_former_nodes,
+    ),
+    (
+        "nft_reads_what_it_prints_and_a_detour_leaves_no_table",
+        forwarding::nft_reads_what_it_prints_and_a_detour_leaves_no_table,
+    ),
+    (
+        "only_a_proxy_in_netfilter_lets_a_node_forward",
+        forwarding::only_a_proxy_in_netfilter_lets_a_node_forward,
+    ),
+    (
+        "each_ability_works_without_the_others",
+        forwarding::each_ability_works_without_the_others,
     ),
 ];
 

@@ -55,7 +55,7 @@ struct Scene {
 impl Scene {
     fn new(me: u8, count: u8) -> Self {
         Self {
-            watch: SilenceWatch::new(format!("n{me}"), Some(SILENCE)),
+            watch: SilenceWatch::new(format!("n{me}"), Some(SILENCE), Coverage::Watched),
             peers: peers(me, count, false),
             links: links(me),
             now: Instant::now(),
@@ -159,7 +159,7 @@ fn nothing_is_sent_at_rest_without_a_link_or_when_turned_off() {
     let mut scenes = [(); 3].map(|()| Scene::new(2, 3));
     scenes[0].peers = peers(2, 3, true);
     scenes[1].links.clear();
-    scenes[2].watch = SilenceWatch::new("n2".to_owned(), None);
+    scenes[2].watch = SilenceWatch::new("n2".to_owned(), None, Coverage::All);
     for mut scene in scenes {
         assert_eq!(scene.run(SILENCE * 9, |_| false), (None, Vec::new()));
     }
@@ -169,6 +169,18 @@ fn nothing_is_sent_at_rest_without_a_link_or_when_turned_off() {
 fn three_nodes_of_a_large_cluster_report_a_silent_node() {
     let reports = |me: &u8| Scene::new(*me, 20).run(SILENCE * 2, |_| false).0.is_some();
     assert_eq!((2..=20).filter(reports).count(), 3);
+}
+
+#[test]
+fn with_forwarding_every_node_finds_a_silent_node_but_only_three_report_it() {
+    let mut reports = 0;
+    for me in 2..=20 {
+        let mut scene = Scene::new(me, 20);
+        scene.watch.coverage = Coverage::All;
+        reports += usize::from(scene.run(SILENCE * 2, |_| false).0.is_some());
+        assert!(scene.watch.unreachable().eq(["n1"]));
+    }
+    assert_eq!(reports, 3);
 }
 
 #[test]

@@ -1,0 +1,141 @@
+//! Fills a transaction with the sets, chains and elements of our tables. Pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::time::Duration;
+
+use ferrolb_core::forwarding::{Ability, Detour, Protocol, ServicePort, SpreadBy};
+use ferrolb_core::range::Family;
+
+use super::batch::{Batch, Table};
+use super::expressions::goto;
+use super::family::octets;
+use super::sets::{self, Entry, LEASE, PING_LEASE, PORTS, SAMPLES};
+use super::{detour, rules};
+use crate::plan::{Changes, Element, Group};
+
+impl Batch {
+    /// Creates tables with every kind of rule that an ability needs, and deletes them again.
+    pub(crate) fn trial(ability: Ability, families: BTreeSet<Family>) -> Self {
+        let mut batch = Self::new(Table::Trial(ability), families.clone());
+        match ability {
+            Ability::Detour => batch.create_detours(&Family::ALL.map(example)),
+            Ability::Passing | Ability::Ping => batch.create_tables(&[ability].into()),
+        }
+        if ability == Ability::Passing {
+            for family in families {
+                let (number, by) = (0, SpreadBy::Flow);
+                batch.create_group(Group { number, family, by });
+            }
+        }
+        batch.delete_tables();
+        batch
+    }
+
+    /// Creates the tables `ferrolb` with the rules of these abilities, and with empty sets.
+    pub(crate) fn create_tables(&mut self, abilities: &BTreeSet<Ability>) {
+        for family in self.families() {
+            self.create_table(family, sets::fixed(family), rules::fixed(family, abilities));
+        }
+    }
+
+    pub(crate) fn change(&mut self, changes: &Changes) {
+        let families = self.families();
+        let has_table = |group: &&Group| families.contains(&group.family);
+        for group in changes.created.iter().filter(has_table) {
+            self.create_group(*group);
+        }
+        for ((family, set), entries) in by_set(&changes.removed, &families) {
+            self.remove_entries(family, &set, &entries);
+        }
+        for ((family, set), entries) in by_set(&changes.added, &families) {
+            self.add_entries(family, &set, &entries);
+        }
+        for group in changes.deleted.iter().filter(has_table) {
+            self.delete_chain(group.family, sets::chain_of(group.number));
+            self.delete_set(group.family, sets::map_of(group.number));
+        }
+    }
+
+    /// Sets the addresses to which we send probes for the Service proxy.
+    pub(crate) fn set_samples(&mut self, samples: &[ServicePort]) {
+        for family in self.families() {
+            let ips = samples.iter().map(|sample| sample.address.ip());
+            let ips = ips.filter(|ip| Family::of(*ip) == family);
+            self.replace_entries(family, SAMPLES, ips.map(|ip| Entry::key(octets(ip))));
+        }
+    }
+
+    /// Activates the rules of exactly these abilities on exactly these links, for this long.
+    pub(crate) fn lease_links(
+        &mut self,
+        abilities: &BTreeSet<Ability>,
+        links: &BTreeSet<u32>,
+        time: Duration,
+    ) {
+        for family in self.families() {
+            for (ability, set) in [(Ability::Passing, LEASE), (Ability::Ping, PING_LEASE)] {
+                let links = links.iter().filter(|_| abilities.contains(&ability));
+                let entries = links.map(|link| Entry::expiring(link.to_ne_bytes().into(), time));
+                self.replace_entries(family, set, entries);
+            }
+        }
+    }
+
+    /// Creates the tables `ferrolb-detour`.
+    pub(crate) fn create_detours(&mut self, detours: &[Detour]) {
+        for family in self.families() {
+            let is_ours = |detour: &&Detour| Family::of(detour.port.address.ip()) == family;
+            let detours: Vec<&Detour> = detours.iter().filter(is_ours).collect();
+            let chains = detour::chains(family, &detours);
+            self.create_table(family, sets::of_detours(family), chains);
+            let ports = detours.iter().enumerate().map(|(number, detour)| {
+                Entry::mapping(detour::key(detour), goto(&detour::chain_of(number)))
+            });
+            self.add_entries(family, PORTS, &Vec::from_iter(ports));
+        }
+    }
+
+    /// Activates the detours for this long.
+    pub(crate) fn lease_detours(&mut self, time: Duration) {
+        for family in self.families() {
+            let protocols = [Protocol::Tcp, Protocol::Udp].into_iter();
+            let entries = protocols.map(|protocol| Entry::expiring(vec![protocol.number()], time));
+            self.replace_entries(family, LEASE, entries);
+        }
+    }
+
+    fn create_group(&mut self, group: Group) {
+        self.create_set(group.family, sets::buckets(group.family, group.number));
+        self.create_chain(group.family, rules::spread(group));
+    }
+}
+
+fn by_set(
+    elements: &[Element],
+    families: &BTreeSet<Family>,
+) -> BTreeMap<(Family, String), Vec<Entry>> {
+    let mut by_set = BTreeMap::<_, Vec<Entry>>::new();
+    for element in elements {
+        let entries = by_set.entry(sets::place(element)).or_default();
+        entries.push(sets::encode(element));
+    }
+    by_set.retain(|(family, _), _| families.contains(family));
+    by_set
+}
+
+/// A detour for a trial, which no packet ever takes.
+fn example(family: Family) -> Detour {
+    let ip: IpAddr = match family {
+        Family::V4 => Ipv4Addr::UNSPECIFIED.into(),
+        Family::V6 => Ipv6Addr::UNSPECIFIED.into(),
+    };
+    let (address, protocol) = (SocketAddr::new(ip, 1), Protocol::Tcp);
+    Detour {
+        port: ServicePort { address, protocol },
+        by: SpreadBy::Client,
+        source_ranges: None,
+        live: vec![address],
+        lost: vec![address],
+    }
+}

@@ -1,0 +1,56 @@
+//! The values that a rule can read from a packet. Pure.
+
+use ferrolb_core::range::Family;
+use netlink_packet_netfilter::nftables::MetaKey;
+
+use super::family::Layout;
+
+pub(super) const PROTOCOL: Field = Field::Meta(MetaKey::L4Proto);
+pub(super) const SOURCE_PORT: Field = Field::transport(0, 2);
+pub(super) const DESTINATION_PORT: Field = Field::transport(2, 2);
+
+/// A value that belongs to a packet.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Field {
+    /// Bytes of the network header.
+    Network { offset: u32, length: u32 },
+    /// Bytes of the transport header.
+    Transport { offset: u32, length: u32 },
+    /// A value of up to four bytes that the kernel keeps beside the packet.
+    Meta(MetaKey),
+    /// The destination address before NAT.
+    OriginalDestination(Family),
+}
+
+impl Field {
+    pub(super) const fn transport(offset: u32, length: u32) -> Self {
+        Self::Transport { offset, length }
+    }
+
+    /// The number of 32-bit registers that the value fills.
+    pub(super) const fn registers(self) -> u32 {
+        match self {
+            Self::Network { length, .. } | Self::Transport { length, .. } => length.div_ceil(4),
+            Self::Meta(_) => 1,
+            Self::OriginalDestination(family) => Layout::of(family).address_length / 4,
+        }
+    }
+}
+
+pub(super) const fn ttl(family: Family) -> Field {
+    let offset = Layout::of(family).ttl;
+    Field::Network { offset, length: 1 }
+}
+
+pub(super) const fn source(family: Family) -> Field {
+    address(family, Layout::of(family).source)
+}
+
+pub(super) const fn destination(family: Family) -> Field {
+    address(family, Layout::of(family).destination)
+}
+
+const fn address(family: Family, offset: u32) -> Field {
+    let length = Layout::of(family).address_length;
+    Field::Network { offset, length }
+}

@@ -1,0 +1,50 @@
+//! Why this node lacks an ability. Pure.
+
+use ferrolb_core::forwarding::Ability;
+use thiserror::Error;
+
+/// Each text continues "Node X does not forward: ".
+#[derive(Debug, Clone, PartialEq, Eq, Error)]
+pub(crate) enum Problem {
+    #[error(
+        "the kernel refused the nftables tables: {0}. The forwarder needs NET_ADMIN and the module nft_ct"
+    )]
+    Tables(String),
+    #[error("the kernel refused the rules for {purpose}: {1}. They need NET_ADMIN and the modules {modules}", purpose = purpose(*.0), modules = modules(*.0))]
+    Rules(Ability, String),
+    #[error(
+        "the node's firewall drops untracked packets. Accept `ct state untracked` in its output chain"
+    )]
+    Firewall,
+    #[error(
+        "net.netfilter.nf_conntrack_tcp_loose is 0, so conntrack takes other nodes' connections for \
+        invalid. Set it to 1"
+    )]
+    StrictConntrack,
+    #[error(
+        "an eBPF proxy, such as Cilium's or Calico's, takes the packets before netfilter sees them. \
+        Forwarding does not work with such a proxy; turn forwarding off"
+    )]
+    EbpfProxy,
+    #[error(
+        "no netfilter rule sends the packets of a Service to its pods. Forwarding needs kube-proxy; \
+        repair kube-proxy on this node, or turn forwarding off"
+    )]
+    NoProxy,
+}
+
+const fn purpose(ability: Ability) -> &'static str {
+    match ability {
+        Ability::Passing => "keep and spread",
+        Ability::Ping => "ping",
+        Ability::Detour => "the detour",
+    }
+}
+
+const fn modules(ability: Ability) -> &'static str {
+    match ability {
+        Ability::Passing => "nft_dup_ipv4, nft_dup_ipv6 and nft_hash",
+        Ability::Ping => "nft_chain_nat and nft_redir",
+        Ability::Detour => "nft_chain_nat, nft_nat and nft_hash",
+    }
+}

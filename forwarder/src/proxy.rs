@@ -1,0 +1,76 @@
+//! Decides from probes whether this node's Service proxy uses netfilter. Any other proxy takes the
+//! packets before our rules see them. Pure.
+
+use crate::problem::Problem;
+
+/// A stalled forwarder can miss the record of one probe.
+const INTERCEPTIONS: u8 = 2;
+/// kube-proxy may still be writing its first rules.
+const MISSES: u8 = 5;
+
+/// What became of a round of probes to the ports of Services.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Fate {
+    /// A probe had another destination before it reached netfilter.
+    Intercepted,
+    /// The probes left netfilter's NAT as they came.
+    Untranslated,
+    /// Netfilter sent a probe to an endpoint.
+    Translated,
+}
+
+/// The evidence so far.
+#[derive(Debug, Default)]
+pub(crate) struct Proxy {
+    /// kube-proxy's rules stay while it restarts, but may lag behind the Services that we probe.
+    has_translated: bool,
+    /// The latest fate, and in how many rounds in a row.
+    streak: Option<(Fate, u8)>,
+}
+
+impl Proxy {
+    /// Takes a round; it has no fate if no Service could be probed.
+    pub(crate) fn observe(&mut self, fate: Option<Fate>) {
+        self.streak = fate.map(|fate| match self.streak {
+            Some((last, rounds)) if last == fate => (fate, rounds.saturating_add(1)),
+            _ => (fate, 1),
+        });
+        self.has_translated |= fate == Some(Fate::Translated);
+    }
+
+    pub(crate) const fn problem(&self) -> Option<Problem> {
+        match self.streak {
+            Some((Fate::Intercepted, INTERCEPTIONS..)) => Some(Problem::EbpfProxy),
+            Some((Fate::Untranslated, MISSES..)) if !self.has_translated => Some(Problem::NoProxy),
+            _ => None,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Fate::{Intercepted, Translated, Untranslated};
+    use super::*;
+
+    /// The numbers of the rounds after which the node does not forward.
+    fn refusals(rounds: &[Fate]) -> Vec<usize> {
+        let mut proxy = Proxy::default();
+        let mut is_refused = |round: &usize| {
+            proxy.observe(Some(rounds[*round]));
+            proxy.problem().is_some()
+        };
+        (0..rounds.len()).filter(&mut is_refused).collect()
+    }
+
+    #[test]
+    fn an_ebpf_proxy_stops_forwarding_even_beside_kube_proxy() {
+        let rounds = [Translated, Intercepted, Intercepted, Translated];
+        assert_eq!(refusals(&rounds), [2]);
+    }
+
+    #[test]
+    fn a_missing_kube_proxy_stops_forwarding_but_a_lagging_one_does_not() {
+        let rounds = [&[Untranslated; 6][..], &[Translated], &[Untranslated; 9]];
+        assert_eq!(refusals(&rounds.concat()), [4, 5]);
+    }
+}

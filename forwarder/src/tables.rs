@@ -1,0 +1,184 @@
+//! Keeps the tables `ferrolb` equal to the plan, and leases each ability while the node passes its checks.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::time::{Duration, Instant};
+
+use ferrolb_core::forwarding::{Ability, ServicePort};
+use ferrolb_core::range::Family;
+
+use crate::checks;
+use crate::nft::{Batch, Nft, Table};
+use crate::plan::{Changes, Plan};
+use crate::problem::Problem;
+use crate::proxy::Proxy;
+
+/// How soon we notice a changed firewall or proxy, or a `flush ruleset`.
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
+/// How often we try again what the kernel has refused.
+pub(crate) const RETRY_INTERVAL: Duration = Duration::from_secs(10);
+/// Renewals within one lease. Each transaction makes a concurrent `nft` or `iptables` start over.
+pub(crate) const RENEWALS: u32 = 10;
+
+/// What the kernel has.
+#[derive(Debug, Default)]
+pub(crate) enum Tables {
+    /// The tables of an earlier process, or none.
+    #[default]
+    Unknown,
+    /// The plan.
+    Written(Written),
+    /// None, since a problem at that time.
+    Removed(Problem, Instant),
+}
+
+#[derive(Debug)]
+pub(crate) struct Written {
+    families: BTreeSet<Family>,
+    /// The abilities whose rules are in the tables.
+    supported: BTreeSet<Ability>,
+    samples: Vec<ServicePort>,
+    leased: Option<Leased>,
+    next_check: Instant,
+    /// Why the last check forbids passing packets on.
+    problem: Option<Problem>,
+}
+
+/// Which rules apply on which links.
+#[derive(Debug)]
+struct Leased {
+    abilities: BTreeSet<Ability>,
+    links: BTreeSet<u32>,
+    since: Instant,
+}
+
+impl Tables {
+    /// Why the rules for passing or for ping do not apply.
+    pub(crate) fn problem(&self, ability: Ability) -> Option<Problem> {
+        match self {
+            Self::Removed(problem, _) => Some(problem.clone()),
+            Self::Written(written) if ability == Ability::Passing => written.problem.clone(),
+            Self::Written(_) | Self::Unknown => None,
+        }
+    }
+}
+
+/// The writes for one update.
+pub(crate) struct Writer<'a> {
+    pub(crate) nft: &'a mut Nft,
+    pub(crate) plan: &'a Plan,
+    pub(crate) proxy: &'a mut Proxy,
+    pub(crate) families: BTreeSet<Family>,
+    /// The abilities whose rules the kernel accepts.
+    pub(crate) supported: BTreeSet<Ability>,
+    pub(crate) samples: Vec<ServicePort>,
+    pub(crate) lease: Duration,
+    pub(crate) now: Instant,
+}
+
+impl Writer<'_> {
+    pub(crate) fn follow(&mut self, tables: Tables, changes: Changes) -> Tables {
+        let outcome = match tables {
+            Tables::Removed(_, since) if self.now < since + RETRY_INTERVAL => return tables,
+            Tables::Written(written)
+                if written.families == self.families && written.supported == self.supported =>
+            {
+                self.change(written, changes).or_else(|error| {
+                    tracing::warn!(%error, "writing the tables again");
+                    self.replace()
+                })
+            }
+            _ => self.replace(),
+        };
+        outcome.map_or_else(|error| self.remove(&error), Tables::Written)
+    }
+
+    fn change(&mut self, mut written: Written, changes: Changes) -> io::Result<Written> {
+        let mut batch = self.batch();
+        self.add_changes(&mut batch, changes);
+        if written.samples != self.samples {
+            batch.set_samples(&self.samples);
+            written.samples.clone_from(&self.samples);
+        }
+        self.nft.commit(batch)?;
+        self.check_and_lease(written)
+    }
+
+    /// Active tables are replaced without a gap. Other tables get their lease after the checks.
+    fn replace(&mut self) -> io::Result<Written> {
+        let mut batch = self.batch();
+        batch.delete_tables();
+        batch.create_tables(&self.supported);
+        self.add_changes(&mut batch, self.plan.everything());
+        batch.set_samples(&self.samples);
+        if self.nft.is_passing()? {
+            batch.lease_links(&self.supported, &self.plan.lan().links, self.lease);
+        }
+        self.nft.commit(batch)?;
+        tracing::info!(families = ?self.families, "wrote the tables");
+        self.check_and_lease(Written {
+            families: self.families.clone(),
+            supported: self.supported.clone(),
+            samples: self.samples.clone(),
+            leased: None,
+            next_check: self.now,
+            problem: None,
+        })
+    }
+
+    fn add_changes(&self, batch: &mut Batch, mut changes: Changes) {
+        if !self.supported.contains(&Ability::Passing) {
+            changes.keep_only_addresses();
+        }
+        batch.change(&changes);
+    }
+
+    fn check_and_lease(&mut self, mut written: Written) -> io::Result<Written> {
+        if self.now >= written.next_check {
+            for family in &self.families {
+                self.nft.expect_table(Table::Main, *family)?;
+            }
+            let ips = self.plan.first_and_last();
+            let ips = ips.filter(|ip| self.families.contains(&Family::of(*ip)));
+            written.problem = checks::passing(self.nft, ips)?;
+            self.proxy.observe(checks::proxy(self.nft, &self.samples)?);
+            written.next_check = self.now + CHECK_INTERVAL;
+        }
+        let mut abilities = self.supported.clone();
+        if self.proxy.problem().is_some() {
+            abilities.clear();
+        } else if written.problem.is_some() {
+            abilities.remove(&Ability::Passing);
+        }
+        let links = &self.plan.lan().links;
+        let is_current = written.leased.as_ref().is_some_and(|leased| {
+            (&leased.abilities, &leased.links) == (&abilities, links)
+                && self.now < leased.since + self.lease / RENEWALS
+        });
+        if !is_current {
+            let mut batch = self.batch();
+            batch.lease_links(&abilities, links, self.lease);
+            self.nft.commit(batch)?;
+            written.leased = Some(Leased {
+                abilities,
+                links: links.clone(),
+                since: self.now,
+            });
+        }
+        Ok(written)
+    }
+
+    fn remove(&mut self, error: &io::Error) -> Tables {
+        let mut batch = self.batch();
+        batch.delete_tables();
+        // Tables that stay lose their lease.
+        if let Err(error) = self.nft.commit(batch) {
+            tracing::debug!(%error, "cannot remove the tables");
+        }
+        Tables::Removed(Problem::Tables(error.to_string()), self.now)
+    }
+
+    fn batch(&self) -> Batch {
+        Batch::new(Table::Main, self.families.clone())
+    }
+}

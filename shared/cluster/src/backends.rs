@@ -1,0 +1,169 @@
+//! The ports of Services and the addresses of their endpoints. Only a speaker with forwarding keeps them.
+//! Pure.
+
+use std::net::IpAddr;
+
+use ferrolb_core::class::Classes;
+use ferrolb_core::forwarding::{Protocol, SpreadBy};
+use ferrolb_core::key::ObjectKey;
+use ferrolb_core::names::MARK_PODS;
+use ferrolb_core::switch;
+use ferrolb_eligibility::Endpoint;
+use ferrolb_runtime::kube::object_key;
+use ferrolb_runtime::kube::objects::{AddressSlice, Service};
+use ipnet::IpNet;
+use kube::ResourceExt;
+
+use crate::convert::{self, SERVICE_LABEL};
+
+/// About the bytes that an object takes beside its lists and names.
+const ENTRY: usize = 256;
+/// About the bytes of a port with its name.
+const PORT: usize = 64;
+
+/// What clients connect to: a Service of type LoadBalancer that is ours.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Frontend {
+    /// Its name.
+    pub key: ObjectKey,
+    /// Its external addresses.
+    pub ips: Box<[IpAddr]>,
+    /// Its TCP and UDP ports.
+    pub ports: Box<[Port]>,
+    /// `loadBalancerSourceRanges`, if it has any.
+    pub source_ranges: Option<Box<[IpNet]>>,
+    /// What selects an endpoint.
+    pub by: SpreadBy,
+    /// Whether clients should avoid the endpoints on a silent node. They need not with policy `Local`, and
+    /// must not if the marks would leave those endpoints in the Service.
+    pub avoids_silent_nodes: bool,
+}
+
+/// A port of a Service, or the port on its endpoints that has the same name.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Port {
+    /// May be empty if it is the only port.
+    pub name: Box<str>,
+    /// The protocol.
+    pub protocol: Protocol,
+    /// The number.
+    pub number: u16,
+}
+
+/// An EndpointSlice of any Service.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Backends {
+    /// Its name.
+    pub key: ObjectKey,
+    /// Its Service.
+    pub service: ObjectKey,
+    /// Its TCP and UDP ports.
+    pub ports: Box<[Port]>,
+    /// Its endpoints, ready or not.
+    pub all: Box<[Backend]>,
+}
+
+/// One endpoint.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Backend {
+    /// Its first address, which is the one that kube-proxy uses.
+    pub ip: IpAddr,
+    /// The value of [`node`] for its node.
+    pub node: Endpoint,
+    /// Whether it may get new connections.
+    pub is_ready: bool,
+}
+
+/// Stands for the name of a node, in eight bytes.
+#[must_use]
+pub fn node(name: Option<&str>) -> Endpoint {
+    Endpoint::new(name, false)
+}
+
+impl Frontend {
+    /// Reads a Service, if it is of type LoadBalancer and of our class.
+    #[must_use]
+    pub fn read(service: &Service, classes: &Classes) -> Option<Self> {
+        let (view, spec) = (convert::service(service, classes)?, service.spec.as_ref()?);
+        let marks = service.annotations().get(MARK_PODS).map(String::as_str);
+        let ports = spec.ports.iter().flatten().filter_map(|port| {
+            Port::read(port.name.as_deref(), port.protocol.as_deref(), port.port)
+        });
+        let ranges = spec.load_balancer_source_ranges.as_ref();
+        let ranges = ranges.filter(|ranges| !ranges.is_empty()).map(|ranges| {
+            let ranges = ranges.iter();
+            ranges
+                .filter_map(|range| range.trim().parse().ok())
+                .collect()
+        });
+        Some(Self {
+            key: view.key,
+            ips: view.ips.into(),
+            ports: ports.collect(),
+            source_ranges: ranges,
+            by: match view.affinity {
+                true => SpreadBy::Client,
+                false => SpreadBy::Flow,
+            },
+            avoids_silent_nodes: !view.local
+                && spec.publish_not_ready_addresses != Some(true)
+                && switch::read(MARK_PODS, marks) != Ok(Some(false)),
+        })
+    }
+
+    /// About the bytes that a speaker needs for it.
+    #[must_use]
+    pub fn size(&self) -> usize {
+        let ranges = self.source_ranges.as_deref().map_or(0, size_of_val);
+        ENTRY + length(&self.key) + size_of_val(&*self.ips) + PORT * self.ports.len() + ranges
+    }
+}
+
+impl Backends {
+    /// Reads an EndpointSlice, if it belongs to a Service.
+    #[must_use]
+    pub fn read(slice: &AddressSlice) -> Option<Self> {
+        let (key, service) = (object_key(slice), slice.labels().get(SERVICE_LABEL)?);
+        let ports = slice.ports.iter().flatten().filter_map(|port| {
+            Port::read(port.name.as_deref(), port.protocol.as_deref(), port.port?)
+        });
+        let all = slice.endpoints.iter().flatten().filter_map(|endpoint| {
+            Some(Backend {
+                ip: endpoint.addresses.first()?.parse().ok()?,
+                node: node(endpoint.node_name.as_deref()),
+                is_ready: endpoint.conditions.ready.unwrap_or(true),
+            })
+        });
+        Some(Self {
+            service: ObjectKey::new(key.namespace.clone(), service.as_str()),
+            key,
+            ports: ports.collect(),
+            all: all.collect(),
+        })
+    }
+
+    /// About the bytes that a speaker needs for it.
+    #[must_use]
+    pub fn size(&self) -> usize {
+        let names = length(&self.key) + self.service.name.len();
+        ENTRY + names + PORT * self.ports.len() + size_of_val(&*self.all)
+    }
+}
+
+impl Port {
+    fn read(name: Option<&str>, protocol: Option<&str>, number: i32) -> Option<Self> {
+        Some(Self {
+            name: name.unwrap_or_default().into(),
+            protocol: match protocol {
+                None | Some("TCP") => Protocol::Tcp,
+                Some("UDP") => Protocol::Udp,
+                Some(_) => return None,
+            },
+            number: number.try_into().ok()?,
+        })
+    }
+}
+
+fn length(key: &ObjectKey) -> usize {
+    key.namespace.len() + key.name.len()
+}

@@ -1,0 +1,249 @@
+//! The detours of node `a`, from objects as the API server sends them.
+
+use ferrolb_core::change::Change;
+use ferrolb_core::class::Classes;
+use serde_json::{Value, json};
+
+use super::*;
+
+const AROUND_B: [&str; 1] = ["192.0.2.1:80 to [10.0.1.1:8080, 10.0.3.1:8080] not [10.0.2.1:8080]"];
+const NONE: [&str; 0] = [];
+
+fn service(name: &str) -> Value {
+    json!({
+        "metadata": {"name": name, "namespace": "demo"},
+        "spec": {"type": "LoadBalancer", "ports": [{"name": "http", "port": 80}]},
+        "status": {"loadBalancer": {"ingress": [{"ip": "192.0.2.1"}]}},
+    })
+}
+
+/// Each letter is a pod on that node; a capital is not ready.
+fn slice(name: &str, pods: &str) -> Value {
+    let endpoints = pods.bytes().map(|pod| {
+        let node = pod.to_ascii_lowercase();
+        json!({
+            "addresses": [format!("10.0.{}.1", node - b'a' + 1)],
+            "nodeName": char::from(node),
+            "conditions": {"ready": pod == node},
+        })
+    });
+    let service = name.split('-').next();
+    json!({
+        "metadata": {"name": name, "namespace": "demo", "labels": {"kubernetes.io/service-name": service}},
+        "ports": [{"name": "http", "port": 8080}],
+        "endpoints": Vec::from_iter(endpoints),
+    })
+}
+
+struct Node {
+    directory: Directory,
+    detours: Detours,
+    members: Vec<NodeName>,
+    now: Instant,
+}
+
+impl Node {
+    fn new(services: &[Value], slices: &[Value]) -> Self {
+        let mut node = Self {
+            directory: Directory::default(),
+            detours: Detours::default(),
+            members: vec!["b".to_owned(), "c".to_owned()],
+            now: Instant::now(),
+        };
+        let pools = ["192.0.2.0/24", "2001:db8::/64"].map(|net| net.parse().unwrap());
+        node.directory.pools_changed(pools.into());
+        let services = services.iter().filter_map(|object| {
+            Frontend::read(
+                &serde_json::from_value(object.clone()).unwrap(),
+                &Classes::Unset,
+            )
+        });
+        (node.directory).services_changed(Change::Reset(services.collect()));
+        node.list(slices);
+        node
+    }
+
+    fn with_pods(pods: &str) -> Self {
+        Self::new(&[service("web")], &[slice("web-1", pods)])
+    }
+
+    fn list(&mut self, slices: &[Value]) {
+        let read =
+            |object: &Value| Backends::read(&serde_json::from_value(object.clone()).unwrap());
+        let slices = slices.iter().filter_map(read).collect();
+        self.directory.slices_changed(Change::Reset(slices));
+    }
+
+    /// The detours after this time, if these nodes are silent.
+    fn after(&mut self, time: Duration, silent: &str) -> Vec<String> {
+        self.now += time;
+        let members = self.members.iter();
+        let silent = members.clone().filter(|node| silent.contains(*node));
+        (self.detours).follow(members, &silent.collect(), &self.directory, self.now);
+        let detours = self.detours.current.iter().flatten();
+        let line = |detour: &Detour| {
+            format!(
+                "{} to {:?} not {:?}",
+                detour.port.address, detour.live, detour.lost
+            )
+        };
+        detours.map(line).collect()
+    }
+}
+
+#[test]
+fn a_detour_begins_and_ends_with_the_silence_and_is_sent_once() {
+    let mut node = Node::with_pods("abcD");
+    assert_eq!(node.after(Duration::ZERO, ""), NONE);
+    assert_eq!(node.detours.take(false), Some(Vec::new()));
+    assert_eq!(node.after(Duration::ZERO, "b"), AROUND_B);
+    assert_eq!(node.detours.views()[0].silent_nodes, ["b"]);
+    assert!(node.detours.take(false).is_some());
+    assert_eq!(node.after(REFRESH, "b"), AROUND_B);
+    assert_eq!(node.detours.take(false), None);
+    assert_eq!(node.after(Duration::ZERO, ""), NONE);
+    assert!(node.detours.has_changes() && node.detours.views().is_empty());
+}
+
+#[test]
+fn a_detour_outlasts_the_marks_by_the_time_for_which_kube_proxy_can_be_blind() {
+    for pods in ["abc", "aBc"] {
+        let mut node = Node::with_pods(pods);
+        assert_eq!(node.after(Duration::ZERO, "b"), AROUND_B);
+        node.list(&[slice("web-1", "aBc")]);
+        assert_eq!(node.after(PROXY_BLINDNESS - REFRESH, "b"), AROUND_B);
+        assert_eq!(node.after(REFRESH, "b"), NONE);
+    }
+}
+
+#[test]
+fn a_detour_outlasts_gossips_memory_until_the_node_is_back() {
+    let mut node = Node::with_pods("abc");
+    node.after(Duration::ZERO, "b");
+    let forgotten = node.members.remove(0);
+    assert_eq!(node.after(PROXY_BLINDNESS * 20, ""), AROUND_B);
+    node.members.push(forgotten);
+    assert_eq!(node.after(Duration::ZERO, ""), NONE);
+}
+
+#[test]
+fn the_safeguards_of_the_marks_apply() {
+    assert_eq!(
+        Node::with_pods("abc").after(REFRESH, "bc"),
+        NONE,
+        "a majority"
+    );
+    assert_eq!(
+        Node::with_pods("Ab").after(REFRESH, "b"),
+        NONE,
+        "the last pod"
+    );
+    assert_eq!(
+        Node::with_pods("ac").after(REFRESH, "b"),
+        NONE,
+        "no pod there"
+    );
+    let mut pair = Node::with_pods("ab");
+    pair.members.pop();
+    assert_eq!(pair.after(REFRESH, "b").len(), 1);
+}
+
+#[test]
+fn only_served_services_whose_endpoints_the_marks_would_remove_get_a_detour() {
+    for (part, field, value) in [
+        (
+            "metadata",
+            "annotations",
+            json!({"ferrolb.io/mark-pods": "false"}),
+        ),
+        ("spec", "externalTrafficPolicy", json!("Local")),
+        ("spec", "publishNotReadyAddresses", json!(true)),
+        ("spec", "loadBalancerClass", json!("example.com/other")),
+        (
+            "spec",
+            "ports",
+            json!([{"name": "http", "port": 80, "protocol": "SCTP"}]),
+        ),
+        (
+            "status",
+            "loadBalancer",
+            json!({"ingress": [{"ip": "198.51.100.1"}]}),
+        ),
+    ] {
+        let mut web = service("web");
+        web[part][field] = value;
+        let mut node = Node::new(&[web], &[slice("web-1", "abc")]);
+        assert_eq!(node.after(REFRESH, "b"), NONE, "{field}");
+    }
+}
+
+#[test]
+fn each_slice_has_its_own_family_and_its_own_number_for_a_named_port() {
+    let mut web = service("web");
+    web["status"]["loadBalancer"]["ingress"] = json!([{"ip": "192.0.2.1"}, {"ip": "2001:db8::1"}]);
+    let mut slices = [
+        slice("web-1", "ab"),
+        slice("web-2", "c"),
+        slice("web-3", "a"),
+    ];
+    slices[1]["ports"] = json!([{"name": "metrics", "port": 9}, {"name": "http", "port": 8000}]);
+    slices[2]["endpoints"][0]["addresses"] = json!(["fd00::1"]);
+    assert_eq!(
+        Node::new(&[web], &slices).after(REFRESH, "b"),
+        [
+            "192.0.2.1:80 to [10.0.1.1:8080, 10.0.3.1:8000] not [10.0.2.1:8080]",
+            "[2001:db8::1]:80 to [[fd00::1]:8080] not []"
+        ]
+    );
+}
+
+#[test]
+fn a_source_range_that_cannot_be_read_admits_no_client() {
+    for (written, read) in [
+        (json!([]), None),
+        (json!([" 10.0.0.0/8 ", "?"]), Some(1)),
+        (json!(["?"]), Some(0)),
+    ] {
+        let mut web = service("web");
+        web["spec"]["loadBalancerSourceRanges"] = written;
+        let mut node = Node::new(&[web], &[slice("web-1", "abc")]);
+        node.after(REFRESH, "b");
+        let ranges = node.detours.take(true).unwrap().remove(0).source_ranges;
+        assert_eq!(ranges.map(|ranges| ranges.len()), read);
+    }
+}
+
+#[test]
+fn a_service_that_is_too_large_leaves_the_room_to_others() {
+    let mut large = service("large");
+    large["status"]["loadBalancer"]["ingress"][0]["ip"] = json!("192.0.2.2");
+    let slices = [
+        slice("large-1", &"ab".repeat(MAX_RULES)),
+        slice("web-1", "abc"),
+    ];
+    let mut node = Node::new(&[large, service("web")], &slices);
+    assert_eq!(node.after(REFRESH, "b"), AROUND_B);
+}
+
+#[test]
+fn a_speaker_without_the_api_server_leaves_the_detours_of_its_predecessor() {
+    let mut node = Node::with_pods("abc");
+    node.directory = Directory::default();
+    node.after(REFRESH, "b");
+    assert_eq!(node.detours.take(true), None);
+}
+
+#[test]
+fn a_sample_has_a_ready_endpoint_and_admits_this_node() {
+    let mut services = ["closed", "idle", "web"].map(service);
+    services[0]["spec"]["loadBalancerSourceRanges"] = json!(["10.0.0.0/8"]);
+    services[2]["spec"]["ports"][0]["port"] = json!(443);
+    let slices = [
+        slice("closed-1", "a"),
+        slice("idle-1", "A"),
+        slice("web-1", "b"),
+    ];
+    let samples = Node::new(&services, &slices).directory.samples();
+    let ports = samples.iter().map(|sample| sample.address.port());
+    assert_eq!(Vec::from_iter(ports), [443]);
+}

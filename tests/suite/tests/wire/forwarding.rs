@@ -1,0 +1,213 @@
+//! The forwarder's tables in a real kernel. The namespace of the speaker is the node.
+
+use std::collections::BTreeMap;
+use std::io::Write;
+use std::net::{IpAddr, SocketAddr};
+use std::process::Stdio;
+use std::time::{Duration, Instant};
+
+use ferrolb_core::forwarding::{
+    self, Ability, Detour, Protocol, Reply, Route, Scope, ServicePort, Spread, SpreadBy, Update,
+};
+use ferrolb_forwarder::Forwarder;
+use ferrolb_lab::{netns, run};
+
+use crate::lan::Lan;
+use crate::wait::until;
+
+const KEPT: &str = "192.0.2.240";
+const SPREAD: [&str; 2] = ["192.0.2.241", "2001:db8::241"];
+
+/// Node `b` owns all addresses, and serves the spread ones alone.
+fn update() -> Update {
+    let addresses = |host| [format!("192.0.2.{host}"), format!("2001:db8::{host}")];
+    let peer = |name: &str, host| {
+        (
+            name.to_owned(),
+            addresses(host).map(|text| ip(&text)).into(),
+        )
+    };
+    let route = |spread: bool| Route {
+        owner: Some("b".to_owned()),
+        spread: spread.then(|| Spread {
+            by: SpreadBy::Flow,
+            nodes: vec!["b".to_owned()],
+        }),
+    };
+    let routes = [(KEPT, false), (SPREAD[0], true), (SPREAD[1], true)];
+    Update {
+        scope: Scope::All,
+        lease: Duration::from_secs(300),
+        lan: forwarding::Lan {
+            me: "a".to_owned(),
+            links: [1, 2].into(),
+            networks: ["192.0.2.0/24", "2001:db8::/64"]
+                .map(|net| net.parse().unwrap())
+                .into(),
+            peers: [peer("b", 20), peer("c", 30)].into(),
+        },
+        routes: routes
+            .map(|(address, spread)| (ip(address), Some(route(spread))))
+            .into(),
+        samples: Vec::new(),
+        detours: Some(Vec::new()),
+    }
+}
+
+fn ip(text: &str) -> IpAddr {
+    text.parse().unwrap()
+}
+
+fn port(address: &str, protocol: Protocol) -> ServicePort {
+    let address = SocketAddr::new(ip(address), 80);
+    ServicePort { address, protocol }
+}
+
+/// Has every kind of rule.
+fn detours() -> Vec<Detour> {
+    let both = SPREAD
+        .into_iter()
+        .zip([["10.0.1.1", "10.0.2.1"], ["fd00::1", "fd00::2"]]);
+    let ranges = ["10.8.0.0/13", "2001:db8::/33"].map(|net| net.parse().unwrap());
+    let detours = both.flat_map(|(address, pods)| {
+        let pods = pods.map(|pod| SocketAddr::new(ip(pod), 8080));
+        let kinds = [
+            (Protocol::Tcp, SpreadBy::Client),
+            (Protocol::Udp, SpreadBy::Flow),
+        ];
+        kinds.map(|(protocol, by)| Detour {
+            port: port(address, protocol),
+            by,
+            source_ranges: Some(ranges.into()),
+            live: pods.into(),
+            lost: pods[..1].into(),
+        })
+    });
+    detours.collect()
+}
+
+/// Lets a new forwarder apply an update in several rounds of checks, and returns what it lacks in the end.
+fn apply(lan: &Lan, update: &Update, rounds: u32) -> BTreeMap<Ability, String> {
+    let (mut forwarder, start) = (Forwarder::default(), Instant::now());
+    let round = |number| forwarder.apply(update.clone(), start + number * Duration::from_secs(2));
+    let replies = netns::enter(&lan.speaker(), || Vec::from_iter((0..rounds).map(round)));
+    match replies.unwrap().pop() {
+        Some(Reply::Applied(missing)) => missing,
+        reply => unreachable!("{reply:?}"),
+    }
+}
+
+fn nft(lan: &Lan, commands: &str) -> String {
+    run::with_input(&mut netns::exec(&lan.speaker(), ["nft", "-f-"]), commands).unwrap()
+}
+
+/// Node `c` has drained, and only the kernel remembers that it may still have connections.
+pub(crate) fn an_upgrade_and_a_restart_keep_the_former_nodes() {
+    let lan = Lan::new();
+    let buckets = (0..256).map(|bucket| {
+        let hops = [(17, 20), (16, 20), (15, 30)];
+        hops.map(|(ttl, host)| format!("{ttl} . 192.0.2.241 . {bucket} : 192.0.2.{host},"))
+    });
+    let buckets: String = buckets.flatten().collect();
+    nft(
+        &lan,
+        &format!(
+            "table ip ferrolb {{
+            set lease {{ type iface_index; flags timeout; elements = {{ lo timeout 5m }}; }}
+            map owners {{
+                typeof ip ttl . ip daddr : ip daddr
+                elements = {{ 16 . {KEPT} : 192.0.2.20, 15 . {KEPT} : 192.0.2.30 }}
+            }}
+            map buckets {{
+                typeof ip ttl . ip daddr . numgen inc mod 256 : ip daddr
+                elements = {{ {buckets} }}
+            }}
+            }}\n"
+        ),
+    );
+    for _process in 0..2 {
+        assert_eq!(apply(&lan, &update(), 1), [].into());
+        let table = nft(&lan, "list table ip ferrolb\n");
+        assert!(!table.contains("map buckets {"), "{table}");
+        assert_eq!(table.matches(": 192.0.2.30").count(), 256 + 1, "{table}");
+    }
+}
+
+pub(crate) fn nft_reads_what_it_prints_and_a_detour_leaves_no_table() {
+    let (lan, mut detoured) = (Lan::new(), update());
+    detoured.detours = Some(detours());
+    assert_eq!(apply(&lan, &detoured, 1), [].into());
+    let listed = nft(&lan, "list ruleset\n");
+    assert_eq!(listed.matches(" dnat to ").count(), 8, "{listed}");
+    nft(&lan, &format!("flush ruleset\n{listed}"));
+    assert_eq!(apply(&lan, &update(), 1), [].into());
+    assert_eq!(
+        nft(&lan, "list tables\n"),
+        "table ip ferrolb\ntable ip6 ferrolb\n"
+    );
+}
+
+/// An eBPF proxy changes the destination in the socket; a rule before ours has the same effect.
+pub(crate) fn only_a_proxy_in_netfilter_lets_a_node_forward() {
+    for (sample, family, pod) in [
+        (port(SPREAD[0], Protocol::Tcp), "ip", "192.0.2.20"),
+        (port(SPREAD[1], Protocol::Udp), "ip6", "2001:db8::20"),
+    ] {
+        let chain = |name, kind, priority, action| {
+            format!(
+                "table {family} {name} {{ chain out {{ type {kind} hook output priority {priority}
+                {family} daddr {} {action} {pod}; }}; }}\n",
+                sample.address.ip()
+            )
+        };
+        let kube_proxy = chain("kube-proxy", "nat", -100, "dnat to".to_owned());
+        let ebpf = chain("ebpf", "filter", -400, format!("{family} daddr set"));
+        for (rules, cause) in [
+            (kube_proxy.clone(), None),
+            (kube_proxy + &ebpf, Some("an eBPF proxy")),
+            (String::new(), Some("no netfilter rule")),
+        ] {
+            let (lan, mut update) = (Lan::new(), update());
+            (update.samples, update.detours) = (vec![sample], Some(detours()));
+            nft(&lan, &rules);
+            let missing = apply(&lan, &update, 6);
+            let is_named = |text: &&String| cause.is_some_and(|cause| text.starts_with(cause));
+            let expected = cause.map_or(0, |_| Ability::ALL.len());
+            let named = missing.values().filter(is_named).count();
+            assert_eq!((named, missing.len()), (expected, expected), "{missing:?}");
+            let is_active = nft(&lan, "list ruleset\n").contains("timeout 5m");
+            assert_eq!(is_active, cause.is_none());
+        }
+    }
+}
+
+/// A test cannot unload a module. The kernel also refuses a trial while another process owns its table.
+pub(crate) fn each_ability_works_without_the_others() {
+    for (ability, trial, statement) in [
+        (Ability::Passing, "passing", " dup to "),
+        (Ability::Ping, "ping", " redirect"),
+        (Ability::Detour, "detour", " dnat to "),
+    ] {
+        let (lan, mut update) = (Lan::new(), update());
+        update.detours = Some(detours());
+        let mut owner = netns::exec(&lan.speaker(), ["nft", "-i"]);
+        let mut owner = owner
+            .stdin(Stdio::piped())
+            .stdout(Stdio::null())
+            .spawn()
+            .unwrap();
+        let input = owner.stdin.as_mut().unwrap();
+        writeln!(
+            input,
+            "add table ip ferrolb-trial-{trial} {{ flags owner; }}"
+        )
+        .unwrap();
+        until("the table", || nft(&lan, "list tables\n").find("trial"));
+        assert!(apply(&lan, &update, 1).keys().eq([&ability]));
+        let rules = nft(&lan, "list ruleset\n");
+        for other in [" dup to ", " redirect", " dnat to "] {
+            assert_eq!(rules.contains(other), other != statement, "{rules}");
+        }
+        owner.wait().unwrap();
+    }
+}
