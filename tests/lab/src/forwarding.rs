@@ -19,6 +19,14 @@ pub fn turn_on(lab: &Lab) -> Result<(), LabError> {
     expect_active(lab)
 }
 
+/// Applies the plain manifests, and removes the tables that the forwarders leave.
+pub fn turn_off(lab: &Lab) -> Result<(), LabError> {
+    kubectl(lab, "apply -k deploy")?;
+    ferrolb::wait(lab.dirs())?;
+    let delete = "delete table ip ferrolb; delete table ip6 ferrolb";
+    (1..=lab.nodes()).try_for_each(|node| lab.node(node).exec(["nft", delete]).map(drop))
+}
+
 /// Waits for the speakers' rollout, and until every node forwards.
 pub fn expect_active(lab: &Lab) -> Result<(), LabError> {
     ferrolb::wait(lab.dirs())?;
@@ -51,6 +59,16 @@ pub fn expect_owner(lab: &Lab, ip: IpAddr, wanted: impl Fn(u8) -> bool) -> Resul
 pub fn expect_serving(lab: &Lab, ip: IpAddr, nodes: &[u8]) -> Result<u8, LabError> {
     let names: Vec<String> = nodes.iter().copied().map(plan::node_name).collect();
     expect(lab, ip, |_, shown| shown["spread"]["nodes"] == json!(names))
+}
+
+/// Waits until a node has detours for this many addresses of Services.
+pub fn expect_detours(lab: &Lab, node: u8, count: usize) -> Result<(), LabError> {
+    wait::until(&format!("{count} detours on node {node}"), TIMEOUT, || {
+        let shown = state(lab, node)?["forwarding"].take();
+        (shown["detours"].as_array().map_or(0, Vec::len) == count)
+            .then_some(())
+            .ok_or_else(|| shown.to_string())
+    })
 }
 
 fn expect(lab: &Lab, ip: IpAddr, holds: impl Fn(u8, &Value) -> bool) -> Result<u8, LabError> {

@@ -50,6 +50,7 @@ pub mod servers;
 pub mod spawn;
 pub mod status;
 pub mod tools;
+pub mod udp_flow;
 mod up;
 pub mod wait;
 

@@ -3,6 +3,7 @@
 use ferrolb_lab::lab::Options;
 
 use crate::claim::{Claim, in_own_lab, once, unless_stalled};
+use crate::forwarding::detour;
 use crate::{
     advertisements, announced, arp_inspection, bgp, chaos, cli, controller, dropped_hellos,
     failed_nodes, failover, fitness, foreign_hosts, forwarding, helm, idle_connections, install,
@@ -76,6 +77,11 @@ const SHORT: &[Claim] = &[
         "a_default_service_survives_the_leading_server",
         servers::a_default_service_survives_the_leading_server,
         servers::three_servers,
+    ),
+    in_own_lab(
+        "a_detour_avoids_the_only_server",
+        detour::of_the_only_server,
+        servers::one_server,
     ),
 ];
 
@@ -306,6 +312,10 @@ const FORWARDING: &[Claim] = &[
     in_own_lab("iptables", forwarding::both_policies, forwarding::iptables),
     in_own_lab("bridge", forwarding::policy_local, layouts::bridged),
     in_own_lab("fails_safe", forwarding::faults::all, Options::default),
+    in_own_lab("detour", detour::all_kinds, Options::default),
+    in_own_lab("detour_iptables", detour::all_kinds, forwarding::iptables),
+    in_own_lab("detour_ends", detour::ends_by_itself, Options::default),
+    in_own_lab("without_dup", detour::without_dup, servers::one_server),
 ];
 
 /// `make migration`, which compiles MetalLB.

@@ -1,14 +1,17 @@
 //! Claims about forwarding between nodes, and the Services and connections that they share.
 
+pub(crate) mod detour;
 pub(crate) mod faults;
 pub(crate) mod keep;
 pub(crate) mod spread;
 
+use std::io::Write;
 use std::net::{IpAddr, SocketAddr};
+use std::process::{Child, Stdio};
 
 use ferrolb_lab::connections::Connections;
 use ferrolb_lab::lab::{Options, ProxyMode};
-use ferrolb_lab::{forwarding, observe};
+use ferrolb_lab::{forwarding, netns, observe};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::json;
@@ -113,6 +116,23 @@ fn restart_everything(fixture: &Fixture) -> Result<(), Failure> {
         })?;
     }
     Ok(())
+}
+
+/// A test cannot unload a module. The kernel also refuses our rules while another process owns their
+/// table, which lasts until the caller waits for that process.
+fn own_table(fixture: &Fixture, node: u8, table: &str) -> Result<Child, Failure> {
+    let mut nft = netns::exec(&fixture.lab.node_namespace(node), ["nft", "-i"])
+        .stdin(Stdio::piped())
+        .stdout(Stdio::null())
+        .spawn()?;
+    if let Some(input) = &mut nft.stdin {
+        let table = format!("table ip {table}");
+        writeln!(
+            input,
+            "add {table}; delete {table}; add {table} {{ flags owner; }}"
+        )?;
+    }
+    Ok(nft)
 }
 
 fn ping(fixture: &Fixture, ip: IpAddr) -> Result<(), Failure> {

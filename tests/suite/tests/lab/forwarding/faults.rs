@@ -1,14 +1,12 @@
 //! Where a node cannot forward, traffic flows as without the option, and an Event names the cause.
 
-use std::io::Write;
 use std::net::IpAddr;
-use std::process::Stdio;
 
 use ferrolb_lab::forwarding::{self, expect_owner};
-use ferrolb_lab::{bgp, netns, observe};
+use ferrolb_lab::{bgp, observe};
 
 use super::spread::are_served_by;
-use super::{ALL, SPEAKERS, ping};
+use super::{ALL, SPEAKERS, own_table, ping};
 use crate::cli::shell;
 use crate::failure::{Failure, ensure};
 use crate::fixture::{Fixture, NAMESPACE, note};
@@ -22,13 +20,7 @@ pub(crate) fn all(fixture: &Fixture) -> Result<(), Failure> {
     unfinished_rollout(fixture, ip)?;
     host_settings(fixture, ip)?;
     refused_rules(fixture, ip)?;
-
-    fixture.kubectl(&format!(
-        "set env {SPEAKERS} FERROLB_PROXY_HEALTH_PORT=10299"
-    ))?;
-    fixture.settle()?;
-    owner_serves_alone(fixture, ip, "may bypass netfilter")?;
-    fixture.on_nodes("! nft list tables | grep 'ferrolb$'")?;
+    other_proxies(fixture, ip)?;
     abandoned_tables(fixture, ip)
 }
 
@@ -96,24 +88,42 @@ fn host_settings(fixture: &Fixture, ip: IpAddr) -> Result<(), Failure> {
     are_served_by(fixture, &[ip], &ALL)
 }
 
-/// A test cannot unload a module. The kernel also refuses the rules while another process owns the table.
 fn refused_rules(fixture: &Fixture, ip: IpAddr) -> Result<(), Failure> {
     let owner = expect_owner(&fixture.lab, ip, |_| true)?;
-    let mut nft = netns::exec(&fixture.lab.node_namespace(owner), ["nft", "-i"])
-        .stdin(Stdio::piped())
-        .stdout(Stdio::null())
-        .spawn()?;
-    if let Some(input) = &mut nft.stdin {
-        input.write_all(b"delete table ip ferrolb; add table ip ferrolb { flags owner; }\n")?;
-    }
-    owner_serves_alone(fixture, ip, "nft_dup_ipv4")?;
+    let mut nft = own_table(fixture, owner, "ferrolb")?;
+    owner_serves_alone(fixture, ip, "refused the nftables tables")?;
     nft.wait()?;
     are_served_by(fixture, &[ip], &ALL)
 }
 
+/// The lab has neither IPVS nor an eBPF proxy, so this imitates their signs while kube-proxy runs on: the
+/// interface of IPVS, and a destination that changes before our rules see it.
+fn other_proxies(fixture: &Fixture, ip: IpAddr) -> Result<(), Failure> {
+    let owner = format!("node-{}", expect_owner(&fixture.lab, ip, |_| true)?);
+    let ebpf = format!(
+        "nft 'table ip ebpf {{ chain out {{ type filter hook output priority -400
+        ip daddr {ip} ip daddr set 10.77.0.200; }}; }}'"
+    );
+    for (fault, cause, fix) in [
+        (
+            "ip link add kube-ipvs0 type bridge",
+            "IPVS mode, which takes",
+            "ip link delete kube-ipvs0",
+        ),
+        (&ebpf, "an eBPF proxy", "nft delete table ip ebpf"),
+    ] {
+        fixture.on(&owner, fault)?;
+        fixture.shows("get events --field-selector=reason=NotSpread", cause)?;
+        are_served_by(fixture, &[ip], &[expect_owner(&fixture.lab, ip, |_| true)?])?;
+        fixture.on(&owner, fix)?;
+        are_served_by(fixture, &[ip], &ALL)?;
+    }
+    Ok(())
+}
+
 fn abandoned_tables(fixture: &Fixture, ip: IpAddr) -> Result<(), Failure> {
-    let variables = "FERROLB_PROXY_HEALTH_PORT- FERROLB_RESTART_LIMIT_SECONDS=15";
-    fixture.kubectl(&format!("set env {SPEAKERS} {variables}"))?;
+    let variable = "FERROLB_RESTART_LIMIT_SECONDS=15";
+    fixture.kubectl(&format!("set env {SPEAKERS} {variable}"))?;
     forwarding::expect_active(&fixture.lab)?;
     ping(fixture, ip)?;
     bgp::kubectl(&fixture.lab, "apply -k deploy")?;

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use ferrolb_lab::forwarding::{self, exclude, expect_owner};
-use ferrolb_lab::{bgp, files, observe};
+use ferrolb_lab::{files, observe};
 use serde_json::{Value, json};
 
 use super::{
@@ -24,9 +24,8 @@ pub(crate) fn one_move(fixture: &Fixture) -> Result<(), Failure> {
     })?;
     exclude(lab, owner, false)?;
     rules_are_documented(fixture)?;
-    bgp::kubectl(lab, "apply -k deploy")?;
-    fixture.settle()?;
-    fixture.on_nodes("nft delete table ip ferrolb; nft delete table ip6 ferrolb")
+    forwarding::turn_off(lab)?;
+    fixture.settle()
 }
 
 /// `nft` can print the tables and read its own output, and the book has the same chains and sets.
