@@ -115,11 +115,23 @@ impl Processors {
     }
 }
 
-/// The sum of fields 14 and 15 of a stat line (proc(5)); the program's name
-/// before them may hold spaces.
+/// The processor time of all children that this process has waited for.
+pub(crate) fn children_seconds() -> Result<f64> {
+    let stat = std::fs::read_to_string("/proc/self/stat")?;
+    let per_second = sysconf(SysconfVar::CLK_TCK)?.context("the clock has no ticks")?;
+    let ticks = two_fields(&stat, 16).context("cannot read /proc/self/stat")?;
+    Ok(ticks / per_second as f64)
+}
+
+/// The sum of fields 14 and 15 of a stat line (proc(5)).
 fn ticks(stat: &str) -> Option<f64> {
+    two_fields(stat, 14)
+}
+
+/// The sum of a field and the next one. The program's name before them may hold spaces.
+fn two_fields(stat: &str, first: usize) -> Option<f64> {
     let (_, rest) = stat.rsplit_once(") ")?;
-    let mut fields = rest.split(' ').skip(11);
+    let mut fields = rest.split(' ').skip(first - 3);
     let mut next = || fields.next()?.parse::<f64>().ok();
     Some(next()? + next()?)
 }

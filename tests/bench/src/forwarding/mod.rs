@@ -1,6 +1,7 @@
 //! Forwarding between nodes: one Service with policy `Local`, with the option off, on, and with spread.
 
 mod changes;
+mod listing;
 mod traffic;
 
 use std::net::{IpAddr, SocketAddr};
@@ -33,10 +34,9 @@ enum Mode {
 }
 
 pub(crate) fn run(args: &ForwardingArgs) -> Result<()> {
-    changes::measure()?
-        .lines()
-        .iter()
-        .for_each(|line| print(line));
+    for table in [changes::measure()?, listing::measure()?] {
+        table.lines().iter().for_each(|line| print(line));
+    }
     for &nodes in &args.nodes {
         let testbed = Testbed::up(nodes)?;
         let mut table = Table::new(

@@ -1,6 +1,7 @@
 //! `make bench-requests`: a client sends 50 requests a second to a Service with the default traffic
 //! policy while a node fails. The table shows how long requests fail, and how many. The same fault hits
 //! two baselines: a Service without marks, and a Service of MetalLB. Kubernetes has its default timing.
+//! With `--detour`, further trials run with forwarding on.
 
 mod rows;
 mod trial;
@@ -10,12 +11,12 @@ use std::time::Duration;
 
 use anyhow::Result;
 use clap::ValueEnum;
+use ferrolb_lab::forwarding;
 use ferrolb_lab::lab::{Options, Timing};
-use ferrolb_lab::probe::Silence;
 
 use self::rows::Row;
-use self::trial::Trial;
-use self::workloads::Baselines;
+use self::trial::{Outcome, Trial};
+use self::workloads::{Baselines, Measured};
 use crate::figures::{Figures, Table};
 use crate::say;
 use crate::testbed::Testbed;
@@ -24,6 +25,9 @@ use crate::testbed::Testbed;
 const TIMEOUT: Duration = Duration::from_secs(240);
 /// In the order of a trial's results.
 const BALANCERS: [&str; 3] = ["FerroLB", "FerroLB without marks", "MetalLB"];
+const WITH_DETOUR: &str = "FerroLB with the detour";
+/// The window of the row in which no endpoint can ever change.
+const WITHOUT_API_SERVER: u64 = 10;
 
 /// What to measure.
 #[derive(Debug, clap::Args)]
@@ -34,6 +38,12 @@ pub(crate) struct RequestsArgs {
     /// How many of these trials also measure the baselines, which takes a minute longer [default: all].
     #[arg(long)]
     baseline_trials: Option<u32>,
+    /// Runs the trials with forwarding on. The baseline trials follow or precede them, with forwarding off.
+    #[arg(long)]
+    detour: bool,
+    /// Ends each trial so many seconds after the fault [default: when the endpoints have changed].
+    #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
+    window: Option<u64>,
     /// Rows to measure, separated by commas [default: all].
     #[arg(long, value_enum, value_delimiter = ',')]
     rows: Vec<Row>,
@@ -77,42 +87,94 @@ fn measure_in_one_lab(args: &RequestsArgs, rows: &[Row], table: &mut Table) -> R
     let baselines = is_compared
         .then(|| Baselines::install(&testbed.lab))
         .transpose()?;
+    let mut forwards = false;
     for &row in rows {
-        let measured = workloads::prepare(&testbed.lab, row)?;
-        let mut results = BALANCERS.map(|balancer| (balancer, Vec::new()));
-        for number in 0..args.trials {
-            let trial = Trial {
-                testbed: &testbed,
-                row,
-                measured: &measured,
-                baselines: baselines
-                    .as_ref()
-                    .filter(|_| row.has_baselines() && number < baseline_trials),
-            };
-            for ((balancer, trials), requests) in results.iter_mut().zip(trial.run()?) {
-                let (row, lost, failing) = (row.name(), requests.lost, requests.failing);
-                say::note(&format!("{row}, {balancer}: {lost} failed, {failing:.2?}"));
-                trials.push(requests);
-            }
+        let series = Series {
+            args,
+            testbed: &testbed,
+            row,
+            measured: workloads::prepare(&testbed.lab, row)?,
+            baselines: baselines.as_ref().filter(|_| row.has_baselines()),
+        };
+        if !args.detour {
+            series.run(&BALANCERS, args.trials, baseline_trials, table)?;
+            continue;
         }
-        for line in results
-            .iter()
-            .filter_map(|(balancer, trials)| line(row, balancer, trials))
-        {
-            table.row(line);
+        // Each row begins with the option as the last row has left it, which saves a rollout.
+        for wanted in [forwards, !forwards] {
+            if !wanted && baseline_trials == 0 {
+                continue;
+            }
+            match (std::mem::replace(&mut forwards, wanted), wanted) {
+                (false, true) => forwarding::turn_on(&testbed.lab)?,
+                (true, false) => forwarding::turn_off(&testbed.lab)?,
+                _ => {}
+            }
+            match wanted {
+                true => series.run(&[WITH_DETOUR], args.trials, 0, table)?,
+                false => series.run(&BALANCERS, baseline_trials, baseline_trials, table)?,
+            }
         }
     }
     Ok(())
 }
 
-/// One line of the table; none without a trial.
-fn line(row: Row, balancer: &str, trials: &[Silence]) -> Option<Vec<String>> {
-    let figures =
-        |value: fn(&Silence) -> f64| Figures::of(&Vec::from_iter(trials.iter().map(value)));
-    let seconds = figures(|trial| trial.failing.as_secs_f64())?;
-    let failed = figures(|trial| trial.lost as f64)?;
-    let mut line = vec![row.name(), balancer.to_owned(), trials.len().to_string()];
-    line.extend([seconds.median, seconds.max].map(|time| format!("{time:.2}")));
-    line.extend([failed.median, failed.max].map(|count| count.to_string()));
-    Some(line)
+/// The trials of one row.
+struct Series<'a> {
+    args: &'a RequestsArgs,
+    testbed: &'a Testbed,
+    row: Row,
+    measured: Measured,
+    baselines: Option<&'a Baselines>,
+}
+
+impl Series<'_> {
+    /// Adds the lines of these balancers to the table. The first `compared` trials include the baselines.
+    fn run(&self, balancers: &[&str], trials: u32, compared: u32, table: &mut Table) -> Result<()> {
+        let (row, is_frozen) = (self.row.name(), self.row == Row::LinkOnlyServer);
+        let window = self.args.window.or(is_frozen.then_some(WITHOUT_API_SERVER));
+        let mut results: Vec<_> = balancers.iter().map(|name| (*name, Vec::new())).collect();
+        for number in 0..trials {
+            let trial = Trial {
+                testbed: self.testbed,
+                row: self.row,
+                measured: &self.measured,
+                baselines: self.baselines.filter(|_| number < compared),
+                window: window.map(Duration::from_secs),
+            };
+            for ((balancer, trials), outcome) in results.iter_mut().zip(trial.run()?) {
+                let (lost, failing) = (outcome.requests.lost, outcome.requests.failing);
+                say::note(&format!("{row}, {balancer}: {lost} failed, {failing:.2?}"));
+                trials.push(outcome);
+            }
+        }
+        for (balancer, trials) in results {
+            for line in lines(&row, balancer, &trials) {
+                table.row(line);
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The line of the requests and the line of the UDP flow; none without a trial.
+fn lines(row: &str, balancer: &str, trials: &[Outcome]) -> Vec<Vec<String>> {
+    let figures = |value: fn(&Outcome) -> Option<f64>| {
+        Figures::of(&Vec::from_iter(trials.iter().filter_map(value)))
+    };
+    let line = |row: String, seconds: Figures, failed: [String; 2]| {
+        let mut line = vec![row, balancer.to_owned(), trials.len().to_string()];
+        line.extend([seconds.median, seconds.max].map(|time| format!("{time:.2}")));
+        line.extend(failed);
+        line
+    };
+    let requests = figures(|trial| Some(trial.requests.failing.as_secs_f64()))
+        .zip(figures(|trial| Some(trial.requests.lost as f64)))
+        .map(|(seconds, failed)| {
+            let failed = [failed.median, failed.max].map(|count| count.to_string());
+            line(row.to_owned(), seconds, failed)
+        });
+    let flow = figures(|trial| Some(trial.flow?.as_secs_f64()))
+        .map(|seconds| line(format!("{row}, UDP"), seconds, Default::default()));
+    requests.into_iter().chain(flow).collect()
 }

@@ -6,6 +6,8 @@ use ferrolb_lab::lab::{ControlPlane, FailureMode};
 /// Each node has one pod unless the name says otherwise.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(super) enum Row {
+    /// The owner runs the only control plane, and loses its link. The row also has a UDP flow to its pod.
+    LinkOnlyServer,
     /// The owner is one of three servers, leads nothing, and loses its link.
     LinkServer,
     /// That server runs the active controller manager.
@@ -50,6 +52,7 @@ impl Row {
     pub(super) const fn control_plane(self) -> ControlPlane {
         match self {
             Self::LinkServer | Self::LinkManager | Self::LinkEtcd => ControlPlane::ThreeNodes,
+            Self::LinkOnlyServer => ControlPlane::OneNode,
             _ => ControlPlane::Apart,
         }
     }

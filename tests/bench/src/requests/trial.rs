@@ -3,15 +3,16 @@
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, anyhow};
 use ferrolb_lab::failed_nodes::{active_controller, wait_for_endpoints};
 use ferrolb_lab::probe::{Probe, Silence, Target};
 use ferrolb_lab::servers::{active_manager, move_etcd_leader, wait_for_api_servers};
+use ferrolb_lab::udp_flow::UdpFlow;
 use ferrolb_lab::{netns, observe, plan, wait};
 
 use super::TIMEOUT;
 use super::rows::Row;
-use super::workloads::{Baselines, Measured, OF_BASELINES, configure};
+use super::workloads::{Baselines, Measured, OF_BASELINES, UDP_PORT, configure};
 use crate::pause::pause;
 use crate::testbed::Testbed;
 
@@ -24,11 +25,20 @@ pub(super) struct Trial<'a> {
     pub(super) row: Row,
     pub(super) measured: &'a Measured,
     pub(super) baselines: Option<&'a Baselines>,
+    /// Ends the trial so long after the fault, whether or not the endpoints have left their Services.
+    pub(super) window: Option<Duration>,
+}
+
+/// What the clients of one Service saw.
+pub(super) struct Outcome {
+    pub(super) requests: Silence,
+    /// The silence of a UDP flow to the failed node's pod; the whole window if the flow stayed silent.
+    pub(super) flow: Option<Duration>,
 }
 
 impl Trial<'_> {
     /// The requests to the row's Service, and then those to the unmarked Service and to MetalLB's.
-    pub(super) fn run(&self) -> Result<Vec<Silence>> {
+    pub(super) fn run(&self) -> Result<Vec<Outcome>> {
         let lab = &self.testbed.lab;
         self.testbed.wait_until_ready()?;
         self.testbed.wait_until_agreed()?;
@@ -49,20 +59,33 @@ impl Trial<'_> {
             self.announce_from(owner, &ips)?;
         }
         self.settle(&targets)?;
-        let probes = self.start_probes(&targets)?;
-        lab.fail(victim, self.row.how())?;
-        pause(MARGIN)?;
+        let flows = ips.iter().filter(|_| self.row == Row::LinkOnlyServer);
+        let flows = flows.map(|ip| UdpFlow::to_node(lab, (*ip, UDP_PORT).into(), victim));
+        let flows = flows.collect::<Result<Vec<_>, _>>()?;
         let endpoints = |ready| {
             slices
                 .iter()
                 .try_for_each(|slices| wait_for_endpoints(lab, slices, victim, ready))
         };
-        endpoints(false)?;
-        pause(MARGIN)?;
-        let requests = finish(probes)?;
+        let probes = self.start_probes(&targets)?;
+        let mut flows = while_flowing(&flows, victim, self.window.unwrap_or_default(), || {
+            lab.fail(victim, self.row.how())?;
+            pause(self.window.unwrap_or(MARGIN))?;
+            if self.window.is_none() {
+                endpoints(false)?;
+                pause(MARGIN)?;
+            }
+            Ok(())
+        })?
+        .into_iter();
+        let outcomes = finish(probes)?.into_iter().map(|requests| Outcome {
+            requests,
+            flow: flows.next(),
+        });
+        let outcomes = outcomes.collect();
         lab.heal(victim)?;
         endpoints(true)?;
-        Ok(requests)
+        Ok(outcomes)
     }
 
     /// The node that fails, and the node that announces. Moves etcd's leader as the row requires.
@@ -91,6 +114,7 @@ impl Trial<'_> {
                 )?;
                 return Ok((victim, victim));
             }
+            Row::LinkOnlyServer => return Ok((1, 1)),
             Row::LinkOwner | Row::PowerOwner | Row::LinkThreeServices | Row::LinkIngress => owner,
             Row::LinkOther | Row::PowerOther => {
                 let controller = active_controller(lab)?;
@@ -173,4 +197,27 @@ fn finish(probes: Vec<Probe>) -> Result<Vec<Silence>> {
         .into_iter()
         .map(|probe| Ok(probe.finish()?))
         .collect()
+}
+
+/// Runs `fault`, and returns how long each flow to `victim` was silent; at most `window`.
+fn while_flowing(
+    flows: &[UdpFlow],
+    victim: u8,
+    window: Duration,
+    fault: impl FnOnce() -> Result<()>,
+) -> Result<Vec<Duration>> {
+    std::thread::scope(|scope| {
+        let threads = flows
+            .iter()
+            .map(|flow| scope.spawn(move || flow.leaves(victim, window)));
+        let threads: Vec<_> = threads.collect();
+        fault()?;
+        let silences = threads.into_iter().map(|thread| {
+            let silence = thread
+                .join()
+                .map_err(|_| anyhow!("a flow's thread panicked"))?;
+            Ok(silence.unwrap_or(window))
+        });
+        silences.collect()
+    })
 }

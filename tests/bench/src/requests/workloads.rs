@@ -23,6 +23,8 @@ const OF_ROW: &str = "bench=row";
 pub(super) const OF_BASELINES: &str = "bench=baseline";
 const BASELINES: &str = "baselines";
 const METALLB_CLASS: &str = "example.com/metallb";
+/// The UDP port of the sample Service, and of the baselines.
+pub(super) const UDP_PORT: u16 = 82;
 const TENANTS: u8 = 20;
 /// The size of MetalLB's pool.
 const METALLB_ADDRESSES: u8 = 32;
@@ -176,6 +178,10 @@ impl Baselines {
             service["metadata"]["labels"] = json!({"bench": "baseline"});
             service["metadata"]["annotations"] = json!({MARK_PODS: "false"});
             service["spec"]["loadBalancerClass"] = json!(class);
+            service["spec"]["ports"] = json!([
+                {"name": "http", "port": 80, "targetPort": "http"},
+                {"name": "udp", "port": UDP_PORT, "targetPort": "udp", "protocol": "UDP"},
+            ]);
             apply(lab, &service)?;
             Ok(observe::wait_for_ip(lab, BASELINES, name)?)
         };
