@@ -1,23 +1,54 @@
 //! The sets and maps of a table, and the bytes of their elements. Pure.
 
-use std::net::IpAddr;
+use std::time::Duration;
 
 use ferrolb_core::range::Family;
-use netlink_packet_netfilter::nftables::{SetAttribute, SetFlags};
+use netlink_packet_netfilter::nftables::{
+    DataAttribute, SetAttribute, SetElementAttribute, SetFlags, VerdictAttribute,
+};
 
-use super::expressions::BUCKETS;
-use super::family::Layout;
-use crate::plan::{Element, NextHop, Set};
+use super::expressions::{BUCKETS, goto, value};
+use super::family::{Layout, from_octets, octets};
+use crate::plan::{Element, Holder, NextHop};
 
-/// The interfaces on which the rules apply. Its elements expire, which makes an abandoned table inert.
+/// The interfaces on which packets are passed on, or the protocols that take a detour. Its elements expire,
+/// which makes an abandoned table inert.
 pub(super) const LEASE: &str = "lease";
+/// The interfaces on which ping is answered.
+pub(super) const PING_LEASE: &str = "ping_lease";
+/// The addresses of the Services that we probe.
+pub(super) const SAMPLES: &str = "samples";
+/// Has such an address for a moment after a probe has reached netfilter.
+pub(super) const SEEN: &str = "seen";
+/// Has such an address for a moment after netfilter has sent a probe to an endpoint.
+pub(super) const TRANSLATED: &str = "translated";
 /// Has an element for a moment after a probe has passed the firewall.
 pub(super) const PROBED: &str = "probed";
 const PROBED_MS: u64 = 1_500;
+/// Every address.
+pub(super) const ADDRESSES: &str = "addresses";
+/// The next hops of the addresses that are not spread.
+pub(super) const OWNERS: &str = "owners";
+/// The chain of each spread address. A group's chain has this name with a number.
+pub(super) const SPREAD: &str = "spread";
+/// A group's map has this name with a number. Earlier releases had one such map for all addresses.
+pub(super) const BUCKETS_MAP: &str = "buckets";
+/// The chain of each port with a detour.
+pub(super) const PORTS: &str = "ports";
+/// The clients whose session affinity leads to a silent node, each with the address of the Service.
+pub(super) const STRANDED: &str = "stranded";
+
+/// `NFT_DATA_VERDICT`
+const TYPE_VERDICT: u32 = 0xffff_ff00;
 
 // The kernel only stores the following numbers. The `nft` program needs them to print a set, and
 // defines them in its `datatype.h`, `expression.h` and `proto.h`.
-const TYPE_INTEGER: u32 = 4;
+//
+// Before version 1.0.3, `nft` ignores the `typeof` of our maps, and aborts if a part of a key has the
+// type `integer`, which has no size. So the TTL and the bucket get types of their sizes.
+const TYPE_PROTOCOL: u32 = 12;
+const TYPE_PORT: u32 = 13;
+const TYPE_MARK: u32 = 19;
 const TYPE_IFINDEX: u32 = 20;
 /// The type of a concatenation has this many bits for each part.
 const TYPE_BITS: u32 = 6;
@@ -29,76 +60,163 @@ const HOST_ENDIAN: u32 = 1;
 const KEY_TYPEOF: u8 = 3;
 const DATA_TYPEOF: u8 = 4;
 
-pub(super) const fn name(set: Set) -> &'static str {
-    match set {
-        Set::Addresses => "addresses",
-        Set::ByFlow => "by_flow",
-        Set::ByClient => "by_client",
-        Set::Owners => "owners",
-        Set::Buckets => "buckets",
+/// A set's name and attributes.
+pub(super) type Declaration = (String, Vec<SetAttribute>);
+
+/// An element of a set: its key, and then its value or its timeout.
+pub(super) struct Entry(pub(super) Vec<SetElementAttribute>);
+
+impl Entry {
+    pub(super) fn key(key: Vec<u8>) -> Self {
+        Self(vec![SetElementAttribute::Key(DataAttribute::Value(key))])
+    }
+
+    pub(super) fn mapping(key: Vec<u8>, data: DataAttribute) -> Self {
+        Self::key(key).with(SetElementAttribute::Data(data))
+    }
+
+    pub(super) fn expiring(key: Vec<u8>, time: Duration) -> Self {
+        let milliseconds = time.as_millis().try_into().unwrap_or(1).max(1);
+        Self::key(key).with(SetElementAttribute::Timeout(milliseconds))
+    }
+
+    fn with(mut self, attribute: SetElementAttribute) -> Self {
+        self.0.push(attribute);
+        self
     }
 }
 
-/// The name and the attributes of each set.
-pub(super) fn declarations(family: Family) -> [(&'static str, Vec<SetAttribute>); 7] {
-    use SetAttribute::{DataLen, DataType, Flags, KeyLen, KeyType, Timeout, UserData};
-    let length = Layout::of(family).address_length;
-    let (address_type, header, ttl_field, destination_field) = match family {
-        Family::V4 => (7, 12, 8, 12),
-        Family::V6 => (8, 13, 7, 9),
+/// A part of a map's key.
+struct KeyPart {
+    kind: u32,
+    length: u32,
+    typeof_: Vec<u8>,
+}
+
+/// The name of a group's chain.
+pub(super) fn chain_of(group: u32) -> String {
+    format!("{SPREAD}_{group}")
+}
+
+/// The name of a group's map.
+pub(super) fn map_of(group: u32) -> String {
+    format!("{BUCKETS_MAP}_{group}")
+}
+
+/// The sets of the table `ferrolb`, without those of groups.
+pub(super) fn fixed(family: Family) -> Vec<Declaration> {
+    let addresses = || key(&[address(family)]);
+    let recent = |key| {
+        let mut attributes = with(key, SetFlags::Timeout | SetFlags::Eval);
+        attributes.push(SetAttribute::Timeout(PROBED_MS));
+        attributes
     };
-    let ttl = (
-        TYPE_INTEGER,
-        4,
-        expression(EXPR_PAYLOAD, &numbers(&[header, ttl_field])),
-    );
-    let address = (
-        address_type,
+    named([
+        (LEASE, with(interfaces(), SetFlags::Timeout)),
+        (PING_LEASE, with(interfaces(), SetFlags::Timeout)),
+        (PROBED, recent(interfaces())),
+        (SAMPLES, addresses()),
+        (SEEN, recent(addresses())),
+        (TRANSLATED, recent(addresses())),
+        (ADDRESSES, addresses()),
+        (OWNERS, next_hops(family, address(family))),
+        (SPREAD, verdicts(&[address(family)])),
+    ])
+}
+
+/// The sets of the table `ferrolb-detour`.
+pub(super) fn of_detours(family: Family) -> Vec<Declaration> {
+    let part = |kind, length| KeyPart {
+        kind,
         length,
-        expression(EXPR_PAYLOAD, &numbers(&[header, destination_field])),
-    );
-    let bucket = (
-        TYPE_INTEGER,
-        4,
-        expression(EXPR_NUMGEN, &numbers(&[0, BUCKETS, 0])),
-    );
-    let map = |key: &[&(u32, u32, Vec<u8>)]| {
-        let parts = list(key.iter().map(|(_, _, typeof_)| typeof_));
-        vec![
-            Flags(SetFlags::Map),
-            KeyType(
-                key.iter()
-                    .fold(0, |all, (kind, ..)| all << TYPE_BITS | kind),
-            ),
-            KeyLen(key.iter().map(|(_, length, _)| length).sum()),
-            DataType(address_type),
-            DataLen(length),
-            UserData(
-                [
-                    tlv(KEY_TYPEOF, &expression(EXPR_CONCAT, &parts)),
-                    tlv(DATA_TYPEOF, &address.2),
-                ]
-                .concat(),
-            ),
-        ]
+        typeof_: Vec::new(),
     };
-    let addresses = |set| (name(set), vec![KeyType(address_type), KeyLen(length)]);
-    let mut probed = interfaces(SetFlags::Timeout | SetFlags::Eval);
-    probed.push(Timeout(PROBED_MS));
-    [
-        (LEASE, interfaces(SetFlags::Timeout)),
-        (PROBED, probed),
-        addresses(Set::Addresses),
-        addresses(Set::ByFlow),
-        addresses(Set::ByClient),
-        (name(Set::Owners), map(&[&ttl, &address])),
-        (name(Set::Buckets), map(&[&ttl, &address, &bucket])),
+    let port = [address(family), part(TYPE_PROTOCOL, 4), part(TYPE_PORT, 4)];
+    let client = [address(family), address(family)];
+    named([
+        (
+            LEASE,
+            with(key(&[part(TYPE_PROTOCOL, 1)]), SetFlags::Timeout),
+        ),
+        (STRANDED, with(key(&client), SetFlags::Eval)),
+        (PORTS, verdicts(&port)),
+    ])
+}
+
+fn named<const N: usize>(sets: [(&str, Vec<SetAttribute>); N]) -> Vec<Declaration> {
+    sets.map(|(name, attributes)| (name.to_owned(), attributes))
+        .into()
+}
+
+fn with(mut attributes: Vec<SetAttribute>, flags: SetFlags) -> Vec<SetAttribute> {
+    attributes.push(SetAttribute::Flags(flags));
+    attributes
+}
+
+/// The map of a group.
+pub(super) fn buckets(family: Family, group: u32) -> Declaration {
+    let bucket = KeyPart {
+        kind: TYPE_MARK,
+        length: 4,
+        typeof_: expression(EXPR_NUMGEN, &numbers(&[0, BUCKETS, 0])),
+    };
+    (map_of(group), next_hops(family, bucket))
+}
+
+fn address(family: Family) -> KeyPart {
+    let (kind, destination_field) = match family {
+        Family::V4 => (7, [12, 12]),
+        Family::V6 => (8, [13, 9]),
+    };
+    KeyPart {
+        kind,
+        length: Layout::of(family).address_length,
+        typeof_: expression(EXPR_PAYLOAD, &numbers(&destination_field)),
+    }
+}
+
+fn key(parts: &[KeyPart]) -> Vec<SetAttribute> {
+    let kinds = parts.iter().map(|part| part.kind);
+    vec![
+        SetAttribute::KeyType(kinds.fold(0, |all, kind| all << TYPE_BITS | kind)),
+        SetAttribute::KeyLen(parts.iter().map(|part| part.length).sum()),
     ]
 }
 
-fn interfaces(flags: SetFlags) -> Vec<SetAttribute> {
+fn verdicts(parts: &[KeyPart]) -> Vec<SetAttribute> {
+    let mut attributes = with(key(parts), SetFlags::Map);
+    attributes.push(SetAttribute::DataType(TYPE_VERDICT));
+    attributes
+}
+
+/// A map from the TTL and one more value to a node's address.
+fn next_hops(family: Family, second: KeyPart) -> Vec<SetAttribute> {
+    let ttl_field = match family {
+        Family::V4 => [12, 8],
+        Family::V6 => [13, 7],
+    };
+    let ttl = KeyPart {
+        kind: TYPE_PROTOCOL,
+        length: 4,
+        typeof_: expression(EXPR_PAYLOAD, &numbers(&ttl_field)),
+    };
+    let key_typeof = expression(EXPR_CONCAT, &list([&ttl.typeof_, &second.typeof_]));
+    let (mut attributes, node) = (key(&[ttl, second]), address(family));
+    let typeofs = [
+        tlv(KEY_TYPEOF, &key_typeof),
+        tlv(DATA_TYPEOF, &node.typeof_),
+    ];
+    attributes.extend([
+        SetAttribute::Flags(SetFlags::Map),
+        SetAttribute::DataType(node.kind),
+        SetAttribute::DataLen(node.length),
+        SetAttribute::UserData(typeofs.concat()),
+    ]);
+    attributes
+}
+
+fn interfaces() -> Vec<SetAttribute> {
     vec![
-        SetAttribute::Flags(flags),
         SetAttribute::KeyType(TYPE_IFINDEX),
         SetAttribute::KeyLen(4),
         SetAttribute::UserData(tlv(KEY_BYTE_ORDER, &HOST_ENDIAN.to_ne_bytes())),
@@ -125,54 +243,62 @@ fn tlv(kind: u8, value: &[u8]) -> Vec<u8> {
 }
 
 /// The table and the set of an element.
-pub(super) const fn place(element: &Element) -> (Family, Set) {
+pub(super) fn place(element: &Element) -> (Family, String) {
     match *element {
-        Element::Member(set, ip) => (Family::of(ip), set),
-        Element::NextHop(hop) if hop.bucket.is_some() => (Family::of(hop.ip), Set::Buckets),
-        Element::NextHop(hop) => (Family::of(hop.ip), Set::Owners),
+        Element::Address(ip) => (Family::of(ip), ADDRESSES.to_owned()),
+        Element::Spread(ip, _) => (Family::of(ip), SPREAD.to_owned()),
+        Element::NextHop(NextHop { holder, via, .. }) => match holder {
+            Holder::Address(_) => (Family::of(via), OWNERS.to_owned()),
+            Holder::Group(group) => (Family::of(via), map_of(group)),
+        },
     }
 }
 
-/// The key of an element, and its value if it belongs to a map. Each part of a key fills whole registers.
-pub(super) fn encode(element: &Element) -> (Vec<u8>, Option<Vec<u8>>) {
+/// Each part of a key fills whole registers.
+pub(super) fn encode(element: &Element) -> Entry {
     match *element {
-        Element::Member(_, ip) => (octets(ip), None),
+        Element::Address(ip) => Entry::key(octets(ip)),
+        Element::Spread(ip, group) => Entry::mapping(octets(ip), goto(&chain_of(group))),
         Element::NextHop(hop) => {
-            let mut key = [vec![hop.ttl, 0, 0, 0], octets(hop.ip)].concat();
-            key.extend(
-                hop.bucket
-                    .into_iter()
-                    .flat_map(|bucket| u32::from(bucket).to_ne_bytes()),
-            );
-            (key, Some(octets(hop.via)))
+            let mut key = vec![hop.ttl, 0, 0, 0];
+            if let Holder::Address(ip) = hop.holder {
+                key.extend(octets(ip));
+            }
+            let bucket = hop.bucket.map(|bucket| u32::from(bucket).to_ne_bytes());
+            key.extend(bucket.into_iter().flatten());
+            Entry::mapping(key, value(&octets(hop.via)))
         }
     }
 }
 
-/// Reads an element of a map.
-pub(super) fn decode(key: &[u8], value: &[u8]) -> Option<NextHop> {
+/// Reads an element of a map. `group` is the group of that map, if it has one.
+pub(super) fn decode(group: Option<u32>, key: &[u8], data: &DataAttribute) -> Option<Element> {
+    let via = match data {
+        DataAttribute::Value(via) => via,
+        DataAttribute::Verdict(verdict) => {
+            let group = verdict.iter().find_map(|attribute| match attribute {
+                VerdictAttribute::Chain(chain) => chain.rsplit_once('_')?.1.parse().ok(),
+                _ => None,
+            });
+            return Some(Element::Spread(from_octets(key)?, group?));
+        }
+        _ => return None,
+    };
     let (&[ttl, ..], rest) = key.split_first_chunk::<4>()?;
-    let (ip, bucket) = rest.split_at_checked(value.len())?;
+    let (holder, bucket) = match group {
+        Some(group) => (Holder::Group(group), rest),
+        None => {
+            let (ip, bucket) = rest.split_at_checked(via.len())?;
+            (Holder::Address(from_octets(ip)?), bucket)
+        }
+    };
     let bucket = bucket
         .first_chunk()
         .and_then(|bytes| u32::from_ne_bytes(*bytes).try_into().ok());
-    Some(NextHop {
-        ip: address(ip)?,
+    Some(Element::NextHop(NextHop {
+        holder,
         bucket,
         ttl,
-        via: address(value)?,
-    })
-}
-
-fn octets(ip: IpAddr) -> Vec<u8> {
-    match ip {
-        IpAddr::V4(ip) => ip.octets().into(),
-        IpAddr::V6(ip) => ip.octets().into(),
-    }
-}
-
-fn address(bytes: &[u8]) -> Option<IpAddr> {
-    let v4 = <[u8; 4]>::try_from(bytes).map(IpAddr::from);
-    v4.or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from))
-        .ok()
+        via: from_octets(via)?,
+    }))
 }
