@@ -1,7 +1,6 @@
 //! Whether the nodes reach their BGP peers, and how long the routers keep the routes of a dead node.
 
 use std::collections::BTreeMap;
-use std::net::IpAddr;
 use std::time::Duration;
 
 use ferrolb_api::bgp_status::{BgpState, BgpWarning, Timers};
@@ -10,6 +9,7 @@ use ferrolb_core::config::BgpPeer;
 use super::outcome::Outcome;
 use crate::book;
 use crate::model::Snapshot;
+use crate::model::service::Service;
 use crate::report::cell::names;
 use crate::report::finding::Finding;
 use crate::report::finding::Level::{Note, Problem, Warning};
@@ -59,12 +59,15 @@ pub(crate) fn sessions(snapshot: &Snapshot) -> Option<Outcome> {
     ))
 }
 
-/// The warning about the pool of an address.
-pub(crate) fn pool_warnings(snapshot: &Snapshot, ip: IpAddr) -> Vec<Finding> {
-    let own = snapshot.pool_of(ip).map(|pool| &pool.name);
+/// The warning about the pool of a Service.
+pub(crate) fn pool_warnings(snapshot: &Snapshot, service: &Service) -> Vec<Finding> {
+    let is_own = |name: &str| {
+        let mut pools = service.ips().filter_map(|ip| snapshot.pool_of(ip));
+        pools.any(|pool| pool.name == name)
+    };
     warnings(
         snapshot,
-        |warning| matches!(warning, BgpWarning::PoolInSubnet { pool, .. } if Some(pool) == own),
+        |warning| matches!(warning, BgpWarning::PoolInSubnet { pool, .. } if is_own(pool)),
     )
 }
 

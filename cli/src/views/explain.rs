@@ -73,8 +73,7 @@ pub(crate) fn service(snapshot: &Snapshot, service: &Service, slices: Option<&[V
                 "kubectl -n {namespace} label service {name} {AVOID_NODE}-"
             ))
     }));
-    let pool_warnings = service.ips().map(|ip| bgp::pool_warnings(snapshot, ip));
-    findings.extend(pool_warnings.max_by_key(Vec::len).unwrap_or_default());
+    findings.extend(bgp::pool_warnings(snapshot, service));
     findings.extend(detour(snapshot, service));
     findings.extend(deletion(service));
     Report::new("Explanation", sections, findings)
