@@ -90,7 +90,7 @@ fn a_file_with_a_mistyped_password_is_refused_without_quoting_it() {
     let mock = Mock::start();
     let path = mock.folder.path().join("peer.yaml");
     let peer = "apiVersion: metallb.io/v1beta1\nkind: BGPPeer\nmetadata: {name: a}\n\
-        spec: {myASN: 1, peerASN: 2, peerAddress: 10.0.0.1, password:sesame}";
+        spec: {myASN: 1, peerASN: 2, peerAddress: 10.0.0.1, password=sesame: x}";
     std::fs::write(&path, peer).unwrap();
     let text = mock.expect(
         &format!("check -f {}", path.display()),
