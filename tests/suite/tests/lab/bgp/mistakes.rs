@@ -70,7 +70,7 @@ pub(crate) fn a_bad_rollout_stops(fixture: &Fixture) -> Result<(), Failure> {
         answers(
             fixture,
             "kubectl ferrolb peers | grep -c 'router.* - *Established'",
-            0,
+            4,
             &["3"],
         )?;
         // The kubelet has this port, so BIRD starts no session.
