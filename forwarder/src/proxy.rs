@@ -3,7 +3,7 @@
 
 use crate::problem::Problem;
 
-/// A stalled forwarder can miss the record of one probe.
+/// A stalled forwarder can miss the record of one probe, and damaged rules make none.
 const INTERCEPTIONS: u8 = 2;
 /// kube-proxy may still be writing its first rules.
 const MISSES: u8 = 5;
@@ -36,6 +36,11 @@ impl Proxy {
             _ => (fate, 1),
         });
         self.has_translated |= fate == Some(Fate::Translated);
+    }
+
+    /// Whether the last round was the first with an interception. Damaged rules would look the same.
+    pub(crate) const fn is_suspect(&self) -> bool {
+        matches!(self.streak, Some((Fate::Intercepted, 1)))
     }
 
     pub(crate) const fn problem(&self) -> Option<Problem> {

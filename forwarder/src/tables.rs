@@ -101,7 +101,11 @@ impl Writer<'_> {
             written.samples.clone_from(&self.samples);
         }
         self.nft.commit(batch)?;
-        self.check_and_lease(written)
+        let written = self.check_and_lease(written)?;
+        match self.proxy.is_suspect() {
+            true => Err(io::Error::other("the rules did not see a probe")),
+            false => Ok(written),
+        }
     }
 
     /// Active tables are replaced without a gap. Other tables get their lease after the checks.
@@ -169,6 +173,8 @@ impl Writer<'_> {
     }
 
     fn remove(&mut self, error: &io::Error) -> Tables {
+        // Without the tables there is no evidence against the proxy, and the detour may still work.
+        self.proxy.observe(None);
         let mut batch = self.batch();
         batch.delete_tables();
         // Tables that stay lose their lease.

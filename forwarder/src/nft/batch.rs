@@ -64,15 +64,6 @@ impl Table {
         let message = NfTablesMessage::GetSetElement(self.whole_set(set));
         request(Layout::of(family).table, message, NLM_F_DUMP)
     }
-
-    /// A request that fails if the table does not exist.
-    pub(super) fn get_request(self, family: Family) -> Vec<u8> {
-        request(
-            Layout::of(family).table,
-            NfTablesMessage::GetTable(self.message()),
-            0,
-        )
-    }
 }
 
 /// Changes of one table that the kernel applies all at once, or not at all.

@@ -42,9 +42,9 @@ impl Nft {
             .map_or(Ok(()), |datagram| self.exchange(&datagram, |_| ()))
     }
 
-    /// Fails if a table does not exist, as after a `flush ruleset`.
+    /// Fails if a table or its lease does not exist, as after a `flush ruleset`.
     pub(crate) fn expect_table(&mut self, table: Table, family: Family) -> io::Result<()> {
-        self.exchange(&table.get_request(family), |_| ())
+        self.exchange(&table.dump_request(family, LEASE), |_| ())
     }
 
     /// Whether the rules that pass packets on are active in any family.

@@ -181,6 +181,20 @@ pub(crate) fn only_a_proxy_in_netfilter_lets_a_node_forward() {
     }
 }
 
+/// Without its rules the forwarder sees no probe, just as beside an eBPF proxy.
+pub(crate) fn flushed_rules_are_written_again() {
+    let (lan, mut update) = (Lan::new(), update());
+    update.samples = vec![port(KEPT, Protocol::Tcp)];
+    let (mut forwarder, start) = (Forwarder::default(), Instant::now());
+    for round in 0..3 {
+        let now = start + round * Duration::from_secs(2);
+        let reply = netns::enter(&lan.speaker(), || forwarder.apply(update.clone(), now));
+        assert_eq!(reply.unwrap(), Reply::Applied([].into()));
+        assert!(nft(&lan, "list table ip ferrolb\n").contains(" dup to "));
+        nft(&lan, "flush table ip ferrolb; flush set ip ferrolb seen\n");
+    }
+}
+
 /// A test cannot unload a module. The kernel also refuses a trial while another process owns its table.
 pub(crate) fn each_ability_works_without_the_others() {
     for (ability, trial, statement) in [

@@ -26,7 +26,7 @@ use libtest_mimic::{Arguments, Failed, Trial};
 /// A claim; it panics if it does not hold.
 type Claim = fn();
 
-const CLAIMS: [(&str, Claim); 47] = [
+const CLAIMS: [(&str, Claim); 48] = [
     (
         "answers_arping_only_for_owned_ips",
         answering::answers_arping_only_for_owned_ips,
@@ -211,6 +211,10 @@ const CLAIMS: [(&str, Claim); 47] = [
     (
         "each_ability_works_without_the_others",
         forwarding::each_ability_works_without_the_others,
+    ),
+    (
+        "flushed_rules_are_written_again",
+        forwarding::flushed_rules_are_written_again,
     ),
 ];
 
