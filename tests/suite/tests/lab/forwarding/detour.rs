@@ -71,11 +71,11 @@ pub(crate) fn all_kinds(fixture: &Fixture) -> Result<(), Failure> {
     exclude(lab, SILENT, true)?;
     let services = Services::create(fixture)?;
     let (plain, sticky) = (&services.plain, services.sticky[0]);
-    let flows = flows_to(fixture, plain, SILENT)?;
     let before = pods_of_clients(fixture, sticky)?;
     services.stay_closed(fixture)?;
     fixture.read_logs()?;
     lab.kill("api")?;
+    let flows = flows_to(fixture, plain, SILENT)?;
     breaks_nothing(fixture, "a wrong verdict", plain, || {
         with_unanswered_syns(fixture, plain[0], || {
             Ok(lab.fail(SILENT, FailureMode::Partition)?)
@@ -307,9 +307,8 @@ fn with_unanswered_syns(
     )?;
     let codes = std::thread::scope(|scope| {
         let curl = scope.spawn(|| exit_codes(fixture, (ip, 80).into(), "-m20"));
-        let waiting = format!(
-            "conntrack -L -p tcp --state SYN_SENT -d {ip} -r 10.78.{SILENT}.0/24 | grep dport=80"
-        );
+        let waiting =
+            format!("conntrack -L -p tcp --state SYN_SENT -d {ip} | grep -F src=10.78.{SILENT}.");
         fixture.wait("an unanswered SYN", || {
             fixture.on(&plan::node_name(owner), &waiting)
         })?;

@@ -127,6 +127,8 @@ fn failure(fixture: &Fixture, ips: &[IpAddr], node: u8) -> Result<(), Failure> {
     let line = format!("node {node} fails: it had {own:?}, and {broken:?} broke");
     note(&line);
     ensure(broken == own, || line)?;
+    // An old entry would catch a connection that reuses its port, which is a documented limit.
+    fixture.on(&format!("node-{node}"), "conntrack -F")?;
     breaks_nothing(fixture, "the node returns", ips, || {
         fixture.lab.heal(node)?;
         fixture.settle()?;
