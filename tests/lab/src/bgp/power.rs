@@ -108,8 +108,9 @@ pub fn cut(routers: &[Router<'_>], notice: Notice) -> Result<Vec<Outcome>, CutEr
         )?;
         std::thread::sleep(WALK);
     }
+    let start = Instant::now();
     lab.fail(node, FailureMode::Power)?;
-    let (start, during) = (Instant::now(), held(routers)?);
+    let during = held(routers)?;
     let mut gone = vec![None; routers.len()];
     wait::until("every router to drop the node's path", TIMEOUT, || {
         for (router, gone) in routers

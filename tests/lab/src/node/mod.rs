@@ -243,6 +243,9 @@ mod tests {
                 && lines.contains("10.78.3.0/24 via 10.77.0.13")
         );
         assert!(!lines.contains("10.78.2.0/24"));
-        assert_eq!(lines.lines().count(), 4 + 2 * 2);
+        assert_eq!(
+            lines.lines().count(),
+            2 + 2 * super::plan::ROUTERS.len() + 2 * 2
+        );
     }
 }
