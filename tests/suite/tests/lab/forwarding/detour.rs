@@ -110,6 +110,7 @@ pub(crate) fn ends_by_itself(fixture: &Fixture) -> Result<(), Failure> {
     )?;
     (1..SILENT).try_for_each(|node| expect_detours(lab, node, 0))?;
     ips.iter().try_for_each(|ip| avoids(fixture, *ip, SILENT))?;
+    lab.heal(SILENT)?;
     fixture.unexpose()
 }
 
