@@ -6,7 +6,7 @@ use ferrolb_lab::lab::{ControlPlane, FailureMode};
 /// Each node has one pod unless the name says otherwise.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(super) enum Row {
-    /// The owner runs the only control plane, and loses its link. The row also has a UDP flow to its pod.
+    /// The owner runs the only control plane, and loses its link. The row also has UDP flows to its pod.
     LinkOnlyServer,
     /// The owner is one of three servers, leads nothing, and loses its link.
     LinkServer,

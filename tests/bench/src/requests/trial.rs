@@ -18,6 +18,8 @@ use crate::testbed::Testbed;
 
 /// How long the requests go on after the fault at least, and after the endpoints have left the Service.
 const MARGIN: Duration = Duration::from_secs(3);
+/// UDP flows per address. A new owner chooses the pods anew, and sends only a share to the failed node.
+const FLOWS: usize = 12;
 
 /// What a trial measures.
 pub(super) struct Trial<'a> {
@@ -32,7 +34,7 @@ pub(super) struct Trial<'a> {
 /// What the clients of one Service saw.
 pub(super) struct Outcome {
     pub(super) requests: Silence,
-    /// The silence of a UDP flow to the failed node's pod; the whole window if the flow stayed silent.
+    /// The longest silence of the UDP flows to the failed node's pod; the whole window if one stayed silent.
     pub(super) flow: Option<Duration>,
 }
 
@@ -60,6 +62,7 @@ impl Trial<'_> {
         }
         self.settle(&targets)?;
         let flows = ips.iter().filter(|_| self.row == Row::LinkOnlyServer);
+        let flows = flows.flat_map(|ip| [ip; FLOWS]);
         let flows = flows.map(|ip| UdpFlow::to_node(lab, (*ip, UDP_PORT).into(), victim));
         let flows = flows.collect::<Result<Vec<_>, _>>()?;
         let endpoints = |ready| {
@@ -68,7 +71,7 @@ impl Trial<'_> {
                 .try_for_each(|slices| wait_for_endpoints(lab, slices, victim, ready))
         };
         let probes = self.start_probes(&targets)?;
-        let mut flows = while_flowing(&flows, victim, self.window.unwrap_or_default(), || {
+        let silences = while_flowing(&flows, victim, self.window.unwrap_or_default(), || {
             lab.fail(victim, self.row.how())?;
             pause(self.window.unwrap_or(MARGIN))?;
             if self.window.is_none() {
@@ -76,11 +79,11 @@ impl Trial<'_> {
                 pause(MARGIN)?;
             }
             Ok(())
-        })?
-        .into_iter();
+        })?;
+        let mut silences = silences.chunks(FLOWS);
         let outcomes = finish(probes)?.into_iter().map(|requests| Outcome {
             requests,
-            flow: flows.next(),
+            flow: silences.next().and_then(|all| all.iter().copied().max()),
         });
         let outcomes = outcomes.collect();
         lab.heal(victim)?;
