@@ -28,11 +28,14 @@ pub(crate) fn one_move(fixture: &Fixture) -> Result<(), Failure> {
     fixture.settle()
 }
 
-/// `nft` can print the tables and read its own output, and the book has the same chains and sets.
+/// `nft` can print the tables and restore them from its output, and the book has the same chains and sets.
+/// A restore deletes a table first, because `nft` derives other key types for the maps than ours.
 fn rules_are_documented(fixture: &Fixture) -> Result<(), Failure> {
     fixture.on(
         "node-1",
-        "nft list table ip ferrolb | nft -cf -; nft list table ip6 ferrolb | nft -cf -",
+        "for family in ip ip6; do
+            { echo delete table $family ferrolb; nft list table $family ferrolb; } | nft -cf -
+        done",
     )?;
     let listed = fixture.on("node-1", "nft --terse list table ip ferrolb")?;
     let page = files::read(checkout("docs/forwarding-rules.md").as_ref())?;
