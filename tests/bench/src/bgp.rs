@@ -45,6 +45,9 @@ pub(crate) struct BgpArgs {
     /// The same with MetalLB, where each trial waits for the hold time of 90 seconds.
     #[arg(long, default_value_t = 3)]
     metallb_cuts: usize,
+    /// Measures only the drains and power cuts.
+    #[arg(long)]
+    power_only: bool,
 }
 
 struct Bench<'a> {
@@ -76,6 +79,10 @@ fn measure(args: &BgpArgs, lab: &Lab) -> Result<()> {
     let client = runtime.block_on(client::client(&lab.dirs().file("admin.kubeconfig")))?;
     bgp::install(lab)?;
     power::with_ferrolb(lab, args.cuts)?;
+    if args.power_only {
+        replace_by_metallb(lab)?;
+        return power::with_metallb(lab, args.metallb_cuts);
+    }
     let bench = Bench {
         args,
         lab,
@@ -108,6 +115,21 @@ fn measure(args: &BgpArgs, lab: &Lab) -> Result<()> {
     Router::start(lab, Software::Frr)?;
     bench.compare()?;
     power::with_metallb(lab, args.metallb_cuts)
+}
+
+fn replace_by_metallb(lab: &Lab) -> Result<()> {
+    kubectl(
+        lab,
+        "delete -f deploy/ferrolb-bgp.yaml -f deploy/ferrolb.yaml",
+    )?;
+    Router::start(lab, Software::Frr)?;
+    let manifest = lab.dirs().file(metallb::MANIFEST);
+    Ok(metallb::install_for_bgp(
+        lab,
+        &manifest,
+        POOL,
+        &Stderr::new(),
+    )?)
 }
 
 impl Bench<'_> {
@@ -159,17 +181,7 @@ impl Bench<'_> {
             "FerroLB, 999 new Services and the changes above: {resets} sessions reset"
         ));
         self.memory("FerroLB", &["ferrolb-bgp", "bird"])?;
-        kubectl(
-            self.lab,
-            "delete -f deploy/ferrolb-bgp.yaml -f deploy/ferrolb.yaml",
-        )?;
-        Router::start(self.lab, Software::Frr)?;
-        metallb::install_for_bgp(
-            self.lab,
-            &self.lab.dirs().file(metallb::MANIFEST),
-            POOL,
-            &Stderr::new(),
-        )?;
+        replace_by_metallb(self.lab)?;
         self.changes("MetalLB native", 1_000)?;
         self.memory("MetalLB native", &["speaker"])?;
         for (numbers, prefixes) in [(1_099..1_999, 100), (1_000..1_099, 1)] {

@@ -28,6 +28,11 @@ pub(super) fn with_ferrolb(lab: &Lab, trials: usize) -> Result<()> {
 /// MetalLB runs with its default timers, as in its own smallest setup.
 pub(super) fn with_metallb(lab: &Lab, trials: usize) -> Result<()> {
     let routers = Router::start_all(lab)?;
+    // The lab's API server cannot reach the webhook in MetalLB's controller.
+    bgp::kubectl(
+        lab,
+        "delete validatingwebhookconfiguration metallb-webhook-configuration",
+    )?;
     for router in &routers[1..] {
         apply(
             lab,
