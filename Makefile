@@ -165,9 +165,14 @@ fuzz: packages ## Fuzz the readers of annotations, configuration, datagrams, fra
 .PHONY: bench
 bench: bench-$(or $(NAME),help) ## Run the benchmark NAME with the options in BENCH; without NAME, list them (most need root)
 
-BENCHES := $(addprefix bench-,answers assign bgp busy-node cli engine failover flood forwarding gossip help memory requests rest restart scale)
+.PHONY: figures
+figures: packages ## Measure what the README claims, beside MetalLB, and draw its chart; takes half an hour (root)
+	cargo build --release --locked -p ferrolb-bench
+	tools/figures.sh target/release/ferrolb-bench
+
+BENCHES := $(addprefix bench-,answers api-address assign bgp busy-node cli engine failover flood forwarding gossip help memory requests rest restart scale)
 .PHONY: $(BENCHES) chaos soak
-bench-failover: PACKAGES += keepalived
+bench-api-address bench-failover: PACKAGES += keepalived
 bench-assign: PROGRAMS := target/release/ferrolb-controller
 bench-memory: PROGRAMS := target/dist/ferrolb-controller target/dist/ferrolb-speaker
 bench-cli: PROGRAMS := target/release/kubectl-ferrolb
