@@ -1778,6 +1778,7 @@ rules:
 - apiGroups:
   - ""
   resourceNames:
+  - cluster-info
   - kube-proxy
   resources:
   - configmaps
@@ -1787,6 +1788,12 @@ rules:
   - discovery.k8s.io
   resources:
   - endpointslices
+  verbs:
+  - list
+- apiGroups:
+  - networking.k8s.io
+  resources:
+  - networkpolicies
   verbs:
   - list
 - apiGroups:
@@ -2047,6 +2054,8 @@ spec:
   matchConditions:
   - expression: request.userInfo.username == 'system:serviceaccount:ferrolb-system:ferrolb-controller'
     name: by-the-controller
+  - expression: request.namespace != 'ferrolb-system' || request.name != 'ferrolb-api'
+    name: not-its-own
   matchConstraints:
     resourceRules:
     - apiGroups:

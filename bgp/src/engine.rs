@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use ferrolb_api::bgp_status::BgpState;
-use ferrolb_cluster::proxy::ProxyHealth;
 use ferrolb_core::change::Change;
+use ferrolb_core::proxy::ProxyHealth;
 use ferrolb_runtime::ready::Guard;
 use ferrolb_runtime::state_page::StateRequest;
 use tokio::sync::{mpsc, watch};

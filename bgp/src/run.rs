@@ -4,11 +4,11 @@ use std::io::Write;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use ferrolb_cluster::proxy::ProxyHealth;
 use ferrolb_cluster::proxy_watch;
 use ferrolb_cluster::watches::Watcher;
 use ferrolb_core::bgp::Password;
 use ferrolb_core::names::BGP;
+use ferrolb_core::proxy::ProxyHealth;
 use ferrolb_runtime::http::{self, Pages};
 use ferrolb_runtime::kube::{LastAnswers, client};
 use ferrolb_runtime::metrics::Metrics;

@@ -8,11 +8,11 @@ mod successors;
 use std::net::{IpAddr, Ipv4Addr};
 use std::time::{Duration, Instant};
 
-use ferrolb_cluster::proxy::ProxyHealth;
 use ferrolb_core::bgp::{Obstacle, Password};
 use ferrolb_core::change::Change::{Apply, Reset};
 use ferrolb_core::config::{Config, Neighbour};
 use ferrolb_core::key::ObjectKey;
+use ferrolb_core::proxy::ProxyHealth;
 use ferrolb_eligibility::{Endpoint, NodeFilter, NodeView, ServiceView, SliceView, Trouble};
 
 use crate::plan::{Exit, NodeDetails, OwnReport, Plan, Proxy, ServiceDetails, Update};

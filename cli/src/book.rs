@@ -4,6 +4,7 @@ pub(crate) const PENDING: &str = "docs/troubleshoot.md#the-external-ip-stays-pen
 pub(crate) const UNANNOUNCED: &str =
     "docs/troubleshoot.md#it-has-an-address-but-no-node-announces-it";
 pub(crate) const UNREACHABLE: &str = "docs/troubleshoot.md#clients-cannot-reach-the-address";
+pub(crate) const CURL_FAILS: &str = "docs/troubleshoot.md#arp-works-but-curl-fails";
 pub(crate) const CONFLICT: &str = "docs/troubleshoot.md#another-host-uses-the-address";
 pub(crate) const PROVIDERS: &str = "docs/troubleshoot.md#the-address-changes-all-the-time";
 pub(crate) const CONFIG: &str = "docs/troubleshoot.md#the-configuration-has-no-effect";
@@ -14,6 +15,7 @@ pub(crate) const BGP_TIMERS: &str = "docs/bgp.md#when-a-node-dies";
 pub(crate) const FAILOVER: &str = "docs/troubleshoot.md#failover-is-slow";
 pub(crate) const FORWARDING: &str = "docs/forwarding.md#when-a-node-cannot-forward";
 pub(crate) const DETOUR: &str = "docs/forwarding.md#the-detour";
+pub(crate) const API_ADDRESS: &str = "docs/api-address.md";
 pub(crate) const PREPARE: &str = "docs/before-you-install.md";
 pub(crate) const INSTALL: &str = "docs/install.md";
 pub(crate) const PLATFORMS: &str = "docs/where-it-works.md";

@@ -7,7 +7,7 @@ use crate::cluster::collect::{HEALTH, Part, snapshot};
 use crate::cluster::connect::Session;
 use crate::cluster::reader::{Query, Reader};
 use crate::cluster::subject::{self, Subject};
-use crate::cluster::{pods, surroundings};
+use crate::cluster::{api_address, pods, surroundings};
 use crate::model::Snapshot;
 use crate::model::install::{Component, node_of};
 use crate::report::Report;
@@ -73,7 +73,9 @@ impl Question {
             Self::Explain(target, detail) => explain(reader, target, *detail).await?,
             Self::Check => {
                 let snapshot = snapshot(reader, &HEALTH, None).await?;
-                status::check(&snapshot, &surroundings::read(reader, &snapshot).await)
+                let mut around = surroundings::read(reader, &snapshot).await;
+                around.api_address = api_address::read(reader, &snapshot, &around).await;
+                status::check(&snapshot, &around)
             }
             Self::Precheck => {
                 let snapshot =
@@ -99,8 +101,11 @@ async fn explain(reader: &Reader<'_>, target: &Target, detail: Detail) -> Result
             return Ok(views::explain::unassigned(&snapshot, ip));
         }
     };
-    let slices = subject::slices(reader, &service).await;
-    let mut report = views::explain::service(&snapshot, &service, slices.as_deref());
+    let (slices, policies) = tokio::join!(
+        subject::slices(reader, &service),
+        subject::policies(reader, &service)
+    );
+    let mut report = views::explain::service(&snapshot, &service, slices.as_deref(), &policies);
     if detail == Detail::WithEvents {
         let events = subject::events(reader, &service).await;
         report

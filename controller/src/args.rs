@@ -1,5 +1,6 @@
 //! The controller's flags, each with an environment fallback.
 
+use std::net::IpAddr;
 use std::num::NonZeroUsize;
 use std::time::Duration;
 
@@ -42,6 +43,11 @@ pub struct Args {
     #[arg(long, env = "FERROLB_MARK_PODS", value_enum, default_value_t = Scope::Served)]
     pub mark_pods: Scope,
 
+    /// An address for the API server. The controller puts it into a pool, and keeps the endpoints of
+    /// the Service `ferrolb-api`.
+    #[arg(long, env = "FERROLB_API_ADDRESS")]
+    pub api_address: Option<IpAddr>,
+
     /// Days after which the controller replaces the gossip encryption key. 0 keeps the key until
     /// the Secret is deleted.
     #[arg(long, env = "FERROLB_GOSSIP_KEY_DAYS", default_value_t = 30)]
@@ -62,10 +68,13 @@ impl Args {
     /// Where the configuration is.
     #[must_use]
     pub fn namespaces(&self) -> Namespaces {
-        Namespaces::new(
-            self.common.namespace.clone(),
-            self.metallb_namespace.clone(),
-        )
+        Namespaces {
+            api_address: self.api_address,
+            ..Namespaces::new(
+                self.common.namespace.clone(),
+                self.metallb_namespace.clone(),
+            )
+        }
     }
 
     /// The age in seconds at which the gossip key is replaced.

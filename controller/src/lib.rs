@@ -1,10 +1,11 @@
 //! The controller: allocates external IPs from pools to Services of type
 //! LoadBalancer and writes them to their status.
 //!
-//! Decisions are pure and in `allocator`, `decide`, `reconcile`, `failed_nodes`, `lease` and
-//! `gossip_keys`; `k8s` talks to the API server, `engine` joins the two.
+//! Decisions are pure and in `allocator`, `decide`, `reconcile`, `failed_nodes`, `api_address`,
+//! `lease` and `gossip_keys`; `k8s` talks to the API server, `engine` joins the two.
 
 pub mod allocator;
+pub mod api_address;
 pub mod args;
 pub mod config;
 pub mod config_log;

@@ -18,6 +18,7 @@ use crate::args::Args;
 use crate::engine::{Engine, StatePage};
 use crate::error::Error;
 use crate::failed_nodes::marks::Scope;
+use crate::k8s::api_address::ApiAddress;
 use crate::k8s::background_writer::BackgroundWriter;
 use crate::k8s::failed_nodes::{FailedNodes, Marker};
 use crate::k8s::lease::Elector;
@@ -87,6 +88,7 @@ pub async fn run(args: Args, client: Client, cancel: CancellationToken) -> Resul
     let secret = secret::run(client, namespace, args.gossip_key_age(), cancel.clone());
     tasks.spawn_infallible("gossip secret", secret);
     spawn_failed_nodes(&args, &engine, verdicts, &mut tasks, &cancel);
+    spawn_api_address(&args, &engine, &mut tasks, &cancel);
     tasks.spawn_infallible("lease", elector.run(cancel.clone(), quiet.clone()));
     tasks.spawn_infallible("events", events.run(cancel.clone()));
     tasks.spawn("engine", engine.run(cancel.clone(), quiet));
@@ -123,6 +125,26 @@ fn spawn_failed_nodes(
     let cancel = cancel.clone();
     tasks.spawn_infallible("failed nodes", async move {
         cancel.run_until_cancelled(failed_nodes.run()).await;
+    });
+}
+
+/// Starts the task that keeps the endpoints of the API server's address, if there is such an address.
+fn spawn_api_address(args: &Args, engine: &Engine, tasks: &mut Tasks, cancel: &CancellationToken) {
+    let Some(address) = args.api_address else {
+        return;
+    };
+    let task = ApiAddress {
+        address,
+        namespace: args.common.namespace.clone(),
+        client: engine.client.clone(),
+        answers: engine.answers.clone(),
+        leadership: engine.leadership.clone(),
+        silent_nodes: engine.state_page.silent_nodes.clone(),
+    };
+    let cancel = cancel.clone();
+    tasks.spawn("API address", async move {
+        let result = cancel.run_until_cancelled(task.run()).await;
+        result.unwrap_or(Ok(()))
     });
 }
 

@@ -18,6 +18,8 @@ use crate::layer2::arp_budget::ArpLimit;
 use crate::layer2::liveness::silence::{Coverage, SilenceWatch};
 use crate::layer2::liveness::timers;
 use crate::report::l2_status::publisher::Author;
+use ferrolb_core::key::ObjectKey;
+use ferrolb_core::names::API_SERVICE;
 use ferrolb_eligibility::{DRAIN_TAINTS, NodeFilter};
 
 /// Failure detection profile.
@@ -254,6 +256,7 @@ impl Args {
         NodeFilter {
             drain_taints: taints.filter(|key| !key.is_empty()).cloned().collect(),
             ignore_exclude_label: self.ignore_exclude_label,
+            api_service: Some(ObjectKey::new(self.common.namespace.as_str(), API_SERVICE)),
             kube_proxy_lag: Duration::from_millis(self.kube_proxy_lag_ms),
         }
     }

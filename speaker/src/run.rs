@@ -28,7 +28,6 @@ use crate::engine::{Engine, Guards, Inputs, KeptStates, Parts, Reporter, SilentN
 use crate::error::Error;
 use crate::gossip::{Gossip, GossipCounters, GossipOptions, SecretKeys};
 use crate::host::interfaces::{Links, Patterns, active_bond};
-use crate::host::proxy::ProxyHealth;
 use crate::host::strict_arp_watch::{self, SETTINGS};
 use crate::host::{links, proxy_watch};
 use crate::k8s::{self, Update, Watches};
@@ -41,6 +40,7 @@ use crate::metrics::{self, SpeakerMetrics};
 use crate::report::l2_status::mailbox::mailbox;
 use crate::report::l2_status::publisher::Publisher;
 use crate::report::{l2_status, networks};
+use ferrolb_core::proxy::ProxyHealth;
 
 /// How many changes may queue up between the watches and the engine.
 const UPDATES: usize = 1024;

@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use ferrolb_cluster::proxy::ProxyHealth;
 use ferrolb_core::ineligible::Ineligible;
+use ferrolb_core::proxy::ProxyHealth;
 use ferrolb_eligibility::{Fitness, Trouble};
 
 /// After this time, a health port that has never accepted a connection means another kind of proxy.

@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 
 use ferrolb_api::views::SpeakerState;
-use ferrolb_core::ineligible::Unannounced;
+use ferrolb_core::ineligible::{Ineligible, Unannounced};
+use ferrolb_core::proxy;
 
 use super::outcome::Outcome;
 use crate::book;
 use crate::model::Snapshot;
 use crate::model::install::Component;
+use crate::model::objects::Node;
 use crate::report::cell::{names, plural};
 use crate::report::finding::Finding;
 use crate::report::finding::Level::{Problem, Warning};
@@ -49,7 +51,33 @@ pub(crate) fn nodes(snapshot: &Snapshot) -> Option<Outcome> {
             .finding("NodeNotReady", &node.view.name, "The Node is not Ready.")
             .next(format!("kubectl describe node {}", node.view.name))
     }));
+    findings.extend(unable_to_forward(snapshot, nodes));
     Some(Outcome::new(summary, findings))
+}
+
+/// The nodes that get addresses last, because their network plugin or their proxy is down.
+fn unable_to_forward(snapshot: &Snapshot, nodes: &[Node]) -> Vec<Finding> {
+    let speakers = snapshot.speakers.iter();
+    let proxies = speakers.filter_map(|(node, speaker)| Some((node, speaker.proxy?)));
+    let failing = proxy::failing(&proxies.collect());
+    let findings = nodes.iter().filter_map(|Node { view, .. }| {
+        let (reason, why) = match view.trouble {
+            Some(trouble) => ("NetworkUnavailable", trouble.into()),
+            None if failing.contains(&view.name) => ("ProxyUnhealthy", Ineligible::ProxyUnhealthy),
+            None => return None,
+        };
+        let message = format!(
+            "The node gets addresses only if no other node can: {why} {}.",
+            view.name
+        );
+        let finding = Warning.finding(reason, &view.name, message);
+        Some(
+            finding
+                .next(format!("{}.", why.next_step()))
+                .see(book::UNANNOUNCED),
+        )
+    });
+    findings.collect()
 }
 
 /// What a speaker reports about its own machine.

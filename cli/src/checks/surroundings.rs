@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use ferrolb_core::class::Classes;
 use ferrolb_core::providers::assigns;
+use ferrolb_core::proxy::ProxyHealth;
 use serde_json::Value;
 
 use super::outcome::Outcome;
@@ -64,17 +65,32 @@ pub(crate) fn providers(snapshot: &Snapshot, around: &Surroundings) -> Option<Ou
     Some(Outcome::new(names(active.keys()), findings))
 }
 
-pub(crate) fn kube_proxy(around: &Surroundings) -> Option<Outcome> {
+pub(crate) fn kube_proxy(snapshot: &Snapshot, around: &Surroundings) -> Option<Outcome> {
+    let seen = Vec::from_iter(
+        snapshot
+            .speakers
+            .values()
+            .filter_map(|speaker| speaker.proxy),
+    );
+    // The ConfigMap often outlives a kube-proxy that was replaced.
+    if !seen.is_empty() && seen.iter().all(|health| *health == ProxyHealth::Absent) {
+        return Some(Outcome::new(
+            "not found on the nodes; another proxy must serve the addresses",
+            [],
+        ));
+    }
     let files = around.proxy.as_ref()?["data"]
         .as_object()
         .into_iter()
         .flat_map(|it| it.values());
     let mut files = files.filter_map(|it| serde_saphyr::from_str::<Value>(it.as_str()?).ok());
     let Some(config) = files.find(|it| it["kind"] == "KubeProxyConfiguration") else {
-        return Some(Outcome::new(
-            "mode not published; in IPVS mode, set strictARP",
-            [],
-        ));
+        // The speakers report IPVS without strict ARP themselves.
+        let summary = match seen.is_empty() {
+            true => "no configuration found; if kube-proxy runs in IPVS mode, set strictARP",
+            false => "kube-proxy or a replacement answers on the health port",
+        };
+        return Some(Outcome::new(summary, []));
     };
     let mode = Some(text(&config, "/mode"))
         .filter(|it| !it.is_empty())

@@ -10,10 +10,10 @@ use serde_json::Value;
 use super::reader::{Query, Reader, cause};
 use super::{collect, pods};
 use crate::args::Target;
-use crate::model::Snapshot;
 use crate::model::install::{Component, node_of};
 use crate::model::objects::{self, Owners, is_ready};
 use crate::model::service::Service;
+use crate::model::{Policies, Snapshot};
 
 /// How many speakers are asked. Every speaker knows all candidates, so the owners of both IP
 /// families and one spare are enough.
@@ -149,6 +149,30 @@ pub(crate) async fn slices(reader: &Reader<'_>, service: &Service) -> Option<Vec
                 .labels(&label),
         )
         .await
+}
+
+/// These only add hints, so a missing right leaves no gap. Without the right to list pods, the Service's
+/// selector stands for their labels.
+pub(crate) async fn policies(reader: &Reader<'_>, service: &Service) -> Policies {
+    let (namespace, selector) = (&service.metadata.namespace, &service.spec.selector);
+    if selector.is_empty() {
+        return Policies::default();
+    }
+    let query = Query::new("networking.k8s.io/v1", "networkpolicies").within(namespace);
+    let all: Vec<Value> = reader.try_list(query).await.unwrap_or_default();
+    if all.is_empty() {
+        return Policies::default();
+    }
+    let labels =
+        Vec::from_iter(selector.iter().map(|(key, value)| format!("{key}={value}"))).join(",");
+    let pods = reader
+        .try_list(Query::core("pods").within(namespace).labels(&labels))
+        .await;
+    let pods = pods.map_or_else(
+        |_| vec![selector.clone()],
+        |pods| pods.iter().map(objects::labels).collect(),
+    );
+    Policies { all, pods }
 }
 
 /// The API server scans all Events of the namespace for this, so `explain` asks only on request.

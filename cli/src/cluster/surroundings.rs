@@ -40,6 +40,7 @@ pub(crate) async fn read(reader: &Reader<'_>, snapshot: &Snapshot) -> Surroundin
         proxy,
         namespace,
         metallb: None,
+        api_address: None,
     }
 }
 

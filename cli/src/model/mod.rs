@@ -16,6 +16,7 @@ use ferrolb_api::bgp_status::BgpState;
 use ferrolb_api::views::{ControllerState, IpView, SpeakerState};
 use ferrolb_core::bgp::Outcome;
 use ferrolb_core::config::{Config, Pool};
+use ferrolb_core::selector::Labels;
 use jiff::Timestamp;
 use serde_json::Value;
 
@@ -58,6 +59,23 @@ pub(crate) struct Surroundings {
     /// FerroLB's Namespace; null if there is none.
     pub(crate) namespace: Option<Value>,
     pub(crate) metallb: Option<MetalLb>,
+    /// None if the option is off.
+    pub(crate) api_address: Option<ApiAddress>,
+}
+
+/// The API server's address.
+pub(crate) struct ApiAddress {
+    pub(crate) service: Service,
+    pub(crate) slices: Option<Vec<Value>>,
+    /// The objects that tell nodes or their DaemonSets to reach the API server at the address.
+    pub(crate) dependents: Option<Vec<String>>,
+}
+
+/// The NetworkPolicies in a Service's namespace, and the labels of the Service's pods.
+#[derive(Default)]
+pub(crate) struct Policies {
+    pub(crate) all: Vec<Value>,
+    pub(crate) pods: Vec<Labels>,
 }
 
 /// An installation of MetalLB.

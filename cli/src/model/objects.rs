@@ -8,7 +8,7 @@ use ferrolb_api::bgp_status::{BgpState, NODE_FAILED, SessionState};
 use ferrolb_core::announcement::{ANNOUNCES, read_announces};
 use ferrolb_core::bgp::Obstacle;
 use ferrolb_core::selector::Labels;
-use ferrolb_eligibility::NodeView;
+use ferrolb_eligibility::{NodeView, PLUGIN_DOWN_TAINT, Trouble};
 use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::Value;
@@ -43,9 +43,12 @@ pub(crate) fn labels(object: &Value) -> Labels {
 
 /// Whether a Pod or a Node is Ready.
 pub(crate) fn is_ready(object: &Value) -> bool {
-    items(object, "/status/conditions")
-        .iter()
-        .any(|it| it["type"] == "Ready" && it["status"] == "True")
+    has_condition(object, "Ready")
+}
+
+fn has_condition(object: &Value, kind: &str) -> bool {
+    let mut conditions = items(object, "/status/conditions").iter();
+    conditions.any(|condition| condition["type"] == kind && condition["status"] == "True")
 }
 
 pub(crate) struct Node {
@@ -60,12 +63,16 @@ impl Node {
     pub(crate) fn read(object: &Value) -> Self {
         let taints = items(object, "/spec/taints").iter();
         let addresses = items(object, "/status/addresses").iter();
+        let is_plugin_down = taints
+            .clone()
+            .any(|taint| taint["key"] == PLUGIN_DOWN_TAINT)
+            || has_condition(object, "NetworkUnavailable");
         Self {
             view: NodeView {
                 name: name(object).to_owned(),
                 labels: labels(object),
                 taints: taints.map(|it| text(it, "/key").to_owned()).collect(),
-                trouble: None,
+                trouble: is_plugin_down.then_some(Trouble::NetworkUnavailable),
                 shutting_down: false,
             },
             ready: is_ready(object),

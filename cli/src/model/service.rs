@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use ferrolb_core::names::ANNOTATION_PREFIXES;
+use ferrolb_core::names::{ANNOTATION_PREFIXES, LOAD_BALANCER_IPS};
 use serde::Deserialize;
 
 #[derive(Default, Deserialize)]
@@ -39,6 +39,7 @@ pub(crate) struct Spec {
     pub(crate) external_traffic_policy: String,
     pub(crate) ip_families: Vec<String>,
     pub(crate) ports: Vec<Port>,
+    pub(crate) selector: BTreeMap<String, String>,
 }
 
 #[derive(Default, Deserialize)]
@@ -101,6 +102,12 @@ impl Service {
             .iter()
             .filter_map(|prefix| self.metadata.annotations.get(&format!("{prefix}{name}")));
         values.map(|it| it.trim()).find(|it| !it.is_empty())
+    }
+
+    /// The addresses that the Service requests, as the user wrote them.
+    pub(crate) fn requested_ips(&self) -> Option<&str> {
+        self.annotation(LOAD_BALANCER_IPS)
+            .or(self.spec.load_balancer_ip.as_deref())
     }
 
     pub(crate) fn is_local(&self) -> bool {

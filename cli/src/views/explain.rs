@@ -7,16 +7,14 @@ use std::time::Duration;
 use ferrolb_api::views::Ownership;
 use ferrolb_core::config::Pool;
 use ferrolb_core::forwarding::Ability;
-use ferrolb_core::names::{
-    ADDRESS_POOL, ALLOCATED, ALLOW_SHARED_IP, ANNOUNCED, AVOID_NODE, LOAD_BALANCER_IPS,
-};
+use ferrolb_core::names::{ADDRESS_POOL, ALLOCATED, ALLOW_SHARED_IP, ANNOUNCED, AVOID_NODE};
 use serde_json::{Value, json};
 
 use super::{lists, node_roles};
 use crate::book;
-use crate::checks::{bgp, config, network, services};
-use crate::model::Snapshot;
+use crate::checks::{bgp, config, network, obstacles, services};
 use crate::model::service::Service;
+use crate::model::{Policies, Snapshot};
 use crate::report::cell::{Cell, age, names};
 use crate::report::finding::Level::{Note, Problem, Warning};
 use crate::report::finding::{Finding, Level};
@@ -24,7 +22,12 @@ use crate::report::{Report, Section};
 
 type Record = Vec<(&'static str, Cell)>;
 
-pub(crate) fn service(snapshot: &Snapshot, service: &Service, slices: Option<&[Value]>) -> Report {
+pub(crate) fn service(
+    snapshot: &Snapshot,
+    service: &Service,
+    slices: Option<&[Value]>,
+    policies: &Policies,
+) -> Report {
     let verdict = services::Judge::new(snapshot).verdict(service);
     let mut sections = vec![Section::records("services", [summary(service, &verdict)])];
     if verdict.level != Note {
@@ -37,6 +40,7 @@ pub(crate) fn service(snapshot: &Snapshot, service: &Service, slices: Option<&[V
     if service.ips().any(|ip| snapshot.routes(ip).next().is_some()) {
         sections.push(lists::sessions(snapshot));
     }
+    let is_announced = verdict.level == Level::Ok;
     let mut findings = match verdict.level {
         Level::Ok if snapshot.install.pods.is_none() => {
             let cause = "the plugin cannot see FerroLB's pods";
@@ -61,22 +65,24 @@ pub(crate) fn service(snapshot: &Snapshot, service: &Service, slices: Option<&[V
                 .see(book::FORWARDING),
         )
     }));
-    findings.extend(service.metadata.labels.get(AVOID_NODE).map(|node| {
-        let (namespace, name) = (&service.metadata.namespace, &service.metadata.name);
-        Warning
-            .finding(
-                "AvoidsNode",
-                &service.key(),
-                format!("The Service avoids {node}: a drill is running, or was killed."),
-            )
-            .next(format!(
-                "kubectl -n {namespace} label service {name} {AVOID_NODE}-"
-            ))
-    }));
+    findings.extend(avoided_node(service));
+    if is_announced {
+        findings.extend(obstacles::find(snapshot, service, policies));
+    }
     findings.extend(bgp::pool_warnings(snapshot, service));
     findings.extend(detour(snapshot, service));
     findings.extend(deletion(service));
     Report::new("Explanation", sections, findings)
+}
+
+fn avoided_node(service: &Service) -> Option<Finding> {
+    let (namespace, name) = (&service.metadata.namespace, &service.metadata.name);
+    let node = service.metadata.labels.get(AVOID_NODE)?;
+    let message = format!("The Service avoids {node}: a drill is running, or was killed.");
+    let finding = Warning.finding("AvoidsNode", &service.key(), message);
+    Some(finding.next(format!(
+        "kubectl -n {namespace} label service {name} {AVOID_NODE}-"
+    )))
 }
 
 fn detour(snapshot: &Snapshot, service: &Service) -> Option<Finding> {
@@ -139,15 +145,9 @@ pub(crate) fn unassigned(snapshot: &Snapshot, ip: IpAddr) -> Report {
     )
 }
 
-fn requested_ips(service: &Service) -> Option<&str> {
-    service
-        .annotation(LOAD_BALANCER_IPS)
-        .or(service.spec.load_balancer_ip.as_deref())
-}
-
 fn summary(service: &Service, verdict: &Finding) -> Record {
     let any = format!("any {} address", service.spec.ip_families.join(" and "));
-    let mut request = requested_ips(service).map_or(any, str::to_owned);
+    let mut request = service.requested_ips().map_or(any, str::to_owned);
     request.extend(
         service
             .annotation(ADDRESS_POOL)
@@ -256,7 +256,7 @@ fn choice(service: &Service, pool: &Pool, ip: IpAddr) -> &'static str {
     let is_refused = service
         .condition(ALLOCATED)
         .is_some_and(|it| it.status != "True");
-    if requested_ips(service).is_some_and(names_ip) {
+    if service.requested_ips().is_some_and(names_ip) {
         "the Service requests this address"
     } else if service.annotation(ADDRESS_POOL) == Some(&pool.name) {
         "the Service requests this pool, and the address was available"
@@ -328,7 +328,9 @@ fn how_to_test(snapshot: &Snapshot, service: &Service) -> Option<Finding> {
         Some(None) => Note.finding("NoClientRequest", &service.key(), format!(
             "The owner has no record of a client asking for {ip}. If clients fail to connect, a switch, hypervisor, cloud or Wi-Fi network may drop their requests. {test}"
         )),
-        _ => Note.finding("HowToTest", &service.key(), test),
+        _ => Note.finding("HowToTest", &service.key(), format!(
+            "{test} If ARP works but connections fail, the owner's firewall may drop routed packets."
+        )),
     };
     let command = match (service.tcp_port(), ip) {
         (Some(port @ (80 | 8080)), _) => {

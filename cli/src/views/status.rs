@@ -1,7 +1,7 @@
 //! `status` and `check`: one row for each check, then the findings.
 
 use crate::checks::outcome::Outcome;
-use crate::checks::{bgp, config, metallb, network, pods, services, surroundings};
+use crate::checks::{api_address, bgp, config, metallb, network, pods, services, surroundings};
 use crate::model::install::Component;
 use crate::model::{Snapshot, Surroundings};
 use crate::report::cell::Cell;
@@ -26,6 +26,9 @@ pub(crate) fn check(snapshot: &Snapshot, around: &Surroundings) -> Report {
     if has_peers(snapshot) {
         checks.push(("bgp-failover", bgp::failover(snapshot)));
     }
+    if let Some(api) = &around.api_address {
+        checks.push(("api-address", api_address::check(snapshot, api)));
+    }
     report("Check", checks)
 }
 
@@ -42,7 +45,7 @@ fn cluster(snapshot: &Snapshot, around: &Surroundings) -> Checks {
     vec![
         ("kubernetes", surroundings::kubernetes(around)),
         ("providers", surroundings::providers(snapshot, around)),
-        ("kube-proxy", surroundings::kube_proxy(around)),
+        ("kube-proxy", surroundings::kube_proxy(snapshot, around)),
         ("pod-security", surroundings::pod_security(snapshot, around)),
         ("platform", surroundings::platform(snapshot)),
     ]

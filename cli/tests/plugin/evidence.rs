@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::mock::{Mock, Reply, component, l2_status, lease, service};
 
 const LEASE: &str = "lb/leases/ferrolb-controller";
-const SPEAKER: &str = "pods/speaker/portforward";
+pub(crate) const SPEAKER: &str = "pods/speaker/portforward";
 const VERDICTS: [&str; 3] = ["status", "services", "explain web"];
 
 fn dead_node(name: &str) -> Value {
@@ -20,7 +20,7 @@ fn pod_on(kind: &str, node: &str) -> Value {
 }
 
 /// `/state` of a speaker that owns the Service's address.
-fn state(node: &str) -> Value {
+pub(crate) fn state(node: &str) -> Value {
     let ownership = json!({"sinceSeconds": 5, "cause": "fresh", "interfaces": {}});
     json!({
         "node": node, "settled": true, "members": [], "links": [{"name": "eth0"}], "held": {node: 1},

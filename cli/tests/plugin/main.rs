@@ -1,6 +1,7 @@
 //! Runs the plugin against a mock API server on loopback. `make lab-cli` uses a real cluster.
 #![cfg(test)]
 
+mod api_address;
 mod bgp;
 mod checks;
 mod connection;
@@ -8,6 +9,7 @@ mod dashboard;
 mod drill;
 mod evidence;
 mod mock;
+mod obstacles;
 mod output;
 mod port_forward;
 mod released;

@@ -4,6 +4,7 @@
 
 mod accepted;
 mod advice;
+mod api_pool;
 mod bgp_crds;
 mod event;
 mod maps;

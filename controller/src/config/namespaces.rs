@@ -1,6 +1,8 @@
 //! Where the sources of the configuration are. Pure.
 
-/// The namespaces in which sources are read.
+use std::net::IpAddr;
+
+/// The namespaces in which sources are read, and the only source that is a flag.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Namespaces {
     /// Of the ConfigMaps, and of everything else that is FerroLB's own.
@@ -9,6 +11,8 @@ pub struct Namespaces {
     pub metallb: String,
     /// Of MetalLB's old ConfigMap, which is read only in a namespace that the flag names.
     pub legacy: Option<String>,
+    /// `--api-address`, which gets a pool for FerroLB's own namespace.
+    pub api_address: Option<IpAddr>,
 }
 
 impl Namespaces {
@@ -19,6 +23,7 @@ impl Namespaces {
             legacy: metallb.clone(),
             metallb: metallb.unwrap_or_else(|| own.clone()),
             own,
+            api_address: None,
         }
     }
 }

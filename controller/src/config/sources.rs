@@ -7,12 +7,12 @@ use ferrolb_core::key::ObjectKey;
 use ferrolb_core::names::{ACCEPTED_CONFIG_MAP, CONFIG_MAP};
 
 use super::accepted::{self, Accepted, AcceptedWrite};
-use super::advice;
 use super::bgp_crds::BgpCrds;
 use super::maps::{LEGACY_CONFIG_MAP, Map, Seen};
 use super::objects::Objects;
 use super::retained::Retained;
 use super::{ConfigLog, ConfigNotice, ConfigObject, ConfigOutput, Namespaces, SourceEvent};
+use super::{advice, api_pool};
 use crate::reconcile::{ConfigState, InvalidConfig};
 
 /// What is known of all sources.
@@ -190,6 +190,9 @@ impl ConfigSources {
                         return self.rejected_for(&lost, outputs);
                     }
                     self.retained.add(&mut loaded.config, in_force, self.now);
+                }
+                if let Err(faults) = api_pool::add(&mut loaded.config, &self.namespaces) {
+                    return self.rejected(faults, outputs);
                 }
                 for warning in loaded.warnings {
                     outputs.extend(self.notice(&warning, "ConfigWarning"));

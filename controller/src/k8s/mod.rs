@@ -2,6 +2,7 @@
 //! decisions are made elsewhere.
 
 mod accepted_writer;
+pub mod api_address;
 mod api_server;
 pub mod background_writer;
 mod bgp;

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use ferrolb_api::pool::IPAddressPoolStatus;
 use ferrolb_core::change::Change;
+use ferrolb_core::names::API_SERVICE;
 use ferrolb_core::range::Family;
 
 use super::action::{Action, BackgroundWrite, PoolNotice};
@@ -156,6 +157,10 @@ impl Pools {
     }
 
     fn warn(&mut self, pool: &str, usage: Usage, now: Duration) -> Option<PoolNotice> {
+        // This pool is meant to be full.
+        if pool == API_SERVICE {
+            return None;
+        }
         let place = (pool.to_owned(), usage.family);
         let level = self.full.entry(place).or_default().rise(usage, now)?;
         Some(PoolNotice {

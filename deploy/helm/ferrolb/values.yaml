@@ -101,6 +101,13 @@ forwarding:
   # Replaces the chart's resources for that container, unless it is empty.
   resources: {}
 
+# One address for all API servers: see docs/api-address.md.
+apiServer:
+  # A free address of your LAN, which needs no pool. If empty, the option is off.
+  address: ""
+  # TCP ports of the control-plane nodes besides 6443, for example [9345] for RKE2.
+  extraPorts: []
+
 crds:
   # The chart leaves existing CRDs, such as MetalLB's, alone. `helm uninstall` keeps all CRDs.
   # `helm template`, which Argo CD uses, cannot see the cluster: choose false there if MetalLB

@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use ferrolb_core::forwarding::Ability;
 use ferrolb_core::ineligible::{Ineligible, UnannouncedReason};
 use ferrolb_core::key::NodeName;
+use ferrolb_core::proxy::ProxyHealth;
 use serde::{Deserialize, Serialize};
 
 /// `/state` of the controller.
@@ -137,6 +138,9 @@ pub struct SpeakerState {
     /// Cause and fix, if kube-proxy makes the node's kernel answer ARP for all IPs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub loose_arp: Option<String>,
+    /// What the health port of kube-proxy shows; absent with `--proxy-health-port=0`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub proxy: Option<ProxyHealth>,
 }
 
 /// Whether a node passes packets to other nodes.
@@ -214,6 +218,9 @@ pub struct LanView {
 pub struct LinkView {
     /// The interface.
     pub name: String,
+    /// Whether it is a bridge on which the speaker can announce.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub bridge: bool,
     /// Why nothing is announced on it; absent where it is used.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unsuitable: Option<String>,
@@ -305,6 +312,7 @@ mod tests {
             }],
             links: vec![LinkView {
                 name: "eth0".to_owned(),
+                bridge: false,
                 unsuitable: None,
             }],
             forwarding: None,
@@ -320,6 +328,7 @@ mod tests {
             }],
             held: [("a".to_owned(), 0)].into(),
             loose_arp: None,
+            proxy: None,
         };
         let json = serde_json::to_value(&state).unwrap();
         assert_eq!(json["ips"][0]["ineligible"]["b"]["reason"], "Draining");

@@ -12,7 +12,7 @@ use ferrolb_runtime::kube::objects::{self, EndpointSlice, Node, Service};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt;
 
-use ferrolb_eligibility::{Endpoint, NodeView, ServiceView, SliceView, Trouble};
+use ferrolb_eligibility::{Endpoint, NodeView, PLUGIN_DOWN_TAINT, ServiceView, SliceView, Trouble};
 
 /// Well-known label: the Service an EndpointSlice belongs to.
 pub(crate) const SERVICE_LABEL: &str = "kubernetes.io/service-name";
@@ -102,10 +102,11 @@ pub fn node(node: &Node) -> NodeView {
         })
     };
     let taints = node.spec.taints.iter().flatten();
+    let is_plugin_down = taints.clone().any(|taint| taint.key == PLUGIN_DOWN_TAINT);
     let shutting_down = has("Ready", "False", SHUTTING_DOWN);
     let troubles = [
         (
-            has("NetworkUnavailable", "True", ""),
+            is_plugin_down || has("NetworkUnavailable", "True", ""),
             Trouble::NetworkUnavailable,
         ),
         (
@@ -228,6 +229,9 @@ mod tests {
         assert!(view.taints.contains("going") && view.trouble.is_some());
         let well = node(&parse(json!({"metadata": {"name": "b"}})));
         assert!(well.taints.is_empty() && well.trouble.is_none());
+        let taint = json!({"key": "node.cilium.io/agent-not-ready", "effect": "NoSchedule"});
+        let without_agent = json!({"metadata": {"name": "c"}, "spec": {"taints": [taint]}});
+        assert_eq!(node(&parse(without_agent)).trouble, view.trouble);
     }
 
     #[test]

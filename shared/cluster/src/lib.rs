@@ -2,6 +2,5 @@
 
 pub mod backends;
 pub mod convert;
-pub mod proxy;
 pub mod proxy_watch;
 pub mod watches;

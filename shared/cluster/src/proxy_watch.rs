@@ -4,13 +4,12 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
+use ferrolb_core::proxy::ProxyHealth;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
-
-use super::proxy::ProxyHealth;
 
 const INTERVAL: Duration = Duration::from_secs(2);
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -37,11 +36,16 @@ pub async fn watch(port: u16, changes: mpsc::Sender<ProxyHealth>, cancel: Cancel
     cancel.run_until_cancelled(poll).await;
 }
 
-/// `/healthz` would also fail on a working node that an autoscaler is about to delete.
+/// kube-proxy's `/healthz` also fails on a working node that an autoscaler is about to delete. Cilium's
+/// replacement has no other page.
 async fn request(port: u16) -> io::Result<String> {
     let loopback: [IpAddr; 2] = [Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()];
     let addresses = loopback.map(|ip| SocketAddr::new(ip, port));
-    get_livez(&addresses).await
+    let response = get_livez(&addresses).await?;
+    match response.split(' ').nth(1) {
+        Some("404") => get(&addresses, "/healthz").await,
+        _ => Ok(response),
+    }
 }
 
 /// The response to `GET /livez` from the first of `addresses` that accepts a connection.
@@ -49,12 +53,43 @@ async fn request(port: u16) -> io::Result<String> {
 /// # Errors
 /// When the connection fails.
 pub async fn get_livez(addresses: &[SocketAddr]) -> io::Result<String> {
+    get(addresses, "/livez").await
+}
+
+async fn get(addresses: &[SocketAddr], path: &str) -> io::Result<String> {
     let mut stream = TcpStream::connect(addresses).await?;
-    stream.write_all(b"GET /livez HTTP/1.0\r\n\r\n").await?;
+    let request = format!("GET {path} HTTP/1.0\r\n\r\n");
+    stream.write_all(request.as_bytes()).await?;
     let mut response = String::new();
     stream
         .take(LONGEST_RESPONSE)
         .read_to_string(&mut response)
         .await?;
     Ok(response)
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::net::TcpListener;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_proxy_without_livez_is_judged_by_healthz() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let port = listener.local_addr().unwrap().port();
+        tokio::spawn(async move {
+            while let Ok((mut stream, _)) = listener.accept().await {
+                let mut request = [0; 64];
+                let length = stream.read(&mut request).await.unwrap();
+                let response = match request[..length].starts_with(b"GET /healthz ") {
+                    true => "HTTP/1.0 200 OK\r\n\r\n{\"lastUpdated\": \"2026-01-02 03:04:05\"}",
+                    false => "HTTP/1.0 404 Not Found\r\n\r\n",
+                };
+                stream.write_all(response.as_bytes()).await.unwrap();
+            }
+        });
+        let response = request(port).await.unwrap();
+        assert_eq!(ProxyHealth::of_response(&response), ProxyHealth::Healthy);
+    }
 }

@@ -29,7 +29,7 @@ pub enum Ineligible {
     NotSelected,
     /// Its Node carries the well-known exclude label.
     Excluded,
-    /// Its Node's condition `NetworkUnavailable` is true.
+    /// Its Node's condition `NetworkUnavailable` is true, or the network plugin has tainted the Node.
     NetworkUnavailable,
     /// Its Node is not Ready.
     NotReady,

@@ -17,6 +17,7 @@ pub mod key;
 pub mod mac;
 pub mod names;
 pub mod providers;
+pub mod proxy;
 pub mod range;
 pub mod selector;
 pub mod special_use;

@@ -26,6 +26,13 @@ pub const MADE_FROM: &str = "ferrolb.io/made-from";
 /// Lease held by the active controller.
 pub const LEASE: &str = "ferrolb-controller";
 
+/// The Service of the API server's address, and its EndpointSlice, pool and advertisement.
+pub const API_SERVICE: &str = "ferrolb-api";
+
+/// Annotation of the EndpointSlice [`API_SERVICE`]: the nodes whose API server has no certificate for
+/// the address, separated by commas.
+pub const UNCERTIFIED_NODES: &str = "ferrolb.io/uncertified-nodes";
+
 /// Secret with the keys that encrypt the speakers' gossip.
 pub const GOSSIP_SECRET: &str = "ferrolb-gossip";
 

@@ -21,7 +21,7 @@ use ferrolb_core::key::{NodeName, ObjectKey};
 
 pub use node_filter::{DRAIN_TAINTS, NodeFilter};
 pub use share::{even_share, succession_key};
-pub use troubles::{Fitness, Troubles};
+pub use troubles::{Fitness, PLUGIN_DOWN_TAINT, Troubles};
 pub use verdicts::{Verdict, Verdicts};
 pub use views::{Endpoint, NodeView, ServiceView, SliceView, Trouble};
 
@@ -62,7 +62,7 @@ impl Eligibility {
     #[must_use]
     pub fn verdicts(&self, service: &ServiceView, ip: IpAddr) -> Verdicts<'_> {
         let endpoints = self.endpoints(service, ip);
-        Verdicts::new(&self.nodes, &self.node_filter, service.local, endpoints)
+        Verdicts::new(&self.nodes, &self.node_filter, service, endpoints)
     }
 
     /// What has changed since the last call.
@@ -81,7 +81,12 @@ impl Eligibility {
         match self.nodes.get(name) {
             None if self.nodes.is_empty() => None,
             None => Some("the Node does not exist"),
-            Some(node) => self.node_filter.why_it_goes(node),
+            Some(node) => {
+                // A node with the exclude label may own the API server's address.
+                let api = self.node_filter.api_service.as_ref();
+                let api = api.filter(|key| self.services.contains_key(key));
+                self.node_filter.why_it_goes(node, api)
+            }
         }
     }
 

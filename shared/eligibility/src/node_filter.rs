@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use ferrolb_core::ineligible::Ineligible;
+use ferrolb_core::key::ObjectKey;
 
 use super::NodeView;
 
@@ -37,6 +38,8 @@ pub struct NodeFilter {
     pub drain_taints: BTreeSet<String>,
     /// The well-known exclude label is ignored.
     pub ignore_exclude_label: bool,
+    /// The Service of the API servers, which ignores that label: control-plane nodes usually have it.
+    pub api_service: Option<ObjectKey>,
     /// How long kube-proxy may take until it serves a new endpoint.
     pub kube_proxy_lag: Duration,
 }
@@ -44,9 +47,12 @@ pub struct NodeFilter {
 impl NodeFilter {
     /// Why a speaker that stops on this Node hands its IPs over, instead of leaving them to
     /// the next one.
-    #[must_use]
-    pub fn why_it_goes(&self, node: &NodeView) -> Option<&'static str> {
-        if self.check(node).is_some() {
+    pub(super) fn why_it_goes(
+        &self,
+        node: &NodeView,
+        service: Option<&ObjectKey>,
+    ) -> Option<&'static str> {
+        if self.check_for(node, service).is_some() {
             return Some("the Node shuts down, or may not announce");
         }
         let going = GOING_TAINTS
@@ -55,12 +61,21 @@ impl NodeFilter {
         going.then_some("the Node is cordoned or not Ready")
     }
 
-    /// Why this Node may not announce anything.
+    /// Why this Node may not announce an ordinary Service.
     #[must_use]
     pub fn check(&self, node: &NodeView) -> Option<Ineligible> {
+        self.check_for(node, None)
+    }
+
+    pub(super) fn check_for(
+        &self,
+        node: &NodeView,
+        service: Option<&ObjectKey>,
+    ) -> Option<Ineligible> {
+        let is_exempt = service.is_some() && service == self.api_service.as_ref();
         let excluded = node.labels.get(EXCLUDE_LABEL);
         let excluded = excluded.is_some_and(|value| !FALSE.contains(&value.as_str()));
-        if excluded && !self.ignore_exclude_label {
+        if excluded && !self.ignore_exclude_label && !is_exempt {
             return Some(Ineligible::Excluded);
         }
 

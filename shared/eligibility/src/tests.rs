@@ -89,3 +89,27 @@ fn changed_slice_makes_only_the_ips_of_its_service_stale() {
     };
     assert_eq!(eligibility.take_stale(), expected);
 }
+
+#[test]
+fn only_the_api_servers_service_ignores_the_exclude_label() {
+    let (mut eligibility, service) = cluster(true);
+    let label = "node.kubernetes.io/exclude-from-external-load-balancers";
+    let mut node = eligibility.nodes()["ready"].clone();
+    node.labels.insert(label.to_owned(), String::new());
+    eligibility.apply_node(node);
+    for (api_service, ineligible) in [
+        (service.key.clone(), None),
+        (ObjectKey::new("other", "web"), Some(Ineligible::Excluded)),
+    ] {
+        eligibility.node_filter.api_service = Some(api_service);
+        // Otherwise each restart of the speaker would move the address.
+        assert_eq!(
+            eligibility.why_node_goes("ready").is_some(),
+            ineligible.is_some()
+        );
+        assert_eq!(
+            eligibility.verdicts(&service, IP).of("ready").ineligible,
+            ineligible
+        );
+    }
+}

@@ -9,6 +9,10 @@ use ferrolb_core::key::NodeName;
 
 use super::{NodeView, Trouble};
 
+/// Cilium's operator sets this taint while a node's agent does not run. It counts like the condition
+/// `NetworkUnavailable`, which Calico sets.
+pub const PLUGIN_DOWN_TAINT: &str = "node.cilium.io/agent-not-ready";
+
 /// How long a node in trouble keeps its IPs.
 const PATIENCE: Duration = Duration::from_secs(60);
 

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use ferrolb_core::ineligible::Ineligible;
-use ferrolb_core::key::NodeName;
+use ferrolb_core::key::{NodeName, ObjectKey};
 
-use super::{Endpoint, NodeFilter, NodeView};
+use super::{Endpoint, NodeFilter, NodeView, ServiceView};
 
 /// Whether one node may serve the IP.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -21,6 +21,7 @@ pub struct Verdict {
 pub struct Verdicts<'a> {
     nodes: &'a BTreeMap<NodeName, NodeView>,
     filter: &'a NodeFilter,
+    service: ObjectKey,
     policy: Policy,
 }
 
@@ -44,16 +45,17 @@ impl<'a> Verdicts<'a> {
     pub(super) fn new<'e>(
         nodes: &'a BTreeMap<NodeName, NodeView>,
         filter: &'a NodeFilter,
-        is_local: bool,
+        service: &ServiceView,
         mut endpoints: impl Iterator<Item = &'e Endpoint>,
     ) -> Self {
-        let policy = match is_local {
+        let policy = match service.local {
             true => Policy::Local(by_node(nodes, endpoints)),
             false => Policy::Cluster(endpoints.next().map_or(Served::No, |_| Served::Yes)),
         };
         Self {
             nodes,
             filter,
+            service: service.key.clone(),
             policy,
         }
     }
@@ -67,7 +69,8 @@ impl<'a> Verdicts<'a> {
         };
         let served = served.copied().unwrap_or(Served::No);
         let node = self.nodes.get(name);
-        let ineligible = match node.map_or(Some(Ineligible::NoNode), |it| self.filter.check(it)) {
+        let check = |node| self.filter.check_for(node, Some(&self.service));
+        let ineligible = match node.map_or(Some(Ineligible::NoNode), check) {
             // A node that is about to go can bridge the time only if it has an endpoint to use.
             None | Some(Ineligible::Draining { .. } | Ineligible::ShuttingDown)
                 if served == Served::No =>

@@ -125,7 +125,7 @@ pub enum Trouble {
     KubeletSilent,
     /// The condition `Ready` is `False`, as it is without a network plugin.
     NotReady,
-    /// The condition `NetworkUnavailable` is `True`.
+    /// The condition `NetworkUnavailable` is `True`, or the network plugin has tainted the node.
     NetworkUnavailable,
     /// kube-proxy does not work.
     ProxyUnhealthy,

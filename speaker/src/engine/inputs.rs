@@ -6,7 +6,6 @@ use std::time::Instant;
 use super::{Engine, local_links};
 use crate::gossip::View;
 use crate::host::interfaces::Links;
-use crate::host::proxy::{self, ProxyHealth};
 use crate::k8s::Update;
 use crate::layer2::election::Touched;
 use crate::layer2::gossip_keys;
@@ -14,6 +13,7 @@ use crate::layer2::io::responder::WireEvent;
 use crate::layer2::wire::frame::FrameKind;
 use crate::layer2::wire::hello::HelloForm;
 use crate::report::events;
+use ferrolb_core::proxy::{self, ProxyHealth};
 
 impl Engine {
     /// The API server reported a change.
@@ -64,6 +64,7 @@ impl Engine {
 
     /// The health of this node's kube-proxy changed. It takes effect with the next view.
     pub(super) async fn proxy_changed(&mut self, health: ProxyHealth) {
+        self.proxy = Some(health);
         self.gossip.publish(vec![gossip_keys::proxy(health)]).await;
     }
 

@@ -65,8 +65,10 @@ impl LocalLinks {
                 }
                 Err(_) => {}
             }
+            let is_port = |port: &Link| port.master == Some(link.index);
             self.views.push(LinkView {
                 name: link.name.clone(),
+                bridge: unsuitable.is_none() && !link.bond && links.values().any(is_port),
                 unsuitable,
             });
         }
@@ -118,8 +120,8 @@ impl LocalLinks {
             let error = known.and_then(|it| self.failed.get(&it.index));
             let unsuitable = link.unsuitable.as_ref().or(error).cloned();
             LinkView {
-                name: link.name.clone(),
                 unsuitable: unsuitable.or_else(|| (!is_used).then(held_down)),
+                ..link.clone()
             }
         };
         self.views.iter().map(view).collect()

@@ -17,6 +17,7 @@ mod takeovers;
 
 use std::time::{Duration, Instant};
 
+use ferrolb_core::proxy::ProxyHealth;
 use thiserror::Error;
 use tokio_util::sync::CancellationToken;
 
@@ -72,6 +73,8 @@ pub struct Engine {
     reporter: Reporter,
     guards: Guards,
     kept: Kept,
+    /// The health of this node's kube-proxy, once it is known.
+    proxy: Option<ProxyHealth>,
     /// Until when the responder may answer, as far as this clock shows.
     renewed_until: Instant,
     /// The page `/state`, while it is made.
@@ -99,6 +102,7 @@ impl Engine {
             reporter: parts.reporter,
             guards: parts.guards,
             kept: Kept::new(parts.kept),
+            proxy: None,
             renewed_until: Instant::now(),
             page: None,
         }

@@ -16,7 +16,6 @@ use super::report::Reporter;
 use super::silent_nodes::SilentNodes;
 use crate::gossip::{Gossip, View};
 use crate::host::interfaces::{Links, Patterns};
-use crate::host::proxy::ProxyHealth;
 use crate::k8s::Update;
 use crate::kept::KeptState;
 use crate::layer2::agent::{Agent, Settings};
@@ -24,6 +23,7 @@ use crate::layer2::io::port::PortChecks;
 use crate::layer2::io::responder::{Wire, WireEvents};
 use crate::layer2::liveness::restart::PortAnswer;
 use crate::metrics::SpeakerMetrics;
+use ferrolb_core::proxy::ProxyHealth;
 use ferrolb_eligibility::NodeFilter;
 
 /// What the engine is made of.

@@ -109,6 +109,7 @@ impl Engine {
             ips,
             held: held.chain([own]).collect(),
             loose_arp: loose.map(|it| it.to_string()),
+            proxy: self.proxy,
         }
     }
 

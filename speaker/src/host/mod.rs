@@ -10,4 +10,4 @@ mod reverse_path;
 pub mod strict_arp;
 pub mod strict_arp_watch;
 
-pub use ferrolb_cluster::{proxy, proxy_watch};
+pub use ferrolb_cluster::proxy_watch;

@@ -36,11 +36,11 @@ use ferrolb_core::mac::Mac;
 use ipnet::IpNet;
 
 use crate::gossip::Member;
-use crate::host::proxy::ProxyHealth;
 use crate::layer2::claim_blocks;
 use crate::layer2::election::{Election, Epoch, MemberState};
 use crate::layer2::forwarder_key::Forwarder;
 use crate::layer2::links::LanLink;
+use ferrolb_core::proxy::ProxyHealth;
 
 const TRUE: &str = "1";
 const CLAIMS: &str = "claims/";

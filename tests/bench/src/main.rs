@@ -4,6 +4,7 @@
 //! prints a report; `chaos`, `soak` and some rows of `restart` fail if a promise is broken.
 
 mod answers;
+mod api_address;
 mod assign;
 mod bgp;
 mod busy;
@@ -18,6 +19,7 @@ mod figures;
 mod flood;
 mod forwarding;
 mod gossip;
+mod keepalived;
 mod lab_lock;
 mod manifests;
 mod members;
@@ -57,6 +59,8 @@ enum What {
     Failover(failover::FailoverArgs),
     /// Failed requests to a default Service when a node fails (root).
     Requests(requests::RequestsArgs),
+    /// Failover of the API server's address, beside keepalived (root).
+    ApiAddress(api_address::ApiAddressArgs),
     /// Route changes, failover, restarts and memory with BGP, beside MetalLB (root).
     Bgp(bgp::BgpArgs),
     /// Broken connections, throughput and round trips with forwarding off and on (root).
@@ -92,6 +96,7 @@ fn main() -> ExitCode {
         What::Assign(args) => assign::run(&args),
         What::Failover(args) => failover::run(&args),
         What::Requests(args) => requests::run(&args),
+        What::ApiAddress(args) => api_address::run(&args),
         What::Bgp(args) => bgp::run(&args),
         What::Answers(args) => answers::run(&args),
         What::Forwarding(args) => forwarding::run(&args),

@@ -44,7 +44,7 @@ pub(crate) fn prepare(dirs: &Dirs, options: &Options) -> Result<(), LabError> {
     let addresses = hosts
         .iter()
         .flat_map(|&host| [Network::Lan.v4(host), Network::Lan.v6(host)]);
-    let addresses: Vec<String> = addresses.collect();
+    let addresses: Vec<String> = addresses.chain([plan::API_ADDRESS.to_string()]).collect();
     let mut names = vec![
         "kubernetes",
         "kubernetes.default",

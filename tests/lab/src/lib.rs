@@ -5,6 +5,7 @@
 //! The program `lab` is a thin command line around this library; the test suites use
 //! the same functions, mostly through [`lab::Lab`]. This file only declares the modules.
 
+pub mod api_address;
 pub mod apiserver;
 pub mod bgp;
 mod cgroup;

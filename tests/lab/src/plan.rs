@@ -26,6 +26,8 @@ pub const PODS_V4: &str = "10.78.0.0/16";
 pub const PODS_V6: &str = "fd78::/16";
 /// The API server's port.
 pub const API_PORT: u16 = 6443;
+/// An address for all API servers, which their certificate has. It is in no pool.
+pub const API_ADDRESS: std::net::Ipv4Addr = std::net::Ipv4Addr::new(10, 77, 0, 230);
 
 /// One of the lab's two networks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -35,6 +35,9 @@ const STALL: Duration = Duration::from_millis(50);
 /// Longest single wait for a change.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
+/// What a probe does on its TCP connection. Returns a line that [`Responder::parse`] reads.
+pub type Fetch = Arc<dyn Fn(std::net::TcpStream, Target) -> io::Result<String> + Send + Sync>;
+
 /// The kind of probe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum Kind {
@@ -137,6 +140,11 @@ pub struct Probe {
 impl Probe {
     /// Starts probing from the named network namespace (as `ip netns` lists it).
     pub fn start(namespace: &str, target: Target) -> Result<Self, ProbeError> {
+        Self::start_with(namespace, target, Arc::new(http::get))
+    }
+
+    /// The same with another exchange than HTTP on each TCP connection.
+    pub fn start_with(namespace: &str, target: Target, fetch: Fetch) -> Result<Self, ProbeError> {
         let stop = Arc::new(AtomicBool::new(false));
         let (sender, responders) = mpsc::channel();
         let stopped = Arc::clone(&stop);
@@ -146,7 +154,7 @@ impl Probe {
             let log = log::Log::new(sender, counted);
             match target.kind {
                 Kind::Udp => udp::run(target, &stopped, log),
-                Kind::Http => Ok(http::run(target, &stopped, log)),
+                Kind::Http => Ok(http::run(target, &fetch, &stopped, log)),
             }
         };
         // A thread belongs to the namespace of the thread that started it.

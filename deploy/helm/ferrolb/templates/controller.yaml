@@ -91,6 +91,10 @@ spec:
             - name: FERROLB_DEFAULT_CLASS
               value: "true"
             {{- end }}
+            {{- with (.Values.apiServer | default dict).address }}
+            - name: FERROLB_API_ADDRESS
+              value: {{ . | quote }}
+            {{- end }}
             {{- with .Values.controller.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}

@@ -39,10 +39,16 @@ pub enum ClientError {
 /// # Errors
 /// When no configuration is found, or it names unusable certificates.
 pub async fn client() -> Result<Client, ClientError> {
-    let config = Config::infer()
-        .await
-        .map_err(|error| ClientError::Config(Box::new(error)))?;
-    client_with(config).map_err(ClientError::Client)
+    client_with(config().await?).map_err(ClientError::Client)
+}
+
+/// The server and the credentials of [`client`].
+///
+/// # Errors
+/// When no configuration is found.
+pub async fn config() -> Result<Config, ClientError> {
+    let config = Config::infer().await;
+    config.map_err(|error| ClientError::Config(Box::new(error)))
 }
 
 /// A client with this configuration. Unlike kube's own client, it does not wait for an API server

@@ -2,7 +2,6 @@
 //! Service's IP fails in various ways; the table shows the interruptions, compared
 //! with keepalived and MetalLB on the same LAN.
 
-mod keepalived;
 mod metallb;
 mod results;
 mod rows;

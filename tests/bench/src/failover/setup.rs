@@ -7,10 +7,10 @@ use ferrolb_lab::plan::{self, Network};
 use ferrolb_lab::{files, tools};
 use serde_json::{Value, json};
 
-use super::keepalived::{self, Keepalived};
 use super::metallb;
 use super::rows::{Row, Setup};
 use super::trial::{Announcer, Environment};
+use crate::keepalived::{self, Keepalived};
 use crate::testbed::{SYSTEM, Testbed};
 use crate::wire::stranger::{Flood, Kind, Stranger};
 

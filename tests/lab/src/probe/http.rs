@@ -4,13 +4,14 @@
 
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use super::log::Log;
-use super::{Sample, Target};
+use super::{Fetch, Sample, Target};
 
 /// Timeout of a probe. It is shorter than the second after which TCP repeats an
 /// unanswered SYN, so that each probe tests one moment only.
@@ -20,7 +21,7 @@ const PROBE_TIMEOUT: Duration = Duration::from_millis(900);
 type Outcome = (usize, Instant, Option<String>);
 
 /// Probes until `stop` is set.
-pub(super) fn run(target: Target, stop: &AtomicBool, mut log: Log) -> Vec<Sample> {
+pub(super) fn run(target: Target, fetch: &Fetch, stop: &AtomicBool, mut log: Log) -> Vec<Sample> {
     let (outcomes, arrived) = mpsc::channel();
     let mut due = Instant::now();
     let mut open = 0_usize;
@@ -31,7 +32,12 @@ pub(super) fn run(target: Target, stop: &AtomicBool, mut log: Log) -> Vec<Sample
             if let (SocketAddr::V4(addr), Some(offset)) = (&mut target.addr, offsets.next()) {
                 addr.set_ip((addr.ip().to_bits() + offset).into());
             }
-            open += usize::from(probe(target, log.sent(), outcomes.clone()));
+            open += usize::from(probe(
+                target,
+                Arc::clone(fetch),
+                log.sent(),
+                outcomes.clone(),
+            ));
             due = super::next_due(due, target.every);
         }
         open -= take_until(due, &arrived, &mut log);
@@ -44,9 +50,11 @@ pub(super) fn run(target: Target, stop: &AtomicBool, mut log: Log) -> Vec<Sample
 }
 
 /// Starts one probe and returns whether its thread could be started.
-fn probe(target: Target, number: usize, outcomes: Sender<Outcome>) -> bool {
+fn probe(target: Target, fetch: Fetch, number: usize, outcomes: Sender<Outcome>) -> bool {
     let work = move || {
-        let line = fetch(target).ok();
+        let line = connect(target)
+            .and_then(|stream| fetch(stream, target))
+            .ok();
         // An error means that the run is over.
         let _ = outcomes.send((number, Instant::now(), line));
     };
@@ -68,11 +76,15 @@ fn take_until(until: Instant, arrived: &Receiver<Outcome>, log: &mut Log) -> usi
     1
 }
 
-/// One GET of `/`; the body's first line.
-fn fetch(target: Target) -> io::Result<String> {
-    let mut stream = TcpStream::connect_timeout(&target.addr, PROBE_TIMEOUT)?;
+fn connect(target: Target) -> io::Result<TcpStream> {
+    let stream = TcpStream::connect_timeout(&target.addr, PROBE_TIMEOUT)?;
     stream.set_read_timeout(Some(PROBE_TIMEOUT))?;
     stream.set_write_timeout(Some(PROBE_TIMEOUT))?;
+    Ok(stream)
+}
+
+/// One GET of `/`; the body's first line.
+pub(super) fn get(mut stream: TcpStream, target: Target) -> io::Result<String> {
     stream.write_all(request(target).as_bytes())?;
     let mut answer = String::new();
     stream.take(16 * 1024).read_to_string(&mut answer)?;

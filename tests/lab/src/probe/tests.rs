@@ -205,7 +205,12 @@ fn probe_here(target: Target, mut enough: impl FnMut() -> bool) -> Vec<Sample> {
     let samples = thread::scope(|scope| {
         let run = scope.spawn(|| match target.kind {
             Kind::Udp => udp::run(target, &stop, Log::new(sender, Arc::default())).unwrap(),
-            Kind::Http => http::run(target, &stop, Log::new(sender, Arc::default())),
+            Kind::Http => http::run(
+                target,
+                &(Arc::new(http::get) as _),
+                &stop,
+                Log::new(sender, Arc::default()),
+            ),
         });
         while !enough() {}
         stop.store(true, Ordering::Relaxed);

@@ -5,10 +5,10 @@ use ferrolb_lab::lab::Options;
 use crate::claim::{Claim, in_own_lab, once, unless_stalled};
 use crate::forwarding::detour;
 use crate::{
-    advertisements, announced, arp_inspection, bgp, chaos, cli, controller, dropped_hellos,
-    failed_nodes, failover, fitness, foreign_hosts, forwarding, helm, idle_connections, install,
-    kernels, layouts, many, migration, nics, priority, reasons, requests, restarts, restore,
-    servers, service, without_ipv6,
+    advertisements, announced, api_address, arp_inspection, bgp, chaos, cli, controller,
+    dropped_hellos, failed_nodes, failover, fitness, foreign_hosts, forwarding, helm,
+    idle_connections, install, kernels, layouts, many, migration, nics, priority, reasons,
+    requests, restarts, restore, servers, service, without_ipv6,
 };
 
 /// Each group with the prefix of its test names, by which the Makefile selects the group.
@@ -244,6 +244,11 @@ const LONG: &[Claim] = &[
 /// `make lab-hosts`: the kernels, NICs and switches of real machines.
 const HOSTS: &[Claim] = &[
     in_own_lab(
+        "api_address",
+        api_address::survives_every_failure,
+        servers::three_servers,
+    ),
+    in_own_lab(
         "late_reports_mark_no_pod_of_the_only_server",
         servers::late_reports_mark_no_pod_of_the_only_server,
         servers::one_server,
@@ -267,6 +272,10 @@ const HOSTS: &[Claim] = &[
     once(
         "nodes_without_network_plugin_or_proxy_get_no_new_ip",
         fitness::nodes_without_network_plugin_or_proxy_get_no_new_ip,
+    ),
+    once(
+        "ciliums_taint",
+        fitness::nodes_with_ciliums_taint_get_no_new_ip,
     ),
     unless_stalled(
         "a_restart_of_the_network_plugin_moves_nothing",

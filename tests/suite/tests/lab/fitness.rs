@@ -57,6 +57,18 @@ pub(crate) fn nodes_without_network_plugin_or_proxy_get_no_new_ip(
     fixture.unexpose()
 }
 
+pub(crate) fn nodes_with_ciliums_taint_get_no_new_ip(fixture: &Fixture) -> Result<(), Failure> {
+    let taint = "taint nodes node-1 node-2 node.cilium.io/agent-not-ready:NoSchedule";
+    fixture.kubectl(taint)?;
+    for ip in fixture.expose(4)? {
+        let owners = observe::owners(&fixture.lab, ip)?;
+        ensure(owners == [3], || format!("{owners:?} answer for {ip}"))?;
+    }
+    fixture.shows("ferrolb status", "node-1: warning: NetworkUnavailable")?;
+    fixture.kubectl(&format!("{taint}-"))?;
+    fixture.unexpose()
+}
+
 pub(crate) fn a_restart_of_the_network_plugin_moves_nothing(
     fixture: &Fixture,
 ) -> Result<(), Failure> {

@@ -4,6 +4,7 @@
 
 mod advertisements;
 mod announced;
+mod api_address;
 mod arp_inspection;
 mod bgp;
 mod chaos;

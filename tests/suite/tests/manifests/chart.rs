@@ -39,7 +39,7 @@ fn documented(command: &str) -> Objects {
 }
 
 /// Why helm refuses these values.
-fn refusal(value: &str) -> String {
+pub(crate) fn refusal(value: &str) -> String {
     let mut helm = tool(
         "helm",
         ["template", "any", CHART, "--kube-version=1.36", "--set"],

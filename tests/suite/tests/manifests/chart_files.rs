@@ -10,7 +10,8 @@ use crate::objects::read;
 use crate::tools::checkout;
 
 /// Each folder below `files`, and its source.
-const SOURCES: [(&str, &str); 6] = [
+const SOURCES: [(&str, &str); 7] = [
+    ("api-address", "config/api-address"),
     ("bgp", "config/bgp"),
     ("bgp-pods", "deploy/bgp"),
     ("crd", "config/crd"),

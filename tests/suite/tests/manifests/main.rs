@@ -9,6 +9,7 @@
 )]
 
 mod alerts;
+mod api_address;
 mod bgp;
 mod chart;
 mod chart_files;

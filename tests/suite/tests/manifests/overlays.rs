@@ -87,12 +87,12 @@ fn the_claims_above_know_all_overlays() {
         .map(|name| name.to_string_lossy().into_owned())
         .collect();
     let known = OVERLAYS.map(|(overlay, _)| overlay.to_owned());
-    // The modules `bgp` and `forwarding` test their overlays.
+    // The modules `api_address`, `bgp` and `forwarding` test their overlays.
     assert_eq!(
         names,
         known
             .into_iter()
-            .chain(["bgp", "forwarding"].map(str::to_owned))
+            .chain(["api-address", "bgp", "forwarding"].map(str::to_owned))
             .collect()
     );
 }

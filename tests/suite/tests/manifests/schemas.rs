@@ -65,7 +65,14 @@ fn a_real_api_server_accepts_every_manifest() {
             .kubectl()
             .args(["create", "namespace", "metallb-system"]),
     );
-    for overlay in ["bgp", "forwarding", "metallb", "registry", "workers"] {
+    for overlay in [
+        "api-address",
+        "bgp",
+        "forwarding",
+        "metallb",
+        "registry",
+        "workers",
+    ] {
         apply_by("-k", &format!("deploy/overlays/{overlay}"));
     }
     output(

@@ -98,6 +98,9 @@ spec:
   matchConditions:
     - name: by-the-controller
       expression: request.userInfo.username == 'system:serviceaccount:ferrolb-system:ferrolb-controller'
+    # With --api-address, the controller keeps this slice itself.
+    - name: not-its-own
+      expression: request.namespace != 'ferrolb-system' || request.name != 'ferrolb-api'
   variables:
     # The endpoints after and before the write, without the conditions ready and serving.
     - name: rest

@@ -2,11 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ferrolb_core::key::NodeName;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use crate::key::NodeName;
+
 /// What one node's health port shows.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
 pub enum ProxyHealth {
     /// kube-proxy has written its rules, and keeps them up to date.
     Healthy,
@@ -30,7 +33,7 @@ impl ProxyHealth {
         }
     }
 
-    /// Reads the HTTP response to `/livez`.
+    /// Reads the HTTP response to `/livez` or `/healthz`.
     #[must_use]
     pub fn of_response(response: &str) -> Self {
         let (head, body) = response.split_once("\r\n\r\n").unwrap_or_default();

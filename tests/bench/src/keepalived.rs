@@ -17,12 +17,12 @@ use crate::say;
 use crate::testbed::Testbed;
 
 /// The IP that keepalived moves: on the LAN, in no pool.
-pub(super) const IP: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 235);
+pub(crate) const IP: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 235);
 /// How long keepalived may take to stop.
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// keepalived and the workload on every node; they end when dropped.
 #[derive(Debug)]
-pub(super) struct Keepalived {
+pub(crate) struct Keepalived {
     nodes: Vec<Node>,
 }
 
@@ -37,7 +37,7 @@ struct Node {
 
 impl Keepalived {
     /// Starts them with this advertisement interval in milliseconds.
-    pub(super) fn start(testbed: &Testbed, every: u32) -> Result<Self> {
+    pub(crate) fn start(testbed: &Testbed, every: u32) -> Result<Self> {
         let built = tools::build(&[Product::Echo], &Silent)?;
         let echo = built.last().context("no workload was built")?;
         let mut nodes = Vec::new();

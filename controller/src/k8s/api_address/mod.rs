@@ -1,0 +1,186 @@
+//! The task that keeps the EndpointSlice of the API server's address.
+//!
+//! The active replica probes the API servers. Every replica takes a failed node out, because the active
+//! replica may have run on that node. Each write names the version from which it was decided.
+
+mod objects;
+mod probes;
+mod watches;
+
+use std::collections::BTreeSet;
+use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
+
+use ferrolb_api::views::{SilentNode, Verdict};
+use ferrolb_core::key::NodeName;
+use ferrolb_core::names::{API_SERVICE, CONTROLLER};
+use ferrolb_core::text::Chain;
+use ferrolb_runtime::kube::{ClientError, LastAnswers, config};
+use ferrolb_runtime::outage::Outage;
+use k8s_openapi::api::discovery::v1::EndpointSlice;
+use kube::api::{Patch, PatchParams};
+use kube::{Api, Client};
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
+
+use self::objects::Slice;
+use self::probes::Probes;
+use self::watches::Seen;
+use super::leadership::Leadership;
+use crate::api_address::{Health, Ranking, servers, without_failed};
+
+/// The time between the starts of two rounds of probes, and between two attempts to write.
+const INTERVAL: Duration = Duration::from_secs(1);
+/// The longest wait for a write.
+const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// What the task works with.
+pub struct ApiAddress {
+    /// `--api-address`.
+    pub address: IpAddr,
+    /// The namespace of the Service.
+    pub namespace: String,
+    /// For watches and writes.
+    pub client: Client,
+    /// When the API server last answered each watch.
+    pub answers: LastAnswers,
+    /// Whether this replica is active.
+    pub leadership: watch::Receiver<Leadership>,
+    /// The nodes that speakers report as silent.
+    pub silent_nodes: watch::Receiver<Vec<SilentNode>>,
+}
+
+impl ApiAddress {
+    /// Runs until dropped.
+    ///
+    /// # Errors
+    /// When there are no credentials for the probes.
+    pub async fn run(self) -> Result<(), ClientError> {
+        let probes = Probes::new(config().await?, self.address);
+        let (sender, seen) = watch::channel(Seen::default());
+        tokio::join!(
+            watches::run(&self.client, &self.namespace, &self.answers, sender),
+            self.follow_probes(probes, &seen),
+            self.follow_failures(seen.clone()),
+        );
+        Ok(())
+    }
+
+    async fn follow_probes(&self, mut probes: Probes, seen: &watch::Receiver<Seen>) {
+        let (mut ranking, mut outage) = (Ranking::default(), Outage::default());
+        loop {
+            let next = sleep(INTERVAL);
+            if self.leadership.borrow().until.is_none() {
+                ranking = Ranking::default();
+            } else {
+                report(
+                    self.round(seen, &mut probes, &mut ranking).await,
+                    &mut outage,
+                );
+            }
+            next.await;
+        }
+    }
+
+    async fn round(
+        &self,
+        seen: &watch::Receiver<Seen>,
+        probes: &mut Probes,
+        ranking: &mut Ranking,
+    ) -> kube::Result<()> {
+        let (present, mut wanted, servers, port) = {
+            let seen = seen.borrow();
+            let Seen {
+                service: Some(service),
+                advertised: Some(advertised),
+                slice: Some(present),
+                nodes,
+            } = &*seen
+            else {
+                return Ok(());
+            };
+            let mut wanted = present.clone();
+            wanted.follow(service, advertised.port);
+            let servers = servers(self.address, &advertised.ips, nodes, &present.endpoints);
+            (present.clone(), wanted, servers, advertised.port)
+        };
+        let mut probed = probes.round(servers, port).await?;
+        let failed = self.failed_nodes();
+        wanted.uncertified.clear();
+        for (server, health) in &mut probed {
+            if failed.contains(&server.node) {
+                *health = Health::Down;
+            }
+            let is_certified = probes.is_certified(SocketAddr::new(server.ip, port));
+            if !is_certified.unwrap_or(!present.uncertified.contains(&server.node)) {
+                wanted.uncertified.insert(server.node.clone());
+            }
+        }
+        wanted.endpoints = ranking.round(&present.endpoints, &probed);
+        self.write(&present, &wanted).await
+    }
+
+    async fn follow_failures(&self, mut seen: watch::Receiver<Seen>) {
+        let (mut silent_nodes, mut outage) = (self.silent_nodes.clone(), Outage::default());
+        loop {
+            let present = seen.borrow_and_update().slice.clone().unwrap_or_default();
+            let wanted = Slice {
+                endpoints: without_failed(&present.endpoints, &self.failed_nodes()),
+                ..present.clone()
+            };
+            report(self.write(&present, &wanted).await, &mut outage);
+            tokio::select! {
+                // With `--mark-pods=none`, nothing sends verdicts.
+                Ok(()) = silent_nodes.changed() => {}
+                Ok(()) = seen.changed() => {}
+                () = sleep(INTERVAL) => {}
+            }
+        }
+    }
+
+    fn failed_nodes(&self) -> BTreeSet<NodeName> {
+        let silent = self.silent_nodes.borrow();
+        let failed = silent
+            .iter()
+            .filter(|silent| silent.verdict == Verdict::Failed);
+        failed.map(|silent| silent.node.clone()).collect()
+    }
+
+    /// A write that is outdated or gets no answer is no error: the caller decides anew.
+    async fn write(&self, present: &Slice, wanted: &Slice) -> kube::Result<()> {
+        if present == wanted {
+            return Ok(());
+        }
+        let slices: Api<EndpointSlice> = Api::namespaced(self.client.clone(), &self.namespace);
+        let (params, object) = (
+            PatchParams::apply(CONTROLLER).force(),
+            Patch::Apply(wanted.object(self.address)),
+        );
+        match timeout(WRITE_TIMEOUT, slices.patch(API_SERVICE, &params, &object)).await {
+            Ok(Ok(_)) => {
+                let ready = wanted
+                    .endpoints
+                    .iter()
+                    .filter(|(_, endpoint)| endpoint.is_ready);
+                let ready = Vec::from_iter(ready.map(|(node, _)| node));
+                tracing::info!(address = %self.address, ?ready, uncertified = ?wanted.uncertified, "wrote the endpoints of the API server's address");
+                Ok(())
+            }
+            Ok(Err(kube::Error::Api(status))) if status.code == 409 => Ok(()),
+            Ok(Err(error)) => Err(error),
+            Err(_) => Ok(()),
+        }
+    }
+}
+
+/// Logs the first error of each outage.
+fn report(result: kube::Result<()>, outage: &mut Outage) {
+    match result {
+        Ok(()) => *outage = Outage::default(),
+        Err(error) if outage.failed(()) => tracing::warn!(
+            error = %Chain(&error),
+            "cannot update the endpoints of the API server's address; config/api-address has the rights"
+        ),
+        Err(_) => {}
+    }
+}

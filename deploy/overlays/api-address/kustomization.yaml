@@ -1,0 +1,19 @@
+# FerroLB with an address for the API server. Name the address in service.yaml; see docs/api-address.md.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+resources:
+  - ../../../config/crd
+  - ../../../config/api-address
+  - ../../base
+  - service.yaml
+patches:
+  - target: {kind: Deployment, name: ferrolb-controller}
+    patch: |
+      - op: add
+        path: /spec/template/spec/containers/0/env/-
+        value: {name: FERROLB_API_ADDRESS, value: ""}
+replacements:
+  - source: {kind: Service, name: ferrolb-api, fieldPath: "metadata.annotations.[ferrolb.io/loadBalancerIPs]"}
+    targets:
+      - select: {kind: Deployment, name: ferrolb-controller}
+        fieldPaths: ["spec.template.spec.containers.0.env.[name=FERROLB_API_ADDRESS].value"]

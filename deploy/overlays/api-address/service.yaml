@@ -1,0 +1,16 @@
+apiVersion: v1
+kind: Service
+metadata:
+  name: ferrolb-api
+  namespace: ferrolb-system
+  annotations:
+    # A free address of your LAN. For IPv6, also add `ipFamilies: [IPv6]` to the spec.
+    ferrolb.io/loadBalancerIPs: 192.168.1.239
+spec:
+  type: LoadBalancer
+  externalTrafficPolicy: Local
+  allocateLoadBalancerNodePorts: false
+  ports:
+    # The port named api leads to the API server. Any further port, such as RKE2's 9345, leads to
+    # the same port on the API server's node.
+    - {name: api, port: 6443}
