@@ -6,6 +6,11 @@ resources:
   - ../../../config/api-address
   - ../../base
   - service.yaml
+labels:
+  - pairs:
+      app.kubernetes.io/name: ferrolb
+      app.kubernetes.io/part-of: ferrolb
+      app.kubernetes.io/version: 0.2.0
 patches:
   - target: {kind: Deployment, name: ferrolb-controller}
     patch: |

@@ -3,7 +3,12 @@
 use crate::{checkout, read};
 
 /// Each file, and how often it names the version after these words.
-const NAMED: [(&str, &str, usize); 12] = [
+const NAMED: [(&str, &str, usize); 13] = [
+    (
+        "deploy/overlays/api-address/kustomization.yaml",
+        "version: ",
+        1,
+    ),
     ("docs/distributions.md", "version: ", 1),
     ("docs/distributions.md", "targetRevision: ", 1),
     ("deploy/bgp/kustomization.yaml", "newTag: ", 1),

@@ -64,7 +64,16 @@ pub(crate) fn nodes_with_ciliums_taint_get_no_new_ip(fixture: &Fixture) -> Resul
         let owners = observe::owners(&fixture.lab, ip)?;
         ensure(owners == [3], || format!("{owners:?} answer for {ip}"))?;
     }
-    fixture.shows("ferrolb status", "node-1: warning: NetworkUnavailable")?;
+    let status = fixture
+        .lab
+        .kubectl_command()
+        .args(["ferrolb", "status"])
+        .output()?;
+    let status = String::from_utf8_lossy(&status.stdout).into_owned();
+    ensure(
+        status.contains("node-1: warning: NetworkUnavailable"),
+        || status,
+    )?;
     fixture.kubectl(&format!("{taint}-"))?;
     fixture.unexpose()
 }
