@@ -52,7 +52,7 @@ BIRD := target/bird/$(HOST_ARCH)
 
 # The steps of `make test` and of `make test-full`. Each is a target too.
 SHORT := lint unit layers config allocation sim wire api kubectl manifests lab
-FULL := docs sim-large api-cases lab-tool lab-long lab-hosts lab-bgp lab-forwarding lab-cli migration conformance go-vet kind-check image-check publish-check install-check guest-check
+FULL := docs sim-large api-cases lab-tool lab-long lab-hosts lab-bgp lab-forwarding lab-cli migration cilium-check conformance go-vet kind-check image-check publish-check install-check guest-check
 
 # Scripts that are older than shellcheck in `lint`, and have findings. Add none.
 UNCHECKED_SCRIPTS := tests/engine.sh tests/image/check.sh tests/install/check.sh tests/kind/check.sh \
@@ -181,6 +181,11 @@ $(BENCHES) chaos soak:
 	cargo build --release --locked -p ferrolb-bench
 	target/release/ferrolb-bench $(@:bench-%=%) $(PROGRAMS) $(BENCH)
 
+# Cilium's own announcement beside FerroLB's debug build, in the lab of `cilium-check`.
+.PHONY: bench-cilium
+bench-cilium: cilium-programs
+	tests/cilium/bench.sh $(BENCH)
+
 .PHONY: release-plugin release-controller dist-programs
 release-controller:
 	cargo build --release --locked -p ferrolb-controller -p ferrolb-bench
@@ -287,6 +292,9 @@ lab-cli: packages
 migration: packages
 	$(CARGO_TEST) --test lab -- migration::
 
+cilium-check: cilium-programs
+	tests/cilium/check.sh
+
 lab-tool: packages
 	$(CARGO_TEST) --test apiserver --test cluster
 
@@ -344,6 +352,13 @@ test-programs: packages $(TOOLS)/helm
 	cargo lab tools
 full-suites:
 	@echo $(FULL)
+
+# The agent compiles its BPF programs on each node, with clang.
+.PHONY: cilium-programs
+cilium-programs: PACKAGES += clang-19 iptables jq $(if $(shell command -v bpftool 2>/dev/null),,bpftool)
+cilium-programs: packages $(TOOLS)/helm
+	cargo lab build
+	tests/cilium/build.sh
 
 .PHONY: all-images
 all-images: packages

@@ -1,0 +1,153 @@
+#!/usr/bin/env bash
+# FerroLB on a cluster in which Cilium replaces kube-proxy. Needs root and what `make cilium-check` builds.
+set -euo pipefail
+shopt -s inherit_errexit
+cd -P "$(dirname "$0")/../.."
+. tests/cilium/cluster.sh
+. tests/cilium/client.sh
+
+# The bound of the lab's claims for a single failover.
+OUTAGE_MS=5000
+
+# The sysctls of the whole machine that the agent can write.
+machine_sysctls() { sysctl --all --pattern 'bpf|timer_migration|fb_tunnels|default_qdisc' 2>/dev/null; }
+
+# The cgroups of this machine that have programs of Cilium.
+cgroups_with_cilium() {
+  bpftool --json cgroup tree "$(cgroup2)" | jq --raw-output '.[] | select(any(.programs[]; .name | startswith("cil_"))) | .cgroup' | sort
+}
+
+check_confinement() {
+  local node nodes
+  nodes=$(for node in "${NODES[@]}"; do cgroup_of "$node"; done)
+  diff <(sort <<<"$cgroups_before"$'\n'"$nodes" | grep .) <(cgroups_with_cilium) || fail "Cilium's programs are not where they belong"
+  diff <(echo "$sysctls_before") <(machine_sysctls) || fail "a sysctl of this machine has changed"
+  echo "Cilium's programs are attached to the nodes' cgroups only, and this machine's sysctls are unchanged"
+}
+
+check_no_kube_proxy() {
+  local node rules
+  for node in "${NODES[@]}"; do
+    rules=$(on "$node" nft list ruleset 2>/dev/null)
+    [[ ${rules,,} != *kube-proxy* && $rules == *CILIUM* ]] || fail "$node has kube-proxy's rules, or lacks Cilium's"
+    [[ -z $(on "$node" ss --no-header --listening --tcp 'sport = 10256') ]] || fail "kube-proxy runs on $node"
+  done
+  echo "no node has kube-proxy or its rules"
+}
+
+check_policies() {
+  local host node source
+  for host in "$cluster_ip" "\[$cluster_ip6\]"; do
+    is_served_by "$host" "${NODES[*]}" || fail "not all pods answer at ${host//\\/}"
+    echo "Cluster: pods on both nodes answer at ${host//\\/}"
+  done
+  node=$(owner "$local_ip")
+  is_served_by "$local_ip" "$node" || fail "not only the pod on $node answers at $local_ip"
+  source=$(request "http://$local_ip/client")
+  [[ $source == 10.77.0.200 ]] || fail "the pod sees the source address $source"
+  echo "Local: only the pod on the owner, $node, answers at $local_ip, and sees the client's address $source"
+}
+
+check_failovers() {
+  local node
+  node=$(cut_owner udp "$local_ip:82")
+  report failover "\"Local: $node loses its link; \(.after.node) answers after a silence of \(.longest_ms | round) ms\""
+  report failover ".longest_ms < $OUTAGE_MS" >/dev/null || fail "the silence is longer than $OUTAGE_MS ms"
+  node=$(cut_owner http "$cluster_ip:80")
+  report failover "\"Cluster: $node loses its link; \(.lost) requests fail, within \(.failing_ms | round) ms\""
+  report failover "[.longest_ms, .failing_ms] | max < $OUTAGE_MS" >/dev/null || fail "requests fail for more than $OUTAGE_MS ms"
+}
+
+# Requests the Local Service until it is ended, and reports on stderr how many connections each request has opened.
+keep_connection() {
+  exec "$LAB" exec client -- curl --silent --show-error --fail --fail-early --max-time 5 --rate 5/s \
+    --write-out '%{stderr}%{num_connects}\n' "http://$local_ip/?[1-100000]" >/dev/null
+}
+
+check_agent_restart() {
+  local node owners client name began=$SECONDS
+  node=$(owner "$local_ip")
+  owners="$node $(owner "$cluster_ip")"
+  keep_connection 2>"$LAB_DIR/connects" &
+  client=$!
+  start_probe Local http "$local_ip:80"
+  start_probe Cluster http "$cluster_ip:80"
+  agent stop "$node"
+  ! agent ready "$node" &>/dev/null || fail "the agent on $node has not stopped"
+  agent start "$node"
+  await 600 agent ready "$node" >/dev/null
+  kill "$client" || fail "the open connection broke: $(tail -n 2 "$LAB_DIR/connects")"
+  stop_probes
+  echo "the agent on $node, the owner of $local_ip, is ready again after $((SECONDS - began)) s"
+  for name in Local Cluster; do
+    report "$name" "\"$name: \(.lost) of \(.sent) requests fail\""
+    report "$name" '.lost == 0' >/dev/null || fail "requests have failed"
+  done
+  [[ $(grep -c answered_by "$LAB_DIR/Local.probe") == 1 && "$(owner "$local_ip") $(owner "$cluster_ip")" == "$owners" ]] ||
+    fail "an address has moved"
+  awk '{ opened += $1 } END { exit !(opened == 1 && NR > 1) }' "$LAB_DIR/connects" || fail "the client had to connect again"
+  echo "no address moves, and one connection carries $(wc -l <"$LAB_DIR/connects") requests"
+}
+
+# Usage: advice REASON OBJECT
+# The Events that name an eBPF proxy as the cause, and the cure.
+advice() { warnings ",reason=$1,involvedObject.name=$2" | grep "an eBPF proxy, such as Cilium's.*turn forwarding off"; }
+warnings() {
+  k get events --all-namespaces --field-selector "type=Warning$1" --output json |
+    jq --raw-output '.items[] | "\(.reason): \(.message)"' | sort --unique
+}
+
+check_forwarding_is_refused() {
+  local node
+  install_ferrolb deploy/overlays/forwarding
+  k -n demo annotate service echo ferrolb.io/spread=true
+  for node in "${NODES[@]}"; do await 90 advice NotForwarding "$node"; done
+  await 90 advice NotSpread echo
+  ! warnings ,reason=NotForwarding | grep -v 'an eBPF proxy' || fail "an Event gives other advice"
+  "$PLUGIN" status >"$LAB_DIR/status" || true
+  grep -q 'an eBPF proxy' "$LAB_DIR/status" || fail "the plugin does not name the cause: $(<"$LAB_DIR/status")"
+  echo "kubectl ferrolb status names the same cause, and plain layer 2 goes on:"
+  check_policies
+}
+
+check_the_advice_works() {
+  k -n demo annotate service echo ferrolb.io/spread-
+  install_ferrolb deploy
+  await 120 is_settled
+  check_policies
+}
+
+cilium_is_gone() { diff <(echo -n "${cgroups_before:+$cgroups_before$'\n'}") <(cgroups_with_cilium); }
+
+sysctls_before=$(machine_sysctls)
+cgroups_before=$(cgroups_with_cilium)
+
+step "A cluster with Cilium in place of kube-proxy"
+start_cluster
+check_no_kube_proxy
+check_confinement
+"$PLUGIN" status
+local_ip=$(address echo)
+cluster_ip=$(address echo-cluster)
+cluster_ip6=$(address echo-cluster 1)
+
+step "Both traffic policies"
+check_policies
+
+step "Cilium's agent restarts"
+check_agent_restart
+
+step "The owner of an address loses its link"
+check_failovers
+
+step "Forwarding is refused"
+check_forwarding_is_refused
+
+step "Forwarding is turned off, as advised"
+check_the_advice_works
+
+step "This machine is as before"
+check_confinement
+"$LAB" down
+await 30 cilium_is_gone
+echo "no cgroup has a program of the lab's Cilium any more"
