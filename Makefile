@@ -186,10 +186,12 @@ $(BENCHES) chaos soak:
 	cargo build --release --locked -p ferrolb-bench
 	target/release/ferrolb-bench $(@:bench-%=%) $(PROGRAMS) $(BENCH)
 
-# Cilium's own announcement beside FerroLB's debug build, in the lab of `cilium-check`.
+# Cilium's own announcement beside FerroLB, in the lab of `cilium-check`.
 .PHONY: bench-cilium
 bench-cilium: cilium-programs
-	tests/cilium/bench.sh $(BENCH)
+	cargo build --release --locked -p ferrolb-bench -p ferrolb-lab
+	target/release/lab build
+	LAB=$(CURDIR)/target/release/lab tests/cilium/bench.sh $(BENCH)
 
 .PHONY: release-plugin release-controller dist-programs
 release-controller:
@@ -298,6 +300,7 @@ migration: packages
 	$(CARGO_TEST) --test lab -- migration::
 
 cilium-check: cilium-programs
+	cargo lab build
 	tests/cilium/check.sh
 
 lab-tool: packages
@@ -362,7 +365,6 @@ full-suites:
 .PHONY: cilium-programs
 cilium-programs: PACKAGES += clang-19 iptables jq $(if $(shell command -v bpftool 2>/dev/null),,bpftool)
 cilium-programs: packages $(TOOLS)/helm
-	cargo lab build
 	tests/cilium/build.sh
 
 .PHONY: all-images
