@@ -2,22 +2,9 @@
 # Runs in the guest: a lab with FerroLB on a machine as people have it, from `up` to `down`.
 set -euo pipefail
 export LAB_PREBUILT=1
+# shellcheck source=tests/guest/common.sh
+. tests/guest/common.sh
 
-step() { printf '\n== %s\n' "$*"; }
-show() { echo "\$ $*" && "$@"; }
-
-# Waits until a command succeeds, and prints its output.
-await() {
-  local end=$((SECONDS + 30 * LAB_SLOWDOWN)) output
-  until output=$("$@" 2>&1); do
-    ((SECONDS < end)) || { echo "timed out waiting for $*: $output" >&2 && return 1; }
-    sleep 2
-  done
-  echo "$output"
-}
-
-address() { lab kubectl -n demo get service "$1" -o 'jsonpath={.status.loadBalancer.ingress[0].ip}' | grep .; }
-request() { lab exec client -- curl --silent --show-error --fail --max-time 2 "http://$1/"; }
 # With policy Local, the node in the answer is the node that announces the address.
 served_by() { request "$local_ip" | grep -w "node=$1"; }
 speaker_is_ready() { lab exec "$1" -- curl --silent --show-error --fail --max-time 2 http://127.0.0.1:9619/readyz; }
@@ -78,6 +65,10 @@ show lab heal "$second"
 show await speaker_is_ready "$second"
 show lab fail "$first" --how link
 show await served_by "$second"
+show lab heal "$first"
+show await speaker_is_ready "$first"
+
+tests/guest/networks.sh
 
 step "Nothing is left"
 show lab down

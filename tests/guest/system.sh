@@ -11,11 +11,12 @@ folder=$2
 root=$folder/root
 SYSTEM=systemd-sysv,udev,dbus,kmod,initramfs-tools,apparmor,systemd-resolved,libnss-resolve,ufw,docker.io
 LAB=conntrack,curl,iproute2,iputils-arping,mount,nftables,procps
+NETWORKS=ipset,iptables,jq
 
 rm -rf --one-file-system "$folder"
 mkdir -p "$folder"
 # shellcheck disable=SC2016 # mmdebstrap passes the root to each hook.
-tools/debian-sources.sh | unshare --mount mmdebstrap --quiet --variant=apt --include="$kernel,$SYSTEM,$LAB" \
+tools/debian-sources.sh | unshare --mount mmdebstrap --quiet --variant=apt --include="$kernel,$SYSTEM,$LAB,$NETWORKS" \
   --dpkgopt=force-unsafe-io --dpkgopt='path-exclude=/usr/share/doc/*' \
   --setup-hook='cd "$1" && mkdir -p etc/initramfs-tools/conf.d usr/share/initramfs-tools/modules.d &&
     echo MODULES=list >etc/initramfs-tools/conf.d/guest &&
