@@ -1,9 +1,9 @@
 //! Sessions that do not work: the cause is named, and a rollout that breaks them stops.
 
 use ferrolb_lab::bgp::{self, IP};
-use ferrolb_lab::router::Router;
+use ferrolb_lab::router::{Router, Software};
 
-use super::{ALL, CONDITION, PEER, SOON, configure, with_bgp, within};
+use super::{ALL, CONDITION, PEER, SOON, configure, installed, with_bgp, within};
 use crate::cli::shell::answers;
 use crate::failure::{Failure, ensure};
 use crate::fixture::Fixture;
@@ -61,18 +61,15 @@ fn bfd_behind_a_firewall(fixture: &Fixture) -> Result<(), Failure> {
     )
 }
 
-/// The peer `gone` has never had a session.
+/// The peer `gone` has never had a session. The peers are final before the first pod starts, because
+/// a session that a change has just reset would not count either.
 pub(crate) fn a_bad_rollout_stops(fixture: &Fixture) -> Result<(), Failure> {
-    with_bgp(fixture, |router| {
-        let gone = "{name: gone, myASN: 64512, peerASN: 64513, peerAddress: 10.77.0.99";
-        configure(fixture, &format!("{PEER}}}, {gone}"), "")?;
-        // The sessions start again without BFD.
-        answers(
-            fixture,
-            "kubectl ferrolb peers | grep -c 'router.* - *Established'",
-            4,
-            &["3"],
-        )?;
+    let gone = "{name: gone, myASN: 64512, peerASN: 64513, peerAddress: 10.77.0.99";
+    configure(fixture, &format!("{PEER}}}, {gone}"), "")?;
+    let routers = [Router::start(&fixture.lab, Software::Frr)?];
+    installed(fixture, &routers, || {
+        let established = "kubectl ferrolb peers | grep -c '^router.*Established'";
+        answers(fixture, established, 4, &["3"])?;
         // The kubelet has this port, so BIRD starts no session.
         fixture.kubectl(&format!("set env {DAEMON_SET} FERROLB_BGP_PORT=10250"))?;
         answers(
@@ -90,6 +87,6 @@ pub(crate) fn a_bad_rollout_stops(fixture: &Fixture) -> Result<(), Failure> {
         })?;
         fixture.kubectl(&format!("rollout undo {DAEMON_SET}"))?;
         fixture.kubectl(&format!("rollout status {DAEMON_SET} --timeout=60s"))?;
-        Ok(bgp::expect(&[router], IP, &ALL)?)
+        Ok(bgp::expect(&routers, IP, &ALL)?)
     })
 }
