@@ -73,10 +73,14 @@ fn place(policy: &mut Policy, service: &str, station: Option<usize>) {
 
 /// The API server shows that to all speakers.
 fn show(world: &mut World, policy: &mut Policy) {
+    show_to(world, policy, 0..world.size.stations);
+}
+
+fn show_to(world: &mut World, policy: &mut Policy, stations: impl IntoIterator<Item = usize>) {
     policy.update(world.now);
     world.desired.clone_from(policy.desired());
     let desired = world.shared_desired();
-    for station in 0..world.size.stations {
+    for station in stations {
         if let Some(process) = world.hosts[station].awake() {
             process.speaker.set_desired(Arc::clone(&desired));
         }
@@ -323,4 +327,37 @@ fn an_advertisement_that_is_deleted_and_created_again_withdraws_no_ip() {
         let silent = answers(&mut world, ip) == 0;
         ensure(&world, silent, "it is announced without an advertisement")
     });
+}
+
+/// The only pod moves, and the API server tells its former node late. Until then, that node and the
+/// pod's new node each find the other ineligible.
+#[test]
+fn speakers_that_disagree_about_the_endpoints_move_an_ip_four_times_a_second_at_most() {
+    for (late, most) in [(200, 1), (2000, 9)] {
+        on_seeds(2, |seed| {
+            let mut world = World::settled(3, 1, seed);
+            let ip = world.ips[0];
+            let former = world.owners(ip)[0];
+            let (next, third) = ((former + 1) % 3, (former + 2) % 3);
+            let mut policy = sharing(ip, ["web"]);
+            policy.eligibility.apply_service(ServiceView {
+                local: true,
+                ..service("web", ip)
+            });
+            place(&mut policy, "web", Some(former));
+            show(&mut world, &mut policy);
+            world.run(Duration::from_secs(1));
+
+            let from = world.now;
+            place(&mut policy, "web", Some(next));
+            show_to(&mut world, &mut policy, [next, third]);
+            world.run(Duration::from_millis(late));
+            show_to(&mut world, &mut policy, [former]);
+            world.run(Duration::from_secs(1));
+            ensure(&world, world.owners(ip) == [next], "wrong owner")?;
+            let moves = world.taken_since(from).count();
+            ensure(&world, moves <= most, &format!("{moves} moves"))?;
+            within(&world, GOSSIP, Duration::ZERO)
+        });
+    }
 }

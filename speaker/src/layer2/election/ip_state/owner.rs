@@ -33,7 +33,8 @@ pub(super) struct Owner {
 pub(super) enum Withdrawal {
     /// A peer's claim wins, or we can no longer announce the IP.
     Yield(Option<NodeName>),
-    /// Another host replied while we verified our claim. It keeps the IP until gossip catches up.
+    /// Another host replied while we verified our claim, or the claim of an ineligible peer wins. We
+    /// try again after a pause.
     InUse(Option<NodeName>),
 }
 
@@ -77,7 +78,13 @@ impl Owner {
     ) -> Option<Withdrawal> {
         let rival = situation.rival.as_ref();
         if let Some(rival) = rival.filter(|rival| rival.outranks) {
-            return Some(Withdrawal::Yield(Some(rival.node.clone())));
+            let to = Some(rival.node.clone());
+            // We and the peer may know different endpoints. If each took the IP back at once, it
+            // would move with every datagram.
+            return Some(match situation.position.is_some() && !rival.failed {
+                true => Withdrawal::InUse(to),
+                false => Withdrawal::Yield(to),
+            });
         }
         let is_able = situation.desired && situation.reachable;
         if !is_able || !self.unserved.keeps(situation, ctx.now) {
