@@ -46,6 +46,7 @@ use clap::{Parser, Subcommand};
 /// Measures `FerroLB`.
 #[derive(Debug, Parser)]
 #[command(name = "ferrolb-bench")]
+#[command(after_help = "`make bench NAME=cilium` times a failover beside Cilium's own (root).")]
 struct Cli {
     #[command(subcommand)]
     what: What,
