@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 
 use ferrolb_core::forwarding::{Detour, SpreadBy};
 use ferrolb_core::range::Family;
+use ipnet::IpNet;
 use netlink_packet_netfilter::nftables::InetHookNumber::PreRouting;
 
 use super::expressions::{Conntrack, Rule, concatenation};
@@ -69,14 +70,8 @@ fn admission(family: Family, detour: &Detour, endpoints: &str) -> Vec<Rule> {
     let Some(ranges) = &detour.source_ranges else {
         return vec![clients.goto(endpoints)];
     };
-    let ranges = ranges.iter();
-    let ranges = ranges.filter(|range| Family::of(range.addr()) == family);
-    let rules = ranges.map(|range| {
-        let (mask, network) = (octets(range.netmask()), octets(range.network()));
-        let from = clients.clone().load(source(family));
-        from.masked_is(&mask, &network).goto(endpoints)
-    });
-    rules.collect()
+    let rule = |range: &IpNet| clients.clone().comes_from(*range).goto(endpoints);
+    ranges.iter().map(rule).collect()
 }
 
 fn choice(family: Family, detour: &Detour) -> Vec<Rule> {

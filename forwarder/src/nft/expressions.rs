@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 
 use ferrolb_core::range::Family;
+use ipnet::IpNet;
 use netlink_packet_core::DefaultNla;
 use netlink_packet_netfilter::nftables::{
     Bitwise, ChecksumType, Cmp, DataAttribute, Expressions, Immediate, Lookup, Meta, MetaKey,
@@ -10,7 +11,7 @@ use netlink_packet_netfilter::nftables::{
 };
 
 use super::family::{Layout, octets};
-use super::field::{Field, PROTOCOL};
+use super::field::{Field, PROTOCOL, source};
 
 /// The first 32-bit register. A value longer than four bytes fills the following registers too.
 const VALUE: u32 = 8;
@@ -76,6 +77,11 @@ impl Rule {
     /// `VALUE & mask == bytes`
     pub(super) fn masked_is(self, mask: &[u8], bytes: &[u8]) -> Self {
         self.mask(mask, &vec![0; mask.len()]).is(bytes)
+    }
+
+    pub(super) fn comes_from(self, range: IpNet) -> Self {
+        self.load(source(Family::of(range.addr())))
+            .masked_is(&octets(range.netmask()), &octets(range.network()))
     }
 
     /// Matches share number `index` of `count` equal shares.

@@ -7,6 +7,7 @@ use ferrolb_core::class::Classes;
 use ferrolb_core::forwarding::{Protocol, SpreadBy};
 use ferrolb_core::key::ObjectKey;
 use ferrolb_core::names::MARK_PODS;
+use ferrolb_core::range::Family;
 use ferrolb_core::switch;
 use ferrolb_eligibility::Endpoint;
 use ferrolb_runtime::kube::object_key;
@@ -30,13 +31,21 @@ pub struct Frontend {
     pub ips: Box<[IpAddr]>,
     /// Its TCP and UDP ports.
     pub ports: Box<[Port]>,
-    /// `loadBalancerSourceRanges`, if it has any.
-    pub source_ranges: Option<Box<[IpNet]>>,
+    /// `loadBalancerSourceRanges`.
+    pub source_ranges: Box<[SourceRange]>,
     /// What selects an endpoint.
     pub by: SpreadBy,
     /// Whether clients should avoid the endpoints on a silent node. They need not with policy `Local`, and
     /// must not if the marks would leave those endpoints in the Service.
     pub avoids_silent_nodes: bool,
+}
+
+/// An entry of `loadBalancerSourceRanges`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct SourceRange {
+    family: Family,
+    /// None if we cannot read the entry. It then admits no client, but kube-proxy may read it.
+    clients: Option<IpNet>,
 }
 
 /// A port of a Service, or the port on its endpoints that has the same name.
@@ -89,18 +98,20 @@ impl Frontend {
         let ports = spec.ports.iter().flatten().filter_map(|port| {
             Port::read(port.name.as_deref(), port.protocol.as_deref(), port.port)
         });
-        let ranges = spec.load_balancer_source_ranges.as_ref();
-        let ranges = ranges.filter(|ranges| !ranges.is_empty()).map(|ranges| {
-            let ranges = ranges.iter();
-            ranges
-                .filter_map(|range| range.trim().parse().ok())
-                .collect()
+        let ranges = spec.load_balancer_source_ranges.iter().flatten();
+        let ranges = ranges.map(|text| SourceRange {
+            family: if text.contains(':') {
+                Family::V6
+            } else {
+                Family::V4
+            },
+            clients: text.trim().parse().ok(),
         });
         Some(Self {
             key: view.key,
             ips: view.ips.into(),
             ports: ports.collect(),
-            source_ranges: ranges,
+            source_ranges: ranges.collect(),
             by: match view.affinity {
                 true => SpreadBy::Client,
                 false => SpreadBy::Flow,
@@ -111,10 +122,21 @@ impl Frontend {
         })
     }
 
+    /// The only clients that may connect to `ip`. As in kube-proxy, a family without a range is open.
+    #[must_use]
+    pub fn clients_of(&self, ip: IpAddr) -> Option<Vec<IpNet>> {
+        let ranges = self.source_ranges.iter();
+        let mut ranges = ranges
+            .filter(|range| range.family == Family::of(ip))
+            .peekable();
+        ranges.peek()?;
+        Some(ranges.filter_map(|range| range.clients).collect())
+    }
+
     /// About the bytes that a speaker needs for it.
     #[must_use]
     pub fn size(&self) -> usize {
-        let ranges = self.source_ranges.as_deref().map_or(0, size_of_val);
+        let ranges = size_of_val(&*self.source_ranges);
         ENTRY + length(&self.key) + size_of_val(&*self.ips) + PORT * self.ports.len() + ranges
     }
 }

@@ -105,7 +105,7 @@ pub struct Detour {
     pub port: ServicePort,
     /// What selects the endpoint.
     pub by: SpreadBy,
-    /// The only clients that may connect, if the Service limits them.
+    /// The only clients that may connect, if the Service limits them in the family of the port.
     pub source_ranges: Option<Vec<IpNet>>,
     /// The ready endpoints on other nodes; never empty.
     pub live: Vec<SocketAddr>,

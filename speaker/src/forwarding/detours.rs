@@ -136,7 +136,7 @@ impl Detours {
         let (silent, mut room) = (silent.collect(), MAX_RULES);
         let (mut detours, mut views) = (BTreeMap::new(), Vec::new());
         for (key, (service, slices)) in services {
-            let ranges = service.source_ranges.as_ref().map_or(0, |all| all.len());
+            let ranges = service.source_ranges.len();
             let backends: usize = slices.iter().map(|slice| slice.all.len()).sum();
             let rules = service.ports.len() * (backends + service.ips.len() * ranges);
             let Some(rest) = room.checked_sub(rules) else {
@@ -177,7 +177,7 @@ fn of_service(
         (!live.is_empty()).then(|| Detour {
             port: front,
             by: service.by,
-            source_ranges: service.source_ranges.as_deref().map(Vec::from),
+            source_ranges: service.clients_of(front.address.ip()),
             lost: lost.difference(&live).copied().collect(),
             live: live.into_iter().collect(),
         })

@@ -63,7 +63,7 @@ impl Directory {
     /// A few ports that kube-proxy must translate for a client on this node.
     pub(crate) fn samples(&self) -> Vec<ServicePort> {
         let services = self.services.iter().flat_map(BTreeMap::values);
-        let open = services.filter(|service| service.source_ranges.is_none());
+        let open = services.filter(|service| service.source_ranges.is_empty());
         let samples = open.take(SAMPLE_SEARCH).filter_map(|service| {
             let (sample, port) = self.ports(service).next()?;
             let mut all = endpoints(self.named_after(&service.key), sample, port);

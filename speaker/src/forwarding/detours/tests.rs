@@ -198,18 +198,19 @@ fn each_slice_has_its_own_family_and_its_own_number_for_a_named_port() {
 }
 
 #[test]
-fn a_source_range_that_cannot_be_read_admits_no_client() {
+fn source_ranges_restrict_only_their_own_family_even_if_they_cannot_be_read() {
     for (written, read) in [
         (json!([]), None),
-        (json!([" 10.0.0.0/8 ", "?"]), Some(1)),
+        (json!(["fd00::/64", "?:"]), None),
+        (json!([" 10.0.0.0/8 ", "fd00::/64", "?"]), Some(1)),
         (json!(["?"]), Some(0)),
     ] {
         let mut web = service("web");
-        web["spec"]["loadBalancerSourceRanges"] = written;
+        web["spec"]["loadBalancerSourceRanges"] = written.clone();
         let mut node = Node::new(&[web], &[slice("web-1", "abc")]);
         node.after(REFRESH, "b");
         let ranges = node.detours.take(true).unwrap().remove(0).source_ranges;
-        assert_eq!(ranges.map(|ranges| ranges.len()), read);
+        assert_eq!(ranges.map(|ranges| ranges.len()), read, "{written}");
     }
 }
 
