@@ -51,7 +51,7 @@ impl Forwarder {
 
         let may_detour = supported.contains(&Ability::Detour) && self.proxy.problem().is_none();
         self.detours.want(update.detours.take());
-        let detoured = self.detours.write(nft, may_detour, lease, now);
+        let detoured = self.detours.write(nft, may_detour, now);
 
         let mut samples = std::mem::take(&mut update.samples);
         samples.retain(|sample| families.contains(&Family::of(sample.address.ip())));

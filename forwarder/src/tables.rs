@@ -115,7 +115,7 @@ impl Writer<'_> {
         batch.create_tables(&self.supported);
         self.add_changes(&mut batch, self.plan.everything());
         batch.set_samples(&self.samples);
-        if self.nft.is_passing()? {
+        if !self.nft.leased_families(Table::Main)?.is_empty() {
             batch.lease_links(&self.supported, &self.plan.lan().links, self.lease);
         }
         self.nft.commit(batch)?;

@@ -47,11 +47,13 @@ impl Nft {
         self.exchange(&table.dump_request(family, LEASE), |_| ())
     }
 
-    /// Whether the rules that pass packets on are active in any family.
-    pub(crate) fn is_passing(&mut self) -> io::Result<bool> {
-        Family::ALL.into_iter().try_fold(false, |any, family| {
-            Ok(any || !self.read(family, LEASE, |_| Some(()))?.is_empty())
-        })
+    /// The families in which a table's rules are active.
+    pub(crate) fn leased_families(&mut self, table: Table) -> io::Result<BTreeSet<Family>> {
+        let mut leased = BTreeSet::new();
+        for family in Family::ALL {
+            leased.extend(self.read(table, family, LEASE, |_| Some(family))?);
+        }
+        Ok(leased)
     }
 
     pub(crate) fn seen_samples(&mut self) -> io::Result<BTreeSet<IpAddr>> {
@@ -83,7 +85,9 @@ impl Nft {
     }
 
     pub(crate) fn has_probe_passed(&mut self, family: Family) -> io::Result<bool> {
-        Ok(!self.read(family, PROBED, |_| Some(()))?.is_empty())
+        Ok(!self
+            .read(Table::Main, family, PROBED, |_| Some(()))?
+            .is_empty())
     }
 
     /// The elements of all maps.
@@ -109,17 +113,19 @@ impl Nft {
     fn addresses_in(&mut self, set: &str) -> io::Result<BTreeSet<IpAddr>> {
         let mut all = BTreeSet::new();
         for family in Family::ALL {
-            all.extend(self.read(family, set, |element| match element {
-                [SetElementAttribute::Key(DataAttribute::Value(key)), ..] => from_octets(key),
-                _ => None,
-            })?);
+            all.extend(
+                self.read(Table::Main, family, set, |element| match element {
+                    [SetElementAttribute::Key(DataAttribute::Value(key)), ..] => from_octets(key),
+                    _ => None,
+                })?,
+            );
         }
         Ok(all)
     }
 
     fn map(&mut self, family: Family, map: &str, group: Option<u32>) -> io::Result<Vec<Element>> {
         use SetElementAttribute::{Data, Key};
-        self.read(family, map, |element| match element {
+        self.read(Table::Main, family, map, |element| match element {
             [Key(DataAttribute::Value(key)), Data(data), ..] => sets::decode(group, key, data),
             _ => None,
         })
@@ -128,12 +134,13 @@ impl Nft {
     /// A missing set counts as empty.
     fn read<T>(
         &mut self,
+        table: Table,
         family: Family,
         set: &str,
         decode: impl Fn(&[SetElementAttribute]) -> Option<T>,
     ) -> io::Result<Vec<T>> {
         let mut elements = Vec::new();
-        let outcome = self.exchange(&Table::Main.dump_request(family, set), |message| {
+        let outcome = self.exchange(&table.dump_request(family, set), |message| {
             elements.extend(elements_of(message).filter_map(|element| decode(&element)));
         });
         unless_missing(outcome).map(|()| elements)

@@ -65,11 +65,11 @@ fn port(address: &str, protocol: Protocol) -> ServicePort {
 
 /// Has every kind of rule.
 fn detours() -> Vec<Detour> {
-    let both = SPREAD
-        .into_iter()
-        .zip([["10.0.1.1", "10.0.2.1"], ["fd00::1", "fd00::2"]]);
-    let ranges = ["10.8.0.0/13", "2001:db8::/33"].map(|net| net.parse().unwrap());
-    let detours = both.flat_map(|(address, pods)| {
+    let both = [
+        (SPREAD[0], ["10.0.1.1", "10.0.2.1"], "10.8.0.0/13"),
+        (SPREAD[1], ["fd00::1", "fd00::2"], "2001:db8::/33"),
+    ];
+    let detours = both.into_iter().flat_map(|(address, pods, range)| {
         let pods = pods.map(|pod| SocketAddr::new(ip(pod), 8080));
         let kinds = [
             (Protocol::Tcp, SpreadBy::Client),
@@ -78,7 +78,7 @@ fn detours() -> Vec<Detour> {
         kinds.map(|(protocol, by)| Detour {
             port: port(address, protocol),
             by,
-            source_ranges: Some(ranges.into()),
+            source_ranges: Some(vec![range.parse().unwrap()]),
             live: pods.into(),
             lost: pods[..1].into(),
         })
@@ -144,6 +144,46 @@ pub(crate) fn nft_reads_what_it_prints_and_a_detour_leaves_no_table() {
     assert_eq!(
         nft(&lan, "list tables\n"),
         "table ip ferrolb\ntable ip6 ferrolb\n"
+    );
+}
+
+/// The seconds after which the detours become inert; none if they are inert.
+fn detour_lease(lan: &Lan) -> Option<u64> {
+    let list = ["nft", "--json", "list set ip ferrolb-detour lease"];
+    let listed = run::output(&mut netns::exec(&lan.speaker(), list)).unwrap();
+    let listed: serde_json::Value = serde_json::from_str(&listed).unwrap();
+    listed["nftables"][1]["set"]["elem"][0]["elem"]["expires"].as_u64()
+}
+
+/// The second forwarder's speaker does not know the endpoints, as while the API server is down.
+pub(crate) fn a_detour_has_a_short_lease_that_a_running_forwarder_renews() {
+    let (lan, mut update) = (Lan::new(), update());
+    let set_lease = |elements: &str| {
+        let set = "ip ferrolb-detour lease";
+        nft(
+            &lan,
+            &format!("flush set {set}\n{}\n", elements.replace("SET", set)),
+        );
+    };
+    let start = Instant::now();
+    let mut forwarder = Forwarder::default();
+    for detours in [Some(detours()), None] {
+        (update.detours, forwarder) = (detours, Forwarder::default());
+        for round in 0..3 {
+            let now = start + round * Duration::from_secs(5);
+            netns::enter(&lan.speaker(), || forwarder.apply(update.clone(), now)).unwrap();
+            let lease = detour_lease(&lan);
+            assert!(matches!(lease, Some(10..=20)), "round {round}: {lease:?}");
+            set_lease("add element SET { tcp timeout 5s }");
+        }
+    }
+    set_lease("");
+    let later = start + Duration::from_secs(60);
+    netns::enter(&lan.speaker(), || forwarder.apply(update, later)).unwrap();
+    assert_eq!(
+        detour_lease(&lan),
+        None,
+        "an expired detour is active again"
     );
 }
 

@@ -26,7 +26,7 @@ use libtest_mimic::{Arguments, Failed, Trial};
 /// A claim; it panics if it does not hold.
 type Claim = fn();
 
-const CLAIMS: [(&str, Claim); 48] = [
+const CLAIMS: [(&str, Claim); 49] = [
     (
         "answers_arping_only_for_owned_ips",
         answering::answers_arping_only_for_owned_ips,
@@ -211,6 +211,10 @@ const CLAIMS: [(&str, Claim); 48] = [
     (
         "each_ability_works_without_the_others",
         forwarding::each_ability_works_without_the_others,
+    ),
+    (
+        "a_detour_has_a_short_lease_that_a_running_forwarder_renews",
+        forwarding::a_detour_has_a_short_lease_that_a_running_forwarder_renews,
     ),
     (
         "flushed_rules_are_written_again",
