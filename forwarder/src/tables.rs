@@ -134,6 +134,9 @@ impl Writer<'_> {
         if !self.supported.contains(&Ability::Passing) {
             changes.keep_only_addresses();
         }
+        if !self.supported.contains(&Ability::Ping) {
+            changes.ping_sources = None;
+        }
         batch.change(&changes);
     }
 

@@ -167,14 +167,15 @@ impl Batch {
             ]);
         }
         self.create(family, NfTablesMessage::NewChain(message));
-        for rule in chain.rules {
-            let attributes = vec![
-                RuleAttribute::Table(self.table.name()),
-                RuleAttribute::Chain(chain.name.clone()),
-                RuleAttribute::Expressions(rule.0.into_iter().map(Into::into).collect()),
-            ];
-            self.create(family, NfTablesMessage::NewRule(RuleMessage { attributes }));
-        }
+        self.append_rules(family, chain);
+    }
+
+    pub(super) fn replace_rules(&mut self, family: Family, chain: Chain) {
+        self.delete(
+            family,
+            NfTablesMessage::DeleteRule(self.rules_of(&chain.name)),
+        );
+        self.append_rules(family, chain);
     }
 
     pub(super) fn delete_chain(&mut self, family: Family, name: String) {
@@ -204,6 +205,24 @@ impl Batch {
         let all = self.table.whole_set(set);
         self.delete(family, NfTablesMessage::DeleteSetElement(all));
         self.add_entries(family, set, &Vec::from_iter(entries));
+    }
+
+    fn append_rules(&mut self, family: Family, chain: Chain) {
+        for rule in chain.rules {
+            let mut message = self.rules_of(&chain.name);
+            let expressions = rule.0.into_iter().map(Into::into).collect();
+            (message.attributes).push(RuleAttribute::Expressions(expressions));
+            self.create(family, NfTablesMessage::NewRule(message));
+        }
+    }
+
+    fn rules_of(&self, chain: &str) -> RuleMessage {
+        RuleMessage {
+            attributes: vec![
+                RuleAttribute::Table(self.table.name()),
+                RuleAttribute::Chain(chain.to_owned()),
+            ],
+        }
     }
 
     fn chain(&self, name: String) -> ChainMessage {

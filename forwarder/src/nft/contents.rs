@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
-use ferrolb_core::forwarding::{Ability, Detour, Protocol, ServicePort, SpreadBy};
+use ferrolb_core::forwarding::{Ability, Detour, PingSources, Protocol, ServicePort, SpreadBy};
 use ferrolb_core::range::Family;
 
 use super::batch::{Batch, Table};
@@ -21,6 +21,9 @@ impl Batch {
         match ability {
             Ability::Detour => batch.create_detours(&Family::ALL.map(example)),
             Ability::Passing | Ability::Ping => batch.create_tables(&[ability].into()),
+        }
+        if ability == Ability::Ping {
+            batch.set_ping_sources(&PingSources::new());
         }
         if ability == Ability::Passing {
             for family in families {
@@ -54,6 +57,9 @@ impl Batch {
         for group in changes.deleted.iter().filter(has_table) {
             self.delete_chain(group.family, sets::chain_of(group.number));
             self.delete_set(group.family, sets::map_of(group.number));
+        }
+        if let Some(sources) = &changes.ping_sources {
+            self.set_ping_sources(sources);
         }
     }
 
@@ -102,6 +108,12 @@ impl Batch {
             let protocols = [Protocol::Tcp, Protocol::Udp].into_iter();
             let entries = protocols.map(|protocol| Entry::expiring(vec![protocol.number()], time));
             self.replace_entries(family, LEASE, entries);
+        }
+    }
+
+    fn set_ping_sources(&mut self, sources: &PingSources) {
+        for family in self.families() {
+            self.replace_rules(family, rules::ping_sources(family, sources));
         }
     }
 

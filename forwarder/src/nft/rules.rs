@@ -5,13 +5,14 @@
 
 use std::collections::BTreeSet;
 
-use ferrolb_core::forwarding::{Ability, Protocol, SpreadBy};
+use ferrolb_core::forwarding::{Ability, PingSources, Protocol, SpreadBy};
 use ferrolb_core::range::Family;
+use ipnet::IpNet;
 use netlink_packet_netfilter::nftables::InetHookNumber::{self, LocalOut, PostRouting, PreRouting};
 use netlink_packet_netfilter::nftables::{MetaKey, Operator};
 
 use super::expressions::{Conntrack, Rule};
-use super::family::Layout;
+use super::family::{Layout, octets};
 use super::field::{DESTINATION_PORT, Field, SOURCE_PORT, destination, source, ttl};
 use super::sets::{
     ADDRESSES, LEASE, OWNERS, PING_LEASE, PROBED, SAMPLES, SEEN, SPREAD, TRANSLATED, chain_of,
@@ -25,6 +26,10 @@ pub(crate) const PROBE_PORT: u16 = 9;
 pub(crate) const PROBE_TTL: u8 = SPREAD_TTL + 1;
 /// The TTL of a probe to a Service.
 pub(crate) const SAMPLE_TTL: u8 = PROBE_TTL + 1;
+
+const PING_SOURCES: &str = "ping_sources";
+/// Each source range takes a rule. An address whose ranges do not fit answers no ping.
+const MAX_PING_RANGES: usize = 1_000;
 
 const TCP: u8 = Protocol::Tcp.number();
 const UDP: u8 = Protocol::Udp.number();
@@ -96,12 +101,32 @@ pub(super) fn fixed(family: Family, abilities: &BTreeSet<Ability>) -> Vec<Chain>
             .protocol(layout.icmp)
             .load(ICMP_TYPE)
             .is(&[layout.echo_request])
-            .other("redir", []);
+            .goto(PING_SOURCES);
         let hook = ("nat", PreRouting, BEFORE_KUBE_PROXY);
-        chains.push(Chain::base("ping", hook, vec![ping]));
+        chains.extend([
+            Chain::regular(PING_SOURCES.to_owned(), Vec::new()),
+            Chain::base("ping", hook, vec![ping]),
+        ]);
     }
     chains.extend(probes(family));
     chains
+}
+
+/// The chain that lets the node's kernel answer the admitted clients.
+pub(super) fn ping_sources(family: Family, sources: &PingSources) -> Chain {
+    let answer = |rule: Rule| rule.other("redir", []);
+    let (mut rules, mut room) = (Vec::new(), MAX_PING_RANGES);
+    for (ip, ranges) in sources.iter().filter(|(ip, _)| Family::of(**ip) == family) {
+        let to_address = Rule::default().load(destination(family)).is(&octets(*ip));
+        if let Some(rest) = room.checked_sub(ranges.len()) {
+            room = rest;
+            let admitted = |range: &IpNet| answer(to_address.clone().comes_from(*range));
+            rules.extend(ranges.iter().map(admitted));
+        }
+        rules.push(to_address.discard());
+    }
+    rules.push(answer(Rule::default()));
+    Chain::regular(PING_SOURCES.to_owned(), rules)
 }
 
 /// The chain of a group.

@@ -11,7 +11,7 @@ mod trail;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use ferrolb_core::forwarding::{Hop, Lan, Route, Scope, SpreadBy, Update};
+use ferrolb_core::forwarding::{Hop, Lan, PingSources, Route, Scope, SpreadBy, Update};
 use ferrolb_core::range::Family;
 
 pub(crate) use groups::Group;
@@ -52,6 +52,8 @@ pub(crate) struct Changes {
     pub(crate) removed: Vec<Element>,
     pub(crate) added: Vec<Element>,
     pub(crate) deleted: Vec<Group>,
+    /// Replaces the rules for ping.
+    pub(crate) ping_sources: Option<PingSources>,
 }
 
 impl Changes {
@@ -71,6 +73,8 @@ pub(crate) struct Plan {
     lan: Lan,
     addresses: BTreeMap<IpAddr, Address>,
     groups: Groups,
+    /// None until the speaker knows the Services. No client gets a reply until then.
+    ping_sources: Option<PingSources>,
 }
 
 #[derive(Debug)]
@@ -136,6 +140,10 @@ impl Plan {
         let live = peers.map(|address| Hop::Via(*address));
         let live = live.chain([Hop::Here]).collect();
         let mut changes = Changes::default();
+        if update.ping_sources.is_some() {
+            self.ping_sources.clone_from(&update.ping_sources);
+            changes.ping_sources = update.ping_sources;
+        }
         for (ip, route) in routes {
             let before = self.addresses.remove(&ip).map(|address| address.trails);
             if let Some(Trails::Buckets(group)) = before {
@@ -193,7 +201,10 @@ impl Plan {
 
     /// The changes that fill empty tables.
     pub(crate) fn everything(&self) -> Changes {
-        let mut changes = Changes::default();
+        let mut changes = Changes {
+            ping_sources: self.ping_sources.clone(),
+            ..Changes::default()
+        };
         self.groups.create_all(&mut changes);
         for (ip, address) in &self.addresses {
             changes.added.extend(elements(*ip, Some(address.trails)));

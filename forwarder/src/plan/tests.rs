@@ -51,6 +51,7 @@ fn update(me: u8, live: &[u8], route: &Route) -> Update {
         routes: [(ip(SERVICE), Some(route.clone()))].into(),
         samples: Vec::new(),
         detours: None,
+        ping_sources: None,
     }
 }
 

@@ -31,7 +31,12 @@ pub struct Update {
     pub samples: Vec<ServicePort>,
     /// All detours, if they have changed.
     pub detours: Option<Vec<Detour>>,
+    /// Who may ping, if that has changed.
+    pub ping_sources: Option<PingSources>,
 }
+
+/// The only clients that may ping each address. Any client may ping the other addresses.
+pub type PingSources = BTreeMap<IpAddr, Vec<IpNet>>;
 
 /// Which addresses an update names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

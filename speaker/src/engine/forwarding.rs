@@ -15,6 +15,7 @@ use crate::forwarding::detours::Detours;
 use crate::forwarding::directory::Directory;
 use crate::forwarding::exchange::Exchange;
 use crate::forwarding::health::{Health, Status};
+use crate::forwarding::ping::Ping;
 use crate::forwarding::routes::Routes;
 use crate::forwarding::warnings::{Subject, Warnings};
 use crate::host::interfaces::Links;
@@ -49,6 +50,7 @@ struct Enabled {
     health: Health,
     routes: Routes,
     detours: Detours,
+    ping: Ping,
     /// IPVS works with all rules but those of spread, and makes our probes of the proxy meaningless.
     uses_ipvs: bool,
 }
@@ -62,6 +64,7 @@ impl Forwarding {
                 health: Health::new(restart_limit, now),
                 routes: Routes::new(node.clone()),
                 detours: Detours::default(),
+                ping: Ping::default(),
                 uses_ipvs: false,
             }),
             directory: Directory::default(),
@@ -110,6 +113,7 @@ impl Forwarding {
             health,
             routes,
             detours,
+            ping,
             uses_ipvs,
         }) = &mut self.enabled
         else {
@@ -133,6 +137,7 @@ impl Forwarding {
             };
             let mut update = routes.update((scope, health.lease), spread, state, now);
             (update.samples, update.detours) = (samples, detours.take(scope == Scope::All));
+            update.ping_sources = ping.take(&self.directory, scope == Scope::All);
             exchange.send(update);
         }
     }

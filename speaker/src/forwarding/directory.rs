@@ -18,6 +18,8 @@ const SAMPLE_SEARCH: usize = 256;
 #[derive(Debug, Default)]
 pub(crate) struct Directory {
     services: Option<BTreeMap<ObjectKey, Frontend>>,
+    /// Counts the changes of `services`.
+    version: u64,
     slices: Option<BTreeMap<ObjectKey, Backends>>,
     /// An address outside of these networks belongs to another load balancer.
     pools: Option<Vec<IpNet>>,
@@ -26,6 +28,7 @@ pub(crate) struct Directory {
 impl Directory {
     pub(crate) fn services_changed(&mut self, change: Change<Frontend>) {
         apply(&mut self.services, change, |service| &service.key);
+        self.version += 1;
     }
 
     pub(crate) fn slices_changed(&mut self, change: Change<Backends>) {
@@ -38,6 +41,15 @@ impl Directory {
 
     pub(super) const fn is_complete(&self) -> bool {
         self.services.is_some() && self.slices.is_some() && self.pools.is_some()
+    }
+
+    /// Differs after each change of a Service; none before the first list.
+    pub(super) fn services_version(&self) -> Option<u64> {
+        self.services.as_ref().map(|_| self.version)
+    }
+
+    pub(super) fn services(&self) -> impl Iterator<Item = &Frontend> {
+        self.services.iter().flat_map(BTreeMap::values)
     }
 
     /// The slices of our Services, each with its Service.
@@ -62,8 +74,9 @@ impl Directory {
 
     /// A few ports that kube-proxy must translate for a client on this node.
     pub(crate) fn samples(&self) -> Vec<ServicePort> {
-        let services = self.services.iter().flat_map(BTreeMap::values);
-        let open = services.filter(|service| service.source_ranges.is_empty());
+        let open = self
+            .services()
+            .filter(|service| service.source_ranges.is_empty());
         let samples = open.take(SAMPLE_SEARCH).filter_map(|service| {
             let (sample, port) = self.ports(service).next()?;
             let mut all = endpoints(self.named_after(&service.key), sample, port);

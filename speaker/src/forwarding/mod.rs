@@ -7,6 +7,7 @@ pub(crate) mod directory;
 pub(crate) mod exchange;
 pub(crate) mod health;
 mod members;
+pub(crate) mod ping;
 pub(crate) mod routes;
 #[cfg(test)]
 mod tests;

@@ -38,7 +38,7 @@ impl Routes {
         self.unsent.any()
     }
 
-    /// The next update, without samples and detours; `annotated` has the addresses whose Services ask for spread.
+    /// The next update, with only the routes and the nodes; `annotated` has the addresses whose Services ask for spread.
     pub(crate) fn update(
         &mut self,
         (scope, lease): (Scope, Duration),
@@ -79,6 +79,7 @@ impl Routes {
                 .collect(),
             samples: Vec::new(),
             detours: None,
+            ping_sources: None,
         }
     }
 

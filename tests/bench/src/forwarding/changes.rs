@@ -58,6 +58,7 @@ pub(super) fn update(
         routes: routes.into_iter().collect(),
         samples: Vec::new(),
         detours: None,
+        ping_sources: None,
     })
 }
 

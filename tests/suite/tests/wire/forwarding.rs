@@ -51,6 +51,7 @@ fn update() -> Update {
             .into(),
         samples: Vec::new(),
         detours: Some(Vec::new()),
+        ping_sources: Some([].into()),
     }
 }
 
@@ -187,6 +188,43 @@ pub(crate) fn a_detour_has_a_short_lease_that_a_running_forwarder_renews() {
     );
 }
 
+pub(crate) fn ping_is_answered_only_within_the_source_ranges() {
+    let (lan, mut update) = (Lan::new(), update());
+    let mut forwarder = Forwarder::default();
+    let mut is_answered = |update: &Update, address: &str, node: &str| {
+        netns::enter(&lan.speaker(), || {
+            forwarder.apply(update.clone(), Instant::now())
+        })
+        .unwrap();
+        crate::lan::ip(&lan.peer(), &format!("route replace {address} via {node}"));
+        run::output(&mut netns::exec(
+            &lan.peer(),
+            ["ping", "-c1", "-W1.2", address],
+        ))
+        .is_ok()
+    };
+    let sources = |address, ranges: &[&str]| {
+        let ranges = ranges.iter().map(|range| range.parse().unwrap());
+        Some([(ip(address), ranges.collect())].into())
+    };
+    update.lan.links = (1..9).collect();
+    update.ping_sources = None;
+    assert!(
+        !is_answered(&update, KEPT, "192.0.2.10"),
+        "the ranges are unknown"
+    );
+    for (address, node, inside, outside) in [
+        (KEPT, "192.0.2.10", "192.0.2.16/28", "192.0.2.32/28"),
+        (SPREAD[1], "2001:db8::10", "2001:db8::/64", "fd00::/8"),
+    ] {
+        update.ping_sources = sources(address, &[outside, inside]);
+        assert!(is_answered(&update, address, node), "{inside}");
+        update.ping_sources = sources(address, &[outside]);
+        assert!(!is_answered(&update, address, node), "{outside}");
+        assert!(is_answered(&update, SPREAD[0], "192.0.2.10"));
+    }
+}
+
 /// An eBPF proxy changes the destination in the socket; a rule before ours has the same effect.
 pub(crate) fn only_a_proxy_in_netfilter_lets_a_node_forward() {
     for (sample, family, pod) in [
@@ -239,7 +277,7 @@ pub(crate) fn flushed_rules_are_written_again() {
 pub(crate) fn each_ability_works_without_the_others() {
     for (ability, trial, statement) in [
         (Ability::Passing, "passing", " dup to "),
-        (Ability::Ping, "ping", " redirect"),
+        (Ability::Ping, "ping", "redirect"),
         (Ability::Detour, "detour", " dnat to "),
     ] {
         let (lan, mut update) = (Lan::new(), update());
@@ -259,7 +297,7 @@ pub(crate) fn each_ability_works_without_the_others() {
         until("the table", || nft(&lan, "list tables\n").find("trial"));
         assert!(apply(&lan, &update, 1).keys().eq([&ability]));
         let rules = nft(&lan, "list ruleset\n");
-        for other in [" dup to ", " redirect", " dnat to "] {
+        for other in [" dup to ", "redirect", " dnat to "] {
             assert_eq!(rules.contains(other), other != statement, "{rules}");
         }
         owner.wait().unwrap();

@@ -26,7 +26,7 @@ use libtest_mimic::{Arguments, Failed, Trial};
 /// A claim; it panics if it does not hold.
 type Claim = fn();
 
-const CLAIMS: [(&str, Claim); 49] = [
+const CLAIMS: [(&str, Claim); 50] = [
     (
         "answers_arping_only_for_owned_ips",
         answering::answers_arping_only_for_owned_ips,
@@ -215,6 +215,10 @@ const CLAIMS: [(&str, Claim); 49] = [
     (
         "a_detour_has_a_short_lease_that_a_running_forwarder_renews",
         forwarding::a_detour_has_a_short_lease_that_a_running_forwarder_renews,
+    ),
+    (
+        "ping_is_answered_only_within_the_source_ranges",
+        forwarding::ping_is_answered_only_within_the_source_ranges,
     ),
     (
         "flushed_rules_are_written_again",
