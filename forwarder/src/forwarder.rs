@@ -41,9 +41,10 @@ impl Forwarder {
         if self.plan.is_none() && update.scope == Scope::Changes {
             return Reply::SendAll;
         }
-        let (nft, lease) = (&mut self.nft, update.lease);
+        let nft = &mut self.nft;
+        let (lease, hold) = (update.lease, update.hold);
         // A family gets a table only if the node has a network in that family.
-        let networks = update.lan.networks.iter();
+        let networks = update.lan.networks();
         let families: BTreeSet<Family> = networks.map(|net| Family::of(net.addr())).collect();
         self.kernel.try_rules(nft, &families, now);
         let mut supported = BTreeSet::from(Ability::ALL);
@@ -67,6 +68,7 @@ impl Forwarder {
             supported,
             samples,
             lease,
+            hold,
             now,
         };
         self.tables = writer.follow(std::mem::take(&mut self.tables), changes);

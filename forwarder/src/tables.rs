@@ -73,6 +73,7 @@ pub(crate) struct Writer<'a> {
     pub(crate) supported: BTreeSet<Ability>,
     pub(crate) samples: Vec<ServicePort>,
     pub(crate) lease: Duration,
+    pub(crate) hold: Duration,
     pub(crate) now: Instant,
 }
 
@@ -116,7 +117,7 @@ impl Writer<'_> {
         self.add_changes(&mut batch, self.plan.everything());
         batch.set_samples(&self.samples);
         if !self.nft.leased_families(Table::Main)?.is_empty() {
-            batch.lease_links(&self.supported, &self.plan.lan().links, self.lease);
+            batch.lease_links(&self.supported, &self.links(), self.lease);
         }
         self.nft.commit(batch)?;
         tracing::info!(families = ?self.families, "wrote the tables");
@@ -138,6 +139,10 @@ impl Writer<'_> {
             changes.ping_sources = None;
         }
         batch.change(&changes);
+        // In the same transaction as the loss of a next hop, since one segment is enough for a reset.
+        if !self.hold.is_zero() {
+            batch.hold_connections(self.hold);
+        }
     }
 
     fn check_and_lease(&mut self, mut written: Written) -> io::Result<Written> {
@@ -157,7 +162,7 @@ impl Writer<'_> {
         } else if written.problem.is_some() {
             abilities.remove(&Ability::Passing);
         }
-        let links = &self.plan.lan().links;
+        let links = &self.links();
         let is_current = written.leased.as_ref().is_some_and(|leased| {
             (&leased.abilities, &leased.links) == (&abilities, links)
                 && self.now < leased.since + self.lease / RENEWALS
@@ -185,6 +190,10 @@ impl Writer<'_> {
             tracing::debug!(%error, "cannot remove the tables");
         }
         Tables::Removed(Problem::Tables(error.to_string()), self.now)
+    }
+
+    fn links(&self) -> BTreeSet<u32> {
+        self.plan.lan().links.keys().copied().collect()
     }
 
     fn batch(&self) -> Batch {

@@ -10,6 +10,7 @@ use ferrolb_core::mac::Mac;
 use ferrolb_runtime::args::CommonArgs;
 use ferrolb_runtime::version;
 
+use crate::forwarding;
 use crate::gossip::Interval;
 use crate::kept::KeptState;
 use crate::layer2::agent::Settings;
@@ -158,14 +159,19 @@ pub struct Args {
     #[arg(long, env = "FERROLB_RESTART_LIMIT_SECONDS", default_value_t = 300, value_parser = value_parser!(u64).range(..=300))]
     pub restart_limit_seconds: u64,
 
-    /// Take IPs from nodes that hold at least two more than this node. Without forwarding,
-    /// each move breaks established connections.
+    /// Take IPs from nodes that hold at least two more than this node. Established
+    /// connections survive a move only where forwarding works.
     #[arg(long, env = "FERROLB_REBALANCE")]
     pub rebalance: bool,
 
     /// Unix socket of the forwarder in this pod. Setting it turns forwarding between nodes on.
     #[arg(long, env = "FERROLB_FORWARDER_SOCKET")]
     pub forwarder_socket: Option<PathBuf>,
+
+    /// Seconds for which the established connections of an absent node wait for its return, at most 60; the
+    /// same on every node. They are reset after that time.
+    #[arg(long, env = "FERROLB_GRACE_SECONDS", default_value_t = 5, value_parser = value_parser!(u64).range(..=60))]
+    pub grace_seconds: u64,
 }
 
 impl Args {
@@ -182,6 +188,15 @@ impl Args {
     #[must_use]
     pub fn node_silence(&self) -> Option<Duration> {
         (self.node_silence_ms > 0).then(|| Duration::from_millis(self.node_silence_ms))
+    }
+
+    /// The settings of forwarding, if the pod has a forwarder.
+    #[must_use]
+    pub fn forwarding(&self) -> Option<forwarding::Settings> {
+        Some(forwarding::Settings {
+            socket: self.forwarder_socket.clone()?,
+            grace: Duration::from_secs(self.grace_seconds),
+        })
     }
 
     /// The watch for silent nodes. It covers all peers with forwarding, since a detour needs this node's own

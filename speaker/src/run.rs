@@ -158,7 +158,7 @@ async fn start(
         settings: args.agent(generation(), kept.former.as_ref(), has_bond),
         kept,
         gossip_port: args.gossip_port,
-        forwarder_socket: args.forwarder_socket.clone(),
+        forwarding: args.forwarding(),
         gossip,
         wire,
         port_checks,

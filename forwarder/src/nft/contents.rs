@@ -10,7 +10,7 @@ use ferrolb_core::range::Family;
 use super::batch::{Batch, Table};
 use super::expressions::goto;
 use super::family::octets;
-use super::sets::{self, Entry, LEASE, PING_LEASE, PORTS, SAMPLES};
+use super::sets::{self, Entry, HOLD, LEASE, PING_LEASE, PORTS, SAMPLES};
 use super::{detour, rules};
 use crate::plan::{Changes, Element, Group};
 
@@ -85,6 +85,14 @@ impl Batch {
                 let entries = links.map(|link| Entry::expiring(link.to_ne_bytes().into(), time));
                 self.replace_entries(family, set, entries);
             }
+        }
+    }
+
+    /// Drops the segments of unknown connections for this long, so that their senders repeat them.
+    pub(crate) fn hold_connections(&mut self, time: Duration) {
+        for family in self.families() {
+            let tcp = Entry::expiring(vec![Protocol::Tcp.number()], time);
+            self.replace_entries(family, HOLD, [tcp].into_iter());
         }
     }
 

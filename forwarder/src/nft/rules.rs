@@ -13,12 +13,12 @@ use netlink_packet_netfilter::nftables::{MetaKey, Operator};
 
 use super::expressions::{Conntrack, Rule};
 use super::family::{Layout, octets};
-use super::field::{DESTINATION_PORT, Field, SOURCE_PORT, destination, source, ttl};
+use super::field::{DESTINATION_PORT, Field, PROTOCOL, SOURCE_PORT, destination, source, ttl};
 use super::sets::{
-    ADDRESSES, LEASE, OWNERS, PING_LEASE, PROBED, SAMPLES, SEEN, SPREAD, TRANSLATED, chain_of,
-    map_of,
+    ADDRESSES, HOLD, LEASE, OWNERS, PING_LEASE, PROBED, RING, SAMPLES, SEEN, SPREAD, TRANSLATED,
+    chain_of, map_of,
 };
-use crate::plan::{Group, SEARCH_TTL, SPREAD_TTL};
+use crate::plan::{Group, LAST_TTL, RING_TTL, SEARCH_TTL, SPREAD_TTL};
 
 /// The UDP port of the firewall probe: discard.
 pub(crate) const PROBE_PORT: u16 = 9;
@@ -90,6 +90,7 @@ pub(super) fn fixed(family: Family, abilities: &BTreeSet<Ability>) -> Vec<Chain>
             arrives(LEASE).member_of(ADDRESSES).goto("keep"),
         ];
         chains.extend([
+            Chain::regular(RING.to_owned(), passing.ring()),
             Chain::regular("keep".to_owned(), passing.search()),
             Chain::base("entry", ("filter", PreRouting, AFTER_CONNTRACK), entry),
         ]);
@@ -209,27 +210,46 @@ impl Passing<'_> {
             self.limit_ttl(SPREAD_TTL),
             self.pass(from_client().protocol(TCP), self.client),
             self.pass(from_client().protocol(UDP), self.client),
-            self.pass_icmp_error(from_client()),
+            self.pass(self.icmp_error(from_client()), self.quoted),
         ];
         rules.extend(self.search());
         rules
     }
 
-    /// Sends a packet of an unknown connection along the trail.
+    /// Sends a packet of an unknown connection along the trail, and then around the ring.
     ///
     /// A segment beyond the window is invalid on the node that has its connection, and must end there:
     /// any other node would reset the connection. FIN and RST are invalid wherever they are unknown.
     fn search(&self) -> Vec<Rule> {
         let flags = |rule: Rule| rule.protocol(TCP).load(TCP_FLAGS);
+        let new = Rule::default().conntrack(Conntrack::New);
+        let unknown = [
+            (flags(new).masked_is(&[SYN], &[0]), self.client),
+            (flags(Rule::default()).has_any([FIN | RST]), self.client),
+            (self.icmp_error(Rule::default()), self.quoted),
+        ];
+        let mut rules = vec![self.limit_ttl(SEARCH_TTL)];
+        for (packet, hashed) in unknown {
+            rules.extend([self.pass(packet.clone(), hashed), packet.goto(RING)]);
+        }
+        rules.push(Rule::default().conntrack(Conntrack::Invalid).discard());
+        rules
+    }
+
+    /// The end of every search. A segment that no node knows waits, or else gets a reset from the owner's pod.
+    fn ring(&self) -> Vec<Rule> {
+        let next_node = Passing {
+            map: RING,
+            key: &[ttl(self.family), Field::Meta(MetaKey::Iif)],
+            ..*self
+        };
         vec![
-            self.limit_ttl(SEARCH_TTL),
-            self.pass(
-                flags(Rule::default().conntrack(Conntrack::New)).masked_is(&[SYN], &[0]),
-                self.client,
-            ),
-            self.pass(flags(Rule::default()).has_any([FIN | RST]), self.client),
-            self.pass_icmp_error(Rule::default()),
+            self.limit_ttl(RING_TTL),
+            next_node.pass(Rule::default(), &[]),
             Rule::default().conntrack(Conntrack::Invalid).discard(),
+            Rule::default().load(PROTOCOL).member_of(HOLD).discard(),
+            self.limit_ttl(LAST_TTL),
+            self.pass(Rule::default(), &[]),
         ]
     }
 
@@ -240,14 +260,11 @@ impl Passing<'_> {
             .set_ttl(self.family, most)
     }
 
-    fn pass_icmp_error(&self, rule: Rule) -> Rule {
+    fn icmp_error(&self, rule: Rule) -> Rule {
         let layout = Layout::of(self.family);
-        self.pass(
-            rule.protocol(layout.icmp)
-                .load(ICMP_TYPE)
-                .is(&[layout.too_big]),
-            self.quoted,
-        )
+        rule.protocol(layout.icmp)
+            .load(ICMP_TYPE)
+            .is(&[layout.too_big])
     }
 
     fn pass(&self, rule: Rule, hashed: &[Field]) -> Rule {

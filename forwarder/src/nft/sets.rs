@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use ferrolb_core::range::Family;
 use netlink_packet_netfilter::nftables::{
-    DataAttribute, SetAttribute, SetElementAttribute, SetFlags, VerdictAttribute,
+    DataAttribute, MetaKey, SetAttribute, SetElementAttribute, SetFlags, VerdictAttribute,
 };
 
-use super::expressions::{BUCKETS, goto, value};
+use super::expressions::{BUCKETS, concatenation, goto, value};
 use super::family::{Layout, from_octets, octets};
 use crate::plan::{Element, Holder, NextHop};
 
@@ -29,6 +29,10 @@ const PROBED_MS: u64 = 1_500;
 pub(super) const ADDRESSES: &str = "addresses";
 /// The next hops of the addresses that are not spread.
 pub(super) const OWNERS: &str = "owners";
+/// The next hops around the ring of each link, and the chain that uses them.
+pub(super) const RING: &str = "ring";
+/// Has the protocol TCP while unknown connections wait for an absent node.
+pub(super) const HOLD: &str = "hold";
 /// The chain of each spread address. A group's chain has this name with a number.
 pub(super) const SPREAD: &str = "spread";
 /// A group's map has this name with a number. Earlier releases had one such map for all addresses.
@@ -53,6 +57,7 @@ const TYPE_IFINDEX: u32 = 20;
 /// The type of a concatenation has this many bits for each part.
 const TYPE_BITS: u32 = 6;
 const EXPR_PAYLOAD: u32 = 7;
+const EXPR_META: u32 = 9;
 const EXPR_CONCAT: u32 = 13;
 const EXPR_NUMGEN: u32 = 23;
 const KEY_BYTE_ORDER: u8 = 0;
@@ -111,6 +116,11 @@ pub(super) fn fixed(family: Family) -> Vec<Declaration> {
         attributes.push(SetAttribute::Timeout(PROBED_MS));
         attributes
     };
+    let link = KeyPart {
+        kind: TYPE_IFINDEX,
+        length: 4,
+        typeof_: expression(EXPR_META, &numbers(&[MetaKey::Iif.into()])),
+    };
     named([
         (LEASE, with(interfaces(), SetFlags::Timeout)),
         (PING_LEASE, with(interfaces(), SetFlags::Timeout)),
@@ -120,6 +130,8 @@ pub(super) fn fixed(family: Family) -> Vec<Declaration> {
         (TRANSLATED, recent(addresses())),
         (ADDRESSES, addresses()),
         (OWNERS, next_hops(family, address(family))),
+        (RING, next_hops(family, link)),
+        (HOLD, protocols()),
         (SPREAD, verdicts(&[address(family)])),
     ])
 }
@@ -134,10 +146,7 @@ pub(super) fn of_detours(family: Family) -> Vec<Declaration> {
     let port = [address(family), part(TYPE_PROTOCOL, 4), part(TYPE_PORT, 4)];
     let client = [address(family), address(family)];
     named([
-        (
-            LEASE,
-            with(key(&[part(TYPE_PROTOCOL, 1)]), SetFlags::Timeout),
-        ),
+        (LEASE, protocols()),
         (STRANDED, with(key(&client), SetFlags::Eval)),
         (PORTS, verdicts(&port)),
     ])
@@ -215,6 +224,15 @@ fn next_hops(family: Family, second: KeyPart) -> Vec<SetAttribute> {
     attributes
 }
 
+/// A set of transport protocols that expire.
+fn protocols() -> Vec<SetAttribute> {
+    vec![
+        SetAttribute::KeyType(TYPE_PROTOCOL),
+        SetAttribute::KeyLen(1),
+        SetAttribute::Flags(SetFlags::Timeout),
+    ]
+}
+
 fn interfaces() -> Vec<SetAttribute> {
     vec![
         SetAttribute::KeyType(TYPE_IFINDEX),
@@ -247,6 +265,7 @@ pub(super) fn place(element: &Element) -> (Family, String) {
     match *element {
         Element::Address(ip) => (Family::of(ip), ADDRESSES.to_owned()),
         Element::Spread(ip, _) => (Family::of(ip), SPREAD.to_owned()),
+        Element::Ring { via, .. } => (Family::of(via), RING.to_owned()),
         Element::NextHop(NextHop { holder, via, .. }) => match holder {
             Holder::Address(_) => (Family::of(via), OWNERS.to_owned()),
             Holder::Group(group) => (Family::of(via), map_of(group)),
@@ -259,6 +278,10 @@ pub(super) fn encode(element: &Element) -> Entry {
     match *element {
         Element::Address(ip) => Entry::key(octets(ip)),
         Element::Spread(ip, group) => Entry::mapping(octets(ip), goto(&chain_of(group))),
+        Element::Ring { link, ttl, via } => {
+            let key = concatenation(&[&[ttl], &link.to_ne_bytes()]);
+            Entry::mapping(key, value(&octets(via)))
+        }
         Element::NextHop(hop) => {
             let mut key = vec![hop.ttl, 0, 0, 0];
             if let Holder::Address(ip) = hop.holder {

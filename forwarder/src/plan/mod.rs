@@ -1,9 +1,10 @@
 //! Computes the elements of the nftables sets from the speaker's updates. Pure.
 //!
 //! The packets of a spread address are hashed into buckets; any other address has one bucket. Each
-//! bucket has a [`Trail`] of the nodes that may know its connections.
+//! bucket has a [`Trail`] of the nodes that may know its connections. The [`ring`] continues every trail.
 
 mod groups;
+mod ring;
 #[cfg(test)]
 mod tests;
 mod trail;
@@ -16,6 +17,7 @@ use ferrolb_core::range::Family;
 
 pub(crate) use groups::Group;
 use groups::{Groups, Step, Trails};
+pub(crate) use ring::{LAST_TTL, RING_TTL};
 use trail::Trail;
 pub(crate) use trail::{SEARCH_TTL, SPREAD_TTL};
 
@@ -27,6 +29,12 @@ pub(crate) enum Element {
     /// An address with the number of its group.
     Spread(IpAddr, u32),
     NextHop(NextHop),
+    /// A packet with this TTL from this link goes to `via`.
+    Ring {
+        link: u32,
+        ttl: u8,
+        via: IpAddr,
+    },
 }
 
 /// Whose trail a next hop is on.
@@ -57,6 +65,11 @@ pub(crate) struct Changes {
 }
 
 impl Changes {
+    fn replace(&mut self, old: &BTreeSet<Element>, new: &BTreeSet<Element>) {
+        self.removed.extend(old.difference(new));
+        self.added.extend(new.difference(old));
+    }
+
     /// For tables without the rules that pass packets on.
     pub(crate) fn keep_only_addresses(&mut self) {
         self.created.clear();
@@ -81,6 +94,8 @@ pub(crate) struct Plan {
 struct Address {
     route: Route,
     trails: Trails,
+    /// Where the search for a connection ends.
+    owner: Option<Hop>,
 }
 
 impl Plan {
@@ -91,7 +106,8 @@ impl Plan {
         let mut holders = BTreeMap::new();
         for element in elements {
             match *element {
-                Element::Address(_) => {}
+                Element::Address(_) | Element::Ring { .. } => {}
+                Element::NextHop(hop) if hop.ttl == LAST_TTL => {}
                 Element::Spread(ip, number) => drop(holders.insert(ip, Holder::Group(number))),
                 Element::NextHop(hop) => {
                     let buckets = hops.entry(hop.holder).or_default();
@@ -119,8 +135,12 @@ impl Plan {
                 }
             };
             let trails = group.map_or(Trails::Owners(trail(None)), Trails::Buckets);
-            let route = Route::default();
-            plan.addresses.insert(ip, Address { route, trails });
+            let address = Address {
+                route: Route::default(),
+                trails,
+                owner: None,
+            };
+            plan.addresses.insert(ip, address);
         }
         plan
     }
@@ -135,43 +155,44 @@ impl Plan {
                 });
             }
         }
-        self.lan = update.lan;
+        let former_lan = std::mem::replace(&mut self.lan, update.lan);
         let peers = self.lan.peers.values().flatten();
         let live = peers.map(|address| Hop::Via(*address));
         let live = live.chain([Hop::Here]).collect();
         let mut changes = Changes::default();
+        changes.replace(&ring::elements(&former_lan), &ring::elements(&self.lan));
         if update.ping_sources.is_some() {
             self.ping_sources.clone_from(&update.ping_sources);
             changes.ping_sources = update.ping_sources;
         }
         for (ip, route) in routes {
-            let before = self.addresses.remove(&ip).map(|address| address.trails);
-            if let Some(Trails::Buckets(group)) = before {
+            let before = self.addresses.remove(&ip);
+            let former = before.as_ref().map(|address| address.trails);
+            if let Some(Trails::Buckets(group)) = former {
                 self.groups.leave(group);
             }
-            let after = route.map(|route| {
-                let former = before.unwrap_or(Trails::Owners(Trail::default()));
-                let trails = self.follow(ip, &route, former, &live);
-                self.addresses.insert(ip, Address { route, trails });
-                trails
-            });
-            let [old, new] = [before, after].map(|trails| elements(ip, trails));
-            changes.removed.extend(old.difference(&new));
-            changes.added.extend(new.difference(&old));
+            let former = former.unwrap_or(Trails::Owners(Trail::default()));
+            let after = route.map(|route| self.follow(ip, route, former, &live));
+            let old = before.map(|address| address.elements(ip, &former_lan));
+            let new = after
+                .as_ref()
+                .map(|address| address.elements(ip, &self.lan));
+            changes.replace(&old.unwrap_or_default(), &new.unwrap_or_default());
+            self.addresses.extend(after.map(|address| (ip, address)));
         }
         self.groups.settle(&mut changes);
         changes
     }
 
-    /// Puts the node for new connections at the head of each trail. A dead node leaves the trails for
-    /// good: it would swallow packets now, and after a reboot it would not know the rest of a trail.
+    /// Puts the node for new connections at the head of each trail. An absent node keeps its place among
+    /// the owners. It needs no place in a bucket, because its rank brings it back there.
     fn follow(
         &mut self,
         ip: IpAddr,
-        route: &Route,
+        route: Route,
         former: Trails,
         live: &BTreeSet<Hop>,
-    ) -> Trails {
+    ) -> Address {
         let hop = |node: &String| self.lan.hop(ip, node);
         let owner = route.owner.as_ref().and_then(hop);
         let step = route.spread.as_ref().map(|spread| Step {
@@ -184,15 +205,21 @@ impl Plan {
                 .collect(),
         });
         let is_live = |hop: &Hop| live.contains(hop);
-        if let Some(group) = step.and_then(|step| self.groups.follow(step, is_live)) {
-            return Trails::Buckets(group);
+        let group = step.and_then(|step| self.groups.follow(step, is_live));
+        let trails = group.map(Trails::Buckets).unwrap_or_else(|| {
+            let former = match &former {
+                Trails::Owners(trail) => std::slice::from_ref(trail),
+                Trails::Buckets(group) => self.groups.trails(*group),
+            };
+            let former = former.iter().flat_map(Trail::hops);
+            let former = former.filter(|hop| is_live(hop) || is_absent(&self.lan, *hop));
+            Trails::Owners(Trail::of(owner.into_iter().chain(former)))
+        });
+        Address {
+            route,
+            trails,
+            owner,
         }
-        let former = match &former {
-            Trails::Owners(trail) => std::slice::from_ref(trail),
-            Trails::Buckets(group) => self.groups.trails(*group),
-        };
-        let former = former.iter().flat_map(Trail::hops).filter(is_live);
-        Trails::Owners(Trail::of(owner.into_iter().chain(former)))
     }
 
     pub(crate) const fn lan(&self) -> &Lan {
@@ -206,8 +233,9 @@ impl Plan {
             ..Changes::default()
         };
         self.groups.create_all(&mut changes);
+        changes.added.extend(ring::elements(&self.lan));
         for (ip, address) in &self.addresses {
-            changes.added.extend(elements(*ip, Some(address.trails)));
+            changes.added.extend(address.elements(*ip, &self.lan));
         }
         changes
     }
@@ -219,20 +247,33 @@ impl Plan {
     }
 }
 
-/// The elements that belong to one address alone.
-fn elements(ip: IpAddr, trails: Option<Trails>) -> BTreeSet<Element> {
-    let next_hop = |(ttl, via)| {
-        Element::NextHop(NextHop {
-            holder: Holder::Address(ip),
-            bucket: None,
-            ttl,
-            via,
-        })
-    };
-    let address = Element::Address(ip);
-    match trails {
-        None => BTreeSet::new(),
-        Some(Trails::Owners(trail)) => trail.search().map(next_hop).chain([address]).collect(),
-        Some(Trails::Buckets(group)) => [address, Element::Spread(ip, group.number)].into(),
+impl Address {
+    /// The elements that belong to this address alone. An absent node is skipped, since it would swallow
+    /// the packets for the nodes behind it.
+    fn elements(&self, ip: IpAddr, lan: &Lan) -> BTreeSet<Element> {
+        let next_hop = |(ttl, via)| {
+            Element::NextHop(NextHop {
+                holder: Holder::Address(ip),
+                bucket: None,
+                ttl,
+                via,
+            })
+        };
+        let mut elements = BTreeSet::from([Element::Address(ip)]);
+        match self.trails {
+            Trails::Owners(trail) => {
+                let present = Trail::of(trail.hops().filter(|hop| !is_absent(lan, *hop)));
+                elements.extend(present.search().map(next_hop));
+            }
+            Trails::Buckets(group) => elements.extend([Element::Spread(ip, group.number)]),
+        }
+        if let Some(Hop::Via(owner)) = self.owner {
+            elements.insert(next_hop((LAST_TTL, owner)));
+        }
+        elements
     }
+}
+
+fn is_absent(lan: &Lan, hop: Hop) -> bool {
+    matches!(hop, Hop::Via(address) if lan.absent.contains(&address))
 }

@@ -8,8 +8,11 @@ use proptest::test_runner::RngSeed;
 
 use super::*;
 
+mod absence;
+
 const ALL: [u8; 6] = [0, 1, 2, 3, 4, 5];
 const SERVICE: u8 = 240;
+const LINK: u32 = 2;
 
 fn ip(host: u8) -> IpAddr {
     [10, 0, 0, host].into()
@@ -42,10 +45,11 @@ fn update(me: u8, live: &[u8], route: &Route) -> Update {
     Update {
         scope: Scope::Changes,
         lease: Duration::ZERO,
+        hold: Duration::ZERO,
         lan: Lan {
             me: name(me),
-            links: [2].into(),
-            networks: vec!["10.0.0.0/24".parse().unwrap()],
+            links: [(LINK, vec!["10.0.0.0/24".parse().unwrap()])].into(),
+            absent: BTreeSet::new(),
             peers: peers.map(|node| (name(*node), vec![ip(*node)])).collect(),
         },
         routes: [(ip(SERVICE), Some(route.clone()))].into(),
@@ -89,7 +93,9 @@ impl Kernel {
     fn unshared(&self) -> Vec<Element> {
         let holder = Holder::Address(ip(SERVICE));
         let unshare = |element: &Element| match *element {
-            Element::NextHop(hop) => Some(Element::NextHop(NextHop { holder, ..hop })),
+            Element::NextHop(hop) if hop.ttl != LAST_TTL => {
+                Some(Element::NextHop(NextHop { holder, ..hop }))
+            }
             _ => None,
         };
         self.elements.iter().filter_map(unshare).collect()
@@ -133,11 +139,11 @@ impl Cluster {
             .collect()
     }
 
-    /// The nodes that a packet of an unknown connection visits.
+    /// The nodes on the trail that a packet of an unknown connection visits.
     fn path(&self, owner: u8, bucket: u8) -> Vec<u8> {
         let mut path = vec![owner];
         path.extend(self.next(owner, bucket, SPREAD_TTL));
-        for ttl in (1..=SEARCH_TTL).rev() {
+        for ttl in (RING_TTL + 1..=SEARCH_TTL).rev() {
             let Some(next) = self.next(*path.last().unwrap(), bucket, ttl) else {
                 break;
             };
@@ -234,7 +240,7 @@ fn addresses_on_the_same_nodes_share_their_buckets_whichever_node_owns_them() {
     let routes = (100..200).map(|host| (host, spread(host % 6, &ALL)));
     assert_eq!(route_all(&mut plan, routes).created.len(), 1);
     let moved = route_all(&mut plan, [(100, spread(1, &ALL))].into_iter());
-    assert_eq!(moved, Changes::default());
+    assert_eq!((moved.created.len(), moved.added.len()), (0, 1));
 }
 
 #[test]
@@ -268,7 +274,7 @@ fn a_change_touches_one_address() {
     let mut plan = Plan::default();
     route_all(&mut plan, (100..=SERVICE).map(|host| (host, keep(0))));
     let moved = plan.apply(update(0, &ALL, &keep(1)));
-    assert_eq!((moved.removed.len(), moved.added.len()), (0, 2));
+    assert_eq!((moved.removed.len(), moved.added.len()), (0, 3));
     plan.apply(Update {
         scope: Scope::All,
         ..update(0, &ALL, &keep(1))
@@ -307,7 +313,7 @@ proptest! {
     }
 
     #[test]
-    fn no_tables_pass_a_packet_more_than_five_times(
+    fn no_trails_pass_a_packet_more_than_five_times(
         updates in proptest::collection::vec((0..6_u8, nodes(), route()), 24),
     ) {
         let mut cluster = Cluster::default();

@@ -1,8 +1,8 @@
 //! The nodes that may know the connections of one bucket, and the order in which a packet visits them.
 //! Pure.
 //!
-//! The packet's TTL is its position on the trail. Each hop lowers the TTL and only five values have a
-//! next hop, so no combination of tables can make a loop. Nodes of all releases must agree on these
+//! The packet's TTL is its position on the trail. Each hop lowers the TTL and no rule raises it,
+//! so no combination of tables can make a loop. Nodes of all releases must agree on these
 //! values and on the ranks.
 
 use std::net::IpAddr;
@@ -57,8 +57,7 @@ impl Trail {
     /// The next hop of an unknown packet, by TTL. The head counts too, so that a successor's table is
     /// right before the address moves there.
     ///
-    /// The last node returns the packet to the head, whose pod resets the connection. A former node may
-    /// have no pod left, and would drop the packet.
+    /// The last node returns the packet to the head.
     pub(super) fn search(&self) -> impl Iterator<Item = (u8, IpAddr)> {
         SEARCH_TTLS
             .into_iter()

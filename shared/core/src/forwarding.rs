@@ -23,6 +23,8 @@ pub struct Update {
     pub scope: Scope,
     /// How long the rules stay active without another update.
     pub lease: Duration,
+    /// For how long from now no unknown connection is reset, because an absent node may know it.
+    pub hold: Duration,
     /// The nodes that take part.
     pub lan: Lan,
     /// The addresses of Services; no route removes an address.
@@ -118,17 +120,17 @@ pub struct Detour {
     pub lost: Vec<SocketAddr>,
 }
 
-/// The live nodes that forward, as one node sees them.
+/// The nodes that forward, as one node sees them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lan {
     /// This node.
     pub me: NodeName,
-    /// The kernel's indices of the links on which this node receives packets from clients.
-    pub links: BTreeSet<u32>,
-    /// This node's networks on those links.
-    pub networks: Vec<IpNet>,
-    /// The other nodes, each with its addresses.
+    /// The links on which this node receives packets from clients, by the kernel's index, each with its networks.
+    pub links: BTreeMap<u32, Vec<IpNet>>,
+    /// The other nodes to which packets may be passed, each with its addresses.
     pub peers: BTreeMap<NodeName, Vec<IpAddr>>,
+    /// The addresses of the nodes that get no packets now, but may return with their connections.
+    pub absent: BTreeSet<IpAddr>,
 }
 
 /// Where a packet goes.
@@ -141,6 +143,11 @@ pub enum Hop {
 }
 
 impl Lan {
+    /// This node's networks on all links.
+    pub fn networks(&self) -> impl Iterator<Item = &IpNet> {
+        self.links.values().flatten()
+    }
+
     /// How packets for `ip` reach a node: over the network of `ip`. The address of a routed pool is
     /// on no network, and uses the first network of its family that both nodes are on.
     #[must_use]
@@ -149,9 +156,8 @@ impl Lan {
             return Some(Hop::Here);
         }
         let addresses = self.peers.get(node)?;
-        let is_routed = !self.networks.iter().any(|net| net.contains(&ip));
-        self.networks
-            .iter()
+        let is_routed = !self.networks().any(|net| net.contains(&ip));
+        self.networks()
             .filter(|net| net.contains(&ip) || (is_routed && net.addr().is_ipv4() == ip.is_ipv4()))
             .find_map(|net| addresses.iter().find(|address| net.contains(*address)))
             .map(|address| Hop::Via(*address))
@@ -192,10 +198,9 @@ mod tests {
     #[test]
     fn the_next_hop_is_on_the_network_of_the_address() {
         let ip = |text: &str| text.parse::<IpAddr>().unwrap();
+        let networks = ["fd00::/64", "10.1.0.0/24", "10.2.0.0/24"].map(|net| net.parse().unwrap());
         let lan = Lan {
-            networks: ["fd00::/64", "10.1.0.0/24", "10.2.0.0/24"]
-                .map(|it| it.parse().unwrap())
-                .into(),
+            links: [(1, networks.into())].into(),
             peers: [
                 (
                     "both".into(),

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
-use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use ferrolb_api::views::{DetourView, ForwardingView, SpreadView};
@@ -11,6 +10,7 @@ use ferrolb_core::key::NodeName;
 use ipnet::IpNet;
 
 use super::report::{ReportSources, Reporter};
+use crate::forwarding::Settings;
 use crate::forwarding::detours::Detours;
 use crate::forwarding::directory::Directory;
 use crate::forwarding::exchange::Exchange;
@@ -56,13 +56,13 @@ struct Enabled {
 }
 
 impl Forwarding {
-    pub(super) fn new(node: NodeName, socket: Option<PathBuf>, restart_limit: Duration) -> Self {
+    pub(super) fn new(node: NodeName, settings: Option<Settings>, restart_limit: Duration) -> Self {
         let now = Instant::now();
         Self {
-            enabled: socket.map(|socket| Enabled {
-                exchange: Exchange::new(socket, now),
+            enabled: settings.map(|settings| Enabled {
+                exchange: Exchange::new(settings.socket, now),
                 health: Health::new(restart_limit, now),
-                routes: Routes::new(node.clone()),
+                routes: Routes::new(node.clone(), settings.grace),
                 detours: Detours::default(),
                 ping: Ping::default(),
                 uses_ipvs: false,
@@ -128,14 +128,14 @@ impl Forwarding {
         }
         // Until we have settled, the tables of the previous speaker are better than ours.
         if let Some(scope) = exchange
-            .due(routes.has_changes() || detours.has_changes(), now)
+            .due(routes.has_changes(silence) || detours.has_changes(), now)
             .filter(|_| state.settled)
         {
             let (spread, samples) = match uses_ipvs {
                 true => (&BTreeSet::new(), Vec::new()),
                 false => (&self.annotated, self.directory.samples()),
             };
-            let mut update = routes.update((scope, health.lease), spread, state, now);
+            let mut update = routes.update((scope, health.lease), spread, state, silence, now);
             (update.samples, update.detours) = (samples, detours.take(scope == Scope::All));
             update.ping_sources = ping.take(&self.directory, scope == Scope::All);
             exchange.send(update);
@@ -179,7 +179,7 @@ impl Forwarding {
         let own = own.map(|problem| format!("on node {}, {problem}", self.node));
         Some(SpreadView {
             nodes: nodes.map_or_else(|| vec![self.node.clone()], <[_]>::to_vec),
-            problem: own.or_else(|| routes?.shortfall(ip, state)),
+            problem: own.or_else(|| routes?.shortfall(ip, state, Instant::now())),
         })
     }
 

@@ -88,7 +88,7 @@ impl Engine {
         Self {
             forwarding: Forwarding::new(
                 parts.settings.node.clone(),
-                parts.forwarder_socket,
+                parts.forwarding,
                 parts.settings.restart_limit,
             ),
             agent: Agent::new(parts.settings, Instant::now()),

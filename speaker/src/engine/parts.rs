@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -32,8 +31,8 @@ pub struct Parts {
     pub settings: Settings,
     /// The UDP port of gossip, to turn pods into peers.
     pub gossip_port: u16,
-    /// Where the forwarder listens, if the pod has one.
-    pub forwarder_socket: Option<PathBuf>,
+    /// None if the pod has no forwarder.
+    pub forwarding: Option<crate::forwarding::Settings>,
     /// The membership.
     pub gossip: Gossip,
     /// The packet sockets.

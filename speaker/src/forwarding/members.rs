@@ -8,72 +8,131 @@ use ferrolb_core::forwarding::Lan;
 use ferrolb_core::key::NodeName;
 use ipnet::IpNet;
 
+use super::presence::{Evidence, Presence, Speaker};
 use crate::layer2::agent::AgentState;
 use crate::layer2::election::Reachability;
 use crate::layer2::forwarder_key::Forwarder;
+use crate::layer2::gossip_keys::{self, Stage};
 use crate::layer2::links::LanLink;
+use crate::layer2::liveness::silence::SilenceWatch;
 use crate::layer2::liveness::targets::is_network;
 
-/// How long a peer that joins or returns gets no share. Until its tables name the other nodes, it
-/// would reset their connections.
-pub(super) const HOLD_DOWN: Duration = Duration::from_secs(2);
-
-/// The live peers that forward.
+/// The peers that forward.
 #[derive(Debug)]
 pub(super) struct Members {
     pub(super) lan: Lan,
-    /// From when each peer may get new connections; none before the first update.
-    admitted: Option<BTreeMap<NodeName, Instant>>,
+    grace: Duration,
+    /// None before the first update.
+    presences: Option<BTreeMap<NodeName, Presence>>,
+    /// Until when unknown connections wait.
+    hold_ends: Option<Instant>,
 }
 
 impl Members {
-    pub(super) fn new(me: NodeName) -> Self {
+    pub(super) fn new(me: NodeName, grace: Duration) -> Self {
         Self {
             lan: Lan {
                 me,
                 ..Lan::default()
             },
-            admitted: None,
+            grace,
+            presences: None,
+            hold_ends: None,
         }
     }
 
-    pub(super) fn update(&mut self, state: &AgentState<'_>, now: Instant) {
-        self.lan.links = state.links.iter().map(|link| link.index).collect();
-        self.lan.networks = networks(state.links.iter());
+    /// A link that is down keeps its rules, because the node needs them in the moment of its return.
+    pub(super) fn update(&mut self, state: &AgentState<'_>, silence: &SilenceWatch, now: Instant) {
+        let own_links = state.links.iter().chain(state.held_down.iter());
+        self.lan.links = own_links.map(|link| (link.index, networks(link))).collect();
         self.lan.peers.clear();
-        let mut admitted = BTreeMap::new();
+        self.lan.absent.clear();
+        let mut presences = BTreeMap::new();
         for (node, peer) in state.peers.iter() {
-            let Some(forwarder) = peer.forwarder.filter(|_| is_live(state, node)) else {
+            let Some(evidence) = evidence(state, silence, node) else {
                 continue;
             };
-            let addresses = addresses(state, node, &peer.links);
-            if addresses.is_empty() {
-                continue;
+            let presence = self.next_presence(node, evidence, now);
+            let addresses = addresses(state, &self.lan, node, &peer.links);
+            match presence {
+                Some(Presence::Present(_) | Presence::Suspect(_)) if !addresses.is_empty() => {
+                    self.lan.peers.insert(node.clone(), addresses);
+                }
+                None | Some(Presence::Joining(_)) => {}
+                Some(_) => self.lan.absent.extend(addresses),
             }
-            self.lan.peers.insert(node.clone(), addresses);
-            let from = match &self.admitted {
-                // The previous speaker on this node has used the peer already.
-                None => Some(now),
-                Some(known) => known
-                    .get(node)
-                    .copied()
-                    .or((forwarder == Forwarder::Ready).then_some(now + HOLD_DOWN)),
-            };
-            admitted.extend(from.map(|from| (node.clone(), from)));
+            presences.extend(presence.map(|presence| (node.clone(), presence)));
         }
-        self.admitted = Some(admitted);
+        self.presences = Some(presences);
+    }
+
+    /// For how long unknown connections must still wait.
+    pub(super) fn hold(&self, now: Instant) -> Duration {
+        self.hold_ends
+            .map_or(Duration::ZERO, |end| end.saturating_duration_since(now))
+    }
+
+    /// Whether a peer gets packets although its kernel has turned out to be silent.
+    pub(super) fn has_silent_suspect(&self, silence: &SilenceWatch) -> bool {
+        let mut silent = silence.unreachable();
+        silent.any(|node| matches!(self.presence(node), Some(Presence::Suspect(_))))
     }
 
     /// Whether a node may get new connections to `ip`.
     pub(super) fn admits(&self, ip: IpAddr, node: &str, now: Instant) -> bool {
-        let from = self.admitted.as_ref().and_then(|all| all.get(node));
-        node == self.lan.me
-            || (from.is_some_and(|from| now >= *from) && self.lan.hop(ip, node).is_some())
+        node == self.lan.me || (!self.is_pending(node, now) && self.lan.hop(ip, node).is_some())
+    }
+
+    /// Whether a peer may not get new connections yet, or not any more.
+    pub(super) fn is_pending(&self, node: &str, now: Instant) -> bool {
+        !matches!(self.presence(node), Some(Presence::Present(from)) if now >= from)
+    }
+
+    fn presence(&self, node: &str) -> Option<Presence> {
+        self.presences.as_ref()?.get(node).copied()
+    }
+
+    fn next_presence(&mut self, node: &str, evidence: Evidence, now: Instant) -> Option<Presence> {
+        let Some(known) = self.presence(node) else {
+            return match (&self.presences, evidence.speaker) {
+                // The previous speaker on this node has used the peer already.
+                (None, Speaker::Up { .. }) => Some(Presence::Present(now)),
+                _ => Presence::of_new(evidence, now),
+            };
+        };
+        let (next, hold) = known.next(evidence, self.grace, now);
+        self.hold_ends = self.hold_ends.max(Some(now + hold));
+        next
     }
 }
 
+/// None if the peer does not forward.
+fn evidence(state: &AgentState<'_>, silence: &SilenceWatch, node: &str) -> Option<Evidence> {
+    let forwarder = state.peers.get(node)?.forwarder?;
+    let member = state.peers.members().get(node)?;
+    let stage = state
+        .peers
+        .view()
+        .members
+        .get(node)
+        .map(|member| gossip_keys::stage(member));
+    let speaker = match (is_live(state, node), stage) {
+        (true, _) if member.alive => Speaker::Up {
+            is_ready: forwarder == Forwarder::Ready,
+        },
+        (true, _) => Speaker::Unproven,
+        (false, Some(Stage::Draining | Stage::Restarting)) => Speaker::Stopped,
+        (false, _) => Speaker::Down,
+    };
+    Some(Evidence {
+        speaker,
+        generation: member.generation,
+        kernel: silence.sign(node),
+    })
+}
+
 /// The probes on the LAN decide. Gossip decides only about a peer that we do not probe.
-fn is_live(state: &AgentState<'_>, node: &str) -> bool {
+pub(super) fn is_live(state: &AgentState<'_>, node: &str) -> bool {
     match state.lan.of(node) {
         Reachability::Failed => false,
         Reachability::Reachable | Reachability::Probing => true,
@@ -83,14 +142,11 @@ fn is_live(state: &AgentState<'_>, node: &str) -> bool {
 
 /// A peer's addresses on the links where it replies. Host addresses come last, since they often float
 /// between nodes.
-fn addresses(state: &AgentState<'_>, node: &str, links: &[LanLink]) -> Vec<IpAddr> {
+fn addresses(state: &AgentState<'_>, lan: &Lan, node: &str, links: &[LanLink]) -> Vec<IpAddr> {
     let failed = state.lan.failed_on.get(node);
-    let near = networks(
-        state
-            .links
-            .iter()
-            .filter(|link| failed.is_none_or(|it| !it.contains(&link.index))),
-    );
+    let works = |link: &u32| failed.is_none_or(|failed| !failed.contains(link));
+    let near = lan.links.iter().filter(|(link, _)| works(link));
+    let near: Vec<&IpNet> = near.flat_map(|(_, networks)| networks).collect();
     let mut all: Vec<&IpNet> = links.iter().flat_map(|link| &link.subnets).collect();
     all.sort_by_key(|net| net.prefix_len());
     all.into_iter()
@@ -99,9 +155,6 @@ fn addresses(state: &AgentState<'_>, node: &str, links: &[LanLink]) -> Vec<IpAdd
         .collect()
 }
 
-fn networks<'a>(links: impl Iterator<Item = &'a LanLink>) -> Vec<IpNet> {
-    links
-        .flat_map(LanLink::networks)
-        .filter(is_network)
-        .collect()
+fn networks(link: &LanLink) -> Vec<IpNet> {
+    link.networks().filter(is_network).collect()
 }

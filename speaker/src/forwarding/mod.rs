@@ -8,7 +8,20 @@ pub(crate) mod exchange;
 pub(crate) mod health;
 mod members;
 pub(crate) mod ping;
+mod presence;
 pub(crate) mod routes;
 #[cfg(test)]
 mod tests;
 pub(crate) mod warnings;
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// The settings of a speaker whose pod has a forwarder.
+#[derive(Debug, Clone)]
+pub struct Settings {
+    /// Where the forwarder listens.
+    pub socket: PathBuf,
+    /// How long the connections of an absent node wait.
+    pub grace: Duration,
+}

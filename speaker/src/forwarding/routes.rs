@@ -10,6 +10,7 @@ use ferrolb_core::key::NodeName;
 use super::members::Members;
 use crate::layer2::agent::AgentState;
 use crate::layer2::election::{LAST, Touched};
+use crate::layer2::liveness::silence::SilenceWatch;
 
 /// The source of the forwarder's updates.
 #[derive(Debug)]
@@ -21,9 +22,9 @@ pub(crate) struct Routes {
 }
 
 impl Routes {
-    pub(crate) fn new(me: NodeName) -> Self {
+    pub(crate) fn new(me: NodeName, grace: Duration) -> Self {
         Self {
-            members: Members::new(me),
+            members: Members::new(me, grace),
             spread: BTreeMap::new(),
             unsent: Touched::default(),
         }
@@ -34,8 +35,8 @@ impl Routes {
         self.unsent.nodes |= touched.nodes;
     }
 
-    pub(crate) fn has_changes(&self) -> bool {
-        self.unsent.any()
+    pub(crate) fn has_changes(&self, silence: &SilenceWatch) -> bool {
+        self.unsent.any() || self.members.has_silent_suspect(silence)
     }
 
     /// The next update, with only the routes and the nodes; `annotated` has the addresses whose Services ask for spread.
@@ -44,9 +45,10 @@ impl Routes {
         (scope, lease): (Scope, Duration),
         annotated: &BTreeSet<IpAddr>,
         state: &AgentState<'_>,
+        silence: &SilenceWatch,
         now: Instant,
     ) -> Update {
-        self.members.update(state, now);
+        self.members.update(state, silence, now);
         let mut ips = std::mem::take(&mut self.unsent).ips;
         if scope == Scope::All {
             ips.extend(state.candidates.desired().keys());
@@ -72,6 +74,7 @@ impl Routes {
         Update {
             scope,
             lease,
+            hold: self.members.hold(now),
             lan: self.members.lan.clone(),
             routes: ips
                 .into_iter()
@@ -89,7 +92,12 @@ impl Routes {
     }
 
     /// Why an annotated address is not spread over all of its nodes, although this node forwards.
-    pub(crate) fn shortfall(&self, ip: IpAddr, state: &AgentState<'_>) -> Option<String> {
+    pub(crate) fn shortfall(
+        &self,
+        ip: IpAddr,
+        state: &AgentState<'_>,
+        now: Instant,
+    ) -> Option<String> {
         if state.candidates.desired().get(&ip)?.no_common_node {
             return Some("the Services that share the address have no node in common. Run their pods on the same nodes".to_owned());
         }
@@ -101,7 +109,7 @@ impl Routes {
         let node = fit_nodes(ip, state).find(|node| !serving.contains(node))?;
         Some(match state.peers.get(node)?.forwarder {
             None => format!("node {node} does not forward. See the Events of that Node"),
-            Some(_) if self.members.lan.hop(ip, node).is_some() => {
+            Some(_) if self.members.is_pending(node, now) => {
                 format!("the forwarder of node {node} is not ready yet")
             }
             Some(_) => format!(

@@ -10,7 +10,7 @@ use ferrolb_core::forwarding::{Ability, Reply, Scope, SpreadBy, Update};
 use ferrolb_core::mac::Mac;
 
 use super::health::{Health, Status};
-use super::members::HOLD_DOWN;
+use super::presence::HOLD_DOWN;
 use super::routes::Routes;
 use super::warnings::{Subject, Warnings};
 use crate::args::Args;
@@ -19,6 +19,7 @@ use crate::layer2::agent::Agent;
 use crate::layer2::forwarder_key::{Forwarder, KEY};
 use crate::layer2::gossip_keys;
 use crate::layer2::links::LanLink;
+use crate::layer2::liveness::silence::{Coverage, SilenceWatch};
 use crate::layer2::liveness::targets::Role;
 use crate::layer2::policy::{DesiredIp, NodeEligibility};
 
@@ -59,7 +60,7 @@ impl Node {
         agent.expect_peers(BTreeSet::new());
         Self {
             agent,
-            routes: Routes::new("a".to_owned()),
+            routes: Routes::new("a".to_owned(), 5 * SECOND),
             start,
         }
     }
@@ -92,6 +93,7 @@ impl Node {
             (Scope::Changes, SECOND),
             &[IP].into(),
             &self.agent.state(),
+            &SilenceWatch::new("a".to_owned(), None, Coverage::All),
             self.start + after,
         )
     }
@@ -111,10 +113,13 @@ fn a_peer_gets_a_share_after_the_hold_down_and_keeps_it_in_a_restart() {
     ];
     for (step, (key, serving)) in (0..).zip(steps) {
         let update = node.sees(key, HOLD_DOWN * step);
-        assert_eq!(update.lan.peers.contains_key("b"), key.is_some());
+        assert_eq!(update.lan.peers.contains_key("b"), serving == 2);
         assert_eq!(node.routes.serving(IP).unwrap().len(), serving, "{step}");
         let state = node.agent.state();
-        assert_eq!(node.routes.shortfall(IP, &state).is_some(), serving == 1);
+        let shortfall = node
+            .routes
+            .shortfall(IP, &state, node.start + HOLD_DOWN * step);
+        assert_eq!(shortfall.is_some(), serving == 1);
         assert_eq!(
             state.monitor.table.session("b").unwrap().target.role == Role::Watched,
             key.is_some()

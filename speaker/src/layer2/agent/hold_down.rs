@@ -29,7 +29,7 @@ pub(super) const MAX_HOLD_DOWN: Duration = Duration::from_secs(35);
 
 /// The links that lost their carrier and are not used again yet.
 #[derive(Debug, Default)]
-pub(super) struct HeldDownLinks(Vec<HeldDown>);
+pub struct HeldDownLinks(Vec<HeldDown>);
 
 #[derive(Debug)]
 struct HeldDown {
@@ -105,8 +105,8 @@ impl HeldDownLinks {
     }
 
     /// The held-down links, as they were when they lost carrier.
-    pub(super) fn links(&self) -> Vec<LanLink> {
-        self.0.iter().map(|held| held.link.clone()).collect()
+    pub fn iter(&self) -> impl Iterator<Item = &LanLink> {
+        self.0.iter().map(|held| &held.link)
     }
 }
 

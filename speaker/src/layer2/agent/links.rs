@@ -16,7 +16,7 @@ pub(super) struct OwnLinks {
     carrier: Vec<LanLink>,
     /// The links with carrier that are not held down.
     in_use: Vec<LanLink>,
-    held_down: HeldDownLinks,
+    pub(super) held_down: HeldDownLinks,
     /// Links whose new MAC address we have not announced yet.
     new_macs: BTreeSet<u32>,
 }
@@ -72,7 +72,7 @@ impl OwnLinks {
 
     /// The links that are held down, as they were when they lost their carrier.
     pub(super) fn held_down(&self) -> Vec<LanLink> {
-        self.held_down.links()
+        self.held_down.iter().cloned().collect()
     }
 
     fn select(&mut self, outputs: &mut Outputs) {

@@ -6,6 +6,7 @@ use std::time::Instant;
 use ferrolb_core::key::NodeName;
 
 use super::Agent;
+use super::hold_down::HeldDownLinks;
 use crate::layer2::candidates::{AnsweredOn, CandidateTable};
 use crate::layer2::election::{Election, LanState, Reachability};
 use crate::layer2::links::LanLink;
@@ -19,6 +20,8 @@ pub struct AgentState<'a> {
     pub answering: &'a AnsweredOn,
     /// The links on which this node announces.
     pub links: &'a [LanLink],
+    /// The links that have lost their carrier, and are not used again yet.
+    pub held_down: &'a HeldDownLinks,
     /// Whether this speaker knows enough to own IPs: the API server's lists are
     /// complete, and it sees its peers or has waited long enough for them.
     pub settled: bool,
@@ -70,6 +73,7 @@ impl Agent {
         AgentState {
             answering: self.published.answering(),
             links: self.links.in_use(),
+            held_down: &self.links.held_down,
             settled: self.membership.is_settled(),
             leaving: self.membership.is_leaving(),
             peers: &self.peers,

@@ -60,8 +60,20 @@ struct Kernel {
 
 #[derive(Debug, Clone, Copy)]
 enum KernelState {
+    Unprobed,
     /// The kernel has missed these probes since its last reply.
     Probing(Misses),
+    Silent,
+}
+
+/// What the watch knows about a node's kernel.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum KernelSign {
+    /// The watch does not probe the kernel.
+    Unprobed,
+    /// The kernel has replied, or has not been silent for long enough.
+    MayReply,
+    /// The kernel does not reply.
     Silent,
 }
 
@@ -77,7 +89,7 @@ struct Paths {
 impl Kernel {
     fn new(next_probe: Instant) -> Self {
         Self {
-            state: KernelState::Probing(Misses::default()),
+            state: KernelState::Unprobed,
             next_probe,
             requested: Vec::new(),
             is_watched: false,
@@ -87,6 +99,9 @@ impl Kernel {
     /// Counts a round of probes that is sent now. Returns whether the round includes requests. The
     /// first round does not, so a kernel that replies to TCP causes no ARP traffic.
     fn probe(&mut self, silence_time: Duration, now: Instant) -> bool {
+        if let KernelState::Unprobed = self.state {
+            self.state = KernelState::Probing(Misses::default());
+        }
         if let KernelState::Probing(misses) = &mut self.state
             && !misses.reached(SILENCE_DETECT_MULT, silence_time, now)
         {
@@ -182,6 +197,16 @@ impl SilenceWatch {
         let kernels = self.kernels.iter();
         let silent = kernels.filter(|(_, it)| matches!(it.state, KernelState::Silent));
         silent.map(|(node, _)| node)
+    }
+
+    /// What is known about the kernel of `node`.
+    #[must_use]
+    pub fn sign(&self, node: &str) -> KernelSign {
+        match self.kernels.get(node).map(|kernel| kernel.state) {
+            None | Some(KernelState::Unprobed) => KernelSign::Unprobed,
+            Some(KernelState::Probing(_)) => KernelSign::MayReply,
+            Some(KernelState::Silent) => KernelSign::Silent,
+        }
     }
 
     /// When to poll again at the latest.

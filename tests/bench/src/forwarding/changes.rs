@@ -49,11 +49,12 @@ pub(super) fn update(
     Ok(Update {
         scope,
         lease: Duration::from_secs(300),
+        hold: Duration::ZERO,
         lan: Lan {
             me: plan::node_name(1),
-            links: [1].into(),
-            networks: vec!["10.0.0.0/8".parse()?],
+            links: [(1, vec!["10.0.0.0/8".parse()?])].into(),
             peers: peers.collect(),
+            absent: [].into(),
         },
         routes: routes.into_iter().collect(),
         samples: Vec::new(),

@@ -35,15 +35,16 @@ fn update() -> Update {
         }),
     };
     let routes = [(KEPT, false), (SPREAD[0], true), (SPREAD[1], true)];
+    let networks = ["192.0.2.0/24", "2001:db8::/64"].map(|net| net.parse().unwrap());
     Update {
         scope: Scope::All,
         lease: Duration::from_secs(300),
+        hold: Duration::from_secs(5),
         lan: forwarding::Lan {
             me: "a".to_owned(),
-            links: [1, 2].into(),
-            networks: ["192.0.2.0/24", "2001:db8::/64"]
-                .map(|net| net.parse().unwrap())
-                .into(),
+            // The index of `eth0` depends on the kernel's tunnel devices.
+            links: (1..9).map(|link| (link, networks.into())).collect(),
+            absent: [].into(),
             peers: [peer("b", 20), peer("c", 30)].into(),
         },
         routes: routes
@@ -207,7 +208,6 @@ pub(crate) fn ping_is_answered_only_within_the_source_ranges() {
         let ranges = ranges.iter().map(|range| range.parse().unwrap());
         Some([(ip(address), ranges.collect())].into())
     };
-    update.lan.links = (1..9).collect();
     update.ping_sources = None;
     assert!(
         !is_answered(&update, KEPT, "192.0.2.10"),

@@ -1,0 +1,198 @@
+//! Whether a peer that forwards is present, and for how long its connections wait if it is not. Pure.
+//!
+//! No detect time can tell a pause from a death. So an address moves at once, but the connections that only
+//! the absent node knows are not reset before the grace time is over.
+
+use std::time::{Duration, Instant};
+
+use crate::layer2::liveness::silence::KernelSign;
+
+/// How long a peer's tables may need to name the other nodes. Until then, the peer would reset their connections.
+pub(super) const HOLD_DOWN: Duration = Duration::from_secs(2);
+/// Unknown connections wait this long after a peer's return, because the nodes notice it at different times.
+pub(super) const SETTLING: Duration = Duration::from_secs(4);
+
+/// What gossip and the probes on the LAN say about a peer's speaker.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Speaker {
+    /// It runs. `is_ready`: so does its forwarder.
+    Up { is_ready: bool },
+    /// It is dead in gossip, but has not failed on the LAN.
+    Unproven,
+    /// It has failed.
+    Down,
+    /// It said that it stops.
+    Stopped,
+}
+
+/// All that is known about a peer.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Evidence {
+    pub(super) speaker: Speaker,
+    /// Identifies one start of the speaker.
+    pub(super) generation: u64,
+    pub(super) kernel: KernelSign,
+}
+
+/// A peer's part in forwarding.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Presence {
+    /// The peer is new, or may have rebooted. It gets no packets before this time.
+    Joining(Instant),
+    /// The peer gets packets, and from this time on new connections too.
+    Present(Instant),
+    /// Its speaker has been down since this time, but its kernel may still serve its connections.
+    Suspect(Instant),
+    /// The peer gets no packets. Until `grace_ends`, its own tables hold unknown connections too.
+    Absent {
+        grace_ends: Instant,
+        generation: u64,
+    },
+    /// The peer is back after the grace time. It gets no packets before this time.
+    Returning(Instant),
+}
+
+impl Presence {
+    /// The state of a peer that was not tracked.
+    pub(super) fn of_new(evidence: Evidence, now: Instant) -> Option<Self> {
+        (evidence.speaker == Speaker::Up { is_ready: true })
+            .then_some(Self::Joining(now + HOLD_DOWN))
+    }
+
+    /// The next state, and for how long unknown connections must wait from now on.
+    pub(super) fn next(
+        self,
+        evidence: Evidence,
+        grace: Duration,
+        now: Instant,
+    ) -> (Option<Self>, Duration) {
+        use Speaker::{Down, Stopped, Up};
+        let absent = |grace_ends| Self::Absent {
+            grace_ends,
+            generation: evidence.generation,
+        };
+        let settling = if grace.is_zero() { grace } else { SETTLING };
+        let (next, hold) = match (self, evidence.speaker) {
+            (Self::Joining(_), Down | Stopped) => return (None, Duration::ZERO),
+            (Self::Joining(from) | Self::Returning(from), Up { .. }) if now >= from => {
+                (Self::Present(now), Duration::ZERO)
+            }
+            (Self::Returning(_), Down | Stopped) => (absent(now), Duration::ZERO),
+            (Self::Present(_), Down) if grace.is_zero() => (absent(now), grace),
+            (Self::Present(_), Down) => (Self::Suspect(now), grace),
+            (Self::Present(_), Stopped) => (Self::Suspect(now), Duration::ZERO),
+            (Self::Suspect(_), Up { .. }) => (Self::Present(now + HOLD_DOWN), settling),
+            (Self::Suspect(since), _) => match evidence.kernel {
+                KernelSign::Silent => (absent(since + grace), Duration::ZERO),
+                KernelSign::Unprobed if now >= since + grace => (absent(now), Duration::ZERO),
+                KernelSign::Unprobed | KernelSign::MayReply => (self, Duration::ZERO),
+            },
+            // A rebooted node knows no connection, and would cut the trails that pass it.
+            (Self::Absent { generation, .. }, Up { .. }) if generation != evidence.generation => {
+                return (Self::of_new(evidence, now), Duration::ZERO);
+            }
+            (Self::Absent { grace_ends, .. }, Up { .. }) if now < grace_ends => {
+                (Self::Present(now + HOLD_DOWN), settling)
+            }
+            (Self::Absent { .. }, Up { .. }) => (Self::Returning(now + HOLD_DOWN), settling),
+            _ => (self, Duration::ZERO),
+        };
+        (Some(next), hold)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::KernelSign::{MayReply, Silent, Unprobed};
+    use super::Speaker::{Down, Stopped, Unproven};
+    use super::*;
+
+    const UP: Speaker = Speaker::Up { is_ready: true };
+
+    /// Each step has its second, the speaker, its generation and the kernel. Returns the state after each step,
+    /// with the seconds for which that step holds unknown connections.
+    fn states(grace: u64, steps: &[(u64, Speaker, u64, KernelSign)]) -> String {
+        let start = Instant::now();
+        let mut presence = Some(Presence::Present(start));
+        let states = steps.iter().map(|&(second, speaker, generation, kernel)| {
+            let now = start + Duration::from_secs(second);
+            let evidence = Evidence {
+                speaker,
+                generation,
+                kernel,
+            };
+            let hold;
+            (presence, hold) = match presence {
+                Some(known) => known.next(evidence, Duration::from_secs(grace), now),
+                None => (Presence::of_new(evidence, now), Duration::ZERO),
+            };
+            let name = presence.map_or("None".to_owned(), |state| format!("{state:?}"));
+            format!(
+                "{} {}",
+                name.split(['(', ' ']).next().unwrap(),
+                hold.as_secs()
+            )
+        });
+        Vec::from_iter(states).join(", ")
+    }
+
+    #[test]
+    fn a_node_that_is_back_within_the_grace_time_gets_packets_at_once() {
+        let steps = [
+            (0, Down, 1, Unprobed),
+            (1, Down, 1, Silent),
+            (2, Unproven, 1, Silent),
+            (4, UP, 1, Unprobed),
+        ];
+        assert_eq!(
+            states(5, &steps),
+            "Suspect 5, Absent 0, Absent 0, Present 4"
+        );
+    }
+
+    #[test]
+    fn a_node_that_is_back_later_gets_packets_once_it_knows_its_peers() {
+        let steps = [
+            (0, Down, 1, Unprobed),
+            (5, Down, 1, Unprobed),
+            (300, UP, 1, Unprobed),
+            (301, UP, 1, Unprobed),
+            (302, UP, 1, Unprobed),
+        ];
+        assert_eq!(
+            states(5, &steps),
+            "Suspect 5, Absent 0, Returning 4, Returning 0, Present 0"
+        );
+    }
+
+    #[test]
+    fn a_node_whose_kernel_replies_is_not_absent() {
+        let steps = [
+            (0, Down, 1, Unprobed),
+            (60, Down, 1, MayReply),
+            (61, UP, 2, Unprobed),
+        ];
+        assert_eq!(states(5, &steps), "Suspect 5, Suspect 0, Present 4");
+    }
+
+    #[test]
+    fn a_node_that_shuts_down_gets_no_grace_and_joins_anew_when_its_forwarder_is_ready() {
+        let steps = [
+            (0, Stopped, 1, MayReply),
+            (1, Stopped, 1, Silent),
+            (40, Stopped, 1, MayReply),
+            (50, Speaker::Up { is_ready: false }, 2, Unprobed),
+            (51, UP, 2, Unprobed),
+        ];
+        assert_eq!(
+            states(5, &steps),
+            "Suspect 0, Absent 0, Absent 0, None 0, Joining 0"
+        );
+    }
+
+    #[test]
+    fn without_a_grace_time_no_connection_waits() {
+        let steps = [(0, Down, 1, MayReply), (1, UP, 1, Unprobed)];
+        assert_eq!(states(0, &steps), "Absent 0, Returning 0");
+    }
+}
