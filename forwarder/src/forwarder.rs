@@ -7,7 +7,7 @@ use ferrolb_core::forwarding::{Ability, Reply, Scope, Update};
 use ferrolb_core::range::Family;
 
 use crate::detours::Detours;
-use crate::nft::{Batch, Nft};
+use crate::nft::{Batch, Copier, Nft};
 use crate::plan::Plan;
 use crate::problem::Problem;
 use crate::proxy::Proxy;
@@ -31,6 +31,9 @@ pub struct Forwarder {
 #[derive(Debug, Default)]
 struct Kernel {
     refused: BTreeMap<Ability, Problem>,
+    /// What passes packets on. It changes only together with the families or with `refused`, and both make us
+    /// write new tables.
+    copier: Copier,
     /// For which families we last tried the rules, and when.
     tried: Option<(BTreeSet<Family>, Instant)>,
 }
@@ -66,6 +69,7 @@ impl Forwarder {
             proxy: &mut self.proxy,
             families,
             supported,
+            copier: self.kernel.copier,
             samples,
             lease,
             hold,
@@ -111,7 +115,15 @@ impl Kernel {
             _ => Vec::from(Ability::ALL),
         };
         for ability in abilities {
-            match nft.commit(Batch::trial(ability, families.clone())) {
+            let mut trial = |copier| nft.commit(Batch::trial(ability, copier, families.clone()));
+            let mut outcome = trial(Copier::Dup);
+            if ability == Ability::Passing {
+                self.copier = Copier::Dup;
+                if outcome.is_err() {
+                    (self.copier, outcome) = (Copier::Tee, trial(Copier::Tee));
+                }
+            }
+            match outcome {
                 Ok(()) => self.refused.remove(&ability),
                 Err(error) => {
                     (self.refused).insert(ability, Problem::Rules(ability, error.to_string()))

@@ -43,7 +43,9 @@ const fn purpose(ability: Ability) -> &'static str {
 
 const fn modules(ability: Ability) -> &'static str {
     match ability {
-        Ability::Passing => "nft_dup_ipv4, nft_dup_ipv6 and nft_hash",
+        Ability::Passing => {
+            "nft_hash and either nft_dup_ipv4 and nft_dup_ipv6, or nft_compat and xt_TEE"
+        }
         Ability::Ping => "nft_chain_nat and nft_redir",
         Ability::Detour => "nft_chain_nat, nft_nat and nft_hash",
     }

@@ -8,7 +8,7 @@ use ferrolb_core::forwarding::{Ability, ServicePort};
 use ferrolb_core::range::Family;
 
 use crate::checks;
-use crate::nft::{Batch, Nft, Table};
+use crate::nft::{Batch, Copier, Nft, Table};
 use crate::plan::{Changes, Plan};
 use crate::problem::Problem;
 use crate::proxy::Proxy;
@@ -71,6 +71,7 @@ pub(crate) struct Writer<'a> {
     pub(crate) families: BTreeSet<Family>,
     /// The abilities whose rules the kernel accepts.
     pub(crate) supported: BTreeSet<Ability>,
+    pub(crate) copier: Copier,
     pub(crate) samples: Vec<ServicePort>,
     pub(crate) lease: Duration,
     pub(crate) hold: Duration,
@@ -113,7 +114,7 @@ impl Writer<'_> {
     fn replace(&mut self) -> io::Result<Written> {
         let mut batch = self.batch();
         batch.delete_tables();
-        batch.create_tables(&self.supported);
+        batch.create_tables(&self.supported, self.copier);
         self.add_changes(&mut batch, self.plan.everything());
         batch.set_samples(&self.samples);
         if !self.nft.leased_families(Table::Main)?.is_empty() {
@@ -138,7 +139,7 @@ impl Writer<'_> {
         if !self.supported.contains(&Ability::Ping) {
             changes.ping_sources = None;
         }
-        batch.change(&changes);
+        batch.change(&changes, self.copier);
         // In the same transaction as the loss of a next hop, since one segment is enough for a reset.
         if !self.hold.is_zero() {
             batch.hold_connections(self.hold);

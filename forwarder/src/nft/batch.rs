@@ -16,6 +16,7 @@ use netlink_packet_netfilter::{
     NetfilterSubsystem,
 };
 
+use super::copier::Copier;
 use super::family::Layout;
 use super::rules::Chain;
 use super::sets::{Declaration, Entry};
@@ -29,7 +30,7 @@ pub(crate) enum Table {
     Main,
     Detour,
     /// Exists only within a transaction.
-    Trial(Ability),
+    Trial(Ability, Copier),
 }
 
 impl Table {
@@ -37,9 +38,10 @@ impl Table {
         let name = match self {
             Self::Main => "ferrolb",
             Self::Detour => "ferrolb-detour",
-            Self::Trial(Ability::Passing) => "ferrolb-trial-passing",
-            Self::Trial(Ability::Ping) => "ferrolb-trial-ping",
-            Self::Trial(Ability::Detour) => "ferrolb-trial-detour",
+            Self::Trial(Ability::Passing, Copier::Dup) => "ferrolb-trial-passing",
+            Self::Trial(Ability::Passing, Copier::Tee) => "ferrolb-trial-tee",
+            Self::Trial(Ability::Ping, _) => "ferrolb-trial-ping",
+            Self::Trial(Ability::Detour, _) => "ferrolb-trial-detour",
         };
         name.to_owned()
     }

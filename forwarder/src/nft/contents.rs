@@ -8,27 +8,35 @@ use ferrolb_core::forwarding::{Ability, Detour, PingSources, Protocol, ServicePo
 use ferrolb_core::range::Family;
 
 use super::batch::{Batch, Table};
+use super::copier::{Copier, chain_of_node, tee};
 use super::expressions::goto;
 use super::family::octets;
+use super::rules::Chain;
 use super::sets::{self, Entry, HOLD, LEASE, PING_LEASE, PORTS, SAMPLES};
 use super::{detour, rules};
 use crate::plan::{Changes, Element, Group};
 
 impl Batch {
     /// Creates tables with every kind of rule that an ability needs, and deletes them again.
-    pub(crate) fn trial(ability: Ability, families: BTreeSet<Family>) -> Self {
-        let mut batch = Self::new(Table::Trial(ability), families.clone());
+    pub(crate) fn trial(ability: Ability, copier: Copier, families: BTreeSet<Family>) -> Self {
+        let mut batch = Self::new(Table::Trial(ability, copier), families);
         match ability {
             Ability::Detour => batch.create_detours(&Family::ALL.map(example)),
-            Ability::Passing | Ability::Ping => batch.create_tables(&[ability].into()),
-        }
-        if ability == Ability::Ping {
-            batch.set_ping_sources(&PingSources::new());
-        }
-        if ability == Ability::Passing {
-            for family in families {
+            Ability::Ping => {
+                batch.create_tables(&[ability].into(), copier);
+                batch.set_ping_sources(&PingSources::new());
+            }
+            Ability::Passing => {
+                batch.create_tables(&[ability].into(), copier);
                 let (number, by) = (0, SpreadBy::Flow);
-                batch.create_group(Group { number, family, by });
+                let changes = Changes {
+                    created: Family::ALL
+                        .map(|family| Group { number, family, by })
+                        .into(),
+                    joined: Family::ALL.map(example_address).into(),
+                    ..Changes::default()
+                };
+                batch.change(&changes, copier);
             }
         }
         batch.delete_tables();
@@ -36,27 +44,41 @@ impl Batch {
     }
 
     /// Creates the tables `ferrolb` with the rules of these abilities, and with empty sets.
-    pub(crate) fn create_tables(&mut self, abilities: &BTreeSet<Ability>) {
+    pub(crate) fn create_tables(&mut self, abilities: &BTreeSet<Ability>, copier: Copier) {
         for family in self.families() {
-            self.create_table(family, sets::fixed(family), rules::fixed(family, abilities));
+            let chains = rules::fixed(family, abilities, copier);
+            self.create_table(family, sets::fixed(family, copier), chains);
         }
     }
 
-    pub(crate) fn change(&mut self, changes: &Changes) {
+    pub(crate) fn change(&mut self, changes: &Changes, copier: Copier) {
         let families = self.families();
         let has_table = |group: &&Group| families.contains(&group.family);
         for group in changes.created.iter().filter(has_table) {
-            self.create_group(*group);
+            self.create_set(
+                group.family,
+                sets::buckets(group.family, group.number, copier),
+            );
+            self.create_chain(group.family, rules::spread(*group, copier));
         }
-        for ((family, set), entries) in by_set(&changes.removed, &families) {
+        let has_chain =
+            |node: &&IpAddr| copier == Copier::Tee && families.contains(&Family::of(**node));
+        for &node in changes.joined.iter().filter(has_chain) {
+            let chain = Chain::regular(chain_of_node(node), vec![tee(node)]);
+            self.create_chain(Family::of(node), chain);
+        }
+        for ((family, set), entries) in by_set(&changes.removed, &families, copier) {
             self.remove_entries(family, &set, &entries);
         }
-        for ((family, set), entries) in by_set(&changes.added, &families) {
+        for ((family, set), entries) in by_set(&changes.added, &families, copier) {
             self.add_entries(family, &set, &entries);
         }
         for group in changes.deleted.iter().filter(has_table) {
             self.delete_chain(group.family, sets::chain_of(group.number));
             self.delete_set(group.family, sets::map_of(group.number));
+        }
+        for &node in changes.left.iter().filter(has_chain) {
+            self.delete_chain(Family::of(node), chain_of_node(node));
         }
         if let Some(sources) = &changes.ping_sources {
             self.set_ping_sources(sources);
@@ -124,21 +146,17 @@ impl Batch {
             self.replace_rules(family, rules::ping_sources(family, sources));
         }
     }
-
-    fn create_group(&mut self, group: Group) {
-        self.create_set(group.family, sets::buckets(group.family, group.number));
-        self.create_chain(group.family, rules::spread(group));
-    }
 }
 
 fn by_set(
     elements: &[Element],
     families: &BTreeSet<Family>,
+    copier: Copier,
 ) -> BTreeMap<(Family, String), Vec<Entry>> {
     let mut by_set = BTreeMap::<_, Vec<Entry>>::new();
     for element in elements {
         let entries = by_set.entry(sets::place(element)).or_default();
-        entries.push(sets::encode(element));
+        entries.push(sets::encode(element, copier));
     }
     by_set.retain(|(family, _), _| families.contains(family));
     by_set
@@ -146,10 +164,7 @@ fn by_set(
 
 /// A detour for a trial, which no packet ever takes.
 fn example(family: Family) -> Detour {
-    let ip: IpAddr = match family {
-        Family::V4 => Ipv4Addr::UNSPECIFIED.into(),
-        Family::V6 => Ipv6Addr::UNSPECIFIED.into(),
-    };
+    let ip = example_address(family);
     let (address, protocol) = (SocketAddr::new(ip, 1), Protocol::Tcp);
     Detour {
         port: ServicePort { address, protocol },
@@ -157,5 +172,13 @@ fn example(family: Family) -> Detour {
         source_ranges: None,
         live: vec![address],
         lost: vec![address],
+    }
+}
+
+/// `TEE` refuses the unspecified address.
+fn example_address(family: Family) -> IpAddr {
+    match family {
+        Family::V4 => Ipv4Addr::LOCALHOST.into(),
+        Family::V6 => Ipv6Addr::LOCALHOST.into(),
     }
 }

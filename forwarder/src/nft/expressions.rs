@@ -176,18 +176,22 @@ impl Rule {
         }
     }
 
-    /// `dup to KEY . jhash HASHED map @MAP drop`. The packet stays if the map lacks the key.
-    pub(super) fn pass(self, map: &str, key: &[Field], hashed: &[Field]) -> Self {
-        let (mut rule, bucket) = self.concatenate(key, VALUE);
-        if !hashed.is_empty() {
-            rule = rule.hash(hashed, bucket, BUCKETS, BUCKET_SEED);
+    /// Loads `KEY . jhash HASHED`.
+    pub(super) fn load_with_bucket(self, key: &[Field], hashed: &[Field]) -> Self {
+        let (rule, bucket) = self.concatenate(key, VALUE);
+        match hashed.is_empty() {
+            true => rule,
+            false => rule.hash(hashed, bucket, BUCKETS, BUCKET_SEED),
         }
+    }
+
+    /// `dup to … map @MAP`
+    pub(super) fn dup_by(self, map: &str) -> Self {
         let mut next_hop = lookup(map);
         next_hop.push(Lookup::DestinationRegister(VALUE.into()));
         // NFTA_DUP_SREG_ADDR
-        rule.then(Expressions::Lookup(next_hop))
+        self.then(Expressions::Lookup(next_hop))
             .other("dup", [number(1, VALUE)])
-            .discard()
     }
 
     pub(super) fn discard(self) -> Self {
@@ -337,6 +341,6 @@ pub(super) fn value(bytes: &[u8]) -> DataAttribute {
     DataAttribute::Value(bytes.to_vec())
 }
 
-fn number(kind: u16, number: u32) -> DefaultNla {
+pub(super) fn number(kind: u16, number: u32) -> DefaultNla {
     DefaultNla::new(kind, number.to_be_bytes().into())
 }

@@ -6,6 +6,7 @@
 mod batch;
 mod conntrack;
 mod contents;
+mod copier;
 mod detour;
 mod expressions;
 mod family;
@@ -15,5 +16,6 @@ mod sets;
 mod socket;
 
 pub(crate) use batch::{Batch, Table};
+pub(crate) use copier::Copier;
 pub(crate) use rules::{PROBE_PORT, PROBE_TTL, SAMPLE_TTL};
 pub(crate) use socket::Nft;

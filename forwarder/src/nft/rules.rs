@@ -11,6 +11,7 @@ use ipnet::IpNet;
 use netlink_packet_netfilter::nftables::InetHookNumber::{self, LocalOut, PostRouting, PreRouting};
 use netlink_packet_netfilter::nftables::{MetaKey, Operator};
 
+use super::copier::Copier;
 use super::expressions::{Conntrack, Rule};
 use super::family::{Layout, octets};
 use super::field::{DESTINATION_PORT, Field, PROTOCOL, SOURCE_PORT, destination, source, ttl};
@@ -68,7 +69,7 @@ impl Chain {
 }
 
 /// The chains of a table with these abilities; each comes before the chains that refer to it.
-pub(super) fn fixed(family: Family, abilities: &BTreeSet<Ability>) -> Vec<Chain> {
+pub(super) fn fixed(family: Family, abilities: &BTreeSet<Ability>, copier: Copier) -> Vec<Chain> {
     let arrives = |lease| {
         let on_link = Rule::default()
             .load(Field::Meta(MetaKey::Iif))
@@ -79,6 +80,7 @@ pub(super) fn fixed(family: Family, abilities: &BTreeSet<Ability>) -> Vec<Chain>
     if abilities.contains(&Ability::Passing) {
         let passing = Passing {
             family,
+            copier,
             map: OWNERS,
             key: &[ttl(family), destination(family)],
             client: &[],
@@ -131,7 +133,7 @@ pub(super) fn ping_sources(family: Family, sources: &PingSources) -> Chain {
 }
 
 /// The chain of a group.
-pub(super) fn spread(group: Group) -> Chain {
+pub(super) fn spread(group: Group, copier: Copier) -> Chain {
     let layout = Layout::of(group.family);
     let client = [source(group.family), SOURCE_PORT];
     // An ICMP error comes from a router, and quotes our packet to the client.
@@ -148,6 +150,7 @@ pub(super) fn spread(group: Group) -> Chain {
     };
     let passing = Passing {
         family: group.family,
+        copier,
         map: &map_of(group.number),
         key: &[ttl(group.family)],
         client: &client[..fields],
@@ -193,6 +196,7 @@ fn probes(family: Family) -> [Chain; 3] {
 /// How a chain finds a packet's next hop.
 struct Passing<'a> {
     family: Family,
+    copier: Copier,
     map: &'a str,
     /// The key of the map, before the bucket.
     key: &'a [Field],
@@ -268,6 +272,7 @@ impl Passing<'_> {
     }
 
     fn pass(&self, rule: Rule, hashed: &[Field]) -> Rule {
-        rule.pass(self.map, self.key, hashed)
+        self.copier
+            .pass(rule.load_with_bucket(self.key, hashed), self.map)
     }
 }

@@ -7,7 +7,8 @@ use netlink_packet_netfilter::nftables::{
     DataAttribute, MetaKey, SetAttribute, SetElementAttribute, SetFlags, VerdictAttribute,
 };
 
-use super::expressions::{BUCKETS, concatenation, goto, value};
+use super::copier::{Copier, node_of_chain};
+use super::expressions::{BUCKETS, concatenation, goto};
 use super::family::{Layout, from_octets, octets};
 use crate::plan::{Element, Holder, NextHop};
 
@@ -56,6 +57,7 @@ const TYPE_MARK: u32 = 19;
 const TYPE_IFINDEX: u32 = 20;
 /// The type of a concatenation has this many bits for each part.
 const TYPE_BITS: u32 = 6;
+const EXPR_VERDICT: u32 = 1;
 const EXPR_PAYLOAD: u32 = 7;
 const EXPR_META: u32 = 9;
 const EXPR_CONCAT: u32 = 13;
@@ -109,7 +111,7 @@ pub(super) fn map_of(group: u32) -> String {
 }
 
 /// The sets of the table `ferrolb`, without those of groups.
-pub(super) fn fixed(family: Family) -> Vec<Declaration> {
+pub(super) fn fixed(family: Family, copier: Copier) -> Vec<Declaration> {
     let addresses = || key(&[address(family)]);
     let recent = |key| {
         let mut attributes = with(key, SetFlags::Timeout | SetFlags::Eval);
@@ -129,8 +131,8 @@ pub(super) fn fixed(family: Family) -> Vec<Declaration> {
         (SEEN, recent(addresses())),
         (TRANSLATED, recent(addresses())),
         (ADDRESSES, addresses()),
-        (OWNERS, next_hops(family, address(family))),
-        (RING, next_hops(family, link)),
+        (OWNERS, next_hops(family, address(family), copier)),
+        (RING, next_hops(family, link, copier)),
         (HOLD, protocols()),
         (SPREAD, verdicts(&[address(family)])),
     ])
@@ -163,13 +165,13 @@ fn with(mut attributes: Vec<SetAttribute>, flags: SetFlags) -> Vec<SetAttribute>
 }
 
 /// The map of a group.
-pub(super) fn buckets(family: Family, group: u32) -> Declaration {
+pub(super) fn buckets(family: Family, group: u32, copier: Copier) -> Declaration {
     let bucket = KeyPart {
         kind: TYPE_MARK,
         length: 4,
         typeof_: expression(EXPR_NUMGEN, &numbers(&[0, BUCKETS, 0])),
     };
-    (map_of(group), next_hops(family, bucket))
+    (map_of(group), next_hops(family, bucket, copier))
 }
 
 fn address(family: Family) -> KeyPart {
@@ -198,8 +200,8 @@ fn verdicts(parts: &[KeyPart]) -> Vec<SetAttribute> {
     attributes
 }
 
-/// A map from the TTL and one more value to a node's address.
-fn next_hops(family: Family, second: KeyPart) -> Vec<SetAttribute> {
+/// A map from the TTL and one more value to a next hop.
+fn next_hops(family: Family, second: KeyPart, copier: Copier) -> Vec<SetAttribute> {
     let ttl_field = match family {
         Family::V4 => [12, 8],
         Family::V6 => [13, 7],
@@ -210,17 +212,20 @@ fn next_hops(family: Family, second: KeyPart) -> Vec<SetAttribute> {
         typeof_: expression(EXPR_PAYLOAD, &numbers(&ttl_field)),
     };
     let key_typeof = expression(EXPR_CONCAT, &list([&ttl.typeof_, &second.typeof_]));
-    let (mut attributes, node) = (key(&[ttl, second]), address(family));
-    let typeofs = [
-        tlv(KEY_TYPEOF, &key_typeof),
-        tlv(DATA_TYPEOF, &node.typeof_),
-    ];
-    attributes.extend([
-        SetAttribute::Flags(SetFlags::Map),
-        SetAttribute::DataType(node.kind),
-        SetAttribute::DataLen(node.length),
-        SetAttribute::UserData(typeofs.concat()),
-    ]);
+    let (parts, node) = ([ttl, second], address(family));
+    let (mut attributes, data_typeof) = match copier {
+        Copier::Dup => {
+            let mut attributes = with(key(&parts), SetFlags::Map);
+            attributes.extend([
+                SetAttribute::DataType(node.kind),
+                SetAttribute::DataLen(node.length),
+            ]);
+            (attributes, node.typeof_)
+        }
+        Copier::Tee => (verdicts(&parts), expression(EXPR_VERDICT, &[])),
+    };
+    let typeofs = [tlv(KEY_TYPEOF, &key_typeof), tlv(DATA_TYPEOF, &data_typeof)];
+    attributes.push(SetAttribute::UserData(typeofs.concat()));
     attributes
 }
 
@@ -274,13 +279,13 @@ pub(super) fn place(element: &Element) -> (Family, String) {
 }
 
 /// Each part of a key fills whole registers.
-pub(super) fn encode(element: &Element) -> Entry {
+pub(super) fn encode(element: &Element, copier: Copier) -> Entry {
     match *element {
         Element::Address(ip) => Entry::key(octets(ip)),
         Element::Spread(ip, group) => Entry::mapping(octets(ip), goto(&chain_of(group))),
         Element::Ring { link, ttl, via } => {
             let key = concatenation(&[&[ttl], &link.to_ne_bytes()]);
-            Entry::mapping(key, value(&octets(via)))
+            Entry::mapping(key, copier.next_hop(via))
         }
         Element::NextHop(hop) => {
             let mut key = vec![hop.ttl, 0, 0, 0];
@@ -289,7 +294,7 @@ pub(super) fn encode(element: &Element) -> Entry {
             }
             let bucket = hop.bucket.map(|bucket| u32::from(bucket).to_ne_bytes());
             key.extend(bucket.into_iter().flatten());
-            Entry::mapping(key, value(&octets(hop.via)))
+            Entry::mapping(key, copier.next_hop(hop.via))
         }
     }
 }
@@ -297,13 +302,17 @@ pub(super) fn encode(element: &Element) -> Entry {
 /// Reads an element of a map. `group` is the group of that map, if it has one.
 pub(super) fn decode(group: Option<u32>, key: &[u8], data: &DataAttribute) -> Option<Element> {
     let via = match data {
-        DataAttribute::Value(via) => via,
+        DataAttribute::Value(via) => from_octets(via)?,
         DataAttribute::Verdict(verdict) => {
-            let group = verdict.iter().find_map(|attribute| match attribute {
-                VerdictAttribute::Chain(chain) => chain.rsplit_once('_')?.1.parse().ok(),
+            let chain = verdict.iter().find_map(|attribute| match attribute {
+                VerdictAttribute::Chain(chain) => Some(chain),
                 _ => None,
-            });
-            return Some(Element::Spread(from_octets(key)?, group?));
+            })?;
+            let Some(via) = node_of_chain(chain) else {
+                let group = chain.rsplit_once('_')?.1.parse().ok()?;
+                return Some(Element::Spread(from_octets(key)?, group));
+            };
+            via
         }
         _ => return None,
     };
@@ -311,7 +320,7 @@ pub(super) fn decode(group: Option<u32>, key: &[u8], data: &DataAttribute) -> Op
     let (holder, bucket) = match group {
         Some(group) => (Holder::Group(group), rest),
         None => {
-            let (ip, bucket) = rest.split_at_checked(via.len())?;
+            let (ip, bucket) = rest.split_at_checked(octets(via).len())?;
             (Holder::Address(from_octets(ip)?), bucket)
         }
     };
@@ -322,6 +331,6 @@ pub(super) fn decode(group: Option<u32>, key: &[u8], data: &DataAttribute) -> Op
         holder,
         bucket,
         ttl,
-        via: from_octets(via)?,
+        via,
     }))
 }

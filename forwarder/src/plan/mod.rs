@@ -56,10 +56,13 @@ pub(crate) struct NextHop {
 /// The difference between two plans, in the order in which the kernel must apply it.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Changes {
+    /// The addresses of peers that may be next hops from now on.
+    pub(crate) joined: BTreeSet<IpAddr>,
     pub(crate) created: Vec<Group>,
     pub(crate) removed: Vec<Element>,
     pub(crate) added: Vec<Element>,
     pub(crate) deleted: Vec<Group>,
+    pub(crate) left: BTreeSet<IpAddr>,
     /// Replaces the rules for ping.
     pub(crate) ping_sources: Option<PingSources>,
 }
@@ -74,6 +77,8 @@ impl Changes {
     pub(crate) fn keep_only_addresses(&mut self) {
         self.created.clear();
         self.deleted.clear();
+        self.joined.clear();
+        self.left.clear();
         for elements in [&mut self.removed, &mut self.added] {
             elements.retain(|element| matches!(element, Element::Address(_)));
         }
@@ -156,11 +161,11 @@ impl Plan {
             }
         }
         let former_lan = std::mem::replace(&mut self.lan, update.lan);
-        let peers = self.lan.peers.values().flatten();
-        let live = peers.map(|address| Hop::Via(*address));
-        let live = live.chain([Hop::Here]).collect();
         let mut changes = Changes::default();
         changes.replace(&ring::elements(&former_lan), &ring::elements(&self.lan));
+        let [old, new] = [&former_lan, &self.lan].map(next_hops);
+        (changes.joined, changes.left) = (&new - &old, &old - &new);
+        let live = new.into_iter().map(Hop::Via).chain([Hop::Here]).collect();
         if update.ping_sources.is_some() {
             self.ping_sources.clone_from(&update.ping_sources);
             changes.ping_sources = update.ping_sources;
@@ -229,6 +234,7 @@ impl Plan {
     /// The changes that fill empty tables.
     pub(crate) fn everything(&self) -> Changes {
         let mut changes = Changes {
+            joined: next_hops(&self.lan),
             ping_sources: self.ping_sources.clone(),
             ..Changes::default()
         };
@@ -272,6 +278,10 @@ impl Address {
         }
         elements
     }
+}
+
+fn next_hops(lan: &Lan) -> BTreeSet<IpAddr> {
+    lan.peers.values().flatten().copied().collect()
 }
 
 fn is_absent(lan: &Lan, hop: Hop) -> bool {

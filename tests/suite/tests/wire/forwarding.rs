@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::Write;
 use std::net::{IpAddr, SocketAddr};
-use std::process::Stdio;
+use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
 use ferrolb_core::forwarding::{
@@ -93,9 +93,13 @@ fn apply(lan: &Lan, update: &Update, rounds: u32) -> BTreeMap<Ability, String> {
     let (mut forwarder, start) = (Forwarder::default(), Instant::now());
     let round = |number| forwarder.apply(update.clone(), start + number * Duration::from_secs(2));
     let replies = netns::enter(&lan.speaker(), || Vec::from_iter((0..rounds).map(round)));
-    match replies.unwrap().pop() {
-        Some(Reply::Applied(missing)) => missing,
-        reply => unreachable!("{reply:?}"),
+    missing(replies.unwrap().pop().unwrap())
+}
+
+fn missing(reply: Reply) -> BTreeMap<Ability, String> {
+    match reply {
+        Reply::Applied(missing) => missing,
+        Reply::SendAll => unreachable!("the update has all addresses"),
     }
 }
 
@@ -267,34 +271,38 @@ pub(crate) fn flushed_rules_are_written_again() {
     for round in 0..3 {
         let now = start + round * Duration::from_secs(2);
         let reply = netns::enter(&lan.speaker(), || forwarder.apply(update.clone(), now));
-        assert_eq!(reply.unwrap(), Reply::Applied([].into()));
+        assert_eq!(missing(reply.unwrap()), [].into());
         assert!(nft(&lan, "list table ip ferrolb\n").contains(" dup to "));
         nft(&lan, "flush table ip ferrolb; flush set ip ferrolb seen\n");
     }
 }
 
 /// A test cannot unload a module. The kernel also refuses a trial while another process owns its table.
+fn refuse_trials(lan: &Lan, trials: &[&str]) -> Child {
+    let mut owner = netns::exec(&lan.speaker(), ["nft", "-i"]);
+    let owner = owner.stdin(Stdio::piped()).stdout(Stdio::null());
+    let mut owner = owner.spawn().unwrap();
+    for trial in trials {
+        let table = format!("table ip ferrolb-trial-{trial}");
+        writeln!(
+            owner.stdin.as_mut().unwrap(),
+            "add {table} {{ flags owner; }}"
+        )
+        .unwrap();
+        until("the table", || nft(lan, "list tables\n").find(&table));
+    }
+    owner
+}
+
 pub(crate) fn each_ability_works_without_the_others() {
-    for (ability, trial, statement) in [
-        (Ability::Passing, "passing", " dup to "),
-        (Ability::Ping, "ping", "redirect"),
-        (Ability::Detour, "detour", " dnat to "),
+    for (ability, trials, statement) in [
+        (Ability::Passing, &["passing", "tee"][..], " dup to "),
+        (Ability::Ping, &["ping"], "redirect"),
+        (Ability::Detour, &["detour"], " dnat to "),
     ] {
         let (lan, mut update) = (Lan::new(), update());
         update.detours = Some(detours());
-        let mut owner = netns::exec(&lan.speaker(), ["nft", "-i"]);
-        let mut owner = owner
-            .stdin(Stdio::piped())
-            .stdout(Stdio::null())
-            .spawn()
-            .unwrap();
-        let input = owner.stdin.as_mut().unwrap();
-        writeln!(
-            input,
-            "add table ip ferrolb-trial-{trial} {{ flags owner; }}"
-        )
-        .unwrap();
-        until("the table", || nft(&lan, "list tables\n").find("trial"));
+        let mut owner = refuse_trials(&lan, trials);
         assert!(apply(&lan, &update, 1).keys().eq([&ability]));
         let rules = nft(&lan, "list ruleset\n");
         for other in [" dup to ", "redirect", " dnat to "] {
@@ -302,4 +310,50 @@ pub(crate) fn each_ability_works_without_the_others() {
         }
         owner.wait().unwrap();
     }
+}
+
+/// The peer is client and node `b` at once, so its packets to a spread address come back.
+pub(crate) fn tee_passes_packets_where_the_kernel_refuses_dup() {
+    let (lan, mut update) = (Lan::new(), update());
+    let mut owner = refuse_trials(&lan, &["passing"]);
+    let mut forwarder = Forwarder::default();
+    let mut rules_after = |forwarder: &mut Forwarder, owner: &str, gone: &str| {
+        update.lan.peers.remove(gone);
+        update.routes.insert(
+            ip(KEPT),
+            Some(Route {
+                owner: Some(owner.to_owned()),
+                spread: None,
+            }),
+        );
+        let reply = netns::enter(&lan.speaker(), || {
+            forwarder.apply(update.clone(), Instant::now())
+        });
+        assert_eq!(missing(reply.unwrap()), [].into());
+        nft(&lan, "list ruleset\n")
+    };
+    assert!(!rules_after(&mut forwarder, "c", "").contains(" dup to "));
+    forwarder = Forwarder::default();
+    let former_owner = format!("15 . {KEPT} : goto via_192.0.2.30");
+    let rules = rules_after(&mut forwarder, "b", "");
+    assert!(rules.contains(&former_owner), "{rules}");
+    assert!(!rules_after(&mut forwarder, "b", "c").contains("192.0.2.30"));
+    let on_peer = |command: &[&str]| run::output(&mut netns::exec(&lan.peer(), command)).unwrap();
+    for (address, node, family, ttl) in [
+        (SPREAD[0], "192.0.2.10", "ip", "ttl"),
+        (SPREAD[1], "2001:db8::10", "ip6", "hoplimit"),
+    ] {
+        on_peer(&["ip", "route", "add", address, "via", node]);
+        let hook = "type filter hook prerouting priority 0";
+        let rule = format!("{family} daddr {address} {family} {ttl} 16 counter drop");
+        on_peer(&[
+            "nft",
+            &format!("table {family} seen {{ chain in {{ {hook}; {rule}; }}; }}"),
+        ]);
+        on_peer(&["bash", "-c", &format!("echo >/dev/udp/{address}/80")]);
+        until("the passed datagram", || {
+            on_peer(&["nft", "list", "table", family, "seen"]).find("packets 1 ")
+        });
+    }
+    owner.wait().unwrap();
 }

@@ -26,7 +26,7 @@ use libtest_mimic::{Arguments, Failed, Trial};
 /// A claim; it panics if it does not hold.
 type Claim = fn();
 
-const CLAIMS: [(&str, Claim); 50] = [
+const CLAIMS: [(&str, Claim); 51] = [
     (
         "answers_arping_only_for_owned_ips",
         answering::answers_arping_only_for_owned_ips,
@@ -219,6 +219,10 @@ const CLAIMS: [(&str, Claim); 50] = [
     (
         "ping_is_answered_only_within_the_source_ranges",
         forwarding::ping_is_answered_only_within_the_source_ranges,
+    ),
+    (
+        "tee_passes_packets_where_the_kernel_refuses_dup",
+        forwarding::tee_passes_packets_where_the_kernel_refuses_dup,
     ),
     (
         "flushed_rules_are_written_again",
