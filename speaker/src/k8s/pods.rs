@@ -5,6 +5,9 @@ use std::net::IpAddr;
 use ferrolb_core::key::NodeName;
 use ferrolb_runtime::kube::objects::Pod;
 
+/// The speaker's own container.
+const CONTAINER: &str = "speaker";
+
 /// A speaker's pod.
 #[derive(Debug, Clone)]
 pub struct SpeakerPod {
@@ -12,13 +15,14 @@ pub struct SpeakerPod {
     pub ip: IpAddr,
     /// Its node.
     pub node: Option<NodeName>,
-    /// Its kubelet reports that its container does not run.
+    /// Its kubelet reports that the speaker's container does not run.
     pub has_ended: bool,
 }
 
 /// A speaker's pod, once it has an address.
 pub(super) fn speaker(pod: &Pod) -> Option<SpeakerPod> {
     let containers = pod.status.container_statuses.iter().flatten();
+    let containers = containers.filter(|container| container.name == CONTAINER);
     let mut states = containers.filter_map(|container| container.state.as_ref());
     Some(SpeakerPod {
         ip: pod.status.pod_ip.as_ref()?.parse().ok()?,
@@ -38,7 +42,10 @@ mod tests {
         let waiting = json!({"waiting": {"reason": "CrashLoopBackOff"}});
         let running = json!({"running": {"startedAt": "2026-01-02T03:04:05Z"}});
         for (state, has_ended) in [(waiting, true), (running, false), (json!(null), false)] {
-            let containers = json!([{"name": "speaker", "state": state}]);
+            let containers = json!([
+                {"name": "forwarder", "state": {"waiting": {}}},
+                {"name": "speaker", "state": state},
+            ]);
             let status = json!({"podIP": "192.0.2.1", "containerStatuses": containers});
             let pod = from_value(json!({"metadata": {"name": "a"}, "status": status})).unwrap();
             assert_eq!(speaker(&pod).unwrap().has_ended, has_ended);

@@ -120,6 +120,9 @@ pub struct PodCondition {
 /// What a container does.
 #[derive(Debug, Clone, Default, Deserialize)]
 pub struct ContainerStatus {
+    /// The container's name.
+    #[serde(default)]
+    pub name: String,
     /// Nothing if that is not known.
     pub state: Option<ContainerState>,
 }
