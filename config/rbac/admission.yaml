@@ -92,9 +92,9 @@ spec:
     # What the note says cannot be checked.
     - expression: >-
         object.regarding.kind == 'Service' ?
-        object.reason in ['Announced', 'HandedOver', 'AddressConflict', 'NoCommonNode', 'ReversePathFilter', 'InterfacesDiffer', 'NotSpread'] :
+        object.reason in ['Announced', 'HandedOver', 'AddressConflict', 'NoCommonNode', 'ReversePathFilter', 'InterfacesDiffer', 'NotSpread', 'NoDetour'] :
         object.regarding.kind == 'Node' &&
-        object.reason in ['StrictARPDisabled', 'GossipBlocked', 'ARPAnsweredFromTables', 'OtherGossipKey', 'LinkUnusable', 'NotForwarding']
+        object.reason in ['StrictARPDisabled', 'GossipBlocked', 'ARPAnsweredFromTables', 'OtherGossipKey', 'LinkUnusable', 'NotForwarding', 'NodePaused']
       message: a speaker reports about Services and Nodes, with certain reasons only
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -93,15 +93,20 @@ impl Forwarder {
             let problem = self.proxy.problem().or(refused).or(own);
             match &problem {
                 _ if problem.as_ref() == self.missing.get(&ability) => {}
-                Some(problem) => tracing::warn!(?ability, %problem, "this node lacks an ability"),
-                None => tracing::info!(?ability, "this node has the ability again"),
+                Some(problem) => {
+                    tracing::info!(?ability, %problem, "forwarding feature unavailable")
+                }
+                None => tracing::info!(?ability, "forwarding feature available again"),
             }
             missing.extend(problem.map(|problem| (ability, problem)));
         }
         self.missing = missing;
         let texts = self.missing.iter();
         let texts = texts.map(|(ability, problem)| (*ability, problem.to_string()));
-        Reply::Applied(texts.collect())
+        Reply::Applied {
+            missing: texts.collect(),
+            has_seen_kube_proxy: self.proxy.has_translated(),
+        }
     }
 }
 

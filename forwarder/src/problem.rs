@@ -23,12 +23,12 @@ pub(crate) enum Problem {
     StrictConntrack,
     #[error(
         "an eBPF proxy, such as Cilium's or Calico's, takes the packets before netfilter sees them. \
-        Forwarding does not work with such a proxy; turn forwarding off"
+        Forwarding needs kube-proxy"
     )]
     EbpfProxy,
     #[error(
-        "no netfilter rule sends the packets of a Service to its pods. Forwarding needs kube-proxy; \
-        repair kube-proxy on this node, or turn forwarding off"
+        "no netfilter rule sends the packets of a Service to its pods. Forwarding needs a working \
+        kube-proxy on this node"
     )]
     NoProxy,
 }

@@ -38,6 +38,17 @@ impl Proxy {
         self.has_translated |= fate == Some(Fate::Translated);
     }
 
+    /// Whether another round is due. An eBPF proxy sends each probe to a pod, so that verdict is
+    /// tested again only while a Service `asks_for_spread`.
+    pub(crate) fn needs_probes(&self, asks_for_spread: bool) -> bool {
+        asks_for_spread || self.problem() != Some(Problem::EbpfProxy)
+    }
+
+    /// Whether netfilter has sent a probe to an endpoint.
+    pub(crate) const fn has_translated(&self) -> bool {
+        self.has_translated
+    }
+
     /// Whether the last round was the first with an interception. Damaged rules would look the same.
     pub(crate) const fn is_suspect(&self) -> bool {
         matches!(self.streak, Some((Fate::Intercepted, 1)))
@@ -71,6 +82,16 @@ mod tests {
     fn an_ebpf_proxy_stops_forwarding_even_beside_kube_proxy() {
         let rounds = [Translated, Intercepted, Intercepted, Translated];
         assert_eq!(refusals(&rounds), [2]);
+    }
+
+    #[test]
+    fn probes_into_pods_end_with_the_verdict_unless_a_service_asks_for_spread() {
+        let mut proxy = Proxy::default();
+        let needed = [(); 2].map(|()| {
+            proxy.observe(Some(Intercepted));
+            [false, true].map(|spread| proxy.needs_probes(spread))
+        });
+        assert_eq!(needed, [[true, true], [false, true]]);
     }
 
     #[test]

@@ -147,7 +147,7 @@ impl Writer<'_> {
     }
 
     fn check_and_lease(&mut self, mut written: Written) -> io::Result<Written> {
-        if self.now >= written.next_check {
+        if self.now >= written.next_check && self.proxy.needs_probes(self.plan.has_spread()) {
             for family in &self.families {
                 self.nft.expect_table(Table::Main, *family)?;
             }

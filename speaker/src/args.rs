@@ -69,7 +69,7 @@ pub struct Args {
 
     /// Milliseconds of silence after which other nodes take this node's IPs, 50 to 5000. Overrides
     /// `--profile`. Without either flag it is 112, or 1000 on a node with a bond.
-    #[arg(long, env = "FERROLB_DETECT_TIME_MS", value_parser = value_parser!(u64).range(50..=5_000))]
+    #[arg(long, env = "FERROLB_DETECT_TIME_MS", value_parser = value_parser!(u64).range(50..=timers::MAX_DETECT_TIME_MS))]
     pub detect_time_ms: Option<u64>,
 
     /// Milliseconds for which another node's kernel must be silent before this speaker reports the

@@ -13,7 +13,7 @@ use crate::model::install::Component;
 use crate::model::objects::Node;
 use crate::report::cell::{names, plural};
 use crate::report::finding::Finding;
-use crate::report::finding::Level::{Problem, Warning};
+use crate::report::finding::Level::{Note, Problem, Warning};
 
 pub(crate) fn nodes(snapshot: &Snapshot) -> Option<Outcome> {
     let (nodes, install) = (snapshot.nodes.as_ref()?, &snapshot.install);
@@ -97,19 +97,15 @@ pub(crate) fn host(speaker: &SpeakerState) -> impl Iterator<Item = Finding> {
                 .next("kubectl ferrolb nodes -o wide")
                 .see(book::UNANNOUNCED)
         });
-    let not_forwarding = speaker
-        .forwarding
-        .iter()
-        .flat_map(|it| &it.problem)
-        .map(|problem| {
-            Warning
-                .finding(
-                    "NotForwarding",
-                    &speaker.node,
-                    format!("The node does not forward: {problem}."),
-                )
-                .see(book::FORWARDING)
-        });
+    let not_forwarding = speaker.forwarding.iter().filter_map(|view| {
+        let message = format!("The node does not forward: {}.", view.problem.as_ref()?);
+        let level = if view.inert { Note } else { Warning };
+        Some(
+            level
+                .finding("NotForwarding", &speaker.node, message)
+                .see(book::FORWARDING),
+        )
+    });
     loose.into_iter().chain(no_link).chain(not_forwarding)
 }
 

@@ -78,6 +78,18 @@ pub enum Priority {
     Served,
     /// The pod is only behind other Services.
     Other,
+    /// Detours take the pod's clients elsewhere, so its mark waits for the grace time. A false mark would cost
+    /// ten seconds of readiness.
+    AfterGrace,
+}
+
+/// Whether all live nodes send new connections around the silent node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Detours {
+    /// They do, for the Services that FerroLB serves.
+    Everywhere,
+    /// Some clients need the marks.
+    Lacking,
 }
 
 /// A ready endpoint of a Service.
@@ -95,7 +107,7 @@ pub struct Endpoint {
 /// survivor, and a pod stays ready if any of its Services has no survivor.
 #[must_use]
 pub fn markable<'a>(
-    scope: Scope,
+    (scope, detours): (Scope, Detours),
     services: &[Service],
     slices: &'a [Slice],
     silent: &BTreeSet<NodeName>,
@@ -126,11 +138,14 @@ pub fn markable<'a>(
         if service.choice == Choice::Out || !surviving.contains(&*service.name) {
             protected.extend(pods);
         } else if is_in_scope {
+            let priority = match (scope, service.choice, detours) {
+                (Scope::Served, Choice::Unset, Detours::Everywhere) => Priority::AfterGrace,
+                _ if service.is_served => Priority::Served,
+                _ => Priority::Other,
+            };
             for pod in pods {
-                let priority = wanted.entry(pod).or_insert(Priority::Other);
-                if service.is_served {
-                    *priority = Priority::Served;
-                }
+                let known = wanted.entry(pod).or_insert(priority);
+                *known = priority.min(*known);
             }
         }
     }
@@ -218,7 +233,7 @@ mod tests {
     fn marked(scope: Scope, services: &[(bool, Choice, &str)]) -> String {
         let (services, slices) = objects(services);
         let silent = ["x".to_owned(), "y".to_owned()].into();
-        let wanted = markable(scope, &services, &slices, &silent);
+        let wanted = markable((scope, Detours::Lacking), &services, &slices, &silent);
         let mut pods = Vec::from_iter(wanted.keys().copied());
         pods.sort_by_key(|pod| wanted[pod]);
         pods.join(" ")
@@ -231,6 +246,27 @@ mod tests {
             marked(Scope::All, &[internal, served, internal]),
             "x2 x3 x1"
         );
+    }
+
+    #[test]
+    fn with_detours_only_the_scope_all_and_the_annotation_keep_a_mark_quick() {
+        let (services, slices) = objects(&[
+            (true, Unset, "a1 x1 x2"),
+            (false, In, "a1 x2"),
+            (true, In, "a1 x3"),
+        ]);
+        let silent = ["x".to_owned()].into();
+        for (scope, first) in [
+            (Scope::Served, Priority::AfterGrace),
+            (Scope::All, Priority::Served),
+        ] {
+            let wanted = markable((scope, Detours::Everywhere), &services, &slices, &silent);
+            let quick = [wanted["x2"], wanted["x3"]];
+            assert!(
+                wanted["x1"] == first && !quick.contains(&Priority::AfterGrace),
+                "{wanted:?}"
+            );
+        }
     }
 
     #[test]

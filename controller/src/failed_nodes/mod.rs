@@ -4,6 +4,7 @@
 //! Every replica does this, with or without the Lease: the active replica may be on the failed node.
 
 pub mod marks;
+pub mod rollouts;
 pub mod spread;
 pub mod verdicts;
 pub mod witness;

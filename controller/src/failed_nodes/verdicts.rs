@@ -25,6 +25,8 @@ pub struct NodeReport {
     /// The nodes that the speaker finds silent. An object without any still shows that its node
     /// runs a speaker.
     pub silent: BTreeSet<NodeName>,
+    /// For how long the marks of those nodes' pods may wait.
+    pub grace_seconds: Option<u64>,
 }
 
 /// The evidence and the verdicts.
@@ -66,7 +68,7 @@ impl Verdicts {
         let reports = self.reports.values().flat_map(BTreeMap::values);
         let speakers: BTreeSet<&NodeName> = reports.clone().map(|report| &report.by).collect();
         let mut witnesses: BTreeMap<&NodeName, BTreeSet<&NodeName>> = BTreeMap::new();
-        for report in reports {
+        for report in reports.clone() {
             for node in &report.silent {
                 if *node != report.by && speakers.contains(node) {
                     witnesses.entry(node).or_default().insert(&report.by);
@@ -91,6 +93,12 @@ impl Verdicts {
                 Some(Probe::Blocked) if by.len() >= WITNESSES => Verdict::Failed,
                 Some(Probe::Silent | Probe::Blocked) | None => Verdict::Unconfirmed,
             },
+            grace_seconds: reports
+                .clone()
+                .filter(|report| report.silent.contains(node))
+                .map(|report| report.grace_seconds)
+                .min()
+                .flatten(),
             reported_by: by.into_iter().cloned().collect(),
         });
         self.nodes = nodes.collect();
@@ -109,6 +117,7 @@ mod tests {
             name: by.to_string(),
             by: by.to_string(),
             silent: silent.chars().map(String::from).collect(),
+            grace_seconds: None,
         }
     }
 
@@ -176,6 +185,20 @@ mod tests {
         assert_eq!(all(&verdicts), [Unconfirmed]);
         verdicts.reports_changed(1, Change::Apply(report('b', "c")));
         assert_eq!(all(&verdicts), [Failed]);
+    }
+
+    #[test]
+    fn marks_wait_only_if_every_witness_says_that_they_may() {
+        let mut verdicts = cluster("abcd", &[('a', "c"), ('b', "c")], &[('c', Silent)]);
+        let graces = ['a', 'b'].map(|by| {
+            let patient = NodeReport {
+                grace_seconds: Some(5),
+                ..report(by, "c")
+            };
+            verdicts.reports_changed(0, Change::Apply(patient));
+            verdicts.nodes()[0].grace_seconds
+        });
+        assert_eq!(graces, [None, Some(5)]);
     }
 
     #[test]

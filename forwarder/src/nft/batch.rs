@@ -52,6 +52,24 @@ impl Table {
         }
     }
 
+    fn chain(self, name: String) -> ChainMessage {
+        ChainMessage {
+            attributes: vec![
+                ChainAttribute::Table(self.name()),
+                ChainAttribute::Name(name),
+            ],
+        }
+    }
+
+    fn rules_of(self, chain: &str) -> RuleMessage {
+        RuleMessage {
+            attributes: vec![
+                RuleAttribute::Table(self.name()),
+                RuleAttribute::Chain(chain.to_owned()),
+            ],
+        }
+    }
+
     fn whole_set(self, set: &str) -> SetElementMessage {
         SetElementMessage {
             attributes: vec![
@@ -157,7 +175,7 @@ impl Batch {
     }
 
     pub(super) fn create_chain(&mut self, family: Family, chain: Chain) {
-        let mut message = self.chain(chain.name.clone());
+        let mut message = self.table.chain(chain.name.clone());
         if let Some((kind, hook, priority)) = chain.hook {
             let hook = vec![
                 Hook::Number(HookNumber::Inet(hook)),
@@ -175,13 +193,13 @@ impl Batch {
     pub(super) fn replace_rules(&mut self, family: Family, chain: Chain) {
         self.delete(
             family,
-            NfTablesMessage::DeleteRule(self.rules_of(&chain.name)),
+            NfTablesMessage::DeleteRule(self.table.rules_of(&chain.name)),
         );
         self.append_rules(family, chain);
     }
 
     pub(super) fn delete_chain(&mut self, family: Family, name: String) {
-        self.delete(family, NfTablesMessage::DeleteChain(self.chain(name)));
+        self.delete(family, NfTablesMessage::DeleteChain(self.table.chain(name)));
     }
 
     pub(super) fn add_entries(&mut self, family: Family, set: &str, entries: &[Entry]) {
@@ -211,28 +229,10 @@ impl Batch {
 
     fn append_rules(&mut self, family: Family, chain: Chain) {
         for rule in chain.rules {
-            let mut message = self.rules_of(&chain.name);
+            let mut message = self.table.rules_of(&chain.name);
             let expressions = rule.0.into_iter().map(Into::into).collect();
             (message.attributes).push(RuleAttribute::Expressions(expressions));
             self.create(family, NfTablesMessage::NewRule(message));
-        }
-    }
-
-    fn rules_of(&self, chain: &str) -> RuleMessage {
-        RuleMessage {
-            attributes: vec![
-                RuleAttribute::Table(self.table.name()),
-                RuleAttribute::Chain(chain.to_owned()),
-            ],
-        }
-    }
-
-    fn chain(&self, name: String) -> ChainMessage {
-        ChainMessage {
-            attributes: vec![
-                ChainAttribute::Table(self.table.name()),
-                ChainAttribute::Name(name),
-            ],
         }
     }
 

@@ -137,6 +137,10 @@ impl Groups {
         (0..=u8::MAX).map(trail).collect()
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.all.is_empty()
+    }
+
     pub(super) fn trails(&self, group: Group) -> &[Trail] {
         self.all.get(&group).map_or(&[], |buckets| &buckets.trails)
     }

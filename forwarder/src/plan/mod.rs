@@ -231,6 +231,10 @@ impl Plan {
         &self.lan
     }
 
+    pub(crate) fn has_spread(&self) -> bool {
+        !self.groups.is_empty()
+    }
+
     /// The changes that fill empty tables.
     pub(crate) fn everything(&self) -> Changes {
         let mut changes = Changes {

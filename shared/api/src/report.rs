@@ -45,6 +45,9 @@ pub struct Report {
     /// The other nodes whose kernel replies to no probe.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub silent_nodes: BTreeSet<NodeName>,
+    /// For how long the marks of those nodes' pods may wait, because all live nodes take detours.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub grace_seconds: Option<u64>,
     /// The speaker's settings, in the report with the networks.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub settings: Option<Box<Settings>>,
@@ -100,7 +103,7 @@ impl Report {
         }
     }
 
-    /// The report as annotations, without the settings.
+    /// The report as annotations, without the settings and the grace time.
     #[must_use]
     pub fn annotations(&self) -> BTreeMap<String, String> {
         let announces = self.announces.iter().copied().collect();

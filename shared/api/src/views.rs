@@ -38,6 +38,9 @@ pub struct SilentNode {
     pub verdict: Verdict,
     /// The nodes whose speakers report it.
     pub reported_by: Vec<NodeName>,
+    /// For how long the marks wait, because detours take new connections around the node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub grace_seconds: Option<u64>,
 }
 
 /// What the controller concludes about a node that is reported as silent.
@@ -151,9 +154,18 @@ pub struct ForwardingView {
     /// The cause and the fix, if an ability is missing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problem: Option<String>,
+    /// Whether `problem` needs no action: the node cannot forward, and no Service asks for spread.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub inert: bool,
     /// The parts of forwarding that work on this node.
     #[serde(default)]
     pub abilities: Vec<Ability>,
+    /// The nodes to which this node passes packets.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub peers: Vec<NodeName>,
+    /// Whether this node's detours are known to work, so that marks can wait for the grace time.
+    #[serde(default, rename = "defersMarks")]
+    pub defers_marks: bool,
     /// The addresses whose new connections this node sends around silent nodes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub detours: Vec<DetourView>,

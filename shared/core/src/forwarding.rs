@@ -52,8 +52,13 @@ pub enum Scope {
 /// The forwarder's answer to an update.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reply {
-    /// The kernel has the rules, except for these abilities; each has its cause and the fix.
-    Applied(BTreeMap<Ability, String>),
+    /// The kernel has the rules.
+    Applied {
+        /// The abilities whose rules do not apply, each with the cause and the fix.
+        missing: BTreeMap<Ability, String>,
+        /// Whether a probe has shown that the Service proxy uses netfilter. Until then we only assume it.
+        has_seen_kube_proxy: bool,
+    },
     /// The forwarder has just started, and needs every address.
     SendAll,
 }

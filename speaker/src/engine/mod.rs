@@ -184,9 +184,9 @@ impl Engine {
 
     /// One turn of the agent; reports to the cluster last.
     async fn turn(&mut self, now: Instant) {
-        // Before the agent can settle: peers must not see a restarted speaker without this key.
-        if let Some(key) = self.forwarding.take_key() {
-            self.gossip.publish(vec![key]).await;
+        // Before the agent can settle: peers must not see a restarted speaker without these keys.
+        if let Some(keys) = self.forwarding.take_keys(now) {
+            self.gossip.publish(keys).await;
         }
         self.follow_cluster(now);
         if self.gossip.take_newer_keys() {
@@ -198,8 +198,12 @@ impl Engine {
         }
         self.agent.poll(now);
         self.carry_out(now).await;
-        (self.silent_nodes).poll(&mut self.agent, &self.wire, &self.reporter, now);
+        (self.silent_nodes).poll(&mut self.agent, &self.wire, now);
         self.share_changes(now);
+        let (forwarding, peers) = (&self.forwarding, self.agent.state().peers);
+        (self.silent_nodes).report(&self.reporter, |silent| {
+            forwarding.grace_for_marks(peers, silent)
+        });
         let is_at_rest = self.agent.state().monitor.needs_no_gossip();
         self.gossip.set_at_rest(is_at_rest);
         self.guards.check_joined(&self.agent, &self.cluster);

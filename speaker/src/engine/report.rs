@@ -185,8 +185,9 @@ impl Reporter {
     }
 
     /// Reports at once that these nodes are silent, and no others.
-    pub(super) fn silent_nodes(&self, nodes: BTreeSet<NodeName>) {
-        self.statuses.send(of_silent_nodes(&self.node, nodes));
+    pub(super) fn silent_nodes(&self, nodes: BTreeSet<NodeName>, grace: Duration) {
+        self.statuses
+            .send(of_silent_nodes(&self.node, nodes, grace));
     }
 
     /// Remembers an action for the next report.

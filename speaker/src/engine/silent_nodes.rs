@@ -1,7 +1,7 @@
 //! Sends the probes of the silence watch, and reports silent nodes to the controller.
 
 use std::collections::BTreeSet;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use ferrolb_core::key::NodeName;
 
@@ -18,6 +18,8 @@ pub struct SilentNodes {
     /// Separate from the agent's checks, which would take a refusal for a restart.
     port_checks: PortChecks,
     reported: BTreeSet<NodeName>,
+    /// The grace time in the last report.
+    grace: Duration,
 }
 
 impl SilentNodes {
@@ -28,17 +30,12 @@ impl SilentNodes {
             watch,
             port_checks: checks,
             reported: BTreeSet::new(),
+            grace: Duration::ZERO,
         }
     }
 
-    /// Sends the probes that are due, and reports any change.
-    pub(super) fn poll(
-        &mut self,
-        agent: &mut Agent,
-        wire: &Wire,
-        reporter: &Reporter,
-        now: Instant,
-    ) {
+    /// Sends the probes that are due.
+    pub(super) fn poll(&mut self, agent: &mut Agent, wire: &Wire, now: Instant) {
         let state = agent.state();
         for probe in self.watch.poll(state.peers, state.links, now) {
             match probe {
@@ -51,17 +48,30 @@ impl SilentNodes {
                 }
             }
         }
-        if self.watch.silent().eq(&self.reported) {
+    }
+
+    /// Reports any change. `grace` says for how long the marks of some silent nodes' pods may wait.
+    pub(super) fn report(
+        &mut self,
+        reporter: &Reporter,
+        grace: impl FnOnce(&BTreeSet<NodeName>) -> Duration,
+    ) {
+        let silent: BTreeSet<NodeName> = self.watch.silent().cloned().collect();
+        let grace = if silent.is_empty() {
+            Duration::ZERO
+        } else {
+            grace(&silent)
+        };
+        if (&silent, grace) == (&self.reported, self.grace) {
             return;
         }
-        let silent: BTreeSet<NodeName> = self.watch.silent().cloned().collect();
         for node in silent.difference(&self.reported) {
             tracing::warn!(node, "node is silent on every path; reporting it");
         }
         for node in self.reported.difference(&silent) {
             tracing::info!(node, "no longer reporting node as silent");
         }
-        reporter.silent_nodes(silent.clone());
-        self.reported = silent;
+        reporter.silent_nodes(silent.clone(), grace);
+        (self.reported, self.grace) = (silent, grace);
     }
 }

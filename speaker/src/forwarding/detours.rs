@@ -12,6 +12,8 @@ use ferrolb_core::key::{NodeName, ObjectKey};
 use ferrolb_eligibility::Endpoint;
 
 use super::directory::{Directory, endpoints};
+use crate::layer2::liveness::targets::adjacencies;
+use crate::layer2::peers::Peers;
 
 /// How long a detour lasts after the EndpointSlices have dropped a silent node's endpoints. kube-proxy
 /// needs up to 45 s to notice that its own API server has died.
@@ -19,7 +21,7 @@ pub(super) const PROXY_BLINDNESS: Duration = Duration::from_secs(60);
 /// How often the detours follow the EndpointSlices while a node is silent.
 pub(super) const REFRESH: Duration = Duration::from_millis(250);
 /// The most rules of all detours together; each endpoint and each source range of a port takes one.
-pub(super) const MAX_RULES: usize = 10_000;
+pub(crate) const MAX_RULES: usize = 10_000;
 
 /// The detours of this node.
 #[derive(Debug, Default)]
@@ -31,6 +33,8 @@ pub(crate) struct Detours {
     /// None until the API server has listed the Services and their endpoints.
     current: Option<Vec<Detour>>,
     views: Vec<DetourView>,
+    /// The Services that need a detour, but do not fit into [`MAX_RULES`].
+    left_out: Vec<ObjectKey>,
     is_unsent: bool,
     next_refresh: Option<Instant>,
 }
@@ -58,12 +62,12 @@ impl Detours {
         let forgotten = self.silent.keys().filter(|node| !members.contains(node));
         // The network or this node is the likelier cause.
         let is_majority = self.silent.len() * 2 > 1 + members.len() + forgotten.count();
-        let (detours, views) = match is_majority || self.affected.is_empty() {
+        let (detours, views, left_out) = match is_majority || self.affected.is_empty() {
             true => Default::default(),
             false => self.plan(directory),
         };
         self.is_unsent |= self.current.as_ref() != Some(&detours);
-        (self.current, self.views) = (Some(detours), views);
+        (self.current, self.views, self.left_out) = (Some(detours), views, left_out);
     }
 
     pub(crate) const fn has_changes(&self) -> bool {
@@ -78,6 +82,15 @@ impl Detours {
 
     pub(crate) fn views(&self) -> &[DetourView] {
         &self.views
+    }
+
+    pub(crate) fn left_out(&self) -> &[ObjectKey] {
+        &self.left_out
+    }
+
+    /// Whether every Service that needs a detour has one.
+    pub(crate) const fn is_complete(&self) -> bool {
+        self.current.is_some() && self.left_out.is_empty()
     }
 
     /// Returns whether the silent nodes have changed. Gossip forgets a dead node after ten minutes, but
@@ -124,7 +137,7 @@ impl Detours {
         });
     }
 
-    fn plan(&self, directory: &Directory) -> (Vec<Detour>, Vec<DetourView>) {
+    fn plan(&self, directory: &Directory) -> (Vec<Detour>, Vec<DetourView>, Vec<ObjectKey>) {
         let mut services = BTreeMap::<&ObjectKey, (&Frontend, Vec<&Backends>)>::new();
         for (service, slice) in directory.slices() {
             if service.avoids_silent_nodes && self.affected.contains_key(&service.key) {
@@ -134,12 +147,13 @@ impl Detours {
         }
         let silent = self.silent.keys().map(|node| backends::node(Some(node)));
         let (silent, mut room) = (silent.collect(), MAX_RULES);
-        let (mut detours, mut views) = (BTreeMap::new(), Vec::new());
+        let (mut detours, mut views, mut left_out) = (BTreeMap::new(), Vec::new(), Vec::new());
         for (key, (service, slices)) in services {
             let ranges = service.source_ranges.len();
             let backends: usize = slices.iter().map(|slice| slice.all.len()).sum();
             let rules = service.ports.len() * (backends + service.ips.len() * ranges);
             let Some(rest) = room.checked_sub(rules) else {
+                left_out.push(key.clone());
                 continue;
             };
             room = rest;
@@ -155,8 +169,18 @@ impl Detours {
                 silent_nodes: nodes.clone().cloned().collect(),
             }));
         }
-        (detours.into_values().collect(), views)
+        (detours.into_values().collect(), views, left_out)
     }
+}
+
+/// Whether all other live nodes send new connections around the `silent` nodes. A node needs a shared link
+/// to find another node silent.
+pub(crate) fn all_peers_detour(peers: &Peers, silent: &BTreeSet<NodeName>) -> bool {
+    let live = peers.members().live();
+    live.filter_map(|(node, _)| peers.get(node)).all(|peer| {
+        let mut silent = silent.iter().filter_map(|node| peers.get(node));
+        peer.detours && silent.all(|silent| !adjacencies(&peer.links, &silent.links).is_empty())
+    })
 }
 
 /// A port without a live endpoint gets no detour.

@@ -40,7 +40,7 @@ impl<'a> Status<'a> {
     pub(crate) const fn problem(self) -> Option<&'a str> {
         match self {
             Self::Off => Some(
-                "the speaker's pod has no forwarder. Set the Helm value forwarding.enabled or apply the overlay `forwarding`, and let the rollout finish",
+                "the speaker's pod has no forwarder. Set the Helm value forwarding.enabled to true or remove the component `no-forwarding`, and let the rollout finish",
             ),
             Self::Waiting => Some(NO_ANSWER),
             Self::Active => None,
@@ -74,10 +74,10 @@ impl Health {
     /// Whether this node passes packets on.
     pub(crate) fn status(&self, now: Instant) -> Status<'_> {
         match &self.reply {
-            Reply::Applied(missing) if missing.contains_key(&Ability::Passing) => {
+            Reply::Applied { missing, .. } if missing.contains_key(&Ability::Passing) => {
                 Status::Failed(&missing[&Ability::Passing])
             }
-            Reply::Applied(_) if now < self.replied + SILENCE => Status::Active,
+            Reply::Applied { .. } if self.is_responsive(now) => Status::Active,
             // The peers must stop using this node before its lease ends.
             _ if now < self.replied + self.lease * 4 / 5 => Status::Waiting,
             _ => Status::Failed(NO_ANSWER),
@@ -87,18 +87,40 @@ impl Health {
     /// The abilities that the forwarder has just confirmed.
     pub(crate) fn abilities(&self, now: Instant) -> Vec<Ability> {
         let works = |ability: &Ability| match &self.reply {
-            Reply::Applied(missing) => !missing.contains_key(ability),
+            Reply::Applied { missing, .. } => !missing.contains_key(ability),
             Reply::SendAll => false,
         };
-        let is_recent = now < self.replied + SILENCE;
+        let is_recent = self.is_responsive(now);
         let all = Ability::ALL.into_iter();
         all.filter(|ability| is_recent && works(ability)).collect()
+    }
+
+    /// Whether a detour is known to take effect.
+    pub(crate) fn can_detour(&self, now: Instant) -> bool {
+        let has_seen_kube_proxy = matches!(
+            self.reply,
+            Reply::Applied {
+                has_seen_kube_proxy: true,
+                ..
+            }
+        );
+        has_seen_kube_proxy && self.abilities(now).contains(&Ability::Detour)
+    }
+
+    /// Whether the forwarder replies, but the node's kernel, firewall or proxy keeps it from passing packets.
+    pub(crate) fn is_refused(&self) -> bool {
+        matches!(&self.reply, Reply::Applied { missing, .. } if missing.contains_key(&Ability::Passing))
+    }
+
+    /// Whether the forwarder has just replied.
+    pub(crate) fn is_responsive(&self, now: Instant) -> bool {
+        now < self.replied + SILENCE
     }
 
     /// The cause and the fix for the first ability that the forwarder lacks.
     pub(crate) fn problem(&self) -> Option<&str> {
         match &self.reply {
-            Reply::Applied(missing) => missing.values().next().map(String::as_str),
+            Reply::Applied { missing, .. } => missing.values().next().map(String::as_str),
             Reply::SendAll => None,
         }
     }

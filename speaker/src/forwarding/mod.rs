@@ -7,6 +7,7 @@ pub(crate) mod directory;
 pub(crate) mod exchange;
 pub(crate) mod health;
 mod members;
+pub(crate) mod pauses;
 pub(crate) mod ping;
 mod presence;
 pub(crate) mod routes;

@@ -86,6 +86,11 @@ impl Routes {
         }
     }
 
+    /// The nodes to which packets are passed.
+    pub(crate) fn peers(&self) -> impl Iterator<Item = &NodeName> {
+        self.members.lan.peers.keys()
+    }
+
     /// The nodes that get new connections to a spread address.
     pub(crate) fn serving(&self, ip: IpAddr) -> Option<&[NodeName]> {
         self.spread.get(&ip).map(|spread| spread.nodes.as_slice())

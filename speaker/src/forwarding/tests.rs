@@ -9,6 +9,7 @@ use clap::Parser;
 use ferrolb_core::forwarding::{Ability, Reply, Scope, SpreadBy, Update};
 use ferrolb_core::mac::Mac;
 
+use super::detours::all_peers_detour;
 use super::health::{Health, Status};
 use super::presence::HOLD_DOWN;
 use super::routes::Routes;
@@ -16,11 +17,12 @@ use super::warnings::{Subject, Warnings};
 use crate::args::Args;
 use crate::gossip::{Member, View};
 use crate::layer2::agent::Agent;
-use crate::layer2::forwarder_key::{Forwarder, KEY};
-use crate::layer2::gossip_keys;
+use crate::layer2::forwarder_key::{self, Forwarder};
+use crate::layer2::gossip_keys::{self, KeyChange};
 use crate::layer2::links::LanLink;
 use crate::layer2::liveness::silence::{Coverage, SilenceWatch};
 use crate::layer2::liveness::targets::Role;
+use crate::layer2::peers::Peers;
 use crate::layer2::policy::{DesiredIp, NodeEligibility};
 
 const IP: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 100));
@@ -33,6 +35,28 @@ fn link(host: u8) -> LanLink {
         name: "eth0".to_owned(),
         mac: Mac([2, 0, 0, 0, 0, host]),
         subnets: vec![format!("192.0.2.{host}/24").parse().unwrap()],
+    }
+}
+
+fn applied<const N: usize>(missing: [(Ability, String); N]) -> Reply {
+    Reply::Applied {
+        missing: missing.into(),
+        has_seen_kube_proxy: false,
+    }
+}
+
+fn peer(node: &str, alive: bool, link: LanLink, keys: [KeyChange; 2]) -> Member {
+    let keys = keys.into_iter().chain([gossip_keys::links(&[link])]);
+    Member {
+        node: node.to_owned(),
+        generation: 1,
+        addr: (PEER, 9618).into(),
+        alive,
+        deaf: false,
+        silent_since: None,
+        state: keys
+            .filter_map(|(key, value)| Some((key, value?)))
+            .collect(),
     }
 }
 
@@ -67,24 +91,9 @@ impl Node {
 
     /// The update when the peer has this key, so long after the start.
     fn sees(&mut self, key: Option<Forwarder>, after: Duration) -> Update {
-        let keys = [
-            gossip_keys::links(&[link(2)]),
-            (KEY.to_owned(), key.map(|it| it.label().to_owned())),
-        ];
-        let peer = Member {
-            node: "b".to_owned(),
-            generation: 1,
-            addr: (PEER, 9618).into(),
-            alive: true,
-            deaf: false,
-            silent_since: None,
-            state: keys
-                .into_iter()
-                .filter_map(|(key, it)| Some((key, it?)))
-                .collect(),
-        };
+        let keys = forwarder_key::keys(key, false);
         self.agent.view_changed(Arc::new(View {
-            members: [("b".to_owned(), Arc::new(peer))].into(),
+            members: [("b".to_owned(), Arc::new(peer("b", true, link(2), keys)))].into(),
             ..View::default()
         }));
         self.agent.poll(self.start);
@@ -140,10 +149,46 @@ fn a_restarted_speaker_uses_its_peers_at_once_and_then_sends_only_changes() {
 }
 
 #[test]
+fn marks_wait_only_if_every_live_peer_detours_and_can_probe_the_silent_node() {
+    let member = |node: &str, host: u8, network: &str, detours: bool| {
+        let link = LanLink {
+            subnets: vec![format!("{network}.{host}/24").parse().unwrap()],
+            ..link(host)
+        };
+        let keys = forwarder_key::keys(None, detours);
+        (
+            node.to_owned(),
+            Arc::new(peer(node, node != "silent", link, keys)),
+        )
+    };
+    for (network, detours, expected) in [
+        ("192.0.2", true, true),
+        ("192.0.2", false, false),
+        ("198.51.100", true, false),
+    ] {
+        let mut peers = Peers::new("a".to_owned());
+        let members = [
+            member("b", 2, network, detours),
+            member("silent", 3, "192.0.2", false),
+        ];
+        peers.update(Arc::new(View {
+            members: members.into(),
+            ..View::default()
+        }));
+        let silent = ["silent".to_owned()].into();
+        assert_eq!(
+            all_peers_detour(&peers, &silent),
+            expected,
+            "{network} {detours}"
+        );
+    }
+}
+
+#[test]
 fn a_silent_forwarder_takes_part_until_shortly_before_its_lease_ends() {
     let start = Instant::now();
     let mut health = Health::new(300 * SECOND, start);
-    health.replied(Reply::Applied([].into()), start);
+    health.replied(applied([]), start);
     let keys = [1, 200, 250].map(|seconds| health.status(start + seconds * SECOND).key());
     assert_eq!(
         keys,
@@ -156,10 +201,11 @@ fn a_node_that_cannot_pass_packets_gets_none_and_keeps_its_other_abilities() {
     let now = Instant::now();
     let mut health = Health::new(SECOND, now);
     let missing = [(Ability::Passing, "no dup".to_owned())];
-    health.replied(Reply::Applied(missing.into()), now);
+    health.replied(applied(missing), now);
     assert_eq!(health.status(now), Status::Failed("no dup"));
     assert_eq!(health.abilities(now), [Ability::Ping, Ability::Detour]);
     assert_eq!(health.abilities(now + 5 * SECOND), []);
+    assert!(!health.can_detour(now), "the proxy may use eBPF");
 }
 
 #[test]

@@ -4,16 +4,21 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
+use ferrolb_core::key::ObjectKey;
+
 /// A start or a joining node causes problems that end sooner.
 const DELAY: Duration = Duration::from_secs(8);
 /// The API server deletes an Event after an hour.
 const REPEAT: Duration = Duration::from_secs(30 * 60);
 
 /// What a problem is about.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Subject {
     Node,
+    /// The address is not spread.
     Address(IpAddr),
+    /// The Service gets no detour.
+    Service(ObjectKey),
 }
 
 /// The current problems, each with the time of its next Event.

@@ -23,6 +23,7 @@
 //! | `bond-macs` | the MAC addresses of the ports of its bonds, comma-separated |
 //! | `proxy` | `healthy`, `unhealthy` or `absent`: its kube-proxy; no key if it does not check |
 //! | `forwarder` | `starting` or `ready`; no key if it does not forward (`forwarder_key.rs`) |
+//! | `detours` | `1` while it can send new connections around a silent node |
 //! | `sealing-keys` | ids of the keys it may seal with, comma-separated (`gossip/held_keys.rs`) |
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -38,7 +39,7 @@ use ipnet::IpNet;
 use crate::gossip::Member;
 use crate::layer2::claim_blocks;
 use crate::layer2::election::{Election, Epoch, MemberState};
-use crate::layer2::forwarder_key::Forwarder;
+use crate::layer2::forwarder_key::{DETOURS, Forwarder};
 use crate::layer2::links::LanLink;
 use ferrolb_core::proxy::ProxyHealth;
 
@@ -90,6 +91,8 @@ pub struct Peer {
     pub helps: bool,
     /// The state of its forwarder, if it forwards.
     pub forwarder: Option<Forwarder>,
+    /// It can send new connections around a silent node.
+    pub detours: bool,
     /// The nodes whose speaker is being restarted according to it, each with the number of
     /// changes of the claims that are to be kept.
     pub restarting: BTreeMap<NodeName, u64>,
@@ -332,6 +335,7 @@ pub fn read(member: &Member) -> (MemberState, Peer) {
         failed: failed.collect(),
         helps: state.contains_key(HELPER),
         forwarder: Forwarder::read(state),
+        detours: state.contains_key(DETOURS),
         restarting: restarting.collect(),
     };
     (of_member, peer)

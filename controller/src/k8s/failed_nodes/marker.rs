@@ -11,22 +11,23 @@ use ferrolb_api::views::{SilentNode, Verdict};
 use ferrolb_core::class::Classes;
 use ferrolb_core::key::NodeName;
 use ferrolb_core::names::MARK_PODS;
-use ferrolb_core::text::Chain;
 use ferrolb_runtime::kube::objects::Service;
 use ferrolb_runtime::kube::{ReadError, Selection, list};
-use ferrolb_runtime::outage::Outage;
-use ferrolb_runtime::retry::{Pauses, backoff};
 use futures::StreamExt;
 use futures::future::join_all;
 use futures::stream::FuturesUnordered;
 use kube::{Api, Client, ResourceExt};
 use tokio::sync::{Semaphore, watch};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep, sleep_until};
 
 use super::pods::{self, NodePod};
+use super::retries::{Retries, is_outdated, warn_about_slices};
 use super::slices;
 use crate::decide::is_ours;
-use crate::failed_nodes::marks::{self, Choice, Priority, Scope, Slice, lagging, markable};
+use crate::failed_nodes::marks::{
+    self, Choice, Detours, Priority, Scope, Slice, lagging, markable,
+};
+use crate::failed_nodes::rollouts::outdated;
 use crate::k8s::events::EventSender;
 use crate::k8s::leadership::Leadership;
 use crate::k8s::view;
@@ -38,8 +39,6 @@ const PARALLEL: usize = 8;
 const SLICE_GRACE: Duration = Duration::from_millis(50);
 /// The Event about a mark waits this long, so that it does not compete with the other marks.
 const EVENT_DELAY: Duration = Duration::from_secs(3);
-/// The first and the longest pause after a pass that failed.
-const PAUSES: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(30));
 
 /// Marks pods and their endpoints.
 pub struct Marker {
@@ -64,7 +63,14 @@ pub struct Marker {
 impl Marker {
     /// Marks the pods of a failed node, and retries until that is done or forbidden.
     pub(super) async fn mark_node(&self, node: &str, verdicts: &watch::Receiver<Vec<SilentNode>>) {
-        let mut retries = Retries::new(self, node);
+        let silent = verdicts
+            .borrow()
+            .iter()
+            .find(|silent| silent.node == node)
+            .cloned();
+        let grace = silent.and_then(|silent| silent.grace_seconds);
+        let grace_ends = grace.map(|seconds| Instant::now() + Duration::from_secs(seconds));
+        let mut retries = Retries::new(&self.pods_warning, node);
         let all = loop {
             match list(
                 Api::all(self.client.clone()),
@@ -91,6 +97,7 @@ impl Marker {
                 marker: self,
                 node,
                 verdicts,
+                grace_ends,
                 name,
                 pods: Some(pods),
                 done: BTreeSet::new(),
@@ -135,6 +142,8 @@ struct Namespace<'a> {
     marker: &'a Marker,
     node: &'a str,
     verdicts: &'a watch::Receiver<Vec<SilentNode>>,
+    /// None if any client needs quick marks.
+    grace_ends: Option<Instant>,
     name: String,
     /// The node's pods for the first pass. Later passes list them again.
     pods: Option<Vec<NodePod>>,
@@ -146,24 +155,25 @@ impl Namespace<'_> {
     /// Returns the number of marked pods. `turns` is a fair queue, so the first pass of every namespace
     /// starts before any pass for pods of a lower priority.
     async fn run(mut self, turns: &Semaphore) -> usize {
-        let mut retries = Retries::new(self.marker, self.node);
-        let mut next = Some(Priority::Served);
-        while let Some(priority) = next {
+        let mut retries = Retries::new(&self.marker.pods_warning, self.node);
+        let mut priority = Priority::Served;
+        loop {
+            if let (Priority::AfterGrace, Some(end)) = (priority, self.grace_ends) {
+                sleep_until(end).await;
+            }
             let turn = turns.acquire().await;
             let passed = self.pass(priority).await;
             drop(turn);
-            next = match passed {
-                Ok(left) => left,
+            priority = match passed {
+                Ok(Some(left)) => left,
+                Ok(None) => break,
+                Err(error) if !retries.pause_after(&error).await => break,
+                Err(error) if is_outdated(&error) => priority,
                 // A pod that cannot be marked must not hold up the pods of a lower priority.
-                Err(error) => {
-                    retries
-                        .pause_after(&error)
-                        .await
-                        .then_some(match is_outdated(&error) {
-                            true => priority,
-                            false => Priority::Other,
-                        })
+                Err(_) if self.grace_ends.is_some_and(|end| end <= Instant::now()) => {
+                    Priority::AfterGrace
                 }
+                Err(_) => Priority::Other,
             };
         }
         self.done.len()
@@ -177,12 +187,28 @@ impl Namespace<'_> {
         };
         let service = |object: Service| Some(self.marker.service(&object));
         let services = list(self.api(), Selection::all().cached(), service);
-        let (services, slices) = tokio::try_join!(services, self.slices())?;
-        let wanted = markable(self.marker.scope, &services, &slices, &self.silent_nodes());
-        let (mut marked, mut due, mut left) = (BTreeSet::new(), Vec::new(), None);
+        let daemons = async {
+            match pods.iter().any(|pod| pod.is_daemon) {
+                true => {
+                    list(
+                        self.api(),
+                        pods::of_daemon_sets().cached(),
+                        pods::daemon_view,
+                    )
+                    .await
+                }
+                false => Ok(Vec::new()),
+            }
+        };
+        let (services, slices, daemons) = tokio::try_join!(services, self.slices(), daemons)?;
+        let mut wanted = self.markable(&services, &slices);
+        for uid in outdated(&daemons) {
+            wanted.remove(uid);
+        }
+        let (mut marked, mut due, mut left) = (BTreeSet::new(), Vec::new(), Vec::new());
         for pod in &pods {
             match wanted.get(&*pod.uid) {
-                Some(&lower) if lower > priority => left = Some(lower),
+                Some(&lower) if lower > priority => left.push(lower),
                 Some(_) if pod.is_marked => marked.extend([&*pod.uid]),
                 Some(_) if !self.done.contains(&pod.uid) => due.push(pod),
                 Some(_) | None => {}
@@ -198,7 +224,7 @@ impl Namespace<'_> {
             sleep(SLICE_GRACE).await;
             self.withdraw_lagging(&services, marked).await?;
         }
-        outcome.map(|()| left)
+        outcome.map(|()| left.into_iter().min())
     }
 
     async fn mark<'p>(&self, pod: &'p NodePod) -> Result<&'p NodePod, ReadError> {
@@ -223,7 +249,7 @@ impl Namespace<'_> {
         mut marked: BTreeSet<&str>,
     ) -> Result<(), ReadError> {
         let slices = self.slices().await?;
-        let wanted = markable(self.marker.scope, services, &slices, &self.silent_nodes());
+        let wanted = self.markable(services, &slices);
         marked.retain(|uid| wanted.contains_key(uid));
         let mut writes = Vec::new();
         for (slice, indices) in lagging(services, &slices, &marked) {
@@ -247,6 +273,22 @@ impl Namespace<'_> {
         }
     }
 
+    fn markable<'s>(
+        &self,
+        services: &[marks::Service],
+        slices: &'s [Slice],
+    ) -> BTreeMap<&'s str, Priority> {
+        let detours = self
+            .grace_ends
+            .map_or(Detours::Lacking, |_| Detours::Everywhere);
+        markable(
+            (self.marker.scope, detours),
+            services,
+            slices,
+            &self.silent_nodes(),
+        )
+    }
+
     async fn slices(&self) -> Result<Vec<Slice>, ReadError> {
         list(self.api(), Selection::all().cached(), slices::view).await
     }
@@ -265,38 +307,6 @@ impl Namespace<'_> {
         K: kube::Resource<Scope = k8s_openapi::NamespaceResourceScope, DynamicType = ()>,
     {
         Api::namespaced(self.marker.client.clone(), &self.name)
-    }
-}
-
-/// The pauses and warnings after failed requests.
-struct Retries<'a> {
-    warning: &'a Once,
-    node: &'a str,
-    pauses: Pauses,
-    outage: Outage,
-}
-
-impl<'a> Retries<'a> {
-    fn new(marker: &'a Marker, node: &'a str) -> Self {
-        Self {
-            warning: &marker.pods_warning,
-            node,
-            pauses: Pauses::new(backoff(PAUSES.0, PAUSES.1)),
-            outage: Outage::default(),
-        }
-    }
-
-    /// Waits for the next attempt. Returns false at once if the request was forbidden.
-    async fn pause_after(&mut self, error: &ReadError) -> bool {
-        if error.code() == Some(403) {
-            self.warning.call_once(|| warn_about_pods(error));
-            return false;
-        }
-        if !is_outdated(error) && self.outage.failed(()) {
-            tracing::warn!(node = self.node, error = %Chain(error), "cannot mark pods; retrying");
-        }
-        sleep(self.pauses.next_pause()).await;
-        true
     }
 }
 
@@ -329,25 +339,4 @@ fn result(written: &Result<(), ReadError>) -> WriteResult {
         Err(error) if is_outdated(error) => WriteResult::Outdated,
         Err(_) => WriteResult::Failed,
     }
-}
-
-/// Whether an object has changed or is gone since it was listed.
-fn is_outdated(error: &ReadError) -> bool {
-    matches!(error.code(), Some(404 | 409))
-}
-
-fn warn_about_pods(error: &ReadError) {
-    tracing::warn!(
-        error = %Chain(error),
-        "no right to mark pods, so a failed node's pods get traffic until Kubernetes notices; \
-         apply config/rbac/failed-nodes.yaml, or set --mark-pods=none"
-    );
-}
-
-fn warn_about_slices(error: &ReadError) {
-    tracing::warn!(
-        error = %Chain(error),
-        "no right to patch EndpointSlices, so marked pods get traffic until the controller manager \
-         removes them; apply config/rbac/failed-nodes.yaml"
-    );
 }

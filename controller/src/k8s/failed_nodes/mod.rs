@@ -6,6 +6,7 @@ mod nodes;
 mod pods;
 mod probe;
 mod reports;
+mod retries;
 mod slices;
 mod spread;
 
@@ -166,7 +167,7 @@ fn event(failed: &SilentNode) -> EventNote {
         action: "Probe",
         note: format!(
             "The node does not reply to {witnesses} or to the controller. Check its power and its \
-             network. FerroLB marks its pods not ready (docs/failed-nodes.md)"
+             network. FerroLB marks its pods not ready if it stays silent (docs/failed-nodes.md)"
         ),
     }
 }

@@ -6,18 +6,26 @@ use ferrolb_runtime::kube::events::{EventNote, reference};
 use ferrolb_runtime::kube::objects::Pod;
 use ferrolb_runtime::kube::{ReadError, Selection};
 use k8s_openapi::jiff::Timestamp;
-use kube::Api;
 use kube::api::{Patch, PatchParams};
+use kube::{Api, ResourceExt};
 use serde_json::json;
+
+use crate::failed_nodes::rollouts::DaemonPod;
 
 /// The reason of the condition and of the Event.
 const REASON: &str = "FerroLBNodeSilent";
+/// The labels that Kubernetes gives each pod of a DaemonSet.
+const GENERATION: &str = "pod-template-generation";
+const REVISION: &str = "controller-revision-hash";
+/// The length of the random end of a generated name.
+const NAME_SUFFIX: usize = 5;
 
 /// A pod on the failed node that is ready or marked.
 pub(super) struct NodePod {
     pub(super) namespace: String,
     pub(super) uid: String,
     pub(super) is_marked: bool,
+    pub(super) is_daemon: bool,
     name: String,
     version: String,
 }
@@ -35,11 +43,26 @@ pub(super) fn view(pod: Pod) -> Option<NodePod> {
         _ => return None,
     };
     Some(NodePod {
+        is_daemon: pod.labels().contains_key(GENERATION),
         namespace: pod.metadata.namespace?,
         uid: pod.metadata.uid?,
         is_marked,
         name: pod.metadata.name?,
         version: pod.metadata.resource_version?,
+    })
+}
+
+pub(super) fn of_daemon_sets() -> Selection {
+    Selection::all().labels(GENERATION)
+}
+
+pub(super) fn daemon_view(pod: Pod) -> Option<DaemonPod> {
+    let (labels, name) = (pod.metadata.labels?, pod.metadata.name?);
+    Some(DaemonPod {
+        uid: pod.metadata.uid?,
+        daemon_set: name.get(..name.len().checked_sub(NAME_SUFFIX)?)?.to_owned(),
+        revision: labels.get(REVISION)?.clone(),
+        generation: labels.get(GENERATION)?.parse().ok()?,
     })
 }
 

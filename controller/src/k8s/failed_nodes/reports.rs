@@ -45,6 +45,7 @@ fn report(object: DynamicObject) -> Option<NodeReport> {
     Some(NodeReport {
         name,
         silent: content.silent_nodes,
+        grace_seconds: content.grace_seconds,
         by: node?,
     })
 }

@@ -215,7 +215,7 @@ fn source_ranges_restrict_only_their_own_family_even_if_they_cannot_be_read() {
 }
 
 #[test]
-fn a_service_that_is_too_large_leaves_the_room_to_others() {
+fn a_service_that_is_too_large_is_named_and_leaves_the_room_to_others() {
     let mut large = service("large");
     large["status"]["loadBalancer"]["ingress"][0]["ip"] = json!("192.0.2.2");
     let slices = [
@@ -224,6 +224,10 @@ fn a_service_that_is_too_large_leaves_the_room_to_others() {
     ];
     let mut node = Node::new(&[large, service("web")], &slices);
     assert_eq!(node.after(REFRESH, "b"), AROUND_B);
+    assert_eq!(node.detours.left_out(), [ObjectKey::new("demo", "large")]);
+    assert!(!node.detours.is_complete());
+    node.after(REFRESH, "");
+    assert!(node.detours.is_complete());
 }
 
 #[test]

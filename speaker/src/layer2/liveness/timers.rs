@@ -18,6 +18,9 @@ pub const FAST_MUTE_AFTER: Duration = ms(40);
 /// to learn the node's MAC address on the other port.
 pub const BOND_DETECT_TIME: Duration = ms(1_000);
 
+/// The most that `--detect-time-ms` accepts.
+pub const MAX_DETECT_TIME_MS: u64 = 5_000;
+
 /// The detect time for a speaker that mutes itself after a stall of `mute_after`. The margin
 /// ensures that the speaker is mute before a peer takes its IPs.
 #[must_use]

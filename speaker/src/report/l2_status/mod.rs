@@ -13,6 +13,7 @@ mod writer;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use std::net::IpAddr;
+use std::time::Duration;
 
 pub use ferrolb_api::report::Report;
 use ferrolb_api::report::ReportKind;
@@ -174,9 +175,14 @@ pub fn of_node(node: &str, networks: BTreeSet<IpNet>, settings: &Settings) -> L2
 
 /// The object in which `node` reports silent nodes. Without any, the object is deleted.
 #[must_use]
-pub fn of_silent_nodes(node: &str, silent_nodes: BTreeSet<NodeName>) -> L2StatusChanges {
+pub fn of_silent_nodes(
+    node: &str,
+    silent_nodes: BTreeSet<NodeName>,
+    grace: Duration,
+) -> L2StatusChanges {
     let content = (!silent_nodes.is_empty()).then(|| Report {
         silent_nodes,
+        grace_seconds: (!grace.is_zero()).then_some(grace.as_secs()),
         ..Report::default()
     });
     L2StatusChanges {

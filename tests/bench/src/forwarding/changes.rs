@@ -63,6 +63,12 @@ pub(super) fn update(
     })
 }
 
+pub(super) fn expect_applied(reply: &Reply) -> Result<()> {
+    let is_complete = matches!(reply, Reply::Applied { missing, .. } if missing.is_empty());
+    ensure!(is_complete, "{reply:?}");
+    Ok(())
+}
+
 /// A tenth of the addresses are spread.
 fn row(addresses: u32) -> Result<Vec<String>> {
     let spread = addresses / 10;
@@ -71,7 +77,7 @@ fn row(addresses: u32) -> Result<Vec<String>> {
         let update = update(scope, nodes, routes)?;
         let start = Instant::now();
         let reply = forwarder.apply(update, now);
-        ensure!(reply == Reply::Applied([].into()), "{reply:?}");
+        expect_applied(&reply)?;
         Ok(start.elapsed().as_secs_f64() * 1e3)
     };
     apply(

@@ -2,12 +2,12 @@
 
 use std::time::Instant;
 
-use anyhow::{Result, ensure};
-use ferrolb_core::forwarding::{MAX_SPREAD, Reply, Scope};
+use anyhow::Result;
+use ferrolb_core::forwarding::{MAX_SPREAD, Scope};
 use ferrolb_forwarder::Forwarder;
 use ferrolb_lab::run;
 
-use super::changes::{in_namespace, route, update};
+use super::changes::{expect_applied, in_namespace, route, update};
 use crate::figures::Table;
 use crate::proc::children_seconds;
 
@@ -37,7 +37,7 @@ fn milliseconds(nodes: u8, addresses: u32) -> Result<f64> {
         let routes = owners.map(|(number, owner)| route(number, owner, spread_over));
         let update = update(Scope::All, nodes, routes.collect())?;
         let reply = forwarder.apply(update, Instant::now());
-        ensure!(reply == Reply::Applied([].into()), "{reply:?}");
+        expect_applied(&reply)?;
     }
     let before = children_seconds()?;
     for _ in 0..RUNS {

@@ -3,6 +3,7 @@
 
 pub(crate) mod delays;
 pub(crate) mod endpoints;
+pub(crate) mod pauses;
 pub(crate) mod replicas;
 
 use std::net::{Ipv4Addr, TcpListener};
@@ -89,7 +90,7 @@ async fn speakers(cluster: &Cluster, address_of_c: &str) -> Result<Vec<Speaker>,
 fn report(speakers: &[Speaker], silent: &[&str]) {
     for (speaker, node) in speakers.iter().zip(["a", "b"]) {
         let silent = silent.iter().map(ToString::to_string).collect();
-        speaker.set(of_silent_nodes(node, silent));
+        speaker.set(of_silent_nodes(node, silent, Duration::ZERO));
     }
 }
 

@@ -201,7 +201,7 @@ fn metallb_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
 
 /// The claims about a failed node's pods.
 fn failed_node_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
-    use failed_nodes::{delays, endpoints, replicas};
+    use failed_nodes::{delays, endpoints, pauses, replicas};
     claims![
         bench,
         failed_nodes::a_failed_nodes_pods_are_marked_once_and_without_the_lease,
@@ -211,6 +211,7 @@ fn failed_node_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
         failed_nodes::a_refusal_that_healthy_nodes_give_too_acquits_no_node,
         endpoints::endpoints_follow_the_marks_only_as_kubernetes_would_and_only_with_the_right,
         endpoints::the_controller_may_only_set_endpoints_not_ready,
+        pauses::marks_wait_for_the_grace_time_and_spare_a_daemon_sets_old_pod,
         delays::no_namespace_waits_for_another,
         delays::a_delayed_write_marks_no_node_that_is_back,
         replicas::the_controller_deletes_a_standby_on_its_node_and_may_delete_no_speaker,

@@ -98,7 +98,7 @@ fn apply(lan: &Lan, update: &Update, rounds: u32) -> BTreeMap<Ability, String> {
 
 fn missing(reply: Reply) -> BTreeMap<Ability, String> {
     match reply {
-        Reply::Applied(missing) => missing,
+        Reply::Applied { missing, .. } => missing,
         Reply::SendAll => unreachable!("the update has all addresses"),
     }
 }

@@ -69,6 +69,11 @@ spec:
                   type: array
                   maxItems: 64
                   items: {type: string}
+                graceSeconds:
+                  description: For how long the marks of those nodes' pods may wait, because all live nodes take detours.
+                  type: integer
+                  minimum: 0
+                  maximum: 60
                 settings:
                   description: The speaker's effective settings, by the names of their flags.
                   type: object

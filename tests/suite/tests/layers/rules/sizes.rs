@@ -17,7 +17,11 @@ const SCHEMAS: [&str; 4] = ["Args", "CustomResource", "JsonSchema", "Parser"];
 
 /// Types that may exceed the limits for fields and methods, each with its reason. Add a type here if it
 /// has no natural seam; do not turn its methods into free functions.
-const LARGE: [(&str, &str); 10] = [
+const LARGE: [(&str, &str); 11] = [
+    (
+        "ferrolb_forwarder::nft::expressions::Rule",
+        "a builder with one method for each expression of nftables",
+    ),
     (
         "ferrolb_speaker::engine::parts::Parts",
         "the arguments of the engine, one for each of its parts",

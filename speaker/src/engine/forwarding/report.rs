@@ -1,0 +1,210 @@
+//! What users see of forwarding: `/state`, metrics and Events.
+//!
+//! Forwarding is a default, so a node that cannot forward is no fault. It becomes one when a Service asks for
+//! spread, or when the forwarder does not answer.
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+use std::time::{Duration, Instant};
+
+use ferrolb_api::views::{DetourView, ForwardingView, SpreadView};
+use ferrolb_core::forwarding::Ability;
+
+use super::{Enabled, Forwarding};
+use crate::engine::report::{ReportSources, Reporter};
+use crate::forwarding::detours::MAX_RULES;
+use crate::forwarding::health::Status;
+use crate::forwarding::pauses::Pause;
+use crate::forwarding::warnings::Subject;
+use crate::layer2::agent::AgentState;
+use crate::report::events;
+
+const REPORT_INTERVAL: Duration = Duration::from_secs(1);
+/// The most Services that get an Event about a missing detour.
+const MAX_WITHOUT_DETOUR: usize = 100;
+const IPVS: &str = "kube-proxy runs in IPVS mode, which takes the packets that the node passes on. Use the mode nftables or iptables, or remove the annotation";
+
+impl Forwarding {
+    pub(in crate::engine) fn view(&self) -> Option<ForwardingView> {
+        let enabled = self.enabled.as_ref()?;
+        Some(ForwardingView {
+            abilities: enabled.health.abilities(Instant::now()),
+            peers: enabled.routes.peers().cloned().collect(),
+            defers_marks: self.published.detours && !enabled.grace.is_zero(),
+            active: self.status() == Status::Active,
+            problem: self.problem().map(str::to_owned),
+            inert: self.problem().is_some() && !self.is_needed(),
+            detours: self.detours().to_vec(),
+        })
+    }
+
+    /// The nodes of an annotated address that this node owns.
+    pub(in crate::engine) fn spread_view(
+        &self,
+        ip: IpAddr,
+        state: &AgentState<'_>,
+    ) -> Option<SpreadView> {
+        if !self.annotated.contains(&ip) || !state.answering.contains_key(&ip) {
+            return None;
+        }
+        let enabled = self.enabled.as_ref();
+        let routes = enabled
+            .filter(|_| self.takes_part())
+            .map(|enabled| &enabled.routes);
+        let nodes = routes
+            .and_then(|routes| routes.serving(ip))
+            .filter(|nodes| !nodes.is_empty());
+        let uses_ipvs = enabled.is_some_and(|enabled| enabled.uses_ipvs);
+        let own = self.status().problem().or(uses_ipvs.then_some(IPVS));
+        let own = own.map(|problem| format!("on node {}, {problem}", self.node));
+        Some(SpreadView {
+            nodes: nodes.map_or_else(|| vec![self.node.clone()], <[_]>::to_vec),
+            problem: own.or_else(|| routes?.shortfall(ip, state, Instant::now())),
+        })
+    }
+
+    /// Updates the metrics and writes the Events that are due.
+    pub(in crate::engine) fn report(
+        &mut self,
+        sources: &ReportSources<'_>,
+        reporter: &Reporter,
+        now: Instant,
+    ) {
+        let state = sources.agent.state();
+        if now < self.next_report || !state.settled {
+            return;
+        }
+        self.next_report = now + REPORT_INTERVAL;
+        let status = self.status();
+        let mut live = state
+            .peers
+            .members()
+            .live()
+            .filter_map(|(node, _)| state.peers.get(node));
+        let is_expected = status != Status::Off || live.any(|peer| peer.forwarder.is_some());
+        let own = self.problem().filter(|_| is_expected && self.is_needed());
+        let mut problems = Vec::from_iter(own.map(|problem| (Subject::Node, problem.to_owned())));
+        let mut serving = BTreeSet::new();
+        for &ip in &self.annotated {
+            if let Some(view) = self.spread_view(ip, &state) {
+                problems.extend(view.problem.map(|problem| (Subject::Address(ip), problem)));
+                serving.extend(view.nodes.into_iter().map(|node| [ip.to_string(), node]));
+            }
+        }
+        if state.peers.members().is_first(&self.node) {
+            problems.extend(self.without_detour());
+        }
+        let metrics = &sources.metrics.forwarding;
+        metrics.set(status == Status::Active, &self.serving, &serving);
+        metrics.set_detours(self.detours().len());
+        self.serving = serving;
+        for (subject, problem) in self.warnings.update(problems, now) {
+            self.warn(&subject, &problem, sources, reporter);
+        }
+        let enabled = self.enabled.as_mut();
+        for pause in enabled
+            .map(|enabled| std::mem::take(&mut enabled.costly_pauses))
+            .unwrap_or_default()
+        {
+            let note = pause_note(&pause);
+            tracing::warn!(node = pause.node, "{note}");
+            reporter.event(events::node_warning(
+                &pause.node,
+                "NodePaused",
+                "Forward",
+                note,
+            ));
+        }
+    }
+
+    fn warn(
+        &self,
+        subject: &Subject,
+        problem: &str,
+        sources: &ReportSources<'_>,
+        reporter: &Reporter,
+    ) {
+        let eligibility = &sources.cluster.policy.eligibility;
+        match subject {
+            Subject::Node => {
+                tracing::warn!(problem, "this node does not forward");
+                let note = format!("Node {} does not forward: {problem}", self.node);
+                reporter.event(events::node_warning(
+                    &self.node,
+                    "NotForwarding",
+                    "Forward",
+                    note,
+                ));
+            }
+            Subject::Address(ip) => {
+                for service in eligibility.services_of(*ip) {
+                    let note =
+                        format!("Address {ip} is not spread over all eligible nodes: {problem}");
+                    reporter.event(events::service_warning(service, "NotSpread", note));
+                }
+            }
+            Subject::Service(key) => {
+                tracing::warn!(service = %key, problem, "the Service gets no detour");
+                if let Some(service) = eligibility.service(key) {
+                    let note =
+                        format!("The Service gets no detour around a silent node: {problem}");
+                    reporter.event(events::service_warning(service, "NoDetour", note));
+                }
+            }
+        }
+    }
+
+    fn without_detour(&self) -> impl Iterator<Item = (Subject, String)> {
+        let left_out = self
+            .able_to_detour()
+            .map_or(&[][..], |enabled| enabled.detours.left_out());
+        left_out.iter().take(MAX_WITHOUT_DETOUR).map(|key| {
+            let problem = format!(
+                "the detours of a node have at most {MAX_RULES} rules, one for each endpoint of each port. \
+                 Requests to that node's pods fail until the pods are not ready"
+            );
+            (Subject::Service(key.clone()), problem)
+        })
+    }
+
+    /// Why this node lacks any ability.
+    fn problem(&self) -> Option<&str> {
+        let other = || self.enabled.as_ref()?.health.problem();
+        self.status().problem().or_else(other)
+    }
+
+    /// Whether the user should act on a problem.
+    fn is_needed(&self) -> bool {
+        let is_silent = |enabled: &Enabled| !enabled.health.is_responsive(Instant::now());
+        !self.annotated.is_empty() || self.enabled.as_ref().is_some_and(is_silent)
+    }
+
+    /// The detours that the kernel has.
+    fn detours(&self) -> &[DetourView] {
+        self.able_to_detour()
+            .map_or(&[], |enabled| enabled.detours.views())
+    }
+
+    fn able_to_detour(&self) -> Option<&Enabled> {
+        let is_able = |enabled: &&Enabled| {
+            let abilities = enabled.health.abilities(Instant::now());
+            abilities.contains(&Ability::Detour)
+        };
+        self.enabled.as_ref().filter(is_able)
+    }
+}
+
+fn pause_note(pause: &Pause) -> String {
+    let advice = match pause.detect_time_ms() {
+        Some(time) => format!(
+            "The speakers' flag --detect-time-ms={time} would have kept them, and slows every failover to that time"
+        ),
+        None => "No detect time is long enough to keep them".to_owned(),
+    };
+    format!(
+        "Node {} was away for {:.1} s, and its addresses moved. That broke their connections, because forwarding \
+         does not work in this cluster. {advice} (docs/forwarding.md)",
+        pause.node,
+        pause.length.as_secs_f64()
+    )
+}

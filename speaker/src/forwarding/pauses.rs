@@ -1,0 +1,181 @@
+//! Finds the pauses of other nodes that have moved addresses. Where forwarding cannot work, such a pause
+//! breaks connections, and only a longer detect time prevents that. Pure.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use ferrolb_core::key::NodeName;
+
+use super::members::is_live;
+use crate::layer2::agent::AgentState;
+use crate::layer2::liveness::timers::{MAX_DETECT_TIME_MS, detect_time};
+
+/// A node can pause every few minutes, and the API server keeps an Event for an hour.
+const REPEAT: Duration = Duration::from_secs(60 * 60);
+/// The suggested detect time is a multiple of this.
+const STEP_MS: u64 = 250;
+
+/// What is known about a peer now.
+#[derive(Debug, Clone)]
+pub(super) struct Observation<'a> {
+    node: &'a NodeName,
+    /// Identifies one start of the peer's speaker.
+    generation: u64,
+    is_live: bool,
+    /// It is dead in gossip, or has failed on the LAN.
+    is_away: bool,
+    owns_addresses: bool,
+    detect_time: Duration,
+}
+
+/// A node was away, and has come back with the same speaker.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Pause {
+    pub(crate) node: NodeName,
+    pub(crate) length: Duration,
+}
+
+/// The owners that are away.
+#[derive(Debug, Default)]
+pub(crate) struct Pauses {
+    /// Each with its speaker's generation, and the time of its last reply.
+    away: BTreeMap<NodeName, (u64, Instant)>,
+    /// When we last returned a pause of each node, and its length.
+    reported: BTreeMap<NodeName, (Instant, Duration)>,
+}
+
+impl Pause {
+    /// The detect time that outlasts this pause with a margin; none if no setting does.
+    pub(crate) fn detect_time_ms(&self) -> Option<u64> {
+        let length = u64::try_from(self.length.as_millis()).ok()?;
+        let with_margin = detect_time(self.length)
+            .as_millis()
+            .try_into()
+            .unwrap_or(u64::MAX);
+        let rounded = with_margin
+            .min(MAX_DETECT_TIME_MS)
+            .next_multiple_of(STEP_MS);
+        (rounded > length).then_some(rounded)
+    }
+}
+
+impl Pauses {
+    /// Returns the pauses that have just ended, and that this node should report.
+    pub(crate) fn follow(&mut self, me: &str, state: &AgentState<'_>, now: Instant) -> Vec<Pause> {
+        let members = state.peers.members();
+        let peers = members.iter().filter_map(|(node, member)| {
+            let is_live = is_live(state, node);
+            Some(Observation {
+                node,
+                generation: member.generation,
+                is_live,
+                is_away: !is_live || !member.alive,
+                owns_addresses: members.held(node) > 0 && !member.draining,
+                detect_time: detect_time(state.peers.get(node)?.mute_after),
+            })
+        });
+        match state.links.is_empty() {
+            true => self.observe(me, &[], now),
+            false => self.observe(me, &Vec::from_iter(peers), now),
+        }
+    }
+
+    fn observe(&mut self, me: &str, peers: &[Observation<'_>], now: Instant) -> Vec<Pause> {
+        let mut before = std::mem::take(&mut self.away);
+        if peers.len() > 1 && peers.iter().all(|peer| !peer.is_live) {
+            // This node is the one that is away.
+            return Vec::new();
+        }
+        self.reported.retain(|_, (at, _)| now < *at + REPEAT);
+        let mut pauses = Vec::new();
+        for peer in peers {
+            let known = before.remove(peer.node);
+            if peer.is_away {
+                let last_reply = now.checked_sub(peer.detect_time).unwrap_or(now);
+                let has_failed = !peer.is_live && peer.owns_addresses;
+                let away = known.or(has_failed.then_some((peer.generation, last_reply)));
+                self.away.extend(away.map(|away| (peer.node.clone(), away)));
+            } else if let Some((generation, since)) = known {
+                let mut others = peers
+                    .iter()
+                    .filter(|other| other.node != peer.node && !other.is_away);
+                let is_reporter = others.all(|other| me < other.node.as_str());
+                let (node, length) = (peer.node.clone(), now - since);
+                let is_news = self
+                    .reported
+                    .get(&node)
+                    .is_none_or(|(_, known)| length > *known * 2);
+                if generation == peer.generation && is_reporter && is_news {
+                    self.reported.insert(node.clone(), (now, length));
+                    pauses.push(Pause { node, length });
+                }
+            }
+        }
+        pauses
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The pauses that node `me` reports. Each step has its millisecond and the peers: a capital is away, and
+    /// `!` after a peer is a new speaker.
+    fn reported(me: &str, steps: &[(u64, &str)]) -> Vec<String> {
+        let (start, mut pauses) = (Instant::now(), Pauses::default());
+        let found = steps.iter().flat_map(|(at, peers)| {
+            let names = Vec::from_iter(peers.split(' ').map(|peer| peer[..1].to_lowercase()));
+            let peers = peers
+                .split(' ')
+                .zip(&names)
+                .map(|(peer, node)| Observation {
+                    node,
+                    generation: peer.len() as u64,
+                    is_live: peer.starts_with(node),
+                    is_away: !peer.starts_with(node),
+                    owns_addresses: node != "c",
+                    detect_time: Duration::from_millis(100),
+                });
+            pauses.observe(
+                me,
+                &Vec::from_iter(peers),
+                start + Duration::from_millis(*at),
+            )
+        });
+        let line = |pause: Pause| {
+            format!(
+                "{} {:?} {:?}",
+                pause.node,
+                pause.length,
+                pause.detect_time_ms()
+            )
+        };
+        found.map(line).collect()
+    }
+
+    #[test]
+    fn one_node_reports_a_pause_and_then_only_a_much_longer_one() {
+        let steps = [
+            (100, "A d"),
+            (1_000, "a d"),
+            (2_100, "A d"),
+            (3_500, "a d"),
+            (4_100, "A d"),
+            (9_000, "a d"),
+        ];
+        assert_eq!(reported("b", &steps), ["a 1s Some(1250)", "a 5s None"]);
+        assert_eq!(reported("e", &steps), [""; 0]);
+    }
+
+    #[test]
+    fn a_reboot_a_node_without_addresses_and_our_own_absence_are_no_pauses() {
+        for steps in [
+            ["A d", "a! d", "a! d"],
+            ["C d", "c d", "c d"],
+            ["A d", "A D", "a d"],
+        ] {
+            let steps = Vec::from_iter([100, 200, 300].into_iter().zip(steps));
+            assert_eq!(reported("b", &steps), [""; 0], "{steps:?}");
+        }
+    }
+}
