@@ -1223,6 +1223,12 @@ spec:
                   probing it.
                 maxProperties: 64
                 type: object
+              graceSeconds:
+                description: For how long the marks of those nodes' pods may wait,
+                  because all live nodes take detours.
+                maximum: 60
+                minimum: 0
+                type: integer
               networks:
                 description: The node's own addresses, with their prefix lengths.
                 items:
@@ -2199,9 +2205,9 @@ spec:
     message: this Event is of another node
   - expression: 'object.regarding.kind == ''Service'' ? object.reason in [''Announced'',
       ''HandedOver'', ''AddressConflict'', ''NoCommonNode'', ''ReversePathFilter'',
-      ''InterfacesDiffer'', ''NotSpread''] : object.regarding.kind == ''Node'' &&
-      object.reason in [''StrictARPDisabled'', ''GossipBlocked'', ''ARPAnsweredFromTables'',
-      ''OtherGossipKey'', ''LinkUnusable'', ''NotForwarding'']'
+      ''InterfacesDiffer'', ''NotSpread'', ''NoDetour''] : object.regarding.kind ==
+      ''Node'' && object.reason in [''StrictARPDisabled'', ''GossipBlocked'', ''ARPAnsweredFromTables'',
+      ''OtherGossipKey'', ''LinkUnusable'', ''NotForwarding'', ''NodePaused'']'
     message: a speaker reports about Services and Nodes, with certain reasons only
   variables:
   - expression: 'has(request.userInfo.extra) && ''authentication.kubernetes.io/node-name''
@@ -2399,6 +2405,7 @@ spec:
     metadata:
       annotations:
         ferrolb.io/gossip-format: "2"
+        kubectl.kubernetes.io/default-container: speaker
       labels:
         app.kubernetes.io/component: speaker
         app.kubernetes.io/name: ferrolb
@@ -2440,6 +2447,8 @@ spec:
               fieldPath: metadata.namespace
         - name: FERROLB_STATE_DIRECTORY
           value: /run/ferrolb
+        - name: FERROLB_FORWARDER_SOCKET
+          value: /run/forwarder/socket
         image: ferrolb.local/ferrolb:0.2.0
         imagePullPolicy: IfNotPresent
         livenessProbe:
@@ -2488,6 +2497,33 @@ spec:
         volumeMounts:
         - mountPath: /run/ferrolb
           name: state
+        - mountPath: /run/forwarder
+          name: forwarder
+      - command:
+        - /ferrolb-forwarder
+        env:
+        - name: FERROLB_FORWARDER_SOCKET
+          value: /run/forwarder/socket
+        image: ferrolb.local/ferrolb:0.2.0
+        imagePullPolicy: IfNotPresent
+        name: forwarder
+        resources:
+          limits:
+            memory: 128Mi
+          requests:
+            cpu: 50m
+            memory: 16Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            add:
+            - NET_ADMIN
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        volumeMounts:
+        - mountPath: /run/forwarder
+          name: forwarder
       hostNetwork: true
       nodeSelector:
         kubernetes.io/os: linux
@@ -2506,6 +2542,10 @@ spec:
           medium: Memory
           sizeLimit: 16Mi
         name: state
+      - emptyDir:
+          medium: Memory
+          sizeLimit: 1Mi
+        name: forwarder
   updateStrategy:
     rollingUpdate:
       maxUnavailable: 34%

@@ -9,7 +9,7 @@ resources:
   - controller.yaml
   - speaker.yaml
   - network-policy.yaml
-# One image has both programs.
+# One image has the controller, the speaker and the forwarder.
 images:
   - name: ferrolb
     newName: ferrolb.local/ferrolb

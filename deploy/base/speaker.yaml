@@ -26,6 +26,7 @@ spec:
       annotations:
         # Speakers of the previous release look for this on their peers during a rollout.
         ferrolb.io/gossip-format: "2"
+        kubectl.kubernetes.io/default-container: speaker
     spec:
       serviceAccountName: ferrolb-speaker
       hostNetwork: true
@@ -77,6 +78,8 @@ spec:
                   fieldPath: metadata.namespace
             - name: FERROLB_STATE_DIRECTORY
               value: /run/ferrolb
+            - name: FERROLB_FORWARDER_SOCKET
+              value: /run/forwarder/socket
           ports:
             - name: http
               containerPort: 9617
@@ -116,7 +119,36 @@ spec:
           volumeMounts:
             - name: state
               mountPath: /run/ferrolb
+            - name: forwarder
+              mountPath: /run/forwarder
+        # Writes the nftables rules of docs/forwarding.md. The speaker parses the LAN's frames, and must
+        # not have NET_ADMIN.
+        - name: forwarder
+          image: ferrolb
+          imagePullPolicy: IfNotPresent
+          command: [/ferrolb-forwarder]
+          env:
+            - name: FERROLB_FORWARDER_SOCKET
+              value: /run/forwarder/socket
+          resources:
+            requests:
+              cpu: 50m
+              memory: 16Mi
+            limits:
+              # The kernel charges the tables to this container.
+              memory: 128Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+              add: [NET_ADMIN]
+          volumeMounts:
+            - name: forwarder
+              mountPath: /run/forwarder
       volumes:
         # What the next speaker in this pod needs if the API server is away.
         - name: state
           emptyDir: {medium: Memory, sizeLimit: 16Mi}
+        - name: forwarder
+          emptyDir: {medium: Memory, sizeLimit: 1Mi}

@@ -1,8 +1,6 @@
-# Adds the forwarder to the speaker's pod: see docs/forwarding.md. List this folder under `components`.
+# For kustomizations that turn forwarding on, which is the default. Gives the forwarder the speaker's image.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
-patches:
-  - path: speaker.yaml
 replacements:
   - source: {kind: DaemonSet, name: ferrolb-speaker, fieldPath: "spec.template.spec.containers.[name=speaker].image"}
     targets:

@@ -93,11 +93,10 @@ bgp:
   tolerations: []
   resources: {}
 
-# Adds a container with NET_ADMIN to the speaker's pod. Connections then survive planned moves, ping is
-# answered, new connections avoid a failed node even without an API server, and the annotation
-# ferrolb.io/spread lets all nodes serve an address. See docs/forwarding.md.
+# The container `forwarder` in the speaker's pod, which has NET_ADMIN. It keeps connections through a node's
+# pause and through planned moves, and sends new connections around a failed node. See docs/forwarding.md.
 forwarding:
-  enabled: false
+  enabled: true
   # Replaces the chart's resources for that container, unless it is empty.
   resources: {}
 

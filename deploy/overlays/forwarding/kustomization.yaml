@@ -1,8 +1,6 @@
-# FerroLB with forwarding between nodes: see docs/forwarding.md.
+# The default installation with the CRDs, for scripts that turn forwarding on.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
   - ../../../config/crd
   - ../../base
-components:
-  - ../../forwarding

@@ -77,10 +77,6 @@ spec:
           {{- end }}
           {{- include "ferrolb.args" (list . $flags) | nindent 10 }}
           env:
-            {{- if $forwarding.enabled }}
-            - name: FERROLB_FORWARDER_SOCKET
-              value: /run/forwarder/socket
-            {{- end }}
             - name: FERROLB_NODE_NAME
               valueFrom:
                 fieldRef:
@@ -103,6 +99,10 @@ spec:
                   fieldPath: metadata.namespace
             - name: FERROLB_STATE_DIRECTORY
               value: /run/ferrolb
+            {{- if $forwarding.enabled }}
+            - name: FERROLB_FORWARDER_SOCKET
+              value: /run/forwarder/socket
+            {{- end }}
             {{- if .Values.defaultClass }}
             - name: FERROLB_DEFAULT_CLASS
               value: "true"
@@ -142,12 +142,12 @@ spec:
               add: [NET_RAW]
             {{- end }}
           volumeMounts:
+            - name: state
+              mountPath: /run/ferrolb
             {{- if $forwarding.enabled }}
             - name: forwarder
               mountPath: /run/forwarder
             {{- end }}
-            - name: state
-              mountPath: /run/ferrolb
         {{- if $forwarding.enabled }}
         - name: forwarder
           image: {{ include "ferrolb.image" . }}
@@ -182,9 +182,9 @@ spec:
               mountPath: /run/forwarder
         {{- end }}
       volumes:
+        - name: state
+          emptyDir: {medium: Memory, sizeLimit: 16Mi}
         {{- if $forwarding.enabled }}
         - name: forwarder
           emptyDir: {medium: Memory, sizeLimit: 1Mi}
         {{- end }}
-        - name: state
-          emptyDir: {medium: Memory, sizeLimit: 16Mi}

@@ -37,28 +37,31 @@ fn privileges(mut pod: Value) -> Value {
 
 #[test]
 fn the_pods_have_the_privileges_that_they_need_and_no_others() {
-    let limited = |mut pod: Value, capabilities: Value, host: &[&str]| {
+    let limited = |mut pod: Value, capabilities: &[Value], host: &[&str]| {
         pod["seccompProfile"] = json!({"type": "RuntimeDefault"});
+        let container = |capabilities: &Value| {
+            json!({
+                "allowPrivilegeEscalation": false,
+                "readOnlyRootFilesystem": true,
+                "capabilities": capabilities,
+            })
+        };
         json!({
             "host": host,
             "volumes of the host": 0,
             "init": null,
             "pod": pod,
-            "containers": [{
-                "allowPrivilegeEscalation": false,
-                "readOnlyRootFilesystem": true,
-                "capabilities": capabilities,
-            }],
+            "containers": Vec::from_iter(capabilities.iter().map(container)),
         })
     };
     // OpenShift refuses a user outside of the namespace's range.
     let any_user = json!({"runAsNonRoot": true});
-    let controller = limited(any_user, json!({"drop": ["ALL"]}), &[]);
+    let controller = limited(any_user, &[json!({"drop": ["ALL"]})], &[]);
     assert_eq!(privileges(pod("Deployment")), controller);
     // An added capability is effective for root alone.
-    let packet_sockets = json!({"drop": ["ALL"], "add": ["NET_RAW"]});
+    let added = ["NET_RAW", "NET_ADMIN"].map(|name| json!({"drop": ["ALL"], "add": [name]}));
     let root = json!({"runAsUser": 0, "runAsGroup": 0});
-    let speaker = limited(root, packet_sockets, &["hostNetwork"]);
+    let speaker = limited(root, &added, &["hostNetwork"]);
     assert_eq!(privileges(pod("DaemonSet")), speaker);
 }
 

@@ -63,7 +63,7 @@ fn the_sample_pool_and_the_manifest_name_the_same_namespace() {
 
 /// What `docs/install.md` tells people with a registry of their own.
 #[test]
-fn the_documented_kustomization_changes_the_registry_of_both_programs() {
+fn the_documented_kustomization_changes_the_registry_of_all_containers() {
     let page = read(&checkout().join("docs/install.md"));
     let start = page.find("apiVersion: kustomize").expect("an example");
     let (example, _) = page[start..].split_once("```").expect("its end");
@@ -80,5 +80,5 @@ fn the_documented_kustomization_changes_the_registry_of_both_programs() {
         env!("CARGO_PKG_VERSION"),
         "\n"
     );
-    assert_eq!(rendered.matches(image).count(), 2, "{rendered}");
+    assert_eq!(rendered.matches(image).count(), 3, "{rendered}");
 }

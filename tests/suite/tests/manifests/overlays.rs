@@ -92,7 +92,7 @@ fn the_claims_above_know_all_overlays() {
         names,
         known
             .into_iter()
-            .chain(["api-address", "bgp", "forwarding"].map(str::to_owned))
+            .chain(["api-address", "bgp", "forwarding", "no-forwarding"].map(str::to_owned))
             .collect()
     );
 }

@@ -70,6 +70,7 @@ fn a_real_api_server_accepts_every_manifest() {
         "bgp",
         "forwarding",
         "metallb",
+        "no-forwarding",
         "registry",
         "workers",
     ] {

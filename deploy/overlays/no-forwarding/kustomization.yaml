@@ -1,0 +1,8 @@
+# FerroLB without forwarding between nodes, and so without NET_ADMIN: see docs/forwarding.md.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+resources:
+  - ../../../config/crd
+  - ../../base
+components:
+  - ../../no-forwarding
