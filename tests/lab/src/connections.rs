@@ -16,6 +16,27 @@ const EVERY: Duration = Duration::from_millis(50);
 /// A connection without an answer for so long counts as broken.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
+/// A download reads this many bytes at a time.
+const CHUNK: usize = 16 << 10;
+/// More bytes than the buffers on a connection's way hold.
+const IN_FLIGHT: u64 = 12 << 20;
+
+/// What a connection does while it is open.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Traffic {
+    /// It sends requests, with this time between them.
+    Requests(Duration),
+    /// It sends nothing until the end.
+    Idle,
+    /// It reads a long response, and sends only acknowledgements.
+    Download,
+}
+
+impl Traffic {
+    /// Twenty requests a second.
+    pub const BUSY: Self = Self::Requests(EVERY);
+}
+
 /// Open connections. They are closed when this is dropped.
 #[derive(Debug)]
 pub struct Connections {
@@ -33,24 +54,27 @@ pub struct Outcome {
     pub broken: usize,
     /// The longest time that any of those that still worked had waited for an answer.
     pub longest: Duration,
+    /// When the last connection broke.
+    pub last_break: Option<Instant>,
 }
 
 #[derive(Debug)]
-struct Connection {
-    broken: bool,
-    longest: Duration,
+enum Connection {
+    /// It works, and has waited this long at most.
+    Open(Duration),
+    Broken(Instant),
 }
 
 impl Connections {
-    /// Opens `count` connections to the workload's HTTP port from a network namespace.
+    /// Opens `count` busy connections to the workload's HTTP port from a network namespace.
     ///
     /// # Errors
     /// When the namespace cannot be entered, or a connection cannot be opened.
     pub fn open(namespace: &str, to: SocketAddr, count: usize) -> Result<Self, LabError> {
-        Self::open_with(namespace, to, count, EVERY)
+        Self::open_with(namespace, to, count, Traffic::BUSY)
     }
 
-    /// The same with another time between two requests.
+    /// The same with other traffic.
     ///
     /// # Errors
     /// As [`open`](Self::open).
@@ -58,17 +82,21 @@ impl Connections {
         namespace: &str,
         to: SocketAddr,
         count: usize,
-        every: Duration,
+        traffic: Traffic,
     ) -> Result<Self, LabError> {
         let stop = Arc::new(AtomicBool::new(false));
         let open = || -> io::Result<Vec<_>> {
             let streams: io::Result<Vec<_>> = (0..count).map(|_| connect(to)).collect();
             let streams = streams?.into_iter();
-            let talk = |(node, stream)| {
+            let start = |(node, stream)| {
                 let stop = Arc::clone(&stop);
-                (node, thread::spawn(move || talk(stream, every, &stop)))
+                let run = move || match talk(stream, traffic, &stop) {
+                    Ok(longest) => Connection::Open(longest),
+                    Err(_) => Connection::Broken(Instant::now()),
+                };
+                (node, thread::spawn(run))
             };
-            Ok(streams.map(talk).collect())
+            Ok(streams.map(start).collect())
         };
         let threads = netns::enter(namespace, open)?.map_err(|source| LabError::Connect {
             address: to,
@@ -93,15 +121,15 @@ impl Connections {
         self.stop.store(true, Ordering::Relaxed);
         let mut outcome = Outcome::default();
         for (_, thread) in self.threads.drain(..) {
-            let connection = thread.join().unwrap_or(Connection {
-                broken: true,
-                longest: TIMEOUT,
-            });
-            if connection.broken {
-                outcome.broken += 1;
-            } else {
-                outcome.open += 1;
-                outcome.longest = outcome.longest.max(connection.longest);
+            match thread.join().unwrap_or(Connection::Broken(Instant::now())) {
+                Connection::Broken(at) => {
+                    outcome.broken += 1;
+                    outcome.last_break = outcome.last_break.max(Some(at));
+                }
+                Connection::Open(longest) => {
+                    outcome.open += 1;
+                    outcome.longest = outcome.longest.max(longest);
+                }
             }
         }
         outcome
@@ -127,25 +155,28 @@ pub fn connect(to: SocketAddr) -> io::Result<(String, TcpStream)> {
     Ok((node.trim().to_owned(), stream))
 }
 
-/// Asks until the connection breaks, or has answered once more after `stop` was set.
-fn talk(mut stream: TcpStream, every: Duration, stop: &AtomicBool) -> Connection {
+/// Talks until the connection breaks, or has worked once more after `stop` was set. Returns the longest wait.
+fn talk(mut stream: TcpStream, traffic: Traffic, stop: &AtomicBool) -> io::Result<Duration> {
+    if traffic == Traffic::Download {
+        stream.write_all(&b"GET /large HTTP/1.1\r\nHost: echo\r\n\r\n".repeat(200))?;
+    }
     let mut longest = Duration::ZERO;
     while !stop.load(Ordering::Relaxed) {
-        let asked = Instant::now();
-        let answered = ask(&mut stream);
-        longest = longest.max(asked.elapsed());
-        if answered.is_err() {
-            return Connection {
-                broken: true,
-                longest,
-            };
-        }
-        thread::sleep(every);
+        let began = Instant::now();
+        let rest = match traffic {
+            Traffic::Requests(every) => ask(&mut stream).map(|_| every)?,
+            Traffic::Download => stream.read_exact(&mut [0; CHUNK]).map(|()| EVERY)?,
+            Traffic::Idle => EVERY,
+        };
+        longest = longest.max(began.elapsed());
+        thread::sleep(rest);
     }
-    Connection {
-        broken: ask(&mut stream).is_err(),
-        longest,
+    if traffic != Traffic::Download {
+        ask(&mut stream)?;
+    } else if io::copy(&mut stream.take(IN_FLIGHT), &mut io::sink())? < IN_FLIGHT {
+        return Err(io::ErrorKind::UnexpectedEof.into());
     }
+    Ok(longest)
 }
 
 /// Sends one request, and returns the answer, which is shorter than one segment.

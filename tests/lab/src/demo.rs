@@ -56,6 +56,9 @@ pub(crate) enum StepError {
     /// The output could not be written.
     #[error("cannot write the output of the demo")]
     Write(#[from] io::Error),
+    /// A pause broke the open connection.
+    #[error("the open connection did not survive the pause")]
+    ConnectionBroke,
     /// The address is configured on an interface of these nodes.
     #[error("{ip} is configured on an interface of {nodes}, but must not be on any")]
     OnInterface {

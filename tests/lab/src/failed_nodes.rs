@@ -51,6 +51,13 @@ pub fn readiness(lab: &Lab, namespace: &str, node: u8) -> Result<Vec<String>, La
     Ok(lines.lines().map(|line| line.trim().to_owned()).collect())
 }
 
+/// When the condition Ready of each pod in `namespace` last changed. A mark changes that for good.
+pub fn readiness_times(lab: &Lab, namespace: &str) -> Result<Vec<String>, LabError> {
+    let path = r#"-ojsonpath={.items[*].status.conditions[?(@.type=="Ready")].lastTransitionTime}"#;
+    let times = lab.kubectl(["-n", namespace, "get", "pods", path])?;
+    Ok(times.split_whitespace().map(str::to_owned).collect())
+}
+
 /// Waits until every pod in `namespace` on `node` is ready, or until none is.
 pub fn wait_for_pods(lab: &Lab, namespace: &str, node: u8, ready: bool) -> Result<(), LabError> {
     let state = if ready { "ready" } else { "not ready" };

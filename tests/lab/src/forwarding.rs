@@ -13,27 +13,46 @@ use crate::{ferrolb, plan, wait};
 const TIMEOUT: Duration = Duration::from_secs(90);
 const EXCLUDE: &str = "node.kubernetes.io/exclude-from-external-load-balancers";
 
-/// Applies the overlay, and waits until every node forwards.
+/// Applies the default manifests, and waits until every node forwards.
 pub fn turn_on(lab: &Lab) -> Result<(), LabError> {
-    kubectl(lab, "apply -k deploy/overlays/forwarding")?;
+    kubectl(lab, "apply -k deploy")?;
     expect_active(lab)
 }
 
-/// Applies the plain manifests, and removes the tables that the forwarders leave.
+/// Applies the overlay without forwarding, and removes the tables that the forwarders leave.
 pub fn turn_off(lab: &Lab) -> Result<(), LabError> {
-    kubectl(lab, "apply -k deploy")?;
+    kubectl(lab, "apply -k deploy/overlays/no-forwarding")?;
     ferrolb::wait(lab.dirs())?;
-    let delete = "delete table ip ferrolb; delete table ip6 ferrolb";
+    let delete = "add table ip ferrolb; delete table ip ferrolb; add table ip6 ferrolb; delete table ip6 ferrolb";
     (1..=lab.nodes()).try_for_each(|node| lab.node(node).exec(["nft", delete]).map(drop))
 }
 
-/// Waits for the speakers' rollout, and until every node forwards.
+/// Waits for the speakers' rollout, and until every node passes packets to all other nodes.
 pub fn expect_active(lab: &Lab) -> Result<(), LabError> {
     ferrolb::wait(lab.dirs())?;
+    expect_on_all_nodes(lab, "the node to forward", |shown| {
+        let peers = shown["peers"].as_array().map_or(0, Vec::len);
+        shown["active"] == true && peers + 1 == usize::from(lab.nodes())
+    })
+}
+
+/// Also waits until the speakers have seen kube-proxy at work, which needs a Service with a ready pod.
+pub fn expect_ready_for_pauses(lab: &Lab) -> Result<(), LabError> {
+    expect_active(lab)?;
+    expect_on_all_nodes(lab, "the marks to wait", |shown| {
+        shown["defersMarks"] == true
+    })
+}
+
+fn expect_on_all_nodes(
+    lab: &Lab,
+    what: &str,
+    holds: impl Fn(&Value) -> bool,
+) -> Result<(), LabError> {
     (1..=lab.nodes()).try_for_each(|node| {
-        wait::until("the node to forward", TIMEOUT, || {
+        wait::until(what, TIMEOUT, || {
             let shown = state(lab, node)?["forwarding"].take();
-            (shown["active"] == true)
+            holds(&shown)
                 .then_some(())
                 .ok_or_else(|| format!("node {node}: {shown}"))
         })

@@ -39,6 +39,7 @@ pub mod node;
 pub mod observe;
 mod options;
 mod packages;
+pub mod pauses;
 mod pki;
 pub mod plan;
 pub mod probe;

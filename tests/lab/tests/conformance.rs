@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use ferrolb_lab::lab::Lab;
 use ferrolb_lab::progress::{Silent, Stderr};
-use ferrolb_lab::{conformance, files, forwarding, interrupt, tools, wait};
+use ferrolb_lab::{conformance, files, interrupt, tools, wait};
 use serde_json::Value;
 
 /// Expects answers from the pods of several nodes, so it runs apart, with spread.
@@ -48,7 +48,6 @@ fn kubernetes_load_balancer_specs_pass() {
 fn the_spec_that_needs_several_nodes_passes_with_spread() {
     let flags = vec![format!("--focus={NEEDS_SPREAD}")];
     let passed = run("conformance-spread.json", flags, |lab, ginkgo| {
-        forwarding::turn_on(lab)?;
         let mut specs = ginkgo.spawn()?;
         // The spec creates its Service without our annotation.
         let annotated = wait::until("the spec's Service", Duration::from_secs(300), || {

@@ -27,7 +27,7 @@ pub(crate) struct RestartArgs {
     #[arg(long, default_value_t = 60)]
     stay: u64,
     /// Tag or commit of the release to upgrade from. The default is the previous release.
-    #[arg(long, default_value = "2109896f2c6ce59274ccb98d06acc3bc89471c6f")]
+    #[arg(long, default_value = ferrolb_lab::tools::PREVIOUS_RELEASE)]
     from: String,
 }
 

@@ -5,7 +5,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use anyhow::Result;
-use ferrolb_lab::connections::Connections;
+use ferrolb_lab::connections::{Connections, Traffic as Load};
 use ferrolb_lab::probe::{Kind, Probe, Target};
 use ferrolb_lab::wait;
 
@@ -71,7 +71,7 @@ fn connect(client: &str, ips: &[Ipv4Addr]) -> Result<Vec<Connections>> {
         let to = SocketAddr::from((*ip, 80));
         let what = format!("connections to {to}");
         wait::until(&what, TIMEOUT, || {
-            let opened = Connections::open_with(client, to, count, CHATTER);
+            let opened = Connections::open_with(client, to, count, Load::Requests(CHATTER));
             opened.map_err(|error| error.sentence())
         })
     };

@@ -7,14 +7,17 @@ use std::time::Duration;
 use super::StepError;
 use super::printer::Printer;
 use super::samples::{NAME, NAMESPACE, SERVICE, Samples};
+use crate::connections::Connections;
 use crate::lab::{FailureMode, Lab};
+use crate::pauses::Pause;
 use crate::probe::{Probe, Silence, Target};
-use crate::{failed_nodes, observe, plan, wait};
+use crate::{failed_nodes, forwarding, observe, plan, wait};
 
 /// How long to wait for an owner before the demo fails.
 const TIMEOUT: Duration = Duration::from_secs(30);
 /// How long the client goes on after the pods have left the Service, so that late failures count.
 const AFTERWARDS: Duration = Duration::from_secs(3);
+const PAUSE: Duration = Duration::from_secs(2);
 
 /// Runs all steps; returns the external IP.
 pub(super) fn run(
@@ -26,6 +29,7 @@ pub(super) fn run(
     let ip = address(lab, samples, out)?;
     client_access(lab, ip, out)?;
     let owner = owner(lab, ip, out)?;
+    let owner = pause(lab, ip, owner, out)?;
     let successor = link_down(lab, ip, owner, out).inspect_err(|_| {
         // The first failure is reported; a second one here adds nothing.
         let _ = lab.heal(owner);
@@ -109,6 +113,33 @@ fn owner(lab: &Lab, ip: Ipv4Addr, out: &mut Printer<'_>) -> Result<u8, StepError
 fn answered_by(owner: u8) -> String {
     let mac = plan::Network::Lan.mac(plan::node_host(owner));
     format!("only {} answers ({mac})", plan::node_name(owner))
+}
+
+/// Keeps a connection open while the owner is away; returns the new owner.
+fn pause(lab: &Lab, ip: Ipv4Addr, owner: u8, out: &mut Printer<'_>) -> Result<u8, StepError> {
+    out.step(
+        "Take that node away for two seconds, as a snapshot does, while a connection is open",
+    )?;
+    forwarding::expect_ready_for_pauses(lab)?;
+    let connection = Connections::open(&lab.client_namespace(), (ip, 80).into(), 1)?;
+    let (requests, name) = (probe(lab, ip)?, plan::node_name(owner));
+    out.command(&format!(
+        "cargo lab fail {name} --how partition; sleep 2; cargo lab heal {name}"
+    ))?;
+    Pause::Frames.of(lab, owner, PAUSE)?;
+    let outcome = connection.finish();
+    if outcome.broken > 0 {
+        return Err(StepError::ConnectionBroke);
+    }
+    let successor = observe::wait_for_one_owner(lab, ip, TIMEOUT)?;
+    out.text(&format!(
+        "the open connection waited for {:.1} s, and still works\n{} announces the IP; of the new connections, {}",
+        outcome.longest.as_secs_f64(),
+        plan::node_name(successor),
+        summary(&requests.finish()?)
+    ))?;
+    forwarding::expect_ready_for_pauses(lab)?;
+    Ok(successor)
 }
 
 /// Sends requests while the owner's link goes down; returns the node that took over.

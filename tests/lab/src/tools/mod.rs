@@ -22,7 +22,7 @@ pub(crate) use debian::unpacked;
 pub(crate) use libraries::{installed_file, libraries_of, unpacked_file};
 pub(crate) use lock::acquire as lock;
 pub use missing::{require, require_root};
-pub use release::{Release, release};
+pub use release::{PREVIOUS_RELEASE, Release, release};
 
 use crate::error::LabError;
 use crate::files;

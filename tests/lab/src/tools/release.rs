@@ -10,8 +10,8 @@ use crate::error::LabError;
 use crate::progress::Progress;
 use crate::{files, run};
 
-/// The programs that every release has.
-const PRODUCTS: [cargo::Product; 2] = [cargo::Product::Controller, cargo::Product::Speaker];
+/// The commit of the previous release.
+pub const PREVIOUS_RELEASE: &str = "3f44ff1b3493815d7f17cdaa3971b846955b947e";
 
 /// A release that a lab can install.
 #[derive(Debug, Clone)]
@@ -35,7 +35,8 @@ pub fn release(tag: &str, progress: &dyn Progress) -> Result<Release, LabError> 
     let _lock = lock(&all.join("lock"))?;
     let folder = all.join(commit);
     let (name, reference) = image(commit);
-    let programs = PRODUCTS.iter();
+    let products = products(commit)?;
+    let programs = products.iter();
     let release = Release {
         reference,
         programs: programs.map(|it| folder.join(it.name())).collect(),
@@ -45,10 +46,24 @@ pub fn release(tag: &str, progress: &dyn Progress) -> Result<Release, LabError> 
     let manifest = release.manifests.join("kustomization.yaml");
     if !manifest.exists() {
         progress.step(&format!("building {tag}, which takes 4 to 8 minutes"));
-        build(commit, &folder, &release.programs, progress)?;
+        build(commit, &folder, &products, &release.programs, progress)?;
         files::write(&manifest, kustomization(&name, commit))?;
     }
     Ok(release)
+}
+
+/// The programs in a release's image. The first release has no forwarder.
+fn products(commit: &str) -> Result<Vec<cargo::Product>, LabError> {
+    let folders = run::output(&mut git(["ls-tree", "--name-only", commit]))?;
+    let exists = |product: &&cargo::Product| {
+        (folders.lines()).any(|folder| product.name().strip_prefix("ferrolb-") == Some(folder))
+    };
+    Ok(Image::Ferrolb
+        .products()
+        .iter()
+        .filter(exists)
+        .copied()
+        .collect())
 }
 
 /// Name of the image in the manifests, and its reference for this commit: the versions in the
@@ -73,6 +88,7 @@ fn kustomization(name: &str, commit: &str) -> String {
 fn build(
     commit: &str,
     folder: &Path,
+    products: &[cargo::Product],
     programs: &[PathBuf],
     progress: &dyn Progress,
 ) -> Result<(), LabError> {
@@ -85,7 +101,7 @@ fn build(
     files::remove(&archive)?;
     let target = folder.join("target");
 
-    let built = cargo::build_elsewhere(&source, &target, &PRODUCTS, progress)?;
+    let built = cargo::build_elsewhere(&source, &target, products, progress)?;
     for (from, to) in built.iter().zip(programs) {
         files::copy(from, to)?;
     }

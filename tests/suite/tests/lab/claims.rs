@@ -17,7 +17,7 @@ pub(crate) const GROUPS: [(&str, &[Claim]); 7] = [
     ("long", LONG),
     ("hosts", HOSTS),
     ("bgp", BGP),
-    ("forwarding", FORWARDING),
+    ("forwarding", forwarding::CLAIMS),
     ("cli", CLI),
     ("migration", MIGRATION),
 ];
@@ -44,6 +44,10 @@ const SHORT: &[Claim] = &[
     unless_stalled(
         "forwarding_keeps_connections_in_a_move",
         forwarding::keep::one_move,
+    ),
+    once(
+        "a_pause_breaks_no_connection_and_marks_no_pod",
+        forwarding::pauses::one_pause,
     ),
     unless_stalled(
         "a_killed_speaker_breaks_no_connection",
@@ -312,19 +316,6 @@ const HOSTS: &[Claim] = &[
         restore::both_programs_follow_a_restored_etcd,
         Options::default,
     ),
-];
-
-/// `make lab-forwarding`.
-const FORWARDING: &[Claim] = &[
-    in_own_lab("keep", forwarding::keep::all_moves, Options::default),
-    in_own_lab("spread", forwarding::spread::works, Options::default),
-    in_own_lab("iptables", forwarding::both_policies, forwarding::iptables),
-    in_own_lab("bridge", forwarding::policy_local, layouts::bridged),
-    in_own_lab("fails_safe", forwarding::faults::all, Options::default),
-    in_own_lab("detour", detour::all_kinds, Options::default),
-    in_own_lab("detour_iptables", detour::all_kinds, forwarding::iptables),
-    in_own_lab("detour_ends", detour::ends_by_itself, Options::default),
-    in_own_lab("without_dup", detour::without_dup, servers::one_server),
 ];
 
 /// `make migration`, which compiles MetalLB.

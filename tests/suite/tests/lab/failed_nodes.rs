@@ -20,7 +20,8 @@ const PROXY_LAG: Duration = Duration::from_secs(1);
 /// Several times as long as a verdict takes.
 pub(crate) const OBSERVATION: Duration = Duration::from_secs(4);
 
-/// Runs `claim` while the sample Service with the default policy exists and every node serves it.
+/// Runs `claim` while the sample Service with the default policy exists and every node serves it. Its
+/// annotation keeps the marks from waiting for the grace time.
 pub(crate) fn with_default_service(
     fixture: &Fixture,
     claim: impl FnOnce(Probe) -> Result<(), Failure>,
@@ -30,6 +31,7 @@ pub(crate) fn with_default_service(
         checkout("config/samples/service-cluster.yaml"),
     );
     lab.kubectl(["apply", "-f", &file])?;
+    fixture.kubectl("annotate service echo-cluster ferrolb.io/mark-pods=true")?;
     let ip = observe::wait_for_ip(lab, NAMESPACE, "echo-cluster")?;
     observe::wait_for_answer(lab, ip)?;
     let probe = Probe::start(&lab.client_namespace(), Target::http((ip, 80)))?;

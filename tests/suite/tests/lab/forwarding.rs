@@ -3,6 +3,8 @@
 pub(crate) mod detour;
 pub(crate) mod faults;
 pub(crate) mod keep;
+pub(crate) mod pauses;
+pub(crate) mod released;
 pub(crate) mod spread;
 
 use std::io::Write;
@@ -16,21 +18,51 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::json;
 
+use crate::claim::{Claim, in_own_lab};
 use crate::failure::{Failure, ensure};
 use crate::fixture::{Fixture, NAMESPACE, note, service};
+use crate::{layouts, servers};
 
 const ALL: [u8; 3] = [1, 2, 3];
 const SPEAKERS: &str = "-n ferrolb-system daemonset/ferrolb-speaker";
 
-pub(crate) fn iptables() -> Options {
+/// `make lab-forwarding`.
+pub(crate) const CLAIMS: &[Claim] = &[
+    in_own_lab("keep", keep::all_moves, Options::default),
+    in_own_lab("spread", spread::works, Options::default),
+    in_own_lab("iptables", both_policies, iptables),
+    in_own_lab("bridge", policy_local, layouts::bridged),
+    in_own_lab("fails_safe", faults::all, Options::default),
+    in_own_lab("detour", detour::all_kinds, Options::default),
+    in_own_lab("detour_iptables", detour::all_kinds, iptables),
+    in_own_lab("detour_ends", detour::ends_by_itself, Options::default),
+    in_own_lab(
+        "without_passing",
+        detour::without_passing,
+        servers::one_server,
+    ),
+    in_own_lab("pauses", pauses::all_kinds, pauses::nodes::<3>),
+    in_own_lab("pauses_of_two", pauses::all_kinds, pauses::nodes::<2>),
+    in_own_lab("pauses_iptables", pauses::all_kinds, pauses::iptables),
+    in_own_lab("pauses_tee", pauses::with_tee, pauses::nodes::<3>),
+    in_own_lab("pauses_of_six", pauses::ten_in_a_row, pauses::nodes::<6>),
+    in_own_lab(
+        "long_absence",
+        pauses::after_the_grace_time,
+        pauses::nodes::<3>,
+    ),
+    in_own_lab("previous_release", released::both_ways, Options::default),
+];
+
+fn iptables() -> Options {
     Options {
         proxy_mode: ProxyMode::Iptables,
         ..Options::default()
     }
 }
 
-pub(crate) fn both_policies(fixture: &Fixture) -> Result<(), Failure> {
-    forwarding::turn_on(&fixture.lab)?;
+fn both_policies(fixture: &Fixture) -> Result<(), Failure> {
+    forwarding::expect_active(&fixture.lab)?;
     let ips = expose_both_policies(fixture)?;
     keep::label_and_taint(fixture, &ips)?;
     spread::turn_on_drain_and_join(fixture, &ips)?;
@@ -38,8 +70,8 @@ pub(crate) fn both_policies(fixture: &Fixture) -> Result<(), Failure> {
 }
 
 /// For nodes on a bridge, where `br_netfilter` keeps kube-proxy from reaching the pods of other nodes.
-pub(crate) fn policy_local(fixture: &Fixture) -> Result<(), Failure> {
-    forwarding::turn_on(&fixture.lab)?;
+fn policy_local(fixture: &Fixture) -> Result<(), Failure> {
+    forwarding::expect_active(&fixture.lab)?;
     spread::turn_on_drain_and_join(fixture, &expose(fixture, "local", "echo", "Local")?)?;
     fixture.unexpose()
 }
@@ -133,6 +165,19 @@ fn own_table(fixture: &Fixture, node: u8, table: &str) -> Result<Child, Failure>
         )?;
     }
     Ok(nft)
+}
+
+/// Restarts the speakers' pods on kernels that refuse these trials of the forwarder.
+fn refuse_trials(fixture: &Fixture, trials: &[&str]) -> Result<Vec<Child>, Failure> {
+    let mut owners = Vec::new();
+    for trial in trials {
+        for node in ALL {
+            owners.push(own_table(fixture, node, &format!("ferrolb-trial-{trial}"))?);
+        }
+    }
+    fixture.kubectl(&format!("rollout restart {SPEAKERS}"))?;
+    fixture.settle()?;
+    Ok(owners)
 }
 
 fn ping(fixture: &Fixture, ip: IpAddr) -> Result<(), Failure> {

@@ -7,11 +7,11 @@ use std::time::Duration;
 use ferrolb_lab::forwarding::{self, exclude, expect_detours, expect_owner, expect_serving};
 use ferrolb_lab::lab::FailureMode;
 use ferrolb_lab::udp_flow::UdpFlow;
-use ferrolb_lab::{bgp, files, observe, plan};
+use ferrolb_lab::{files, observe, plan};
 use serde_json::{Value, json};
 
 use super::spread::answers;
-use super::{ALL, breaks_nothing, expose, own_table, ping};
+use super::{ALL, breaks_nothing, expose, ping, refuse_trials};
 use crate::cli::shell;
 use crate::failure::{Failure, ensure};
 use crate::fixture::{Fixture, NAMESPACE, checkout, configuration, note, service};
@@ -27,24 +27,29 @@ const ANSWER: Duration = Duration::from_secs(5);
 
 /// Node 1 runs the only control plane, so nothing can mark its pod.
 pub(crate) fn of_the_only_server(fixture: &Fixture) -> Result<(), Failure> {
-    forwarding::turn_on(&fixture.lab)?;
+    forwarding::expect_active(&fixture.lab)?;
     let ips = expose(fixture, "cluster", "echo", "Cluster")?;
     around(fixture, &ips, 1)
 }
 
-/// As on Talos, the kernel refuses the rules that pass packets on.
-pub(crate) fn without_dup(fixture: &Fixture) -> Result<(), Failure> {
-    let owners = ALL.map(|node| own_table(fixture, node, "ferrolb-trial-passing"));
-    bgp::kubectl(&fixture.lab, "apply -k deploy/overlays/forwarding")?;
-    fixture.settle()?;
+/// The kernel refuses all rules that pass packets on. That is no fault while no Service asks for spread.
+pub(crate) fn without_passing(fixture: &Fixture) -> Result<(), Failure> {
+    let owners = refuse_trials(fixture, &["passing", "tee"])?;
     let ips = expose(fixture, "cluster", "echo", "Cluster")?;
-    fixture.shows("describe node node-2", "nft_dup_ipv4")?;
+    shell::answers(
+        fixture,
+        "kubectl ferrolb status --strict",
+        0,
+        &["nft_dup_ipv4"],
+    )?;
     fixture.on_nodes("nft list table ip ferrolb; ! nft list ruleset | grep 'dup to'")?;
     ips.iter().try_for_each(|ip| ping(fixture, *ip))?;
     around(fixture, &ips, 1)?;
+    let events = fixture.kubectl("get events -A --field-selector=reason=NotForwarding -oname")?;
+    ensure(events.is_empty(), || events)?;
     owners
         .into_iter()
-        .try_for_each(|owner| Ok(owner?.wait().map(drop)?))
+        .try_for_each(|mut owner| Ok(owner.wait().map(drop)?))
 }
 
 fn around(fixture: &Fixture, ips: &[IpAddr], silent: u8) -> Result<(), Failure> {
@@ -67,7 +72,7 @@ fn around(fixture: &Fixture, ips: &[IpAddr], silent: u8) -> Result<(), Failure> 
 /// Services of all kinds, while the API server is down.
 pub(crate) fn all_kinds(fixture: &Fixture) -> Result<(), Failure> {
     let lab = &fixture.lab;
-    forwarding::turn_on(lab)?;
+    forwarding::expect_active(lab)?;
     exclude(lab, SILENT, true)?;
     let services = Services::create(fixture)?;
     let (plain, sticky) = (&services.plain, services.sticky[0]);
@@ -98,7 +103,7 @@ pub(crate) fn all_kinds(fixture: &Fixture) -> Result<(), Failure> {
 /// With an API server, the marks follow, and the detour ends although the node stays silent.
 pub(crate) fn ends_by_itself(fixture: &Fixture) -> Result<(), Failure> {
     let lab = &fixture.lab;
-    forwarding::turn_on(lab)?;
+    forwarding::expect_active(lab)?;
     let ips = expose(fixture, "cluster", "echo", "Cluster")?;
     lab.fail(SILENT, FailureMode::Power)?;
     let finding = "take a detour around the pods on node-3";

@@ -13,6 +13,7 @@ use crate::fixture::{Fixture, NAMESPACE, note};
 
 pub(crate) fn all(fixture: &Fixture) -> Result<(), Failure> {
     let ip = observe::wait_for_ip(&fixture.lab, NAMESPACE, "echo")?.into();
+    forwarding::turn_off(&fixture.lab)?;
     fixture.kubectl("annotate service echo ferrolb.io/spread=ture")?;
     fixture.shows("describe service echo", "use true or false")?;
     fixture.kubectl("annotate service echo --overwrite ferrolb.io/spread=true")?;
@@ -34,7 +35,7 @@ fn owner_serves_alone(fixture: &Fixture, ip: IpAddr, cause: &str) -> Result<(), 
 /// The owner and one other node have the forwarder.
 fn unfinished_rollout(fixture: &Fixture, ip: IpAddr) -> Result<(), Failure> {
     let lab = &fixture.lab;
-    let overlay = bgp::kubectl(lab, "kustomize deploy/overlays/forwarding")?;
+    let overlay = bgp::kubectl(lab, "kustomize deploy")?;
     let on_delete = overlay.replace("    type: RollingUpdate\n", "    type: OnDelete\n");
     ferrolb_lab::run::with_input(
         lab.kubectl_command()
@@ -126,7 +127,7 @@ fn abandoned_tables(fixture: &Fixture, ip: IpAddr) -> Result<(), Failure> {
     fixture.kubectl(&format!("set env {SPEAKERS} {variable}"))?;
     forwarding::expect_active(&fixture.lab)?;
     ping(fixture, ip)?;
-    bgp::kubectl(&fixture.lab, "apply -k deploy")?;
+    bgp::kubectl(&fixture.lab, "apply -k deploy/overlays/no-forwarding")?;
     fixture.settle()?;
     fixture.wait("the end of the lease", || {
         fixture

@@ -14,8 +14,7 @@ use crate::fixture::{Fixture, NAMESPACE, checkout, configuration};
 
 pub(crate) fn one_move(fixture: &Fixture) -> Result<(), Failure> {
     let lab = &fixture.lab;
-    fixture.on_nodes("! nft list tables | grep 'ferrolb$'")?;
-    forwarding::turn_on(lab)?;
+    forwarding::expect_active(lab)?;
     let ips = observe::external_ips(lab, NAMESPACE, "echo")?;
     let owner = expect_owner(lab, ips[0], |_| true)?;
     breaks_nothing(fixture, "exclude label", &ips, || {
@@ -23,9 +22,7 @@ pub(crate) fn one_move(fixture: &Fixture) -> Result<(), Failure> {
         have_left(fixture, &ips, owner)
     })?;
     exclude(lab, owner, false)?;
-    rules_are_documented(fixture)?;
-    forwarding::turn_off(lab)?;
-    fixture.settle()
+    rules_are_documented(fixture)
 }
 
 /// `nft` can print the tables and restore them from its output, and the book has the same chains and sets.
@@ -47,7 +44,7 @@ fn rules_are_documented(fixture: &Fixture) -> Result<(), Failure> {
 
 pub(crate) fn all_moves(fixture: &Fixture) -> Result<(), Failure> {
     let lab = &fixture.lab;
-    forwarding::turn_on(lab)?;
+    forwarding::expect_active(lab)?;
     let ips = expose_both_policies(fixture)?;
     label_and_taint(fixture, &ips)?;
     rolling_update(fixture)?;

@@ -15,7 +15,7 @@ use crate::failure::{Failure, ensure};
 use crate::fixture::{Fixture, note};
 
 pub(crate) fn works(fixture: &Fixture) -> Result<(), Failure> {
-    forwarding::turn_on(&fixture.lab)?;
+    forwarding::expect_active(&fixture.lab)?;
     let ips = expose_both_policies(fixture)?;
     turn_on_drain_and_join(fixture, &ips)?;
     breaks_nothing(fixture, "restarts", &ips, || restart_everything(fixture))?;

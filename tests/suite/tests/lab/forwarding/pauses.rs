@@ -1,0 +1,210 @@
+//! A node that is away for a moment breaks no connection, and loses no pod.
+
+use std::net::{IpAddr, SocketAddr};
+use std::time::{Duration, Instant};
+
+use ferrolb_lab::connections::{Connections, Traffic};
+use ferrolb_lab::failed_nodes::{readiness, readiness_times, wait_for_pods};
+use ferrolb_lab::forwarding::{expect_owner, expect_ready_for_pauses, expect_serving};
+use ferrolb_lab::lab::{FailureMode, Options, ProxyMode, Timing};
+use ferrolb_lab::pauses::Pause;
+
+use super::{expose, expose_both_policies, refuse_trials};
+use crate::failure::{Failure, ensure};
+use crate::fixture::{Fixture, NAMESPACE, note};
+
+const KINDS: [(Pause, u64); 5] = [
+    (Pause::Frames, 300),
+    (Pause::Frames, 4_000),
+    (Pause::Carrier, 3_000),
+    (Pause::Machine, 2_000),
+    // Longer than the grace time, which does not apply while the kernel replies.
+    (Pause::Speaker, 8_000),
+];
+const MIXED: [(Traffic, usize); 3] = [
+    (Traffic::BUSY, 5),
+    (Traffic::Idle, 5),
+    (Traffic::Download, 1),
+];
+
+/// With the lab's fast timing, Kubernetes itself would mark the pods of a paused node.
+pub(crate) fn nodes<const COUNT: u8>() -> Options {
+    Options {
+        nodes: COUNT,
+        timing: Timing::Default,
+        ..Options::default()
+    }
+}
+
+pub(crate) fn iptables() -> Options {
+    Options {
+        proxy_mode: ProxyMode::Iptables,
+        ..nodes::<3>()
+    }
+}
+
+/// Connections of all kinds to some addresses.
+#[derive(Default)]
+struct Clients(Vec<(String, Connections)>);
+
+impl Clients {
+    fn open(
+        &mut self,
+        fixture: &Fixture,
+        ips: &[IpAddr],
+        kinds: &[(Traffic, usize)],
+    ) -> Result<(), Failure> {
+        let client = fixture.lab.client_namespace();
+        for ip in ips {
+            for &(traffic, count) in kinds {
+                let connections =
+                    Connections::open_with(&client, SocketAddr::new(*ip, 80), count, traffic)?;
+                self.0.push((format!("{traffic:?} to {ip}"), connections));
+            }
+        }
+        Ok(())
+    }
+
+    fn all_work(self, what: &str) -> Result<(), Failure> {
+        let outcomes = Vec::from_iter(self.0.into_iter().map(|(name, open)| (name, open.finish())));
+        let longest = outcomes.iter().map(|(_, outcome)| outcome.longest).max();
+        let broken = outcomes.iter().filter(|(_, outcome)| outcome.broken > 0);
+        let broken = Vec::from_iter(broken.map(|(name, outcome)| (name, outcome.broken)));
+        note(&format!(
+            "{what}: longest wait {:.1?}",
+            longest.unwrap_or_default()
+        ));
+        ensure(broken.is_empty(), || format!("{what} broke {broken:?}"))
+    }
+}
+
+/// Pauses the owner of the first address. The connections that begin meanwhile must survive its return too.
+fn survive(
+    fixture: &Fixture,
+    ips: &[IpAddr],
+    (pause, milliseconds): (Pause, u64),
+) -> Result<(), Failure> {
+    let lab = &fixture.lab;
+    expect_ready_for_pauses(lab)?;
+    let (owner, pods) = (
+        expect_owner(lab, ips[0], |_| true)?,
+        readiness_times(lab, NAMESPACE)?,
+    );
+    let mut clients = Clients::default();
+    clients.open(fixture, ips, &MIXED)?;
+    let time = Duration::from_millis(milliseconds);
+    std::thread::scope(|scope| {
+        let paused = scope.spawn(|| pause.of(lab, owner, time));
+        if time > Duration::from_secs(1) {
+            // Only the successor can answer by then.
+            std::thread::sleep(time / 2);
+            clients.open(fixture, &ips[..1], &MIXED[..1])?;
+        }
+        let paused = paused
+            .join()
+            .map_err(|_| Failure::new("the pause panicked"))?;
+        Ok::<_, Failure>(paused?)
+    })?;
+    expect_ready_for_pauses(lab)?;
+    let moved = expect_owner(lab, ips[0], |_| true)?;
+    clients.all_work(&format!("{pause:?} for {time:?}, node {owner} to {moved}"))?;
+    ensure(readiness_times(lab, NAMESPACE)? == pods, || {
+        "a pod was marked".into()
+    })
+}
+
+pub(crate) fn one_pause(fixture: &Fixture) -> Result<(), Failure> {
+    survive(
+        fixture,
+        &expose(fixture, "cluster", "echo", "Cluster")?,
+        (Pause::Frames, 2_000),
+    )?;
+    fixture.unexpose()
+}
+
+pub(crate) fn all_kinds(fixture: &Fixture) -> Result<(), Failure> {
+    let mut ips = expose_both_policies(fixture)?;
+    for kind in KINDS {
+        survive(fixture, &ips, kind)?;
+        ips.rotate_left(1);
+    }
+    fixture.kubectl("annotate services -l exposed ferrolb.io/spread=true")?;
+    let nodes = Vec::from_iter(1..=fixture.lab.nodes());
+    for kind in &KINDS[1..4] {
+        ips.iter()
+            .try_for_each(|ip| expect_serving(&fixture.lab, *ip, &nodes).map(drop))?;
+        survive(fixture, &ips, *kind)?;
+    }
+    fixture.unexpose()
+}
+
+/// As on Talos, the kernel refuses `dup`.
+pub(crate) fn with_tee(fixture: &Fixture) -> Result<(), Failure> {
+    let owners = refuse_trials(fixture, &["passing"])?;
+    all_kinds(fixture)?;
+    fixture
+        .on_nodes("nft list ruleset | grep -q 'goto via_'; ! nft list ruleset | grep 'dup to'")?;
+    owners
+        .into_iter()
+        .try_for_each(|mut owner| Ok(owner.wait().map(drop)?))
+}
+
+/// The nodes pause in turn, and all connections stay open until the end.
+pub(crate) fn ten_in_a_row(fixture: &Fixture) -> Result<(), Failure> {
+    let (lab, mut clients) = (&fixture.lab, Clients::default());
+    let ips = expose_both_policies(fixture)?;
+    let mut paused = Vec::new();
+    for round in 0..10_u8 {
+        expect_ready_for_pauses(lab)?;
+        clients.open(
+            fixture,
+            &ips,
+            &[
+                (Traffic::Requests(Duration::from_millis(300)), 1),
+                (Traffic::Idle, 1),
+            ],
+        )?;
+        let node = round % lab.nodes() + 1;
+        let pause = [Pause::Frames, Pause::Carrier, Pause::Machine][usize::from(round % 3)];
+        pause.of(lab, node, Duration::from_millis(1_500))?;
+        let owners = ips.iter().map(|ip| expect_owner(lab, *ip, |_| true));
+        paused.push((node, owners.collect::<Result<Vec<_>, _>>()?));
+    }
+    expect_ready_for_pauses(lab)?;
+    clients.all_work(&format!(
+        "paused nodes, and the owners afterwards: {paused:?}"
+    ))?;
+    fixture.unexpose()
+}
+
+/// The node stays away for longer than the grace time.
+pub(crate) fn after_the_grace_time(fixture: &Fixture) -> Result<(), Failure> {
+    let lab = &fixture.lab;
+    let ips = expose_both_policies(fixture)?;
+    let owner = expect_owner(lab, ips[0], |_| true)?;
+    expect_ready_for_pauses(lab)?;
+    let mut idle = Clients::default();
+    idle.open(fixture, &ips, &[(Traffic::Idle, 10)])?;
+    let busy = super::open(fixture, ips[0], 10)?;
+    let start = Instant::now();
+    lab.fail(owner, FailureMode::Link)?;
+    expect_owner(lab, ips[0], |node| node != owner)?;
+    let busy = busy.finish();
+    let reset = busy.last_break.map(|at| at - start);
+    note(&format!(
+        "{} busy connections were reset within {reset:.1?}",
+        busy.broken
+    ));
+    let after_grace = Duration::from_secs(5)..Duration::from_secs(15);
+    ensure(
+        busy.open == 0 && reset.is_some_and(|time| after_grace.contains(&time)),
+        || format!("{busy:?}"),
+    )?;
+    wait_for_pods(lab, NAMESPACE, owner, false)?;
+    let pods = readiness(lab, NAMESPACE, owner)?;
+    ensure(pods == ["False FerroLBNodeSilent"], || format!("{pods:?}"))?;
+    lab.heal(owner)?;
+    expect_ready_for_pauses(lab)?;
+    idle.all_work("a long absence")?;
+    fixture.unexpose()
+}
