@@ -76,7 +76,7 @@ help:
 ##@ Try it
 
 .PHONY: demo
-demo: lab-program ## Show a failover on a real cluster: an address is assigned, its owner fails, curl keeps working; KEEP=1 leaves it running (root)
+demo: lab-program ## Show a failover on a real cluster: an address is assigned, its owner pauses and fails, curl keeps working; KEEP=1 leaves it running (root)
 	@$(if $(KEEP),cargo lab up --kubernetes-timing default &&) cargo lab demo
 
 .PHONY: demo-ingress
@@ -170,7 +170,7 @@ figures: packages ## Measure what the README claims, beside MetalLB, and draw it
 	cargo build --release --locked -p ferrolb-bench
 	tools/figures.sh target/release/ferrolb-bench
 
-BENCHES := $(addprefix bench-,answers api-address assign bgp busy-node cli engine failover flood forwarding gossip help memory requests rest restart scale)
+BENCHES := $(addprefix bench-,answers api-address assign bgp busy-node cli engine failover flood forwarding gossip help memory pauses requests rest restart scale)
 .PHONY: $(BENCHES) chaos soak
 bench-api-address bench-failover: PACKAGES += keepalived
 bench-assign: PROGRAMS := target/release/ferrolb-controller

@@ -25,6 +25,7 @@ mod manifests;
 mod members;
 mod memory;
 mod pause;
+mod pauses;
 mod proc;
 mod requests;
 mod rest;
@@ -60,6 +61,8 @@ enum What {
     Failover(failover::FailoverArgs),
     /// Failed requests to a default Service when a node fails (root).
     Requests(requests::RequestsArgs),
+    /// Broken connections and failed requests when a node is away for a moment, beside MetalLB (root).
+    Pauses(pauses::PausesArgs),
     /// Failover of the API server's address, beside keepalived (root).
     ApiAddress(api_address::ApiAddressArgs),
     /// Route changes, failover, restarts and memory with BGP, beside MetalLB (root).
@@ -97,6 +100,7 @@ fn main() -> ExitCode {
         What::Assign(args) => assign::run(&args),
         What::Failover(args) => failover::run(&args),
         What::Requests(args) => requests::run(&args),
+        What::Pauses(args) => pauses::run(&args),
         What::ApiAddress(args) => api_address::run(&args),
         What::Bgp(args) => bgp::run(&args),
         What::Answers(args) => answers::run(&args),

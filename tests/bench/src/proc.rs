@@ -141,6 +141,25 @@ fn kibibytes(status: &str) -> Option<f64> {
     line.split_whitespace().nth(1)?.parse().ok()
 }
 
+/// The most MiB that the kernel has charged to the cgroup of a process, its own memory for tables included.
+pub(crate) fn container_peak(pid: i32) -> Result<f64> {
+    let groups = std::fs::read_to_string(format!("/proc/{pid}/cgroup"))?;
+    let group = |marker: &str| {
+        groups
+            .lines()
+            .find_map(|line| Some(line.split_once(marker)?.1))
+    };
+    let file = match group(":memory:") {
+        Some(path) => format!("/sys/fs/cgroup/memory{path}/memory.max_usage_in_bytes"),
+        None => format!(
+            "/sys/fs/cgroup{}/memory.peak",
+            group("0::").unwrap_or_default()
+        ),
+    };
+    let bytes: f64 = std::fs::read_to_string(file)?.trim().parse()?;
+    Ok(bytes / f64::from(1 << 20))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -64,7 +64,7 @@ fn row(testbed: &Testbed, mode: Mode) -> Result<Vec<String>> {
     let (lab, ip) = (&testbed.lab, IpAddr::from(testbed.v4));
     let address = SocketAddr::new(ip, 80);
     match mode {
-        Mode::Off => {}
+        Mode::Off => forwarding::turn_off(lab)?,
         Mode::Keep => forwarding::turn_on(lab)?,
         Mode::Spread => drop(kubectl(
             lab,

@@ -1,11 +1,11 @@
 //! `make bench-requests`: a client sends 50 requests a second to a Service with the default traffic
 //! policy while a node fails. The table shows how long requests fail, and how many. The same fault hits
-//! two baselines: a Service without marks, and a Service of MetalLB. Kubernetes has its default timing.
-//! With `--detour`, further trials run with forwarding on.
+//! two baselines: a Service without detour and marks, and a Service of MetalLB. Kubernetes has its default timing.
 
+pub(crate) mod clients;
 mod rows;
 mod trial;
-mod workloads;
+pub(crate) mod workloads;
 
 use std::time::Duration;
 
@@ -25,7 +25,6 @@ use crate::testbed::Testbed;
 const TIMEOUT: Duration = Duration::from_secs(240);
 /// In the order of a trial's results.
 const BALANCERS: [&str; 3] = ["FerroLB", "FerroLB without marks", "MetalLB"];
-const WITH_DETOUR: &str = "FerroLB with the detour";
 /// The window of the row in which no endpoint can ever change.
 const WITHOUT_API_SERVER: u64 = 10;
 
@@ -38,9 +37,9 @@ pub(crate) struct RequestsArgs {
     /// How many of these trials also measure the baselines, which takes a minute longer [default: all].
     #[arg(long)]
     baseline_trials: Option<u32>,
-    /// Runs the trials with forwarding on. The baseline trials follow or precede them, with forwarding off.
+    /// Turns forwarding off, so that only the marks help.
     #[arg(long)]
-    detour: bool,
+    no_forwarding: bool,
     /// Ends each trial so many seconds after the fault [default: when the endpoints have changed].
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
     window: Option<u64>,
@@ -87,7 +86,9 @@ fn measure_in_one_lab(args: &RequestsArgs, rows: &[Row], table: &mut Table) -> R
     let baselines = is_compared
         .then(|| Baselines::install(&testbed.lab))
         .transpose()?;
-    let mut forwards = false;
+    if args.no_forwarding {
+        forwarding::turn_off(&testbed.lab)?;
+    }
     for &row in rows {
         let series = Series {
             args,
@@ -96,25 +97,7 @@ fn measure_in_one_lab(args: &RequestsArgs, rows: &[Row], table: &mut Table) -> R
             measured: workloads::prepare(&testbed.lab, row)?,
             baselines: baselines.as_ref().filter(|_| row.has_baselines()),
         };
-        if !args.detour {
-            series.run(&BALANCERS, args.trials, baseline_trials, table)?;
-            continue;
-        }
-        // Each row begins with the option as the last row has left it, which saves a rollout.
-        for wanted in [forwards, !forwards] {
-            if !wanted && baseline_trials == 0 {
-                continue;
-            }
-            match (std::mem::replace(&mut forwards, wanted), wanted) {
-                (false, true) => forwarding::turn_on(&testbed.lab)?,
-                (true, false) => forwarding::turn_off(&testbed.lab)?,
-                _ => {}
-            }
-            match wanted {
-                true => series.run(&[WITH_DETOUR], args.trials, 0, table)?,
-                false => series.run(&BALANCERS, baseline_trials, baseline_trials, table)?,
-            }
-        }
+        series.run(baseline_trials, table)?;
     }
     Ok(())
 }
@@ -129,12 +112,16 @@ struct Series<'a> {
 }
 
 impl Series<'_> {
-    /// Adds the lines of these balancers to the table. The first `compared` trials include the baselines.
-    fn run(&self, balancers: &[&str], trials: u32, compared: u32, table: &mut Table) -> Result<()> {
+    /// Adds the row's lines to the table. The first `compared` trials include the baselines.
+    fn run(&self, compared: u32, table: &mut Table) -> Result<()> {
         let (row, is_frozen) = (self.row.name(), self.row == Row::LinkOnlyServer);
         let window = self.args.window.or(is_frozen.then_some(WITHOUT_API_SERVER));
-        let mut results: Vec<_> = balancers.iter().map(|name| (*name, Vec::new())).collect();
-        for number in 0..trials {
+        let mut results: Vec<_> = BALANCERS.iter().map(|name| (*name, Vec::new())).collect();
+        for number in 0..self.args.trials {
+            if !self.args.no_forwarding {
+                self.testbed.wait_until_ready()?;
+                forwarding::expect_ready_for_pauses(&self.testbed.lab)?;
+            }
             let trial = Trial {
                 testbed: self.testbed,
                 row: self.row,

@@ -22,6 +22,8 @@ pub(super) enum Row {
     PowerController,
     /// The owner loses its link; its pod is behind two more Services.
     LinkThreeServices,
+    /// The owner loses its link; each pod is also the only endpoint of a Service, so no pod is marked.
+    LinkServicePerPod,
     /// Node 1 loses its link, and has 40 pods behind 20 Services in 20 namespaces.
     LinkNamespaces,
     /// Node 1 loses its link, and has 30 pods.

@@ -1,18 +1,18 @@
 //! One trial: gives the failing node its roles, makes it fail under requests, and heals it.
 
-use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
 use ferrolb_lab::failed_nodes::{active_controller, wait_for_endpoints};
-use ferrolb_lab::probe::{Probe, Silence, Target};
+use ferrolb_lab::observe;
+use ferrolb_lab::probe::{Silence, Target};
 use ferrolb_lab::servers::{active_manager, move_etcd_leader, wait_for_api_servers};
 use ferrolb_lab::udp_flow::UdpFlow;
-use ferrolb_lab::{netns, observe, plan, wait};
 
 use super::TIMEOUT;
+use super::clients::{announce_from, finish, settle, start_probes};
 use super::rows::Row;
-use super::workloads::{Baselines, Measured, OF_BASELINES, UDP_PORT, configure};
+use super::workloads::{Baselines, Measured, OF_BASELINES, UDP_PORT};
 use crate::pause::pause;
 use crate::testbed::Testbed;
 
@@ -58,9 +58,9 @@ impl Trial<'_> {
             slices.push(format!("-A -l {OF_BASELINES}"));
         }
         if self.row.has_baselines() {
-            self.announce_from(owner, &ips)?;
+            announce_from(lab, owner, &ips)?;
         }
-        self.settle(&targets)?;
+        settle(lab, &targets)?;
         let flows = ips.iter().filter(|_| self.row == Row::LinkOnlyServer);
         let flows = flows.flat_map(|ip| [ip; FLOWS]);
         let flows = flows.map(|ip| UdpFlow::to_node(lab, (*ip, UDP_PORT).into(), victim));
@@ -70,7 +70,7 @@ impl Trial<'_> {
                 .iter()
                 .try_for_each(|slices| wait_for_endpoints(lab, slices, victim, ready))
         };
-        let probes = self.start_probes(&targets)?;
+        let probes = start_probes(lab, &targets)?;
         let silences = while_flowing(&flows, victim, self.window.unwrap_or_default(), || {
             lab.fail(victim, self.row.how())?;
             pause(self.window.unwrap_or(MARGIN))?;
@@ -118,7 +118,11 @@ impl Trial<'_> {
                 return Ok((victim, victim));
             }
             Row::LinkOnlyServer => return Ok((1, 1)),
-            Row::LinkOwner | Row::PowerOwner | Row::LinkThreeServices | Row::LinkIngress => owner,
+            Row::LinkOwner
+            | Row::PowerOwner
+            | Row::LinkThreeServices
+            | Row::LinkServicePerPod
+            | Row::LinkIngress => owner,
             Row::LinkOther | Row::PowerOther => {
                 let controller = active_controller(lab)?;
                 let others = (1..=lab.nodes()).filter(|node| *node != owner);
@@ -131,75 +135,6 @@ impl Trial<'_> {
         };
         Ok((victim, owner))
     }
-
-    /// Moves FerroLB's addresses to `owner`, where they stay, and waits until that node answers for `ips`.
-    fn announce_from(&self, owner: u8, ips: &[Ipv4Addr]) -> Result<()> {
-        let lab = &self.testbed.lab;
-        configure(lab, Some(owner))?;
-        for &ip in ips {
-            wait::until(
-                &format!("{} to announce {ip}", plan::node_name(owner)),
-                TIMEOUT,
-                || {
-                    let owners = observe::owners(lab, ip).map_err(|error| error.sentence())?;
-                    (owners == [owner])
-                        .then_some(())
-                        .ok_or(format!("nodes {owners:?} answer"))
-                },
-            )?;
-        }
-        configure(lab, None)
-    }
-
-    /// Waits until all nodes serve, and a second passes without a failed request.
-    fn settle(&self, targets: &[Target]) -> Result<()> {
-        let lab = &self.testbed.lab;
-        let client = plan::Network::Lan.v4(plan::CLIENT);
-        for node in 1..=lab.nodes() {
-            // A client that reuses the port of a failed request would follow that request's entry.
-            let delete = ["conntrack", "--delete", "--orig-src", &client];
-            // Its exit status is 1 if there was no entry.
-            netns::exec(&lab.node_namespace(node), delete).output()?;
-        }
-        let count_failures = || -> Result<usize> {
-            let probes = self.start_probes(targets)?;
-            for probe in &probes {
-                for node in (1..=lab.nodes()).map(plan::node_name) {
-                    probe.expect(&format!("an answer from {node}"), TIMEOUT, |by| {
-                        by.node == node
-                    })?;
-                }
-            }
-            pause(Duration::from_secs(1))?;
-            Ok(finish(probes)?.iter().map(|requests| requests.lost).sum())
-        };
-        wait::until(
-            "a second without a failed request",
-            TIMEOUT,
-            || match count_failures() {
-                Ok(0) => Ok(()),
-                Ok(failed) => Err(format!("{failed} failed")),
-                Err(error) => Err(format!("{error:#}")),
-            },
-        )?;
-        Ok(())
-    }
-
-    fn start_probes(&self, targets: &[Target]) -> Result<Vec<Probe>> {
-        let start = |target: &Target| {
-            let probe = Probe::start(&self.testbed.lab.client_namespace(), *target)?;
-            probe.expect("an answer", TIMEOUT, |_| true)?;
-            Ok(probe)
-        };
-        targets.iter().map(start).collect()
-    }
-}
-
-fn finish(probes: Vec<Probe>) -> Result<Vec<Silence>> {
-    probes
-        .into_iter()
-        .map(|probe| Ok(probe.finish()?))
-        .collect()
 }
 
 /// Runs `fault`, and returns how long each flow to `victim` was silent; at most `window`.

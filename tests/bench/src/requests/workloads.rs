@@ -72,6 +72,7 @@ pub(super) fn prepare(lab: &Lab, row: Row) -> Result<Measured> {
         }
         Row::LinkNamespaces => return tenants(lab, &sample),
         Row::LinkThreeServices => drop(deploy_workload(lab)?),
+        Row::LinkServicePerPod => service_per_pod(lab)?,
         Row::Link30Pods => more(29).and_then(|()| wait_for_deployments(lab))?,
         Row::Link100Pods => more(99).and_then(|()| wait_for_deployments(lab))?,
         _ => {}
@@ -84,6 +85,20 @@ pub(super) fn prepare(lab: &Lab, row: Row) -> Result<Measured> {
         target: Target::http((ip, 80)),
         slices: format!("-n {DEMO}"),
     })
+}
+
+/// As the members of Kafka have them.
+fn service_per_pod(lab: &Lab) -> Result<()> {
+    for node in (1..=lab.nodes()).map(plan::node_name) {
+        let label =
+            format!("-n {DEMO} label pods --field-selector=spec.nodeName={node} member={node}");
+        lab.kubectl(label.split(' '))?;
+        let mut service = service(DEMO, &node, "echo");
+        service["spec"]["type"] = json!("ClusterIP");
+        service["spec"]["selector"]["member"] = json!(node);
+        apply(lab, &service)?;
+    }
+    Ok(())
 }
 
 /// Each namespace has a Service with two pods on node 1, and one pod on another node.
@@ -132,7 +147,7 @@ fn wait_for_deployments(lab: &Lab) -> Result<()> {
 }
 
 /// Sets FerroLB's pools. With `only`, no other node may announce.
-pub(super) fn configure(lab: &Lab, only: Option<u8>) -> Result<()> {
+pub(crate) fn configure(lab: &Lab, only: Option<u8>) -> Result<()> {
     let node =
         only.map(|node| json!({"matchLabels": {"kubernetes.io/hostname": plan::node_name(node)}}));
     let config = json!({
@@ -156,45 +171,68 @@ pub(super) fn configure(lab: &Lab, only: Option<u8>) -> Result<()> {
 }
 
 /// Services with pods of their own, which FerroLB never marks.
-pub(super) struct Baselines {
+pub(crate) struct Baselines {
     /// FerroLB announces this address.
     pub(super) unmarked: Ipv4Addr,
     /// For each node, an address that MetalLB announces from there. MetalLB chooses the node by a hash.
-    pub(super) metallb: BTreeMap<u8, Ipv4Addr>,
+    pub(crate) metallb: BTreeMap<u8, Ipv4Addr>,
 }
 
 impl Baselines {
     /// Installs MetalLB beside FerroLB, and creates the Services.
-    pub(super) fn install(lab: &Lab) -> Result<Self> {
+    pub(crate) fn install(lab: &Lab) -> Result<Self> {
         let pool = json!({"addresses": ["10.77.0.128/27"]});
         metallb::install_for_class(lab, METALLB_CLASS, &[("lan", pool)], &Stderr::new())?;
         apply(lab, &namespace(BASELINES))?;
         let sample = Sample::read(lab)?;
         for app in ["unmarked", "metallb"] {
             apply(lab, &sample.workload("DaemonSet", BASELINES, app, app))?;
+            lab.kubectl([
+                "-n",
+                BASELINES,
+                "rollout",
+                "status",
+                &format!("daemonset/{app}"),
+            ])?;
         }
-        let expose = |name: &str, app: &str, class: Option<&str>| -> Result<Ipv4Addr> {
-            let mut service = service(BASELINES, name, app);
-            service["metadata"]["labels"] = json!({"bench": "baseline"});
-            service["metadata"]["annotations"] = json!({MARK_PODS: "false"});
-            service["spec"]["loadBalancerClass"] = json!(class);
-            service["spec"]["ports"] = json!([
-                {"name": "http", "port": 80, "targetPort": "http"},
-                {"name": "udp", "port": UDP_PORT, "targetPort": "udp", "protocol": "UDP"},
-            ]);
-            apply(lab, &service)?;
-            Ok(observe::wait_for_ip(lab, BASELINES, name)?)
-        };
-        let (unmarked, mut metallb) = (expose("unmarked", "unmarked", None)?, BTreeMap::new());
-        for number in 0..METALLB_ADDRESSES {
-            let ip = expose(&format!("metallb-{number}"), "metallb", Some(METALLB_CLASS))?;
-            metallb.insert(observe::wait_for_one_owner(lab, ip, TIMEOUT)?, ip);
-            if metallb.len() == usize::from(lab.nodes()) {
-                return Ok(Self { unmarked, metallb });
-            }
+        let mut metallb = BTreeMap::new();
+        for node in 1..=lab.nodes() {
+            metallb.insert(node, of_metallb(lab, node, "Cluster")?);
         }
-        bail!("MetalLB announces its whole pool from only these nodes: {metallb:?}")
+        let unmarked = expose(lab, "unmarked", ("unmarked", None), "Cluster")?;
+        Ok(Self { unmarked, metallb })
     }
+}
+
+/// An address with this traffic policy that MetalLB announces from `node`.
+pub(crate) fn of_metallb(lab: &Lab, node: u8, policy: &str) -> Result<Ipv4Addr> {
+    for number in 0..METALLB_ADDRESSES {
+        let name = format!("metallb-{}-{number}", policy.to_lowercase());
+        let ip = expose(lab, &name, ("metallb", Some(METALLB_CLASS)), policy)?;
+        if observe::wait_for_one_owner(lab, ip, TIMEOUT)? == node {
+            return Ok(ip);
+        }
+    }
+    bail!("MetalLB announces no address of its pool from node {node}")
+}
+
+fn expose(
+    lab: &Lab,
+    name: &str,
+    (app, class): (&str, Option<&str>),
+    policy: &str,
+) -> Result<Ipv4Addr> {
+    let mut service = service(BASELINES, name, app);
+    service["metadata"]["labels"] = json!({"bench": "baseline"});
+    service["metadata"]["annotations"] = json!({MARK_PODS: "false"});
+    service["spec"]["loadBalancerClass"] = json!(class);
+    service["spec"]["externalTrafficPolicy"] = json!(policy);
+    service["spec"]["ports"] = json!([
+        {"name": "http", "port": 80, "targetPort": "http"},
+        {"name": "udp", "port": UDP_PORT, "targetPort": "udp", "protocol": "UDP"},
+    ]);
+    apply(lab, &service)?;
+    Ok(observe::wait_for_ip(lab, BASELINES, name)?)
 }
 
 /// The pod spec of the sample workload.

@@ -12,12 +12,12 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use ferrolb_lab::lab::{FailureMode, Lab};
-use ferrolb_lab::{files, interrupt};
+use ferrolb_lab::{bgp, files, forwarding, interrupt};
 
 use self::results::Results;
 use self::scene::Scene;
 use crate::pause::pause;
-use crate::proc::Usage;
+use crate::proc::{Usage, container_peak};
 use crate::say;
 use crate::services;
 use crate::stolen::Standstills;
@@ -57,6 +57,9 @@ pub(crate) struct ScaleArgs {
     /// Seconds to measure at rest.
     #[arg(long, default_value_t = 30)]
     seconds: u64,
+    /// Turns forwarding off, for a comparison.
+    #[arg(long)]
+    no_forwarding: bool,
     /// Directory in which to keep the logs of the speakers and the controller.
     #[arg(long)]
     logs: Option<PathBuf>,
@@ -66,6 +69,9 @@ pub(crate) struct ScaleArgs {
 pub(crate) fn run(args: &ScaleArgs) -> Result<()> {
     let counts: BTreeSet<usize> = args.services.iter().copied().map(usize::from).collect();
     let scene = Scene::up()?;
+    if args.no_forwarding {
+        forwarding::turn_off(&scene.testbed.lab)?;
+    }
     let mut columns = Vec::new();
     for count in &counts {
         let mut results = Results::default();
@@ -98,6 +104,18 @@ fn phases(
     creation(scene, count, results)?;
     rest(scene, Duration::from_secs(args.seconds), results)?;
     lost_links(scene, args.trials, results)?;
+    for (name, program) in [
+        (
+            "peak memory of a speaker's container, MiB",
+            "ferrolb-speaker",
+        ),
+        ("of a forwarder's", "ferrolb-forwarder"),
+    ] {
+        let lab = &scene.testbed.lab;
+        let pids = (1..=lab.nodes()).flat_map(|node| bgp::pids(lab, node, program));
+        let peaks = pids.map(container_peak).collect::<Result<Vec<f64>>>()?;
+        results.add_each(name, &peaks, 1);
+    }
     match is_last {
         true => deletion(scene, count, results),
         false => Ok(()),
