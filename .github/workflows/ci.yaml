@@ -73,6 +73,9 @@ jobs:
     timeout-minutes: 150
     steps:
       - uses: actions/checkout@v5
+        with:
+          # `lab-forwarding` builds the previous release.
+          fetch-depth: 0
       - uses: ./.github/actions/setup
         with:
           cache: test-full

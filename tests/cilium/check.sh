@@ -90,29 +90,65 @@ check_agent_restart() {
 }
 
 # Usage: advice REASON OBJECT
-# The Events that name an eBPF proxy as the cause, and the cure.
-advice() { warnings ",reason=$1,involvedObject.name=$2" | grep "an eBPF proxy, such as Cilium's.*turn forwarding off"; }
+# The Events that name an eBPF proxy as the cause.
+advice() { warnings ",reason=$1,involvedObject.name=$2" | grep "an eBPF proxy, such as Cilium's.*needs kube-proxy"; }
 warnings() {
   k get events --all-namespaces --field-selector "type=Warning$1" --output json |
     jq --raw-output '.items[] | "\(.reason): \(.message)"' | sort --unique
 }
 
-check_forwarding_is_refused() {
+is_inert() { on "$1" curl --silent --fail http://127.0.0.1:9617/state | jq --exit-status .forwarding.inert; }
+
+# The packets with the TTL of the forwarder's probes that a node sends in five rounds of checks.
+count_probes() {
+  on "$1" nft 'table ip count { chain out { type filter hook output priority -500; ip ttl 19 counter; }; }'
+  sleep 10
+  on "$1" nft list table ip count | grep -oP 'packets \K\d+'
+  on "$1" nft delete table ip count
+}
+
+check_forwarding_is_inert() {
   local node
-  install_ferrolb deploy/overlays/forwarding
+  for node in "${NODES[@]}"; do await 90 is_inert "$node" >/dev/null; done
+  (($(count_probes node-1) == 0)) || fail "the forwarder goes on probing pods"
+  [[ -z $(warnings ,reason=NotForwarding) ]] || fail "a node warns: $(warnings ,reason=NotForwarding)"
+  for node in 1 2; do
+    ! "$LAB" logs "speaker-$node" | grep -i 'WARN.*forward' || fail "a speaker logs a warning"
+  done
+  "$PLUGIN" status --strict || fail "the plugin's exit code has changed"
+  echo "no probe, no warning, and the plugin exits with 0"
+}
+
+check_a_pause_is_explained() {
+  local node events
+  node=$(owner "$local_ip")
+  "$LAB" fail "$node" --how link
+  sleep 2
+  "$LAB" heal "$node"
+  events=$(await 60 pause_events)
+  echo "$events"
+  [[ $events =~ ^"NodePaused: Node $node was away for "[2-3]\.[0-9]" s".*--detect-time-ms=[2-5][0-9]{3}[^$'\n']*$ ]] ||
+    fail "expected one Event about $node, with the length of the pause and a detect time"
+  await 120 is_settled >/dev/null
+}
+pause_events() { warnings ,reason=NodePaused | grep .; }
+
+check_spread_is_refused() {
+  local node
   k -n demo annotate service echo ferrolb.io/spread=true
   for node in "${NODES[@]}"; do await 90 advice NotForwarding "$node"; done
   await 90 advice NotSpread echo
   ! warnings ,reason=NotForwarding | grep -v 'an eBPF proxy' || fail "an Event gives other advice"
   "$PLUGIN" status >"$LAB_DIR/status" || true
-  grep -q 'an eBPF proxy' "$LAB_DIR/status" || fail "the plugin does not name the cause: $(<"$LAB_DIR/status")"
+  grep -q 'warning: NotForwarding' "$LAB_DIR/status" || fail "the plugin does not warn: $(<"$LAB_DIR/status")"
+  (($(count_probes node-1) > 0)) || fail "the forwarder would not notice a change of the proxy"
   echo "kubectl ferrolb status names the same cause, and plain layer 2 goes on:"
   check_policies
 }
 
-check_the_advice_works() {
+check_forwarding_off() {
   k -n demo annotate service echo ferrolb.io/spread-
-  install_ferrolb deploy
+  install_ferrolb deploy/overlays/no-forwarding
   await 120 is_settled
   check_policies
 }
@@ -134,17 +170,23 @@ cluster_ip6=$(address echo-cluster 1)
 step "Both traffic policies"
 check_policies
 
+step "Forwarding is inert and quiet"
+check_forwarding_is_inert
+
+step "The owner of an address pauses"
+check_a_pause_is_explained
+
 step "Cilium's agent restarts"
 check_agent_restart
 
 step "The owner of an address loses its link"
 check_failovers
 
-step "Forwarding is refused"
-check_forwarding_is_refused
+step "Spread is refused"
+check_spread_is_refused
 
-step "Forwarding is turned off, as advised"
-check_the_advice_works
+step "Forwarding is turned off"
+check_forwarding_off
 
 step "This machine is as before"
 check_confinement

@@ -89,7 +89,7 @@ is_settled() {
   local status
   k -n demo wait daemonset/echo --for "jsonpath={.status.numberReady}=${#NODES[@]}" --timeout 0 >/dev/null &&
     status=$("$PLUGIN" status) && echo "$status" &&
-    awk 'NR > 1 && $2 != "ok" { exit 1 }' <<<"$status"
+    awk '!NF { exit } NR > 1 && $2 != "ok" { exit 1 }' <<<"$status"
 }
 
 finish() {

@@ -40,7 +40,8 @@ show systemctl start docker systemd-resolved
 export {http,https}_proxy=http://127.0.0.1:9
 before=$(traces)
 
-step "A lab with FerroLB"
+step "A lab with FerroLB, on a kernel without nft_dup, like that of Talos"
+printf 'install %s /bin/false\n' nft_dup_ipv4 nft_dup_ipv6 >/etc/modprobe.d/no-dup.conf
 show lab up --nodes 2 --kubernetes-timing default
 show lab kubectl apply --filename=config/samples/{echo,service-cluster,service-local}.yaml
 local_ip=$(await address echo)
@@ -50,13 +51,20 @@ show lab kubectl -n demo rollout status daemonset/echo --timeout="${LAB_SLOWDOWN
 first=$(await request "$local_ip" | grep -o 'node-[12]')
 second=$(tr 12 21 <<<"$first")
 
+step "The owner of $local_ip pauses, and TEE keeps a connection"
+show keeps_connection "$local_ip" pause "$first" "$second" "$local_ip"
+grep -oE '^(nft_dup_ipv.|xt_TEE)' /proc/modules | diff - <(echo xt_TEE)
+first=$(await request "$local_ip" | grep -o 'node-[12]')
+second=$(tr 12 21 <<<"$first")
+
 step "The owner of $local_ip freezes"
 show lab fail "$first" --how freeze
 show await served_by "$second"
 show lab heal "$first"
 show await speaker_is_ready "$first"
 
-step "The next owner loses power"
+step "The next owner loses power; each new forwarder may use nft_dup"
+rm /etc/modprobe.d/no-dup.conf
 show lab fail "$second" --how power
 show await served_by "$first"
 

@@ -12,11 +12,10 @@ MAC_1=02:fe:00:77:00:0b
 MAC_2=02:fe:00:77:00:0c
 VLAN_IP=10.100.0.240
 
-on() { lab exec "$1" -- "${@:2}"; }
-speaker() { on "$1" curl --silent --show-error --fail --max-time 2 "http://127.0.0.1:9617/$2"; }
-state() { speaker "$1" state | jq --exit-status --compact-output "$2"; }
-owns() { state "$1" ".node as \$node | .ips[] | select(.ip == \"$2\" and .ownership) | {ip, \$node, on: .ownership.interfaces}"; }
 avoid() { lab kubectl -n demo label --overwrite service "$1" "ferrolb.io/avoid-node=$2"; }
+
+# Usage: move_to NODE FORMER
+move_to() { avoid echo-cluster "$2" && await owns "$1" "$cluster_ip"; }
 
 # Usage: expect OUTPUT COMMAND... Runs the command once.
 expect() {
@@ -168,11 +167,14 @@ show await owns node-2 "$cluster_ip"
 expect "$MAC_2" arp_replies eth0 "$cluster_ip"
 show await request "$cluster_ip"
 
-step "IPVS with forwarding: the owner does not spread, says so, and loses no connection"
-show lab kubectl apply --kustomize deploy/overlays/forwarding --selector app.kubernetes.io/component=speaker
-show lab kubectl -n ferrolb-system rollout status daemonset/ferrolb-speaker --timeout="${LAB_SLOWDOWN}m"
-for node in node-{1,2}; do show await state "$node" .forwarding.active; done
+step "IPVS with forwarding: a connection survives a pause of its node, and a planned move"
 show await owns node-2 "$cluster_ip"
+show keeps_connection "$cluster_ip" pause node-2 node-1 "$cluster_ip"
+show await owns node-2 "$cluster_ip"
+show keeps_connection "$cluster_ip" move_to node-1 node-2
+show keeps_connection "$cluster_ip" move_to node-2 node-1
+
+step "IPVS with spread: the owner does not spread, says so, and loses no connection"
 # An avoided node would get no share in any mode.
 show lab kubectl -n demo label service echo-cluster ferrolb.io/avoid-node-
 show lab kubectl -n demo annotate service echo-cluster ferrolb.io/spread=true
