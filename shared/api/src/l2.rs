@@ -37,8 +37,7 @@ pub struct L2AdvertisementSpec {
     /// Services that are announced. Empty means all Services.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub service_selectors: Vec<LabelSelector>,
-    /// Preferences among the nodes that may announce. An IP moves to a preferred node, which breaks
-    /// open connections unless forwarding is on.
+    /// Preferences among the nodes that may announce. An IP moves to a preferred node.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub preferred_node_selectors: Vec<PreferredNodes>,
 }

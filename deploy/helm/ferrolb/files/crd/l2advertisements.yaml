@@ -114,9 +114,7 @@ spec:
                   x-kubernetes-map-type: atomic
                 type: array
               preferredNodeSelectors:
-                description: |-
-                  Preferences among the nodes that may announce. An IP moves to a preferred node, which breaks
-                  open connections unless forwarding is on.
+                description: Preferences among the nodes that may announce. An IP moves to a preferred node.
                 items:
                   description: A node preference.
                   properties:

@@ -6,7 +6,7 @@ kind: ClusterRole
 metadata:
   name: ferrolb-failed-nodes
 rules:
-  # Only the pods of a failed node, and the controller's own replicas.
+  # Only the pods of a failed node, the pods of DaemonSets beside them, and the controller's own replicas.
   - apiGroups: [""]
     resources: [pods]
     verbs: [list]
