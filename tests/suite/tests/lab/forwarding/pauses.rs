@@ -142,8 +142,7 @@ pub(crate) fn all_kinds(fixture: &Fixture) -> Result<(), Failure> {
 pub(crate) fn with_tee(fixture: &Fixture) -> Result<(), Failure> {
     let owners = refuse_trials(fixture, &["passing"])?;
     all_kinds(fixture)?;
-    fixture
-        .on_nodes("nft list ruleset | grep -q 'goto via_'; ! nft list ruleset | grep 'dup to'")?;
+    fixture.on_nodes("nft list chain ip ferrolb keep | grep 'vmap @owners'")?;
     owners
         .into_iter()
         .try_for_each(|mut owner| Ok(owner.wait().map(drop)?))
