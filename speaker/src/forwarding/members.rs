@@ -45,7 +45,7 @@ impl Members {
     pub(super) fn update(&mut self, state: &AgentState<'_>, silence: &SilenceWatch, now: Instant) {
         let own_links = state.links.iter().chain(state.held_down.iter());
         self.lan.links = own_links.map(|link| (link.index, networks(link))).collect();
-        self.lan.peers.clear();
+        let former = std::mem::take(&mut self.lan.peers);
         self.lan.absent.clear();
         let mut presences = BTreeMap::new();
         for (node, peer) in state.peers.iter() {
@@ -54,6 +54,13 @@ impl Members {
             };
             let presence = self.next_presence(node, evidence, now);
             let addresses = addresses(state, &self.lan, node, &peer.links);
+            let mut known = former.get(node).into_iter().flatten();
+            // A peer that still gossips over another network can lose the carrier of one link.
+            if matches!(presence, Some(Presence::Present(_)))
+                && known.any(|address| !addresses.contains(address))
+            {
+                self.hold_ends = self.hold_ends.max(Some(now + self.grace));
+            }
             match presence {
                 Some(Presence::Present(_) | Presence::Suspect(_)) if !addresses.is_empty() => {
                     self.lan.peers.insert(node.clone(), addresses);

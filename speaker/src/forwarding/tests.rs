@@ -65,6 +65,7 @@ struct Node {
     agent: Agent,
     routes: Routes,
     start: Instant,
+    peer_link: LanLink,
 }
 
 impl Node {
@@ -86,6 +87,7 @@ impl Node {
             agent,
             routes: Routes::new("a".to_owned(), 5 * SECOND),
             start,
+            peer_link: link(2),
         }
     }
 
@@ -93,7 +95,11 @@ impl Node {
     fn sees(&mut self, key: Option<Forwarder>, after: Duration) -> Update {
         let keys = forwarder_key::keys(key, false);
         self.agent.view_changed(Arc::new(View {
-            members: [("b".to_owned(), Arc::new(peer("b", true, link(2), keys)))].into(),
+            members: [(
+                "b".to_owned(),
+                Arc::new(peer("b", true, self.peer_link.clone(), keys)),
+            )]
+            .into(),
             ..View::default()
         }));
         self.agent.poll(self.start);
@@ -134,6 +140,22 @@ fn a_peer_gets_a_share_after_the_hold_down_and_keeps_it_in_a_restart() {
             key.is_some()
         );
     }
+}
+
+#[test]
+fn connections_wait_for_a_live_peer_that_has_lost_its_link_to_the_lan() {
+    let mut node = Node::new();
+    assert_eq!(
+        node.sees(Some(Forwarder::Ready), Duration::ZERO).hold,
+        Duration::ZERO
+    );
+    node.peer_link.subnets.clear();
+    let holds = [1, 3, 7].map(|second| {
+        node.sees(Some(Forwarder::Ready), second * SECOND)
+            .hold
+            .as_secs()
+    });
+    assert_eq!(holds, [5, 3, 0]);
 }
 
 #[test]
