@@ -12,8 +12,8 @@ use crate::model::Snapshot;
 use crate::model::install::Component;
 use crate::model::objects::Node;
 use crate::report::cell::{names, plural};
-use crate::report::finding::Finding;
 use crate::report::finding::Level::{Note, Problem, Warning};
+use crate::report::finding::{Finding, Level};
 
 pub(crate) fn nodes(snapshot: &Snapshot) -> Option<Outcome> {
     let (nodes, install) = (snapshot.nodes.as_ref()?, &snapshot.install);
@@ -52,6 +52,7 @@ pub(crate) fn nodes(snapshot: &Snapshot) -> Option<Outcome> {
             .next(format!("kubectl describe node {}", node.view.name))
     }));
     findings.extend(unable_to_forward(snapshot, nodes));
+    findings.extend(inert_forwarding(snapshot));
     Some(Outcome::new(summary, findings))
 }
 
@@ -80,6 +81,26 @@ fn unable_to_forward(snapshot: &Snapshot, nodes: &[Node]) -> Vec<Finding> {
     findings.collect()
 }
 
+/// One note for each cause, since all nodes of a cluster usually have the same one.
+fn inert_forwarding(snapshot: &Snapshot) -> impl Iterator<Item = Finding> {
+    let mut causes = BTreeMap::<&String, Vec<&String>>::new();
+    for (node, speaker) in &snapshot.speakers {
+        let inert = speaker.forwarding.iter().filter(|view| view.inert);
+        for problem in inert.flat_map(|view| &view.problem) {
+            causes.entry(problem).or_default().push(node);
+        }
+    }
+    let causes = causes.into_iter();
+    causes.map(|(problem, nodes)| not_forwarding(Note, &names(nodes), problem))
+}
+
+fn not_forwarding(level: Level, nodes: &str, problem: &str) -> Finding {
+    let message = format!("The node does not forward: {problem}.");
+    level
+        .finding("NotForwarding", nodes, message)
+        .see(book::FORWARDING)
+}
+
 /// What a speaker reports about its own machine.
 pub(crate) fn host(speaker: &SpeakerState) -> impl Iterator<Item = Finding> {
     let loose = speaker.loose_arp.as_ref().map(|why| {
@@ -97,15 +118,9 @@ pub(crate) fn host(speaker: &SpeakerState) -> impl Iterator<Item = Finding> {
                 .next("kubectl ferrolb nodes -o wide")
                 .see(book::UNANNOUNCED)
         });
-    let not_forwarding = speaker.forwarding.iter().filter_map(|view| {
-        let message = format!("The node does not forward: {}.", view.problem.as_ref()?);
-        let level = if view.inert { Note } else { Warning };
-        Some(
-            level
-                .finding("NotForwarding", &speaker.node, message)
-                .see(book::FORWARDING),
-        )
-    });
+    let needed = speaker.forwarding.iter().filter(|view| !view.inert);
+    let problems = needed.flat_map(|view| &view.problem);
+    let not_forwarding = problems.map(|problem| not_forwarding(Warning, &speaker.node, problem));
     loose.into_iter().chain(no_link).chain(not_forwarding)
 }
 

@@ -193,6 +193,21 @@ fn drain_lists_the_share_of_a_spread_service() {
 }
 
 #[test]
+fn a_node_that_cannot_forward_is_a_warning_only_if_forwarding_is_needed() {
+    for (inert, result, level) in [(true, "ok", "note"), (false, "warning", "warning")] {
+        let (mock, mut own) = (Mock::start(), state("a"));
+        own["forwarding"] = json!({"active": false, "problem": "an eBPF proxy", "inert": inert});
+        mock.set(SPEAKER, Reply::State(own));
+        let check = format!("nodes           {result}");
+        mock.expect(
+            "status",
+            0,
+            &[&check, &format!("a: {level}: NotForwarding")],
+        );
+    }
+}
+
+#[test]
 fn exclude_label_is_judged_by_the_reported_settings() {
     let (mock, mut node, mut report) = (bgp_only(), component("a"), bgp_report("a"));
     node["metadata"]["labels"] =
