@@ -17,6 +17,6 @@ machine() {
 }
 
 # The stored figures change only after a complete run.
-output=$(machine && "$bench" requests --trials 3 --baseline-trials 1 --rows link-owner,link-server,link-only-server)
+output=$(machine && "$bench" requests --baseline-trials 3 --rows link-owner,link-server,link-only-server)
 tee "$figures.txt" <<<"$output"
 tools/chart.sh <"$figures.txt" >"$figures.svg"

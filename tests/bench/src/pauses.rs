@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use clap::ValueEnum;
 use ferrolb_lab::connections::{Connections, Outcome, Traffic};
-use ferrolb_lab::failed_nodes::{readiness_times, wait_for_pods};
+use ferrolb_lab::failed_nodes::{marks, wait_for_pods};
 use ferrolb_lab::lab::{ControlPlane, FailureMode, Lab, Options, Timing};
 use ferrolb_lab::pauses::Pause;
 use ferrolb_lab::probe::Target;
@@ -123,8 +123,8 @@ pub(crate) fn run(args: &PausesArgs) -> Result<()> {
             .to_possible_value()
             .map(|value| value.get_name().to_owned())
             .unwrap_or_default();
+        say::note(&name);
         let trials = (0..args.trials).map(|_| trial(&testbed, ips, *row));
-        let trials = trials.inspect(|trial| say::note(&format!("{name}: {trial:.1?}")));
         let trials = trials.collect::<Result<Vec<_>>>()?;
         for (index, balancer) in BALANCERS.into_iter().enumerate() {
             let columns = (0..head.len() - 2)
@@ -160,7 +160,7 @@ fn trial(testbed: &Testbed, ips: [[Ipv4Addr; 2]; 2], row: Row) -> Result<[Cells;
     announce_from(lab, NODE, ips.as_flattened())?;
     settle(lab, &targets)?;
     forwarding::expect_ready_for_pauses(lab)?;
-    let pods = readiness_times(lab, DEMO)?;
+    let earlier_marks = marks(lab)?;
     let open = |traffic, count| -> Result<Vec<Connections>> {
         let open = |ip: &Ipv4Addr| {
             Connections::open_with(&lab.client_namespace(), (*ip, 80).into(), count, traffic)
@@ -184,8 +184,8 @@ fn trial(testbed: &Testbed, ips: [[Ipv4Addr; 2]; 2], row: Row) -> Result<[Cells;
     let [busy, idle] =
         [busy, idle].map(|all| Vec::from_iter(all.into_iter().map(Connections::finish)));
     recover(lab, row)?;
-    let marked = pods.iter().zip(readiness_times(lab, DEMO)?);
-    let marked = marked.filter(|(before, after)| *before != after).count();
+    // The node has one pod that FerroLB may mark.
+    let marked = u8::from(!marks(lab)?.is_subset(&earlier_marks));
     Ok([0, 1].map(|balancer| {
         let (busy, idle): (&[Outcome], _) = (&busy[2 * balancer..][..2], &idle[2 * balancer..]);
         let broken = |policy: usize| Some((busy[policy].broken + idle[policy].broken) as f64);
@@ -200,7 +200,7 @@ fn trial(testbed: &Testbed, ips: [[Ipv4Addr; 2]; 2], row: Row) -> Result<[Cells;
                 .map(|time| time.as_secs_f64()),
             last_break.map(|at| (at - start).as_secs_f64()),
             row.pause().map(|_| requests[balancer].lost as f64),
-            (balancer == 0).then_some(marked as f64),
+            (balancer == 0).then_some(marked.into()),
         ]
     }))
 }

@@ -51,11 +51,11 @@ pub fn readiness(lab: &Lab, namespace: &str, node: u8) -> Result<Vec<String>, La
     Ok(lines.lines().map(|line| line.trim().to_owned()).collect())
 }
 
-/// When the condition Ready of each pod in `namespace` last changed. A mark changes that for good.
-pub fn readiness_times(lab: &Lab, namespace: &str) -> Result<Vec<String>, LabError> {
-    let path = r#"-ojsonpath={.items[*].status.conditions[?(@.type=="Ready")].lastTransitionTime}"#;
-    let times = lab.kubectl(["-n", namespace, "get", "pods", path])?;
-    Ok(times.split_whitespace().map(str::to_owned).collect())
+/// The lines in which the controllers have logged marks. A pod shows no trace of a mark that its kubelet has undone.
+pub fn marks(lab: &Lab) -> Result<BTreeSet<String>, LabError> {
+    let log = lab.logs("controller")?;
+    let is_mark = |line: &&str| line.contains("marked pods of") && !line.ends_with(" pods=0");
+    Ok(log.lines().filter(is_mark).map(str::to_owned).collect())
 }
 
 /// Waits until every pod in `namespace` on `node` is ready, or until none is.

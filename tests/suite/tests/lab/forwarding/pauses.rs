@@ -4,7 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::{Duration, Instant};
 
 use ferrolb_lab::connections::{Connections, Traffic};
-use ferrolb_lab::failed_nodes::{readiness, readiness_times, wait_for_pods};
+use ferrolb_lab::failed_nodes::{marks, readiness, wait_for_pods};
 use ferrolb_lab::forwarding::{expect_owner, expect_ready_for_pauses, expect_serving};
 use ferrolb_lab::lab::{FailureMode, Options, ProxyMode, Timing};
 use ferrolb_lab::pauses::Pause;
@@ -86,10 +86,7 @@ fn survive(
 ) -> Result<(), Failure> {
     let lab = &fixture.lab;
     expect_ready_for_pauses(lab)?;
-    let (owner, pods) = (
-        expect_owner(lab, ips[0], |_| true)?,
-        readiness_times(lab, NAMESPACE)?,
-    );
+    let (owner, earlier_marks) = (expect_owner(lab, ips[0], |_| true)?, marks(lab)?);
     let mut clients = Clients::default();
     clients.open(fixture, ips, &MIXED)?;
     let time = Duration::from_millis(milliseconds);
@@ -108,7 +105,7 @@ fn survive(
     expect_ready_for_pauses(lab)?;
     let moved = expect_owner(lab, ips[0], |_| true)?;
     clients.all_work(&format!("{pause:?} for {time:?}, node {owner} to {moved}"))?;
-    ensure(readiness_times(lab, NAMESPACE)? == pods, || {
+    ensure(marks(lab)?.is_subset(&earlier_marks), || {
         "a pod was marked".into()
     })
 }
@@ -202,6 +199,9 @@ pub(crate) fn after_the_grace_time(fixture: &Fixture) -> Result<(), Failure> {
     wait_for_pods(lab, NAMESPACE, owner, false)?;
     let pods = readiness(lab, NAMESPACE, owner)?;
     ensure(pods == ["False FerroLBNodeSilent"], || format!("{pods:?}"))?;
+    fixture.wait("the log of the mark", || {
+        ensure(!marks(lab)?.is_empty(), String::new)
+    })?;
     lab.heal(owner)?;
     expect_ready_for_pauses(lab)?;
     idle.all_work("a long absence")?;
