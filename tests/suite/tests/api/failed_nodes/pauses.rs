@@ -42,7 +42,11 @@ pub(crate) async fn marks_wait_for_the_grace_time_and_spare_a_daemon_sets_old_po
     }
     marked(cluster, &["quick-c"]).await?;
     marked(cluster, &["quick-c", "web-c"]).await?;
-    match start.elapsed() {
+    let waited = start.elapsed();
+    for speaker in speakers {
+        speaker.leave().await?;
+    }
+    match waited {
         waited if waited < GRACE => Err(format!("the mark came after {waited:?}").into()),
         _ => Ok(()),
     }
