@@ -83,7 +83,7 @@ impl Pauses {
     fn observe(&mut self, me: &str, peers: &[Observation<'_>], now: Instant) -> Vec<Pause> {
         let mut before = std::mem::take(&mut self.away);
         if peers.len() > 1 && peers.iter().all(|peer| !peer.is_live) {
-            // This node is the one that is away.
+            // All peers are silent, so this node itself is away.
             return Vec::new();
         }
         self.reported.retain(|_, (at, _)| now < *at + REPEAT);
