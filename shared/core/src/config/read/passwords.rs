@@ -3,7 +3,7 @@
 //! A missing blank, comma or quotation mark turns a password into a key, or into the end of another
 //! field's value. Such text is redacted before the reader sees the peer.
 
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::bgp::PEER_FIELDS;
 use crate::config::{Kind, Object};
@@ -66,17 +66,23 @@ fn redact_nested(value: &mut Value) {
     match value {
         Value::String(text) => redact_tail(text, SEPARATORS),
         Value::Array(items) => items.iter_mut().for_each(redact_nested),
-        Value::Object(fields) => {
-            for (mut key, mut value) in std::mem::take(fields) {
-                match resembles(&key, PASSWORD) {
-                    true => value = REDACTED.into(),
-                    false => redact_nested(&mut value),
-                }
-                redact_tail(&mut key, SEPARATORS);
-                fields.insert(key, value);
-            }
-        }
+        Value::Object(fields) => redact_fields(fields, resembles),
         _ => {}
+    }
+}
+
+fn redact_fields(fields: &mut Map<String, Value>, is_same_word: fn(&str, &str) -> bool) {
+    for (mut key, mut value) in std::mem::take(fields) {
+        match (&*key, &mut value) {
+            // A label may have any name, such as `passport`.
+            ("matchLabels" | "match-labels", Value::Object(labels)) => {
+                redact_fields(labels, str::eq_ignore_ascii_case);
+            }
+            _ if is_same_word(&key, PASSWORD) => value = REDACTED.into(),
+            _ => redact_nested(&mut value),
+        }
+        redact_tail(&mut key, SEPARATORS);
+        fields.insert(key, value);
     }
 }
 

@@ -1,6 +1,6 @@
 //! A mistyped password appears in no fault, no warning and no accepted configuration.
 
-use crate::config::{Kind, Object, Sources, load, write};
+use crate::config::{Config, Kind, Object, REDACTED, Sources, load, write};
 
 const MISTAKES: [&str; 20] = [
     "password:hunter2",
@@ -74,4 +74,15 @@ fn a_resource_leaks_no_password() {
         output.contains("spec.pasword") && output.contains("spec.<redacted>"),
         "{output}"
     );
+}
+
+#[test]
+fn a_label_that_resembles_the_word_password_stays_as_it_is() {
+    for label in ["passport: a", "password-rotation: weekly", "a: password"] {
+        let peer = "name: r, myASN: 1, peerASN: 2, peerAddress: 10.0.0.1";
+        let selectors = format!("nodeSelectors: [{{matchLabels: {{{label}}}}}]");
+        let text = format!("pools: []\nbgpPeers: [{{{peer}, {selectors}}}]");
+        let config = Config::from_yaml(&text).unwrap();
+        assert!(!write(&config).unwrap().contains(REDACTED), "{label}");
+    }
 }
