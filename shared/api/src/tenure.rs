@@ -24,7 +24,10 @@ impl Tenure {
     pub const fn texts(self) -> (&'static str, &'static str) {
         match self {
             Self::Tentative => ("Tentative", "No node has announced the address yet"),
-            Self::Established => ("Established", "The address stays in a conflict"),
+            Self::Established => (
+                "Established",
+                "Clients may know the address, so the Service keeps it",
+            ),
             Self::Inherited => ("Inherited", "The address was assigned earlier, and stays"),
         }
     }
