@@ -38,7 +38,7 @@ pub enum Health {
     Ready,
     /// `/readyz` fails, or takes too long.
     Unready,
-    /// The connection fails, or the node has failed.
+    /// The connection fails, an extra port is closed, or the node has failed.
     Down,
 }
 
@@ -86,6 +86,35 @@ pub fn without_failed(present: &Endpoints, failed: &BTreeSet<NodeName>) -> Endpo
         true => wanted,
         false => present.clone(),
     }
+}
+
+/// The result of all probes of one server.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Probed {
+    /// The server.
+    pub server: Server,
+    /// The result of `/readyz`.
+    pub health: Health,
+    /// The Service's other TCP ports that accept connections on the server's node.
+    pub open_ports: BTreeSet<u16>,
+}
+
+/// A server counts as down if another ready server has all its open ports and more. So a port that is
+/// closed everywhere changes nothing, and some ready server always stays ready.
+#[must_use]
+pub fn by_open_ports(probed: &[Probed]) -> Vec<(Server, Health)> {
+    let ready = probed.iter().filter(|other| other.health == Health::Ready);
+    let judged = probed.iter().map(|one| {
+        let own = &one.open_ports;
+        let mut others = ready.clone().map(|other| &other.open_ports);
+        match one.health == Health::Ready
+            && others.any(|ports| ports != own && ports.is_superset(own))
+        {
+            true => (one.server.clone(), Health::Down),
+            false => (one.server.clone(), one.health),
+        }
+    });
+    judged.collect()
 }
 
 /// Turns rounds of probes into endpoints.

@@ -110,3 +110,24 @@ fn servers_are_found_by_node_in_the_family_of_the_address() {
         ["a 192.0.2.1 false", "b 192.0.2.1 false"]
     );
 }
+
+#[test]
+fn a_closed_extra_port_counts_only_if_a_ready_server_has_it_open() {
+    use Health::{Down, Ready, Unready};
+    let judged = |servers: [(Health, &[u16]); 2]| {
+        let probed = servers.map(|(health, ports)| Probed {
+            server: Server {
+                node: "a".to_owned(),
+                ip: ip("192.0.2.1"),
+                is_advertised: true,
+            },
+            health,
+            open_ports: ports.iter().copied().collect(),
+        });
+        Vec::from_iter(by_open_ports(&probed).into_iter().map(|(_, health)| health))
+    };
+    assert_eq!(judged([(Ready, &[]), (Ready, &[9345])]), [Down, Ready]);
+    assert_eq!(judged([(Ready, &[]), (Ready, &[])]), [Ready, Ready]);
+    assert_eq!(judged([(Ready, &[]), (Unready, &[9345])]), [Ready, Unready]);
+    assert_eq!(judged([(Ready, &[80]), (Ready, &[9345])]), [Ready, Ready]);
+}

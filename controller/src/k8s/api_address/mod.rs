@@ -104,7 +104,7 @@ impl ApiAddress {
             let servers = servers(self.address, &advertised.ips, nodes, &present.endpoints);
             (present.clone(), wanted, servers, advertised.port)
         };
-        let mut probed = probes.round(servers, port).await?;
+        let mut probed = probes.round(servers, port, &wanted.extra_ports()).await?;
         let failed = self.failed_nodes();
         wanted.uncertified.clear();
         for (server, health) in &mut probed {

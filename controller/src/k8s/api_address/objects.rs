@@ -90,6 +90,16 @@ impl Slice {
         self.owner = service.metadata.uid.clone().unwrap_or_default();
     }
 
+    /// The TCP ports besides the API server's own.
+    pub(super) fn extra_ports(&self) -> Vec<u16> {
+        let extra = self.ports.iter().filter(|port| {
+            port.name.as_deref() != Some(API_PORT) && port.protocol.as_deref() == Some("TCP")
+        });
+        extra
+            .filter_map(|port| port.port?.try_into().ok())
+            .collect()
+    }
+
     /// The object to apply for the Service with `address`.
     pub(super) fn object(&self, address: IpAddr) -> Value {
         let endpoints = self.endpoints.iter().map(|(node, Endpoint { ip, is_ready })| {
@@ -147,6 +157,7 @@ mod tests {
                 ..Slice::default()
             };
             slice.follow(&serde_json::from_value(service.clone()).unwrap(), 16443);
+            assert_eq!(slice.extra_ports(), [9345]);
             let object = slice.object(ip);
             assert_eq!(
                 [&object["ports"][0]["port"], &object["ports"][1]["port"]],

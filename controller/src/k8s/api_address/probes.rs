@@ -1,18 +1,22 @@
-//! Asks each API server whether it is ready, and whether its certificate has the address.
+//! Asks each API server whether it is ready and whether its certificate has the address, and connects to
+//! the extra ports of its node.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use ferrolb_runtime::kube::OneServer;
 use futures::future::join_all;
 use kube::Config;
+use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout};
 
-use crate::api_address::{Health, Server};
+use crate::api_address::{Health, Probed, Server, by_open_ports};
 
 /// Longer than the two seconds for which `/readyz` waits for etcd.
 const TIMEOUT: Duration = Duration::from_secs(3);
+/// Shorter than a round, so that a firewall which drops an extra port delays no round.
+const PORT_TIMEOUT: Duration = Duration::from_millis(900);
 /// How often a certificate is checked. The API server logs each failed handshake.
 const CERTIFICATE_INTERVAL: Duration = Duration::from_secs(30);
 
@@ -43,21 +47,31 @@ impl Probes {
         &mut self,
         servers: Vec<Server>,
         port: u16,
+        extra_ports: &[u16],
     ) -> kube::Result<Vec<(Server, Health)>> {
         let mut known = std::mem::take(&mut self.servers);
         let probes = servers.into_iter().map(|server| {
             let socket = SocketAddr::new(server.ip, port);
             let probing = self.probe(socket, known.remove(&socket));
             async move {
-                probing
-                    .await
-                    .map(|(probe, health)| ((socket, probe), (server, health)))
+                let (result, open_ports) =
+                    tokio::join!(probing, open_ports(server.ip, extra_ports));
+                result.map(|(probe, health)| {
+                    (
+                        (socket, probe),
+                        Probed {
+                            server,
+                            health,
+                            open_ports,
+                        },
+                    )
+                })
             }
         });
-        let results: kube::Result<(_, _)> = join_all(probes).await.into_iter().collect();
+        let results: kube::Result<(_, Vec<_>)> = join_all(probes).await.into_iter().collect();
         let (servers, results) = results?;
         self.servers = servers;
-        Ok(results)
+        Ok(by_open_ports(&results))
     }
 
     /// Whether the server's certificate has the address, if that is known.
@@ -95,4 +109,12 @@ impl Probes {
         }
         Ok((probe, health))
     }
+}
+
+async fn open_ports(ip: IpAddr, ports: &[u16]) -> BTreeSet<u16> {
+    let attempts = ports.iter().map(|&port| async move {
+        let connection = timeout(PORT_TIMEOUT, TcpStream::connect((ip, port))).await;
+        matches!(connection, Ok(Ok(_))).then_some(port)
+    });
+    join_all(attempts).await.into_iter().flatten().collect()
 }

@@ -1,6 +1,6 @@
 //! Claims about the API server's address, in one lab with three servers that carry the exclude label.
 
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, TcpListener};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
@@ -9,7 +9,7 @@ use ferrolb_lab::api_address::{
 };
 use ferrolb_lab::lab::{FailureMode, Lab};
 use ferrolb_lab::plan::API_ADDRESS;
-use ferrolb_lab::{forwarding, observe};
+use ferrolb_lab::{forwarding, netns, observe};
 
 use crate::failure::{Failure, ensure};
 use crate::fixture::{Fixture, SYSTEM, note};
@@ -26,6 +26,7 @@ pub(crate) fn survives_every_failure(fixture: &Fixture) -> Result<(), Failure> {
     (1..=3).try_for_each(|node| forwarding::exclude(lab, node, true))?;
     check_names_a_certificate_without_the_address(fixture)?;
     rollout_and_stalled_etcd_move_nothing(fixture)?;
+    leaves_a_node_whose_extra_port_is_closed(fixture)?;
 
     for node in 1..=3 {
         let owner = settle(lab, API_ADDRESS)?;
@@ -110,6 +111,38 @@ fn rollout_and_stalled_etcd_move_nothing(fixture: &Fixture) -> Result<(), Failur
     ensure(before == after, || {
         "the endpoints or the owner changed".into()
     })
+}
+
+/// RKE2's supervisor can stop while the API server beside it goes on.
+fn leaves_a_node_whose_extra_port_is_closed(fixture: &Fixture) -> Result<(), Failure> {
+    let lab = &fixture.lab;
+    let patch = |ports: &str| {
+        let spec = format!(r#"{{"spec": {{"ports": [{{"name": "api", "port": 6443}}{ports}]}}}}"#);
+        lab.kubectl([
+            "-n",
+            SYSTEM,
+            "patch",
+            "service",
+            "ferrolb-api",
+            "--type=merge",
+            "-p",
+            &spec,
+        ])
+    };
+    let owner = settle(lab, API_ADDRESS)?;
+    patch(r#", {"name": "supervisor", "port": 9345}"#)?;
+    let other = owner % 3 + 1;
+    let listener = netns::enter(&lab.dirs().node_name(other), || {
+        TcpListener::bind("0.0.0.0:9345")
+    })??;
+    fixture.wait("the address to move to the only node with the port", || {
+        let owners = observe::owners(lab, API_ADDRESS)?;
+        ensure(owners == [other], || format!("{owners:?} answer"))
+    })?;
+    drop(listener);
+    // A port that is closed everywhere takes no server out.
+    settle(lab, API_ADDRESS)?;
+    Ok(patch("").map(drop)?)
 }
 
 /// Runs kubectl in a loop, and prints a dot for each success and an x for each failure.
