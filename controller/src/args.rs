@@ -9,9 +9,10 @@ use ferrolb_api::settings::Settings;
 use ferrolb_runtime::args::CommonArgs;
 use ferrolb_runtime::version;
 
-use crate::config::Namespaces;
+use crate::config::{self, Namespaces};
 use crate::failed_nodes::marks::Scope;
 use crate::lease::Timing;
+use crate::reconcile::ApiAddress;
 
 /// Allocates external IPs from pools to Services of type LoadBalancer.
 #[derive(Debug, Clone, Parser)]
@@ -75,6 +76,12 @@ impl Args {
                 self.metallb_namespace.clone(),
             )
         }
+    }
+
+    /// `--api-address`, with its Service and its pool.
+    #[must_use]
+    pub fn api_address(&self) -> Option<ApiAddress> {
+        config::api_address(&self.namespaces())
     }
 
     /// The age in seconds at which the gossip key is replaced.

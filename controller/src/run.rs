@@ -61,7 +61,7 @@ pub async fn run(args: Args, client: Client, cancel: CancellationToken) -> Resul
     let engine = Engine {
         client: client.clone(),
         namespaces: args.namespaces(),
-        reconciler: Reconciler::new(args.common.classes()),
+        reconciler: Reconciler::new(args.common.classes(), args.api_address()),
         leadership: leadership.clone(),
         writer: StatusWriter::new(client.clone(), leadership.clone(), args.status_writes.get()),
         background: BackgroundWriter::new(client.clone(), leadership, args.namespaces()),

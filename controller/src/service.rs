@@ -291,13 +291,13 @@ pub enum Request {
     TooLarge,
 }
 
-/// A request in another provider's annotation. Such annotations are often left over, so a hint
-/// only steers the first assignment: it neither moves a Service nor keeps a Service pending.
+/// A request in another provider's annotation, or in `spec.externalIPs`. Both are often left over, so a
+/// hint only steers the first assignment: it neither moves a Service nor keeps a Service pending.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Hint {
-    /// The annotation's name.
-    pub annotation: &'static str,
-    /// The annotation's value.
+    /// The name of the annotation or the field.
+    pub source: &'static str,
+    /// What its value asks for.
     pub wish: Wish,
 }
 
@@ -308,6 +308,10 @@ pub enum Wish {
     Addresses(Vec<IpAddr>),
     /// The pool whose name has this hash.
     Pool(u64),
+    /// The Service's external IPs that are in a pool. Gateway controllers write a Gateway's addresses there.
+    ExternalIps,
+    /// The same beside source ranges. kube-proxy would admit every client to an external IP.
+    UnfilteredExternalIps,
     /// Addresses that cannot be parsed.
     Unreadable,
 }

@@ -35,6 +35,8 @@ pub enum Role {
     /// Ends in .0 or .255 like the broadcast addresses of a /24 with this node, whose
     /// network is not known yet.
     AssumedBroadcast(IpAddr),
+    /// `--api-address`, which the Service `ferrolb-api` requests.
+    ApiAddress,
 }
 
 impl Role {
@@ -42,8 +44,14 @@ impl Role {
     /// that any user can give to an address, or that are only assumed, take nothing away.
     #[must_use]
     pub fn is_certain(&self) -> bool {
-        let is_assumed = matches!(self, Self::PodRange(_) | Self::AssumedBroadcast(_));
-        !is_assumed && self.namespace().is_none()
+        !matches!(self, Self::PodRange(_)) && !self.allows_requests() && self.namespace().is_none()
+    }
+
+    /// Whether a Service gets the address if it requests the address. The user may know the network
+    /// better than an assumption does.
+    #[must_use]
+    pub fn allows_requests(&self) -> bool {
+        matches!(self, Self::AssumedBroadcast(_) | Self::ApiAddress)
     }
 
     /// Whether a node answers for the address without FerroLB, so that the address can serve.
@@ -84,6 +92,7 @@ impl fmt::Display for Role {
                 write!(f, "requested from another load balancer by Service {key}")
             }
             Self::AssumedBroadcast(_) => f.write_str("probably a broadcast address"),
+            Self::ApiAddress => f.write_str("reserved for the API server (--api-address)"),
         }
     }
 }

@@ -9,6 +9,9 @@ use super::ConfigMapView;
 /// The most bytes of the annotation; the API server allows 256 KiB for all annotations.
 const LONGEST: usize = 200_000;
 
+/// The annotation's text while the API server's address is the whole configuration.
+pub(super) const API_ADDRESS_ALONE: &str = "--api-address";
+
 /// The ConfigMap as it should be, valid only for the version it was decided on.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AcceptedWrite {
@@ -90,9 +93,10 @@ impl Accepted {
         Ok(())
     }
 
-    /// What is in force.
+    /// The user's configuration that is in force.
     pub(super) fn config(&self) -> Option<&Config> {
-        self.in_force.as_ref().map(|in_force| &in_force.config)
+        let in_force = self.in_force.as_ref()?;
+        (in_force.made_from != API_ADDRESS_ALONE).then_some(&in_force.config)
     }
 
     /// Name and version of each source of a kind that has a part in what is in force.

@@ -3,10 +3,22 @@
 use ferrolb_core::config::{
     Config, Faults, L2Advertisement, Pool, PoolSelection, ServiceAllocation, write,
 };
+use ferrolb_core::key::ObjectKey;
 use ferrolb_core::names::API_SERVICE;
 use ferrolb_core::range::IpRange;
 
 use super::Namespaces;
+use crate::reconcile::ApiAddress;
+
+/// `--api-address`, with the configuration that is in force until the user provides one.
+#[must_use]
+pub fn api_address(namespaces: &Namespaces) -> Option<ApiAddress> {
+    let ip = namespaces.api_address?;
+    let mut alone = Config::default();
+    add(&mut alone, namespaces).ok()?;
+    let service = ObjectKey::new(namespaces.own.as_str(), API_SERVICE);
+    Some(ApiAddress { ip, service, alone })
+}
 
 /// Changes nothing if a pool contains the address already.
 ///

@@ -17,6 +17,7 @@ mod sources;
 mod tests;
 
 pub use accepted::AcceptedWrite;
+pub use api_pool::api_address;
 pub use bgp_crds::ROUTING_KINDS;
 pub use event::{
     ConfigLog, ConfigMapView, ConfigNotice, ConfigObject, ConfigOutput, Crd, SourceEvent,

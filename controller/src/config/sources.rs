@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use ferrolb_core::config::{Fault, Faults, Object, Sources, load};
+use ferrolb_core::config::{Config, Fault, Faults, Object, Sources, load};
 use ferrolb_core::key::ObjectKey;
 use ferrolb_core::names::{ACCEPTED_CONFIG_MAP, CONFIG_MAP};
 
-use super::accepted::{self, Accepted, AcceptedWrite};
+use super::accepted::{self, API_ADDRESS_ALONE, Accepted, AcceptedWrite};
 use super::bgp_crds::BgpCrds;
 use super::maps::{LEGACY_CONFIG_MAP, Map, Seen};
 use super::objects::Objects;
@@ -162,6 +162,11 @@ impl ConfigSources {
             self.retained.adopt(&self.accepted, &self.objects, self.now);
         }
         let state = self.state(outputs);
+        if self.accepted.config().is_none()
+            && let Some(api) = api_pool::api_address(&self.namespaces)
+        {
+            self.accept(&api.alone, API_ADDRESS_ALONE.to_owned(), outputs);
+        }
         if self.leading {
             let superseded = self.legacy.map().filter(|_| !self.reads_legacy());
             let superseded = superseded
@@ -198,13 +203,16 @@ impl ConfigSources {
                     outputs.extend(self.notice(&warning, "ConfigWarning"));
                     outputs.push(ConfigOutput::Log(ConfigLog::Warning(warning)));
                 }
-                if let Err(error) = self.accepted.accept(&loaded.config, self.made_from()) {
-                    let error = error.to_string();
-                    outputs.push(ConfigOutput::Log(ConfigLog::Unwritable(error)));
-                }
+                self.accept(&loaded.config, self.made_from(), outputs);
                 ConfigState::Valid(loaded.config)
             }
             Err(faults) => self.rejected(faults, outputs),
+        }
+    }
+
+    fn accept(&mut self, config: &Config, made_from: String, outputs: &mut Vec<ConfigOutput>) {
+        if let Err(error) = self.accepted.accept(config, made_from) {
+            outputs.push(ConfigOutput::Log(ConfigLog::Unwritable(error.to_string())));
         }
     }
 

@@ -68,6 +68,7 @@ pub(super) fn candidates(
     let (mut pinned, mut general): (Vec<_>, Vec<_>) = allocator
         .pools()
         .enumerate()
+        .filter(|(_, pool)| !pool.is_for_api_address())
         .partition(|(_, pool)| pool.service_allocation.is_some());
     pinned.sort_by_key(|(_, pool)| rank(pool));
     let had_address = |pool| {

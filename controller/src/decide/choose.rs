@@ -88,7 +88,11 @@ fn requested_pool(view: &ServiceView, allocator: &Allocator) -> Result<Option<us
     let index = allocator.pools().position(|pool| pool.name == *name);
     let unknown = || Refusal::UnknownPool {
         requested: name.clone(),
-        known: allocator.pools().map(|pool| pool.name.clone()).collect(),
+        known: allocator
+            .pools()
+            .filter(|pool| !pool.is_for_api_address())
+            .map(|pool| pool.name.clone())
+            .collect(),
     };
     index.map(Some).ok_or_else(unknown)
 }
@@ -127,7 +131,7 @@ impl Chooser<'_> {
         Choice::refused(kept, Refusal::Requested(refused)).waiting_for(waits)
     }
 
-    /// What another provider's annotation asks for, if that is available.
+    /// What a hint asks for, if that is available.
     fn hinted(&mut self) -> Option<Choice> {
         let choice = match &self.view.hint.as_ref()?.wish {
             Wish::Addresses(ips) => self.requested(ips, Vec::new()),
@@ -143,9 +147,23 @@ impl Chooser<'_> {
                 }
                 .fresh(Vec::new())
             }
-            Wish::Pool(_) | Wish::Unreadable => return None,
+            Wish::ExternalIps => self.external(),
+            Wish::Pool(_) | Wish::UnfilteredExternalIps | Wish::Unreadable => return None,
         };
         choice.refusal.is_none().then_some(choice)
+    }
+
+    /// The first available external IP of each family, completed by what is missing.
+    fn external(&mut self) -> Choice {
+        let available = self.view.external_ips.iter().copied().filter(|ip| {
+            self.allocator.foreign_host(*ip).is_none() && self.check(*ip, false).is_ok()
+        });
+        let of_family = |family: &Family| available.clone().find(|ip| Family::of(*ip) == *family);
+        let ips = Vec::from_iter(families(self.view).iter().filter_map(of_family));
+        for ip in &ips {
+            let _checked = self.allocator.claim(self.view.claimant(), *ip);
+        }
+        self.fill(ips)
     }
 
     /// Whether the Service may have a certain address. One that it may keep stays,
@@ -157,9 +175,7 @@ impl Chooser<'_> {
             .reserved
             .role(ip, Some(&self.view.key))
             .filter(|_| !kept && !self.allocator.offers(ip));
-        // The user may know the network better than an assumption does.
-        let role = role.filter(|role| !matches!(role, Role::AssumedBroadcast(_)));
-        if let Some(role) = role {
+        if let Some(role) = role.filter(|role| !role.allows_requests()) {
             return Err(ClaimRefusal::Reserved { ip, role });
         }
         let index = self.allocator.pool_of(ip);
@@ -173,6 +189,10 @@ impl Chooser<'_> {
             });
         }
         let admitted = admit::admits(self.view, pool, self.context);
+        if admitted.is_err() && pool.is_for_api_address() {
+            let role = Role::ApiAddress;
+            return Err(ClaimRefusal::Reserved { ip, role });
+        }
         let key = &self.view.key;
         admitted
             .and_then(|()| self.allocator.within_quota(key, index, ip))

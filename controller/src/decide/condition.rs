@@ -81,11 +81,27 @@ fn exception(view: &ServiceView, ip: IpAddr, allocator: &Allocator) -> Option<St
     Some(format!("; but {ip} is {cause}"))
 }
 
-/// Names another provider's annotation that asks for something else than these addresses.
+/// Names a hint that asks for something else than these addresses.
 fn unmet_hint(view: &ServiceView, addresses: &[IpAddr], allocator: &Allocator) -> Option<String> {
-    let Hint { annotation, wish } = view.hint.as_deref()?;
+    let Hint { source, wish } = view.hint.as_deref()?;
     let pool = allocator.pool(allocator.pool_of(*addresses.first()?)?);
+    let unannounced = |cause: &str| {
+        let is_missed = |ip: &&IpAddr| {
+            let role = allocator.reserved.role(**ip, Some(&view.key));
+            !addresses.contains(ip)
+                && allocator.pool_of(**ip).is_some()
+                && !role.is_some_and(|role| role.is_answered())
+        };
+        let ip = view.external_ips.iter().find(is_missed)?;
+        Some(format!(
+            "; {ip} in {source} is not announced for this Service{cause}: request it with ferrolb.io/{LOAD_BALANCER_IPS} instead"
+        ))
+    };
     let (problem, ours) = match wish {
+        Wish::ExternalIps => return unannounced(""),
+        Wish::UnfilteredExternalIps => {
+            return unannounced(", because loadBalancerSourceRanges would not protect it");
+        }
         Wish::Addresses(ips) if ips.iter().all(|ip| addresses.contains(ip)) => return None,
         Wish::Pool(name) if *name == hash(&pool.name) => return None,
         Wish::Addresses(ips) => (format!("asks for {}", list(ips)), LOAD_BALANCER_IPS),
@@ -96,7 +112,7 @@ fn unmet_hint(view: &ServiceView, addresses: &[IpAddr], allocator: &Allocator) -
         ),
     };
     Some(format!(
-        "; annotation {annotation} {problem} and has no effect: remove it, or use ferrolb.io/{ours}"
+        "; annotation {source} {problem} and has no effect: remove it, or use ferrolb.io/{ours}"
     ))
 }
 

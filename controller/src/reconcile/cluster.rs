@@ -7,7 +7,7 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use ferrolb_core::change::Change;
 use ferrolb_core::class::Classes;
-use ferrolb_core::config::{Bgp, Config, Neighbour};
+use ferrolb_core::config::{Bgp, Config, Neighbour, Pool};
 use ferrolb_core::key::{NodeName, ObjectKey};
 use ferrolb_core::range::IpRange;
 use ferrolb_core::special_use::{SpecialUse, broadcasts};
@@ -121,9 +121,15 @@ pub(super) fn reserved(change: ClusterChange, allocator: &Allocator) -> Vec<Rese
     }
 }
 
-/// Puts a configuration into force: its pools, without the addresses of its BGP peers.
-pub(super) fn configure(allocator: &mut Allocator, config: &Config) {
-    allocator.reserve([of_peers(&config.bgp)]);
+/// Puts a configuration into force: its pools, without the addresses of its BGP peers and of the API server.
+pub(super) fn configure(allocator: &mut Allocator, config: &Config, api_address: Option<IpAddr>) {
+    let in_users_pool =
+        api_address.filter(|ip| !config.pool_of(*ip).is_some_and(Pool::is_for_api_address));
+    let api = single(in_users_pool.into_iter().map(|ip| (ip, Role::ApiAddress)));
+    allocator.reserve([
+        of_peers(&config.bgp),
+        (Source::ApiServer("--api-address"), api),
+    ]);
     allocator.reconfigure(config);
 }
 

@@ -1,6 +1,9 @@
 //! The active configuration, and the one that was rejected last. Pure.
 
+use std::net::IpAddr;
+
 use ferrolb_core::config::Config;
+use ferrolb_core::key::ObjectKey;
 use ferrolb_core::names::{CONFIG_MAP, CONTROLLER};
 
 use super::action::{ConfigState, InvalidConfig};
@@ -17,6 +20,18 @@ pub(super) struct Configuration {
     missing: String,
     /// The invalid one that was reported last.
     reported: Option<InvalidConfig>,
+    api: Option<ApiAddress>,
+}
+
+/// `--api-address`.
+#[derive(Debug)]
+pub struct ApiAddress {
+    /// The address.
+    pub ip: IpAddr,
+    /// The Service that requests the address.
+    pub service: ObjectKey,
+    /// Serves that Service, and no other, while the user has no configuration.
+    pub alone: Config,
 }
 
 /// What a new state of the configuration changes.
@@ -29,13 +44,31 @@ pub(super) struct Applied {
 }
 
 impl Configuration {
-    pub(super) fn active(&self) -> Option<&Config> {
-        self.active.as_ref()
+    pub(super) fn new(api: Option<ApiAddress>) -> Self {
+        Self {
+            api,
+            ..Self::default()
+        }
     }
 
-    /// Why there is no configuration at all; `None` if there is one.
-    pub(super) fn missing(&self) -> Option<&str> {
-        self.active.is_none().then_some(&*self.missing)
+    pub(super) fn active(&self) -> Option<&Config> {
+        let alone = self.api.as_ref().map(|api| &api.alone);
+        self.active.as_ref().or(alone)
+    }
+
+    /// Whether the user has provided a valid configuration.
+    pub(super) fn is_provided(&self) -> bool {
+        self.active.is_some()
+    }
+
+    pub(super) fn api_address(&self) -> Option<IpAddr> {
+        self.api.as_ref().map(|api| api.ip)
+    }
+
+    /// Why there is no configuration for this Service; `None` if there is one.
+    pub(super) fn missing(&self, service: &ObjectKey) -> Option<&str> {
+        let is_api = self.api.as_ref().is_some_and(|api| api.service == *service);
+        (!self.is_provided() && !is_api).then_some(&*self.missing)
     }
 
     /// Stores a state. Only a leader reports; a follower remembers nothing, so that

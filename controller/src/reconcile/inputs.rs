@@ -25,8 +25,14 @@ impl Reconciler {
         let applied = self.configuration.apply(state, self.role.leads());
         self.actions
             .extend(applied.rejected.map(Action::NotifyConfig));
-        if let Some(config) = self.configuration.active().filter(|_| applied.is_new) {
-            cluster::configure(&mut self.allocator, config);
+        // Without the user's configuration, the cause that waiting Services name may have changed.
+        let is_new = applied.is_new || !self.configuration.is_provided();
+        if let Some(config) = self.configuration.active().filter(|_| is_new) {
+            cluster::configure(
+                &mut self.allocator,
+                config,
+                self.configuration.api_address(),
+            );
             self.announcements.bgp.configure(config);
             if self.role.is_active() {
                 self.reconcile_all();

@@ -61,6 +61,7 @@ pub use action::{
 pub use announcements::Announcement;
 pub use bgp::BgpReport;
 pub use cluster::{ClusterChange, EndpointsView, NodeView, ServiceCidrView};
+pub use configuration::ApiAddress;
 pub use pools::PoolObject;
 
 /// The state of one controller.
@@ -100,8 +101,9 @@ pub struct Gauges<'a> {
 impl Reconciler {
     /// A follower that serves Services of these classes.
     #[must_use]
-    pub fn new(class: Classes) -> Self {
+    pub fn new(class: Classes, api_address: Option<ApiAddress>) -> Self {
         Self {
+            configuration: Configuration::new(api_address),
             scope: Scope::new(class),
             ..Self::default()
         }
@@ -199,7 +201,7 @@ impl Reconciler {
     /// Whether there is an active configuration.
     #[must_use]
     pub fn is_configured(&self) -> bool {
-        self.configuration.active().is_some()
+        self.configuration.is_provided()
     }
 
     /// Records a first list, and starts assigning once all lists have arrived.
@@ -214,7 +216,11 @@ impl Reconciler {
         if !self.role.activate() {
             return;
         }
-        cluster::configure(&mut self.allocator, config);
+        cluster::configure(
+            &mut self.allocator,
+            config,
+            self.configuration.api_address(),
+        );
         self.announcements.bgp.configure(config);
         self.reconcile_all();
         let others = self.services.other_providers(self.scope.context().class);
@@ -267,7 +273,7 @@ impl Reconciler {
                 ..self.scope.context()
             };
             let is_other_class = entry.view.load_balancer && !is_ours(&entry.view, context.class);
-            let missing = self.configuration.missing();
+            let missing = self.configuration.missing(key);
             let mut decision = match missing {
                 Some(why) => without_configuration(&entry.view, context.class, why),
                 None => decide(&entry.view, &context, &mut self.allocator),

@@ -1,5 +1,9 @@
 //! Which Services an installation serves, by `spec.loadBalancerClass`. Pure.
 
+/// The class of the Service `ferrolb-api`, which every installation serves. The class keeps other load
+/// balancers away from the API server's port.
+pub const API_CLASS: &str = "ferrolb.io/api-server";
+
 /// The classes that are served.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum Classes {
@@ -26,7 +30,8 @@ impl Classes {
     /// Whether a Service with this `spec.loadBalancerClass` is served.
     #[must_use]
     pub fn serve(&self, class: Option<&str>) -> bool {
-        class == self.name() || (class.is_none() && matches!(self, Self::AndUnset(_)))
+        let is_default = class.is_none() && matches!(self, Self::AndUnset(_));
+        is_default || class == self.name() || class == Some(API_CLASS)
     }
 
     /// The name of the installation's class.

@@ -1,4 +1,4 @@
-//! Requests in the annotations of Cilium, kube-vip and PureLB. Pure.
+//! Requests in the annotations of Cilium, kube-vip and PureLB, and those of Gateway controllers. Pure.
 
 use ferrolb_runtime::kube::objects::Service;
 use kube::ResourceExt;
@@ -23,9 +23,25 @@ const SHARING_NAMESPACES: [&str; 2] = [
     "io.cilium/lb-ipam-sharing-cross-namespace",
 ];
 
-/// The request for addresses, or else for a pool.
+/// The request in an annotation, or else in the external IPs.
 pub(super) fn hint(object: &Service) -> Option<Box<Hint>> {
-    let (annotation, wish) = match first(object, &ADDRESSES) {
+    let (source, wish) = annotated(object).or_else(|| external(object))?;
+    Some(Box::new(Hint { source, wish }))
+}
+
+fn external(object: &Service) -> Option<(&'static str, Wish)> {
+    let spec = object.spec.as_ref()?;
+    spec.external_ips.as_ref()?.first()?;
+    let wish = match spec.load_balancer_source_ranges.as_deref() {
+        None | Some([]) => Wish::ExternalIps,
+        Some(_) => Wish::UnfilteredExternalIps,
+    };
+    Some(("spec.externalIPs", wish))
+}
+
+/// The request for addresses, or else for a pool.
+fn annotated(object: &Service) -> Option<(&'static str, Wish)> {
+    Some(match first(object, &ADDRESSES) {
         Some((name, list)) => (
             name,
             addresses(list)
@@ -33,8 +49,7 @@ pub(super) fn hint(object: &Service) -> Option<Box<Hint>> {
                 .map_or(Wish::Unreadable, Wish::Addresses),
         ),
         None => first(object, &POOL).map(|(name, pool)| (name, Wish::Pool(hash(pool))))?,
-    };
-    Some(Box::new(Hint { annotation, wish }))
+    })
 }
 
 pub(super) fn sharing_key(object: &Service) -> Option<String> {

@@ -5,6 +5,7 @@ use std::num::NonZeroU32;
 
 use serde::Serialize;
 
+use crate::names::API_SERVICE;
 use crate::range::IpRange;
 use crate::selector::{LabelSelector, Labels, any_matches};
 
@@ -35,6 +36,14 @@ pub struct Pool {
     /// them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub service_allocation: Option<ServiceAllocation>,
+}
+
+impl Pool {
+    /// Whether `--api-address` has added this pool. No message names such a pool, which the user never wrote.
+    #[must_use]
+    pub fn is_for_api_address(&self) -> bool {
+        self.name == API_SERVICE && !self.auto_assign && self.service_allocation.is_some()
+    }
 }
 
 /// Which Services may use a pinned pool. Namespace and Service must both match,

@@ -5,6 +5,7 @@
 
 mod accepted;
 mod accounts;
+mod api_address;
 mod assignment;
 mod authors;
 mod burst;
@@ -59,6 +60,7 @@ fn main() -> Result<ExitCode, Box<dyn Error>> {
     trials.extend(failed_node_trials(bench.clone()));
     trials.extend(metallb_trials(bench.clone()));
     trials.extend(release_trials(bench.clone()));
+    trials.extend(api_address_trials(bench.clone()));
     trials.extend(
         cases::load()?
             .into_iter()
@@ -181,6 +183,16 @@ fn release_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
         released::objects_of_the_first_release_open_unchanged,
         contract::services_of_the_third_release_keep_their_addresses,
         contract::reports_are_read_back_under_either_crd,
+    ]
+}
+
+/// The claims about the API server's address.
+fn api_address_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
+    claims![
+        bench,
+        api_address::the_api_address_needs_no_pool_and_releases_no_other_address,
+        api_address::the_api_address_in_a_pool_is_assigned_only_on_request,
+        api_address::no_refusal_names_the_pool_of_the_api_address,
     ]
 }
 

@@ -88,12 +88,12 @@
     - change: {name: w, annotations: {metallb.io/allow-shared-ip: k}}
     - expect: {x: [10.9.0.2], w: [10.9.0.2]}
 # metallb/metallb#924
-- claim: an external IP inside a pool is no assigned address, and nobody else gets it
+- claim: an external IP inside a pool goes to its Service, and to no other
   config: {pools: [{name: a, addresses: [10.9.0.170-10.9.0.171]}]}
   steps:
     - create: {name: x, spec: {externalIPs: [10.9.0.170]}}
     - create: {name: w}
-    - expect: {x: [10.9.0.171], w: {reason: NoAddressAvailable, message: [10.9.0.170 is an external IP of Service default/x]}}
+    - expect: {x: [10.9.0.170], w: [10.9.0.171]}
 # metallb/metallb#2403
 - claim: two Services that share an address move together when both request another
   config: {pools: [{name: a, addresses: [10.9.0.0/24]}]}

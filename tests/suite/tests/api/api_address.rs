@@ -1,0 +1,133 @@
+//! Which Service gets the API server's address.
+
+use std::process::Command;
+
+use ferrolb_lab::child::ChildGuard;
+use ferrolb_lab::progress::Silent;
+use ferrolb_lab::tools::{self, Product};
+use k8s_openapi::api::core::v1::Service;
+use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
+use libtest_mimic::Failed;
+use serde_json::{Value, json};
+
+use crate::cluster::{Cluster, ips};
+use crate::{Outcome, wait};
+
+const ADDRESS: &str = "10.77.0.230";
+
+/// The program itself, because its probes take their credentials from the environment.
+fn controller(cluster: &Cluster) -> Result<ChildGuard, Failed> {
+    let admin = cluster.server.kubeconfig();
+    let mut config: Value = serde_saphyr::from_str(&std::fs::read_to_string(admin)?)?;
+    config["users"][0]["user"] = json!({"token": cluster.controller_token});
+    let kubeconfig = admin.with_file_name("controller.kubeconfig");
+    std::fs::write(&kubeconfig, config.to_string())?;
+    let mut command = Command::new(tools::build(&[Product::Controller], &Silent)?.remove(0));
+    command.env("KUBECONFIG", kubeconfig).args([
+        &format!("--api-address={ADDRESS}"),
+        "--lease-seconds=3",
+        "--http-listen=127.0.0.1:0",
+        "--probe-listen=127.0.0.1:0",
+    ]);
+    Ok(ChildGuard::start(
+        &command,
+        &admin.with_file_name("controller.log"),
+    )?)
+}
+
+/// Creates the Service `ferrolb-api` as the chart does, waits for its address, and deletes it.
+async fn the_api_service_gets_the_address(cluster: &Cluster) -> Outcome {
+    let services = cluster.in_system::<Service>();
+    let service = serde_json::from_value(json!({
+        "metadata": {"name": "ferrolb-api", "annotations": {"ferrolb.io/loadBalancerIPs": ADDRESS}},
+        "spec": {"type": "LoadBalancer", "loadBalancerClass": "ferrolb.io/api-server", "ports": [{"port": 6443}]},
+    }))?;
+    services.create(&PostParams::default(), &service).await?;
+    let result = wait::until("the Service ferrolb-api to get its address", async || {
+        let service = services.get("ferrolb-api").await;
+        let service = service.map_err(|error| error.to_string())?;
+        (ips(&service) == [ADDRESS])
+            .then_some(())
+            .ok_or(format!("{:?}", service.status))
+    })
+    .await;
+    services
+        .delete("ferrolb-api", &DeleteParams::default())
+        .await?;
+    result
+}
+
+pub(crate) async fn the_api_address_needs_no_pool_and_releases_no_other_address(
+    cluster: &mut Cluster,
+) -> Outcome {
+    // An installation that was removed has left this Service with its address.
+    cluster.create("old", json!({})).await?;
+    let status =
+        Patch::Merge(json!({"status": {"loadBalancer": {"ingress": [{"ip": "10.77.0.245"}]}}}));
+    let writer = PatchParams {
+        field_manager: Some("ferrolb-controller".to_owned()),
+        ..PatchParams::default()
+    };
+    cluster
+        .services()
+        .patch_status("old", &writer, &status)
+        .await?;
+    cluster.create("new", json!({})).await?;
+    // The second controller reads the configuration that the first has stored.
+    for _ in 0..2 {
+        let controller = controller(cluster)?;
+        the_api_service_gets_the_address(cluster).await?;
+        cluster
+            .event("new", "AllocationFailed", &["there is no configuration"])
+            .await?;
+        drop(controller);
+        cluster.shows("old", &["10.77.0.245"]).await?;
+    }
+    let _controller = controller(cluster)?;
+    cluster.configure("pools: 7").await?;
+    cluster.event("ferrolb", "ConfigInvalid", &[]).await?;
+    the_api_service_gets_the_address(cluster).await?;
+    cluster
+        .configure("pools: [{name: lan, addresses: [10.77.0.240-10.77.0.250]}]")
+        .await?;
+    cluster.shows("new", &["10.77.0.240"]).await?;
+    cluster.shows("old", &["10.77.0.245"]).await
+}
+
+pub(crate) async fn the_api_address_in_a_pool_is_assigned_only_on_request(
+    cluster: &mut Cluster,
+) -> Outcome {
+    cluster
+        .configure("pools: [{name: lan, addresses: [10.77.0.230-10.77.0.231]}]")
+        .await?;
+    cluster.create("traefik", json!({})).await?;
+    let _controller = controller(cluster)?;
+    cluster.shows("traefik", &["10.77.0.231"]).await?;
+    the_api_service_gets_the_address(cluster).await?;
+    cluster
+        .create("ingress", json!({"spec": {"loadBalancerIP": ADDRESS}}))
+        .await?;
+    cluster.shows("ingress", &[ADDRESS]).await
+}
+
+pub(crate) async fn no_refusal_names_the_pool_of_the_api_address(cluster: &mut Cluster) -> Outcome {
+    cluster
+        .configure("pools: [{name: lan, addresses: [10.77.0.240/32], autoAssign: false}]")
+        .await?;
+    let _controller = controller(cluster)?;
+    let pool = json!({"metadata": {"annotations": {"ferrolb.io/address-pool": "typo"}}});
+    for (name, request, part) in [
+        (
+            "ingress",
+            json!({"spec": {"loadBalancerIP": ADDRESS}}),
+            "--api-address",
+        ),
+        ("any", json!({}), "pool lan"),
+        ("typo", pool, "lan"),
+    ] {
+        cluster.create(name, request).await?;
+        let note = cluster.event(name, "AllocationFailed", &[part]).await?.note;
+        assert!(!format!("{note:?}").contains("ferrolb-api"), "{note:?}");
+    }
+    Ok(())
+}
