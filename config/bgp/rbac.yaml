@@ -1,4 +1,42 @@
 # The rights of ferrolb-bgp, and those that the controller needs only for BGP.
+#
+# A pod of ferrolb-bgp reports only about its own node.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: ferrolb-bgp
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [ferrolb.io, metallb.io]
+        apiVersions: ["*"]
+        resources: [bgpreports, servicebgpstatuses, servicebgpstatuses/status]
+        operations: [CREATE, UPDATE, DELETE]
+  matchConditions:
+    - name: by-ferrolb-bgp
+      expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:.*ferrolb-bgp')
+  variables:
+    - name: node
+      expression: request.userInfo.extra['authentication.kubernetes.io/node-name'][0]
+    - name: pod
+      expression: request.userInfo.extra['authentication.kubernetes.io/pod-name'][0]
+  validations:
+    - expression: >-
+        request.resource.resource == 'bgpreports' ?
+        request.name == variables.node : request.name.startsWith(variables.pod + '-')
+      message: this object belongs to another node
+    - expression: object == null || !has(object.status) || object.status.node == variables.node
+      message: status.node must be the pod's own node
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: ferrolb-bgp
+spec:
+  policyName: ferrolb-bgp
+  validationActions: [Deny]
+---
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -95,40 +133,3 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: ferrolb-controller-bgp}
 subjects:
   - {kind: ServiceAccount, name: ferrolb-controller, namespace: ferrolb-system}
----
-# A pod of ferrolb-bgp reports only about its own node.
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
-  name: ferrolb-bgp
-spec:
-  failurePolicy: Fail
-  matchConstraints:
-    resourceRules:
-      - apiGroups: [ferrolb.io, metallb.io]
-        apiVersions: ["*"]
-        resources: [bgpreports, servicebgpstatuses, servicebgpstatuses/status]
-        operations: [CREATE, UPDATE, DELETE]
-  matchConditions:
-    - name: by-ferrolb-bgp
-      expression: request.userInfo.username == 'system:serviceaccount:ferrolb-system:ferrolb-bgp'
-  variables:
-    - name: node
-      expression: request.userInfo.extra['authentication.kubernetes.io/node-name'][0]
-    - name: pod
-      expression: request.userInfo.extra['authentication.kubernetes.io/pod-name'][0]
-  validations:
-    - expression: >-
-        request.resource.resource == 'bgpreports' ?
-        request.name == variables.node : request.name.startsWith(variables.pod + '-')
-      message: this object belongs to another node
-    - expression: object == null || !has(object.status) || object.status.node == variables.node
-      message: status.node must be the pod's own node
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
-  name: ferrolb-bgp
-spec:
-  policyName: ferrolb-bgp
-  validationActions: [Deny]

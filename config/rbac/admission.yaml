@@ -1,6 +1,9 @@
 # What speakers may write, beyond what roles can express: only about their own node. All speakers
 # have one service account, but the token of each pod names its node (Kubernetes 1.30 and later).
 # So who has stolen the token of one node cannot speak for the others.
+#
+# All policies of FerroLB match its accounts in any namespace, and with any prefix or suffix: kustomize
+# renames an account in the role bindings, but not in an expression.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -19,7 +22,7 @@ spec:
         operations: [CREATE, UPDATE, DELETE]
   matchConditions:
     - name: by-a-speaker
-      expression: request.userInfo.username == 'system:serviceaccount:ferrolb-system:ferrolb-speaker'
+      expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:.*ferrolb-speaker')
   variables:
     - name: node
       expression: >-
@@ -77,7 +80,7 @@ spec:
         operations: [CREATE, UPDATE]
   matchConditions:
     - name: by-a-speaker
-      expression: request.userInfo.username == 'system:serviceaccount:ferrolb-system:ferrolb-speaker'
+      expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:.*ferrolb-speaker')
   variables:
     - name: node
       expression: >-
@@ -137,4 +140,38 @@ metadata:
   name: ferrolb-gossip-port
 spec:
   policyName: ferrolb-gossip-port
+  validationActions: [Deny]
+---
+# A role cannot limit the verb create to a name. In a namespace that FerroLB shares, such as kube-system,
+# a new Secret could be a bootstrap token or the token of another service account.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: ferrolb-controller-objects
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: ["", coordination.k8s.io]
+        apiVersions: [v1]
+        resources: [secrets, configmaps, leases]
+        operations: [CREATE]
+  matchConditions:
+    - name: by-the-controller
+      expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:.*ferrolb-controller')
+  validations:
+    - expression: >-
+        object.metadata.?name.orValue('') in {
+        'secrets': ['ferrolb-gossip', 'ferrolb-bgp'], 'configmaps': ['ferrolb-accepted'], 'leases': ['ferrolb-controller']
+        }[request.resource.resource]
+      message: the controller may only create its own Secrets, ConfigMap and Lease
+    - expression: request.resource.resource != 'secrets' || object.type == 'Opaque'
+      message: the controller may only create Secrets of type Opaque
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: ferrolb-controller-objects
+spec:
+  policyName: ferrolb-controller-objects
   validationActions: [Deny]

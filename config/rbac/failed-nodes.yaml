@@ -1,36 +1,7 @@
 # Lets the controller mark the pods of a failed node and their endpoints not ready, and keep its own
-# replicas on different nodes. Admission policies limit each right to that change.
-# With --mark-pods=none these objects can be deleted.
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRole
-metadata:
-  name: ferrolb-failed-nodes
-rules:
-  # Only the pods of a failed node, the pods of DaemonSets beside them, and the controller's own replicas.
-  - apiGroups: [""]
-    resources: [pods]
-    verbs: [list]
-  - apiGroups: [""]
-    resources: [pods/status]
-    verbs: [patch]
-  # The controller manager, which follows the marks, may have run on the failed node.
-  - apiGroups: [discovery.k8s.io]
-    resources: [endpointslices]
-    verbs: [patch]
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRoleBinding
-metadata:
-  name: ferrolb-failed-nodes
-roleRef:
-  apiGroup: rbac.authorization.k8s.io
-  kind: ClusterRole
-  name: ferrolb-failed-nodes
-subjects:
-  - kind: ServiceAccount
-    name: ferrolb-controller
-    namespace: ferrolb-system
----
+# replicas on different nodes. Admission policies limit each right to that change, and stand first so
+# that they are applied first. With --mark-pods=none these objects can be deleted.
+#
 # A write to the status can also change a pod's labels and addresses, and so redirect traffic.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -46,7 +17,7 @@ spec:
         operations: [UPDATE]
   matchConditions:
     - name: by-the-controller
-      expression: request.userInfo.username == 'system:serviceaccount:ferrolb-system:ferrolb-controller'
+      expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:.*ferrolb-controller')
   variables:
     - name: before
       expression: "has(oldObject.status.conditions) ? oldObject.status.conditions : []"
@@ -97,10 +68,13 @@ spec:
         operations: [UPDATE]
   matchConditions:
     - name: by-the-controller
-      expression: request.userInfo.username == 'system:serviceaccount:ferrolb-system:ferrolb-controller'
+      expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:.*ferrolb-controller')
     # With --api-address, the controller keeps this slice itself.
     - name: not-its-own
-      expression: request.namespace != 'ferrolb-system' || request.name != 'ferrolb-api'
+      expression: >-
+        !(request.userInfo.username.startsWith('system:serviceaccount:' + request.namespace + ':') &&
+        request.name == 'ferrolb-api' &&
+        object.metadata.?labels[?'kubernetes.io/service-name'].orValue('') == 'ferrolb-api')
   variables:
     # The endpoints after and before the write, without the conditions ready and serving.
     - name: rest
@@ -137,6 +111,63 @@ spec:
   policyName: ferrolb-failed-endpoints
   validationActions: [Deny]
 ---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: ferrolb-spread-controllers
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        resources: [pods]
+        operations: [DELETE]
+  matchConditions:
+    - name: by-the-controller
+      expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:.*ferrolb-controller')
+  validations:
+    - expression: request.userInfo.username.endsWith(':' + oldObject.spec.?serviceAccountName.orValue(''))
+      message: FerroLB may only delete the pods of its controller
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: ferrolb-spread-controllers
+spec:
+  policyName: ferrolb-spread-controllers
+  validationActions: [Deny]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: ferrolb-failed-nodes
+rules:
+  # Only the pods of a failed node, the pods of DaemonSets beside them, and the controller's own replicas.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [list]
+  - apiGroups: [""]
+    resources: [pods/status]
+    verbs: [patch]
+  # The controller manager, which follows the marks, may have run on the failed node.
+  - apiGroups: [discovery.k8s.io]
+    resources: [endpointslices]
+    verbs: [patch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: ferrolb-failed-nodes
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: ferrolb-failed-nodes
+subjects:
+  - kind: ServiceAccount
+    name: ferrolb-controller
+    namespace: ferrolb-system
+---
 # The active controller deletes a standby replica that shares its node.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -161,33 +192,6 @@ subjects:
   - kind: ServiceAccount
     name: ferrolb-controller
     namespace: ferrolb-system
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
-  name: ferrolb-spread-controllers
-spec:
-  failurePolicy: Fail
-  matchConstraints:
-    resourceRules:
-      - apiGroups: [""]
-        apiVersions: [v1]
-        resources: [pods]
-        operations: [DELETE]
-  matchConditions:
-    - name: by-the-controller
-      expression: request.userInfo.username == 'system:serviceaccount:ferrolb-system:ferrolb-controller'
-  validations:
-    - expression: oldObject.spec.?serviceAccountName.orValue('') == 'ferrolb-controller'
-      message: FerroLB may only delete the pods of its controller
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
-  name: ferrolb-spread-controllers
-spec:
-  policyName: ferrolb-spread-controllers
-  validationActions: [Deny]
 ---
 # All operators react to a failed node at once. Reports and marks must not queue behind them in
 # workload-low, the priority level of service accounts.
@@ -218,4 +222,4 @@ spec:
         - apiGroups: [ferrolb.io]
           resources: [speakerreports]
           verbs: [patch]
-          namespaces: [ferrolb-system]
+          namespaces: ["*"]

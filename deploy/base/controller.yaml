@@ -25,6 +25,11 @@ spec:
       tolerations:
         - key: node-role.kubernetes.io/control-plane
           effect: NoSchedule
+        # Dedicated servers of k3s and RKE2. The first agent may need the API server's address to join.
+        - key: CriticalAddonsOnly
+          operator: Exists
+        - key: node-role.kubernetes.io/etcd
+          operator: Exists
         # Replace a replica on a failed node quickly; the other one takes over meanwhile.
         - key: node.kubernetes.io/unreachable
           effect: NoExecute

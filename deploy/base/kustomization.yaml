@@ -20,3 +20,9 @@ labels:
       app.kubernetes.io/part-of: ferrolb
       app.kubernetes.io/version: 0.2.0
     includeTemplates: true
+# Admission policies must be applied before the rights that they limit.
+sortOptions:
+  order: legacy
+  legacySortOptions:
+    orderFirst: [ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding, Namespace, CustomResourceDefinition,
+      ServiceAccount, Role, ClusterRole, RoleBinding, ClusterRoleBinding]

@@ -9,6 +9,11 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
+# Labels of all objects and pods.
+commonLabels: {}
+# More objects to install, each a mapping or a text. Helm expands templates in them.
+extraObjects: []
+
 # Serve only Services with this spec.loadBalancerClass. If empty, serve Services without a class.
 loadBalancerClass: ""
 # With a loadBalancerClass, also serve Services without a class.
@@ -34,6 +39,9 @@ controller:
   nodeSelector: {}
   affinity: {}
   podAnnotations: {}
+  podLabels: {}
+  runtimeClassName: ""
+  serviceAccount: {annotations: {}}
   priorityClassName: system-cluster-critical
   # More variables, as in a container's `env`. Without kube-proxy, set KUBERNETES_SERVICE_HOST
   # and KUBERNETES_SERVICE_PORT here.
@@ -58,7 +66,11 @@ speaker:
   tolerations:
     - operator: Exists
   nodeSelector: {}
+  affinity: {}
   podAnnotations: {}
+  podLabels: {}
+  runtimeClassName: ""
+  serviceAccount: {annotations: {}}
   priorityClassName: system-node-critical
   # More variables, as in a container's `env`. Without kube-proxy, set KUBERNETES_SERVICE_HOST
   # and KUBERNETES_SERVICE_PORT here.
@@ -88,6 +100,7 @@ bgp:
   flags: {}
   nodeSelector: {}
   podAnnotations: {}
+  podLabels: {}
   extraEnv: []
   # A non-empty value replaces the chart's default. The resources are for each of the two containers.
   tolerations: []
@@ -106,6 +119,9 @@ apiServer:
   address: ""
   # TCP ports of the control-plane nodes besides 6443, for example [9345] for RKE2.
   extraPorts: []
+  # Gives a new Service ferrolb-api a class, which keeps k3s's ServiceLB away. An existing Service keeps its
+  # class, or lack of one. Argo CD cannot see the cluster: choose false there if the Service has no class.
+  withClass: true
 
 crds:
   # The chart leaves existing CRDs, such as MetalLB's, alone. `helm uninstall` keeps all CRDs.
@@ -123,3 +139,20 @@ monitoring:
   dashboard: false
   # Labels that your Prometheus selects.
   labels: {}
+
+# The chart also accepts these names from the charts of MetalLB and cert-manager, and from parent charts:
+#
+#   global.commonLabels, global.imagePullSecrets    added to commonLabels and imagePullSecrets
+#   installCRDs, crds.enabled                       crds.install
+#   replicaCount                                    controller.replicas
+#   affinity, extraArgs, extraEnv, nodeSelector,    the same below controller
+#   podAnnotations, podDisruptionBudget, podLabels,
+#   resources, serviceAccount, tolerations
+#   labels, logLevel, extraArgs                     below controller and speaker: podLabels, flags.log, more arguments
+#   speaker.ignoreExcludeLB                         speaker.flags.ignore-exclude-label
+#   prometheus.podMonitor, .serviceMonitor          with enabled and additionalLabels: monitoring.podMonitor and .labels
+#   prometheus.prometheusRule                       likewise: monitoring.rules
+#
+# These have no effect: enabled, nameOverride, fullnameOverride, and the other values below prometheus.
+# These must keep the value that is shown: rbac.create, serviceAccount.create, crds.keep, speaker.tolerateMaster,
+# controller.enabled and speaker.enabled (all true); speaker.frr.enabled and frrk8s.enabled (false).

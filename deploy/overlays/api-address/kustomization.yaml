@@ -22,3 +22,9 @@ replacements:
     targets:
       - select: {kind: Deployment, name: ferrolb-controller}
         fieldPaths: ["spec.template.spec.containers.0.env.[name=FERROLB_API_ADDRESS].value"]
+# Admission policies must be applied before the rights that they limit.
+sortOptions:
+  order: legacy
+  legacySortOptions:
+    orderFirst: [ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding, Namespace, CustomResourceDefinition,
+      ServiceAccount, Role, ClusterRole, RoleBinding, ClusterRoleBinding]

@@ -8,6 +8,9 @@ metadata:
     ferrolb.io/loadBalancerIPs: 192.168.1.239
 spec:
   type: LoadBalancer
+  # Keeps k3s's ServiceLB away, which would capture port 6443 of every node. Kubernetes cannot add a
+  # class to an existing Service: delete this line if yours has none.
+  loadBalancerClass: ferrolb.io/api-server
   externalTrafficPolicy: Local
   allocateLoadBalancerNodePorts: false
   ports:

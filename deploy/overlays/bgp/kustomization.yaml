@@ -5,3 +5,9 @@ resources:
   - ../../../config/crd
   - ../../base
   - ../../bgp
+# Admission policies must be applied before the rights that they limit.
+sortOptions:
+  order: legacy
+  legacySortOptions:
+    orderFirst: [ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding, Namespace, CustomResourceDefinition,
+      ServiceAccount, Role, ClusterRole, RoleBinding, ClusterRoleBinding]

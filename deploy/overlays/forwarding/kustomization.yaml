@@ -4,3 +4,9 @@ kind: Kustomization
 resources:
   - ../../../config/crd
   - ../../base
+# Admission policies must be applied before the rights that they limit.
+sortOptions:
+  order: legacy
+  legacySortOptions:
+    orderFirst: [ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding, Namespace, CustomResourceDefinition,
+      ServiceAccount, Role, ClusterRole, RoleBinding, ClusterRoleBinding]

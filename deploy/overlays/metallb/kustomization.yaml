@@ -12,3 +12,9 @@ patches:
       - op: add
         path: /spec/template/spec/containers/0/env/-
         value: {name: FERROLB_METALLB_NAMESPACE, value: metallb-system}
+# Admission policies must be applied before the rights that they limit.
+sortOptions:
+  order: legacy
+  legacySortOptions:
+    orderFirst: [ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding, Namespace, CustomResourceDefinition,
+      ServiceAccount, Role, ClusterRole, RoleBinding, ClusterRoleBinding]

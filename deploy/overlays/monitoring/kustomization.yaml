@@ -12,3 +12,9 @@ patches:
       - op: add
         path: /metadata/labels/release
         value: kube-prometheus-stack
+# Admission policies must be applied before the rights that they limit.
+sortOptions:
+  order: legacy
+  legacySortOptions:
+    orderFirst: [ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding, Namespace, CustomResourceDefinition,
+      ServiceAccount, Role, ClusterRole, RoleBinding, ClusterRoleBinding]

@@ -11,3 +11,9 @@ patches:
       - op: add
         path: /spec/template/spec/affinity/nodeAffinity/requiredDuringSchedulingIgnoredDuringExecution/nodeSelectorTerms/0/matchExpressions/-
         value: {key: node-role.kubernetes.io/control-plane, operator: DoesNotExist}
+# Admission policies must be applied before the rights that they limit.
+sortOptions:
+  order: legacy
+  legacySortOptions:
+    orderFirst: [ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding, Namespace, CustomResourceDefinition,
+      ServiceAccount, Role, ClusterRole, RoleBinding, ClusterRoleBinding]

@@ -1,11 +1,21 @@
 {{/* Labels of every object. */}}
 {{- define "ferrolb.labels" -}}
-app.kubernetes.io/name: ferrolb
-app.kubernetes.io/instance: {{ .Release.Name }}
-app.kubernetes.io/part-of: ferrolb
-app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
-app.kubernetes.io/managed-by: {{ .Release.Service }}
-helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version | replace "+" "_" }}
+{{- $own := dict
+  "app.kubernetes.io/name" "ferrolb"
+  "app.kubernetes.io/instance" .Release.Name
+  "app.kubernetes.io/part-of" "ferrolb"
+  "app.kubernetes.io/version" .Chart.AppVersion
+  "app.kubernetes.io/managed-by" .Release.Service
+  "helm.sh/chart" (printf "%s-%s" .Chart.Name (.Chart.Version | replace "+" "_")) -}}
+{{- $labels := merge $own (.Values.commonLabels | default dict) ((.Values.global).commonLabels | default dict) -}}
+{{- omit $labels "app.kubernetes.io/component" | toYaml -}}
+{{- end }}
+
+{{/* Labels of a program's pods. Takes a list: the root context, the program. */}}
+{{- define "ferrolb.podLabels" -}}
+{{- $values := get (first .).Values (last .) -}}
+{{- $own := set (include "ferrolb.labels" (first .) | fromYaml) "app.kubernetes.io/component" (last .) -}}
+{{- merge $own ($values.podLabels | default dict) ($values.labels | default dict) | toYaml -}}
 {{- end }}
 
 {{/* A published chart has its image's digest in an annotation, which holds for that name and tag only. */}}
@@ -15,7 +25,7 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version | replace "+" "_" }}
 
 {{- define "ferrolb.reference" -}}
 {{- with .image -}}
-{{- $tagged := printf "%s:%s" .repository (.tag | default $.Chart.AppVersion) -}}
+{{- $tagged := printf "%s:%s" .repository (ternary (int64 .tag) .tag (kindIs "float64" .tag) | default $.Chart.AppVersion | toString) -}}
 {{- $published := index $.Chart.Annotations $.annotation | default "" -}}
 {{- if .digest -}}
 {{ .repository }}@{{ .digest }}
@@ -27,11 +37,11 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version | replace "+" "_" }}
 {{- end -}}
 {{- end }}
 
-{{/* Arguments from a map of flags. Takes a list: the root context, the map. */}}
+{{/* Arguments from a map of flags. Takes a list: the root context, the map, more arguments. */}}
 {{- define "ferrolb.args" -}}
 {{- $root := first . -}}
-{{- $flags := last . -}}
-{{- if or $flags $root.Values.loadBalancerClass -}}
+{{- $flags := index . 1 -}}
+{{- if or $flags (last .) $root.Values.loadBalancerClass -}}
 args:
   {{- with $root.Values.loadBalancerClass }}
   - {{ printf "--load-balancer-class=%s" . | quote }}
@@ -46,6 +56,9 @@ args:
   {{- else }}
   - {{ printf "--%s=%v" $name $value | quote }}
   {{- end }}
+  {{- end }}
+  {{- range last . }}
+  - {{ quote . }}
   {{- end }}
 {{- end -}}
 {{- end }}

@@ -12,7 +12,12 @@ metadata:
     ferrolb.io/loadBalancerIPs: {{ $api.address | quote }}
 spec:
   type: LoadBalancer
-  {{- with .Values.loadBalancerClass }}
+  {{- /* A class keeps k3s's ServiceLB away. Kubernetes refuses to change the class of an existing Service. */}}
+  {{- $class := .Values.loadBalancerClass | default (ternary "" "ferrolb.io/api-server" (has false (list $api.withClass))) }}
+  {{- with lookup "v1" "Service" .Release.Namespace "ferrolb-api" }}
+  {{- $class = .spec.loadBalancerClass }}
+  {{- end }}
+  {{- with $class }}
   loadBalancerClass: {{ . | quote }}
   {{- end }}
   {{- if contains ":" $api.address }}
@@ -25,5 +30,4 @@ spec:
     {{- range $api.extraPorts }}
     - {name: port-{{ int . }}, port: {{ int . }}}
     {{- end }}
-{{- include "ferrolb.objects" (list $ "files/api-address/rbac.yaml" dict) }}
 {{- end }}

@@ -1,9 +1,8 @@
+{{- include "ferrolb.habits" . -}}
 {{- /* With --reuse-values, any value below bgp may be missing. */}}
 {{- $bgp := .Values.bgp | default dict }}
 {{- if $bgp.enabled }}
-{{- range list "bgpreports" "rbac" }}
-{{- include "ferrolb.objects" (list $ (printf "files/bgp/%s.yaml" .) dict) }}
-{{- end }}
+{{- include "ferrolb.objects" (list $ "files/bgp/bgpreports.yaml" dict) }}
 {{- with get .Values.controller.flags "metallb-namespace" }}
 {{- if or (lookup "v1" "Namespace" "" .) (not (lookup "v1" "Namespace" "" "kube-system")) }}
 {{- include "ferrolb.objects" (list $ "files/bgp/metallb-secrets.yaml" dict) | replace "metallb-system" . }}
@@ -12,9 +11,8 @@
 
 {{- $set := .Files.Get "files/bgp-pods/daemonset.yaml" | fromYaml }}
 {{- $_ := set $set.metadata "namespace" .Release.Namespace }}
-{{- range list $set.metadata $set.spec.template.metadata }}
-{{- $_ := merge .labels (fromYaml (include "ferrolb.labels" $)) }}
-{{- end }}
+{{- $_ := merge $set.metadata.labels (fromYaml (include "ferrolb.labels" $)) }}
+{{- $_ := set $set.spec.template.metadata "labels" (fromYaml (include "ferrolb.podLabels" (list $ "bgp"))) }}
 {{- $_ := merge $set.spec.template.metadata.annotations ($bgp.podAnnotations | default dict) }}
 {{- $pod := $set.spec.template.spec }}
 {{- $_ := merge $pod.nodeSelector ($bgp.nodeSelector | default dict) }}
@@ -40,7 +38,7 @@
 {{- $_ := set $flags "default-class" true }}
 {{- end }}
 {{- with first $pod.containers }}
-{{- $_ := merge . (include "ferrolb.args" (list $ $flags) | fromYaml) }}
+{{- $_ := merge . (include "ferrolb.args" (list $ $flags list) | fromYaml) }}
 {{- $_ := set . "env" (concat .env ($bgp.extraEnv | default list)) }}
 {{- $_ := set (first .ports) "containerPort" (include "ferrolb.port" (list $flags "http-listen" 9620) | int) }}
 {{- $_ := set (last .ports) "containerPort" (include "ferrolb.port" (list $flags "probe-listen" 9621) | int) }}

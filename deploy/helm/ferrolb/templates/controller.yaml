@@ -1,3 +1,4 @@
+{{- include "ferrolb.habits" . -}}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -19,8 +20,7 @@ spec:
         {{- toYaml . | nindent 8 }}
       {{- end }}
       labels:
-        {{- include "ferrolb.labels" . | nindent 8 }}
-        app.kubernetes.io/component: controller
+        {{- include "ferrolb.podLabels" (list . "controller") | nindent 8 }}
     spec:
       serviceAccountName: ferrolb-controller
       {{- with .Values.imagePullSecrets }}
@@ -30,10 +30,10 @@ spec:
       priorityClassName: {{ .Values.controller.priorityClassName }}
       terminationGracePeriodSeconds: 10
       nodeSelector:
-        kubernetes.io/os: linux
-        {{- with .Values.controller.nodeSelector }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+        {{- merge (dict "kubernetes.io/os" "linux") (.Values.controller.nodeSelector | default dict) | toYaml | nindent 8 }}
+      {{- with .Values.controller.runtimeClassName }}
+      runtimeClassName: {{ quote . }}
+      {{- end }}
       {{- with .Values.controller.affinity }}
       affinity:
         {{- toYaml . | nindent 8 }}
@@ -41,6 +41,10 @@ spec:
       tolerations:
         - key: node-role.kubernetes.io/control-plane
           effect: NoSchedule
+        - key: CriticalAddonsOnly
+          operator: Exists
+        - key: node-role.kubernetes.io/etcd
+          operator: Exists
         - key: node.kubernetes.io/unreachable
           effect: NoExecute
           tolerationSeconds: 5
@@ -77,7 +81,7 @@ spec:
           {{- if ne (.Values.markPods | default "served") "served" }}
           {{- $_ := set $flags "mark-pods" .Values.markPods }}
           {{- end }}
-          {{- include "ferrolb.args" (list . $flags) | nindent 10 }}
+          {{- include "ferrolb.args" (list . $flags .Values.controller.extraArgs) | nindent 10 }}
           env:
             - name: FERROLB_POD_NAME
               valueFrom:

@@ -1,3 +1,4 @@
+{{- include "ferrolb.habits" . -}}
 {{- if .Values.crds.install }}
 {{- $paths := list }}
 {{- range $path, $_ := .Files.Glob "files/crd/*.yaml" }}
@@ -9,8 +10,9 @@
 {{- range $path := $paths }}
 {{- $crd := $.Files.Get $path | fromYaml }}
 {{- $existing := lookup "apiextensions.k8s.io/v1" "CustomResourceDefinition" "" $crd.metadata.name }}
-{{- $owner := dig "metadata" "annotations" "meta.helm.sh/release-name" "" $existing }}
-{{- if or (not $existing) (eq $owner $.Release.Name) }}
+{{- $owner := dig "metadata" "annotations" dict $existing }}
+{{- $isOurs := and (eq (get $owner "meta.helm.sh/release-name") $.Release.Name) (eq (get $owner "meta.helm.sh/release-namespace") $.Release.Namespace) }}
+{{- if or (not $existing) $isOurs }}
 {{- $_ := set $crd.metadata "labels" (merge (dict "app.kubernetes.io/component" "crd") (fromYaml (include "ferrolb.labels" $))) }}
 {{- $_ := set $crd.metadata "annotations" (merge (dict "helm.sh/resource-policy" "keep") (dig "metadata" "annotations" dict $crd)) }}
 ---

@@ -1,3 +1,4 @@
+{{- include "ferrolb.habits" . -}}
 {{- range $file, $enabled := dict "pod-monitor.yaml" .Values.monitoring.podMonitor "rules.yaml" .Values.monitoring.rules }}
 {{- if $enabled }}
 {{- include "ferrolb.objects" (list $ (printf "files/monitoring/%s" $file) $.Values.monitoring.labels) }}

@@ -1,3 +1,4 @@
+{{- include "ferrolb.habits" . -}}
 {{- $forwarding := .Values.forwarding | default dict -}}
 apiVersion: apps/v1
 kind: DaemonSet
@@ -28,8 +29,7 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
       labels:
-        {{- include "ferrolb.labels" . | nindent 8 }}
-        app.kubernetes.io/component: speaker
+        {{- include "ferrolb.podLabels" (list . "speaker") | nindent 8 }}
     spec:
       serviceAccountName: ferrolb-speaker
       {{- with .Values.imagePullSecrets }}
@@ -41,17 +41,19 @@ spec:
       # Time to hand over its IPs; it exits as soon as that is done.
       terminationGracePeriodSeconds: 15
       nodeSelector:
-        kubernetes.io/os: linux
-        {{- with .Values.speaker.nodeSelector }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+        {{- merge (dict "kubernetes.io/os" "linux") (.Values.speaker.nodeSelector | default dict) | toYaml | nindent 8 }}
+      {{- with .Values.speaker.runtimeClassName }}
+      runtimeClassName: {{ quote . }}
+      {{- end }}
+      {{- /* Virtual nodes have no LAN, but some claim to run Linux. Each of the user's terms excludes them too. */}}
+      {{- $real := dict "key" "type" "operator" "NotIn" "values" (list "virtual-kubelet") }}
+      {{- $required := dict "requiredDuringSchedulingIgnoredDuringExecution" (dict "nodeSelectorTerms" (list dict)) }}
+      {{- $affinity := merge (deepCopy (.Values.speaker.affinity | default dict)) (dict "nodeAffinity" $required) }}
+      {{- range $affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms }}
+      {{- $_ := set . "matchExpressions" (append (.matchExpressions | default list) $real) }}
+      {{- end }}
       affinity:
-        nodeAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            nodeSelectorTerms:
-              - matchExpressions:
-                  # Virtual nodes have no LAN, but some claim to run Linux.
-                  - {key: type, operator: NotIn, values: [virtual-kubelet]}
+        {{- toYaml $affinity | nindent 8 }}
       {{- with .Values.speaker.tolerations }}
       tolerations:
         {{- toYaml . | nindent 8 }}
@@ -75,7 +77,7 @@ spec:
           {{- if eq (.Values.markPods | default "served") "none" }}
           {{- $_ := set $flags "node-silence-ms" 0 }}
           {{- end }}
-          {{- include "ferrolb.args" (list . $flags) | nindent 10 }}
+          {{- include "ferrolb.args" (list . $flags .Values.speaker.extraArgs) | nindent 10 }}
           env:
             - name: FERROLB_NODE_NAME
               valueFrom:

@@ -34,3 +34,18 @@ fn only_an_address_turns_the_option_on() {
     let refusal = refusal("apiServer.address=192.168.1.239/24");
     assert!(refusal.contains("address"), "{refusal}");
 }
+
+/// The first agent joins through the address, so the controller must run on the servers.
+#[test]
+fn the_controller_tolerates_the_taints_of_dedicated_servers() {
+    let objects = Objects::of(&kustomize("deploy"));
+    let controller = objects.get("Deployment ferrolb-system/ferrolb-controller");
+    let tolerations = controller["spec"]["template"]["spec"]["tolerations"].as_array();
+    for key in ["CriticalAddonsOnly", "node-role.kubernetes.io/etcd"] {
+        let toleration = json!({"key": key, "operator": "Exists"});
+        assert!(
+            tolerations.expect("tolerations").contains(&toleration),
+            "{key}"
+        );
+    }
+}

@@ -14,15 +14,17 @@ mod bgp;
 mod chart;
 mod chart_files;
 mod forwarding;
+mod habits;
 mod objects;
 mod overlays;
+mod policies;
 mod schemas;
 mod tools;
 
 use std::fs;
 
 use crate::objects::{Objects, read};
-use crate::tools::{checkout, kustomize};
+use crate::tools::{checkout, documented_kustomization, kustomize};
 
 /// What `make render` writes.
 const RENDERED: &str = "deploy/ferrolb.yaml";
@@ -33,11 +35,11 @@ const HEAD: &str = "# Everything to install FerroLB: kubectl apply -f ferrolb.ya
 /// The objects and not the text are compared, since versions of kubectl differ in style.
 #[test]
 fn the_rendered_manifest_is_up_to_date() {
-    let text = format!(
-        "{HEAD}{}---\n{}",
-        kustomize("config/crd"),
-        kustomize("deploy")
-    );
+    // The API server needs up to a second to load a policy, so the CRDs stand between policies and rights.
+    let (objects, crds) = (kustomize("deploy"), kustomize("config/crd"));
+    let namespace = objects.find("apiVersion: v1\nkind: Namespace\n");
+    let (policies, rest) = objects.split_at(namespace.expect("the Namespace"));
+    let text = format!("{HEAD}{policies}{crds}---\n{rest}");
     compare_or_write(RENDERED, &text);
 }
 
@@ -64,17 +66,7 @@ fn the_sample_pool_and_the_manifest_name_the_same_namespace() {
 /// What `docs/install.md` tells people with a registry of their own.
 #[test]
 fn the_documented_kustomization_changes_the_registry_of_all_containers() {
-    let page = read(&checkout().join("docs/install.md"));
-    let start = page.find("apiVersion: kustomize").expect("an example");
-    let (example, _) = page[start..].split_once("```").expect("its end");
-    let folder = tempfile::tempdir().expect("a folder");
-    fs::write(folder.path().join("kustomization.yaml"), example).expect("a kustomization");
-    fs::copy(
-        checkout().join(RENDERED),
-        folder.path().join("ferrolb.yaml"),
-    )
-    .expect("a copy");
-    let rendered = kustomize(&folder.path().display().to_string());
+    let rendered = documented_kustomization(1);
     let image = concat!(
         "image: registry.example/ferrolb:",
         env!("CARGO_PKG_VERSION"),

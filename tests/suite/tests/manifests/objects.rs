@@ -26,7 +26,14 @@ impl Objects {
     /// The objects of a file of manifests.
     pub(crate) fn of(text: &str) -> Self {
         let documents: Vec<Value> = serde_saphyr::from_multiple(text).expect("YAML");
-        let objects = documents.into_iter().filter(|object| !object.is_null());
+        let objects =
+            documents
+                .into_iter()
+                .flat_map(|mut document| match document.get_mut("items") {
+                    Some(Value::Array(items)) => std::mem::take(items),
+                    _ => vec![document],
+                });
+        let objects = objects.filter(|object| !object.is_null());
         let named = objects.map(|mut object| {
             clean(&mut object["metadata"]);
             let template = object.pointer_mut("/spec/template/metadata");

@@ -1,6 +1,7 @@
 //! The programs that these claims run. A missing one fails them.
 
 use std::ffi::OsStr;
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -29,4 +30,18 @@ pub(crate) fn tool<S: AsRef<OsStr>>(name: &str, args: impl IntoIterator<Item = S
 /// What a kustomization renders.
 pub(crate) fn kustomize(folder: &str) -> String {
     output(&mut tool("kustomize", ["build", folder]))
+}
+
+/// What the first `blocks` blocks of YAML in `docs/install.md` render as one kustomization.
+pub(crate) fn documented_kustomization(blocks: usize) -> String {
+    let page = fs::read_to_string(checkout().join("docs/install.md")).expect("the page");
+    let examples = page.split("```yaml").skip(1).take(blocks);
+    let example: String = examples
+        .filter_map(|rest| rest.split("```").next())
+        .collect();
+    let folder = tempfile::tempdir().expect("a folder");
+    fs::write(folder.path().join("kustomization.yaml"), example).expect("a kustomization");
+    let manifest = checkout().join("deploy/ferrolb.yaml");
+    fs::copy(manifest, folder.path().join("ferrolb.yaml")).expect("a copy");
+    kustomize(&folder.path().display().to_string())
 }

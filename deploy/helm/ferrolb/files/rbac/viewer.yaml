@@ -30,6 +30,13 @@ rules:
   - apiGroups: [cilium.io]
     resources: [ciliumloadbalancerippools]
     verbs: [list]
+  # To see whether each of FerroLB's rights has its admission policy.
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
+    verbs: [list]
+  - apiGroups: [rbac.authorization.k8s.io]
+    resources: [clusterroles]
+    verbs: [list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -48,6 +55,9 @@ rules:
     resources: [leases]
     resourceNames: [ferrolb-controller]
     verbs: [get]
+  - apiGroups: [rbac.authorization.k8s.io]
+    resources: [roles]
+    verbs: [list]
 ---
 # Reads /state of the pods. This is a separate role, because speakers use the host network:
 # a port-forward to a speaker reaches every port on its node's loopback interface.

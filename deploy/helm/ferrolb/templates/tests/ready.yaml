@@ -1,3 +1,4 @@
+{{- include "ferrolb.habits" . -}}
 # `helm test`: on the host network of any node, asks that node's speaker whether it is ready.
 apiVersion: v1
 kind: Pod
@@ -18,10 +19,7 @@ spec:
     {{- toYaml . | nindent 4 }}
   {{- end }}
   nodeSelector:
-    kubernetes.io/os: linux
-    {{- with .Values.speaker.nodeSelector }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+    {{- merge (dict "kubernetes.io/os" "linux") (.Values.speaker.nodeSelector | default dict) | toYaml | nindent 4 }}
   securityContext:
     runAsNonRoot: true
     seccompProfile:
