@@ -4,7 +4,7 @@
 use std::env;
 use std::path::PathBuf;
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, ensure};
 use k8s_openapi::ByteString;
 use kube::Config;
 use kube::config::{AuthInfo, Cluster, Kubeconfig, KubeconfigError};
@@ -155,6 +155,10 @@ fn config(server: &str, cluster: &Cluster, mut user: AuthInfo) -> Result<Config>
     );
     config.root_cert = authorities(cluster).context("cannot read the certificate authority")?;
     config.accept_invalid_certs = cluster.insecure_skip_tls_verify == Some(true);
+    ensure!(
+        !config.accept_invalid_certs || config.root_cert.is_none(),
+        "the cluster has both a certificate authority and insecure-skip-tls-verify; remove one of them"
+    );
     config.tls_server_name.clone_from(&cluster.tls_server_name);
     config.auth_info = user;
     Ok(config)
@@ -184,16 +188,21 @@ fn set<T: Clone>(field: &mut Option<T>, flag: Option<&T>) {
 fn override_cluster(cluster: &mut Cluster, flags: &Connection) {
     let tls = &flags.credentials;
     set(&mut cluster.server, flags.server.as_ref());
-    set(&mut cluster.tls_server_name, tls.tls_server_name.as_ref());
+    // The file's name belongs to the file's server.
+    if flags.server.is_some() || tls.tls_server_name.is_some() {
+        cluster.tls_server_name.clone_from(&tls.tls_server_name);
+    }
     set(
         &mut cluster.insecure_skip_tls_verify,
         tls.insecure_skip_tls_verify.as_ref(),
     );
-    if let Some(path) = &tls.certificate_authority {
-        (
-            cluster.certificate_authority,
-            cluster.certificate_authority_data,
-        ) = (Some(path.clone()), None);
+    // Either flag replaces all that the file says about trust.
+    if tls.certificate_authority.is_some() || tls.insecure_skip_tls_verify == Some(true) {
+        cluster.insecure_skip_tls_verify = tls.insecure_skip_tls_verify;
+        cluster
+            .certificate_authority
+            .clone_from(&tls.certificate_authority);
+        cluster.certificate_authority_data = None;
     }
 }
 

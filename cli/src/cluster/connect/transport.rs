@@ -3,10 +3,11 @@
 use std::error::Error;
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::{Result, anyhow};
 use axum::body::Bytes;
-use hyper::header::AUTHORIZATION;
+use hyper::header::{AUTHORIZATION, RETRY_AFTER};
 use hyper::{Request, Response, StatusCode};
 use hyper_util::client::legacy::{self, connect::HttpConnector};
 use hyper_util::rt::TokioExecutor;
@@ -14,12 +15,16 @@ use kube::client::{Body, ConfigExt};
 use kube::config::AuthInfo;
 use kube::{Client, Config};
 use tokio::sync::OnceCell;
+use tokio::time::sleep;
 use tower::{BoxError, Layer, ServiceBuilder};
 
 use super::oidc::Login;
 #[cfg(unix)]
 use super::relay::start as start_relay;
 use crate::args::Connection;
+
+/// How often a request is repeated if the API server asks for that, as with kubectl.
+const RETRIES: usize = 10;
 
 struct Transport {
     flags: Connection,
@@ -88,6 +93,17 @@ impl Transport {
     async fn send(&self, request: Request<Body>) -> Result<Response<Body>> {
         let (head, body) = request.into_parts();
         let request = Request::from_parts(head, body.collect_bytes().await?);
+        for _ in 0..RETRIES {
+            let response = self.authenticate(request.clone()).await?;
+            match retry_after(&response) {
+                Some(pause) => sleep(pause).await,
+                None => return Ok(response),
+            }
+        }
+        self.authenticate(request).await
+    }
+
+    async fn authenticate(&self, request: Request<Bytes>) -> Result<Response<Body>> {
         let Some(login) = &self.oidc else {
             return self.route(request).await;
         };
@@ -122,6 +138,20 @@ impl Transport {
         })?;
         Ok(send(relay.clone()).await?)
     }
+}
+
+/// An API server asks for a pause while it is overloaded, or fills the cache of a new CRD.
+fn retry_after(response: &Response<Body>) -> Option<Duration> {
+    let status = response.status();
+    let seconds = response
+        .headers()
+        .get(RETRY_AFTER)?
+        .to_str()
+        .ok()?
+        .parse()
+        .ok()?;
+    (status == StatusCode::TOO_MANY_REQUESTS || status.is_server_error())
+        .then(|| Duration::from_secs(seconds))
 }
 
 fn with_token(mut request: Request<Bytes>, token: &str) -> Result<Request<Bytes>> {
