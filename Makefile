@@ -253,6 +253,8 @@ publish: $(TOOLS)/crane $(TOOLS)/helm ## After `make release`: push image and ch
 layers config allocation wire kubectl manifests:
 	$(CARGO_TEST) --test $@
 
+kubectl: $(TOOLS)/helm
+
 manifests: $(TOOLS)/helm $(TOOLS)/kustomize $(TOOLS)/promtool $(BIRD)
 
 unit:

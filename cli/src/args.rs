@@ -7,6 +7,7 @@ use std::time::Duration;
 use clap::{Args, ColorChoice, Parser, Subcommand, ValueEnum};
 use jiff::SignedDuration;
 
+use crate::report::Shape;
 use crate::views::lists::Filter;
 
 /// Shows and explains the state of FerroLB. Only `drill` changes anything in the cluster.
@@ -109,6 +110,42 @@ pub(crate) enum Command {
         #[arg(value_parser = ["kubectl", "bash", "zsh", "fish", "powershell", "elvish"])]
         shell: String,
     },
+}
+
+impl Command {
+    pub(crate) const fn shape(&self) -> Shape {
+        let (kind, list) = match self {
+            Self::Status { .. } => ("Status", "checks"),
+            Self::Services(_) => ("ServiceList", "services"),
+            Self::Pools => ("PoolList", "pools"),
+            Self::Nodes => ("NodeList", "nodes"),
+            Self::Peers => ("PeerList", "sessions"),
+            Self::Explain { .. } => ("Explanation", "addresses"),
+            Self::Check { .. } => ("Check", "checks"),
+            Self::Drain { .. } => ("Drain", "moves"),
+            Self::Drill { .. } => ("Drill", "moves"),
+            Self::Bundle { .. } => ("Bundle", "archives"),
+            Self::Dashboard { .. } | Self::Completion { .. } => return NO_COMMAND,
+        };
+        (kind, Some(list))
+    }
+}
+
+/// The shape of a failure that belongs to no command with a report.
+pub(crate) const NO_COMMAND: Shape = ("Error", None);
+
+impl Format {
+    /// The format that a command line asks for, even if the line has errors.
+    pub(crate) fn among(words: &[String]) -> Self {
+        let values = words.iter().enumerate().filter_map(|(index, word)| {
+            match word.strip_prefix("--output").or(word.strip_prefix("-o"))? {
+                "" => words.get(index + 1).map(String::as_str),
+                joined => Some(joined.trim_start_matches('=')),
+            }
+        });
+        let mut formats = values.filter_map(|value| Self::from_str(value, false).ok());
+        formats.next_back().unwrap_or(Self::Table)
+    }
 }
 
 #[derive(Args)]

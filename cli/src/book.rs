@@ -18,5 +18,7 @@ pub(crate) const DETOUR: &str = "docs/forwarding.md#the-detour";
 pub(crate) const API_ADDRESS: &str = "docs/api-address.md";
 pub(crate) const PREPARE: &str = "docs/before-you-install.md";
 pub(crate) const INSTALL: &str = "docs/install.md";
+pub(crate) const K3S: &str = "docs/distributions.md#k3s";
+pub(crate) const POLICIES: &str = "docs/install.md#rights-and-their-policies";
 pub(crate) const PLATFORMS: &str = "docs/where-it-works.md";
 pub(crate) const MIGRATE: &str = "docs/migrate.md";

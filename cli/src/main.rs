@@ -29,7 +29,7 @@ use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser};
 use ferrolb_core::names::NAMESPACE;
 
-use args::{Cli, Command, Connection, Output};
+use args::{Cli, Command, Connection, Format, NO_COMMAND, Output};
 use cluster::connect::{Session, connect};
 use drill::IfUnreachable;
 use files::select::Namespaces;
@@ -41,17 +41,45 @@ async fn main() -> ExitCode {
     let words: Vec<_> = std::env::args_os()
         .map(|it| it.to_string_lossy().into_owned())
         .collect();
-    let result = match &words[..] {
+    let exit = match &words[..] {
         [_, first, rest @ ..] if first == completion::COMPLETE => {
-            print(completion::candidates(rest).as_bytes())
+            print(completion::candidates(rest).as_bytes()).unwrap_or(Exit::Unknown)
         }
-        _ => Box::pin(run(parse())).await,
+        _ => match parse() {
+            Ok(cli) => Box::pin(run_or_report(cli)).await,
+            Err(error) if !error.use_stderr() => error.exit(),
+            Err(error) => {
+                let _ = error.print();
+                terminal::show_failure(
+                    Format::among(&words),
+                    NO_COMMAND,
+                    "Usage",
+                    &error.to_string(),
+                );
+                Exit::Usage
+            }
+        },
     };
-    ExitCode::from(result.inspect_err(terminal::error).unwrap_or(Exit::Unknown) as u8)
+    ExitCode::from(exit as u8)
 }
 
-fn parse() -> Cli {
-    let cli = Cli::parse();
+async fn run_or_report(cli: Cli) -> Exit {
+    let (format, shape) = (cli.output.format, cli.command.shape());
+    let (exit, reason, message) = match run(cli).await {
+        Ok(Exit::Interrupted) => (
+            Exit::Interrupted,
+            "Interrupted",
+            "a signal has ended the command".to_owned(),
+        ),
+        Ok(exit) => return exit,
+        Err(error) => (Exit::Unknown, "Failed", terminal::error(&error)),
+    };
+    terminal::show_failure(format, shape, reason, &message);
+    exit
+}
+
+fn parse() -> Result<Cli, clap::Error> {
+    let cli = Cli::try_parse()?;
     let can_watch = match &cli.command {
         Command::Status { wait, .. } => !wait,
         Command::Check { filename, .. } => filename.is_empty(),
@@ -64,11 +92,9 @@ fn parse() -> Cli {
     if cli.output.watch && !can_watch {
         let message =
             "--watch does not work with --wait, check -f, drill, bundle, dashboard or completion";
-        Cli::command()
-            .error(ErrorKind::ArgumentConflict, message)
-            .exit();
+        return Err(Cli::command().error(ErrorKind::ArgumentConflict, message));
     }
-    cli
+    Ok(cli)
 }
 
 fn print(bytes: &[u8]) -> Result<Exit> {
@@ -96,7 +122,8 @@ async fn run(cli: Cli) -> Result<Exit> {
         }
         Command::Status { wait: false, .. } => status(flags),
         Command::Status { timeout, .. } => {
-            return terminal::wait(&status(flags), &connect(flags).await?, output, timeout).await;
+            let (session, shape) = (connect(flags).await?, cli.command.shape());
+            return terminal::wait(&status(flags), &session, output, shape, timeout).await;
         }
         Command::Services(filter) => {
             let session = connect(flags).await?;

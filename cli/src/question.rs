@@ -7,7 +7,7 @@ use crate::cluster::collect::{HEALTH, Part, snapshot};
 use crate::cluster::connect::Session;
 use crate::cluster::reader::{Query, Reader};
 use crate::cluster::subject::{self, Subject};
-use crate::cluster::{api_address, pods, surroundings};
+use crate::cluster::{api_address, guards, pods, surroundings};
 use crate::model::Snapshot;
 use crate::model::install::{Component, node_of};
 use crate::report::Report;
@@ -72,9 +72,12 @@ impl Question {
             Self::Peers => lists::peers(&snapshot(reader, &[Part::Bgp], None).await?),
             Self::Explain(target, detail) => explain(reader, target, *detail).await?,
             Self::Check => {
-                let snapshot = snapshot(reader, &HEALTH, None).await?;
+                let snapshot = snapshot(reader, &HEALTH, Some(services(None))).await?;
                 let mut around = surroundings::read(reader, &snapshot).await;
-                around.api_address = api_address::read(reader, &snapshot, &around).await;
+                (around.api_address, around.guards) = tokio::join!(
+                    api_address::read(reader, &snapshot, &around),
+                    guards::read(reader, &snapshot.install)
+                );
                 status::check(&snapshot, &around)
             }
             Self::Precheck => {

@@ -13,7 +13,7 @@ use crate::args::{Format, Output};
 use crate::cluster::connect::Session;
 use crate::question::Question;
 use crate::report::text::{self, Options, printable};
-use crate::report::{Exit, Report, Strictness, json};
+use crate::report::{Exit, Report, Shape, Strictness, json};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
@@ -23,8 +23,23 @@ pub(crate) fn note(line: &str) {
     let _ = writeln!(std::io::stderr(), "{}", printable(line));
 }
 
-pub(crate) fn error(error: &anyhow::Error) {
-    note(&format!("error: {}", Chain(error.as_ref())));
+/// Prints an error, and returns its text.
+pub(crate) fn error(error: &anyhow::Error) -> String {
+    let text = Chain(error.as_ref()).to_string();
+    note(&format!("error: {text}"));
+    text
+}
+
+/// Gives a script the report that it has asked for. People read the error on standard error.
+pub(crate) fn show_failure(format: Format, shape: Shape, reason: &str, message: &str) {
+    let report = Report::failure(shape, reason, message);
+    let text = match format {
+        Format::Table | Format::Wide => return,
+        Format::Json => json::json(&report),
+        Format::Yaml => json::yaml(&report).unwrap_or_default(),
+    };
+    // The exit code already tells of the failure.
+    let _ = std::io::stdout().write_all(text.as_bytes());
 }
 
 fn exit(report: &Report, output: &Output) -> Exit {
@@ -99,7 +114,7 @@ pub(crate) async fn watch(question: &Question, session: &Session, output: &Outpu
         let started = Instant::now();
         match question.answer(session).await {
             Err(failure) if last.is_none() => return Err(failure),
-            Err(failure) => error(&failure),
+            Err(failure) => drop(error(&failure)),
             Ok(report) => {
                 let (essence, text) =
                     (Some(json::without_times(&report)), render(&report, output)?);
@@ -124,6 +139,7 @@ pub(crate) async fn wait(
     question: &Question,
     session: &Session,
     output: &Output,
+    shape: Shape,
     limit: Duration,
 ) -> Result<Exit> {
     let (mut last, mut noted) = (None, String::new());
@@ -146,11 +162,18 @@ pub(crate) async fn wait(
         }
     };
     let ended = timeout(limit, polling).await;
-    if let Some(Ok(report)) = &last {
-        show(report, output)?;
+    let late = format!("not healthy after {limit:?}");
+    match &last {
+        Some(Ok(report)) => drop(show(report, output)?),
+        _ => show_failure(
+            output.format,
+            shape,
+            "TimedOut",
+            &format!("{late}: {noted}"),
+        ),
     }
     if ended.is_err() {
-        note(&format!("error: not healthy after {limit:?}"));
+        note(&format!("error: {late}"));
         return Ok(Exit::TimedOut);
     }
     Ok(Exit::Healthy)

@@ -5,8 +5,8 @@ use ferrolb_core::config::{Bgp, Faults, Loaded};
 
 use super::outcome::Outcome;
 use crate::book;
-use crate::model::Snapshot;
 use crate::model::objects::{name, namespace};
+use crate::model::{Accepted, Snapshot};
 use crate::report::cell::{age, names, plural};
 use crate::report::finding::Finding;
 use crate::report::finding::Level::{Problem, Warning};
@@ -27,7 +27,8 @@ pub(crate) fn configuration(snapshot: &Snapshot) -> Option<Outcome> {
         (None, Err(_)) => "rejected".to_owned(),
         (Some(config), Ok(loaded)) => {
             findings.extend(lost_bgp_objects(&config.bgp, &loaded.config.bgp));
-            if sources.map.is_null() && !sources.has_pool_in(read) && !config.pools.is_empty() {
+            let has_users_pool = config.pools.iter().any(|pool| !pool.is_for_api_address());
+            if sources.map.is_null() && !sources.has_pool_in(read) && has_users_pool {
                 let message = "The ConfigMap and all IPAddressPools were deleted. The last configuration stays in force.";
                 findings.push(
                     Warning
@@ -102,6 +103,9 @@ pub(crate) fn of_reader(loaded: &Result<Loaded, Faults>) -> Vec<Finding> {
 }
 
 pub(crate) fn pools(snapshot: &Snapshot) -> Option<Outcome> {
+    if let Some(Accepted::Absent) = snapshot.accepted {
+        return Some(Outcome::new("none", []));
+    }
     let state = snapshot.controller.as_ref()?;
     let usage = state.pools.iter().map(|it| {
         format!(

@@ -9,5 +9,6 @@ pub(crate) mod network;
 pub(crate) mod obstacles;
 pub(crate) mod outcome;
 pub(crate) mod pods;
+pub(crate) mod policies;
 pub(crate) mod services;
 pub(crate) mod surroundings;

@@ -11,7 +11,7 @@ use crate::model::Snapshot;
 use crate::model::install::{Component, Install, node_of, version_of};
 use crate::model::objects::{is_ready, items, name, text};
 use crate::report::cell::names;
-use crate::report::finding::Level::{Problem, Warning};
+use crate::report::finding::Level::{Note, Problem, Warning};
 use crate::report::finding::{Finding, Level};
 
 pub(crate) fn component(install: &Install, component: Component) -> Option<Outcome> {
@@ -91,7 +91,10 @@ pub(crate) fn placement(snapshot: &Snapshot) -> Option<Finding> {
     );
     let step =
         "Run two replicas, and check the Deployment's nodeSelector, affinity and tolerations.";
-    let finding = Warning.finding("ControllersOnOneNode", "controller", message);
+    let (_, replicas) = install.readiness(Component::Controller)?;
+    // One replica is the user's choice.
+    let level = if replicas == 1 { Note } else { Warning };
+    let finding = level.finding("ControllersOnOneNode", "controller", message);
     Some(finding.next(step).see(book::FAILOVER))
 }
 

@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use ferrolb_core::class::Classes;
 use ferrolb_core::providers::assigns;
 use ferrolb_core::proxy::ProxyHealth;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::outcome::Outcome;
 use crate::book;
 use crate::model::objects::{Node, name, namespace, text};
+use crate::model::service::Metadata;
 use crate::model::{Snapshot, Surroundings};
 use crate::report::cell::names;
 use crate::report::finding::Finding;
@@ -17,6 +18,7 @@ use crate::report::finding::Level::{Note, Problem, Warning};
 
 /// The oldest minor version of Kubernetes that the chart accepts.
 const OLDEST_MINOR: u32 = 31;
+const CLEANUP: &str = "service.kubernetes.io/load-balancer-cleanup";
 const ENFORCE: &str = "pod-security.kubernetes.io/enforce";
 
 pub(crate) fn kubernetes(around: &Surroundings) -> Option<Outcome> {
@@ -154,4 +156,28 @@ fn platform_of(node: &Node) -> Option<Finding> {
         _ => return None,
     };
     Some(finding.see(book::PLATFORMS))
+}
+
+/// A cloud controller manager, such as that of k3s's ServiceLB, adds its finalizer to every Service
+/// without a class, and leaves the finalizer behind when it is turned off.
+pub(crate) fn finalizers(snapshot: &Snapshot, around: &Surroundings) -> Option<Outcome> {
+    let mut providers = around.providers.as_ref()?.iter();
+    let has_provider = providers.any(|(provider, object)| assigns(provider, object));
+    let is_ours = snapshot
+        .install
+        .classes()
+        .is_none_or(|classes| classes.serve(None));
+    let services = snapshot.services.as_ref()?.iter();
+    let services = services
+        .filter(|service| is_ours && !has_provider && service.spec.load_balancer_class.is_none());
+    let findings = Vec::from_iter(services.filter_map(|service| {
+        let Metadata { namespace, name, finalizers, .. } = &service.metadata;
+        finalizers.iter().find(|finalizer| *finalizer == CLEANUP)?;
+        let message = format!("The Service has the finalizer {CLEANUP} of an earlier load balancer. No controller removes it, so deleting the Service or its namespace would hang.");
+        let patch = json!({"metadata": {"$deleteFromPrimitiveList/finalizers": [CLEANUP]}});
+        let finding = Warning.finding("OrphanedFinalizer", &service.key(), message);
+        Some(finding.next(format!("kubectl -n {namespace} patch service {name} -p '{patch}'")).see(book::K3S))
+    }));
+    let summary = format!("{} left by other load balancers", findings.len());
+    Some(Outcome::new(summary, findings))
 }

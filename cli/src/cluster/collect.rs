@@ -97,6 +97,9 @@ async fn installation(reader: &Reader<'_>, namespace: &str, parts: &[Part]) -> S
     let wants_nodes = [Part::Nodes, Part::Owners, Part::Bgp]
         .into_iter()
         .find_map(wants);
+    // A controller without a configuration has no pools to show.
+    let wants_controller =
+        wants(Part::Controller).filter(|_| !matches!(accepted, Some(Accepted::Absent)));
     let about_nodes = format!("!{SERVICE_NAME_LABEL}");
     let reports = Query::new("ferrolb.io/v1", "speakerreports").within(namespace);
     let (sources, nodes, reports, statuses, bgp, speakers, controller) = tokio::join!(
@@ -106,7 +109,7 @@ async fn installation(reader: &Reader<'_>, namespace: &str, parts: &[Part]) -> S
         async { wants(Part::Owners)?.list(l2_statuses(namespace)).await },
         async { wants(Part::Bgp)?.list(bgp_reports(namespace)).await },
         pods::speakers(reader, speakers, &summary),
-        async { pods::controller(wants(Part::Controller)?, &install, None).await },
+        async { pods::controller(wants_controller?, &install, None).await },
     );
     for (component, reports) in [(Component::Speaker, &reports), (Component::Bgp, &bgp)] {
         for report in reports.iter().flatten() {

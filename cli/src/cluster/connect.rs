@@ -30,6 +30,8 @@ pub(crate) struct Session {
     pub(crate) timeout: Duration,
     pub(crate) pod_timeout: Duration,
     pub(crate) ferrolb_namespace: Option<String>,
+    /// Whether `--as` or the kubeconfig names a user to impersonate.
+    pub(crate) is_impersonating: bool,
     /// The speakers' `/state` without addresses.
     pub(crate) summaries: PageCache,
 }
@@ -44,6 +46,7 @@ pub(crate) async fn connect(flags: &Connection) -> Result<Session> {
     };
     Ok(Session {
         server: config.cluster_url.to_string(),
+        is_impersonating: config.auth_info.impersonate.is_some(),
         client: transport::client(config, flags).context("cannot use the credentials")?,
         timeout: timeout(API_TIMEOUT),
         pod_timeout: timeout(POD_TIMEOUT),

@@ -3,6 +3,7 @@
 pub(crate) mod api_address;
 pub(crate) mod collect;
 pub(crate) mod connect;
+pub(crate) mod guards;
 pub(crate) mod page_cache;
 pub(crate) mod pods;
 pub(crate) mod reader;

@@ -41,6 +41,7 @@ pub(crate) async fn read(reader: &Reader<'_>, snapshot: &Snapshot) -> Surroundin
         namespace,
         metallb: None,
         api_address: None,
+        guards: None,
     }
 }
 

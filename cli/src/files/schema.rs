@@ -95,7 +95,7 @@ fn object(mut schema: Value, manifest: &Value) -> Violations {
     fields["metadata"] = json!({"type": "object", "properties": metadata});
     (fields["apiVersion"], fields["kind"]) = (json!({}), json!({}));
     let mut violations = validate(&schema, manifest, "");
-    if !is_subdomain(name(manifest)) {
+    if !is_subdomain(name(manifest)) && !has_variable(name(manifest)) {
         let cause = format!(
             "{} is not a valid name; use lower-case letters, digits, dashes and dots",
             manifest["metadata"]["name"]
@@ -124,6 +124,12 @@ fn is_word(text: &str, punctuation: &[char]) -> bool {
             .all(|character| character.is_ascii_alphanumeric() || punctuation.contains(&character))
 }
 
+/// Whether Flux or envsubst will replace a part of the text before the API server sees it.
+fn has_variable(text: &str) -> bool {
+    text.split_once("${")
+        .is_some_and(|(_, rest)| rest.contains('}'))
+}
+
 fn is_subdomain(name: &str) -> bool {
     name.len() <= 253
         && name == name.to_lowercase()
@@ -135,7 +141,7 @@ fn is_label(key: &str, value: &str) -> bool {
     let is_key = key.split_once('/').map_or(is_part(key), |(prefix, name)| {
         is_subdomain(prefix) && is_part(name)
     });
-    is_key && (value.is_empty() || is_part(value))
+    (is_key || has_variable(key)) && (value.is_empty() || is_part(value) || has_variable(value))
 }
 
 /// Covers the keywords that our CRDs use. As in Kubernetes, a field must be declared

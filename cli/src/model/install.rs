@@ -66,6 +66,15 @@ impl Install {
         })
     }
 
+    /// The user name of a component's service account.
+    pub(crate) fn account(&self, component: Component) -> String {
+        let named = self.workload(component).and_then(|workload| {
+            workload["spec"]["template"]["spec"]["serviceAccountName"].as_str()
+        });
+        let account = named.map_or_else(|| format!("ferrolb-{}", component.label()), str::to_owned);
+        format!("system:serviceaccount:{}:{account}", self.namespace)
+    }
+
     pub(crate) fn speaker_nodes(&self) -> impl Iterator<Item = &str> {
         self.pods(Component::Speaker)
             .map(node_of)

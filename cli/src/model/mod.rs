@@ -3,6 +3,7 @@
 //! `None` in a [`Snapshot`] means "not read": the command does not need the part, or a gap says why
 //! the part is missing.
 
+pub(crate) mod guards;
 pub(crate) mod install;
 mod migration;
 pub(crate) mod objects;
@@ -20,6 +21,7 @@ use ferrolb_core::selector::Labels;
 use jiff::Timestamp;
 use serde_json::Value;
 
+use guards::Tested;
 use install::Install;
 use objects::{Node, Owners};
 use service::Service;
@@ -61,6 +63,8 @@ pub(crate) struct Surroundings {
     pub(crate) metallb: Option<MetalLb>,
     /// None if the option is off.
     pub(crate) api_address: Option<ApiAddress>,
+    /// The admission policies of the rights that are granted.
+    pub(crate) guards: Option<Vec<Tested>>,
 }
 
 /// The API server's address.

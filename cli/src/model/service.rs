@@ -35,6 +35,8 @@ pub(crate) struct Spec {
     pub(crate) load_balancer_class: Option<String>,
     #[serde(rename = "loadBalancerIP")]
     pub(crate) load_balancer_ip: Option<String>,
+    #[serde(rename = "externalIPs")]
+    pub(crate) external_ips: Vec<String>,
     pub(crate) load_balancer_source_ranges: Vec<String>,
     pub(crate) external_traffic_policy: String,
     pub(crate) ip_families: Vec<String>,

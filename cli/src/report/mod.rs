@@ -19,6 +19,9 @@ pub(crate) struct Report {
     least: Level,
 }
 
+/// The kind of a command's report, and the key of its main list.
+pub(crate) type Shape = (&'static str, Option<&'static str>);
+
 /// Rows with the same columns. `key` and `columns` are the field names in JSON.
 pub(crate) struct Section {
     pub(crate) key: &'static str,
@@ -46,6 +49,7 @@ pub(crate) enum Strictness {
 pub(crate) enum Exit {
     Healthy = 0,
     Unknown = 1,
+    Usage = 2,
     Warnings = 3,
     Problems = 4,
     TimedOut = 124,
@@ -97,6 +101,13 @@ impl Report {
             gaps: Vec::new(),
             least: Level::Ok,
         }
+    }
+
+    /// The report of a command that has no answer, with the command's usual kind and its first list.
+    pub(crate) fn failure((kind, list): Shape, reason: &str, message: &str) -> Self {
+        let finding = Level::Unknown.finding(reason, "kubectl ferrolb", message);
+        let empty = list.map(|key| Section::table(key, [], 0, []));
+        Self::new(kind, Vec::from_iter(empty), vec![finding])
     }
 
     pub(crate) fn at_least(mut self, level: Level) -> Self {

@@ -262,6 +262,13 @@ fn choice(service: &Service, pool: &Pool, ip: IpAddr) -> &'static str {
         "the Service requests this pool, and the address was available"
     } else if service.metadata.annotations.values().any(|it| names_ip(it)) {
         "another annotation of the Service names this address"
+    } else if service
+        .spec
+        .external_ips
+        .iter()
+        .any(|listed| names_ip(listed))
+    {
+        "spec.externalIPs names this address"
     } else if is_refused || !pool.auto_assign {
         "the Service keeps an address that it got earlier"
     } else if pool.service_allocation.is_some() {

@@ -1,7 +1,9 @@
 //! `status` and `check`: one row for each check, then the findings.
 
 use crate::checks::outcome::Outcome;
-use crate::checks::{api_address, bgp, config, metallb, network, pods, services, surroundings};
+use crate::checks::{
+    api_address, bgp, config, metallb, network, pods, policies, services, surroundings,
+};
 use crate::model::install::Component;
 use crate::model::{Snapshot, Surroundings};
 use crate::report::cell::Cell;
@@ -10,9 +12,9 @@ use crate::report::{Report, Section};
 
 type Checks = Vec<(&'static str, Option<Outcome>)>;
 
-/// These checks need `/state`. The result stands without them, because the viewer role has no
-/// right to port-forward.
-const OPTIONAL: [&str; 2] = ["gossip", "pools"];
+/// The result stands without these checks. The first two need the right to port-forward, which the viewer
+/// role lacks; the others need rights that a role written for an earlier `check` may lack.
+const OPTIONAL: [&str; 4] = ["gossip", "pools", "finalizers", "policies"];
 
 pub(crate) fn status(snapshot: &Snapshot) -> Report {
     let mut checks = installation(snapshot);
@@ -22,6 +24,7 @@ pub(crate) fn status(snapshot: &Snapshot) -> Report {
 
 pub(crate) fn check(snapshot: &Snapshot, around: &Surroundings) -> Report {
     let mut checks = cluster(snapshot, around);
+    checks.push(("policies", around.guards.as_deref().map(policies::check)));
     checks.extend(installation(snapshot));
     if has_peers(snapshot) {
         checks.push(("bgp-failover", bgp::failover(snapshot)));
@@ -45,6 +48,7 @@ fn cluster(snapshot: &Snapshot, around: &Surroundings) -> Checks {
     vec![
         ("kubernetes", surroundings::kubernetes(around)),
         ("providers", surroundings::providers(snapshot, around)),
+        ("finalizers", surroundings::finalizers(snapshot, around)),
         ("kube-proxy", surroundings::kube_proxy(snapshot, around)),
         ("pod-security", surroundings::pod_security(snapshot, around)),
         ("platform", surroundings::platform(snapshot)),

@@ -91,10 +91,9 @@ fn commands_other_than_drill_only_read() {
         mock.expect(words, 0, &[]);
     }
     for request in mock.take_requests() {
-        assert!(
-            request.starts_with("GET ") && !request.contains("secrets"),
-            "{request}"
-        );
+        // This review tells `check` whether it may try dry runs, and stores nothing.
+        let only_reads = request.starts_with("GET ") || request.contains("/selfsubjectreviews ");
+        assert!(only_reads && !request.contains("secrets"), "{request}");
     }
 }
 

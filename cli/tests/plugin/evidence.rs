@@ -139,7 +139,9 @@ fn expired_lease_has_no_leader() {
 
 #[test]
 fn controllers_on_one_of_several_nodes_are_a_warning() {
-    let mock = Mock::start();
+    let (mock, mut deployment) = (Mock::start(), component("controller"));
+    deployment["spec"]["replicas"] = json!(2);
+    mock.list("deployments?ferrolb", &[deployment]);
     for (other_node, host, is_warned) in [
         (component("b"), "a", true),
         (component("b"), "b", false),
@@ -156,7 +158,11 @@ fn controllers_on_one_of_several_nodes_are_a_warning() {
         );
         for command in ["status", "check"] {
             let text = mock.expect(command, 0, &[]);
-            assert_eq!(text.contains("ControllersOnOneNode"), is_warned, "{text}");
+            assert_eq!(
+                text.contains("warning: ControllersOnOneNode"),
+                is_warned,
+                "{text}"
+            );
         }
     }
 }

@@ -13,3 +13,4 @@ mod obstacles;
 mod output;
 mod port_forward;
 mod released;
+mod scripts;

@@ -18,6 +18,8 @@ pub(crate) enum Reply {
     /// A port-forward to a pod with this `/state`.
     State(Value),
     Forbidden,
+    /// What an API server replies while it fills a cache.
+    TooManyRequests,
     Never,
 }
 
@@ -25,6 +27,8 @@ pub(crate) enum Reply {
 struct Server {
     /// By the end of the path, optionally with `?` and a part of the query.
     replies: BTreeMap<&'static str, Reply>,
+    /// Replies that go before the others, and only once.
+    first: BTreeMap<&'static str, Reply>,
     requests: Vec<String>,
 }
 
@@ -61,17 +65,23 @@ async fn respond(State(server): State<Arc<Mutex<Server>>>, request: Request) -> 
             request.method(),
             request.headers()
         ));
-        let found = server.replies.iter().find(|(key, _)| {
+        let fits = |key: &str| {
             let (path, query) = key.split_once('?').unwrap_or((key, ""));
             uri.path().ends_with(path) && uri.query().unwrap_or_default().contains(query)
-        });
-        found.map(|(_, reply)| reply.clone())
+        };
+        let first = server.first.extract_if(.., |key, _| fits(key)).next();
+        let usual = server.replies.iter().find(|(key, _)| fits(key));
+        let first = first.map(|(_, reply)| reply);
+        first.or(usual.map(|(_, reply)| reply.clone()))
     };
     let code = match reply {
         Some(Reply::Json(value)) => return value.to_string().into_response(),
         Some(Reply::State(page)) => return crate::port_forward::serve(request, page.to_string()),
         Some(Reply::Never) => std::future::pending().await,
         Some(Reply::Forbidden) => StatusCode::FORBIDDEN,
+        Some(Reply::TooManyRequests) => {
+            return (StatusCode::TOO_MANY_REQUESTS, [("retry-after", "1")]).into_response();
+        }
         None => StatusCode::NOT_FOUND,
     };
     let status = json!({"status": "Failure", "code": code.as_u16()});
@@ -166,6 +176,10 @@ impl Mock {
 
     pub(crate) fn set(&self, key: &'static str, reply: Reply) {
         self.server.lock().unwrap().replies.insert(key, reply);
+    }
+
+    pub(crate) fn set_once(&self, key: &'static str, reply: Reply) {
+        self.server.lock().unwrap().first.insert(key, reply);
     }
 
     pub(crate) fn object(&self, key: &'static str, object: Value) {

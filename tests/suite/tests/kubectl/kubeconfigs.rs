@@ -187,3 +187,25 @@ pub(crate) fn the_relay_is_private_and_ends_with_the_plugin(site: &Site) {
     })
     .unwrap();
 }
+
+pub(crate) fn the_server_is_verified_wherever_kubectl_verifies_it(site: &Site) {
+    site.run("openssl req -x509 -nodes -subj /CN=other -newkey rsa:2048 -keyout other.key -out other.crt");
+    let user = || json!({"token": site.token});
+    let insecure = json!({"certificate-authority": "", "insecure-skip-tls-verify": true});
+    site.configure(insecure, user());
+    site.both_list("", "");
+    site.both_list("", "--certificate-authority pki/ca.crt");
+    site.both_refuse("--certificate-authority other.crt", "certificate");
+    site.both_refuse(
+        "--certificate-authority pki/ca.crt --insecure-skip-tls-verify",
+        "insecure",
+    );
+
+    site.configure(json!({"insecure-skip-tls-verify": true}), user());
+    site.both_refuse("", "insecure");
+    site.configure(json!({"certificate-authority": "other.crt"}), user());
+    site.both_list("", "--insecure-skip-tls-verify");
+    site.configure(json!({"tls-server-name": "other"}), user());
+    site.both_refuse("", "certificate");
+    site.both_list("", &format!("--server {}", site.server.url()));
+}

@@ -1,8 +1,9 @@
 //! Runs the plugin beside the real kubectl, against a real API server on loopback. Both must accept
-//! the same kubeconfigs and the same files.
+//! the same kubeconfigs and the same files. `installs` also runs kustomize and Helm.
 #![cfg(test)]
 
 mod files;
+mod installs;
 mod kubeconfigs;
 mod oidc;
 mod site;
@@ -20,6 +21,9 @@ macro_rules! claims {
 fn main() -> std::process::ExitCode {
     let claims = claims![
         files::check_agrees_with_the_api_server_and_the_reader,
+        installs::rights_are_guarded_in_any_namespace_and_check_knows,
+        installs::helm_installs_after_a_try_and_creates_policies_before_rights,
+        kubeconfigs::the_server_is_verified_wherever_kubectl_verifies_it,
         kubeconfigs::files_are_merged_like_kubectls,
         kubeconfigs::the_proxy_is_kubectls,
         kubeconfigs::an_exec_plugin_runs_once,

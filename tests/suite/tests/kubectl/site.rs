@@ -12,14 +12,14 @@ use tempfile::TempDir;
 use tokio::net::TcpListener;
 use tokio::runtime::Runtime;
 
-const OBJECTS: &str = concat!(
-    "kubectl create -k '", env!("CARGO_MANIFEST_DIR"), "/../../config/crd'
+pub(crate) const CHECKOUT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
+
+const OBJECTS: &str = "
     kubectl create namespace ferrolb-system
     kubectl create service loadbalancer web --tcp=80
     kubectl create serviceaccount user
     kubectl create clusterrolebinding user --clusterrole=cluster-admin --serviceaccount=default:user --user=user
-    kubectl wait --for=condition=Established crd --all"
-);
+    kubectl wait --for=condition=Established crd --all";
 
 pub(crate) struct Site {
     pub(crate) server: ApiServer,
@@ -30,18 +30,23 @@ pub(crate) struct Site {
 }
 
 impl Site {
-    pub(crate) fn start() -> Self {
+    /// Without any object, and without the user's kubeconfig.
+    pub(crate) fn empty() -> Self {
         tools::build_plugin(&Silent).unwrap();
         let home = tempfile::tempdir().unwrap();
         let server = ApiServer::start(home.path()).unwrap();
-        let mut site = Self {
+        Self {
             server,
             runtime: Runtime::new().unwrap(),
             token: String::new(),
             home,
-        };
+        }
+    }
+
+    pub(crate) fn start() -> Self {
+        let mut site = Self::empty();
         site.run(&format!(
-            "mkdir tmp; export KUBECONFIG=kubeconfig; {OBJECTS}"
+            "mkdir tmp; export KUBECONFIG=kubeconfig; kubectl create -k '{CHECKOUT}/config/crd'; {OBJECTS}"
         ));
         site.token = site
             .run("kubectl --kubeconfig kubeconfig create token user")
@@ -83,7 +88,7 @@ impl Site {
     pub(crate) fn shell(&self, script: &str) -> Command {
         let tools = Tools::standard();
         let path = format!(
-            "{}:{}:/usr/bin:/bin",
+            "{}:{}:{CHECKOUT}/target/tools:/usr/bin:/bin",
             tools.plugins().display(),
             tools.bin().display()
         );

@@ -1,0 +1,141 @@
+//! Each right of FerroLB that an admission policy must limit, and whether the policy does.
+
+use serde_json::Value;
+
+use super::install::Component;
+use super::objects::{items, name, text};
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Guard {
+    PodStatus,
+    Endpoints,
+    ApiSlice,
+    PodDeletion,
+    OwnObjects,
+    SpeakerReports,
+    SpeakerEvents,
+    BgpReports,
+}
+
+/// How the plugin has found out.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Method {
+    DryRun,
+    Read,
+}
+
+/// A guard whose right is granted.
+pub(crate) struct Tested {
+    pub(crate) guard: Guard,
+    pub(crate) holds: bool,
+    pub(crate) method: Method,
+}
+
+/// The roles of the cluster and of FerroLB's namespace, and all admission policies with their bindings.
+pub(crate) struct Rules {
+    pub(crate) roles: Vec<Value>,
+    pub(crate) policies: Vec<Value>,
+    pub(crate) bindings: Vec<Value>,
+}
+
+impl Guard {
+    pub(crate) const ALL: [Self; 8] = [
+        Self::PodStatus,
+        Self::Endpoints,
+        Self::ApiSlice,
+        Self::PodDeletion,
+        Self::OwnObjects,
+        Self::SpeakerReports,
+        Self::SpeakerEvents,
+        Self::BgpReports,
+    ];
+
+    pub(crate) const fn policy(self) -> &'static str {
+        self.parts().0
+    }
+
+    /// The program whose service account has the right.
+    pub(crate) const fn account(self) -> Component {
+        self.parts().1
+    }
+
+    /// The policy, the account, the role that grants the right, and the resource in that role.
+    const fn parts(self) -> (&'static str, Component, &'static str, &'static str) {
+        use Component::{Bgp, Controller, Speaker};
+        match self {
+            Self::PodStatus => (
+                "ferrolb-failed-nodes",
+                Controller,
+                "ferrolb-failed-nodes",
+                "pods/status",
+            ),
+            Self::Endpoints => (
+                "ferrolb-failed-endpoints",
+                Controller,
+                "ferrolb-failed-nodes",
+                "endpointslices",
+            ),
+            Self::ApiSlice => (
+                "ferrolb-api-address",
+                Controller,
+                "ferrolb-api-address",
+                "endpointslices",
+            ),
+            Self::PodDeletion => (
+                "ferrolb-spread-controllers",
+                Controller,
+                "ferrolb-spread-controllers",
+                "pods",
+            ),
+            Self::OwnObjects => (
+                "ferrolb-controller-objects",
+                Controller,
+                "ferrolb-controller",
+                "secrets",
+            ),
+            Self::SpeakerReports => (
+                "ferrolb-speaker-statuses",
+                Speaker,
+                "ferrolb-speaker",
+                "servicel2statuses",
+            ),
+            Self::SpeakerEvents => (
+                "ferrolb-speaker-events",
+                Speaker,
+                "ferrolb-speaker",
+                "events",
+            ),
+            Self::BgpReports => ("ferrolb-bgp", Bgp, "ferrolb-bgp", "bgpreports"),
+        }
+    }
+}
+
+/// kustomize may have added a prefix or a suffix to each name.
+fn named<'a>(objects: &'a [Value], part: &'a str) -> impl Iterator<Item = &'a Value> {
+    objects
+        .iter()
+        .filter(move |object| name(object).contains(part))
+}
+
+impl Rules {
+    pub(crate) fn grant(&self, guard: Guard) -> bool {
+        let (.., role, resource) = guard.parts();
+        let mut rules = named(&self.roles, role).flat_map(|role| items(role, "/rules"));
+        rules.any(|rule| items(rule, "/resources").contains(&resource.into()))
+    }
+
+    /// Whether the policy is bound, denies, and matches the accounts of `namespace`. Only a dry run shows
+    /// whether its expressions are the shipped ones.
+    pub(crate) fn enforce(&self, guard: Guard, namespace: &str) -> bool {
+        let accounts =
+            ["[^:]+", namespace].map(|namespace| format!("system:serviceaccount:{namespace}:"));
+        named(&self.policies, guard.policy()).any(|policy| {
+            let condition = text(policy, "/spec/matchConditions/0/expression");
+            let is_bound = self.bindings.iter().any(|binding| {
+                binding["spec"]["policyName"] == name(policy)
+                    && items(binding, "/spec/validationActions").contains(&"Deny".into())
+            });
+            is_bound && accounts.iter().any(|accounts| condition.contains(accounts))
+        })
+    }
+}
