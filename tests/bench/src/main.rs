@@ -73,7 +73,7 @@ enum What {
     Answers(answers::AnswersArgs),
     /// ARP answers while a stranger floods the LAN (root).
     Flood(flood::FloodArgs),
-    /// CPU, memory and traffic of idle speakers (root).
+    /// CPU, memory, traffic and failover of 3 to 100 speakers, beside MetalLB (root).
     Rest(rest::RestArgs),
     /// Stalls of a speaker on a node full of busy pods (root).
     BusyNode(busy_node::BusyNodeArgs),

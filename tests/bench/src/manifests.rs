@@ -6,9 +6,17 @@ use serde_json::{Value, json};
 /// FerroLB's namespace.
 pub(crate) const SYSTEM: &str = "ferrolb-system";
 
+/// The pool of the Services.
+pub(crate) const MANY: &str = "10.200.0.0/16";
+
 /// The name of a member, counted from 1.
 pub(crate) fn name(member: u8) -> String {
     format!("member-{member}")
+}
+
+/// The MAC address of a member.
+pub(crate) fn mac(member: u8) -> String {
+    Network::Lan.mac(plan::node_host(member + 1))
 }
 
 /// The namespace.
@@ -19,15 +27,26 @@ pub(crate) fn namespace() -> Value {
 /// The configuration. The first pool is on no node's subnet, so any node may announce its
 /// addresses; the lab's sample Services keep theirs in the second.
 pub(crate) fn configuration() -> Value {
-    let pools = "pools:\n\
-        - {name: many, addresses: [10.200.0.0/16]}\n\
-        - {name: lan, addresses: [10.77.0.240-10.77.0.250, fd77::f0-fd77::ff]}\n";
+    let pools = format!("pools:\n\
+        - {{name: many, addresses: [{MANY}]}}\n\
+        - {{name: lan, addresses: [10.77.0.240-10.77.0.250, fd77::f0-fd77::ff]}}\n");
     json!({
         "apiVersion": "v1",
         "kind": "ConfigMap",
         "metadata": {"name": "ferrolb", "namespace": SYSTEM},
         "data": {"config.yaml": pools},
     })
+}
+
+/// The status of each member's Node and pod.
+pub(crate) fn statuses(count: u8) -> Value {
+    list((1..=count).flat_map(|member| {
+        let kinds = [("Node", node_status(member)), ("Pod", pod_status(member))];
+        kinds.map(|(kind, status)| {
+            let metadata = json!({"name": name(member), "namespace": SYSTEM});
+            json!({"apiVersion": "v1", "kind": kind, "metadata": metadata, "status": status["status"]})
+        })
+    }))
 }
 
 /// The status of a member's Node, with the address at which the controller probes it.

@@ -13,7 +13,7 @@ use ferrolb_lab::lab::{Lab, Options};
 use ferrolb_lab::plan::{self, Network};
 use ferrolb_lab::progress::{Silent, Stderr};
 use ferrolb_lab::tools::{self, Product};
-use ferrolb_lab::{files, interrupt, netns, wait};
+use ferrolb_lab::{files, interrupt, netns, run, wait};
 use serde_json::{Value, json};
 
 use crate::client::apply;
@@ -33,7 +33,8 @@ pub(crate) struct Rig {
     pub(crate) workload: Workload,
     pub(crate) lab: Lab,
     speaker: PathBuf,
-    kubeconfig: PathBuf,
+    forwarder: PathBuf,
+    pub(crate) kubeconfig: PathBuf,
     pub(crate) controller: ChildGuard,
     _lock: LabLock,
 }
@@ -42,15 +43,21 @@ pub(crate) struct Rig {
 pub(crate) struct Members<'a> {
     rig: &'a Rig,
     programs: Vec<ChildGuard>,
+    forwarders: Vec<ChildGuard>,
+    services: usize,
 }
 
 impl Rig {
-    /// Brings it up with room for `members` speakers.
-    pub(crate) fn up(members: u8) -> Result<Self> {
+    /// Brings it up with room for `members` speakers. The programs are this checkout's, unless a `folder` has others.
+    pub(crate) fn up(members: u8, folder: Option<&Path>) -> Result<Self> {
         interrupt::watch()?;
-        let programs = tools::build(&[Product::Controller, Product::Speaker], &Stderr::new())?;
-        let [controller, speaker] = programs.as_slice() else {
-            anyhow::bail!("expected 2 programs, {} were built", programs.len());
+        let products = [Product::Controller, Product::Speaker, Product::Forwarder];
+        let programs = match folder {
+            Some(folder) => products.map(|product| folder.join(product.name())).into(),
+            None => tools::build(&products, &Stderr::new())?,
+        };
+        let [controller, speaker, forwarder] = programs.as_slice() else {
+            anyhow::bail!("expected 3 programs, {} were built", programs.len());
         };
         let (lab, lock) = lab_lock::acquire()?;
         lab.down(&Silent)?;
@@ -61,6 +68,7 @@ impl Rig {
                 workload,
                 lab,
                 speaker: speaker.clone(),
+                forwarder: forwarder.clone(),
                 kubeconfig,
                 controller,
                 _lock: lock,
@@ -72,31 +80,40 @@ impl Rig {
         }
     }
 
-    /// Starts `count` speakers, creates the Services, and waits until each speaker has its
-    /// share of them. Once: IPs that are there before the last speaker do not move to it.
+    /// Starts `count` speakers, creates the Services, and waits until each has an
+    /// owner. Once: IPs that are there before the last speaker do not move to it.
     pub(crate) fn members(&self, count: u8, services: usize) -> Result<Members<'_>> {
         let mut members = Members {
             rig: self,
             programs: Vec::new(),
+            forwarders: Vec::new(),
+            services: 0,
         };
         apply(&self.lab, &manifests::nodes(count))?;
         apply(&self.lab, &manifests::pods(count))?;
+        let mut command = self.lab.kubectl_command();
+        command.args(["apply", "--server-side", "--subresource=status", "-f", "-"]);
+        run::with_input(&mut command, &manifests::statuses(count).to_string())?;
         for member in 1..=count {
-            for (kind, status) in [
-                ("node", manifests::node_status(member)),
-                ("pod", manifests::pod_status(member)),
-            ] {
-                let (name, status) = (manifests::name(member), status.to_string());
-                let patch = ["-n", manifests::SYSTEM, "patch", kind, &name];
-                let how = ["--subresource=status", "--type=merge", "-p", &status];
-                self.lab.kubectl(patch.iter().chain(&how))?;
-            }
+            members.forwarders.push(self.start_forwarder(member)?);
             members.programs.push(self.start(member)?);
         }
-        members.wait_until_shared(0)?;
+        members.wait_until_agreed()?;
         self.workload.create(services)?;
-        members.wait_until_shared(services)?;
+        members.services = services;
+        members.wait_until_agreed()?;
         Ok(members)
+    }
+
+    fn socket(&self, member: u8) -> PathBuf {
+        self.lab.dirs().file(&format!("{}.socket", manifests::name(member)))
+    }
+
+    fn start_forwarder(&self, member: u8) -> Result<ChildGuard> {
+        let (dirs, name) = (self.lab.dirs(), manifests::name(member));
+        let mut command = netns::exec(&dirs.name(&name), [&self.forwarder]);
+        command.env("FERROLB_FORWARDER_SOCKET", self.socket(member));
+        Ok(ChildGuard::start(&command, &dirs.log(&format!("forwarder-{member}")))?)
     }
 
     fn start(&self, member: u8) -> Result<ChildGuard> {
@@ -107,6 +124,7 @@ impl Rig {
         command
             .env("KUBECONFIG", &self.kubeconfig)
             .env("FERROLB_STATE_DIRECTORY", kept)
+            .env("FERROLB_FORWARDER_SOCKET", self.socket(member))
             .env("FERROLB_NODE_NAME", &name)
             .env("FERROLB_GOSSIP_ADDRESS", address(member)?.to_string());
         let log = self.lab.dirs().log(&name);
@@ -123,19 +141,28 @@ impl Drop for Rig {
 }
 
 impl Members<'_> {
-    /// Waits until each sees all others, each IP has an owner, and the IPs are spread.
-    fn wait_until_shared(&self, services: usize) -> Result<()> {
+    /// Waits until each speaker sees all others, and each IP has one owner.
+    pub(crate) fn wait_until_agreed(&self) -> Result<()> {
         wait::until("the speakers to agree", TIMEOUT, || {
             let all = self.metrics().map_err(|error| format!("{error:#}"))?;
-            let each =
-                |name: &str| -> Vec<f64> { all.iter().map(|one| one.sum(name, "")).collect() };
-            let members = each("ferrolb_speaker_gossip_members");
-            let owned = each("ferrolb_speaker_owned_ips");
-            are_at_rest(&members, &owned, services)
-                .then_some(())
-                .ok_or_else(|| format!("they see {members:?} members and own {owned:?} IPs"))
+            let sum = |name| all.iter().map(|one| one.sum(name, "")).sum::<f64>();
+            let found = [sum("ferrolb_speaker_gossip_members"), sum("ferrolb_speaker_owned_ips")];
+            let found = found.map(|count| count as usize);
+            (found == [all.len() * all.len(), self.services]).then_some(()).ok_or(format!("members and IPs: {found:?}"))
         })?;
         Ok(())
+    }
+
+    /// The IPs that all speakers together have taken over so far.
+    pub(crate) fn takeovers(&self) -> Result<f64> {
+        let all = self.metrics()?.into_iter();
+        Ok(all.map(|one| one.sum("ferrolb_speaker_takeovers_total", "")).sum())
+    }
+
+    /// The processes of each member's pod: its speaker and its forwarder.
+    pub(crate) fn pods(&self) -> Vec<Vec<u32>> {
+        let pairs = self.programs.iter().zip(&self.forwarders);
+        pairs.map(|(speaker, forwarder)| vec![speaker.pid(), forwarder.pid()]).collect()
     }
 
     /// The metrics of each member.
@@ -164,17 +191,6 @@ impl Members<'_> {
     }
 }
 
-/// Judged by what each sees and owns.
-fn are_at_rest(members: &[f64], owned: &[f64], services: usize) -> bool {
-    let count = members.len() as f64;
-    let most = owned.iter().copied().fold(0.0, f64::max);
-    let least = owned.iter().copied().fold(f64::INFINITY, f64::min);
-    let sum: f64 = owned.iter().sum();
-    members.iter().all(|seen| (seen - count).abs() < 0.5)
-        && (sum - services as f64).abs() < 0.5
-        && most - least < 1.5
-}
-
 /// The address of a member, after those of the lab's own nodes.
 fn address(member: u8) -> Result<Ipv4Addr> {
     Ok(Network::Lan.v4(plan::node_host(member + 1)).parse()?)
@@ -190,7 +206,7 @@ fn bring_up(lab: &Lab, members: u8, controller: &Path) -> Result<(PathBuf, Child
     };
     lab.up(&options, &Stderr::new())?;
     for member in 1..=members {
-        lab.add_machine(&manifests::name(member), plan::node_host(member + 1))?;
+        add_member(lab, member, members)?;
     }
     // Without these, speakers would write no reports and the controller would read none.
     for folder in ["config/crd", "config/reports"] {
@@ -211,6 +227,25 @@ fn bring_up(lab: &Lab, members: u8, controller: &Path) -> Result<(PathBuf, Child
     Ok((inside, kept))
 }
 
+/// A machine with the one rule of kube-proxy that the forwarder looks for. Its neighbours are permanent,
+/// because all namespaces share the kernel's limit of 1,024 others.
+fn add_member(lab: &Lab, member: u8, members: u8) -> Result<()> {
+    let machine = lab.add_machine(&manifests::name(member), plan::node_host(member + 1))?;
+    let hosts = [plan::API].into_iter().chain((2..=members + 1).map(plan::node_host));
+    let neighbours = hosts.map(|host| {
+        let (ip, mac) = (Network::Lan.v4(host), Network::Lan.mac(host));
+        format!("neighbour replace {ip} lladdr {mac} dev eth0\n")
+    });
+    run::with_input(&mut netns::exec(&machine, ["ip", "-batch", "-"]), &String::from_iter(neighbours))?;
+    let rule = format!(
+        "table ip proxy {{ chain output {{ type nat hook output priority -100; ip daddr {} dnat to {}; }}; }}",
+        manifests::MANY,
+        address(member)?
+    );
+    run::with_input(&mut netns::exec(&machine, ["nft", "-f", "-"]), &rule)?;
+    Ok(())
+}
+
 /// The administrator's kubeconfig for use on the LAN.
 fn inside(lab: &Lab) -> Result<PathBuf> {
     let mut config: Value = files::read_json(&lab.dirs().file("admin.kubeconfig"))?;
@@ -224,17 +259,4 @@ fn inside(lab: &Lab) -> Result<PathBuf> {
     let path = lab.dirs().file("inside.kubeconfig");
     files::write_json(&path, &config)?;
     Ok(path)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::are_at_rest;
-
-    #[test]
-    fn speakers_that_see_all_and_share_all_are_at_rest() {
-        assert!(are_at_rest(&[3.0; 3], &[3.0, 4.0, 3.0], 10));
-        assert!(!are_at_rest(&[3.0, 3.0, 2.0], &[3.0, 4.0, 3.0], 10));
-        assert!(!are_at_rest(&[3.0; 3], &[2.0, 5.0, 3.0], 10));
-        assert!(!are_at_rest(&[3.0; 3], &[3.0, 3.0, 3.0], 10));
-    }
 }

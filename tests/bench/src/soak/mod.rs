@@ -58,7 +58,7 @@ pub(crate) struct SoakArgs {
 
 /// Soaks, prints interim reports, and prints the final one.
 pub(crate) fn run(args: &SoakArgs) -> Result<()> {
-    let rig = Rig::up(args.members)?;
+    let rig = Rig::up(args.members, None)?;
     let mut members = rig.members(args.members, usize::from(args.services))?;
     lose(&rig.lab, args.loss)?;
     let _busy = (!args.idle).then(Busy::everywhere);
