@@ -27,9 +27,11 @@ pub(crate) fn namespace() -> Value {
 /// The configuration. The first pool is on no node's subnet, so any node may announce its
 /// addresses; the lab's sample Services keep theirs in the second.
 pub(crate) fn configuration() -> Value {
-    let pools = format!("pools:\n\
+    let pools = format!(
+        "pools:\n\
         - {{name: many, addresses: [{MANY}]}}\n\
-        - {{name: lan, addresses: [10.77.0.240-10.77.0.250, fd77::f0-fd77::ff]}}\n");
+        - {{name: lan, addresses: [10.77.0.240-10.77.0.250, fd77::f0-fd77::ff]}}\n"
+    );
     json!({
         "apiVersion": "v1",
         "kind": "ConfigMap",

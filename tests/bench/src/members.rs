@@ -106,14 +106,19 @@ impl Rig {
     }
 
     fn socket(&self, member: u8) -> PathBuf {
-        self.lab.dirs().file(&format!("{}.socket", manifests::name(member)))
+        self.lab
+            .dirs()
+            .file(&format!("{}.socket", manifests::name(member)))
     }
 
     fn start_forwarder(&self, member: u8) -> Result<ChildGuard> {
         let (dirs, name) = (self.lab.dirs(), manifests::name(member));
         let mut command = netns::exec(&dirs.name(&name), [&self.forwarder]);
         command.env("FERROLB_FORWARDER_SOCKET", self.socket(member));
-        Ok(ChildGuard::start(&command, &dirs.log(&format!("forwarder-{member}")))?)
+        Ok(ChildGuard::start(
+            &command,
+            &dirs.log(&format!("forwarder-{member}")),
+        )?)
     }
 
     fn start(&self, member: u8) -> Result<ChildGuard> {
@@ -146,9 +151,14 @@ impl Members<'_> {
         wait::until("the speakers to agree", TIMEOUT, || {
             let all = self.metrics().map_err(|error| format!("{error:#}"))?;
             let sum = |name| all.iter().map(|one| one.sum(name, "")).sum::<f64>();
-            let found = [sum("ferrolb_speaker_gossip_members"), sum("ferrolb_speaker_owned_ips")];
+            let found = [
+                sum("ferrolb_speaker_gossip_members"),
+                sum("ferrolb_speaker_owned_ips"),
+            ];
             let found = found.map(|count| count as usize);
-            (found == [all.len() * all.len(), self.services]).then_some(()).ok_or(format!("members and IPs: {found:?}"))
+            (found == [all.len() * all.len(), self.services])
+                .then_some(())
+                .ok_or(format!("members and IPs: {found:?}"))
         })?;
         Ok(())
     }
@@ -156,13 +166,17 @@ impl Members<'_> {
     /// The IPs that all speakers together have taken over so far.
     pub(crate) fn takeovers(&self) -> Result<f64> {
         let all = self.metrics()?.into_iter();
-        Ok(all.map(|one| one.sum("ferrolb_speaker_takeovers_total", "")).sum())
+        Ok(all
+            .map(|one| one.sum("ferrolb_speaker_takeovers_total", ""))
+            .sum())
     }
 
     /// The processes of each member's pod: its speaker and its forwarder.
     pub(crate) fn pods(&self) -> Vec<Vec<u32>> {
         let pairs = self.programs.iter().zip(&self.forwarders);
-        pairs.map(|(speaker, forwarder)| vec![speaker.pid(), forwarder.pid()]).collect()
+        pairs
+            .map(|(speaker, forwarder)| vec![speaker.pid(), forwarder.pid()])
+            .collect()
     }
 
     /// The metrics of each member.
@@ -231,12 +245,17 @@ fn bring_up(lab: &Lab, members: u8, controller: &Path) -> Result<(PathBuf, Child
 /// because all namespaces share the kernel's limit of 1,024 others.
 fn add_member(lab: &Lab, member: u8, members: u8) -> Result<()> {
     let machine = lab.add_machine(&manifests::name(member), plan::node_host(member + 1))?;
-    let hosts = [plan::API].into_iter().chain((2..=members + 1).map(plan::node_host));
+    let hosts = [plan::API]
+        .into_iter()
+        .chain((2..=members + 1).map(plan::node_host));
     let neighbours = hosts.map(|host| {
         let (ip, mac) = (Network::Lan.v4(host), Network::Lan.mac(host));
         format!("neighbour replace {ip} lladdr {mac} dev eth0\n")
     });
-    run::with_input(&mut netns::exec(&machine, ["ip", "-batch", "-"]), &String::from_iter(neighbours))?;
+    run::with_input(
+        &mut netns::exec(&machine, ["ip", "-batch", "-"]),
+        &String::from_iter(neighbours),
+    )?;
     let rule = format!(
         "table ip proxy {{ chain output {{ type nat hook output priority -100; ip daddr {} dnat to {}; }}; }}",
         manifests::MANY,

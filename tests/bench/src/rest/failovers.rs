@@ -25,7 +25,15 @@ const SETTLED: Duration = Duration::from_millis(500);
 /// The milliseconds of each failover. `recover` waits until the node is back.
 pub(super) fn run(rig: &Rig, trials: usize, recover: impl Fn() -> Result<()>) -> Result<Vec<f64>> {
     let mut times = Vec::new();
-    for ip in rig.workload.ips().into_iter().collect::<Vec<_>>().iter().cycle().take(trials) {
+    for ip in rig
+        .workload
+        .ips()
+        .into_iter()
+        .collect::<Vec<_>>()
+        .iter()
+        .cycle()
+        .take(trials)
+    {
         if !times.is_empty() {
             recover()?;
         }
@@ -50,12 +58,20 @@ fn trial(rig: &Rig, ip: Ipv4Addr) -> Result<Duration> {
         observed::sole(&answers, least).ok_or(format!("{} answers", answers.len()))
     })?;
     let (port, before) = (port_of(owner)?, Instant::now() - SETTLED);
-    let set_port = |state| run::line(&format!("ip -n {} link set {port} {state}", rig.lab.lan_namespace()));
+    let set_port = |state| {
+        run::line(&format!(
+            "ip -n {} link set {port} {state}",
+            rig.lab.lan_namespace()
+        ))
+    };
     set_port("down")?;
     let first = wait::until("another host to answer ARP", TIMEOUT, || {
         observed::first_of_another(&watcher.since(before), owner).ok_or("none does".to_owned())
     })?;
-    let mut earlier = watcher.since(before).into_iter().filter(|answer| answer.at < first.at);
+    let mut earlier = watcher
+        .since(before)
+        .into_iter()
+        .filter(|answer| answer.at < first.at);
     let last = earlier.next_back().context("the owner never answered")?;
     pause(DOWN)?;
     set_port("up")?;
@@ -63,6 +79,9 @@ fn trial(rig: &Rig, ip: Ipv4Addr) -> Result<Duration> {
 }
 
 fn port_of(mac: Mac) -> Result<String> {
-    let member = (1..plan::CLIENT - plan::node_host(1)).find(|member| manifests::mac(*member) == mac.to_string());
-    member.map(manifests::name).with_context(|| format!("{mac} belongs to no speaker"))
+    let member = (1..plan::CLIENT - plan::node_host(1))
+        .find(|member| manifests::mac(*member) == mac.to_string());
+    member
+        .map(manifests::name)
+        .with_context(|| format!("{mac} belongs to no speaker"))
 }

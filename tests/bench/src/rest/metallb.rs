@@ -17,14 +17,18 @@ use crate::members::Rig;
 pub(super) fn start(rig: &Rig, count: u8) -> Result<Vec<ChildGuard>> {
     let (lab, tools) = (&rig.lab, Tools::standard());
     tools.ensure(Need::MetalLb, &Stderr::new())?;
-    let crds = metallb::source()?.join("config/crd/bases").display().to_string();
+    let crds = metallb::source()?
+        .join("config/crd/bases")
+        .display()
+        .to_string();
     lab.kubectl(["apply", "--server-side", "--force-conflicts", "-f", &crds])?;
     lab.kubectl(["wait", "--for=condition=Established", "crds", "--all"])?;
-    let object = |kind, spec| {
-        json!({"apiVersion": "metallb.io/v1beta1", "kind": kind, "metadata": {"name": "metallb", "namespace": SYSTEM}, "spec": spec})
-    };
+    let object = |kind, spec| json!({"apiVersion": "metallb.io/v1beta1", "kind": kind, "metadata": {"name": "metallb", "namespace": SYSTEM}, "spec": spec});
     // The pool overlaps FerroLB's own, so FerroLB's controller rejects it and changes nothing.
-    apply(lab, &object("IPAddressPool", json!({"addresses": [manifests::MANY]})))?;
+    apply(
+        lab,
+        &object("IPAddressPool", json!({"addresses": [manifests::MANY]})),
+    )?;
     apply(lab, &object("L2Advertisement", json!({})))?;
     let keys = lab.dirs().file("memberlist");
     files::create_dir(&keys)?;
@@ -37,10 +41,16 @@ pub(super) fn start(rig: &Rig, count: u8) -> Result<Vec<ChildGuard>> {
             .env("METALLB_NAMESPACE", SYSTEM)
             .env("METALLB_NODE_NAME", &name)
             .env("METALLB_POD_NAME", &name)
-            .env("METALLB_ML_BIND_ADDR", Network::Lan.v4(plan::node_host(member + 1)))
+            .env(
+                "METALLB_ML_BIND_ADDR",
+                Network::Lan.v4(plan::node_host(member + 1)),
+            )
             .env("METALLB_ML_LABELS", "app.kubernetes.io/component=speaker")
             .env("METALLB_ML_SECRET_KEY_PATH", &keys);
-        Ok(ChildGuard::start(&command, &lab.dirs().log(&format!("metallb-{member}")))?)
+        Ok(ChildGuard::start(
+            &command,
+            &lab.dirs().log(&format!("metallb-{member}")),
+        )?)
     };
     (1..=count).map(start).collect()
 }

@@ -49,8 +49,17 @@ pub(crate) struct RestArgs {
 /// Measures each number of speakers and prints the table.
 pub(crate) fn run(args: &RestArgs) -> Result<()> {
     let head = [
-        "", "speakers", "CPU %", "wake-ups/s", "frames/s", "kB/s", "MiB", "needless takeovers",
-        "failover ms", "worst", "trials",
+        "",
+        "speakers",
+        "CPU %",
+        "wake-ups/s",
+        "frames/s",
+        "kB/s",
+        "MiB",
+        "needless takeovers",
+        "failover ms",
+        "worst",
+        "trials",
     ];
     let (mut table, mut sentences) = (Table::new(1, &head), Vec::new());
     let mut add = |row: Vec<String>| {
@@ -100,7 +109,9 @@ fn beside_metallb(args: &RestArgs, rig: &Rig, count: u8) -> Result<Vec<String>> 
 }
 
 fn at_rest(name: &str, args: &RestArgs, rig: &Rig, pods: &[Pod]) -> Result<Vec<String>> {
-    let used = usage::median(pods, || rig.workload.rest(Duration::from_secs(args.seconds)))?;
+    let used = usage::median(pods, || {
+        rig.workload.rest(Duration::from_secs(args.seconds))
+    })?;
     Ok(vec![
         name.to_owned(),
         pods.len().to_string(),
@@ -117,5 +128,9 @@ fn cells(milliseconds: &[f64]) -> [String; 3] {
         let figures = Figures::of(milliseconds);
         figures.map_or_else(String::new, |figures| format!("{:.0}", pick(figures)))
     };
-    [figure(|figures| figures.median), figure(|figures| figures.max), milliseconds.len().to_string()]
+    [
+        figure(|figures| figures.median),
+        figure(|figures| figures.max),
+        milliseconds.len().to_string(),
+    ]
 }

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
-use ferrolb_lab::run;
+use rustix::process::{Pid, setpriority_process};
 
 use super::usage;
 use crate::busy::Busy;
@@ -26,22 +26,33 @@ pub(super) fn run(rig: &Rig, members: &Members<'_>) -> Result<String> {
     let mut threads = Vec::new();
     for &pid in pods.iter().flatten() {
         // The main thread has lowered its priority itself.
-        threads.extend(usage::threads(pid)?.into_iter().filter(|thread| *thread != pid));
+        threads.extend(
+            usage::threads(pid)?
+                .into_iter()
+                .filter(|thread| *thread != pid),
+        );
     }
-    let renice = |nice: &str| {
-        let mut command = run::command("renice", ["-n", nice, "-p"]);
-        run::output(command.args(threads.iter().map(u32::to_string)))
+    let renice = |nice| {
+        for thread in threads
+            .iter()
+            .filter_map(|thread| Pid::from_raw(thread.cast_signed()))
+        {
+            // A thread for blocking work may have ended.
+            let _ended = setpriority_process(Some(thread), nice);
+        }
     };
-    renice("19")?;
+    renice(19);
     let used = usage::median(&pods, || {
         let _busy = [(); LOAD].map(|()| Busy::everywhere());
         pause(STARVED)
     })?;
-    renice("0")?;
+    renice(0);
     let end = Instant::now();
     pause(RECOVERY)?;
     let owners = || {
-        let macs = (1..=u8::MAX).take(pods.len()).filter_map(|member| manifests::mac(member).parse().ok());
+        let macs = (1..=u8::MAX)
+            .take(pods.len())
+            .filter_map(|member| manifests::mac(member).parse().ok());
         Vec::from_iter(macs.map(|mac| rig.workload.heard().owned_by(mac)))
     };
     let (first, recovered) = (owners(), members.takeovers()?);
@@ -55,6 +66,9 @@ pub(super) fn run(rig: &Rig, members: &Members<'_>) -> Result<String> {
         used.cpu * 100.0,
         recovered - at_start,
     );
-    ensure!(owned == all && later < 0.5 && owners() == first, "{sentence}");
+    ensure!(
+        owned == all && later < 0.5 && owners() == first,
+        "{sentence}"
+    );
     Ok(sentence)
 }

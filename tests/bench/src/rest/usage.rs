@@ -32,7 +32,11 @@ pub(super) fn median(pods: &[Pod], period: impl FnOnce() -> Result<()>) -> Resul
     let middle = |values: Vec<f64>| Figures::of(&values).map_or(0.0, |figures| figures.median);
     let rate = |counter: fn(&Used) -> f64| {
         let pairs = before.iter().zip(&after);
-        middle(pairs.map(|(first, last)| (counter(last) - counter(first)) / seconds).collect())
+        middle(
+            pairs
+                .map(|(first, last)| (counter(last) - counter(first)) / seconds)
+                .collect(),
+        )
     };
     Ok(Used {
         cpu: rate(|used| used.cpu),
@@ -61,15 +65,23 @@ fn read(pod: &[u32]) -> Result<Used> {
     let (_, counters) = links.split_once("eth0:").context("no eth0")?;
     // Eight counters of received traffic come first.
     let sent = numbers(counters).into_iter().skip(8);
-    [used.bytes, used.frames] = <[f64; 2]>::try_from(Vec::from_iter(sent.take(2))).ok().context("no counters of eth0")?;
+    [used.bytes, used.frames] = <[f64; 2]>::try_from(Vec::from_iter(sent.take(2)))
+        .ok()
+        .context("no counters of eth0")?;
     Ok(used)
 }
 
 pub(super) fn threads(pid: u32) -> Result<Vec<u32>> {
-    let entries = std::fs::read_dir(format!("/proc/{pid}/task")).with_context(|| format!("process {pid} has ended"))?;
-    Ok(entries.flatten().filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect())
+    let entries = std::fs::read_dir(format!("/proc/{pid}/task"))
+        .with_context(|| format!("process {pid} has ended"))?;
+    Ok(entries
+        .flatten()
+        .filter_map(|entry| entry.file_name().to_str()?.parse().ok())
+        .collect())
 }
 
 fn numbers(text: &str) -> Vec<f64> {
-    text.split_whitespace().map_while(|word| word.parse().ok()).collect()
+    text.split_whitespace()
+        .map_while(|word| word.parse().ok())
+        .collect()
 }
