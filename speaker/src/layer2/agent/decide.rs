@@ -81,7 +81,7 @@ impl Agent {
     /// Resumes the `kept` claims, then steps the election if an input has changed or a timer has
     /// expired.
     pub(super) fn decide(&mut self, kept: &KeptClaims, now: Instant) {
-        let touched = std::mem::take(&mut self.changes.election);
+        let mut touched = std::mem::take(&mut self.changes.election);
         if touched.any() {
             self.outputs.note(Note::Counted {
                 live: 1 + self.peers.members().live().count(),
@@ -110,6 +110,8 @@ impl Agent {
         };
         let mut actions = self.election.resume(kept, &input, now);
         actions.extend(self.election.step(&input, touched.clone(), now));
+        // A helper can also take an IP that no input has touched, and must stop helping with that IP.
+        touched.ips.extend(actions.iter().filter_map(taken_ip));
         self.apply(actions, now);
         let answers = Helping {
             node: &self.node,
@@ -220,6 +222,13 @@ pub(super) fn is_new(ip: IpAddr, members: &Members, election: &Election) -> bool
     let claims = members.claims_on(ip);
     let known = claims.best.or(claims.last).is_some();
     !known && election.epoch(ip).is_none()
+}
+
+const fn taken_ip(action: &Action) -> Option<IpAddr> {
+    match action {
+        Action::TakeOver { ip, .. } => Some(*ip),
+        _ => None,
+    }
 }
 
 fn is_failover(action: &Action) -> bool {
