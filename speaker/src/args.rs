@@ -79,7 +79,7 @@ pub struct Args {
     pub node_silence_ms: u64,
 
     /// Gossip interval in milliseconds; the same on every node. 0 follows the number of
-    /// speakers: 50 up to 5 speakers, 100 up to 50, 200 beyond.
+    /// speakers: 50 up to 5 speakers, 100 up to 20, then 5 for each speaker, up to 1000.
     #[arg(long, env = "FERROLB_GOSSIP_INTERVAL_MS", default_value_t = 0)]
     pub gossip_interval_ms: u64,
 

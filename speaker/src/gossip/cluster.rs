@@ -11,18 +11,17 @@ use chitchat::{
 };
 
 use super::admission::KEYS_MAX;
-use super::interval::Interval;
 use super::message::{Change, KEY_MAX, Message, NodeDelta, VALUE_MAX};
-use super::roster::{Incarnation, Observation, Version};
+use super::roster::{Incarnation, Observation, PACE, Version};
 use super::seal::CLUSTER;
 use super::transport::SealedTransport;
 
-/// chitchat's default. A lower one gives false alarms from the mechanics of
-/// gossip alone; to detect faster, shorten the interval.
-const PHI_THRESHOLD: f64 = 8.0;
-const SAMPLES: usize = 1_000;
-/// A gap longer than this many intervals is not a sample of the usual gap.
-const LONGEST_GAP: u32 = 10;
+/// The interval of chitchat's own rounds. The transport drops their messages, because the driver begins
+/// all exchanges. So these rounds only remove dead members and deleted keys.
+const HOUSEKEEPING: Duration = Duration::from_secs(5);
+/// chitchat's failure detector only decides whom chitchat forgets. It takes longer gaps for outages.
+const LONGEST_GAP: Duration = Duration::from_secs(10);
+const SAMPLES: usize = 100;
 /// How long dead members are remembered. After half of it digests no longer mention them,
 /// which keeps those short while all speakers are replaced.
 const DEAD_FOR: Duration = Duration::from_secs(600);
@@ -52,10 +51,9 @@ impl Cluster {
     /// Starts chitchat on the transport's socket.
     pub(super) async fn start(
         own: &Incarnation,
-        interval: Interval,
         transport: &SealedTransport,
     ) -> anyhow::Result<Self> {
-        let config = configuration(own, interval);
+        let config = configuration(own);
         let server = spawn_chitchat(config, Vec::new(), transport).await?;
         Ok(Self { server })
     }
@@ -68,13 +66,11 @@ impl Cluster {
     ) -> Vec<Observation> {
         let chitchat = self.server.chitchat();
         let chitchat = chitchat.lock().await;
-        let live: HashSet<&ChitchatId> = chitchat.live_nodes().collect();
         let scheduled_for_deletion: HashSet<&ChitchatId> =
             chitchat.scheduled_for_deletion_nodes().collect();
         let states = chitchat.node_states().iter();
         states
             .map(|(chitchat_id, state)| Observation {
-                alive: live.contains(chitchat_id),
                 scheduled_for_deletion: scheduled_for_deletion.contains(chitchat_id),
                 ..observation(chitchat_id, state, &known)
             })
@@ -89,6 +85,7 @@ impl Cluster {
         let before = state.max_version();
         if before == 0 {
             state.set(FORMAT.0, FORMAT.1);
+            state.set(PACE.0, PACE.1);
         }
         let refused = apply(state, changes);
         if state.max_version() == before {
@@ -133,20 +130,18 @@ impl Cluster {
     }
 }
 
-fn configuration(own: &Incarnation, interval: Interval) -> ChitchatConfig {
-    let interval = interval.shortest();
+fn configuration(own: &Incarnation) -> ChitchatConfig {
     ChitchatConfig {
         chitchat_id: ChitchatId::new(own.node.as_str(), own.generation, own.addr),
         cluster_id: CLUSTER.to_owned(),
-        gossip_interval: interval,
+        gossip_interval: HOUSEKEEPING,
         listen_addr: own.addr,
         seed_nodes: Vec::new(),
         failure_detector_config: FailureDetectorConfig {
-            phi_threshold: PHI_THRESHOLD,
             sampling_window_size: SAMPLES,
-            max_interval: interval * LONGEST_GAP,
-            initial_interval: interval / 2,
+            max_interval: LONGEST_GAP,
             dead_node_grace_period: DEAD_FOR,
+            ..FailureDetectorConfig::default()
         },
         marked_for_deletion_grace_period: DELETED_FOR,
         catchup_callback: None,
@@ -164,7 +159,7 @@ fn incarnation(chitchat_id: &ChitchatId) -> Incarnation {
     }
 }
 
-/// The caller fills in the failure detector's verdict.
+/// The driver fills in `beats` and `behind`.
 fn observation(
     chitchat_id: &ChitchatId,
     state: &NodeState,
@@ -181,7 +176,7 @@ fn observation(
     Observation {
         heartbeat: state.heartbeat().into(),
         version,
-        alive: false,
+        beats: false,
         scheduled_for_deletion: false,
         behind: false,
         complete: state.contains_key(COMPLETE),

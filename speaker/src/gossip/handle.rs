@@ -16,6 +16,7 @@ use super::counters::{DropReason, GossipCounters};
 use super::driver::Driver;
 use super::interval::Interval;
 use super::link::{Filter, Link};
+use super::pulses::Pulses;
 use super::roster::{Incarnation, Roster};
 use super::seal::Keyring;
 use super::signals::Signals;
@@ -126,9 +127,9 @@ impl Gossip {
         };
         let transport = SealedTransport {
             link: Arc::new(link),
-            signals: Arc::new(Signals::new(own.clone(), options.interval)),
+            signals: Arc::new(Signals::new(own.clone())),
         };
-        let started = Cluster::start(&own, options.interval, &transport).await;
+        let started = Cluster::start(&own, &transport).await;
         let cluster = started.map_err(|error| GossipError::SessionId {
             listen,
             reason: format!("{error:#}"),
@@ -141,6 +142,7 @@ impl Gossip {
             cluster: Arc::clone(&cluster),
             link: Arc::clone(&transport.link),
             signals: Arc::clone(&transport.signals),
+            pulses: Pulses::default(),
             roster: Roster::new(own.clone(), options.interval),
             view: show,
             peers: peers_changed.clone(),
@@ -191,7 +193,7 @@ impl Gossip {
     }
 
     /// Addresses of the other speakers according to the API server. Silent ones
-    /// are contacted now and every second interval. Members that were found stay
+    /// are contacted now and in every round. Members that were found stay
     /// without this.
     pub fn set_peers(&self, peers: BTreeSet<SocketAddr>) {
         self.peers.send_replace(peers);

@@ -21,6 +21,7 @@ use self::record::{Record, Tick};
 use self::state::Path;
 use super::echo::Echo;
 use super::interval::Interval;
+use super::rounds::Partners;
 use super::seal::Key;
 use super::view::View;
 
@@ -32,6 +33,11 @@ pub const LEAST_SILENCE: Duration = Duration::from_millis(150);
 /// Updates come at least once per round, so a longer gap means that this process has stalled.
 const STALL: Duration = Duration::from_millis(100);
 
+/// The key by which a speaker says that it accepts [`Interval::BySize`].
+pub const PACE: (&str, &str) = ("pace", "by-size");
+/// The most silent peers that a round contacts.
+const CONTACTS: usize = 4;
+
 /// What is known about every incarnation. Owned by the driver.
 #[derive(Debug)]
 pub struct Roster {
@@ -39,6 +45,8 @@ pub struct Roster {
     interval: Interval,
     records: BTreeMap<Incarnation, Record>,
     updated: Option<Instant>,
+    /// The number of entries in a digest, at the last update.
+    members: usize,
     /// Our latest heartbeat that any peer has echoed.
     echo: Echo,
     /// Whether this speaker is at rest, as for its [`Rounds`](super::Rounds).
@@ -56,6 +64,7 @@ impl Roster {
             interval,
             records: BTreeMap::new(),
             updated: None,
+            members: 0,
             echo: Echo::default(),
             is_at_rest: false,
             seals_with: None,
@@ -94,6 +103,7 @@ impl Roster {
             .iter()
             .filter(|seen| !seen.scheduled_for_deletion)
             .count();
+        self.members = members;
         let gap = now - self.updated.replace(now).unwrap_or(now);
         let stalled = self.stalled(gap);
         self.echo.advance(gap - stalled);
@@ -124,10 +134,38 @@ impl Roster {
 
     /// The part of a gap between updates in which this process was stalled.
     fn stalled(&self, gap: Duration) -> Duration {
-        let round = self.interval.of(0);
+        let round = self.interval.of(self.members);
         let gap = Some(gap).filter(|gap| *gap > STALL.max(round * 2));
         // Count one round as running time, so that a member can die even if every update is late.
         gap.map(|gap| gap - round).unwrap_or_default()
+    }
+
+    /// With whom this speaker gossips, and how often.
+    #[must_use]
+    pub fn partners(&self) -> Partners {
+        let others = self
+            .records
+            .iter()
+            .filter(|(id, _)| id.addr != self.own.addr);
+        let live = others
+            .map(|(_, record)| &record.member)
+            .filter(|member| member.alive);
+        let has_earlier_release = live
+            .clone()
+            .any(|member| !member.state.contains_key(PACE.0));
+        let mut nodes = Vec::from_iter(self.records.keys().map(|id| &id.node));
+        nodes.dedup();
+        let mut live = Vec::from_iter(live.map(|member| member.addr));
+        live.dedup();
+        Partners {
+            interval: match self.interval {
+                Interval::BySize if has_earlier_release => Interval::Compatible,
+                interval => interval,
+            },
+            members: self.members,
+            nodes: nodes.len(),
+            live,
+        }
     }
 
     /// Each incarnation with its key count.
@@ -174,15 +212,10 @@ impl Roster {
         best.into_iter().map(|(node, (_, id))| (node, id)).collect()
     }
 
-    /// Up to `most` addresses of `peers` and of dead members that have no live member. Successive
+    /// Some addresses of `peers` and of dead members that have no live member. Successive
     /// rounds cycle through all such addresses.
     #[must_use]
-    pub fn to_contact(
-        &self,
-        peers: &BTreeSet<SocketAddr>,
-        round: usize,
-        most: usize,
-    ) -> Vec<SocketAddr> {
+    pub fn to_contact(&self, peers: &BTreeSet<SocketAddr>, round: usize) -> Vec<SocketAddr> {
         let live: BTreeSet<SocketAddr> = self
             .records
             .iter()
@@ -193,9 +226,9 @@ impl Roster {
         let known = self.records.keys().map(|id| id.addr);
         let wanted: BTreeSet<SocketAddr> = known.chain(peers.iter().copied()).collect();
         let silent: Vec<SocketAddr> = wanted.difference(&live).copied().collect();
-        let start = round.wrapping_mul(most).checked_rem(silent.len());
+        let start = round.wrapping_mul(CONTACTS).checked_rem(silent.len());
         let round = silent.iter().cycle().skip(start.unwrap_or_default());
-        round.take(most.min(silent.len())).copied().collect()
+        round.take(CONTACTS.min(silent.len())).copied().collect()
     }
 }
 

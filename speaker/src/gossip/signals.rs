@@ -8,17 +8,16 @@ use std::time::Instant;
 use tokio::sync::Notify;
 
 use super::admission::Admission;
-use super::interval::{Interval, Rounds};
 use super::message::Message;
 use super::roster::{Incarnation, Observation, Roster};
+use super::rounds::{Partners, Rounds};
 
 /// State that the transport and the driver share.
 #[derive(Debug)]
 pub(super) struct Signals {
-    /// Notified each time chitchat has handled a message, a round or a command.
+    /// Notified when chitchat has handled a peer's message, or the next round may be due sooner.
     pub(super) settled: Notify,
     own: Incarnation,
-    interval: Interval,
     state: Mutex<State>,
 }
 
@@ -30,7 +29,7 @@ struct State {
     max_version: BTreeMap<Incarnation, u64>,
     /// Our latest heartbeat that each peer has echoed since the last update.
     echoes: BTreeMap<SocketAddr, Option<u64>>,
-    /// Peers to contact now, regardless of the interval.
+    /// Peers with which the driver wants an exchange.
     contacts: BTreeSet<SocketAddr>,
     /// Peers that have sent a greeting, and wait for a new exchange.
     greeted: BTreeSet<SocketAddr>,
@@ -38,10 +37,10 @@ struct State {
 
 impl Signals {
     /// For the speaker `own`.
-    pub(super) fn new(own: Incarnation, interval: Interval) -> Self {
+    pub(super) fn new(own: Incarnation) -> Self {
         let state = State {
             admission: Admission::new(own.clone()),
-            rounds: Rounds::default(),
+            rounds: Rounds::new(own.addr),
             max_version: BTreeMap::new(),
             echoes: BTreeMap::new(),
             contacts: BTreeSet::new(),
@@ -50,7 +49,6 @@ impl Signals {
         Self {
             settled: Notify::new(),
             own,
-            interval,
             state: Mutex::new(state),
         }
     }
@@ -60,24 +58,32 @@ impl Signals {
         self.state().contacts.insert(addr);
     }
 
-    /// Whether an exchange with a speaker may begin now.
-    pub(super) fn may_begin(&self, to: SocketAddr, members: usize) -> bool {
-        let (mut state, now) = (self.state(), Instant::now());
-        state.contacts.remove(&to)
-            || (state.rounds.is_due(self.interval, members, now)
-                && !state.rounds.is_redundant(to, self.interval, members, now))
+    /// Whether the driver has asked for an exchange with this speaker.
+    pub(super) fn take_contact(&self, to: SocketAddr) -> bool {
+        self.state().contacts.remove(&to)
+    }
+
+    /// When the next round is due.
+    pub(super) fn next_round(&self, partners: &Partners) -> Instant {
+        self.state().rounds.next(partners, Instant::now())
+    }
+
+    /// Begins a round. Returns its number, and the live members to contact.
+    pub(super) fn begin_round(&self, partners: &Partners) -> (usize, Vec<SocketAddr>) {
+        let rounds = &mut self.state().rounds;
+        (rounds.count(), rounds.begin(partners, Instant::now()))
     }
 
     /// Records a reply to a peer that is up to date.
     pub(super) fn answered(&self, member: SocketAddr) {
         let now = Instant::now();
-        self.state().rounds.answered(member, self.interval, now);
+        self.state().rounds.answered(member, now);
     }
 
     /// Records a reply from a peer that is up to date.
     pub(super) fn was_answered(&self, member: SocketAddr) {
         let now = Instant::now();
-        self.state().rounds.was_answered(member, self.interval, now);
+        self.state().rounds.was_answered(member, now);
     }
 
     /// Own keys have changed, and were sent to the live members.
@@ -88,7 +94,10 @@ impl Signals {
 
     /// Whether this speaker is at rest from now on.
     pub(super) fn set_at_rest(&self, is_at_rest: bool) {
-        self.state().rounds.is_at_rest = is_at_rest;
+        let was_at_rest = std::mem::replace(&mut self.state().rounds.is_at_rest, is_at_rest);
+        if was_at_rest && !is_at_rest {
+            self.settled.notify_one();
+        }
     }
 
     pub(super) fn is_at_rest(&self) -> bool {

@@ -44,6 +44,8 @@ impl Transport for SealedTransport {
             reassembler: Reassembler::default(),
             inbox: Inbox::default(),
             buffer: vec![0; DATAGRAM_MAX].into_boxed_slice(),
+            has_delivered: false,
+            owes_heartbeat: false,
         }))
     }
 }
@@ -94,6 +96,10 @@ struct SealedSocket {
     reassembler: Reassembler,
     inbox: Inbox,
     buffer: Box<[u8]>,
+    /// chitchat has got a peer's message, which the driver has yet to look at.
+    has_delivered: bool,
+    /// chitchat has begun an exchange since its heartbeat last advanced for that.
+    owes_heartbeat: bool,
 }
 
 #[async_trait]
@@ -102,10 +108,12 @@ impl Socket for SealedSocket {
         let SealedTransport { link, signals } = &self.parts;
         match from_chitchat(&message) {
             Some(Message::Ack { deltas }) if deltas.is_empty() => signals.was_answered(to),
-            Some(Message::Syn { digest, .. }) if !signals.may_begin(to, digest.len()) => {}
+            Some(Message::Syn { .. }) if !signals.take_contact(to) => {}
             Some(message) => {
-                if matches!(&message, Message::SynAck { deltas, .. } if deltas.is_empty()) {
-                    signals.answered(to);
+                match &message {
+                    Message::SynAck { deltas, .. } if deltas.is_empty() => signals.answered(to),
+                    Message::Syn { .. } => self.owes_heartbeat = true,
+                    _ => {}
                 }
                 link.send([to], message);
             }
@@ -117,7 +125,14 @@ impl Socket for SealedSocket {
     /// chitchat may drop this future at any await without losing anything.
     async fn recv(&mut self) -> anyhow::Result<(SocketAddr, ChitchatMessage)> {
         // chitchat waits here again each time it has finished something.
-        self.parts.signals.settled.notify_one();
+        if std::mem::take(&mut self.has_delivered) {
+            self.parts.signals.settled.notify_one();
+        }
+        // Any message advances chitchat's heartbeat, which must also happen if no peer replies.
+        if std::mem::take(&mut self.owes_heartbeat) {
+            let delta = Default::default();
+            return Ok((self.parts.link.own(), ChitchatMessage::Ack { delta }));
+        }
         loop {
             match self.read_all() {
                 Ok(true) => {}
@@ -131,7 +146,10 @@ impl Socket for SealedSocket {
             }
             if let Some((from, message)) = self.inbox.next() {
                 match for_chitchat(&message) {
-                    Ok(message) => return Ok((from, message)),
+                    Ok(message) => {
+                        self.has_delivered = true;
+                        return Ok((from, message));
+                    }
                     Err(_) => self.parts.link.reject(from, DropReason::Malformed),
                 }
             } else if let Err(error) = self.parts.link.readable().await {
@@ -184,7 +202,6 @@ mod tests {
     use futures::poll;
 
     use super::*;
-    use crate::gossip::interval::Interval;
     use crate::gossip::message::DigestEntry;
     use crate::gossip::roster::Incarnation;
     use crate::gossip::seal::Keyring;
@@ -202,7 +219,7 @@ mod tests {
         };
         let transport = SealedTransport {
             link: Arc::clone(&link),
-            signals: Arc::new(Signals::new(own, Interval::BySize)),
+            signals: Arc::new(Signals::new(own)),
         };
         let mut socket = transport.open(local).await.unwrap();
         let stranger = UdpSocket::bind(local).unwrap();

@@ -12,11 +12,8 @@ use rand::seq::SliceRandom;
 use crate::fault::Fault;
 use crate::host::{Freeze, Process};
 use crate::member::{Message, node_name};
-use crate::scene::{self, INTERVAL};
+use crate::scene;
 use crate::world::{Event, World};
-
-/// Every how many rounds the speaker contacts peers that it does not hear.
-const CONTACT_EVERY: usize = 2;
 
 /// Parts of a thawed process, which run in any order.
 #[derive(Debug, Clone, Copy)]
@@ -53,32 +50,54 @@ impl World {
             process.speaker.view_changed(view);
             self.poll(station);
         }
+        self.plan_round(station);
+    }
+
+    /// Wakes gossip for its next round, unless it wakes sooner anyway.
+    pub(super) fn plan_round(&mut self, station: usize) {
+        let now = self.now;
+        let Some(process) = self.process(station) else {
+            return;
+        };
+        let (next, start) = (process.member.next_round(now).max(now), process.start);
+        if process
+            .round_at
+            .is_none_or(|planned| next < planned || planned < now)
+        {
+            process.round_at = Some(next);
+            self.schedule(next, Event::Round(station, start));
+        }
     }
 
     pub(super) fn round(&mut self, station: usize, start: u64) {
-        if self.hosts[station].process.as_ref().map(|it| it.start) != Some(start) {
-            return;
+        let now = self.now;
+        let process = self
+            .process(station)
+            .filter(|process| process.start == start);
+        if process.is_some_and(|process| {
+            process
+                .round_at
+                .take_if(|planned| *planned <= now)
+                .is_some()
+        }) {
+            self.gossip_round(station);
         }
-        self.schedule(self.now + INTERVAL, Event::Round(station, start));
-        self.gossip_round(station);
     }
 
     fn gossip_round(&mut self, station: usize) {
-        let (now, stations) = (self.now, self.size.stations);
-        let Some(process) = self.hosts[station].awake() else {
-            return;
-        };
-        let mut chosen = process.member.round(now, &mut self.rng);
-        process.rounds += 1;
-        if process.rounds.is_multiple_of(CONTACT_EVERY) {
-            let round = process.rounds / CONTACT_EVERY;
-            chosen.extend(process.member.to_contact(stations, round));
-        }
-        let syn = process.member.syn(now);
-        for to in chosen {
-            self.send_datagram(station, to, &syn);
-        }
         self.show(station);
+        let (now, stations) = (self.now, self.size.stations);
+        if let Some(process) = self.process(station)
+            && process.member.next_round(now) <= now
+        {
+            let chosen = process.member.round(stations, now);
+            let syn = process.member.syn(now);
+            process.round_at = None;
+            for to in chosen {
+                self.send_datagram(station, to, &syn);
+            }
+        }
+        self.plan_round(station);
     }
 
     pub(super) fn frame(&mut self, to: usize, frame: Frame) {
@@ -157,8 +176,11 @@ impl World {
         };
         process.speaker.poll(now);
         let is_at_rest = process.speaker.agent.state().monitor.needs_no_gossip();
-        process.member.set_at_rest(is_at_rest);
+        let was_at_rest = process.member.set_at_rest(is_at_rest);
         let left = process.speaker.agent.has_left(now);
+        if was_at_rest && !is_at_rest {
+            self.plan_round(station);
+        }
         self.carry_out(station);
         if left {
             self.leave(station);
@@ -293,6 +315,9 @@ impl World {
         let start = self.hosts[station].start(self.size, desired, now);
         let phase = self.rng.random_range(0..50_000);
         let first = now + Duration::from_micros(phase);
+        if let Some(process) = self.process(station) {
+            process.round_at = Some(first);
+        }
         self.schedule(first, Event::Round(station, start));
         self.links_changed(station);
     }
@@ -328,6 +353,7 @@ impl World {
         for (from, message) in std::mem::take(&mut process.datagrams) {
             self.datagram(from, station, message);
         }
+        self.plan_round(station);
     }
 
     /// Queued frames are reported; they are answered only if the watchdog did not expire.

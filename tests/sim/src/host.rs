@@ -11,7 +11,7 @@ use ferrolb_speaker::layer2::wire::frame::Frame;
 use ferrolb_speaker::layer2::wire::sightings::{Observed, Sighting, Sightings, is_of_interest};
 
 use crate::member::{Member, Message, gossip_address, node_name};
-use crate::scene::{INTERVAL, LINK, addresses, mac};
+use crate::scene::{LINK, addresses, mac};
 use crate::speaker::{Desired, Owned, Speaker};
 use crate::world::Size;
 
@@ -38,7 +38,8 @@ pub(crate) struct Process {
     pub(crate) speaker: Speaker,
     pub(crate) member: Member,
     pub(crate) sightings: Sightings,
-    pub(crate) rounds: usize,
+    /// When its gossip wakes at the latest.
+    pub(crate) round_at: Option<Instant>,
     /// When its agent is polled at the latest.
     pub(crate) wake_at: Option<Instant>,
     pub(crate) flush_at: Option<Instant>,
@@ -92,9 +93,9 @@ impl Host {
                 self.starts,
                 now,
             ),
-            member: Member::new(who, INTERVAL),
+            member: Member::new(who),
             sightings: Sightings::default(),
-            rounds: 0,
+            round_at: None,
             wake_at: None,
             flush_at: None,
             returned: false,

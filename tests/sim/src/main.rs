@@ -15,7 +15,6 @@ mod arp_inspection;
 mod bonds;
 mod created;
 mod crowd;
-mod detector;
 mod digest;
 mod endpoints;
 mod events;

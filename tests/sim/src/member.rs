@@ -1,25 +1,18 @@
 //! One member of the gossip cluster, behaving like chitchat and the driver: digests and
 //! deltas in three messages, a heartbeat with each, contacts to peers that are not heard, and
-//! own changes sent to all live members at once. What the speaker sees of that is decided by
-//! the shipped roster.
+//! own changes sent to all live members at once. The shipped code schedules the rounds, and decides
+//! what the speaker sees.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
-use ferrolb_speaker::gossip::{Incarnation, Interval, Observation, Roster, Rounds, View};
+use ferrolb_speaker::gossip::{
+    Incarnation, Interval, Observation, PACE, Pulses, Roster, Rounds, View,
+};
 use ferrolb_speaker::layer2::gossip_keys::KeyChange;
-use rand::RngExt;
-use rand::seq::IteratorRandom;
-use rand_xorshift::XorShiftRng;
 
-use crate::detector::Detector;
-
-/// The number of live members to gossip with in one round.
-const FAN_OUT: usize = 3;
-/// The most unheard peers contacted at once.
-const CONTACT_MOST: usize = 8;
 /// How long dead members are remembered. After half of it digests no longer mention them.
 const DEAD_FOR: Duration = Duration::from_secs(600);
 
@@ -49,7 +42,13 @@ struct Peer {
     /// The newest version of its keys that anybody has named.
     newest: u64,
     state: Rc<State>,
-    detector: Detector,
+    heartbeat_at: Instant,
+}
+
+impl Peer {
+    fn is_dead_for(&self, time: Duration, now: Instant) -> bool {
+        now >= self.heartbeat_at + time
+    }
 }
 
 /// A member.
@@ -58,28 +57,29 @@ pub(crate) struct Member {
     own: Who,
     heartbeat: u64,
     state: Rc<State>,
-    interval: Duration,
+    pulses: Pulses,
     peers: BTreeMap<Who, Peer>,
     rounds: Rounds,
     roster: Roster,
 }
 
 impl Member {
-    pub(crate) fn new(own: Who, interval: Duration) -> Self {
+    pub(crate) fn new(own: Who) -> Self {
         Self {
             own,
             heartbeat: 0,
             state: Rc::default(),
-            interval,
+            pulses: Pulses::default(),
             peers: BTreeMap::new(),
-            rounds: Rounds::default(),
-            roster: Roster::new(incarnation(own), Interval::Fixed(interval)),
+            rounds: Rounds::new(gossip_address(own.0)),
+            roster: Roster::new(incarnation(own), Interval::BySize),
         }
     }
 
     /// Sets and deletes own keys; returns the members to inform at once.
     pub(crate) fn publish(&mut self, changes: &[KeyChange]) -> BTreeSet<usize> {
         let mut keys = self.state.keys.clone();
+        keys.insert(PACE.0.to_owned(), PACE.1.to_owned());
         for (key, value) in changes {
             match value {
                 Some(value) => keys.insert(key.clone(), value.clone()),
@@ -92,7 +92,8 @@ impl Member {
         let version = self.state.version + 1;
         self.state = Rc::new(State { version, keys });
         self.rounds.published();
-        self.live().collect()
+        let live = self.roster.partners().live.into_iter();
+        live.filter_map(station_at).collect()
     }
 
     /// Own keys, for all live members.
@@ -105,39 +106,23 @@ impl Member {
         Message::Syn(Rc::new(self.digest(now)))
     }
 
-    /// One round: the members to open an exchange with. Then decides who is alive, and forgets
-    /// who was dead for long.
-    pub(crate) fn round(&mut self, now: Instant, rng: &mut XorShiftRng) -> Vec<usize> {
-        self.heartbeat += 1;
-        let live: BTreeSet<usize> = self.live().collect();
-        let known: BTreeSet<usize> = self.peers.keys().map(|(station, _)| *station).collect();
-        let among = if live.is_empty() { &known } else { &live };
-        let mut chosen = among.iter().copied().sample(rng, FAN_OUT);
-        let (interval, members) = (Interval::Fixed(self.interval), self.digest(now).len());
-        let is_even = |to| {
-            let rounds = &self.rounds;
-            rounds.is_redundant(gossip_address(to), interval, members, now)
-        };
-        chosen.retain(|to| !is_even(*to));
-        let dead = self.peers.iter().filter(|(_, peer)| !peer.detector.live);
-        let dead: Vec<usize> = dead.map(|((station, _), _)| *station).collect();
-        let size = |count: usize| f64::from(u32::try_from(count).unwrap_or(u32::MAX));
-        if size(dead.len()) / size(live.len() + 1) > rng.random::<f64>() {
-            chosen.extend(dead.iter().copied().choose(rng));
-        }
-        for peer in self.peers.values_mut() {
-            peer.detector.judge(now);
-        }
-        self.peers
-            .retain(|_, peer| !peer.detector.is_dead_for(DEAD_FOR, now));
-        chosen
+    pub(crate) fn next_round(&self, now: Instant) -> Instant {
+        self.rounds.next(&self.roster.partners(), now)
     }
 
-    /// The stations to contact, of `stations` expected ones.
-    pub(crate) fn to_contact(&self, stations: usize, round: usize) -> Vec<usize> {
+    /// One round: the stations to open an exchange with, of `stations` expected ones. Forgets who was dead
+    /// for long.
+    pub(crate) fn round(&mut self, stations: usize, now: Instant) -> Vec<usize> {
+        self.heartbeat += 1;
+        self.peers
+            .retain(|_, peer| !peer.is_dead_for(DEAD_FOR, now));
         let peers = (0..stations).map(gossip_address).collect();
-        let addresses = self.roster.to_contact(&peers, round, CONTACT_MOST);
-        addresses.into_iter().filter_map(station_at).collect()
+        let silent = self.roster.to_contact(&peers, self.rounds.count());
+        let live = self.rounds.begin(&self.roster.partners(), now);
+        live.into_iter()
+            .chain(silent)
+            .filter_map(station_at)
+            .collect()
     }
 
     /// Receives a message from a station; returns the answer.
@@ -148,13 +133,12 @@ impl Member {
         now: Instant,
     ) -> Option<Message> {
         self.heartbeat += 1;
-        let interval = Interval::Fixed(self.interval);
         match message {
             Message::Syn(digest) => {
                 self.note_heartbeats(from, digest, now);
                 let delta = self.delta(digest);
                 if delta.is_empty() {
-                    self.rounds.answered(gossip_address(from), interval, now);
+                    self.rounds.answered(gossip_address(from), now);
                 }
                 Some(Message::SynAck(Rc::new(self.digest(now)), Rc::new(delta)))
             }
@@ -163,8 +147,7 @@ impl Member {
                 self.apply(delta);
                 let delta = self.delta(digest);
                 if delta.is_empty() {
-                    self.rounds
-                        .was_answered(gossip_address(from), interval, now);
+                    self.rounds.was_answered(gossip_address(from), now);
                 }
                 Some(Message::Ack(Rc::new(delta)))
             }
@@ -175,27 +158,27 @@ impl Member {
         }
     }
 
-    /// Whether hellos show that the others live.
-    pub(crate) fn set_at_rest(&mut self, is_at_rest: bool) {
-        (self.rounds.is_at_rest, self.roster.is_at_rest) = (is_at_rest, is_at_rest);
+    /// Whether hellos show that the others live. Returns the value before.
+    pub(crate) fn set_at_rest(&mut self, is_at_rest: bool) -> bool {
+        self.roster.is_at_rest = is_at_rest;
+        std::mem::replace(&mut self.rounds.is_at_rest, is_at_rest)
     }
 
     /// The new view, if it differs from the one before.
     pub(crate) fn refresh(&mut self, now: Instant) -> Option<View> {
         let peers = self.peers.iter().map(|(who, peer)| {
-            let detector = &peer.detector;
-            let verdict = (detector.live, detector.is_dead_for(DEAD_FOR / 2, now));
-            (*who, peer.heartbeat, (&peer.state, peer.newest), verdict)
+            let faded = peer.is_dead_for(DEAD_FOR / 2, now);
+            (*who, peer.heartbeat, (&peer.state, peer.newest), faded)
         });
-        let own = (self.own, self.heartbeat, (&self.state, 0), (true, false));
+        let own = (self.own, self.heartbeat, (&self.state, 0), false);
         let all = peers.chain([own]);
-        let observations = all.map(|(who, heartbeat, (state, newest), (alive, faded))| {
+        let observations = all.map(|(who, heartbeat, (state, newest), faded)| {
             let (who, version) = (incarnation(who), (0, state.version));
             let known = self.roster.version(&who) == Some(version);
             Observation {
                 heartbeat,
                 version,
-                alive,
+                beats: false,
                 scheduled_for_deletion: faded,
                 behind: newest > state.version,
                 complete: state.version > 0,
@@ -203,17 +186,13 @@ impl Member {
                 id: who,
             }
         });
-        let observations = observations.collect();
+        let mut observations: Vec<_> = observations.collect();
+        self.pulses.judge(&mut observations, Interval::BySize, now);
         self.roster.update(observations, now)
     }
 
-    fn live(&self) -> impl Iterator<Item = usize> {
-        let live = self.peers.iter().filter(|(_, peer)| peer.detector.live);
-        live.map(|((station, _), _)| *station)
-    }
-
     fn digest(&self, now: Instant) -> Digest {
-        let is_fading = |peer: &Peer| peer.detector.is_dead_for(DEAD_FOR / 2, now);
+        let is_fading = |peer: &Peer| peer.is_dead_for(DEAD_FOR / 2, now);
         let peers = self.peers.iter().filter(|(_, peer)| !is_fading(peer));
         let peers = peers.map(|(who, peer)| (*who, peer.heartbeat, peer.state.version));
         let own = (self.own, self.heartbeat, self.state.version);
@@ -239,11 +218,11 @@ impl Member {
         let beat = named.map(|(_, beat, _)| *beat);
         self.roster.echoed(gossip_address(from), beat);
         for (who, heartbeat, version) in digest.iter().filter(|(who, _, _)| *who != own) {
-            let peer = self.peer(*who);
+            let peer = self.peer(*who, now);
             peer.newest = peer.newest.max(*version);
             if *heartbeat > peer.heartbeat {
                 peer.heartbeat = *heartbeat;
-                peer.detector.heartbeat(now);
+                peer.heartbeat_at = now;
             }
         }
     }
@@ -260,13 +239,12 @@ impl Member {
         }
     }
 
-    fn peer(&mut self, who: Who) -> &mut Peer {
-        let interval = self.interval;
+    fn peer(&mut self, who: Who, now: Instant) -> &mut Peer {
         self.peers.entry(who).or_insert_with(|| Peer {
             heartbeat: 0,
             newest: 0,
             state: Rc::default(),
-            detector: Detector::new(interval),
+            heartbeat_at: now,
         })
     }
 }

@@ -256,5 +256,6 @@ impl World {
         for to in members {
             self.send_datagram(station, to, &news);
         }
+        self.plan_round(station);
     }
 }

@@ -26,8 +26,8 @@ pub struct Observation {
     pub heartbeat: u64,
     /// The version of its keys.
     pub version: Version,
-    /// chitchat's own verdict.
-    pub alive: bool,
+    /// Whether its last two heartbeats were close together; see [`Pulses`](crate::gossip::Pulses).
+    pub beats: bool,
     /// Whether a complete version of the member's keys has arrived.
     pub complete: bool,
     /// The member has been dead for so long that digests omit it.

@@ -24,8 +24,7 @@ pub(super) struct Tick<'a> {
     /// The longest silence that our own skipped rounds can explain.
     pub(super) longest_rest: Duration,
     pub(super) fresh_for: Duration,
-    /// Overrules chitchat's slower failure detector in a small cluster.
-    pub(super) dead_after: Option<Duration>,
+    pub(super) dead_after: Duration,
     /// `OneWay` if no peer at all echoes our heartbeats.
     pub(super) path_to_all: Path,
     pub(super) own: &'a Incarnation,
@@ -115,7 +114,7 @@ impl Record {
 
     fn heartbeats(&self, seen: &Observation, tick: &Tick<'_>) -> Heartbeats {
         let silence = self.silence(tick);
-        let is_trusted = seen.alive && tick.dead_after.is_none_or(|limit| silence < limit);
+        let is_trusted = seen.beats && silence < tick.dead_after;
         match (silence < tick.fresh_for, is_trusted) {
             (true, true) => Heartbeats::Arriving,
             (false, false) => Heartbeats::Stopped,

@@ -11,10 +11,7 @@ pub(super) enum State {
     Deaf,
 }
 
-/// Combines two tests: the last heartbeat is fresh, and the failure detector trusts the member.
-///
-/// The detector alone is not enough. Every message carries a heartbeat, so a burst shrinks the mean
-/// interval, and an ordinary pause then looks like a failure.
+/// Combines two tests: the last heartbeat is fresh; and it followed another one, and is not overdue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Heartbeats {
     /// Both tests pass.

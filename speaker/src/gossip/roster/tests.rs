@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::record::KEYS_TIMEOUT;
-use super::{Incarnation, Observation, Roster};
+use super::{Incarnation, Observation, PACE, Roster};
 use crate::gossip::interval::Interval;
 use crate::gossip::view::View;
 
@@ -30,7 +30,7 @@ fn observation(node: &str, generation: u64, heartbeat: u64, alive: bool) -> Obse
         id: incarnation(node, generation),
         heartbeat,
         version: (0, 1),
-        alive,
+        beats: alive,
         scheduled_for_deletion: false,
         behind: false,
         complete: true,
@@ -190,7 +190,7 @@ fn a_verdict_waits_until_the_silence_is_long() {
     assert_eq!(shown(&view.unwrap(), "b"), (1, false));
 }
 
-/// When `b` is shown as dead in a cluster of so many, while chitchat considers it alive; this node
+/// When `b` is shown as dead in a cluster of so many, after regular heartbeats; this node
 /// stalls for the time `stall`.
 fn death(members: usize, stall: Duration) -> Option<Duration> {
     let (mut roster, start) = (roster(), Instant::now());
@@ -219,7 +219,7 @@ fn in_a_small_cluster_four_silent_rounds_are_a_death() {
     let round = QUIET / 3;
     assert_eq!(death(2, Duration::ZERO), Some(round * 9 / 2));
     assert_eq!(death(5, Duration::ZERO), Some(round * 9 / 2));
-    assert_eq!(death(6, Duration::ZERO), None, "chitchat decides");
+    assert_eq!(death(6, Duration::ZERO), Some(round * 9 / 2));
 }
 
 #[test]
@@ -240,7 +240,7 @@ fn who_died_in_a_small_cluster_returns_with_a_heartbeat_only() {
     assert_eq!(shows_b(vec![of_b(1)], 0), Some(true));
     let died = (1..=5).find_map(|rounds| shows_b(vec![of_b(1)], rounds));
     assert_eq!(died, Some(false));
-    // This node stalled; chitchat has not noticed the death yet.
+    // This node stalled.
     assert_eq!(shows_b(vec![of_b(1)], 9), None);
     let others = ["c", "d", "e", "f", "g"].map(|node| observation(node, 1, 1, true));
     let all = [vec![of_b(1)], others.to_vec()].concat();
@@ -312,23 +312,41 @@ fn contacts_peers_and_dead_members_but_no_live_ones() {
     ];
     roster.update(observed, Instant::now());
     let peers = ["a", "c", "d"].map(|node| incarnation(node, 0).addr);
-    let contacted = roster.to_contact(&BTreeSet::from(peers), 0, 8);
+    let contacted = roster.to_contact(&BTreeSet::from(peers), 0);
     assert_eq!(contacted, ["b", "d"].map(|node| incarnation(node, 0).addr));
 }
 
 #[test]
+fn a_live_speaker_of_an_earlier_release_sets_the_interval() {
+    let interval = |is_alive| {
+        let mut roster = Roster::new(incarnation("a", 5), Interval::BySize);
+        let mut current = observation("c", 1, 1, true);
+        current.state = Some([(PACE.0.to_owned(), PACE.1.to_owned())].into());
+        roster.update(
+            vec![observation("b", 1, 1, is_alive), current],
+            Instant::now(),
+        );
+        roster.partners().interval
+    };
+    assert_eq!(
+        [true, false].map(interval),
+        [Interval::Compatible, Interval::BySize]
+    );
+}
+
+#[test]
 fn contacts_all_in_turn_when_there_are_many() {
-    let peers: BTreeSet<SocketAddr> = (1..=5_u8)
+    let peers: BTreeSet<SocketAddr> = (1..=9_u8)
         .map(|host| SocketAddr::from(([10, 0, 1, host], 9618)))
         .collect();
     let mut contacted = BTreeSet::new();
     for round in 0..3 {
-        let turn = roster().to_contact(&peers, round, 2);
-        assert_eq!(turn.len(), 2);
+        let turn = roster().to_contact(&peers, round);
+        assert_eq!(turn.len(), 4);
         contacted.extend(turn);
     }
     assert_eq!(contacted, peers);
-    assert_eq!(roster().to_contact(&BTreeSet::new(), 3, 2), []);
+    assert_eq!(roster().to_contact(&BTreeSet::new(), 3), []);
 }
 
 /// The rounds in which `b` dies or returns. `named` tells what the digests of `b` and `c` name in each

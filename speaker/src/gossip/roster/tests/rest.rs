@@ -21,7 +21,7 @@ fn changes(at_rest: Range<u64>) -> Vec<u64> {
 #[test]
 fn the_rounds_that_are_left_out_are_no_silence_and_no_others() {
     assert_eq!(changes(0..0), [225]);
-    assert_eq!(changes(0..1_000), [325]);
+    assert_eq!(changes(0..1_000), [675]);
     assert_eq!(changes(0..51), [275]);
 }
 
