@@ -46,6 +46,7 @@ use crate::layer2::candidates::CandidateTable;
 use crate::layer2::election::{Election, Epoch, KeptClaims, Timing, Touched};
 use crate::layer2::gossip_keys::{self, KeyChange};
 use crate::layer2::liveness::monitor::Loss;
+use crate::layer2::liveness::targets::false_alarm;
 use crate::layer2::liveness::timers::tolerated_outage;
 use crate::layer2::peers::Peers;
 use changes::Changes;
@@ -141,7 +142,7 @@ impl Agent {
     /// Acts on all changes. Call this after each message, and at
     /// [`next_timeout`](Self::next_timeout).
     pub fn poll(&mut self, now: Instant) {
-        match self.stall.poll(now) {
+        match self.stall.poll(now, || false_alarm(&self.peers)) {
             Gap::Short => {}
             Gap::Long => self.monitoring.monitor.discard_misses(Loss::Hellos),
             Gap::Stall { gap, mute } => {

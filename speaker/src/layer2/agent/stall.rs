@@ -5,22 +5,24 @@
 //! stalls would move its IPs. So after a long gap we raise the mute time to one and a half times
 //! that gap, which also delays a real failover. We publish a higher value before we use it, and use
 //! a lower value before we publish it.
+//!
+//! Where a false alarm is cheap, only a second gap soon after the first raises the mute time, and
+//! only for seconds. That still ends a storm of takeovers on a starved host.
 
 use std::time::{Duration, Instant};
 
+use crate::layer2::liveness::timers::{FalseAlarm, HELLO_INTERVAL};
+
 /// The delay between publishing a higher mute time and using it. Gossip takes a few milliseconds.
 const ADOPTED_AFTER: Duration = Duration::from_secs(1);
-/// The configured mute time returns after this long without a long gap. Each further long gap
-/// doubles the wait, up to `DOUBLINGS` times. After the longest wait, the count of gaps starts
-/// again.
-const CALM_AFTER: Duration = Duration::from_secs(60);
+/// The configured mute time returns after [`FalseAlarm::memory`] without a long gap. Where a false
+/// alarm is costly, each further long gap doubles the wait, up to this many times. After the longest
+/// wait, the count of gaps starts again.
 const DOUBLINGS: u32 = 3;
 /// The highest mute time, as a multiple of the configured one.
 const MAX_FACTOR: u32 = 8;
 /// Stalls never raise the mute time above this.
 const MAX_RAISED: Duration = Duration::from_secs(1);
-/// The longest interval between polls. Timers elsewhere in the agent rely on regular polls.
-const MAX_POLL_INTERVAL: Duration = Duration::from_millis(25);
 
 /// What the time since the last poll means.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -58,16 +60,16 @@ impl StallDetector {
     }
 
     /// Records a poll, and judges the gap before it.
-    pub(super) fn poll(&mut self, now: Instant) -> Gap {
+    pub(super) fn poll(&mut self, now: Instant, false_alarm: impl FnOnce() -> FalseAlarm) -> Gap {
         let gap = now - std::mem::replace(&mut self.last_poll, now);
         let mute = gap.saturating_sub(self.limit);
         if let Some((limit, _)) = self.next.take_if(|(_, from)| *from <= now) {
             self.limit = limit;
         }
-        if gap > self.usual * 3 / 4 {
-            self.long_gap(gap, now);
+        if gap > self.usual {
+            self.long_gap(gap, now, false_alarm());
         } else if let Some((gaps, at)) = self.long_gaps {
-            self.calm_down(gaps, now - at);
+            self.calm_down(gaps, now - at, false_alarm());
         }
         match mute {
             Duration::ZERO if gap <= self.usual => Gap::Short,
@@ -76,13 +78,13 @@ impl StallDetector {
         }
     }
 
-    /// Handles a gap near or above the configured mute time. A single gap beyond the highest mute
+    /// Handles a gap above the configured mute time. A single gap beyond the highest mute
     /// time means a paused machine; only repeated gaps mean a busy one.
-    fn long_gap(&mut self, gap: Duration, now: Instant) {
+    fn long_gap(&mut self, gap: Duration, now: Instant, false_alarm: FalseAlarm) {
         let before = self.long_gaps.map_or(0, |(count, _)| count);
         self.long_gaps = Some((before + 1, now));
         let longest = (self.usual * MAX_FACTOR).min(MAX_RAISED);
-        if before == 0 && gap > longest {
+        if before == 0 && (gap > longest || false_alarm == FalseAlarm::Cheap) {
             return;
         }
         // Round up to a step, because each new value is published.
@@ -99,11 +101,15 @@ impl StallDetector {
 
     /// `calm` has passed since the last of `gaps` long gaps. We remember the count for longer than
     /// the raised mute time, or a stall every two minutes would always surprise us.
-    fn calm_down(&mut self, gaps: u32, calm: Duration) {
-        if calm >= CALM_AFTER * 2_u32.pow((gaps - 1).min(DOUBLINGS)) {
+    fn calm_down(&mut self, gaps: u32, calm: Duration, false_alarm: FalseAlarm) {
+        let doublings = match false_alarm {
+            FalseAlarm::Cheap => 0,
+            FalseAlarm::Costly => DOUBLINGS,
+        };
+        if calm >= false_alarm.memory() * 2_u32.pow((gaps - 1).min(doublings)) {
             (self.limit, self.next) = (self.usual, None);
         }
-        if calm >= CALM_AFTER * 2_u32.pow(DOUBLINGS) {
+        if calm >= false_alarm.memory() * 2_u32.pow(doublings) {
             self.long_gaps = None;
         }
     }
@@ -118,9 +124,10 @@ impl StallDetector {
         self.last_poll + self.limit
     }
 
-    /// When to poll at the latest, so that the responder keeps answering.
+    /// When to poll at the latest, so that the responder keeps answering. Timers elsewhere in the agent
+    /// rely on regular polls too. By default, the poll is that of the hellos, and costs no wake-up.
     pub(super) fn next_timeout(&self) -> Instant {
-        self.last_poll + MAX_POLL_INTERVAL.min(self.usual / 4)
+        self.last_poll + HELLO_INTERVAL.min(self.usual / 2)
     }
 }
 
@@ -128,15 +135,16 @@ impl StallDetector {
 mod tests {
     use std::time::{Duration, Instant};
 
-    use super::{ADOPTED_AFTER, CALM_AFTER, DOUBLINGS, Gap, MAX_FACTOR, StallDetector};
+    use super::{ADOPTED_AFTER, DOUBLINGS, FalseAlarm, Gap, MAX_FACTOR, StallDetector};
 
+    const CALM_AFTER: Duration = FalseAlarm::Costly.memory();
     const LIMIT: Duration = Duration::from_millis(80);
     const MOMENT: Duration = Duration::from_millis(1);
 
     /// Polls `stall` after a gap.
     fn after(stall: &mut StallDetector, now: &mut Instant, gap: Duration) -> Gap {
         *now += gap;
-        stall.poll(*now)
+        stall.poll(*now, || FalseAlarm::Costly)
     }
 
     /// Polls without a long gap for this time.
@@ -211,6 +219,24 @@ mod tests {
             }
             assert_eq!(stall.mute_time(), Duration::from_millis(raised));
         }
+    }
+
+    #[test]
+    fn where_a_false_alarm_is_cheap_only_repeated_stalls_slow_a_failover_and_only_for_seconds() {
+        let mut now = Instant::now();
+        let mut stall = StallDetector::new(LIMIT, now);
+        let mut mute_time_after = |gap, polls| {
+            for _ in 0..polls {
+                now += gap;
+                stall.poll(now, || FalseAlarm::Cheap);
+            }
+            stall.mute_time()
+        };
+        assert_eq!(mute_time_after(LIMIT * 4, 1), LIMIT);
+        assert_eq!(mute_time_after(LIMIT * 4, 9), LIMIT * 6);
+        assert_eq!(mute_time_after(Duration::from_millis(50), 99), LIMIT * 6);
+        assert_eq!(mute_time_after(Duration::from_millis(50), 1), LIMIT);
+        assert_eq!(mute_time_after(LIMIT * 4, 1), LIMIT);
     }
 
     #[test]

@@ -15,7 +15,7 @@ use super::session::Session;
 use super::state::{Corroboration, State, Transition};
 use super::table::Neighbours;
 use super::targets::{Adjacency, Role, Targets};
-use super::timers::{SLOW_INTERVAL, tolerated_outage};
+use super::timers::{HELLO_INTERVAL, SLOW_INTERVAL, tolerated_outage};
 use crate::layer2::election::FailedOn;
 use crate::layer2::wire::hello::HelloForm;
 
@@ -251,8 +251,8 @@ impl Monitor {
             let is_witness = target.role == Role::Witness;
             let is_urgent = is_witness && doubtful.iter().any(|link| target.is_on(*link));
             // Each moment of sending costs a wake-up, so probes that are due soon go out early.
-            let horizon = match is_any_due && session.misses.count == 0 && !is_witness {
-                true => now + target.hello_interval() / 2,
+            let horizon = match is_any_due && session.misses.count == 0 {
+                true => now + target.hello_interval().min(HELLO_INTERVAL * 2) / 2,
                 false => now,
             };
             if !session.schedule.is_due(is_urgent, horizon) {

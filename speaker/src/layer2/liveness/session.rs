@@ -8,10 +8,9 @@ use super::paths::Paths;
 use super::state::{Corroboration, Evidence, Status};
 use super::targets::{Adjacency, Role, Target};
 use super::timers::{
-    DELAY_MEMORY, DETECT_MULT, FALLBACK_DETECT_MULT, FAST_RETRIES, FAST_RETRY_INTERVAL,
-    FIRST_REQUEST_AFTER, HELLO_INTERVAL, MAX_ADAPTED_DETECT_TIME, MAX_LOSS_GRACE, Misses,
-    OPEN_PROBES, RECHECK_INTERVAL, REQUEST_AFTER, REQUEST_EVERY, RETRIES, RETRY_INTERVAL,
-    SLOW_INTERVAL, WITNESS_REQUEST_INTERVAL,
+    DETECT_MULT, FALLBACK_DETECT_MULT, FAST_RETRIES, FAST_RETRY_INTERVAL, FIRST_REQUEST_AFTER,
+    HELLO_INTERVAL, MAX_ADAPTED_DETECT_TIME, MAX_LOSS_GRACE, Misses, OPEN_PROBES, RECHECK_INTERVAL,
+    REQUEST_AFTER, REQUEST_EVERY, RETRIES, RETRY_INTERVAL, SLOW_INTERVAL, WITNESS_REQUEST_INTERVAL,
 };
 use crate::layer2::wire::hello::HelloForm;
 
@@ -195,13 +194,13 @@ impl Session {
     }
 
     /// When to look for a reply and send the next probe. An owner almost always replies to a hello
-    /// at once, so we save a wake-up and first look after half the hello interval.
+    /// at once, so we save a wake-up and first look when the next hello is due.
     pub(super) fn next_timeout(&self) -> Option<Instant> {
         let is_watched = self.target.role == Role::Watched && self.fallback.uses_hellos();
         let first_probe = self.schedule.last_sent();
         let first_probe = first_probe.filter(|_| is_watched && self.misses.count == 1);
-        let halfway = first_probe.map(|sent| sent + self.target.hello_interval() / 2);
-        self.schedule.next.max(halfway)
+        let next_hello = first_probe.map(|sent| sent + self.target.hello_interval());
+        self.schedule.next.max(next_hello)
     }
 
     /// Whether we have repeated the current probe, or should have by now.
@@ -286,7 +285,9 @@ impl Session {
     }
 
     fn recent_delay(&self, now: Instant) -> Duration {
-        let recent = self.longest_delay.filter(|it| now < it.1 + DELAY_MEMORY);
+        let recent = self
+            .longest_delay
+            .filter(|it| now < it.1 + self.target.false_alarm.memory());
         recent.map(|(delay, _)| delay).unwrap_or_default()
     }
 

@@ -13,7 +13,7 @@ use ferrolb_core::key::NodeName;
 use ferrolb_core::mac::Mac;
 use ipnet::IpNet;
 
-use super::timers::{self, CONFIRM_TIME, HELLO_INTERVAL, SLOW_INTERVAL};
+use super::timers::{self, CONFIRM_TIME, FalseAlarm, HELLO_INTERVAL, SLOW_INTERVAL};
 use crate::gossip::LEAST_SILENCE;
 use crate::layer2::election::pair_rank;
 use crate::layer2::links::{Lan, LanLink};
@@ -76,6 +76,8 @@ pub struct Target {
     /// The detect time until the peer first replies in this role. It is short if gossip or a
     /// watcher has already waited.
     pub first_detect_time: Duration,
+    /// What a needless takeover from the peer costs.
+    pub false_alarm: FalseAlarm,
 }
 
 impl Target {
@@ -107,6 +109,7 @@ pub type Targets = BTreeMap<NodeName, Target>;
 #[must_use]
 pub fn choose_targets(me: &NodeName, peers: &Peers, own_links: &[LanLink], lan: &Lan) -> Targets {
     let reported: BTreeSet<&NodeName> = peers.reported_failures().collect();
+    let false_alarm = false_alarm(peers);
     let mut targets: Vec<(NodeName, Target)> = Vec::new();
     for (node, peer) in peers.iter() {
         let adjacencies = adjacencies(own_links, &peer.links);
@@ -125,6 +128,7 @@ pub fn choose_targets(me: &NodeName, peers: &Peers, own_links: &[LanLink], lan: 
             role,
             first_detect_time,
             detect_time,
+            false_alarm,
         };
         targets.push((node.clone(), target));
     }
@@ -136,6 +140,20 @@ pub fn choose_targets(me: &NodeName, peers: &Peers, own_links: &[LanLink], lan: 
     });
     targets.truncate(TARGETS);
     targets.into_iter().collect()
+}
+
+/// A false alarm is cheap if every live peer forwards.
+#[must_use]
+pub fn false_alarm(peers: &Peers) -> FalseAlarm {
+    let mut live = peers
+        .members()
+        .live()
+        .filter_map(|(node, _)| peers.get(node))
+        .peekable();
+    match live.peek().is_some() && live.all(|peer| peer.forwarder.is_some()) {
+        true => FalseAlarm::Cheap,
+        false => FalseAlarm::Costly,
+    }
 }
 
 fn role(

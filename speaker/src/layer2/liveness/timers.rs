@@ -43,10 +43,30 @@ pub fn tolerated_outage(mute_after: Duration) -> Duration {
     }
 }
 
+/// What a takeover from a node costs if the node was only late.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum FalseAlarm {
+    /// Forwarding keeps the connections.
+    Cheap,
+    /// The connections break.
+    Costly,
+}
+
+impl FalseAlarm {
+    /// For how long a delay raises a detect time. A real failover is slower meanwhile.
+    #[must_use]
+    pub const fn memory(self) -> Duration {
+        match self {
+            Self::Cheap => ms(5_000),
+            Self::Costly => ms(60_000),
+        }
+    }
+}
+
 // Probes to a peer that replies.
 
 /// The longest interval between hellos to an owner.
-pub(super) const HELLO_INTERVAL: Duration = ms(45);
+pub const HELLO_INTERVAL: Duration = ms(45);
 /// The interval between hellos to a witness, and to a peer that has long been down.
 pub(super) const SLOW_INTERVAL: Duration = ms(1_000);
 /// Where hellos are dropped: the interval between requests to all owners together. With its other
@@ -84,9 +104,7 @@ pub(super) const DETECT_MULT: u32 = 3;
 pub(super) const FALLBACK_DETECT_MULT: u32 = 9;
 /// The detect time for a peer that gossip or another peer has already found silent.
 pub(super) const CONFIRM_TIME: Duration = ms(30);
-/// After a late reply, the peer's detect time is at least twice the delay for this long.
-pub(super) const DELAY_MEMORY: Duration = ms(60_000);
-/// The most that late replies can raise a detect time to.
+/// A late reply raises the peer's detect time to twice the delay, and at most to this.
 pub(super) const MAX_ADAPTED_DETECT_TIME: Duration = ms(1_000);
 /// How long frames that we drop can postpone the verdict about a peer that is dead in gossip.
 /// Without a limit, any host could prevent a failover by flooding our sockets.

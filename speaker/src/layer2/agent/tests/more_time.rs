@@ -11,16 +11,15 @@ fn noted(outputs: &[Output]) -> Vec<(Duration, Option<Duration>)> {
     times.collect()
 }
 
-/// Such a delay is no stall, so nothing else shows why a failover is slower.
+/// The log must show why a failover is slower.
 #[test]
 fn raised_and_restored_mute_time_are_noted() {
     let start = Instant::now();
     let (mut agent, outputs) = owner(start);
     assert_eq!(noted(&outputs), [(STALL_LIMIT, None)]);
-    let (now, longer) = (start + STALL_LIMIT, STALL_LIMIT * 3 / 2);
+    let (now, longer) = (start + STALL_LIMIT * 5 / 4, STALL_LIMIT * 2);
     agent.poll(now);
     let outputs = agent.take_outputs();
-    assert_eq!(mute(&outputs), Duration::ZERO);
     assert_eq!(noted(&outputs), [(longer, Some(STALL_LIMIT))]);
     let outputs = run(&mut agent, now, Duration::from_secs(61));
     assert_eq!(noted(&outputs), [(STALL_LIMIT, Some(longer))]);

@@ -5,7 +5,7 @@ use super::*;
 const SECOND: Duration = Duration::from_secs(1);
 
 /// Lets a second pass, or less if `b` goes down; the peer `silent` does not reply. Returns the
-/// number of polls, which are at most 20 ms apart.
+/// number of polls, which are at most 45 ms apart.
 fn looks(monitor: &mut Monitor, now: &mut Instant, silent: &str) -> usize {
     let (end, mut looks) = (*now + SECOND, 0);
     let mut answers: Vec<(String, u64, Instant)> = Vec::new();
@@ -25,13 +25,16 @@ fn looks(monitor: &mut Monitor, now: &mut Instant, silent: &str) -> usize {
             break;
         }
         let next = monitor.next_timeout().unwrap();
-        *now = next.min(*now + TICK * 20);
+        *now = next.min(*now + TICK * 45);
+    }
+    for (node, nonce, at) in answers {
+        monitor.hello_replied(&node, LINK, (HelloForm::Plain, nonce), at);
     }
     looks
 }
 
 #[test]
-fn fifty_polls_a_second_detect_failure_in_time() {
+fn one_poll_for_each_hello_detects_failure_in_time() {
     let (mut monitor, mut now) = (Monitor::new(0, REFRESH, DEFAULT_MUTE_AFTER), Instant::now());
     monitor.set_targets(
         Targets::from([
@@ -42,11 +45,11 @@ fn fifty_polls_a_second_detect_failure_in_time() {
     );
     looks(&mut monitor, &mut now, "");
     let at_rest = looks(&mut monitor, &mut now, "");
-    assert!((49..=52).contains(&at_rest), "{at_rest}");
+    assert!((22..=24).contains(&at_rest), "{at_rest}");
     let from = now;
     looks(&mut monitor, &mut now, "b");
     let time = (now - from).as_millis();
-    assert!((100..=135).contains(&time), "{time} ms");
+    assert!((112..=157).contains(&time), "{time} ms");
 }
 
 #[test]
