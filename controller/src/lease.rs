@@ -238,6 +238,15 @@ impl Election {
         }
     }
 
+    /// The API server is starting, so the holder cannot renew either. A follower counts the lease's
+    /// duration from the server's return.
+    pub fn unavailable(&mut self, now: Instant) {
+        self.failed(now);
+        if let State::Other { read } = &mut self.state {
+            *read = None;
+        }
+    }
+
     /// The identity of this candidate.
     #[must_use]
     pub fn identity(&self) -> &str {

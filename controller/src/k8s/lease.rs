@@ -109,6 +109,9 @@ impl Elector {
                 self.election.observed(record, Instant::now());
                 self.unseen = None;
             }
+            Some(Err(kube::Error::Api(status))) if status.code == 503 => {
+                self.election.unavailable(Instant::now());
+            }
             Some(Err(_)) | None => self.election.failed(Instant::now()),
         }
     }

@@ -59,6 +59,18 @@ fn takes_a_lease_only_after_watching_it_unchanged_for_its_duration() {
 }
 
 #[test]
+fn leaves_the_lease_to_its_holder_after_a_restart_of_the_api_server() {
+    let now = Instant::now();
+    let mut me = candidate(now);
+    me.observed(Some(record("other", 1)), now);
+    me.unavailable(now + seconds(14));
+    me.observed(Some(record("other", 1)), now + seconds(15));
+    assert!(matches!(me.step(now + seconds(15)), Step::Wait(_)));
+    me.observed(Some(record("other", 1)), now + seconds(21));
+    assert_eq!(me.step(now + seconds(21)), Step::Take(record("other", 1)));
+}
+
+#[test]
 fn stops_leading_by_itself_when_renewals_fail() {
     let now = Instant::now();
     let mut me = candidate(now);

@@ -30,7 +30,7 @@ use crate::failed_nodes::verdicts::Verdicts;
 /// Room for reports and probe results that have not been judged yet.
 const BACKLOG: usize = 64;
 /// The number of redundant watches of the reports. A watch on the failed node's own API server is deaf
-/// for up to two seconds, and each connection may reach another API server.
+/// for up to three seconds, and each connection may reach another API server.
 const REPORT_WATCHES: usize = 3;
 
 /// What the task works with.

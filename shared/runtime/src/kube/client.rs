@@ -8,10 +8,8 @@ use hyper_util::client::legacy;
 use hyper_util::rt::TokioExecutor;
 use kube::Client;
 use kube::client::ConfigExt;
-use kube::client::retry::RetryPolicy;
 use kube::config::{Config, InferConfigError};
 use thiserror::Error;
-use tower::retry::RetryLayer;
 use tower::timeout::TimeoutLayer;
 use tower::{BoxError, ServiceBuilder, ServiceExt};
 
@@ -64,7 +62,6 @@ pub fn client_with(config: Config) -> kube::Result<Client> {
     let new_pool = move || legacy::Client::builder(TokioExecutor::new()).build(tls.clone());
     let service = ServiceBuilder::new()
         .layer(config.base_uri_layer())
-        .layer(RetryLayer::new(RetryPolicy::server_retry()))
         .option_layer(config.auth_layer()?)
         .layer(config.extra_headers_layer()?)
         .map_err(BoxError::from)
@@ -72,3 +69,6 @@ pub fn client_with(config: Config) -> kube::Result<Client> {
         .service(Failover::new(new_pool).into_service());
     Ok(Client::new(service, config.default_namespace))
 }
+
+#[cfg(test)]
+mod tests;

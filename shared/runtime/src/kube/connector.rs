@@ -13,9 +13,9 @@ use tokio::time::sleep;
 
 /// The idle time before a keep-alive probe; Linux allows no shorter time.
 const KEEP_ALIVE: Duration = Duration::from_secs(1);
-/// The longest silence of a host that has data or a probe to acknowledge. An idle connection thus ends
-/// one to two seconds after its host.
-const ACK_TIMEOUT: Duration = Duration::from_millis(1_500);
+/// The longest silence of a host that has data or a probe to acknowledge. Linux checks this limit when a
+/// probe is due, so an idle connection ends after two lost probes, two to three seconds after its host.
+const ACK_TIMEOUT: Duration = Duration::from_millis(2_500);
 /// The limit for one connection attempt, where the kernel does not end the attempt earlier.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 /// When the attempts start, in milliseconds. The Service `kubernetes` sends a share of all

@@ -1,16 +1,20 @@
-//! Moves requests away from a control-plane node that has died.
+//! Moves requests away from a control-plane node that has died, or whose API server is starting.
 //!
-//! Such a node leaves dead connections in the pool. If it led etcd, the other API servers also lose
+//! A dead node leaves dead connections in the pool. If it led etcd, the other API servers also lose
 //! every write until the election is over, and say so only after 7 s or more. So a sign of a dead node
 //! starts a recovery: the client takes a new pool, and repeats unanswered writes until etcd accepts a
 //! write again. Slow answers alone start no recovery, and reads are never repeated for being slow.
+//!
+//! k3s accepts connections long before its API server runs, and answers 503. The client uses no such
+//! connection again, so that the Service `kubernetes` can lead the next attempt to another server.
 
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use hyper::body::Bytes;
-use hyper::{Method, Request, Response};
+use hyper::{Method, Request, Response, StatusCode};
+use hyper_util::client::legacy::connect::capture_connection;
 use kube::Client;
 use kube::client::Body;
 use tokio::sync::watch;
@@ -24,6 +28,10 @@ use super::connector::is_dead_host;
 const REPEAT_AFTER: Duration = Duration::from_millis(250);
 /// The longest recovery. An election of etcd takes up to 10 s on k3s.
 const MAX_RECOVERY: Duration = Duration::from_secs(15);
+/// The pauses before a request that got 503 tries a new connection. Longer waits are up to the caller.
+const UNAVAILABLE_PAUSES_MS: [u64; 4] = [10, 30, 100, 200];
+/// The pause before a request that got 429 is repeated.
+const THROTTLED_PAUSE: Duration = Duration::from_secs(1);
 
 /// The extension of a request that only starts a recovery, and is not sent.
 #[derive(Clone, Copy)]
@@ -78,8 +86,8 @@ where
         }))
     }
 
-    /// Sends a request, and once more if its connection was dead. A POST is never repeated. All other
-    /// writes of FerroLB are idempotent or name a resource version.
+    /// Sends a request, and a few more times if the server turns it away. A POST is never repeated. All
+    /// other writes of FerroLB are idempotent or name a resource version.
     async fn send(&self, request: Request<Body>) -> Result<Response<B>, BoxError> {
         if request.extensions().get::<NodeLost>().is_some() {
             self.start_recovery();
@@ -90,11 +98,26 @@ where
         if request.method() == Method::POST {
             return self.attempt(&request).await;
         }
-        match self.until_answered(&request).await {
+        for pause in UNAVAILABLE_PAUSES_MS.map(Duration::from_millis) {
+            let response = self.send_to_live_host(&request).await?;
+            let pause = match response.status() {
+                StatusCode::SERVICE_UNAVAILABLE => pause,
+                StatusCode::TOO_MANY_REQUESTS => THROTTLED_PAUSE,
+                _ => return Ok(response),
+            };
+            drop(response);
+            sleep(pause).await;
+        }
+        self.send_to_live_host(&request).await
+    }
+
+    /// Sends a request, and once more if its connection was dead.
+    async fn send_to_live_host(&self, request: &Request<Bytes>) -> Result<Response<B>, BoxError> {
+        match self.until_answered(request).await {
             Err(error) if is_dead_host(&*error) => {}
             answer => return answer,
         }
-        self.until_answered(&request).await
+        self.until_answered(request).await
     }
 
     /// The first attempt stays open beside the repeats, because the API server may only be slow.
@@ -135,8 +158,14 @@ where
 
     async fn attempt(&self, request: &Request<Bytes>) -> Result<Response<B>, BoxError> {
         let (sent, pool) = (Instant::now(), self.state.borrow().pool.clone());
-        let answer = pool.oneshot(request.clone().map(Body::from)).await;
-        let answer = answer.map_err(Into::into);
+        let mut copy = request.clone().map(Body::from);
+        let connection = capture_connection(&mut copy);
+        let answer = pool.oneshot(copy).await.map_err(Into::into);
+        if let (Ok(response), Some(connection)) = (&answer, &*connection.connection_metadata())
+            && response.status() == StatusCode::SERVICE_UNAVAILABLE
+        {
+            connection.poison();
+        }
         // Reviews of tokens and rights are POSTs, and succeed without etcd.
         let needs_etcd = ![Method::GET, Method::POST].contains(request.method());
         let used_current_pool = sent >= self.state.borrow().since;

@@ -48,11 +48,11 @@ impl ReadError {
         }
     }
 
-    /// Whether there was no answer at all, or only a part of one.
-    pub(super) const fn is_silence(&self) -> bool {
+    /// Whether no running API server answered, or its answer broke off.
+    pub(super) fn is_outage(&self) -> bool {
         match self {
-            Self::Request(error) => !matches!(error, kube::Error::Api(_)),
-            Self::Read(_) | Self::TimedOut(_) => true,
+            Self::Request(kube::Error::Api(status)) => status.code == 503,
+            Self::Request(_) | Self::Read(_) | Self::TimedOut(_) => true,
             Self::Parse(_) | Self::Ended => false,
         }
     }

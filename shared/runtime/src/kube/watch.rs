@@ -40,9 +40,12 @@ const SHORTEST: Duration = Duration::from_secs(1);
 /// After this time without a failure, the next pause is the shortest again.
 const SETTLED: Duration = Duration::from_secs(30);
 
-/// Pauses like client-go's, but capped at three seconds instead of thirty: after an
-/// outage a Service should not wait half a minute for its address.
+/// The first and the longest pause after a failure. Jitter adds up to as much again.
 const PAUSES: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(3));
+
+/// While no API server runs, the pauses are this many times shorter. A request then costs the server
+/// next to nothing, and we miss every change until the watch is back.
+const OUTAGE_SPEEDUP: u32 = 3;
 
 /// Namespace and name of an object; the namespace is empty for an object in none.
 #[must_use]
@@ -119,7 +122,8 @@ pub async fn watch_within<K, V, F>(
         if begun.elapsed() > SETTLED {
             pauses.reset();
         }
-        tokio::time::sleep(pauses.next_pause()).await;
+        let speedup = if error.is_outage() { OUTAGE_SPEEDUP } else { 1 };
+        tokio::time::sleep(pauses.next_pause() / speedup).await;
     }
 }
 
@@ -291,12 +295,12 @@ where
             // The CRD was deleted, and the next CRD has other objects.
             self.version = None;
         }
-        if error.is_silence() || error.code() >= Some(500) {
+        if error.is_outage() || error.code() >= Some(500) {
             // etcd may be restored from a backup during the outage. The API server would accept our
             // version, and send nothing until it reaches that version again.
             self.version = None;
         }
-        if error.is_silence() {
+        if error.is_outage() {
             self.answer.is_missing();
         }
         match error.code() {

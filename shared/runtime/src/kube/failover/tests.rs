@@ -115,3 +115,18 @@ async fn conflict_with_the_first_attempt_is_not_returned() {
     suspect_control_plane(&cluster.client).await;
     assert_eq!(cluster.send(Method::PATCH).await.0, Some(200));
 }
+
+#[tokio::test(start_paused = true)]
+async fn server_that_turns_requests_away_delays_the_caller_only_briefly() {
+    for (model, status, longest) in [
+        ((|_, _| (Duration::ZERO, Ok(503))) as Model, 503, SECOND / 2),
+        (|_, _| (Duration::ZERO, Ok(429)), 429, SECOND * 4),
+    ] {
+        let cluster = Cluster::new(model);
+        let (answer, time, attempts) = cluster.send(Method::GET).await;
+        assert_eq!((answer, attempts), (Some(status), 5));
+        assert!(time <= longest, "{time:?}");
+        let post = cluster.send(Method::POST).await;
+        assert_eq!(post, (Some(status), Duration::ZERO, 1));
+    }
+}

@@ -341,3 +341,24 @@ async fn a_watch_on_a_dead_host_goes_on_without_a_list_or_a_pause() {
     assert!(queries[3].contains("resourceVersion=5"), "{queries:?}");
     assert_eq!(begun.elapsed(), Duration::from_secs(2));
 }
+
+#[tokio::test(start_paused = true)]
+async fn starting_server_is_an_outage_and_is_asked_every_two_seconds() {
+    let (client, queries) = client(Vec::from_iter((0..100).map(|_| Answer::Refused(503))));
+    let (metrics, readiness) = (Metrics::default(), Readiness::default());
+    let answers = LastAnswers::register("ferrolb-test", &metrics, &readiness).unwrap();
+    let api: Api<ConfigMap> = Api::default_namespaced(client);
+    let ignore = |_| std::future::ready(());
+    tokio::spawn(watch(
+        api,
+        Selection::all(),
+        answers.of("maps"),
+        Some,
+        ignore,
+    ));
+    for _ in 0..15 {
+        tokio::time::sleep(Duration::from_millis(2_010)).await;
+        assert!(queries.lock().unwrap().drain(..).count() > 0);
+        assert!(*answers.failures().borrow());
+    }
+}
