@@ -59,6 +59,7 @@ pub async fn run(args: Args) -> Result<()> {
         readiness: &readiness,
         cancel: &cancel,
         tasks: &mut tasks,
+        relister: None,
     };
     let needs_successors = watch::Sender::new(false);
     k8s::watch(watcher, &args, needs_successors.subscribe());

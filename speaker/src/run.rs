@@ -118,16 +118,15 @@ async fn start(
     tasks: &mut Tasks,
 ) -> Result<(Engine, Inputs), Error> {
     let (args, metrics, done) = (process.args, process.metrics, process.done);
-    let (client, readiness) = (process.client, process.readiness);
-    let guards = guards(readiness);
+    let (client, guards) = (process.client, guards(process.readiness));
     // First, because it fails without the privilege.
     let (wire, wire_events) = open_wire(metrics)?;
     give_way_to_started_threads();
     let exclude = Patterns::with_defaults(&args.exclude_interfaces);
     let links = watch_links(&exclude, process.links_runtime, tasks, done);
 
-    let answers = LastAnswers::register(SPEAKER, metrics, readiness)?;
-    let updates = spawn_watches(process, &answers, tasks)?;
+    let answers = LastAnswers::register(SPEAKER, metrics, process.readiness)?;
+    let (updates, relist) = spawn_watches(process, &answers, tasks)?;
     let secret = follow_secret(process, answers.of("gossip keys"), tasks);
     let failures = answers.failures();
     let counters = SpeakerMetrics::register(metrics)?;
@@ -157,6 +156,7 @@ async fn start(
     let engine = Engine::new(Parts {
         settings: args.agent(generation(), kept.former.as_ref(), has_bond),
         kept,
+        relist,
         gossip_port: args.gossip_port,
         forwarding: args.forwarding(),
         gossip,
@@ -223,12 +223,14 @@ fn spawn_watches(
     process: Process<'_>,
     answers: &LastAnswers,
     tasks: &mut Tasks,
-) -> Result<mpsc::Receiver<Update>, Error> {
+) -> Result<(mpsc::Receiver<Update>, watch::Sender<Instant>), Error> {
     let ignored = metrics::ignored_objects(process.metrics)?;
     let (update, updates) = mpsc::channel(UPDATES);
+    let relist = watch::Sender::new(Instant::now());
     let watches = Watches {
         client: process.client,
         updates: update,
+        relist: relist.subscribe(),
         answers,
         ignored: &ignored,
         readiness: process.readiness,
@@ -237,7 +239,7 @@ fn spawn_watches(
     };
     let args = process.args;
     watches.spawn(tasks, &args.common.namespace, args.common.classes());
-    Ok(updates)
+    Ok((updates, relist))
 }
 
 /// The keys in the Secret, each time they change.

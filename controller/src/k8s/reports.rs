@@ -3,7 +3,7 @@
 
 use ferrolb_api::report::ReportKind;
 use ferrolb_core::change::Change;
-use ferrolb_runtime::kube::{self as runtime, Discovery, Limit, Selection};
+use ferrolb_runtime::kube::{self as runtime, Discovery, Limit, Selection, WatchOptions};
 use ferrolb_runtime::memory;
 use ferrolb_runtime::metrics::IntGauge;
 use kube::core::DynamicObject;
@@ -56,7 +56,11 @@ async fn watch_kind(
             .filter(|_| kind == ReportKind::Speaker);
         reported(sinks, kind, change, count)
     };
-    runtime::watch_within(Some(limit), api, Selection::all(), answers, view, sink).await;
+    let options = WatchOptions {
+        limit: Some(limit),
+        relists: None,
+    };
+    runtime::watch_with(options, api, Selection::all(), answers, view, sink).await;
 }
 
 async fn reported(

@@ -9,7 +9,7 @@ use ferrolb_core::class::Classes;
 use ferrolb_core::names::ACCEPTED_CONFIG_MAP;
 use ferrolb_eligibility::SliceView;
 use ferrolb_runtime::kube::objects::{Node, Service};
-use ferrolb_runtime::kube::{LastAnswers, Limit, Selection, watch_within};
+use ferrolb_runtime::kube::{LastAnswers, Limit, Relister, Selection, WatchOptions, watch_with};
 use ferrolb_runtime::memory;
 use ferrolb_runtime::metrics::IntGaugeVec;
 use ferrolb_runtime::ready::Readiness;
@@ -46,6 +46,8 @@ pub struct Watcher<'a, U> {
     pub cancel: &'a CancellationToken,
     /// Supervises the watches.
     pub tasks: &'a mut Tasks,
+    /// Each watch that starts while this is set subscribes to it.
+    pub relister: Option<Relister>,
 }
 
 /// The objects of one watch.
@@ -171,6 +173,8 @@ impl<U: Send + 'static> Watcher<'_, U> {
             self.updates.clone(),
             self.answers.of(what),
         );
+        let relists = self.relister.as_mut().map(Relister::subscribe);
+        let options = WatchOptions { limit, relists };
         let mut guard = Some(self.readiness.expect(what));
         self.tasks.spawn_infallible(what, async move {
             let sink = |change| {
@@ -181,7 +185,7 @@ impl<U: Send + 'static> Watcher<'_, U> {
                 // The receiver is gone only during shutdown.
                 async move { updates.send(update).await.unwrap_or_default() }
             };
-            let watching = watch_within(limit, api, selection, answer, view, sink);
+            let watching = watch_with(options, api, selection, answer, view, sink);
             cancel.run_until_cancelled(watching).await;
         });
     }

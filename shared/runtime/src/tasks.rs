@@ -81,6 +81,15 @@ impl Tasks {
         });
     }
 
+    /// Starts a task that runs until it is dropped, and drops it when `cancel` fires.
+    pub fn spawn_until<F>(&mut self, name: &'static str, cancel: &CancellationToken, task: F)
+    where
+        F: Future<Output = ()> + Send + 'static,
+    {
+        let task = cancel.clone().run_until_cancelled_owned(task);
+        self.spawn_infallible(name, async { task.await.unwrap_or_default() });
+    }
+
     /// Once `done` fires, nobody depends on the tasks any more: what hangs then, such as a
     /// request to an API server that is down, delays the end for a moment only.
     pub fn abandon_after(&mut self, done: CancellationToken) {

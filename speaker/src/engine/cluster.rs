@@ -141,7 +141,11 @@ impl ClusterState {
                 self.policy.eligibility.nodes_changed(change);
             }
             // They concern the agent or forwarding alone.
-            Update::Access(_) | Update::Failing(_) | Update::Frontend(_) | Update::Backends(_) => {}
+            Update::Access(_)
+            | Update::Failing(_)
+            | Update::Listed(_)
+            | Update::Frontend(_)
+            | Update::Backends(_) => {}
             Update::Pod(change) => match change {
                 Change::Apply((key, pod)) => drop(self.pods.insert(key, pod)),
                 Change::Delete(key) => drop(self.pods.remove(&key)),

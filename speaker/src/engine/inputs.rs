@@ -24,6 +24,7 @@ impl Engine {
                 self.agent.api_server_answers(answers, Instant::now());
             }
             Update::Failing(fails) => self.agent.api_server_fails(fails, Instant::now()),
+            Update::Listed(at) => self.agent.listed(at),
             Update::Frontend(change) => return self.forwarding.directory.services_changed(change),
             Update::Backends(change) => return self.forwarding.directory.slices_changed(change),
             _ => {}

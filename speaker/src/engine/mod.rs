@@ -19,6 +19,7 @@ use std::time::{Duration, Instant};
 
 use ferrolb_core::proxy::ProxyHealth;
 use thiserror::Error;
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use self::cluster::ClusterState;
@@ -63,6 +64,7 @@ pub enum EngineError {
 pub struct Engine {
     agent: Agent,
     cluster: ClusterState,
+    relist: watch::Sender<Instant>,
     links: LocalLinks,
     gossip: Gossip,
     wire: Wire,
@@ -93,6 +95,7 @@ impl Engine {
             ),
             agent: Agent::new(parts.settings, Instant::now()),
             cluster: ClusterState::new(parts.node_filter, parts.gossip_port),
+            relist: parts.relist,
             links: LocalLinks::new(parts.exclude),
             gossip: parts.gossip,
             wire: parts.wire,

@@ -33,6 +33,8 @@ pub struct Parts {
     pub gossip_port: u16,
     /// None if the pod has no forwarder.
     pub forwarding: Option<crate::forwarding::Settings>,
+    /// Asks the watches for new lists.
+    pub relist: watch::Sender<Instant>,
     /// The membership.
     pub gossip: Gossip,
     /// The packet sockets.

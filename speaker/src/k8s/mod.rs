@@ -5,6 +5,7 @@ mod access;
 mod other_slices;
 mod pods;
 mod relay;
+mod relist;
 mod secret;
 mod update;
 mod watches;

@@ -43,7 +43,8 @@ impl Relay {
             | Update::Pod(_)
             | Update::Config(_)
             | Update::Access(_)
-            | Update::Failing(_) => {
+            | Update::Failing(_)
+            | Update::Listed(_) => {
                 vec![update]
             }
         }

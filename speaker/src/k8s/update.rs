@@ -1,5 +1,7 @@
 //! What the engine hears of the API server. Pure.
 
+use std::time::Instant;
+
 use ferrolb_cluster::backends::{Backends, Frontend};
 use ferrolb_cluster::convert::Accepted;
 use ferrolb_core::change::Change;
@@ -29,4 +31,6 @@ pub enum Update {
     Access(bool),
     /// Whether requests to it fail, which shows at once.
     Failing(bool),
+    /// The updates so far include every change of eligibility that the API server had at this time.
+    Listed(Instant),
 }

@@ -1,21 +1,23 @@
 //! The speaker's watches: Services, EndpointSlices and Nodes of the cluster,
 //! and of our own namespace the speaker pods and the accepted configuration.
 
+use std::time::Instant;
+
 use ferrolb_cluster::convert;
 use ferrolb_cluster::watches::{Watched, Watcher};
 use ferrolb_core::class::Classes;
 use ferrolb_runtime::kube::objects::Pod;
-use ferrolb_runtime::kube::{LastAnswers, Selection, object_key};
+use ferrolb_runtime::kube::{LastAnswers, Relister, Selection, object_key};
 use ferrolb_runtime::metrics::IntGaugeVec;
 use ferrolb_runtime::ready::Readiness;
 use ferrolb_runtime::tasks::Tasks;
 use kube::{Api, Client};
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
 use super::relay::Relay;
 use super::update::Update;
-use super::{access, pods};
+use super::{access, pods, relist};
 use ferrolb_eligibility::ServiceView;
 
 /// Selects the speaker's pods.
@@ -30,6 +32,8 @@ pub struct Watches<'a> {
     pub client: &'a Client,
     /// Where changes go.
     pub updates: mpsc::Sender<Update>,
+    /// The engine's requests for new lists.
+    pub relist: watch::Receiver<Instant>,
     /// When the API server last answered each watch.
     pub answers: &'a LastAnswers,
     /// Counts the objects for which there is no memory, by watch.
@@ -58,14 +62,11 @@ impl Watches<'_> {
             readiness: self.readiness,
             cancel: self.cancel,
             tasks,
+            relister: None,
         };
         if self.forwards {
             watcher.backends(classes.clone(), Update::Frontend, Update::Backends);
         }
-        let service = move |object| convert::service(&object, &classes);
-        watcher.services(service, ServiceView::size, Update::Service);
-        watcher.slices(Update::Slice);
-        watcher.nodes(|object| convert::node(&object), Update::Node);
         let speakers = Watched {
             what: "speaker pods",
             api: Api::namespaced(self.client.clone(), namespace),
@@ -74,7 +75,17 @@ impl Watches<'_> {
         };
         let pod = |object: Pod| Some((object_key(&object), pods::speaker(&object)?));
         watcher.watch(speakers, pod, Update::Pod);
+
+        // The remaining watches decide which nodes are eligible.
+        watcher.relister = Some(Relister::default());
+        let service = move |object| convert::service(&object, &classes);
+        watcher.services(service, ServiceView::size, Update::Service);
+        watcher.slices(Update::Slice);
+        watcher.nodes(|object| convert::node(&object), Update::Node);
         watcher.accepted(namespace, Update::Config);
+        let relister = watcher.relister.unwrap_or_default();
+        let serving = relist::serve(relister, self.relist, watcher.updates);
+        tasks.spawn_until("relist", self.cancel, serving);
     }
 }
 

@@ -35,7 +35,7 @@ fn node(station: usize) -> NodeView {
     }
 }
 
-fn service(name: &str, ip: IpAddr) -> ServiceView {
+pub(crate) fn service(name: &str, ip: IpAddr) -> ServiceView {
     ServiceView {
         key: key(name),
         uid: name.to_owned(),
@@ -49,7 +49,7 @@ fn service(name: &str, ip: IpAddr) -> ServiceView {
 
 /// The policy of three nodes for Services with these names, which share an IP and have no
 /// endpoints.
-fn sharing<const N: usize>(ip: IpAddr, names: [&str; N]) -> Policy {
+pub(crate) fn sharing<const N: usize>(ip: IpAddr, names: [&str; N]) -> Policy {
     let mut policy = Policy::new(NodeFilter::default());
     let pool = format!("pools: [{{name: lan, addresses: [{ip}/32]}}]");
     policy.configure(Config::from_yaml(&pool).expect("a valid configuration"));
@@ -61,7 +61,7 @@ fn sharing<const N: usize>(ip: IpAddr, names: [&str; N]) -> Policy {
 }
 
 /// The endpoint of a Service is on this station, or there is none.
-fn place(policy: &mut Policy, service: &str, station: Option<usize>) {
+pub(crate) fn place(policy: &mut Policy, service: &str, station: Option<usize>) {
     let endpoint = |station| Endpoint::new(Some(&node_name(station)), false);
     policy.eligibility.apply_slice(SliceView {
         key: key(service),
@@ -72,11 +72,15 @@ fn place(policy: &mut Policy, service: &str, station: Option<usize>) {
 }
 
 /// The API server shows that to all speakers.
-fn show(world: &mut World, policy: &mut Policy) {
+pub(crate) fn show(world: &mut World, policy: &mut Policy) {
     show_to(world, policy, 0..world.size.stations);
 }
 
-fn show_to(world: &mut World, policy: &mut Policy, stations: impl IntoIterator<Item = usize>) {
+pub(crate) fn show_to(
+    world: &mut World,
+    policy: &mut Policy,
+    stations: impl IntoIterator<Item = usize>,
+) {
     policy.update(world.now);
     world.desired.clone_from(policy.desired());
     let desired = world.shared_desired();
@@ -327,37 +331,4 @@ fn an_advertisement_that_is_deleted_and_created_again_withdraws_no_ip() {
         let silent = answers(&mut world, ip) == 0;
         ensure(&world, silent, "it is announced without an advertisement")
     });
-}
-
-/// The only pod moves, and the API server tells its former node late. Until then, that node and the
-/// pod's new node each find the other ineligible.
-#[test]
-fn speakers_that_disagree_about_the_endpoints_move_an_ip_four_times_a_second_at_most() {
-    for (late, most) in [(200, 1), (2000, 9)] {
-        on_seeds(2, |seed| {
-            let mut world = World::settled(3, 1, seed);
-            let ip = world.ips[0];
-            let former = world.owners(ip)[0];
-            let (next, third) = ((former + 1) % 3, (former + 2) % 3);
-            let mut policy = sharing(ip, ["web"]);
-            policy.eligibility.apply_service(ServiceView {
-                local: true,
-                ..service("web", ip)
-            });
-            place(&mut policy, "web", Some(former));
-            show(&mut world, &mut policy);
-            world.run(Duration::from_secs(1));
-
-            let from = world.now;
-            place(&mut policy, "web", Some(next));
-            show_to(&mut world, &mut policy, [next, third]);
-            world.run(Duration::from_millis(late));
-            show_to(&mut world, &mut policy, [former]);
-            world.run(Duration::from_secs(1));
-            ensure(&world, world.owners(ip) == [next], "wrong owner")?;
-            let moves = world.taken_since(from).count();
-            ensure(&world, moves <= most, &format!("{moves} moves"))?;
-            within(&world, GOSSIP, Duration::ZERO)
-        });
-    }
 }

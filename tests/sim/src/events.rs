@@ -170,6 +170,7 @@ impl World {
 
     /// The engine polls the agent.
     pub(super) fn poll(&mut self, station: usize) {
+        self.answer_relist(station);
         let now = self.now;
         let Some(process) = self.process(station) else {
             return;

@@ -58,6 +58,8 @@ pub(crate) struct Host {
     pub(crate) freeze: Freeze,
     pub(crate) on: bool,
     pub(crate) carrier: bool,
+    /// The API server answers no list of this machine.
+    pub(crate) api_hangs: bool,
 }
 
 impl Host {
@@ -71,6 +73,7 @@ impl Host {
             freeze: Freeze::No,
             on: true,
             carrier: true,
+            api_hangs: false,
         }
     }
 

@@ -37,6 +37,7 @@ mod restarts;
 mod scene;
 mod sequences;
 mod speaker;
+mod stale_views;
 mod starved;
 mod two_lans;
 mod world;

@@ -48,6 +48,8 @@ pub(crate) struct Speaker {
     pub(crate) agent: Agent,
     pub(crate) table: Table,
     desired: Desired,
+    /// When the agent requested the lists that it waits for.
+    relist: Option<Instant>,
     /// The published keys that hold claims.
     claims: BTreeMap<String, String>,
 }
@@ -86,6 +88,7 @@ impl Speaker {
             agent,
             table: Table::default(),
             desired: Arc::default(),
+            relist: None,
             claims: BTreeMap::new(),
         };
         speaker.set_desired(desired);
@@ -159,6 +162,18 @@ impl Speaker {
 }
 
 impl World {
+    /// Gives a speaker the lists that it has requested, unless its API server hangs.
+    pub(super) fn answer_relist(&mut self, station: usize) {
+        let host = &mut self.hosts[station];
+        if !host.api_hangs
+            && let Some(process) = host.awake()
+            && let Some(requested_at) = process.speaker.relist.take()
+        {
+            process.speaker.set_desired(Arc::new(self.desired.clone()));
+            process.speaker.agent.listed(requested_at);
+        }
+    }
+
     /// Carries out the outputs of a speaker, in their order.
     pub(super) fn carry_out(&mut self, station: usize) {
         let Some(process) = self.hosts[station].awake() else {
@@ -200,6 +215,7 @@ impl World {
                     false => table.watched.remove(&ip),
                 };
             }),
+            Output::Relist(at) => process.speaker.relist = Some(at),
             Output::Revision(revision) => table.revision = revision,
             Output::Hello { mac, request, .. } => {
                 let (form, nonce) = (request.form, request.nonce);

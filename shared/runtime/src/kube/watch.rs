@@ -19,12 +19,14 @@ use futures::TryStreamExt;
 use kube::api::WatchEvent;
 use kube::{Api, Resource, ResourceExt};
 use serde::de::DeserializeOwned;
+use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use super::connector::is_dead_host;
 use super::failover::suspect_control_plane;
 use super::last_answers::LastAnswer;
 use super::list::{ANSWER_TIMEOUT, ReadError, read_list, within};
+use super::relist::{self, RelistRequests};
 use super::room::Room;
 use super::selection::{Selection, WATCH_SECONDS};
 use crate::metrics::IntGauge;
@@ -74,6 +76,24 @@ impl<V> Limit<V> {
     }
 }
 
+/// What only some watches need.
+#[derive(Debug)]
+pub struct WatchOptions<V> {
+    /// Bounds the memory of the consumer.
+    pub limit: Option<Limit<V>>,
+    /// Requests for a new list.
+    pub relists: Option<RelistRequests>,
+}
+
+impl<V> Default for WatchOptions<V> {
+    fn default() -> Self {
+        Self {
+            limit: None,
+            relists: None,
+        }
+    }
+}
+
 /// Watches until dropped and hands every change to `sink`, in order.
 ///
 /// Each object is cut down by `view` as it comes in, so that a long list of
@@ -89,12 +109,12 @@ pub async fn watch<K, V, F>(
     K: Resource + Clone + DeserializeOwned + Debug + Send + 'static,
     F: Future<Output = ()>,
 {
-    watch_within(None, api, selection, answer, view, sink).await;
+    watch_with(WatchOptions::default(), api, selection, answer, view, sink).await;
 }
 
-/// The same within a limit, if there is one.
-pub async fn watch_within<K, V, F>(
-    limit: Option<Limit<V>>,
+/// Like [`watch`], with options.
+pub async fn watch_with<K, V, F>(
+    WatchOptions { limit, mut relists }: WatchOptions<V>,
     api: Api<K>,
     selection: Selection,
     answer: LastAnswer,
@@ -113,11 +133,18 @@ pub async fn watch_within<K, V, F>(
         limit,
         room: Room::default(),
         shown_left_out: 0,
+        relist: None,
     };
     let mut pauses = Pauses::new(retry::backoff(PAUSES.0, PAUSES.1));
     loop {
         let begun = Instant::now();
-        let Err(error) = source.follow(&view, &mut sink).await;
+        let error = tokio::select! {
+            Err(error) = source.follow(&view, &mut sink) => error,
+            Some(request) = relist::next(relists.as_mut()) => {
+                (source.version, source.relist) = (None, Some(request));
+                continue;
+            }
+        };
         source.failed(&error);
         if begun.elapsed() > SETTLED {
             pauses.reset();
@@ -140,6 +167,8 @@ struct Source<K, V> {
     room: Room,
     /// This watch's part of [`Limit::left_out`], which several watches may share.
     shown_left_out: i64,
+    /// Confirms the next list to a [`Relister`](super::Relister).
+    relist: Option<oneshot::Sender<()>>,
 }
 
 impl<K, V> Source<K, V>
@@ -159,6 +188,10 @@ where
                 let (all, version) = self.list(view).await?;
                 self.version = Some(version);
                 sink(Change::Reset(all)).await;
+                if let Some(request) = self.relist.take() {
+                    // The caller may have stopped waiting.
+                    request.send(()).unwrap_or_default();
+                }
             }
             let begun = Instant::now();
             match self.watch(view, sink).await {

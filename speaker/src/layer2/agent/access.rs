@@ -10,7 +10,7 @@
 
 use std::time::{Duration, Instant};
 
-use super::output::Outputs;
+use super::output::{Output, Outputs};
 use crate::layer2::election::Members;
 use crate::layer2::gossip_keys;
 
@@ -40,6 +40,10 @@ pub(super) struct Access {
     failing_since: Option<Instant>,
     /// When the last outage ended.
     back_at: Option<Instant>,
+    /// When we last requested new lists.
+    relist_requested_at: Option<Instant>,
+    /// When we requested the latest lists that have arrived.
+    pub(super) listed_at: Option<Instant>,
 }
 
 impl Access {
@@ -63,6 +67,14 @@ impl Access {
     pub(super) fn answers_since(&self, now: Instant) -> Option<Instant> {
         let is_down = self.failing_since.is_some() || self.no_peer_had_api_at.is_some();
         if is_down { Some(now) } else { self.back_at }
+    }
+
+    /// Requests new lists, unless we have already done so since the time `after`.
+    pub(super) fn relist(&mut self, after: Option<Instant>, now: Instant, outputs: &mut Outputs) {
+        if self.relist_requested_at < after {
+            self.relist_requested_at = Some(now);
+            outputs.push(Output::Relist(now));
+        }
     }
 
     pub(super) fn newer_key_heard(&mut self, now: Instant) {

@@ -104,6 +104,7 @@ impl Agent {
             preferring: self.candidates.preferring(),
             unserved: self.candidates.unserved(),
             informed_since: self.membership.informed_since(now),
+            listed_at: self.membership.access.listed_at,
             lan: &self.monitoring.lan,
             draining: self.membership.is_draining() || self.membership.access.is_left_behind(),
             outdated: self.membership.access.is_outdated(),
@@ -113,6 +114,8 @@ impl Agent {
         // A helper can also take an IP that no input has touched, and must stop helping with that IP.
         touched.ips.extend(actions.iter().filter_map(taken_ip));
         self.apply(actions, now);
+        let after = self.election.needs_list_after();
+        self.membership.access.relist(after, now, &mut self.outputs);
         let answers = Helping {
             node: &self.node,
             able: self.membership.is_running() && !self.monitoring.lan.isolated,
@@ -124,10 +127,15 @@ impl Agent {
         }
         .answers(&touched, self.published.on_behalf());
         self.published.help(answers, &mut self.outputs);
+        self.relink(&relinked, now);
+    }
+
+    /// Updates the links on which we answer for `ips`, and announces each IP whose MAC address changes.
+    fn relink(&mut self, ips: &BTreeSet<IpAddr>, now: Instant) {
         let links = self.candidates.links();
         let mut moved = self
             .published
-            .relink(&relinked, &self.election, links, &mut self.outputs);
+            .relink(ips, &self.election, links, &mut self.outputs);
         let new_macs = self.links.take_new_macs();
         let answering = self.published.answering();
         if !new_macs.is_empty() {

@@ -167,6 +167,13 @@ impl Agent {
         self.membership.access.set_failing(fails, now);
     }
 
+    /// The lists that the agent requested at this time have arrived, and the desired IPs follow them
+    /// before the next poll.
+    pub fn listed(&mut self, requested_at: Instant) {
+        self.membership.access.listed_at = Some(requested_at);
+        self.changes.election.nodes = true;
+    }
+
     /// A speaker seals its gossip with a newer key than ours. Any host can fake that, so it counts
     /// only while we cannot reach the API server.
     pub fn newer_key_heard(&mut self, now: Instant) {

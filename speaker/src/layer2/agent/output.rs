@@ -43,6 +43,9 @@ pub enum Output {
         /// The node's address on the LAN, and the port.
         address: SocketAddr,
     },
+    /// List everything that decides eligibility again, and then pass this time to
+    /// [`Agent::listed`](super::Agent::listed).
+    Relist(Instant),
     /// Sets the revision of our claims that the responder puts into hello replies.
     Revision(u64),
     /// The responder may answer until then.

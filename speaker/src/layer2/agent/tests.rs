@@ -133,6 +133,7 @@ fn order(outputs: &[Output]) -> Vec<&'static str> {
         Output::Hello { .. } => Some("ask"),
         Output::AnswerOnBehalf(_) => Some("answer on behalf"),
         Output::CheckPort { .. } => Some("check a port"),
+        Output::Relist(_) => Some("relist"),
         Output::Send(..) | Output::Watch(_) | Output::Revision(_) | Output::Note(_) => None,
     };
     let mut words: Vec<_> = outputs.iter().filter_map(word).collect();

@@ -2,7 +2,8 @@
 //! rebalancing, because the spread is uneven.
 //!
 //! We take one IP at a time, and only after the membership has been stable for a while, so a
-//! flapping node takes nothing.
+//! flapping node takes nothing. We also need lists that are newer than the owner's claim, because the
+//! owner may know that we are no longer eligible.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -117,6 +118,11 @@ impl Election {
             return None;
         };
         if taker(&eligible, load)? != &self.me {
+            return None;
+        }
+        let claimed_at = self.ips.get(&ip)?.history.claimed_at();
+        if input.listed_at < claimed_at {
+            self.needs_list_after = self.needs_list_after.max(claimed_at);
             return None;
         }
         let merit = (mine - theirs, excess, rank(ip, &self.me));

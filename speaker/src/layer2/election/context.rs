@@ -76,6 +76,12 @@ pub(super) struct Rival {
     pub(super) node: NodeName,
     /// The peer's claim is higher than ours, or we have no claim.
     pub(super) outranks: bool,
+    /// In our view of the API server, the peer may own the IP.
+    pub(super) is_candidate: bool,
+    /// That view is at least this new.
+    pub(super) listed_at: Option<Instant>,
+    /// The peer itself reports that it is leaving or isolated, or outdated while we are not.
+    pub(super) steps_down: bool,
     /// The peer is down on the LAN.
     pub(super) failed: bool,
     /// The peer reports that it is isolated on the LAN, and is not leaving.
@@ -132,6 +138,8 @@ pub(super) struct Context<'a> {
     pub(super) timing: Timing,
     /// Another IP may be probed now.
     pub(super) may_probe: bool,
+    /// The IP waits for lists that are requested after this time.
+    pub(super) needs_list_after: Option<Instant>,
     actions: &'a mut Vec<Action>,
 }
 
@@ -148,6 +156,7 @@ impl<'a> Context<'a> {
             now,
             timing,
             may_probe,
+            needs_list_after: None,
             actions,
         }
     }

@@ -133,6 +133,8 @@ pub struct ElectionInput<'a> {
     pub unserved: &'a BTreeSet<IpAddr>,
     /// Since when we have seen every change on the API server; the current time during an outage.
     pub informed_since: Instant,
+    /// When we requested the latest lists that have arrived. The candidates are at least that new.
+    pub listed_at: Option<Instant>,
     /// What our probes show about the LAN.
     pub lan: &'a LanState,
     /// This node is leaving.

@@ -129,7 +129,7 @@ impl IpState {
         self.history.record(situation, ctx.now);
         match &mut self.role {
             Role::Candidate(candidate) => {
-                if let Some(cause) = candidate.step(situation, self.history.is_fresh(), ctx) {
+                if let Some(cause) = candidate.step(situation, &self.history, ctx) {
                     let (rival, window) = (situation.rival.as_ref(), ctx.timing.flap_window);
                     let forced = self.history.forced_by(rival, window, ctx.now);
                     let from = self.history.previous().cloned();

@@ -6,6 +6,9 @@
 //! that successor claims the IP with the next epoch and announces it. A claimant that sees a higher
 //! claim withdraws.
 //!
+//! Our view of the API server may be stale. So we take an IP from a live owner only if we saw that owner
+//! lose its eligibility, if the owner steps down, or if we have listed since its claim.
+//!
 //! A step visits only the IPs that changed, are due, or have no owner. When a node comes or goes,
 //! we classify every IP, and step only the affected ones.
 
@@ -69,6 +72,7 @@ pub struct Election {
     unclaimed: Unclaimed,
     /// When the next probe may begin.
     next_probe: Option<Instant>,
+    needs_list_after: Option<Instant>,
 }
 
 impl Election {
@@ -87,6 +91,7 @@ impl Election {
             returned: ReturnedMembers::default(),
             unclaimed: Unclaimed::default(),
             next_probe: None,
+            needs_list_after: None,
         }
     }
 
@@ -152,6 +157,12 @@ impl Election {
     #[must_use]
     pub fn is_probing(&self, ip: IpAddr) -> bool {
         self.ips.get(&ip).is_some_and(|state| state.is_probing())
+    }
+
+    /// The latest claim for which an IP has had to wait for new lists.
+    #[must_use]
+    pub fn needs_list_after(&self) -> Option<Instant> {
+        self.needs_list_after
     }
 
     /// The IPs whose claim, conflict or forced takeovers have changed since the last call.
@@ -274,6 +285,7 @@ impl Election {
         let before = Before::of(state);
         let mut ctx = Context::new(ip, now, timing, may_probe, actions);
         change(state, &mut ctx);
+        self.needs_list_after = self.needs_list_after.max(ctx.needs_list_after);
         self.index.update(ip, &before, state, &timing, now);
         if self.index.probing > probing && !timing.probe_gap.is_zero() {
             self.next_probe = Some(now + timing.probe_gap);

@@ -47,6 +47,8 @@ struct Owner<'a> {
     claims: Claims<'a>,
     /// This node's claim is the highest.
     is_me: bool,
+    /// Policy lets the peer with the highest claim keep the IP.
+    is_candidate: bool,
     /// Flap damping: the owner keeps the IP although it is down on the LAN.
     is_protected: bool,
     /// The IP has an owner, and that owner may keep it.
@@ -98,6 +100,9 @@ impl Election {
             rival: rival.map(|node| Rival {
                 node: node.clone(),
                 outranks: !owner.is_me,
+                is_candidate: owner.is_candidate,
+                listed_at: input.listed_at,
+                steps_down: steps_down(node, input),
                 failed: !owner.is_protected && lan.of(node) == Reachability::Failed,
                 isolated: is_isolated(node, input),
                 forced_takeovers: forced_takeovers(node, ip, input),
@@ -140,6 +145,7 @@ impl Election {
         Owner {
             claims,
             is_me,
+            is_candidate: candidate.is_some(),
             is_protected,
             is_eligible,
         }
@@ -188,6 +194,12 @@ fn others(ip: IpAddr, input: &ElectionInput<'_>) -> Others {
 fn is_candidate(node: &str, known: &Known<'_>, eligible: &Eligible) -> bool {
     let preference = known.candidates.and_then(|all| all.get(node));
     preference.is_some_and(|it| *it >= LAST || eligible.values().all(|other| tier(*other) <= *it))
+}
+
+/// Whether a peer asks for a successor in gossip. An outdated node is no successor for another.
+fn steps_down(node: &str, input: &ElectionInput<'_>) -> bool {
+    let peer = input.members.get(node);
+    peer.is_some_and(|peer| peer.draining || peer.isolated || (peer.outdated && !input.outdated))
 }
 
 /// Whether a peer reports that it is isolated on the LAN, and is not leaving.

@@ -125,6 +125,7 @@ impl World {
             preferring: &preferring.map(|(ip, _)| *ip).collect(),
             unserved: &self.unserved,
             informed_since: self.informed_since.unwrap_or(self.now),
+            listed_at: self.informed_since.map(|_| self.now),
             lan: &self.lan,
             draining: self.draining,
             outdated: self.outdated,

@@ -107,6 +107,7 @@ fn taken_by_force(ips: u32) -> (Election, BTreeSet<IpAddr>) {
             preferring: &BTreeSet::new(),
             unserved: &BTreeSet::new(),
             informed_since: now,
+            listed_at: None,
             lan: &lan,
             draining: false,
             outdated: false,

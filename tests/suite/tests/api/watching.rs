@@ -49,6 +49,7 @@ pub(crate) async fn a_speaker_reads_all_it_needs_with_the_rights_it_is_shipped_w
     let mut tasks = Tasks::default();
     let answers = LastAnswers::register("ferrolb-test", &Metrics::default(), &readiness)?;
     let watches = Watches {
+        relist: tokio::sync::watch::channel(std::time::Instant::now()).1,
         client: &client,
         updates: sender,
         answers: &answers,

@@ -1,5 +1,7 @@
 //! The watch against scripted answers, in virtual time.
 
+mod outages;
+
 use std::collections::VecDeque;
 use std::convert::{Infallible, identity};
 use std::sync::{Arc, Mutex};
@@ -15,7 +17,7 @@ use serde_json::{Value, json};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
-use super::{ANSWER_TIMEOUT, Change, Limit, SILENCE, Selection, watch, watch_within};
+use super::{ANSWER_TIMEOUT, Change, Limit, SILENCE, Selection, WatchOptions, watch, watch_with};
 use crate::kube::LastAnswers;
 use crate::metrics::Metrics;
 use crate::ready::Readiness;
@@ -102,7 +104,15 @@ async fn run_within(
         std::future::ready(())
     };
     let answer = last_answers.of("maps");
-    let watching = watch_within(limit, api, selection, answer, view, sink);
+    let relists = None;
+    let watching = watch_with(
+        WatchOptions { limit, relists },
+        api,
+        selection,
+        answer,
+        view,
+        sink,
+    );
     let collecting = async {
         let mut seen = Vec::new();
         while seen.len() < wanted {
@@ -340,25 +350,4 @@ async fn a_watch_on_a_dead_host_goes_on_without_a_list_or_a_pause() {
     assert_eq!(seen, [reset(&[]), Change::Apply("a".to_owned())]);
     assert!(queries[3].contains("resourceVersion=5"), "{queries:?}");
     assert_eq!(begun.elapsed(), Duration::from_secs(2));
-}
-
-#[tokio::test(start_paused = true)]
-async fn starting_server_is_an_outage_and_is_asked_every_two_seconds() {
-    let (client, queries) = client(Vec::from_iter((0..100).map(|_| Answer::Refused(503))));
-    let (metrics, readiness) = (Metrics::default(), Readiness::default());
-    let answers = LastAnswers::register("ferrolb-test", &metrics, &readiness).unwrap();
-    let api: Api<ConfigMap> = Api::default_namespaced(client);
-    let ignore = |_| std::future::ready(());
-    tokio::spawn(watch(
-        api,
-        Selection::all(),
-        answers.of("maps"),
-        Some,
-        ignore,
-    ));
-    for _ in 0..15 {
-        tokio::time::sleep(Duration::from_millis(2_010)).await;
-        assert!(queries.lock().unwrap().drain(..).count() > 0);
-        assert!(*answers.failures().borrow());
-    }
 }

@@ -87,7 +87,7 @@ fn address_is_announced_once_the_peer_no_longer_has_it() {
     }
 }
 
-/// Runs for so long while `b` answers.
+/// Runs for so long while `b` and the API server answer.
 fn run_beside_b(agent: &mut Agent, from: Instant, time: Duration) {
     let mut now = from;
     while now < from + time {
@@ -96,6 +96,9 @@ fn run_beside_b(agent: &mut Agent, from: Instant, time: Duration) {
         let outputs = agent.take_outputs();
         if outputs.iter().any(|it| matches!(it, Output::Hello { .. })) {
             answer(agent, &outputs, 0, now);
+        }
+        if outputs.contains(&Output::Relist(now)) {
+            agent.listed(now);
         }
     }
 }

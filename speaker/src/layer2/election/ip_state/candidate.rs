@@ -7,10 +7,13 @@ use ferrolb_core::key::NodeName;
 
 use super::super::context::{ClaimSource, Context, OwnerState, Situation};
 use super::super::{Action, Cause};
+use super::history::History;
 
 /// After a change to an IP, its owner may give it up within this time. The API server does not
 /// reach all nodes at the same moment.
 const CHANGE_WINDOW: Duration = Duration::from_secs(2);
+/// A peer's claim can overtake the change that explains it. We give our watches this long before we list.
+const WATCH_LAG: Duration = Duration::from_millis(250);
 /// If a former owner replies to hellos for this long without a claim that we know of, we probe the
 /// IP itself.
 const REPROBE_AFTER: Duration = Duration::from_secs(30);
@@ -70,11 +73,11 @@ impl Candidate {
         }
     }
 
-    /// Returns a cause if we are to take the IP now. `is_fresh` says that no peer ever owned it.
+    /// Returns a cause if we are to take the IP now.
     pub(super) fn step(
         &mut self,
         situation: &Situation,
-        is_fresh: bool,
+        history: &History,
         ctx: &mut Context<'_>,
     ) -> Option<Cause> {
         let Some(position) = situation.position else {
@@ -89,7 +92,12 @@ impl Candidate {
             // The host is a speaker, or the first successor watches the host.
             self.foreign = None;
         }
+        let is_fresh = history.is_fresh();
         let turn = self.turn(situation, position, is_fresh, ctx);
+        if let Some(claimed_at) = history.unexplained_claim(situation) {
+            self.phase = await_list(claimed_at, turn, ctx);
+            return None;
+        }
         // A probe before our turn is void: another node has moved ahead of us.
         if let Phase::Probing { until, cause } = self.phase
             && ctx.now >= turn
@@ -227,6 +235,16 @@ impl Candidate {
             self.phase = Phase::Waiting { until: now };
         }
     }
+}
+
+/// Asks for new lists once it is our turn. Their arrival steps the IP again.
+fn await_list(claimed_at: Instant, turn: Instant, ctx: &mut Context<'_>) -> Phase {
+    let until = turn.max(claimed_at + WATCH_LAG);
+    if ctx.now < until {
+        return Phase::Waiting { until };
+    }
+    ctx.needs_list_after = Some(claimed_at);
+    Phase::Idle
 }
 
 /// Begins to probe the IP for `time`, unless too many IPs are being probed.

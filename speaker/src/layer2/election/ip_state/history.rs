@@ -21,6 +21,8 @@ pub(in super::super) struct History {
     forced: Option<Box<Forced>>,
     /// The live peer that claims the IP, and since when.
     rival_since: Option<(NodeName, Instant)>,
+    /// That peer has been a candidate in our view at some time since its claim.
+    was_rival_candidate: bool,
     /// Since when we have owned the IP while a peer was alive.
     known_since: Option<Instant>,
 }
@@ -52,7 +54,10 @@ impl History {
         }
         if self.rival_since.as_ref().map(|(node, _)| node) != rival {
             self.rival_since = rival.cloned().map(|node| (node, now));
+            self.was_rival_candidate = false;
         }
+        let rival = situation.rival.as_ref();
+        self.was_rival_candidate |= rival.is_some_and(|rival| rival.is_candidate);
         // Once gossip has lost the former owner too, the takeover was no flap: the whole node
         // failed.
         let has_failed = |it: &Forced| situation.last_owner.as_ref() == Some(&it.from);
@@ -68,7 +73,22 @@ impl History {
         top == self.highest
             && owner.is_none_or(|owner| self.previous.as_ref() == Some(owner))
             && self.rival_since.as_ref().map(|(node, _)| node) == rival
+            && (rival.is_none() || self.was_rival_candidate)
             && (!is_owned || self.known_since.is_some())
+    }
+
+    /// When we first saw the claim of the live peer that owns the IP.
+    pub(in super::super) fn claimed_at(&self) -> Option<Instant> {
+        self.rival_since.as_ref().map(|(_, since)| *since)
+    }
+
+    /// When a live peer made a claim that our view has never allowed, unless we have listed since.
+    /// That peer found itself eligible, so either its view or ours is stale.
+    pub(super) fn unexplained_claim(&self, situation: &Situation) -> Option<Instant> {
+        let rival = situation.rival.as_ref()?;
+        let is_explained = self.was_rival_candidate || rival.steps_down || rival.failed;
+        self.claimed_at()
+            .filter(|at| !is_explained && rival.listed_at < Some(*at))
     }
 
     /// Forgets that the IP was taken by force, if that was at least `memory` ago.
@@ -104,8 +124,9 @@ impl History {
         now: Instant,
     ) -> Option<Forced> {
         let rival = rival.filter(|rival| rival.failed)?;
-        let since = self.rival_since.as_ref().map(|(_, since)| *since);
-        let quick = since.is_some_and(|since| now < since + flap_window);
+        let quick = self
+            .claimed_at()
+            .is_some_and(|since| now < since + flap_window);
         let before = if quick { rival.forced_takeovers } else { 0 };
         Some(Forced {
             from: rival.node.clone(),
@@ -188,6 +209,9 @@ mod tests {
         Rival {
             node: "b".to_owned(),
             outranks: true,
+            is_candidate: true,
+            listed_at: None,
+            steps_down: false,
             failed,
             isolated: false,
             forced_takeovers: 2,

@@ -33,8 +33,7 @@ pub(super) struct Owner {
 pub(super) enum Withdrawal {
     /// A peer's claim wins, or we can no longer announce the IP.
     Yield(Option<NodeName>),
-    /// Another host replied while we verified our claim, or the claim of an ineligible peer wins. We
-    /// try again after a pause.
+    /// Another host replied while we verified our claim. We try again after a pause.
     InUse(Option<NodeName>),
 }
 
@@ -78,13 +77,7 @@ impl Owner {
     ) -> Option<Withdrawal> {
         let rival = situation.rival.as_ref();
         if let Some(rival) = rival.filter(|rival| rival.outranks) {
-            let to = Some(rival.node.clone());
-            // We and the peer may know different endpoints. If each took the IP back at once, it
-            // would move with every datagram.
-            return Some(match situation.position.is_some() && !rival.failed {
-                true => Withdrawal::InUse(to),
-                false => Withdrawal::Yield(to),
-            });
+            return Some(Withdrawal::Yield(Some(rival.node.clone())));
         }
         let is_able = situation.desired && situation.reachable;
         if !is_able || !self.unserved.keeps(situation, ctx.now) {

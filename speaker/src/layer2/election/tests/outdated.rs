@@ -47,3 +47,15 @@ fn outdated_owner_keeps_its_ip_beside_an_isolated_node() {
     assert_eq!(world.step(), []);
     assert_eq!(world.pass(Duration::from_secs(60)), []);
 }
+
+/// Each would otherwise find the other ineligible, and take the IP back at once.
+#[test]
+fn outdated_node_takes_no_ip_from_an_outdated_owner_that_it_never_saw_eligible() {
+    let mut world = World::new();
+    world.desire(IP, nodes(["a"]));
+    world.b_claims(Some(7));
+    world.b(|b| b.outdated = true);
+    (world.outdated, world.informed_since) = (true, None);
+    assert_eq!(world.step(), []);
+    assert_eq!(world.pass(Duration::from_secs(60)), []);
+}

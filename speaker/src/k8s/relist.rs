@@ -1,0 +1,43 @@
+//! Lists again what decides eligibility, when the election has to know that our view is current.
+
+use std::time::{Duration, Instant};
+
+use ferrolb_runtime::kube::Relister;
+use ferrolb_runtime::retry::{Pauses, backoff};
+use tokio::sync::{mpsc, watch};
+use tokio::time::sleep;
+
+use super::update::Update;
+
+/// The first and the longest pause after a list. Speakers with different flags disagree for good, and
+/// must not list without a break.
+const PAUSES: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(5));
+/// After this time without a request, the next pause is the shortest again.
+const SETTLED: Duration = Duration::from_secs(30);
+
+/// Answers requests until dropped. Each request is the time at which the engine made it. `updates` is
+/// the channel of the watches, so the answer follows their lists.
+pub(super) async fn serve(
+    relister: Relister,
+    mut requests: watch::Receiver<Instant>,
+    updates: mpsc::Sender<Update>,
+) {
+    let (mut pauses, mut idle_since) = (Pauses::new(backoff(PAUSES.0, PAUSES.1)), Instant::now());
+    while requests.changed().await.is_ok() {
+        if idle_since.elapsed() > SETTLED {
+            pauses.reset();
+        }
+        let requested_at = *requests.borrow_and_update();
+        tracing::info!(
+            "listing Services, endpoints and Nodes before taking an IP from a live peer"
+        );
+        relister.relist().await;
+        // The relay outlives this task.
+        let listed = updates.send(Update::Listed(requested_at));
+        listed.await.unwrap_or_default();
+        sleep(pauses.next_pause()).await;
+        idle_since = Instant::now();
+    }
+    // The engine has ended, and only the shutdown may end a task.
+    std::future::pending().await
+}
