@@ -191,7 +191,7 @@ impl Retained {
                 Some(stay) => stay,
             };
             let rest = match stay {
-                Stay::Until(_) => unreplaced(ad, config, in_force, &pools),
+                Stay::Until(_) => still_served(ad, config, in_force, &pools),
                 Stay::Orphaned => Some(ad.clone()),
             };
             self.objects.extend(rest.is_some().then_some((key, stay)));
@@ -205,9 +205,9 @@ impl Retained {
     }
 }
 
-/// What is left of a deleted advertisement. An advertisement with a new name replaces the deleted
-/// advertisement for the pools that both select, so that the new selectors apply at once.
-fn unreplaced(
+/// What is left of a deleted advertisement: it selects only pools that it selected before. An
+/// advertisement with a new name takes such pools over, so that its selectors apply at once.
+fn still_served(
     deleted: &L2Advertisement,
     config: &Config,
     in_force: &Config,
@@ -224,14 +224,18 @@ fn unreplaced(
         .l2_advertisements
         .iter()
         .filter(|ad| !is_known(&ad.name));
-    let (replaced, others): (Vec<_>, Vec<_>) = config
+    let was_served = |pool: &Pool| {
+        let mut before = in_force.pools.iter();
+        before.any(|old| old.name == pool.name && deleted.pools.selects(old))
+    };
+    let (dropped, others): (Vec<_>, Vec<_>) = config
         .pools
         .iter()
         .chain(deleted_pools)
         .filter(|pool| deleted.pools.selects(pool))
-        .partition(|pool| added.clone().any(|ad| ad.pools.selects(pool)));
+        .partition(|pool| !was_served(pool) || added.clone().any(|ad| ad.pools.selects(pool)));
     let mut rest = deleted.clone();
-    if !replaced.is_empty() {
+    if !dropped.is_empty() {
         others.first()?;
         rest.pools.names = others.iter().map(|pool| pool.name.clone()).collect();
         rest.pools.selectors.clear();

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::{POOL, config_map, no_config_map, ours, sources, sources_after};
 use crate::config::retained::GRACE;
-use crate::config::{ConfigOutput, ConfigSources, SourceEvent};
+use crate::config::{ConfigObject, ConfigOutput, ConfigSources, SourceEvent};
 use crate::reconcile::ConfigState;
 
 fn delete(name: &str) -> SourceEvent {
@@ -23,6 +23,13 @@ fn with(pools: &[(&str, &str)]) -> ConfigSources {
     let pools = pools.iter().map(|(name, range)| ours(name, range));
     sources.apply(SourceEvent::Objects(POOL, Change::Reset(pools.collect())));
     sources
+}
+
+fn advertisement(name: &str, pools: &[&str]) -> ConfigObject {
+    let mut object = ours(name, "");
+    object.object.kind = Kind::L2Advertisement;
+    object.object.spec = json!({"ipAddressPools": pools});
+    object
 }
 
 fn config(outputs: &[ConfigOutput]) -> &Config {
@@ -101,12 +108,6 @@ fn the_grace_goes_on_under_the_next_leader() {
 #[test]
 fn a_new_advertisement_replaces_a_deleted_one_for_its_pools() {
     let kind = Kind::L2Advertisement;
-    let advertisement = |name, pools: &[&str]| {
-        let mut object = ours(name, "");
-        object.object.kind = kind;
-        object.object.spec = json!({"ipAddressPools": pools});
-        object
-    };
     let mut sources = with(&[("a", "10.0.0.0/24"), ("b", "10.1.0.0/24")]);
     sources.apply(SourceEvent::Served(vec![kind]));
     let both = vec![advertisement("old", &[]), advertisement("sibling", &[])];
@@ -120,4 +121,26 @@ fn a_new_advertisement_replaces_a_deleted_one_for_its_pools() {
         let old = all.find(|ad| ad.name == "old");
         assert_eq!(json!(old.map(|ad| &ad.pools.names)), left);
     }
+}
+
+#[test]
+fn a_deleted_advertisement_keeps_its_pools_and_selects_no_new_pool() {
+    let kind = Kind::L2Advertisement;
+    let mut sources = with(&[("old", "10.0.0.0/24")]);
+    sources.apply(SourceEvent::Served(vec![kind]));
+    let all = vec![advertisement("all", &[])];
+    sources.apply(SourceEvent::Objects(kind, Change::Reset(all)));
+    let add = |kind, object| SourceEvent::Objects(kind, Change::Apply(object));
+    let key = ObjectKey::new("ferrolb-system", "all");
+    sources.apply(SourceEvent::Objects(kind, Change::Delete(key)));
+    sources.apply(add(POOL, ours("public", "10.1.0.0/24")));
+    sources.apply(add(POOL, ours("private", "10.2.0.0/24")));
+    let outputs = sources.apply(add(kind, advertisement("public", &["public"])));
+    let config = config(&outputs);
+    let announced = config.pools.iter().filter(|pool| {
+        let mut advertisements = config.l2_advertisements.iter();
+        advertisements.any(|ad| ad.pools.selects(pool))
+    });
+    let names = Vec::from_iter(announced.map(|pool| &pool.name));
+    assert_eq!(names, ["old", "public"]);
 }
