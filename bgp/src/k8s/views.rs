@@ -28,15 +28,16 @@ pub(super) fn service(
             .ips
             .iter()
             .copied()
-            .filter(|ip| !is_proven(object, *ip))
+            .filter(|ip| !is_proven(object, *ip, view.ips.len() == 1))
             .collect(),
     };
     Some((view, details))
 }
 
 /// Whether some node has announced an address, and no conflict is known. The controller of an earlier
-/// release records no tenure.
-fn is_proven(service: &Service, ip: IpAddr) -> bool {
+/// release records no tenure. The reason `AddressConflict` names no address, so it counts only against a
+/// Service's only address.
+fn is_proven(service: &Service, ip: IpAddr, is_only_address: bool) -> bool {
     let conditions = || {
         service
             .status
@@ -47,7 +48,9 @@ fn is_proven(service: &Service, ip: IpAddr) -> bool {
     let mut tenures =
         conditions().filter_map(|condition| Tenure::read(&condition.type_, &condition.reason));
     match (announced, tenures.find(|(held, _)| *held == ip)) {
-        (Some(shown), _) if shown.reason == Reason::AddressConflict.as_str() => false,
+        (Some(shown), _) if is_only_address && shown.reason == Reason::AddressConflict.as_str() => {
+            false
+        }
         (_, Some((_, tenure))) => tenure > Tenure::Tentative,
         (shown, None) => shown.is_some_and(|shown| shown.status == "True"),
     }
@@ -76,10 +79,21 @@ pub(super) fn own_report(report: &DynamicObject) -> OwnReport {
 mod tests {
     use serde_json::{Value, from_value, json};
 
-    use super::{ANNOUNCED, is_proven};
+    use super::{ANNOUNCED, Classes, service};
 
     fn condition(kind: &str, status: &str, reason: &str) -> Value {
         json!({"type": kind, "status": status, "reason": reason, "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"})
+    }
+
+    fn unproven(ips: &[&str], conditions: &Value) -> Vec<String> {
+        let ingress = Vec::from_iter(ips.iter().map(|ip| json!({"ip": ip})));
+        let object = from_value(json!({
+            "metadata": {"name": "web", "namespace": "demo", "uid": "1"},
+            "spec": {"type": "LoadBalancer"},
+            "status": {"conditions": conditions, "loadBalancer": {"ingress": ingress}},
+        }));
+        let (_, details) = service(&object.unwrap(), &Classes::default()).unwrap();
+        details.unproven.iter().map(ToString::to_string).collect()
     }
 
     #[test]
@@ -101,12 +115,18 @@ mod tests {
                 false,
             ),
         ] {
-            let service = from_value(json!({"metadata": {}, "status": {"conditions": conditions}}));
-            assert_eq!(
-                is_proven(&service.unwrap(), [10, 0, 0, 1].into()),
-                expected,
-                "{conditions}"
-            );
+            let is_proven = unproven(&["10.0.0.1"], &conditions).is_empty();
+            assert_eq!(is_proven, expected, "{conditions}");
         }
+    }
+
+    #[test]
+    fn a_conflict_of_one_address_leaves_the_other_address_proven() {
+        let conditions = json!([
+            condition(ANNOUNCED, "False", "AddressConflict"),
+            condition("address.ferrolb.io/10.0.0.1", "True", "Established"),
+            condition("address.ferrolb.io/fd00-0-0-0-0-0-0-1", "True", "Tentative"),
+        ]);
+        assert_eq!(unproven(&["10.0.0.1", "fd00::1"], &conditions), ["fd00::1"]);
     }
 }
