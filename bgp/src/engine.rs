@@ -7,6 +7,7 @@ use anyhow::Result;
 use ferrolb_api::bgp_status::BgpState;
 use ferrolb_core::change::Change;
 use ferrolb_core::proxy::ProxyHealth;
+use ferrolb_runtime::outage::Outage;
 use ferrolb_runtime::ready::Guard;
 use ferrolb_runtime::state_page::StateRequest;
 use tokio::sync::{mpsc, watch};
@@ -47,6 +48,8 @@ pub(crate) struct Outputs {
     pub(crate) needs_successors: watch::Sender<bool>,
     /// Holds back a rollout until BIRD runs and the previous pod's sessions are back.
     pub(crate) unready: Option<Guard>,
+    /// Whether the log says that the neighbour cache cannot be read.
+    neighbours_outage: Outage,
 }
 
 impl Outputs {
@@ -61,6 +64,7 @@ impl Outputs {
             statuses: watch::Sender::default(),
             needs_successors,
             unready: Some(unready),
+            neighbours_outage: Outage::default(),
         }
     }
 }
@@ -187,7 +191,13 @@ impl Engine {
     }
 
     async fn find_paths(&mut self) {
-        let host = Host::read();
+        let host = match Host::read() {
+            Ok(host) => host,
+            Err(error) => {
+                tracing::warn!(%error, "cannot read the node's addresses; keeping the previous paths");
+                return;
+            }
+        };
         self.plan.set_subnets(host.subnets());
         let paths = host.paths(&self.plan.cluster).await;
         if paths != self.paths {
@@ -242,8 +252,7 @@ impl Engine {
             self.configure().await;
         }
         if self.plan.lan.is_probing() {
-            let cache = host::resolutions().await;
-            self.plan.probed(&cache).into_iter().for_each(host::solicit);
+            self.probe().await;
         }
         let has_changed = self.observe().await;
         let are_up = self.state.sessions.iter().all(|it| it.is_established());
@@ -253,6 +262,22 @@ impl Engine {
         }
         if !are_up {
             self.find_paths().await;
+        }
+    }
+
+    /// Advances the probes for conflicts. Without the neighbour cache, their routes go on waiting.
+    async fn probe(&mut self) {
+        let outage = &mut self.outputs.neighbours_outage;
+        match host::resolutions().await {
+            Ok(cache) => {
+                *outage = Outage::default();
+                self.plan.probed(&cache).into_iter().for_each(host::solicit);
+            }
+            Err(error) if outage.failed(()) => tracing::warn!(
+                %error,
+                "cannot read the neighbour cache; new addresses in the node's subnets get no route"
+            ),
+            Err(_) => {}
         }
     }
 

@@ -33,12 +33,12 @@ struct Address {
 }
 
 impl Host {
-    pub(crate) fn read() -> Self {
+    pub(crate) fn read() -> io::Result<Self> {
         let ip = |address: SockaddrStorage| {
             let ipv4 = address.as_sockaddr_in().map(|v4| IpAddr::V4(v4.ip()));
             ipv4.or(address.as_sockaddr_in6().map(|v6| v6.ip().into()))
         };
-        let addresses = getifaddrs().into_iter().flatten().filter_map(|entry| {
+        let addresses = getifaddrs()?.filter_map(|entry| {
             let own = ip(entry.address?)?;
             let far = entry.destination.and_then(ip).unwrap_or(own);
             Some(Address {
@@ -47,7 +47,7 @@ impl Host {
                 flags: entry.flags,
             })
         });
-        Self(addresses.collect())
+        Ok(Self(addresses.collect()))
     }
 
     /// The subnets in which hosts find each other by ARP or neighbour discovery.
@@ -137,6 +137,7 @@ fn index(field: &str, name: &str) -> Result<u32, String> {
 async fn unnumbered(name: &str) -> Result<Path, String> {
     let index = index("interface", name)?;
     let cache = neighbour_cache().await;
+    let cache = cache.map_err(|error| format!("interface: cannot read the neighbours: {error}"))?;
     let routers = cache.iter().filter(|entry| {
         entry.header.ifindex == index && entry.header.flags.contains(NeighbourFlags::Router)
     });
@@ -177,7 +178,7 @@ pub(crate) fn solicit(ip: IpAddr) {
 }
 
 /// The addresses that the kernel has resolved, or is resolving.
-pub(crate) async fn resolutions() -> BTreeMap<IpAddr, Resolution> {
+pub(crate) async fn resolutions() -> io::Result<BTreeMap<IpAddr, Resolution>> {
     let read = |entry: &NeighbourMessage| {
         let resolution = match entry.header.state {
             NeighbourState::Reachable | NeighbourState::Permanent => {
@@ -191,17 +192,14 @@ pub(crate) async fn resolutions() -> BTreeMap<IpAddr, Resolution> {
         };
         Some((destination(entry)?, resolution))
     };
-    neighbour_cache().await.iter().filter_map(read).collect()
+    Ok(neighbour_cache().await?.iter().filter_map(read).collect())
 }
 
-/// Empty if the kernel does not reply.
-async fn neighbour_cache() -> Vec<NeighbourMessage> {
-    let Ok((connection, handle, _)) = rtnetlink::new_connection() else {
-        return Vec::new();
-    };
+async fn neighbour_cache() -> io::Result<Vec<NeighbourMessage>> {
+    let (connection, handle, _) = rtnetlink::new_connection()?;
     tokio::select! {
-        () = connection => Vec::new(),
-        all = handle.neighbours().get().execute().try_collect() => all.unwrap_or_default(),
+        () = connection => Err(io::ErrorKind::UnexpectedEof.into()),
+        all = handle.neighbours().get().execute().try_collect() => all.map_err(io::Error::other),
     }
 }
 

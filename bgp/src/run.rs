@@ -138,7 +138,7 @@ async fn print(args: &Args, mut updates: mpsc::Receiver<Update>) -> Result<()> {
     plan.proxy = Proxy::Working;
     plan.update(Instant::now());
     plan.passed(&plan.pending_checks());
-    let sessions = sessions(&plan.cluster, &Host::read().paths(&plan.cluster).await);
+    let sessions = sessions(&plan.cluster, &Host::read()?.paths(&plan.cluster).await);
     let mut out = std::io::stdout();
     for session in &sessions {
         if let Err(why) = &session.transport {
