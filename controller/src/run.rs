@@ -10,19 +10,22 @@ use ferrolb_runtime::metrics::Metrics;
 use ferrolb_runtime::ready::Readiness;
 use ferrolb_runtime::state_page;
 use ferrolb_runtime::tasks::Tasks;
+use futures::FutureExt;
 use kube::Client;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use crate::args::Args;
-use crate::engine::{Engine, StatePage};
+use crate::engine::Engine;
 use crate::error::Error;
 use crate::failed_nodes::marks::Scope;
 use crate::k8s::api_address::ApiAddress;
 use crate::k8s::background_writer::BackgroundWriter;
 use crate::k8s::failed_nodes::{FailedNodes, Marker};
 use crate::k8s::lease::Elector;
+use crate::k8s::nodes::NodeStore;
 use crate::k8s::status::StatusWriter;
+use crate::k8s::watches::Sources;
 use crate::k8s::{events, secret};
 use crate::metrics::ControllerMetrics;
 use crate::reconcile::Reconciler;
@@ -56,11 +59,19 @@ pub async fn run(args: Args, client: Client, cancel: CancellationToken) -> Resul
     );
     let (idle_since, quiet_periods) = watch::channel(None);
     let events = events.behind(quiet_periods);
-    let (state, requests) = state_page::channel();
-    let (verdicts, silent_nodes) = watch::channel(Vec::new());
+    let (state, state_requests) = state_page::channel();
+    let (verdicts, mut tasks) = (watch::Sender::default(), Tasks::default());
+    let answers = LastAnswers::register(CONTROLLER, &registry, &readiness)?;
+    let (nodes, watching) = NodeStore::new(client.clone(), answers.of("Nodes"));
+    tasks.spawn_infallible("Nodes", until(&cancel, watching));
     let engine = Engine {
-        client: client.clone(),
-        namespaces: args.namespaces(),
+        sources: Sources {
+            client: client.clone(),
+            namespaces: args.namespaces(),
+            answers,
+            nodes,
+            verdicts: verdicts.subscribe(),
+        },
         reconciler: Reconciler::new(args.common.classes(), args.api_address()),
         leadership: leadership.clone(),
         writer: StatusWriter::new(client.clone(), leadership.clone(), args.status_writes.get()),
@@ -68,15 +79,10 @@ pub async fn run(args: Args, client: Client, cancel: CancellationToken) -> Resul
         events: sender,
         idle_since,
         metrics,
-        answers: LastAnswers::register(CONTROLLER, &registry, &readiness)?,
         unlisted: Some(readiness.expect("lists")),
-        state_page: StatePage {
-            requests,
-            silent_nodes,
-        },
+        state_requests,
     };
     let quiet = CancellationToken::new();
-    let mut tasks = Tasks::default();
     let pages = Pages {
         program: CONTROLLER,
         metrics: registry,
@@ -108,7 +114,7 @@ fn spawn_failed_nodes(
     }
     let failed_nodes = FailedNodes {
         marker: Arc::new(Marker {
-            client: engine.client.clone(),
+            client: engine.sources.client.clone(),
             scope: args.mark_pods,
             class: args.common.classes(),
             events: engine.events.clone(),
@@ -119,13 +125,15 @@ fn spawn_failed_nodes(
         }),
         pod_name: args.pod_name.clone(),
         namespace: args.common.namespace.clone(),
-        answers: engine.answers.clone(),
+        answers: engine.sources.answers.clone(),
+        nodes: engine.sources.nodes.nodes.clone(),
         verdicts,
     };
-    let cancel = cancel.clone();
-    tasks.spawn_infallible("failed nodes", async move {
-        cancel.run_until_cancelled(failed_nodes.run()).await;
-    });
+    tasks.spawn_infallible("failed nodes", until(cancel, failed_nodes.run()));
+}
+
+fn until<F: Future>(cancel: &CancellationToken, task: F) -> impl Future<Output = ()> + use<F> {
+    cancel.clone().run_until_cancelled_owned(task).map(drop)
 }
 
 /// Starts the task that keeps the endpoints of the API server's address, if there is such an address.
@@ -135,11 +143,8 @@ fn spawn_api_address(args: &Args, engine: &Engine, tasks: &mut Tasks, cancel: &C
     };
     let task = ApiAddress {
         address,
-        namespace: args.common.namespace.clone(),
-        client: engine.client.clone(),
-        answers: engine.answers.clone(),
+        sources: engine.sources.clone(),
         leadership: engine.leadership.clone(),
-        silent_nodes: engine.state_page.silent_nodes.clone(),
     };
     let cancel = cancel.clone();
     tasks.spawn("API address", async move {

@@ -12,6 +12,8 @@ use std::net::IpAddr;
 
 use ferrolb_core::key::NodeName;
 
+use crate::reconcile::NodeView;
+
 /// A server that refuses connections loses its endpoint after this many rounds of probes.
 const DOWN_ROUNDS: u8 = 2;
 /// The same for a server that is not ready, or does not answer in time.
@@ -59,10 +61,11 @@ pub struct Server {
 pub fn servers(
     address: IpAddr,
     advertised: &[IpAddr],
-    nodes: &BTreeMap<NodeName, Vec<IpAddr>>,
+    nodes: &BTreeMap<NodeName, NodeView>,
     present: &Endpoints,
 ) -> Vec<Server> {
-    let servers = nodes.iter().filter_map(|(node, own)| {
+    let servers = nodes.iter().filter_map(|(node, view)| {
+        let own = &view.addresses;
         let advertised = own.iter().find(|ip| advertised.contains(ip));
         let first = advertised.or(present.get(node).map(|endpoint| &endpoint.ip))?;
         let mut ips = std::iter::once(first).chain(own);

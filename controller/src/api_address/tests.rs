@@ -89,7 +89,11 @@ fn servers_are_found_by_node_in_the_family_of_the_address() {
         ("b", vec![ip("192.0.2.2"), ip("198.51.100.2")]),
         ("worker", vec![ip("192.0.2.4")]),
     ];
-    let nodes = nodes.map(|(node, ips)| (node.to_owned(), ips)).into();
+    let view = |addresses| NodeView {
+        addresses,
+        ..NodeView::default()
+    };
+    let nodes = nodes.map(|(node, ips)| (node.to_owned(), view(ips))).into();
     let found = |address, advertised: &[IpAddr], present: &Endpoints| {
         let servers = servers(ip(address), advertised, &nodes, present).into_iter();
         let servers =

@@ -8,23 +8,20 @@ mod retries;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use ferrolb_api::views::{ControllerState, SilentNode};
+use ferrolb_api::views::ControllerState;
 use ferrolb_core::key::ObjectKey;
-use ferrolb_runtime::kube::LastAnswers;
 use ferrolb_runtime::ready::Guard;
 use ferrolb_runtime::state_page::StateRequest;
-use kube::Client;
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
 use self::retries::Retries;
-use crate::config::Namespaces;
 use crate::k8s::background_writer::BackgroundWriter;
 use crate::k8s::events::EventSender;
 use crate::k8s::input::Input;
 use crate::k8s::leadership::Leadership;
 use crate::k8s::status::StatusWriter;
-use crate::k8s::watches::{WatchEnded, Watches};
+use crate::k8s::watches::{Sources, WatchEnded, Watches};
 use crate::metrics::ControllerMetrics;
 use crate::reconcile::{BackgroundWrite, ConfigState, Reconciler, StatusWrite, Written};
 
@@ -34,9 +31,7 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 /// Everything the engine works with.
 pub struct Engine {
     /// For the watches.
-    pub client: Client,
-    /// Where the configuration is.
-    pub namespaces: Namespaces,
+    pub sources: Sources,
     /// The state machine.
     pub reconciler: Reconciler,
     /// Whether this replica leads.
@@ -51,20 +46,10 @@ pub struct Engine {
     pub idle_since: watch::Sender<Option<tokio::time::Instant>>,
     /// The metrics.
     pub metrics: Arc<ControllerMetrics>,
-    /// When the API server last answered each watch.
-    pub answers: LastAnswers,
     /// Dropped once the first lists have arrived.
     pub unlisted: Option<Guard>,
-    /// The page `/state`.
-    pub state_page: StatePage,
-}
-
-/// Requests for `/state`, and the part of the page that the reconciler does not know.
-pub struct StatePage {
-    /// The requests.
-    pub requests: mpsc::Receiver<StateRequest<ControllerState>>,
-    /// The nodes that speakers report as silent.
-    pub silent_nodes: watch::Receiver<Vec<SilentNode>>,
+    /// Requests for `/state`.
+    pub state_requests: mpsc::Receiver<StateRequest<ControllerState>>,
 }
 
 impl Engine {
@@ -77,15 +62,7 @@ impl Engine {
         cancel: CancellationToken,
         quiet: CancellationToken,
     ) -> Result<(), WatchEnded> {
-        let (answers, ignored) = (self.answers.clone(), &self.metrics.ignored_reports);
-        let watches = Watches::start(
-            &self.client,
-            &self.namespaces,
-            None,
-            answers,
-            ignored,
-            &self.state_page.silent_nodes,
-        );
+        let watches = Watches::start(&self.sources, None, &self.metrics.ignored_reports);
         let mut running = Running {
             engine: self,
             watches,
@@ -146,7 +123,7 @@ impl Running {
                 Wakeup::BackgroundEnded(write, done) => reconciler.background_ended(&write, done),
                 Wakeup::StateRequest(StateRequest { only, reply }) => {
                     let state = ControllerState {
-                        silent_nodes: self.engine.state_page.silent_nodes.borrow().clone(),
+                        silent_nodes: self.engine.sources.verdicts.borrow().clone(),
                         ..reconciler.state(only.as_ref())
                     };
                     // A client that has gone away needs no reply.
@@ -175,7 +152,7 @@ impl Running {
             input = self.watches.next() => Wakeup::Input(input?),
             (write, outcome) = self.engine.writer.next() => Wakeup::Written(write, outcome),
             (write, done) = self.engine.background.next() => Wakeup::BackgroundEnded(write, done),
-            Some(reply) = self.engine.state_page.requests.recv() => Wakeup::StateRequest(reply),
+            Some(reply) = self.engine.state_requests.recv() => Wakeup::StateRequest(reply),
             key = self.retries.next() => Wakeup::Retry(key),
             () = timeout => Wakeup::Timeout,
         })
@@ -197,13 +174,7 @@ impl Running {
         self.usage_shown = None;
         self.engine.metrics.leader.set(i64::from(leads));
         let leadership = leads.then(|| self.engine.leadership.clone());
-        self.watches = Watches::start(
-            &self.engine.client,
-            &self.engine.namespaces,
-            leadership,
-            self.engine.answers.clone(),
-            &self.engine.metrics.ignored_reports,
-            &self.engine.state_page.silent_nodes,
-        );
+        let ignored = &self.engine.metrics.ignored_reports;
+        self.watches = Watches::start(&self.engine.sources, leadership, ignored);
     }
 }

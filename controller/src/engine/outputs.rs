@@ -34,7 +34,7 @@ impl Running {
                     self.engine.events.config(&invalid, configured);
                 }
                 Action::NotifyOtherProviders(written) => {
-                    let (client, events) = (&self.engine.client, &self.engine.events);
+                    let (client, events) = (&self.engine.sources.client, &self.engine.events);
                     let report = providers::report(client.clone(), events.clone(), written);
                     tokio::spawn(report);
                 }

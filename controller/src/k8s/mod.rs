@@ -16,7 +16,7 @@ mod failure;
 pub mod input;
 pub mod leadership;
 pub mod lease;
-mod nodes;
+pub mod nodes;
 pub mod providers;
 mod queue;
 mod reports;

@@ -1,30 +1,92 @@
-//! Node objects as the controller sees them: whether each is Ready, and which
-//! addresses it and its pods have. Pure.
+//! The controller's only watch of Nodes. Allocation, failed nodes and the API server's address share it.
+
+use std::collections::BTreeMap;
 
 use ferrolb_core::announcement::MAX_NETWORKS;
+use ferrolb_core::change::Change;
+use ferrolb_core::key::NodeName;
 use ferrolb_core::range::address;
 use ferrolb_runtime::kube::objects::Node;
-use kube::ResourceExt;
+use ferrolb_runtime::kube::{LastAnswer, Relister, Selection, WatchOptions, watch_with};
+use kube::{Api, Client, ResourceExt};
+use tokio::sync::watch;
 
 use super::cluster_ranges::ranges;
-use crate::reconcile::NodeView;
+use super::input::{Input, Sinks};
+use crate::reconcile::{ClusterChange, NodeView};
+
+/// All Nodes by name; empty before the first list.
+pub type Nodes = BTreeMap<NodeName, NodeView>;
+
+/// The Nodes as last watched.
+#[derive(Debug, Clone)]
+pub struct NodeStore {
+    /// Changes only if a Node's view does.
+    pub nodes: watch::Receiver<Nodes>,
+    relister: Relister,
+}
+
+impl NodeStore {
+    /// Returns the store, and the watch that fills it until dropped.
+    pub fn new(client: Client, answer: LastAnswer) -> (Self, impl Future<Output = ()>) {
+        let (sender, nodes) = watch::channel(Nodes::new());
+        let store = move |change: Change<(NodeName, NodeView)>| {
+            sender.send_if_modified(|nodes| match change.by_name() {
+                Change::Apply((name, node)) => nodes.insert(name, node.clone()) != Some(node),
+                Change::Delete(name) => nodes.remove(&name).is_some(),
+                Change::Reset(all) => std::mem::replace(nodes, Nodes::from_iter(all)) != *nodes,
+            });
+            std::future::ready(())
+        };
+        let (mut relister, mut options) = (Relister::default(), WatchOptions::default());
+        options.relists = Some(relister.subscribe());
+        let view = |object: Node| Some((object.name_any(), node(object)));
+        let (api, all) = (Api::all(client), Selection::all());
+        let watching = watch_with(options, api, all, answer, view, store);
+        (Self { nodes, relister }, watching)
+    }
+
+    /// Gives a new leader's engine a fresh list, and then every change, until dropped.
+    pub(super) async fn feed(mut self, sinks: Sinks) {
+        let send = |change| sinks.input(Input::Cluster(ClusterChange::Nodes(change)));
+        self.relister.relist().await;
+        let mut known = self.nodes.borrow_and_update().clone();
+        send(Change::Reset(known.values().cloned().collect())).await;
+        while self.nodes.changed().await.is_ok() {
+            let mut before = std::mem::replace(&mut known, self.nodes.borrow_and_update().clone());
+            for (name, node) in &known {
+                if before.remove(name).as_ref() != Some(node) {
+                    send(Change::Apply(node.clone())).await;
+                }
+            }
+            for name in before.into_keys() {
+                send(Change::Delete(name)).await;
+            }
+        }
+        // The watch ends only at shutdown, which is no error.
+        std::future::pending().await
+    }
+}
 
 /// Reads a Node. An address that cannot be read reserves nothing.
-pub(super) fn node(object: Node) -> NodeView {
-    let name = object.name_any();
-    let status = object.status;
-    // `Unknown` once the node controller has lost contact with the kubelet.
-    let mut conditions = status.conditions.iter().flatten();
-    let ready = conditions.any(|one| one.type_ == "Ready" && one.status == "True");
-    let addresses = status.addresses.into_iter().flatten().filter_map(|entry| {
-        let known = matches!(&*entry.type_, "InternalIP" | "ExternalIP");
-        address(&entry.address).ok().filter(|_| known)
-    });
-    NodeView {
-        name,
-        ready,
+fn node(object: Node) -> NodeView {
+    let addresses = |types: &[&str]| {
+        let all = object.status.addresses.iter().flatten();
+        let chosen = all.filter(|entry| types.contains(&&*entry.type_));
+        let ips = chosen.filter_map(|entry| address(&entry.address).ok());
         // No node can withhold whole pools.
-        addresses: addresses.take(MAX_NETWORKS).collect(),
+        ips.take(MAX_NETWORKS).collect()
+    };
+    let mut conditions = object.status.conditions.iter().flatten();
+    let taints = object.spec.taints.iter().flatten();
+    let taints = taints.filter(|taint| taint.effect != "PreferNoSchedule");
+    NodeView {
+        name: object.name_any(),
+        // `Unknown` once the node controller has lost contact with the kubelet.
+        ready: conditions.any(|one| one.type_ == "Ready" && one.status == "True"),
+        addresses: addresses(&["InternalIP", "ExternalIP"]),
+        internal_ips: addresses(&["InternalIP"]),
+        taints: taints.map(|taint| taint.key.clone()).collect(),
         pod_ranges: ranges(object.spec.pod_cidrs),
     }
 }

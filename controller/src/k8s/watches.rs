@@ -4,7 +4,7 @@
 //! never from a cache that may be behind.
 
 use ferrolb_api::views::SilentNode;
-use ferrolb_runtime::kube::objects::{Namespace, Node, Service};
+use ferrolb_runtime::kube::objects::{Namespace, Service};
 use ferrolb_runtime::kube::{self as runtime, LastAnswers, Selection};
 use ferrolb_runtime::metrics::IntGauge;
 use kube::{Api, Client, ResourceExt};
@@ -13,9 +13,9 @@ use tokio::task::{JoinError, JoinSet};
 
 use super::input::{Input, Sinks};
 use super::leadership::Leadership;
-use super::{api_server, bgp, config_sources, endpoints, nodes, reports, view};
+use super::nodes::NodeStore;
+use super::{api_server, bgp, config_sources, endpoints, reports, view};
 use crate::config::{Namespaces, Peers};
-use crate::reconcile::ClusterChange;
 
 /// Changes not yet taken; beyond it the watch waits.
 const BACKLOG: usize = 256;
@@ -27,26 +27,39 @@ pub struct Watches {
     inputs: mpsc::Receiver<Input>,
 }
 
+/// What the watches of every term start from.
+#[derive(Clone)]
+pub struct Sources {
+    /// The API server.
+    pub client: Client,
+    /// Where the configuration is.
+    pub namespaces: Namespaces,
+    /// When the API server last answered each watch.
+    pub answers: LastAnswers,
+    /// The Nodes, whose watch outlives a term.
+    pub nodes: NodeStore,
+    /// The nodes that speakers report as silent.
+    pub verdicts: watch::Receiver<Vec<SilentNode>>,
+}
+
 impl Watches {
     /// Starts watching, with complete lists first: all kinds with the leadership
     /// given, the configuration alone while following. `ignored` shows how many reports of
     /// speakers have no room.
     #[must_use]
     pub fn start(
-        client: &Client,
-        namespaces: &Namespaces,
+        from: &Sources,
         leadership: Option<watch::Receiver<Leadership>>,
-        answers: LastAnswers,
         ignored: &IntGauge,
-        verdicts: &watch::Receiver<Vec<SilentNode>>,
     ) -> Self {
+        let (client, namespaces) = (&from.client, &from.namespaces);
         ignored.set(0);
         let (inputs, receiver) = mpsc::channel(BACKLOG);
         let (events, sources) = mpsc::channel(BACKLOG);
         let sinks = Sinks {
             inputs,
             events,
-            answers,
+            answers: from.answers.clone(),
         };
         let mut set = JoinSet::new();
         let (peers, configured) = watch::channel(Peers::Unused);
@@ -54,7 +67,7 @@ impl Watches {
             let client = || client.clone();
             set.spawn(services(Api::all(client()), sinks.clone()));
             set.spawn(labels_of_namespaces(Api::all(client()), sinks.clone()));
-            set.spawn(nodes(Api::all(client()), sinks.clone()));
+            set.spawn(from.nodes.clone().feed(sinks.clone()));
             set.spawn(endpoints::endpoints(client(), sinks.clone()));
             set.spawn(api_server::cluster_info(client(), sinks.clone()));
             let (ours, ignored) = (namespaces.own.clone(), ignored.clone());
@@ -63,7 +76,7 @@ impl Watches {
                 namespaces.clone(),
                 sinks.clone(),
                 configured,
-                verdicts.clone(),
+                from.verdicts.clone(),
             ));
             set.spawn(reports::watch(client(), ours, sinks.clone(), ignored));
         }
@@ -122,15 +135,5 @@ async fn labels_of_namespaces(api: Api<Namespace>, sinks: Sinks) {
         view,
         |change| sinks.input(Input::Namespaces(change.by_name())),
     )
-    .await;
-}
-
-async fn nodes(api: Api<Node>, sinks: Sinks) {
-    let view = |object: Node| Some(nodes::node(object));
-    let answers = sinks.answers.of("Nodes");
-    runtime::watch(api, Selection::all(), answers, view, |change| {
-        let change = ClusterChange::Nodes(change.by_name());
-        sinks.input(Input::Cluster(change))
-    })
     .await;
 }

@@ -24,7 +24,7 @@ const API_SERVERS: (&str, &str) = ("default", "kubernetes");
 type Reserved = (Source, Vec<Reservation>);
 
 /// A Node.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NodeView {
     /// `metadata.name`
     pub name: NodeName,
@@ -34,6 +34,10 @@ pub struct NodeView {
     pub addresses: Vec<IpAddr>,
     /// `spec.podCIDRs`
     pub pod_ranges: Vec<IpRange>,
+    /// The InternalIPs. An ExternalIP may belong to a NAT router, which replies for a dead node too.
+    pub internal_ips: Vec<IpAddr>,
+    /// The keys of the taints that keep pods away.
+    pub taints: BTreeSet<String>,
 }
 
 /// A ServiceCIDR.
@@ -245,9 +249,9 @@ mod tests {
     fn a_node_reserves_its_addresses_its_pods_and_likely_broadcasts() {
         let node = NodeView {
             name: "n".to_owned(),
-            ready: false,
             addresses: ips(&["10.0.7.5", "fd77::5"]),
             pod_ranges: vec!["10.244.0.0/24".parse().unwrap()],
+            ..NodeView::default()
         };
         let expected = [
             "10.0.7.5/32 is an address of node n",
@@ -282,7 +286,7 @@ mod tests {
             name: "n".to_owned(),
             ready: true,
             addresses: ips(&["10.0.7.5"]),
-            pod_ranges: Vec::new(),
+            ..NodeView::default()
         };
         let networks = networks.iter().map(|net| net.parse().unwrap()).collect();
         for change in [

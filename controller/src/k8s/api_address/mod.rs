@@ -11,15 +11,15 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use ferrolb_api::views::{SilentNode, Verdict};
+use ferrolb_api::views::Verdict;
 use ferrolb_core::key::NodeName;
 use ferrolb_core::names::{API_SERVICE, CONTROLLER};
 use ferrolb_core::text::Chain;
-use ferrolb_runtime::kube::{ClientError, LastAnswers, config};
+use ferrolb_runtime::kube::{ClientError, config};
 use ferrolb_runtime::outage::Outage;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
+use kube::Api;
 use kube::api::{Patch, PatchParams};
-use kube::{Api, Client};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
@@ -27,6 +27,7 @@ use self::objects::Slice;
 use self::probes::Probes;
 use self::watches::Seen;
 use super::leadership::Leadership;
+use super::watches::Sources;
 use crate::api_address::{Health, Ranking, servers, without_failed};
 
 /// The time between the starts of two rounds of probes, and between two attempts to write.
@@ -38,16 +39,10 @@ const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 pub struct ApiAddress {
     /// `--api-address`.
     pub address: IpAddr,
-    /// The namespace of the Service.
-    pub namespace: String,
-    /// For watches and writes.
-    pub client: Client,
-    /// When the API server last answered each watch.
-    pub answers: LastAnswers,
+    /// The API server, the Nodes, and the verdicts about them.
+    pub sources: Sources,
     /// Whether this replica is active.
     pub leadership: watch::Receiver<Leadership>,
-    /// The nodes that speakers report as silent.
-    pub silent_nodes: watch::Receiver<Vec<SilentNode>>,
 }
 
 impl ApiAddress {
@@ -59,7 +54,7 @@ impl ApiAddress {
         let probes = Probes::new(config().await?, self.address);
         let (sender, seen) = watch::channel(Seen::default());
         tokio::join!(
-            watches::run(&self.client, &self.namespace, &self.answers, sender),
+            watches::run(&self.sources, sender),
             self.follow_probes(probes, &seen),
             self.follow_failures(seen.clone()),
         );
@@ -94,14 +89,14 @@ impl ApiAddress {
                 service: Some(service),
                 advertised: Some(advertised),
                 slice: Some(present),
-                nodes,
             } = &*seen
             else {
                 return Ok(());
             };
             let mut wanted = present.clone();
             wanted.follow(service, advertised.port);
-            let servers = servers(self.address, &advertised.ips, nodes, &present.endpoints);
+            let nodes = self.sources.nodes.nodes.borrow();
+            let servers = servers(self.address, &advertised.ips, &nodes, &present.endpoints);
             (present.clone(), wanted, servers, advertised.port)
         };
         let mut probed = probes.round(servers, port, &wanted.extra_ports()).await?;
@@ -121,7 +116,7 @@ impl ApiAddress {
     }
 
     async fn follow_failures(&self, mut seen: watch::Receiver<Seen>) {
-        let (mut silent_nodes, mut outage) = (self.silent_nodes.clone(), Outage::default());
+        let (mut silent_nodes, mut outage) = (self.sources.verdicts.clone(), Outage::default());
         loop {
             let present = seen.borrow_and_update().slice.clone().unwrap_or_default();
             let wanted = Slice {
@@ -139,7 +134,7 @@ impl ApiAddress {
     }
 
     fn failed_nodes(&self) -> BTreeSet<NodeName> {
-        let silent = self.silent_nodes.borrow();
+        let silent = self.sources.verdicts.borrow();
         let failed = silent
             .iter()
             .filter(|silent| silent.verdict == Verdict::Failed);
@@ -151,7 +146,8 @@ impl ApiAddress {
         if present == wanted {
             return Ok(());
         }
-        let slices: Api<EndpointSlice> = Api::namespaced(self.client.clone(), &self.namespace);
+        let slices: Api<EndpointSlice> =
+            Api::namespaced(self.sources.client.clone(), &self.sources.namespaces.own);
         let (params, object) = (
             PatchParams::apply(CONTROLLER).force(),
             Patch::Apply(wanted.object(self.address)),

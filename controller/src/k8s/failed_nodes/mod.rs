@@ -2,7 +2,6 @@
 //! node, and marks the pods of each failed node. At rest it only holds watches.
 
 mod marker;
-mod nodes;
 mod pods;
 mod probe;
 mod reports;
@@ -23,9 +22,9 @@ use tokio::sync::{mpsc, watch};
 use tokio_util::task::AbortOnDropHandle;
 
 pub use self::marker::Marker;
-use self::nodes::Hosts;
 use self::probe::Prober;
 use crate::failed_nodes::verdicts::Verdicts;
+use crate::k8s::nodes::Nodes;
 
 /// Room for reports and probe results that have not been judged yet.
 const BACKLOG: usize = 64;
@@ -43,6 +42,8 @@ pub struct FailedNodes {
     pub namespace: String,
     /// When the API server last answered each watch.
     pub answers: LastAnswers,
+    /// All Nodes, so that a probe needs no request to the API server.
+    pub nodes: watch::Receiver<Nodes>,
     /// The verdicts, for `/state` and for the marker.
     pub verdicts: watch::Sender<Vec<SilentNode>>,
 }
@@ -70,22 +71,13 @@ impl PerNode {
 impl FailedNodes {
     /// Runs until dropped.
     pub async fn run(self) {
-        let client = &self.marker.client;
-        let (sender, hosts) = watch::channel(Hosts::new());
-        let pods = Api::namespaced(client.clone(), &self.namespace);
-        tokio::join!(
-            nodes::watch(client.clone(), &self.answers, sender),
-            spread::run(
-                pods,
-                &self.pod_name,
-                hosts.clone(),
-                self.marker.leadership.clone()
-            ),
-            self.follow_reports(hosts),
-        );
+        let pods = Api::namespaced(self.marker.client.clone(), &self.namespace);
+        let (nodes, leadership) = (self.nodes.clone(), self.marker.leadership.clone());
+        let spreading = spread::run(pods, &self.pod_name, nodes, leadership);
+        tokio::join!(spreading, self.follow_reports());
     }
 
-    async fn follow_reports(&self, hosts: watch::Receiver<Hosts>) {
+    async fn follow_reports(&self) {
         let client = &self.marker.client;
         let (mut watches, mut reports) = (Vec::new(), stream::SelectAll::new());
         for number in 0..REPORT_WATCHES {
@@ -102,7 +94,7 @@ impl FailedNodes {
         let mut watching = future::join_all(watches);
         let (results, mut probed) = mpsc::channel(BACKLOG);
         let prober = Prober {
-            hosts,
+            nodes: self.nodes.clone(),
             verdicts: self.verdicts.subscribe(),
             results,
         };

@@ -15,8 +15,8 @@ use tokio::net::TcpStream;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use super::nodes::Hosts;
 use crate::failed_nodes::witness::{Probe, Reply};
+use crate::k8s::nodes::Nodes;
 
 const KUBELET_PORT: u16 = 10250;
 /// One probe opens a connection after each of these delays, because TCP repeats a lost SYN only
@@ -26,13 +26,15 @@ const ATTEMPTS: [Duration; 2] = [Duration::ZERO, Duration::from_millis(30)];
 const TIMEOUT: Duration = Duration::from_millis(80);
 /// The pause between two probes.
 const INTERVAL: Duration = Duration::from_secs(1);
+/// The most addresses of one node that are probed.
+const MAX_ADDRESSES: usize = 4;
 /// The most reporting nodes that are probed as a control.
 const MAX_CONTROLS: usize = 3;
 
 /// Probes reported nodes.
 #[derive(Clone)]
 pub(super) struct Prober {
-    pub(super) hosts: watch::Receiver<Hosts>,
+    pub(super) nodes: watch::Receiver<Nodes>,
     pub(super) verdicts: watch::Receiver<Vec<SilentNode>>,
     pub(super) results: mpsc::Sender<(NodeName, Probe)>,
 }
@@ -40,7 +42,7 @@ pub(super) struct Prober {
 impl Prober {
     /// Probes a node until dropped. A node without an address gets no result, and so no verdict.
     pub(super) async fn run(mut self, node: NodeName) {
-        drop(self.hosts.wait_for(|hosts| hosts.contains_key(&node)).await);
+        drop(self.nodes.wait_for(|nodes| nodes.contains_key(&node)).await);
         let mut warnings = Outage::default();
         let witnesses = |verdicts: &[SilentNode]| {
             let reported = verdicts.iter().find(|silent| silent.node == node);
@@ -107,12 +109,12 @@ impl Prober {
 
     /// The best reply from any of the node's addresses; `None` for a node without an address.
     async fn reply(&self, node: &str) -> Option<Reply> {
-        let addresses = self.hosts.borrow().get(node)?.addresses.clone();
+        let addresses = self.nodes.borrow().get(node)?.internal_ips.clone();
         if addresses.is_empty() {
             return None;
         }
         let mut attempts = FuturesUnordered::new();
-        for ip in addresses {
+        for ip in addresses.into_iter().take(MAX_ADDRESSES) {
             attempts.extend(ATTEMPTS.map(|delay| connect(ip, delay)));
         }
         let (mut best, deadline) = (Reply::None, Instant::now() + TIMEOUT);

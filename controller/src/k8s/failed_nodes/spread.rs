@@ -11,9 +11,9 @@ use kube::api::DeleteParams;
 use kube::{Api, ResourceExt};
 use tokio::sync::watch;
 
-use super::nodes::Hosts;
 use crate::failed_nodes::spread::{ReadyNodes, Replica, Spread};
 use crate::k8s::leadership::Leadership;
+use crate::k8s::nodes::Nodes;
 
 const REPLICAS: &str = "app.kubernetes.io/name=ferrolb,app.kubernetes.io/component=controller";
 /// The time for the scheduler to see a change of the nodes, or to place a new pod.
@@ -23,7 +23,7 @@ const SETTLE: Duration = Duration::from_secs(5);
 pub(super) async fn run(
     pods: Api<Pod>,
     me: &str,
-    mut hosts: watch::Receiver<Hosts>,
+    mut all_nodes: watch::Receiver<Nodes>,
     mut leadership: watch::Receiver<Leadership>,
 ) {
     let (mut spread, mut outage) = (Spread::default(), Outage::default());
@@ -32,10 +32,10 @@ pub(super) async fn run(
         .await
         .is_ok()
     {
-        let nodes = ready_nodes(&hosts.borrow_and_update());
+        let nodes = ready_nodes(&all_nodes.borrow_and_update());
         tokio::time::sleep(SETTLE).await;
         let Leadership { term, until } = *leadership.borrow();
-        if until.is_none() || nodes != ready_nodes(&hosts.borrow()) {
+        if until.is_none() || nodes != ready_nodes(&all_nodes.borrow()) {
             continue;
         }
         match delete_surplus(&pods, me, &nodes, &mut spread).await {
@@ -60,7 +60,7 @@ pub(super) async fn run(
             }
         }
         tokio::select! {
-            _ = hosts.changed() => {}
+            _ = all_nodes.changed() => {}
             _ = leadership.wait_for(|lease| lease.term != term) => {}
         }
     }
@@ -86,10 +86,10 @@ async fn delete_surplus(
     Ok(surplus.map(str::to_owned))
 }
 
-fn ready_nodes(hosts: &Hosts) -> ReadyNodes {
-    let ready = hosts.iter().filter(|(_, host)| host.is_ready);
+fn ready_nodes(nodes: &Nodes) -> ReadyNodes {
+    let ready = nodes.iter().filter(|(_, node)| node.ready);
     ready
-        .map(|(name, host)| (name.clone(), host.taints.clone()))
+        .map(|(name, node)| (name.clone(), node.taints.clone()))
         .collect()
 }
 

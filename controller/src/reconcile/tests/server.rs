@@ -41,8 +41,7 @@ pub(super) fn node(name: &str, ready: bool) -> NodeView {
     NodeView {
         name: name.to_owned(),
         ready,
-        addresses: Vec::new(),
-        pod_ranges: Vec::new(),
+        ..NodeView::default()
     }
 }
 

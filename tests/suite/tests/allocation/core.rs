@@ -253,7 +253,7 @@ impl Backend for Core {
             name: name.to_owned(),
             ready: true,
             addresses: addresses.map_err(|error| error.to_string())?,
-            pod_ranges: Vec::new(),
+            ..NodeView::default()
         };
         self.nodes.insert(name.to_owned(), node.clone());
         let change = ClusterChange::Nodes(Change::Apply(node));
