@@ -141,31 +141,30 @@ impl ApiAddress {
         failed.map(|silent| silent.node.clone()).collect()
     }
 
-    /// A write that is outdated or gets no answer is no error: the caller decides anew.
     async fn write(&self, present: &Slice, wanted: &Slice) -> kube::Result<()> {
         if present == wanted {
             return Ok(());
         }
-        let slices: Api<EndpointSlice> =
-            Api::namespaced(self.sources.client.clone(), &self.sources.namespaces.own);
-        let (params, object) = (
-            PatchParams::apply(CONTROLLER).force(),
-            Patch::Apply(wanted.object(self.address)),
-        );
-        match timeout(WRITE_TIMEOUT, slices.patch(API_SERVICE, &params, &object)).await {
-            Ok(Ok(_)) => {
-                let ready = wanted
-                    .endpoints
-                    .iter()
-                    .filter(|(_, endpoint)| endpoint.is_ready);
-                let ready = Vec::from_iter(ready.map(|(node, _)| node));
-                tracing::info!(address = %self.address, ?ready, uncertified = ?wanted.uncertified, "wrote the endpoints of the API server's address");
-                Ok(())
-            }
-            Ok(Err(kube::Error::Api(status))) if status.code == 409 => Ok(()),
-            Ok(Err(error)) => Err(error),
-            Err(_) => Ok(()),
+        let slices = Api::namespaced(self.sources.client.clone(), &self.sources.namespaces.own);
+        apply(slices, wanted, self.address).await
+    }
+}
+
+/// A write that is outdated is no error: the caller decides anew.
+async fn apply(slices: Api<EndpointSlice>, wanted: &Slice, address: IpAddr) -> kube::Result<()> {
+    let params = PatchParams::apply(CONTROLLER).force();
+    let object = Patch::Apply(wanted.object(address));
+    match timeout(WRITE_TIMEOUT, slices.patch(API_SERVICE, &params, &object)).await {
+        Ok(Ok(_)) => {
+            let endpoints = wanted.endpoints.iter();
+            let ready = endpoints.filter_map(|(node, endpoint)| endpoint.is_ready.then_some(node));
+            let ready = Vec::from_iter(ready);
+            tracing::info!(%address, ?ready, uncertified = ?wanted.uncertified, "wrote the endpoints of the API server's address");
+            Ok(())
         }
+        Ok(Err(kube::Error::Api(status))) if status.code == 409 => Ok(()),
+        Ok(Err(error)) => Err(error),
+        Err(elapsed) => Err(kube::Error::Service(elapsed.into())),
     }
 }
 
@@ -175,8 +174,26 @@ fn report(result: kube::Result<()>, outage: &mut Outage) {
         Ok(()) => *outage = Outage::default(),
         Err(error) if outage.failed(()) => tracing::warn!(
             error = %Chain(&error),
-            "cannot update the endpoints of the API server's address; config/api-address has the rights"
+            "cannot update the endpoints of the API server's address; if that is forbidden, apply config/api-address"
         ),
         Err(_) => {}
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::convert::Infallible;
+    use std::future::pending;
+
+    use kube::client::Body;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_write_without_an_answer_is_an_error() {
+        let hanging = tower::service_fn(|_| pending::<Result<hyper::Response<Body>, Infallible>>());
+        let slices = Api::default_namespaced(kube::Client::new(hanging, "default"));
+        let written = apply(slices, &Slice::default(), [192, 0, 2, 1].into()).await;
+        assert!(written.is_err());
     }
 }
