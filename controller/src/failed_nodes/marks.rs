@@ -81,6 +81,8 @@ pub enum Priority {
     /// Detours take the pod's clients elsewhere, so its mark waits for the grace time. A false mark would cost
     /// ten seconds of readiness.
     AfterGrace,
+    /// The pod is among the last ready endpoints of a Service, and is not marked until that changes.
+    Spared,
 }
 
 /// Whether all live nodes send new connections around the silent node.
@@ -103,8 +105,8 @@ pub struct Endpoint {
     pub node: Option<NodeName>,
 }
 
-/// The uids of the pods that may be marked. An endpoint on a `silent` node does not count as a
-/// survivor, and a pod stays ready if any of its Services has no survivor.
+/// The priority of each pod in scope, by uid. An endpoint on a `silent` node does not count as a
+/// survivor, and a pod is spared if any of its Services has no survivor.
 #[must_use]
 pub fn markable<'a>(
     (scope, detours): (Scope, Detours),
@@ -123,7 +125,7 @@ pub fn markable<'a>(
         .iter()
         .filter(|slice| !slice.ready.iter().all(is_lost));
     let surviving: BTreeSet<&str> = surviving.map(|slice| &*slice.service).collect();
-    let (mut wanted, mut protected) = (BTreeMap::new(), BTreeSet::new());
+    let (mut wanted, mut opted_out, mut last) = (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
     for slice in slices {
         let Some(service) = services.get(&*slice.service) else {
             continue;
@@ -135,8 +137,11 @@ pub fn markable<'a>(
             Scope::All => true,
             Scope::None => false,
         };
-        if service.choice == Choice::Out || !surviving.contains(&*service.name) {
-            protected.extend(pods);
+        if !surviving.contains(&*service.name) {
+            last.extend(pods.clone());
+        }
+        if service.choice == Choice::Out {
+            opted_out.extend(pods);
         } else if is_in_scope {
             let priority = match (scope, service.choice, detours) {
                 (Scope::Served, Choice::Unset, Detours::Everywhere) => Priority::AfterGrace,
@@ -149,8 +154,20 @@ pub fn markable<'a>(
             }
         }
     }
-    wanted.retain(|pod, _| !protected.contains(pod));
+    wanted.retain(|pod, _| !opted_out.contains(pod));
+    for pod in last {
+        wanted
+            .entry(pod)
+            .and_modify(|known| *known = Priority::Spared);
+    }
     wanted
+}
+
+/// The uids of the spared pods in the result of [`markable`].
+#[must_use]
+pub fn spared(wanted: &BTreeMap<&str, Priority>) -> Vec<String> {
+    let spared = wanted.keys().filter(|uid| wanted[*uid] == Priority::Spared);
+    spared.map(|&uid| uid.to_owned()).collect()
 }
 
 /// The slices in which Kubernetes has yet to set `marked` pods not ready, with the positions of those
@@ -235,6 +252,7 @@ mod tests {
         let silent = ["x".to_owned(), "y".to_owned()].into();
         let wanted = markable((scope, Detours::Lacking), &services, &slices, &silent);
         let mut pods = Vec::from_iter(wanted.keys().copied());
+        pods.retain(|pod| wanted[pod] != Priority::Spared);
         pods.sort_by_key(|pod| wanted[pod]);
         pods.join(" ")
     }
@@ -306,6 +324,21 @@ mod tests {
     #[test]
     fn last_ready_endpoints_stay_even_across_two_silent_nodes() {
         assert_eq!(marked(Scope::All, &[(true, In, "x1 x2 y1")]), "");
+    }
+
+    #[test]
+    fn only_pods_that_would_be_marked_count_as_spared() {
+        let (services, slices) = objects(&[
+            (true, Unset, "x1"),
+            (false, Unset, "x2"),
+            (true, Out, "x3"),
+            (true, Unset, "a1 x4"),
+        ]);
+        let (rules, silent) = ((Scope::Served, Detours::Lacking), ["x".to_owned()].into());
+        assert_eq!(
+            spared(&markable(rules, &services, &slices, &silent)),
+            ["x1"]
+        );
     }
 
     #[test]

@@ -2,7 +2,8 @@
 //!
 //! A node has failed if two other nodes report its kernel silent and it does not reply to the
 //! controller either. In a cluster of two nodes, the controller's probe is the second witness.
-//! A blocked probe is no witness for either side.
+//! A blocked probe is no witness for either side. Nor is the report of a node that has failed or is not
+//! Ready, because such a node cannot withdraw its report.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,6 +36,7 @@ pub struct Verdicts {
     /// The objects by name, as each watch last saw them.
     reports: BTreeMap<usize, BTreeMap<String, NodeReport>>,
     probes: BTreeMap<NodeName, Probe>,
+    ready: BTreeSet<NodeName>,
     nodes: Vec<SilentNode>,
 }
 
@@ -49,6 +51,12 @@ impl Verdicts {
             Change::Delete(name) => drop(reports.remove(&name)),
             Change::Reset(all) => *reports = all.into_iter().map(by_name).collect(),
         }
+        self.judge();
+    }
+
+    /// These Nodes are Ready.
+    pub fn set_ready(&mut self, ready: BTreeSet<NodeName>) {
+        self.ready = ready;
         self.judge();
     }
 
@@ -67,6 +75,9 @@ impl Verdicts {
     fn judge(&mut self) {
         let reports = self.reports.values().flat_map(BTreeMap::values);
         let speakers: BTreeSet<&NodeName> = reports.clone().map(|report| &report.by).collect();
+        let failed = with_verdict(&self.nodes, Verdict::Failed);
+        let is_witness = |node| self.ready.contains(node) && !failed.contains(node);
+        let reports = reports.filter(|report| is_witness(&report.by));
         let mut witnesses: BTreeMap<&NodeName, BTreeSet<&NodeName>> = BTreeMap::new();
         for report in reports.clone() {
             for node in &report.silent {
@@ -80,8 +91,6 @@ impl Verdicts {
         let replying = self.probes.values().filter(|it| **it == Probe::Replied);
         let is_majority = (witnesses.len() - replying.count()) * 2 > speakers.len();
         let needed = WITNESSES.min(speakers.len().saturating_sub(1));
-        let failed = self.nodes.iter().filter(|it| it.verdict == Verdict::Failed);
-        let failed: BTreeSet<&NodeName> = failed.map(|it| &it.node).collect();
         let nodes = witnesses.into_iter().map(|(node, by)| SilentNode {
             node: node.clone(),
             verdict: match self.probes.get(node) {
@@ -105,6 +114,13 @@ impl Verdicts {
     }
 }
 
+/// The names of the nodes that have this verdict.
+#[must_use]
+pub fn with_verdict(nodes: &[SilentNode], verdict: Verdict) -> BTreeSet<NodeName> {
+    let chosen = nodes.iter().filter(|silent| silent.verdict == verdict);
+    chosen.map(|silent| silent.node.clone()).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::Probe::{Blocked, Replied, Silent};
@@ -123,6 +139,7 @@ mod tests {
 
     fn cluster(nodes: &str, reports: &[(char, &str)], probes: &[(char, Probe)]) -> Verdicts {
         let mut verdicts = Verdicts::default();
+        verdicts.set_ready(nodes.chars().map(String::from).collect());
         let all = nodes.chars().map(|node| report(node, ""));
         verdicts.reports_changed(0, Change::Reset(all.collect()));
         for (by, silent) in reports {
@@ -217,6 +234,15 @@ mod tests {
         let probes = [('a', Replied), ('b', Replied), ('c', Silent)];
         let verdicts = cluster("abc", &[('a', "c"), ('b', "c"), ('c', "ab")], &probes);
         assert_eq!(all(&verdicts), [Reachable, Reachable, Failed]);
+    }
+
+    #[test]
+    fn report_of_a_node_that_has_failed_is_no_witness() {
+        let reports = [('x', "a"), ('a', "x"), ('b', "x")];
+        let mut verdicts = cluster("abcx", &reports, &[('a', Replied), ('x', Silent)]);
+        verdicts.reports_changed(0, Change::Apply(report('b', "ax")));
+        verdicts.probed("a".to_owned(), Silent);
+        assert_eq!(all(&verdicts), [Unconfirmed, Failed]);
     }
 
     #[test]

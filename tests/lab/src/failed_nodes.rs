@@ -54,7 +54,7 @@ pub fn readiness(lab: &Lab, namespace: &str, node: u8) -> Result<Vec<String>, La
 /// The lines in which the controllers have logged marks. A pod shows no trace of a mark that its kubelet has undone.
 pub fn marks(lab: &Lab) -> Result<BTreeSet<String>, LabError> {
     let log = lab.logs("controller")?;
-    let is_mark = |line: &&str| line.contains("marked pods of") && !line.ends_with(" pods=0");
+    let is_mark = |line: &&str| line.contains("marked pods of");
     Ok(log.lines().filter(is_mark).map(str::to_owned).collect())
 }
 

@@ -29,6 +29,7 @@ use self::watches::Seen;
 use super::leadership::Leadership;
 use super::watches::Sources;
 use crate::api_address::{Health, Ranking, servers, without_failed};
+use crate::failed_nodes::verdicts::with_verdict;
 
 /// The time between the starts of two rounds of probes, and between two attempts to write.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -134,11 +135,7 @@ impl ApiAddress {
     }
 
     fn failed_nodes(&self) -> BTreeSet<NodeName> {
-        let silent = self.sources.verdicts.borrow();
-        let failed = silent
-            .iter()
-            .filter(|silent| silent.verdict == Verdict::Failed);
-        failed.map(|silent| silent.node.clone()).collect()
+        with_verdict(&self.sources.verdicts.borrow(), Verdict::Failed)
     }
 
     async fn write(&self, present: &Slice, wanted: &Slice) -> kube::Result<()> {

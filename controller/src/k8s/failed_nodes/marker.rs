@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use ferrolb_api::views::{SilentNode, Verdict};
 use ferrolb_core::class::Classes;
-use ferrolb_core::key::NodeName;
 use ferrolb_core::names::MARK_PODS;
 use ferrolb_runtime::kube::objects::Service;
 use ferrolb_runtime::kube::{ReadError, Selection, list};
@@ -25,7 +24,7 @@ use super::retries::{Retries, is_outdated, warn_about_slices};
 use super::slices;
 use crate::decide::is_ours;
 use crate::failed_nodes::marks::{
-    self, Choice, Detours, Priority, Scope, Slice, lagging, markable,
+    self, Choice, Detours, Priority, Scope, Slice, lagging, markable, spared,
 };
 use crate::failed_nodes::rollouts::outdated;
 use crate::k8s::events::EventSender;
@@ -37,6 +36,8 @@ use crate::metrics::{ControllerMetrics, WriteResult};
 const PARALLEL: usize = 8;
 /// The time that the EndpointSlice controller gets to follow the marks.
 const SLICE_GRACE: Duration = Duration::from_millis(50);
+/// How often the EndpointSlices of a namespace are read while it has spared pods.
+const SPARED_INTERVAL: Duration = Duration::from_secs(1);
 /// The Event about a mark waits this long, so that it does not compete with the other marks.
 const EVENT_DELAY: Duration = Duration::from_secs(3);
 
@@ -61,7 +62,7 @@ pub struct Marker {
 }
 
 impl Marker {
-    /// Marks the pods of a failed node, and retries until that is done or forbidden.
+    /// Marks the pods of a failed node, and retries until that is done or forbidden. Spared pods are not done.
     pub(super) async fn mark_node(&self, node: &str, verdicts: &watch::Receiver<Vec<SilentNode>>) {
         let silent = verdicts
             .borrow()
@@ -72,13 +73,8 @@ impl Marker {
         let grace_ends = grace.map(|seconds| Instant::now() + Duration::from_secs(seconds));
         let mut retries = Retries::new(&self.pods_warning, node);
         let all = loop {
-            match list(
-                Api::all(self.client.clone()),
-                pods::on_node(node).cached(),
-                pods::view,
-            )
-            .await
-            {
+            let (api, on_node) = (Api::all(self.client.clone()), pods::on_node(node).cached());
+            match list(api, on_node, pods::view).await {
                 Ok(all) => break all,
                 Err(error) if retries.pause_after(&error).await => {}
                 Err(_) => return,
@@ -101,11 +97,12 @@ impl Marker {
                 name,
                 pods: Some(pods),
                 done: BTreeSet::new(),
+                services: Vec::new(),
+                spared: Vec::new(),
             };
             namespace.run(&turns)
         }));
-        let pods: usize = join_all(namespaces).await.into_iter().sum();
-        tracing::info!(node, pods, "marked pods of the failed node not ready");
+        join_all(namespaces).await;
     }
 
     /// The two replicas start at opposite ends of a list, so that they share the work.
@@ -149,21 +146,27 @@ struct Namespace<'a> {
     pods: Option<Vec<NodePod>>,
     /// The uids of the pods that either replica has marked.
     done: BTreeSet<String>,
+    /// The Services, and the uids of the spared pods, as of the latest pass.
+    services: Vec<marks::Service>,
+    spared: Vec<String>,
 }
 
 impl Namespace<'_> {
-    /// Returns the number of marked pods. `turns` is a fair queue, so the first pass of every namespace
+    /// `turns` is a fair queue, so the first pass of every namespace
     /// starts before any pass for pods of a lower priority.
-    async fn run(mut self, turns: &Semaphore) -> usize {
+    async fn run(mut self, turns: &Semaphore) {
         let mut retries = Retries::new(&self.marker.pods_warning, self.node);
         let mut priority = Priority::Served;
         loop {
             if let (Priority::AfterGrace, Some(end)) = (priority, self.grace_ends) {
                 sleep_until(end).await;
             }
-            let turn = turns.acquire().await;
-            let passed = self.pass(priority).await;
-            drop(turn);
+            let passed = if priority == Priority::Spared {
+                self.wait_for_survivor().await
+            } else {
+                let _turn = turns.acquire().await;
+                self.pass(priority).await
+            };
             priority = match passed {
                 Ok(Some(left)) => left,
                 Ok(None) => break,
@@ -176,7 +179,16 @@ impl Namespace<'_> {
                 Err(_) => Priority::Other,
             };
         }
-        self.done.len()
+    }
+
+    /// Waits until other pods are spared than in the latest pass. The passes then start over.
+    async fn wait_for_survivor(&self) -> Result<Option<Priority>, ReadError> {
+        loop {
+            sleep(SPARED_INTERVAL).await;
+            if spared(&self.markable(&self.slices().await?)) != self.spared {
+                return Ok(Some(Priority::Served));
+            }
+        }
     }
 
     /// Handles the pods down to `priority`, and returns the priority of the pods that are left.
@@ -188,20 +200,16 @@ impl Namespace<'_> {
         let service = |object: Service| Some(self.marker.service(&object));
         let services = list(self.api(), Selection::all().cached(), service);
         let daemons = async {
-            match pods.iter().any(|pod| pod.is_daemon) {
-                true => {
-                    list(
-                        self.api(),
-                        pods::of_daemon_sets().cached(),
-                        pods::daemon_view,
-                    )
-                    .await
-                }
-                false => Ok(Vec::new()),
+            if !pods.iter().any(|pod| pod.is_daemon) {
+                return Ok(Vec::new());
             }
+            let selection = pods::of_daemon_sets().cached();
+            list(self.api(), selection, pods::daemon_view).await
         };
         let (services, slices, daemons) = tokio::try_join!(services, self.slices(), daemons)?;
-        let mut wanted = self.markable(&services, &slices);
+        self.services = services;
+        let mut wanted = self.markable(&slices);
+        self.spared = spared(&wanted);
         for uid in outdated(&daemons) {
             wanted.remove(uid);
         }
@@ -218,11 +226,20 @@ impl Namespace<'_> {
             .marker
             .in_own_order(due.into_iter().map(|pod| self.mark(pod)));
         let (written, outcome) = write_all(marks).await;
+        if !written.is_empty() {
+            let (node, namespace, pods) = (self.node, &self.name, written.len());
+            tracing::info!(
+                node,
+                namespace,
+                pods,
+                "marked pods of the failed node not ready"
+            );
+        }
         marked.extend(written.into_iter().map(|pod| &*pod.uid));
         self.done.extend(marked.iter().map(|&uid| uid.to_owned()));
         if !marked.is_empty() {
             sleep(SLICE_GRACE).await;
-            self.withdraw_lagging(&services, marked).await?;
+            self.withdraw_lagging(marked).await?;
         }
         outcome.map(|()| left.into_iter().min())
     }
@@ -243,16 +260,16 @@ impl Namespace<'_> {
     }
 
     /// Writes the slices that still show `marked` pods as ready. The safeguards are checked again.
-    async fn withdraw_lagging(
-        &self,
-        services: &[marks::Service],
-        mut marked: BTreeSet<&str>,
-    ) -> Result<(), ReadError> {
+    async fn withdraw_lagging(&self, mut marked: BTreeSet<&str>) -> Result<(), ReadError> {
         let slices = self.slices().await?;
-        let wanted = self.markable(services, &slices);
-        marked.retain(|uid| wanted.contains_key(uid));
+        let wanted = self.markable(&slices);
+        marked.retain(|uid| {
+            wanted
+                .get(uid)
+                .is_some_and(|known| *known < Priority::Spared)
+        });
         let mut writes = Vec::new();
-        for (slice, indices) in lagging(services, &slices, &marked) {
+        for (slice, indices) in lagging(&self.services, &slices, &marked) {
             writes.push(async move {
                 let written = slices::withdraw(self.api(), slice, &indices).await;
                 self.marker
@@ -273,33 +290,21 @@ impl Namespace<'_> {
         }
     }
 
-    fn markable<'s>(
-        &self,
-        services: &[marks::Service],
-        slices: &'s [Slice],
-    ) -> BTreeMap<&'s str, Priority> {
+    /// The endpoints on any reported node may be lost, unless that node replies.
+    fn markable<'s>(&self, slices: &'s [Slice]) -> BTreeMap<&'s str, Priority> {
         let detours = self
             .grace_ends
             .map_or(Detours::Lacking, |_| Detours::Everywhere);
-        markable(
-            (self.marker.scope, detours),
-            services,
-            slices,
-            &self.silent_nodes(),
-        )
+        let verdicts = self.verdicts.borrow();
+        let lost = verdicts
+            .iter()
+            .filter(|silent| silent.verdict != Verdict::Reachable);
+        let lost = lost.map(|silent| silent.node.clone()).collect();
+        markable((self.marker.scope, detours), &self.services, slices, &lost)
     }
 
     async fn slices(&self) -> Result<Vec<Slice>, ReadError> {
         list(self.api(), Selection::all().cached(), slices::view).await
-    }
-
-    /// The nodes whose endpoints may be lost.
-    fn silent_nodes(&self) -> BTreeSet<NodeName> {
-        let verdicts = self.verdicts.borrow();
-        let nodes = verdicts
-            .iter()
-            .filter(|silent| silent.verdict != Verdict::Reachable);
-        nodes.map(|silent| silent.node.clone()).collect()
     }
 
     fn api<K>(&self) -> Api<K>

@@ -9,7 +9,7 @@ mod retries;
 mod slices;
 mod spread;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ferrolb_api::views::{SilentNode, Verdict};
@@ -23,7 +23,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 pub use self::marker::Marker;
 use self::probe::Prober;
-use crate::failed_nodes::verdicts::Verdicts;
+use crate::failed_nodes::verdicts::{Verdicts, with_verdict};
 use crate::k8s::nodes::Nodes;
 
 /// Room for reports and probe results that have not been judged yet.
@@ -98,13 +98,19 @@ impl FailedNodes {
             verdicts: self.verdicts.subscribe(),
             results,
         };
-        let mut verdicts = Verdicts::default();
+        let (mut verdicts, mut all_nodes) = (Verdicts::default(), self.nodes.clone());
+        all_nodes.mark_changed();
         let (mut probes, mut failures) = (PerNode::default(), PerNode::default());
         loop {
             tokio::select! {
                 _ = &mut watching => return,
                 Some((watch, change)) = reports.next() => verdicts.reports_changed(watch, change),
                 Some((node, probe)) = probed.recv() => verdicts.probed(node, probe),
+                Ok(()) = all_nodes.changed() => {
+                    let all = all_nodes.borrow_and_update();
+                    let ready = all.values().filter(|node| node.ready);
+                    verdicts.set_ready(ready.map(|node| node.name.clone()).collect());
+                }
             }
             let nodes = verdicts.nodes();
             log_changes(&self.verdicts.send_replace(nodes.to_vec()), nodes);
@@ -165,18 +171,14 @@ fn event(failed: &SilentNode) -> EventNote {
 }
 
 fn log_changes(before: &[SilentNode], now: &[SilentNode]) {
-    let with = |nodes: &[SilentNode], verdict: Verdict| -> BTreeSet<NodeName> {
-        let nodes = nodes.iter().filter(|it| it.verdict == verdict);
-        nodes.map(|it| it.node.clone()).collect()
-    };
-    let (had_failed, failed) = (with(before, Verdict::Failed), with(now, Verdict::Failed));
-    for node in failed.difference(&had_failed) {
+    let gained = |from, to, verdict| &with_verdict(to, verdict) - &with_verdict(from, verdict);
+    for node in gained(before, now, Verdict::Failed) {
         tracing::warn!(node, "node has failed");
     }
-    for node in had_failed.difference(&failed) {
+    for node in gained(now, before, Verdict::Failed) {
         tracing::info!(node, "node no longer counts as failed");
     }
-    for node in &with(now, Verdict::MajoritySilent) - &with(before, Verdict::MajoritySilent) {
+    for node in gained(before, now, Verdict::MajoritySilent) {
         tracing::warn!(
             node,
             "not marking the pods of this node, because most nodes are silent; check the network"

@@ -3,6 +3,7 @@
 
 pub(crate) mod delays;
 pub(crate) mod endpoints;
+pub(crate) mod evidence;
 pub(crate) mod pauses;
 pub(crate) mod replicas;
 

@@ -213,7 +213,7 @@ fn metallb_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
 
 /// The claims about a failed node's pods.
 fn failed_node_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
-    use failed_nodes::{delays, endpoints, pauses, replicas};
+    use failed_nodes::{delays, endpoints, evidence, pauses, replicas};
     claims![
         bench,
         failed_nodes::a_failed_nodes_pods_are_marked_once_and_without_the_lease,
@@ -224,6 +224,8 @@ fn failed_node_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
         endpoints::endpoints_follow_the_marks_only_as_kubernetes_would_and_only_with_the_right,
         endpoints::the_controller_may_only_set_endpoints_not_ready,
         pauses::marks_wait_for_the_grace_time_and_spare_a_daemon_sets_old_pod,
+        evidence::a_spared_pod_is_marked_once_another_endpoint_is_ready,
+        evidence::the_report_of_a_node_that_is_not_ready_is_no_witness,
         delays::no_namespace_waits_for_another,
         delays::a_delayed_write_marks_no_node_that_is_back,
         replicas::the_controller_deletes_a_standby_on_its_node_and_may_delete_no_speaker,

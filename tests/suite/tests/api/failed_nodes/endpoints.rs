@@ -16,11 +16,11 @@ use crate::{Outcome, wait};
 
 const MANAGED_BY: &str = "/metadata/labels/endpointslice.kubernetes.io~1managed-by";
 
-fn slices(cluster: &Cluster) -> Api<EndpointSlice> {
+pub(super) fn slices(cluster: &Cluster) -> Api<EndpointSlice> {
     Api::default_namespaced(cluster.admin.clone())
 }
 
-fn set(path: &str, value: impl Into<Value>) -> Value {
+pub(super) fn set(path: &str, value: impl Into<Value>) -> Value {
     json!({"op": "add", "path": path, "value": value.into()})
 }
 
