@@ -8,7 +8,7 @@ use crate::{
     advertisements, announced, api_address, arp_inspection, bgp, chaos, cli, controller,
     dropped_hellos, failed_nodes, failover, fitness, foreign_hosts, forwarding, helm,
     idle_connections, install, kernels, layouts, many, migration, nics, priority, reasons,
-    requests, restarts, restore, servers, service, without_ipv6,
+    requests, restarts, restore, servers, service, stale_view, without_ipv6,
 };
 
 /// Each group with the prefix of its test names, by which the Makefile selects the group.
@@ -198,6 +198,10 @@ const LONG: &[Claim] = &[
     unless_stalled(
         "killed_speakers_answer_again_while_the_api_server_is_down",
         restarts::all_answer_again_without_the_api_server,
+    ),
+    unless_stalled(
+        "an_ip_follows_its_pod_once_while_the_owners_api_server_hangs",
+        stale_view::an_ip_follows_its_pod_once,
     ),
     once(
         "controller_and_speakers_work_on_a_kernel_without_ipv6",

@@ -39,6 +39,7 @@ mod runner;
 mod servers;
 mod service;
 mod speakers;
+mod stale_view;
 mod without_ipv6;
 
 use std::error::Error;
