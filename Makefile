@@ -170,7 +170,7 @@ figures: packages ## Measure what the README claims, beside MetalLB, and draw it
 	cargo build --release --locked -p ferrolb-bench
 	tools/figures.sh target/release/ferrolb-bench
 
-BENCHES := $(addprefix bench-,answers api-address assign bgp busy-node cli engine failover flood forwarding gossip help memory pauses requests rest restart scale)
+BENCHES := $(addprefix bench-,answers api-address assign bgp busy-node cli engine failover flood forwarding gossip help memory pauses requests rest restart scale server-restarts)
 .PHONY: $(BENCHES) chaos soak
 bench-api-address bench-failover: PACKAGES += keepalived
 bench-assign: PROGRAMS := target/release/ferrolb-controller

@@ -33,6 +33,7 @@ mod restart;
 mod say;
 mod scale;
 mod scrape;
+mod server_restarts;
 mod services;
 mod soak;
 mod stolen;
@@ -63,6 +64,8 @@ enum What {
     Requests(requests::RequestsArgs),
     /// Broken connections and failed requests when a node is away for a moment, beside MetalLB (root).
     Pauses(pauses::PausesArgs),
+    /// Failed requests and moves while three servers are drained and restarted in turn, beside MetalLB (root).
+    ServerRestarts(server_restarts::ServerRestartsArgs),
     /// Failover of the API server's address, beside keepalived (root).
     ApiAddress(api_address::ApiAddressArgs),
     /// Route changes, failover, restarts and memory with BGP, beside MetalLB (root).
@@ -101,6 +104,7 @@ fn main() -> ExitCode {
         What::Failover(args) => failover::run(&args),
         What::Requests(args) => requests::run(&args),
         What::Pauses(args) => pauses::run(&args),
+        What::ServerRestarts(args) => server_restarts::run(&args),
         What::ApiAddress(args) => api_address::run(&args),
         What::Bgp(args) => bgp::run(&args),
         What::Answers(args) => answers::run(&args),

@@ -92,12 +92,17 @@ impl Testbed {
 
     /// Starts to request an IPv4 address, from the bridge itself.
     pub(crate) fn watch(&self, ip: Ipv4Addr) -> Result<Watcher> {
+        self.watch_every(ip, EVERY)
+    }
+
+    /// Like [`Testbed::watch`], with another interval.
+    pub(crate) fn watch_every(&self, ip: Ipv4Addr, every: Duration) -> Result<Watcher> {
         Watcher::start(Watch {
             namespace: self.lab.lan_namespace(),
             nic: Network::Lan.bridge().to_owned(),
             from: Network::Lan.v4(plan::GATEWAY).parse()?,
             ip,
-            every: EVERY,
+            every,
         })
     }
 

@@ -3,13 +3,13 @@
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
-use nix::sys::signal::{Signal, kill};
-use nix::unistd::Pid;
+use nix::sys::signal::Signal;
 
 use crate::bgp::kubectl;
 use crate::error::LabError;
 use crate::lab::Lab;
-use crate::{components, control_plane, ferrolb, observe, plan, run, servers, wait};
+use crate::servers::signal;
+use crate::{control_plane, ferrolb, observe, plan, run, servers, wait};
 
 const TIMEOUT: Duration = Duration::from_secs(180);
 /// The address that users replace in the overlay.
@@ -81,11 +81,4 @@ pub fn with_stalled_etcd<T>(lab: &Lab, work: impl FnOnce() -> T) -> T {
     let result = work();
     signal_all(Signal::SIGCONT);
     result
-}
-
-fn signal(lab: &Lab, node: u8, program: &str, signal: Signal) {
-    for pid in components::pids_on(lab.dirs(), node, program) {
-        // A process that has exited in the meantime needs no signal.
-        let _gone = kill(Pid::from_raw(pid), signal);
-    }
 }

@@ -41,7 +41,11 @@ pub(crate) fn etcd_member(node: u8, data: &Path, options: &Options) -> Vec<Strin
     let peers: Vec<String> = hosts
         .map(|host| options.node_addresses.socket(host, ETCD_PEER_PORT))
         .collect();
-    etcd(data, ETCD_CLIENT_PORT, &peers, usize::from(node - 1))
+    let mut args = etcd(data, ETCD_CLIENT_PORT, &peers, usize::from(node - 1));
+    if options.timing == Timing::K3s {
+        args.extend(["--heartbeat-interval=500", "--election-timeout=5000"].map(str::to_owned));
+    }
+    args
 }
 
 fn etcd(data: &Path, client_port: u16, peers: &[String], own: usize) -> Vec<String> {

@@ -148,6 +148,8 @@ impl ProxyMode {
 pub enum Timing {
     /// Upstream's intervals and request rates: a dead node is NotReady after about 50 s.
     Default,
+    /// Like `default`, with the timers that k3s gives etcd: an election takes 5 to 10 s.
+    K3s,
     /// A dead node is NotReady after about 6 s, which keeps tests short.
     Fast,
 }
@@ -170,7 +172,7 @@ impl Timing {
     #[must_use]
     pub fn clocks(self) -> Clocks {
         match self {
-            Self::Default => Clocks {
+            Self::Default | Self::K3s => Clocks {
                 grace: 50,
                 monitor: 5,
                 lease: 40,

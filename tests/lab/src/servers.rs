@@ -1,13 +1,15 @@
-//! Finds and moves the leaders of a control plane that runs on the nodes.
+//! Finds and moves the leaders of a control plane that runs on the nodes, and restarts its servers.
 
 use std::time::Duration;
 
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 use serde_json::{Value, json};
 
 use crate::error::LabError;
 use crate::flags::ETCD_CLIENT_PORT;
 use crate::lab::Lab;
-use crate::{netns, plan, run, wait};
+use crate::{components, netns, plan, run, wait};
 
 /// A new controller manager takes over after 15 to 25 s.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -64,6 +66,32 @@ pub fn wait_for_api_servers(lab: &Lab) -> Result<(), LabError> {
             .then_some(())
             .ok_or(addresses)
     })
+}
+
+/// Runs `work` while a server lacks all programs that k3s has in its one process. The pods go on. The
+/// node's init is paused meanwhile, and then starts the programs again.
+pub fn while_stopped<T>(lab: &Lab, node: u8, work: impl FnOnce() -> T) -> T {
+    signal(lab, node, "lab", Signal::SIGSTOP);
+    for program in [
+        "etcd",
+        "kube-apiserver",
+        "kube-controller-manager",
+        "kube-scheduler",
+        "kubelet",
+        "kube-proxy",
+    ] {
+        signal(lab, node, program, Signal::SIGKILL);
+    }
+    let result = work();
+    signal(lab, node, "lab", Signal::SIGCONT);
+    result
+}
+
+pub(crate) fn signal(lab: &Lab, node: u8, program: &str, signal: Signal) {
+    for pid in components::pids_on(lab.dirs(), node, program) {
+        // A process that has exited in the meantime needs no signal.
+        let _gone = kill(Pid::from_raw(pid), signal);
+    }
 }
 
 /// Calls the maintenance API of a node's member.

@@ -22,7 +22,7 @@ use crate::testbed::{DEMO, SYSTEM, deploy_workload};
 const OF_ROW: &str = "bench=row";
 pub(super) const OF_BASELINES: &str = "bench=baseline";
 const BASELINES: &str = "baselines";
-const METALLB_CLASS: &str = "example.com/metallb";
+pub(crate) const METALLB_CLASS: &str = "example.com/metallb";
 /// The UDP port of the sample Service, and of the baselines.
 pub(super) const UDP_PORT: u16 = 82;
 const TENANTS: u8 = 20;
@@ -179,10 +179,9 @@ pub(crate) struct Baselines {
 }
 
 impl Baselines {
-    /// Installs MetalLB beside FerroLB, and creates the Services.
+    /// Installs MetalLB, and creates the Services.
     pub(crate) fn install(lab: &Lab) -> Result<Self> {
-        let pool = json!({"addresses": ["10.77.0.128/27"]});
-        metallb::install_for_class(lab, METALLB_CLASS, &[("lan", pool)], &Stderr::new())?;
+        install_metallb(lab)?;
         apply(lab, &namespace(BASELINES))?;
         let sample = Sample::read(lab)?;
         for app in ["unmarked", "metallb"] {
@@ -202,6 +201,17 @@ impl Baselines {
         let unmarked = expose(lab, "unmarked", ("unmarked", None), "Cluster")?;
         Ok(Self { unmarked, metallb })
     }
+}
+
+/// Installs MetalLB beside FerroLB, for the Services of [`METALLB_CLASS`].
+pub(crate) fn install_metallb(lab: &Lab) -> Result<()> {
+    let pools = [("lan", json!({"addresses": ["10.77.0.128/27"]}))];
+    Ok(metallb::install_for_class(
+        lab,
+        METALLB_CLASS,
+        &pools,
+        &Stderr::new(),
+    )?)
 }
 
 /// An address with this traffic policy that MetalLB announces from `node`.
@@ -278,7 +288,7 @@ fn namespace(name: &str) -> Value {
     json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}})
 }
 
-fn service(namespace: &str, name: &str, app: &str) -> Value {
+pub(crate) fn service(namespace: &str, name: &str, app: &str) -> Value {
     json!({
         "apiVersion": "v1", "kind": "Service",
         "metadata": {"name": name, "namespace": namespace, "labels": {"bench": "row"}},
