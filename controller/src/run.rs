@@ -10,7 +10,6 @@ use ferrolb_runtime::metrics::Metrics;
 use ferrolb_runtime::ready::Readiness;
 use ferrolb_runtime::state_page;
 use ferrolb_runtime::tasks::Tasks;
-use futures::FutureExt;
 use kube::Client;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -51,25 +50,19 @@ pub async fn run(args: Args, client: Client, cancel: CancellationToken) -> Resul
         &args.published(),
         readiness.expect("lease"),
     );
-    let (sender, events) = events::channel(
-        client.clone(),
-        args.namespaces(),
-        &identity,
-        metrics.clone(),
-    );
+    let namespaces = args.namespaces();
+    let (sender, events) = events::channel(client.clone(), namespaces, &identity, metrics.clone());
     let (idle_since, quiet_periods) = watch::channel(None);
     let events = events.behind(quiet_periods);
     let (state, state_requests) = state_page::channel();
     let (verdicts, mut tasks) = (watch::Sender::default(), Tasks::default());
     let answers = LastAnswers::register(CONTROLLER, &registry, &readiness)?;
-    let (nodes, watching) = NodeStore::new(client.clone(), answers.of("Nodes"));
-    tasks.spawn_infallible("Nodes", until(&cancel, watching));
     let engine = Engine {
         sources: Sources {
             client: client.clone(),
             namespaces: args.namespaces(),
+            nodes: NodeStore::spawn(client.clone(), answers.of("Nodes"), &mut tasks, &cancel),
             answers,
-            nodes,
             verdicts: verdicts.subscribe(),
         },
         reconciler: Reconciler::new(args.common.classes(), args.api_address()),
@@ -124,16 +117,10 @@ fn spawn_failed_nodes(
             slices_warning: Once::new(),
         }),
         pod_name: args.pod_name.clone(),
-        namespace: args.common.namespace.clone(),
-        answers: engine.sources.answers.clone(),
-        nodes: engine.sources.nodes.nodes.clone(),
+        sources: engine.sources.clone(),
         verdicts,
     };
-    tasks.spawn_infallible("failed nodes", until(cancel, failed_nodes.run()));
-}
-
-fn until<F: Future>(cancel: &CancellationToken, task: F) -> impl Future<Output = ()> + use<F> {
-    cancel.clone().run_until_cancelled_owned(task).map(drop)
+    tasks.spawn_until("failed nodes", cancel, failed_nodes.run());
 }
 
 /// Starts the task that keeps the endpoints of the API server's address, if there is such an address.

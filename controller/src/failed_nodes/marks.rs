@@ -105,6 +105,17 @@ pub struct Endpoint {
     pub node: Option<NodeName>,
 }
 
+/// A pod on the failed node that is ready or marked.
+#[derive(Debug)]
+pub(crate) struct NodePod {
+    pub(crate) namespace: String,
+    pub(crate) name: String,
+    pub(crate) uid: String,
+    pub(crate) version: String,
+    pub(crate) is_marked: bool,
+    pub(crate) is_daemon: bool,
+}
+
 /// The priority of each pod in scope, by uid. An endpoint on a `silent` node does not count as a
 /// survivor, and a pod is spared if any of its Services has no survivor.
 #[must_use]
@@ -168,6 +179,26 @@ pub fn markable<'a>(
 pub fn spared(wanted: &BTreeMap<&str, Priority>) -> Vec<String> {
     let spared = wanted.keys().filter(|uid| wanted[*uid] == Priority::Spared);
     spared.map(|&uid| uid.to_owned()).collect()
+}
+
+/// Sorts the `wanted` pods for a pass down to `priority`. Returns the pods to mark, the uids of the marked
+/// pods, and the priority of the next pass. A pod whose uid is `done` is not marked again.
+pub(crate) fn sort<'a>(
+    pods: &'a [NodePod],
+    wanted: &BTreeMap<&str, Priority>,
+    priority: Priority,
+    done: &BTreeSet<String>,
+) -> (Vec<&'a NodePod>, BTreeSet<&'a str>, Option<Priority>) {
+    let (mut due, mut marked, mut left) = (Vec::new(), BTreeSet::new(), Vec::new());
+    for pod in pods {
+        match wanted.get(&*pod.uid) {
+            Some(&lower) if lower > priority => left.push(lower),
+            Some(_) if pod.is_marked => marked.extend([&*pod.uid]),
+            Some(_) if !done.contains(&pod.uid) => due.push(pod),
+            Some(_) | None => {}
+        }
+    }
+    (due, marked, left.into_iter().min())
 }
 
 /// The slices in which Kubernetes has yet to set `marked` pods not ready, with the positions of those

@@ -21,6 +21,7 @@ use tokio::sync::watch;
 use super::input::{Input, Sinks};
 use super::{bgp_passwords, config_sources};
 use crate::config::{Namespaces, Peers};
+use crate::failed_nodes::verdicts::with_verdict;
 use crate::reconcile::BgpReport;
 
 /// How often the flags are compared with the verdicts, besides at each new verdict.
@@ -93,12 +94,8 @@ async fn flag_failed_nodes(
 ) {
     let mut outage = Outage::default();
     loop {
-        let silent = verdicts.borrow_and_update().clone();
-        let has_failed = |node: &str| {
-            silent
-                .iter()
-                .any(|it| it.node == node && it.verdict == Verdict::Failed)
-        };
+        let failed = with_verdict(&verdicts.borrow_and_update(), Verdict::Failed);
+        let has_failed = |node: &str| failed.contains(node);
         let wrong: Vec<NodeName> = flags
             .borrow()
             .iter()

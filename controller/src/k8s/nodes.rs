@@ -8,8 +8,10 @@ use ferrolb_core::key::NodeName;
 use ferrolb_core::range::address;
 use ferrolb_runtime::kube::objects::Node;
 use ferrolb_runtime::kube::{LastAnswer, Relister, Selection, WatchOptions, watch_with};
+use ferrolb_runtime::tasks::Tasks;
 use kube::{Api, Client, ResourceExt};
 use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
 
 use super::cluster_ranges::ranges;
 use super::input::{Input, Sinks};
@@ -21,14 +23,18 @@ pub type Nodes = BTreeMap<NodeName, NodeView>;
 /// The Nodes as last watched.
 #[derive(Debug, Clone)]
 pub struct NodeStore {
-    /// Changes only if a Node's view does.
-    pub nodes: watch::Receiver<Nodes>,
+    nodes: watch::Receiver<Nodes>,
     relister: Relister,
 }
 
 impl NodeStore {
-    /// Returns the store, and the watch that fills it until dropped.
-    pub fn new(client: Client, answer: LastAnswer) -> (Self, impl Future<Output = ()>) {
+    /// Starts the watch that fills the store.
+    pub fn spawn(
+        client: Client,
+        answer: LastAnswer,
+        tasks: &mut Tasks,
+        cancel: &CancellationToken,
+    ) -> Self {
         let (sender, nodes) = watch::channel(Nodes::new());
         let store = move |change: Change<(NodeName, NodeView)>| {
             sender.send_if_modified(|nodes| match change.by_name() {
@@ -43,7 +49,14 @@ impl NodeStore {
         let view = |object: Node| Some((object.name_any(), node(object)));
         let (api, all) = (Api::all(client), Selection::all());
         let watching = watch_with(options, api, all, answer, view, store);
-        (Self { nodes, relister }, watching)
+        tasks.spawn_until("Nodes", cancel, watching);
+        Self { nodes, relister }
+    }
+
+    /// The receiver sees a change only if a Node's view changes.
+    #[must_use]
+    pub fn subscribe(&self) -> watch::Receiver<Nodes> {
+        self.nodes.clone()
     }
 
     /// Gives a new leader's engine a fresh list, and then every change, until dropped.

@@ -96,8 +96,13 @@ impl ApiAddress {
             };
             let mut wanted = present.clone();
             wanted.follow(service, advertised.port);
-            let nodes = self.sources.nodes.nodes.borrow();
-            let servers = servers(self.address, &advertised.ips, &nodes, &present.endpoints);
+            let nodes = self.sources.nodes.subscribe();
+            let servers = servers(
+                self.address,
+                &advertised.ips,
+                &nodes.borrow(),
+                &present.endpoints,
+            );
             (present.clone(), wanted, servers, advertised.port)
         };
         let mut probed = probes.round(servers, port, &wanted.extra_ports()).await?;

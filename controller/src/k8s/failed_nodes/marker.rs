@@ -19,12 +19,12 @@ use kube::{Api, Client, ResourceExt};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::pods::{self, NodePod};
+use super::pods;
 use super::retries::{Retries, is_outdated, warn_about_slices};
 use super::slices;
 use crate::decide::is_ours;
 use crate::failed_nodes::marks::{
-    self, Choice, Detours, Priority, Scope, Slice, lagging, markable, spared,
+    self, Choice, Detours, NodePod, Priority, Scope, Slice, lagging, markable, sort, spared,
 };
 use crate::failed_nodes::rollouts::outdated;
 use crate::k8s::events::EventSender;
@@ -62,15 +62,13 @@ pub struct Marker {
 }
 
 impl Marker {
-    /// Marks the pods of a failed node, and retries until that is done or forbidden. Spared pods are not done.
-    pub(super) async fn mark_node(&self, node: &str, verdicts: &watch::Receiver<Vec<SilentNode>>) {
-        let silent = verdicts
-            .borrow()
-            .iter()
-            .find(|silent| silent.node == node)
-            .cloned();
-        let grace = silent.and_then(|silent| silent.grace_seconds);
-        let grace_ends = grace.map(|seconds| Instant::now() + Duration::from_secs(seconds));
+    /// Marks the pods of a failed node, and retries until none is left or the marks are forbidden.
+    pub(super) async fn mark_node(
+        &self,
+        node: &str,
+        grace_ends: Option<Instant>,
+        verdicts: &watch::Receiver<Vec<SilentNode>>,
+    ) {
         let mut retries = Retries::new(&self.pods_warning, node);
         let all = loop {
             let (api, on_node) = (Api::all(self.client.clone()), pods::on_node(node).cached());
@@ -82,10 +80,8 @@ impl Marker {
         };
         let mut by_namespace: BTreeMap<String, Vec<NodePod>> = BTreeMap::new();
         for pod in all {
-            by_namespace
-                .entry(pod.namespace.clone())
-                .or_default()
-                .push(pod);
+            let namespace = pod.namespace.clone();
+            by_namespace.entry(namespace).or_default().push(pod);
         }
         let turns = Semaphore::new(PARALLEL);
         let namespaces = self.in_own_order(by_namespace.into_iter().map(|(name, pods)| {
@@ -152,8 +148,7 @@ struct Namespace<'a> {
 }
 
 impl Namespace<'_> {
-    /// `turns` is a fair queue, so the first pass of every namespace
-    /// starts before any pass for pods of a lower priority.
+    /// `turns` is a fair queue, so every namespace's first pass starts before any pass of a lower priority.
     async fn run(mut self, turns: &Semaphore) {
         let mut retries = Retries::new(&self.marker.pods_warning, self.node);
         let mut priority = Priority::Served;
@@ -213,27 +208,13 @@ impl Namespace<'_> {
         for uid in outdated(&daemons) {
             wanted.remove(uid);
         }
-        let (mut marked, mut due, mut left) = (BTreeSet::new(), Vec::new(), Vec::new());
-        for pod in &pods {
-            match wanted.get(&*pod.uid) {
-                Some(&lower) if lower > priority => left.push(lower),
-                Some(_) if pod.is_marked => marked.extend([&*pod.uid]),
-                Some(_) if !self.done.contains(&pod.uid) => due.push(pod),
-                Some(_) | None => {}
-            }
-        }
+        let (due, mut marked, left) = sort(&pods, &wanted, priority, &self.done);
         let marks = self
             .marker
             .in_own_order(due.into_iter().map(|pod| self.mark(pod)));
         let (written, outcome) = write_all(marks).await;
         if !written.is_empty() {
-            let (node, namespace, pods) = (self.node, &self.name, written.len());
-            tracing::info!(
-                node,
-                namespace,
-                pods,
-                "marked pods of the failed node not ready"
-            );
+            tracing::info!(node = self.node, namespace = %self.name, pods = written.len(), "marked pods of the failed node not ready");
         }
         marked.extend(written.into_iter().map(|pod| &*pod.uid));
         self.done.extend(marked.iter().map(|&uid| uid.to_owned()));
@@ -241,15 +222,13 @@ impl Namespace<'_> {
             sleep(SLICE_GRACE).await;
             self.withdraw_lagging(marked).await?;
         }
-        outcome.map(|()| left.into_iter().min())
+        outcome.map(|()| left)
     }
 
     async fn mark<'p>(&self, pod: &'p NodePod) -> Result<&'p NodePod, ReadError> {
         let written = pods::mark(self.api(), self.node, pod).await;
-        self.marker
-            .metrics
-            .failed_nodes
-            .mark_ended(result(&written));
+        let metrics = &self.marker.metrics.failed_nodes;
+        metrics.mark_ended(result(&written));
         written?;
         let (events, event) = (self.marker.events.clone(), pods::event(self.node, pod));
         tokio::spawn(async move {
@@ -263,19 +242,12 @@ impl Namespace<'_> {
     async fn withdraw_lagging(&self, mut marked: BTreeSet<&str>) -> Result<(), ReadError> {
         let slices = self.slices().await?;
         let wanted = self.markable(&slices);
-        marked.retain(|uid| {
-            wanted
-                .get(uid)
-                .is_some_and(|known| *known < Priority::Spared)
-        });
-        let mut writes = Vec::new();
+        marked.retain(|uid| !matches!(wanted.get(uid), None | Some(Priority::Spared)));
+        let (mut writes, metrics) = (Vec::new(), &self.marker.metrics.failed_nodes);
         for (slice, indices) in lagging(&self.services, &slices, &marked) {
             writes.push(async move {
                 let written = slices::withdraw(self.api(), slice, &indices).await;
-                self.marker
-                    .metrics
-                    .failed_nodes
-                    .slice_write_ended(result(&written));
+                metrics.slice_write_ended(result(&written));
                 written
             });
         }

@@ -11,20 +11,21 @@ mod spread;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use ferrolb_api::views::{SilentNode, Verdict};
 use ferrolb_core::key::NodeName;
 use ferrolb_runtime::kube::events::{EventNote, reference};
-use ferrolb_runtime::kube::{LastAnswers, suspect_control_plane};
+use ferrolb_runtime::kube::suspect_control_plane;
 use futures::{StreamExt, future, stream};
-use kube::Api;
 use tokio::sync::{mpsc, watch};
+use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 
 pub use self::marker::Marker;
 use self::probe::Prober;
 use crate::failed_nodes::verdicts::{Verdicts, with_verdict};
-use crate::k8s::nodes::Nodes;
+use crate::k8s::watches::Sources;
 
 /// Room for reports and probe results that have not been judged yet.
 const BACKLOG: usize = 64;
@@ -38,12 +39,8 @@ pub struct FailedNodes {
     pub marker: Arc<Marker>,
     /// The name of this replica's pod.
     pub pod_name: String,
-    /// The namespace of the speakers and the controllers.
-    pub namespace: String,
-    /// When the API server last answered each watch.
-    pub answers: LastAnswers,
-    /// All Nodes, so that a probe needs no request to the API server.
-    pub nodes: watch::Receiver<Nodes>,
+    /// The namespace and the Nodes, so that a probe needs no request to the API server.
+    pub sources: Sources,
     /// The verdicts, for `/state` and for the marker.
     pub verdicts: watch::Sender<Vec<SilentNode>>,
 }
@@ -71,9 +68,8 @@ impl PerNode {
 impl FailedNodes {
     /// Runs until dropped.
     pub async fn run(self) {
-        let pods = Api::namespaced(self.marker.client.clone(), &self.namespace);
-        let (nodes, leadership) = (self.nodes.clone(), self.marker.leadership.clone());
-        let spreading = spread::run(pods, &self.pod_name, nodes, leadership);
+        let leadership = self.marker.leadership.clone();
+        let spreading = spread::run(&self.sources, &self.pod_name, leadership);
         tokio::join!(spreading, self.follow_reports());
     }
 
@@ -82,23 +78,18 @@ impl FailedNodes {
         let (mut watches, mut reports) = (Vec::new(), stream::SelectAll::new());
         for number in 0..REPORT_WATCHES {
             let (sender, mut changes) = mpsc::channel(BACKLOG);
-            watches.push(reports::watch(
-                client.clone(),
-                &self.namespace,
-                &self.answers,
-                sender,
-            ));
+            watches.push(reports::watch(&self.sources, sender));
             let changes = stream::poll_fn(move |context| changes.poll_recv(context));
             reports.push(stream::repeat(number).zip(changes));
         }
         let mut watching = future::join_all(watches);
         let (results, mut probed) = mpsc::channel(BACKLOG);
         let prober = Prober {
-            nodes: self.nodes.clone(),
+            nodes: self.sources.nodes.subscribe(),
             verdicts: self.verdicts.subscribe(),
             results,
         };
-        let (mut verdicts, mut all_nodes) = (Verdicts::default(), self.nodes.clone());
+        let (mut verdicts, mut all_nodes) = (Verdicts::default(), self.sources.nodes.subscribe());
         all_nodes.mark_changed();
         let (mut probes, mut failures) = (PerNode::default(), PerNode::default());
         loop {
@@ -138,6 +129,8 @@ impl FailedNodes {
     ) -> impl Future<Output = ()> + use<> {
         let (marker, mut leadership) = (Arc::clone(&self.marker), self.marker.leadership.clone());
         let (node, event) = (failed.node.clone(), event(failed));
+        let grace = failed.grace_seconds.map(Duration::from_secs);
+        let grace_ends = grace.map(|grace| Instant::now() + grace);
         async move {
             let report = async {
                 if leadership.wait_for(|it| it.until.is_some()).await.is_ok() {
@@ -146,7 +139,7 @@ impl FailedNodes {
             };
             let mark = async {
                 tokio::select! {
-                    () = marker.mark_node(&node, &prober.verdicts) => {}
+                    () = marker.mark_node(&node, grace_ends, &prober.verdicts) => {}
                     () = prober.watch_for_return(&node) => {}
                 }
             };

@@ -10,6 +10,7 @@ use kube::api::{Patch, PatchParams};
 use kube::{Api, ResourceExt};
 use serde_json::json;
 
+use crate::failed_nodes::marks::NodePod;
 use crate::failed_nodes::rollouts::DaemonPod;
 
 /// The reason of the condition and of the Event.
@@ -19,16 +20,6 @@ const GENERATION: &str = "pod-template-generation";
 const REVISION: &str = "controller-revision-hash";
 /// The length of the random end of a generated name.
 const NAME_SUFFIX: usize = 5;
-
-/// A pod on the failed node that is ready or marked.
-pub(super) struct NodePod {
-    pub(super) namespace: String,
-    pub(super) uid: String,
-    pub(super) is_marked: bool,
-    pub(super) is_daemon: bool,
-    name: String,
-    version: String,
-}
 
 pub(super) fn on_node(node: &str) -> Selection {
     Selection::all().fields(&format!("spec.nodeName={node}"))

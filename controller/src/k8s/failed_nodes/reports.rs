@@ -6,21 +6,18 @@ use ferrolb_core::announcement::{
     NODE_LABEL, SERVICE_NAME_LABEL, networks_name, silent_nodes_name,
 };
 use ferrolb_core::change::Change;
-use ferrolb_runtime::kube::{self as runtime, Discovery, LastAnswers, Selection};
+use ferrolb_runtime::kube::{self as runtime, Discovery, Selection};
 use kube::core::DynamicObject;
-use kube::{Api, Client, ResourceExt};
+use kube::{Api, ResourceExt};
 use tokio::sync::mpsc;
 
 use crate::failed_nodes::verdicts::NodeReport;
 use crate::k8s::config_sources;
+use crate::k8s::watches::Sources;
 
 /// Watches until dropped, once the API server serves the kind.
-pub(super) async fn watch(
-    client: Client,
-    namespace: &str,
-    answers: &LastAnswers,
-    changes: mpsc::Sender<Change<NodeReport, String>>,
-) {
+pub(super) async fn watch(sources: &Sources, changes: mpsc::Sender<Change<NodeReport, String>>) {
+    let (client, namespace) = (sources.client.clone(), &sources.namespaces.own);
     let resource = ReportKind::Speaker.resource();
     let kinds = [((), resource.clone())];
     let mut discovery = Discovery::new(client.clone(), kinds, config_sources::DISCOVERY);
@@ -32,7 +29,8 @@ pub(super) async fn watch(
         // The receiver outlives this watch.
         async { drop(sent.await) }
     };
-    runtime::watch(api, about_nodes, answers.of("node reports"), report, send).await;
+    let answer = sources.answers.of("node reports");
+    runtime::watch(api, about_nodes, answer, report, send).await;
 }
 
 /// The admission policy binds an object's name and `status.node` to the node that wrote the object.

@@ -14,18 +14,16 @@ use tokio::sync::watch;
 use crate::failed_nodes::spread::{ReadyNodes, Replica, Spread};
 use crate::k8s::leadership::Leadership;
 use crate::k8s::nodes::Nodes;
+use crate::k8s::watches::Sources;
 
 const REPLICAS: &str = "app.kubernetes.io/name=ferrolb,app.kubernetes.io/component=controller";
 /// The time for the scheduler to see a change of the nodes, or to place a new pod.
 const SETTLE: Duration = Duration::from_secs(5);
 
 /// Runs until dropped. `me` is the name of this replica's pod.
-pub(super) async fn run(
-    pods: Api<Pod>,
-    me: &str,
-    mut all_nodes: watch::Receiver<Nodes>,
-    mut leadership: watch::Receiver<Leadership>,
-) {
+pub(super) async fn run(sources: &Sources, me: &str, mut leadership: watch::Receiver<Leadership>) {
+    let pods = Api::namespaced(sources.client.clone(), &sources.namespaces.own);
+    let mut all_nodes = sources.nodes.subscribe();
     let (mut spread, mut outage) = (Spread::default(), Outage::default());
     while leadership
         .wait_for(|lease| lease.until.is_some())
