@@ -60,9 +60,25 @@ where
 /// Whether the kernel gave a connection up because its host was silent. If an ICMP error arrived
 /// meanwhile, the kernel reports that error in place of the timeout.
 pub(super) fn is_dead_host(error: &(dyn Error + 'static)) -> bool {
-    std::iter::successors(Some(error), |error| (*error).source())
-        .filter_map(|cause| cause.downcast_ref().map(io::Error::kind))
-        .any(|kind| matches!(kind, ErrorKind::TimedOut | ErrorKind::HostUnreachable))
+    io_kinds(error).any(|kind| matches!(kind, ErrorKind::TimedOut | ErrorKind::HostUnreachable))
+}
+
+/// Whether the server closed the connection before it answered, as it does when it exits.
+pub(super) fn is_closed(error: &(dyn Error + 'static)) -> bool {
+    use ErrorKind::{BrokenPipe, ConnectionReset, UnexpectedEof};
+    io_kinds(error).any(|kind| matches!(kind, BrokenPipe | ConnectionReset | UnexpectedEof))
+}
+
+/// The kinds of all I/O errors among the causes. TLS wraps one I/O error in another, whose `source`
+/// skips the inner error.
+fn io_kinds(error: &(dyn Error + 'static)) -> impl Iterator<Item = ErrorKind> {
+    let causes = std::iter::successors(Some(error), |error| {
+        match error.downcast_ref::<io::Error>() {
+            Some(outer) => outer.get_ref().map(|inner| inner as &(dyn Error + 'static)),
+            None => (*error).source(),
+        }
+    });
+    causes.filter_map(|cause| cause.downcast_ref().map(io::Error::kind))
 }
 
 #[cfg(test)]

@@ -22,13 +22,13 @@ use tokio::time::{Instant, sleep, timeout};
 use tower::util::BoxCloneService;
 use tower::{BoxError, Service, ServiceExt};
 
-use super::connector::is_dead_host;
+use super::connector::{is_closed, is_dead_host};
 
 /// How long a write may go unanswered during a recovery before it is repeated.
 const REPEAT_AFTER: Duration = Duration::from_millis(250);
 /// The longest recovery. An election of etcd takes up to 10 s on k3s.
 const MAX_RECOVERY: Duration = Duration::from_secs(15);
-/// The pauses before a request that got 503 tries a new connection. Longer waits are up to the caller.
+/// The pauses before a request tries a new connection after a 503 or a reset. The caller handles longer outages.
 const UNAVAILABLE_PAUSES_MS: [u64; 4] = [10, 30, 100, 200];
 /// The pause before a request that got 429 is repeated.
 const THROTTLED_PAUSE: Duration = Duration::from_secs(1);
@@ -99,13 +99,14 @@ where
             return self.attempt(&request).await;
         }
         for pause in UNAVAILABLE_PAUSES_MS.map(Duration::from_millis) {
-            let response = self.send_to_live_host(&request).await?;
-            let pause = match response.status() {
-                StatusCode::SERVICE_UNAVAILABLE => pause,
-                StatusCode::TOO_MANY_REQUESTS => THROTTLED_PAUSE,
-                _ => return Ok(response),
+            let pause = match self.send_to_live_host(&request).await {
+                Ok(response) if response.status() == StatusCode::SERVICE_UNAVAILABLE => pause,
+                Ok(response) if response.status() == StatusCode::TOO_MANY_REQUESTS => {
+                    THROTTLED_PAUSE
+                }
+                Err(error) if is_closed(&*error) => pause,
+                answer => return answer,
             };
-            drop(response);
             sleep(pause).await;
         }
         self.send_to_live_host(&request).await

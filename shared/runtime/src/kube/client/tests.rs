@@ -64,6 +64,27 @@ async fn request_leaves_a_server_that_is_starting_but_a_post_is_not_repeated() {
     }
 }
 
+/// As a server does that exits. A watch that fails has to list again, which waits for etcd's leader.
+#[tokio::test]
+async fn request_survives_a_reset_in_the_handshake() {
+    let (_, listener) = listen();
+    let url = format!("https://{}", listener.local_addr().unwrap());
+    let mut config = Config::new(url.parse().unwrap());
+    config.root_cert = Some(Vec::new());
+    let client = client_with(config).unwrap();
+    let two_connections = async {
+        let first = listener.accept().await.unwrap().0;
+        first.readable().await.unwrap();
+        // Closing a socket with unread data resets the connection.
+        drop(first);
+        listener.accept().await.unwrap();
+    };
+    tokio::select! {
+        () = two_connections => {}
+        answer = send(&client, Method::GET) => panic!("no second attempt: {answer:?}"),
+    }
+}
+
 /// Whether a request still waits five seconds after its server's kernel fell silent for `silence`.
 async fn survives(silence: Duration) -> bool {
     let (client, listener) = listen();
