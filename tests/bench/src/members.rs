@@ -149,6 +149,8 @@ impl Members<'_> {
     /// Waits until each speaker sees all others, and each IP has one owner.
     pub(crate) fn wait_until_agreed(&self) -> Result<()> {
         wait::until("the speakers to agree", TIMEOUT, || {
+            // Reading the metrics of many speakers is a load of its own.
+            std::thread::sleep(Duration::from_millis(20) * self.programs.len() as u32);
             let all = self.metrics().map_err(|error| format!("{error:#}"))?;
             let sum = |name| all.iter().map(|one| one.sum(name, "")).sum::<f64>();
             let found = [
