@@ -37,8 +37,8 @@ impl Driver {
         let ended = self.cluster.ended();
         tokio::pin!(ended);
         let (mut counted, mut round) = (Instant::now(), 0);
+        let mut partners = self.roster.partners();
         loop {
-            let partners = self.roster.partners();
             let next = self.signals.next_round(&partners);
             tokio::select! {
                 () = cancel.cancelled() => return,
@@ -50,8 +50,12 @@ impl Driver {
                     Err(_) => return,
                 },
             }
-            self.refresh().await;
-            if self.signals.next_round(&partners) <= Instant::now() {
+            let is_due = self.signals.next_round(&partners) <= Instant::now();
+            if self.signals.take_news() || is_due || !partners.can_wait() {
+                self.refresh().await;
+                partners = self.roster.partners();
+            }
+            if is_due {
                 self.signals.known(self.roster.known());
                 if counted.elapsed() >= DELETED_FOR {
                     counted = Instant::now();

@@ -15,7 +15,7 @@ const PER_MEMBER: Duration = Duration::from_millis(5);
 /// The most members that gossip at the shortest interval.
 const SMALL: usize = 5;
 /// The most members of a full mesh.
-const MESH: usize = 10;
+pub(super) const MESH: usize = 10;
 /// Beyond this many members, a heartbeat needs a round more to reach all.
 const MEDIUM: usize = 50;
 /// The time between two exchanges at rest. An echo is stale after twice this time.

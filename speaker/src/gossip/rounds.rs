@@ -9,7 +9,7 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-use super::interval::{AT_REST, FANOUT, Interval};
+use super::interval::{AT_REST, FANOUT, Interval, MESH};
 
 /// Longer than the time between two exchanges at rest, also if these are a round late.
 const DIRECT_WINDOW: Duration = AT_REST.saturating_add(Duration::from_millis(200));
@@ -25,6 +25,15 @@ pub struct Partners {
     pub nodes: usize,
     /// The other members that are alive.
     pub live: Vec<SocketAddr>,
+}
+
+impl Partners {
+    /// Whether new heartbeats can wait for the next round: all nodes are alive, and so many that a look
+    /// at all of them after each message would be most of an idle speaker's work.
+    #[must_use]
+    pub fn can_wait(&self) -> bool {
+        self.members > MESH && self.live.len() + 1 >= self.nodes
+    }
 }
 
 /// The schedule of one speaker.

@@ -12,6 +12,13 @@ use super::message::Message;
 use super::roster::{Incarnation, Observation, Roster};
 use super::rounds::{Partners, Rounds};
 
+/// What a peer's message has brought.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Content {
+    Heartbeats,
+    Keys,
+}
+
 /// State that the transport and the driver share.
 #[derive(Debug)]
 pub(super) struct Signals {
@@ -33,6 +40,8 @@ struct State {
     contacts: BTreeSet<SocketAddr>,
     /// Peers that have sent a greeting, and wait for a new exchange.
     greeted: BTreeSet<SocketAddr>,
+    /// Keys have arrived or were published since the driver last looked.
+    has_news: bool,
 }
 
 impl Signals {
@@ -45,6 +54,7 @@ impl Signals {
             echoes: BTreeMap::new(),
             contacts: BTreeSet::new(),
             greeted: BTreeSet::new(),
+            has_news: false,
         };
         Self {
             settled: Notify::new(),
@@ -88,7 +98,9 @@ impl Signals {
 
     /// Own keys have changed, and were sent to the live members.
     pub(super) fn published(&self) {
-        self.state().rounds.published();
+        let mut state = self.state();
+        state.rounds.published();
+        state.has_news = true;
         self.settled.notify_one();
     }
 
@@ -119,6 +131,17 @@ impl Signals {
             }
         }
         excessive
+    }
+
+    /// chitchat has handled a peer's message.
+    pub(super) fn handled(&self, content: Content) {
+        self.state().has_news |= content == Content::Keys;
+        self.settled.notify_one();
+    }
+
+    /// Whether keys have arrived or were published since the last call.
+    pub(super) fn take_news(&self) -> bool {
+        std::mem::take(&mut self.state().has_news)
     }
 
     /// Takes our latest heartbeat that each peer has echoed.

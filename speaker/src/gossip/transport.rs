@@ -19,7 +19,7 @@ use super::inbox::Inbox;
 use super::link::{Link, Received};
 use super::message::Message;
 use super::session::read_header;
-use super::signals::Signals;
+use super::signals::{Content, Signals};
 
 const DATAGRAM_MAX: usize = 65_535;
 /// Datagrams read before chitchat gets the next message, at most.
@@ -44,7 +44,7 @@ impl Transport for SealedTransport {
             reassembler: Reassembler::default(),
             inbox: Inbox::default(),
             buffer: vec![0; DATAGRAM_MAX].into_boxed_slice(),
-            has_delivered: false,
+            delivered: None,
             owes_heartbeat: false,
         }))
     }
@@ -96,8 +96,8 @@ struct SealedSocket {
     reassembler: Reassembler,
     inbox: Inbox,
     buffer: Box<[u8]>,
-    /// chitchat has got a peer's message, which the driver has yet to look at.
-    has_delivered: bool,
+    /// The peer's message that chitchat is handling.
+    delivered: Option<Content>,
     /// chitchat has begun an exchange since its heartbeat last advanced for that.
     owes_heartbeat: bool,
 }
@@ -125,8 +125,8 @@ impl Socket for SealedSocket {
     /// chitchat may drop this future at any await without losing anything.
     async fn recv(&mut self) -> anyhow::Result<(SocketAddr, ChitchatMessage)> {
         // chitchat waits here again each time it has finished something.
-        if std::mem::take(&mut self.has_delivered) {
-            self.parts.signals.settled.notify_one();
+        if let Some(content) = self.delivered.take() {
+            self.parts.signals.handled(content);
         }
         // Any message advances chitchat's heartbeat, which must also happen if no peer replies.
         if std::mem::take(&mut self.owes_heartbeat) {
@@ -145,9 +145,17 @@ impl Socket for SealedSocket {
                 }
             }
             if let Some((from, message)) = self.inbox.next() {
+                let content = match &message {
+                    Message::SynAck { deltas, .. } | Message::Ack { deltas }
+                        if !deltas.is_empty() =>
+                    {
+                        Content::Keys
+                    }
+                    _ => Content::Heartbeats,
+                };
                 match for_chitchat(&message) {
                     Ok(message) => {
-                        self.has_delivered = true;
+                        self.delivered = Some(content);
                         return Ok((from, message));
                     }
                     Err(_) => self.parts.link.reject(from, DropReason::Malformed),
