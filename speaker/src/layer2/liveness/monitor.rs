@@ -248,8 +248,8 @@ impl Monitor {
         let is_any_due = (self.table.sessions()).any(|(_, it)| it.schedule.is_due(false, now));
         for (node, session) in self.table.sessions_mut() {
             let target = &session.target;
-            let is_witness = target.role == Role::Witness;
-            let is_urgent = is_witness && doubtful.iter().any(|link| target.is_on(*link));
+            let is_prime_witness = target.role == Role::Witness && !target.is_spare;
+            let is_urgent = is_prime_witness && doubtful.iter().any(|link| target.is_on(*link));
             // Each moment of sending costs a wake-up, so probes that are due soon go out early.
             let horizon = match is_any_due && session.misses.count == 0 {
                 true => now + target.hello_interval().min(HELLO_INTERVAL * 2) / 2,

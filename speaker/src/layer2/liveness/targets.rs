@@ -13,7 +13,9 @@ use ferrolb_core::key::NodeName;
 use ferrolb_core::mac::Mac;
 use ipnet::IpNet;
 
-use super::timers::{self, CONFIRM_TIME, FalseAlarm, HELLO_INTERVAL, SLOW_INTERVAL};
+use super::timers::{
+    self, CONFIRM_TIME, FalseAlarm, HELLO_INTERVAL, SLOW_INTERVAL, SPARE_INTERVAL,
+};
 use crate::gossip::LEAST_SILENCE;
 use crate::layer2::election::pair_rank;
 use crate::layer2::links::{Lan, LanLink};
@@ -23,6 +25,9 @@ use crate::layer2::peers::Peers;
 pub(super) const WATCHERS: usize = 3;
 /// The most peers that we probe.
 const TARGETS: usize = 32;
+/// The witnesses that we probe every second, and at once when a peer is late. With the peers that we
+/// watch, these are all peers of a cluster of ten.
+const PRIME_WITNESSES: usize = 6;
 
 /// One of our links, and a peer's addresses on that link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -76,6 +81,8 @@ pub struct Target {
     /// The detect time until the peer first replies in this role. It is short if gossip or a
     /// watcher has already waited.
     pub first_detect_time: Duration,
+    /// A witness beyond the prime ones. We need its reply only after a stall of our own.
+    pub is_spare: bool,
     /// What a needless takeover from the peer costs.
     pub false_alarm: FalseAlarm,
 }
@@ -96,6 +103,7 @@ impl Target {
     /// The interval between hellos while the peer replies. A short detect time needs more hellos.
     pub(super) fn hello_interval(&self) -> Duration {
         match self.role {
+            Role::Witness if self.is_spare => SPARE_INTERVAL,
             Role::Witness => SLOW_INTERVAL,
             _ => HELLO_INTERVAL.min(self.detect_time * 2 / 5),
         }
@@ -128,6 +136,7 @@ pub fn choose_targets(me: &NodeName, peers: &Peers, own_links: &[LanLink], lan: 
             role,
             first_detect_time,
             detect_time,
+            is_spare: false,
             false_alarm,
         };
         targets.push((node.clone(), target));
@@ -139,7 +148,25 @@ pub fn choose_targets(me: &NodeName, peers: &Peers, own_links: &[LanLink], lan: 
         (urgency, Reverse(pair_rank(node, me)))
     });
     targets.truncate(TARGETS);
+    mark_spare_witnesses(&mut targets);
     targets.into_iter().collect()
+}
+
+/// Each link keeps its prime witnesses. Otherwise one late reply would cause a probe to every peer, and
+/// so more late replies on a host that is short of CPU.
+fn mark_spare_witnesses(targets: &mut [(NodeName, Target)]) {
+    let mut prime: BTreeMap<u32, usize> = BTreeMap::new();
+    for (_, target) in targets
+        .iter_mut()
+        .filter(|(_, target)| target.role == Role::Witness)
+    {
+        target.is_spare = true;
+        for adjacency in &target.adjacencies {
+            let count = prime.entry(adjacency.link).or_default();
+            target.is_spare &= *count >= PRIME_WITNESSES;
+            *count += 1;
+        }
+    }
 }
 
 /// A false alarm is cheap if every live peer forwards.

@@ -69,6 +69,8 @@ impl FalseAlarm {
 pub const HELLO_INTERVAL: Duration = ms(45);
 /// The interval between hellos to a witness, and to a peer that has long been down.
 pub(super) const SLOW_INTERVAL: Duration = ms(1_000);
+/// The interval between hellos to a spare witness.
+pub(super) const SPARE_INTERVAL: Duration = ms(10_000);
 /// Where hellos are dropped: the interval between requests to all owners together. With its other
 /// traffic, a port then sends fewer than five ARP or NDP frames a second.
 pub(super) const REQUEST_INTERVAL: Duration = ms(2_000);

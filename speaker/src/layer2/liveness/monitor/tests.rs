@@ -26,6 +26,7 @@ const REFRESH: Option<Duration> = Some(Duration::from_secs(60));
 
 fn target(number: u8, role: Role) -> Target {
     Target {
+        is_spare: false,
         false_alarm: crate::layer2::liveness::timers::FalseAlarm::Costly,
         adjacencies: vec![Adjacency {
             link: LINK,

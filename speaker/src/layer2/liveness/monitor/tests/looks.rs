@@ -86,3 +86,29 @@ fn gossip_may_rest_while_two_peers_reply_to_hellos() {
         it.monitor.set_targets(targets, |_| true);
     }));
 }
+
+#[test]
+fn a_late_owner_causes_no_probe_to_a_spare_witness() {
+    let (mut monitor, mut now) = (Monitor::new(0, REFRESH, DEFAULT_MUTE_AFTER), Instant::now());
+    let spare = Target {
+        is_spare: true,
+        ..target(4, Role::Witness)
+    };
+    let targets = [
+        ("b", target(2, Role::Watched)),
+        ("c", target(3, Role::Witness)),
+        ("d", spare),
+    ];
+    monitor.set_targets(
+        targets
+            .map(|(node, target)| (node.to_owned(), target))
+            .into(),
+        |_| true,
+    );
+    looks(&mut monitor, &mut now, "");
+    let before = now;
+    looks(&mut monitor, &mut now, "b");
+    assert_eq!(b(&mut monitor, now), Reachability::Failed);
+    let has_replied = |node| monitor.table.session(node).unwrap().last_reply > Some(before);
+    assert_eq!(["c", "d"].map(has_replied), [true, false]);
+}
