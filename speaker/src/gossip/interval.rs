@@ -49,11 +49,7 @@ impl Interval {
     /// The silence after which a member is dead.
     #[must_use]
     pub fn longest_silence(self, members: usize) -> Duration {
-        let rounds = match members {
-            0..=MESH => 4,
-            ..=MEDIUM => 5,
-            _ => 6,
-        };
+        let rounds = 4 + u32::from(members > MESH) + u32::from(members > MEDIUM);
         // Allow a quarter of a round for jitter.
         let interval = self.of(members);
         interval * rounds + interval / 4
