@@ -35,6 +35,10 @@ pub(crate) struct RestArgs {
     /// Failovers of FerroLB at each size.
     #[arg(long, default_value_t = 9)]
     trials: usize,
+    /// Seconds between two failovers. Many speakers on few CPUs all stall during a failover, which
+    /// raises their detect time for the next one.
+    #[arg(long, default_value_t = 10)]
+    gap: u64,
     /// Failovers of MetalLB at each size; 0 leaves MetalLB out.
     #[arg(long, default_value_t = 1)]
     metallb_trials: usize,
@@ -91,7 +95,10 @@ fn ferrolb(args: &RestArgs, rig: &Rig, members: &Members<'_>) -> Result<Vec<Stri
     let (pods, before) = (members.pods(), members.takeovers()?);
     let mut row = at_rest("FerroLB", args, rig, &pods)?;
     row.push(format!("{:.0}", members.takeovers()? - before));
-    let times = failovers::run(rig, args.trials, || members.wait_until_agreed())?;
+    let times = failovers::run(rig, args.trials, || {
+        members.wait_until_agreed()?;
+        pause(Duration::from_secs(args.gap))
+    })?;
     row.extend(cells(&times));
     Ok(row)
 }
