@@ -45,11 +45,14 @@ fn one_poll_for_each_hello_detects_failure_in_time() {
     );
     looks(&mut monitor, &mut now, "");
     let at_rest = looks(&mut monitor, &mut now, "");
-    assert!((22..=24).contains(&at_rest), "{at_rest}");
+    assert_eq!(
+        at_rest, 25,
+        "a detect time of 100 ms needs a hello every 40 ms"
+    );
     let from = now;
     looks(&mut monitor, &mut now, "b");
     let time = (now - from).as_millis();
-    assert!((112..=157).contains(&time), "{time} ms");
+    assert!((100..=135).contains(&time), "{time} ms");
 }
 
 #[test]
