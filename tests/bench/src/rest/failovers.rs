@@ -19,7 +19,7 @@ use crate::wire::watcher::{Watch, Watcher};
 const TIMEOUT: Duration = Duration::from_secs(120);
 /// How long the link stays down after the takeover, so that gossip loses the node too.
 const DOWN: Duration = Duration::from_secs(1);
-/// How long one host must have been the only one that answers.
+/// How long the owner must have answered ARP alone before a trial starts.
 const SETTLED: Duration = Duration::from_millis(500);
 
 /// The milliseconds of each failover. `recover` waits until the node is back.
