@@ -62,11 +62,11 @@ impl Index {
                 }
             };
             let (scalar, opens) = match &event {
-                Event::Scalar(text, ..) => (&**text, None),
-                Event::Alias(_) => ("", None),
-                Event::SequenceStart(..) => ("", Some(Open::Sequence { next: 0 })),
-                Event::MappingStart(..) => ("", Some(Open::Mapping { key: None })),
-                Event::SequenceEnd | Event::MappingEnd => {
+                Event::Scalar { value, .. } => (&**value, None),
+                Event::Alias { .. } => ("", None),
+                Event::SequenceStart { .. } => ("", Some(Open::Sequence { next: 0 })),
+                Event::MappingStart { .. } => ("", Some(Open::Mapping { key: None })),
+                Event::SequenceEnd { .. } | Event::MappingEnd { .. } => {
                     if matches!(open.pop(), Some((_, Open::Mapping { .. }))) && open.is_empty() {
                         index.documents.push(std::mem::take(&mut found));
                     }

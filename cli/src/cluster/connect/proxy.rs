@@ -1,4 +1,5 @@
-//! Chooses the proxy for the API server by the rules of Go's HTTP client, as kubectl does.
+//! Chooses the proxy for the API server by the rules of Go's HTTP client, as kubectl does. Kube's own
+//! `NO_PROXY` refuses empty entries, and does not match the subdomains of a plain domain.
 
 use std::net::IpAddr;
 
@@ -32,10 +33,9 @@ pub(super) fn choose(
             .split(',')
             .any(|entry| covers(entry.trim(), host, port));
     let proxy = configured.or(variable(name).filter(|_| !is_direct));
-    let url = proxy.map(|proxy| match proxy.split_once("://") {
-        None => format!("http://{proxy}").parse(),
-        Some(("socks5h", address)) => format!("socks5://{address}").parse(),
-        Some(_) => proxy.parse(),
+    let url = proxy.map(|proxy| match proxy.contains("://") {
+        true => proxy.parse(),
+        false => format!("http://{proxy}").parse(),
     });
     // The value may contain a password.
     url.transpose()

@@ -5,10 +5,11 @@
 //! and restores the endpoints when the kubelet undoes the marks.
 
 use ferrolb_core::names::CONTROLLER;
+use ferrolb_runtime::kube::ReadError;
 use ferrolb_runtime::kube::objects::EndpointSlice;
-use ferrolb_runtime::kube::{ReadError, json_patch};
+use kube::api::{Patch, PatchParams};
 use kube::{Api, ResourceExt};
-use serde_json::json;
+use serde_json::{from_value, json};
 
 use crate::failed_nodes::marks::{Endpoint, Slice};
 
@@ -43,7 +44,8 @@ pub(super) fn view(slice: EndpointSlice) -> Option<Slice> {
     })
 }
 
-/// Sets the endpoints at `indices` not ready, unless the slice has changed since it was listed.
+/// Sets the endpoints at `indices` not ready, unless the slice has changed since it was listed. Only a
+/// JSON Patch can change one item of an atomic list.
 pub(super) async fn withdraw(
     api: Api<EndpointSlice>,
     slice: &Slice,
@@ -58,5 +60,8 @@ pub(super) async fn withdraw(
             operations.push(json!({"op": "add", "path": path, "value": false}));
         }
     }
-    Ok(json_patch(api, &slice.name, CONTROLLER, &operations).await?)
+    let patch = Patch::Json::<()>(from_value(operations.into()).map_err(kube::Error::SerdeError)?);
+    api.patch(&slice.name, &PatchParams::apply(CONTROLLER), &patch)
+        .await?;
+    Ok(())
 }

@@ -52,6 +52,17 @@ where
     Ok(api.patch(name, &force(), &Patch::Apply(&value)).await?)
 }
 
+async fn json_patch<K>(api: Api<K>, name: &str, operations: &[Value]) -> kube::Result<()>
+where
+    K: Clone + serde::de::DeserializeOwned + std::fmt::Debug + kube::Resource,
+{
+    let operations = serde_json::from_value(operations.into()).map_err(kube::Error::SerdeError)?;
+    let patch = Patch::Json::<()>(operations);
+    api.patch(name, &PatchParams::apply("claims"), &patch)
+        .await
+        .map(drop)
+}
+
 /// The address of the nodes a and b: a loopback address that no other test process has.
 fn healthy_address() -> Ipv4Addr {
     Ipv4Addr::from_bits(Ipv4Addr::new(127, 64, 0, 0).to_bits() + std::process::id())

@@ -1,14 +1,15 @@
 //! Claims about the EndpointSlices of marked pods. No controller manager runs here, so no slice follows
 //! its pods.
 
-use ferrolb_runtime::kube::json_patch;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use k8s_openapi::api::rbac::v1::ClusterRole;
 use kube::Api;
 use kube::api::ListParams;
 use serde_json::{Value, json};
 
-use super::{SILENT, let_the_controller_act, marked, report, service, set_ready, shows, speakers};
+use super::{
+    SILENT, json_patch, let_the_controller_act, marked, report, service, set_ready, shows, speakers,
+};
 use crate::authors::refused;
 use crate::cluster::Cluster;
 use crate::reporting::Speaker;
@@ -49,7 +50,7 @@ pub(super) async fn withdrawn(cluster: &Cluster, expected: &[&str]) -> Outcome {
 pub(super) async fn restore(cluster: &Cluster, service: &str) -> Outcome {
     set_ready(cluster, &format!("{service}-c")).await?;
     let ready = [set("/endpoints/1/conditions", json!({"ready": true}))];
-    Ok(json_patch(slices(cluster), service, "claims", &ready).await?)
+    Ok(json_patch(slices(cluster), service, &ready).await?)
 }
 
 pub(crate) async fn endpoints_follow_the_marks_only_as_kubernetes_would_and_only_with_the_right(
@@ -64,13 +65,7 @@ pub(crate) async fn endpoints_follow_the_marks_only_as_kubernetes_would_and_only
     ] {
         service(cluster, name, more, &["a", "c"]).await?;
     }
-    json_patch(
-        slices(cluster),
-        "by-hand",
-        "claims",
-        &[set(MANAGED_BY, "staff")],
-    )
-    .await?;
+    json_patch(slices(cluster), "by-hand", &[set(MANAGED_BY, "staff")]).await?;
     let controller = cluster.controller().await?;
     let writes =
         |result| format!("ferrolb_controller_endpoint_slice_writes_total{{result=\"{result}\"}}");
@@ -83,7 +78,7 @@ pub(crate) async fn endpoints_follow_the_marks_only_as_kubernetes_would_and_only
 
     let roles = Api::<ClusterRole>::all(cluster.admin.clone());
     let revoke = [json!({"op": "remove", "path": "/rules/2"})];
-    json_patch(roles, "ferrolb-failed-nodes", "claims", &revoke).await?;
+    json_patch(roles, "ferrolb-failed-nodes", &revoke).await?;
     let outcome = async {
         report(&speakers, &["c"]);
         marked(cluster, &["by-hand-c", "peers-c", "web-c"]).await?;
@@ -102,24 +97,18 @@ pub(crate) async fn the_controller_may_only_set_endpoints_not_ready(
 ) -> Outcome {
     service(cluster, "web", json!({}), &["a", "c"]).await?;
     service(cluster, "by-hand", json!({}), &["c"]).await?;
-    json_patch(
-        slices(cluster),
-        "by-hand",
-        "claims",
-        &[set(MANAGED_BY, "staff")],
-    )
-    .await?;
+    json_patch(slices(cluster), "by-hand", &[set(MANAGED_BY, "staff")]).await?;
     // A full slice must fit into the API server's budget for a policy.
     let endpoint = |host| json!({"addresses": [format!("10.8.1.{host}")], "nodeName": "a"});
     let fill: Vec<Value> = (2..100)
         .map(|host| set("/endpoints/-", endpoint(host)))
         .collect();
-    json_patch(slices(cluster), "web", "claims", &fill).await?;
+    json_patch(slices(cluster), "web", &fill).await?;
     let api: Api<EndpointSlice> = Api::default_namespaced(cluster.restricted().await?);
-    let patch = async |change: Value| json_patch(api.clone(), "web", "claims", &[change]).await;
+    let patch = async |change: Value| json_patch(api.clone(), "web", &[change]).await;
     // The API server takes a moment to enforce a policy that was just installed.
     wait::until("the policy", async || {
-        let outcome = json_patch(api.clone(), "by-hand", "claims", &[]).await;
+        let outcome = json_patch(api.clone(), "by-hand", &[]).await;
         refused(outcome, "derives from pods").map_err(|error| format!("{error:?}"))
     })
     .await?;

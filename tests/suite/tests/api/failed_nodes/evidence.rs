@@ -1,13 +1,12 @@
 //! Claims that verdicts and marks follow the evidence while a node stays silent.
 
-use ferrolb_runtime::kube::json_patch;
 use k8s_openapi::api::core::v1::Node;
 use kube::Api;
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
 use super::endpoints::{set, slices, withdrawn};
-use super::{SILENT, healthy_kubelets, marked, report, service, shows, speakers};
+use super::{SILENT, healthy_kubelets, json_patch, marked, report, service, shows, speakers};
 use crate::Outcome;
 use crate::cluster::Cluster;
 use crate::reporting::Speaker;
@@ -21,7 +20,7 @@ pub(crate) async fn a_spared_pod_is_marked_once_another_endpoint_is_ready(
     }
     let set_ready = async |cluster: &Cluster, ready: bool| {
         let change = [set("/endpoints/0/conditions", json!({"ready": ready}))];
-        json_patch(slices(cluster), "web", "claims", &change).await
+        json_patch(slices(cluster), "web", &change).await
     };
     set_ready(cluster, false).await?;
     let _controller = cluster.controller().await?;
