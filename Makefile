@@ -163,23 +163,21 @@ fuzz: packages ## Fuzz the readers of annotations, configuration, datagrams, fra
 
 # e.g. make bench NAME=failover BENCH="--trials 5 --rows link,metallb"
 .PHONY: bench
-bench: bench-$(or $(NAME),help) ## Run the benchmark NAME with the options in BENCH; without NAME, list them (most need root)
+bench: bench-$(or $(NAME),help) ## Run the benchmark NAME with the options in BENCH; without NAME, list them (root)
 
 .PHONY: figures
 figures: packages ## Measure what the README claims, beside MetalLB, and draw its chart; takes half an hour (root)
 	cargo build --release --locked -p ferrolb-bench
 	tools/figures.sh target/release/ferrolb-bench
 
-BENCHES := $(addprefix bench-,answers api-address assign bgp busy-node cli engine failover flood forwarding gossip help memory pauses requests rest restart scale server-restarts)
+BENCHES := $(addprefix bench-,api-address bgp busy-node cli failover forwarding help memory pauses requests rest restart scale server-restarts)
 .PHONY: $(BENCHES) chaos soak
 bench-api-address bench-failover: PACKAGES += keepalived
-bench-assign: PROGRAMS := target/release/ferrolb-controller
 bench-memory: PROGRAMS := target/dist/ferrolb-controller target/dist/ferrolb-speaker
 bench-cli: PROGRAMS := target/release/kubectl-ferrolb
 bench-cli: release-plugin
-bench-assign: release-controller
 bench-memory: dist-programs
-$(filter-out bench-assign bench-engine bench-gossip bench-help,$(BENCHES)): packages
+$(filter-out bench-help,$(BENCHES)): packages
 chaos: packages ## Try faults on a real cluster, alone and in pairs; fail if a promise is broken (root)
 soak: packages ## Run ten speakers with 1,000 IPs under load with 1 % loss for 30 minutes; count the takeovers (root)
 $(BENCHES) chaos soak:
@@ -193,9 +191,7 @@ bench-cilium: cilium-programs
 	target/release/lab build
 	LAB=$(CURDIR)/target/release/lab tests/cilium/bench.sh $(BENCH)
 
-.PHONY: release-plugin release-controller dist-programs
-release-controller:
-	cargo build --release --locked -p ferrolb-controller -p ferrolb-bench
+.PHONY: release-plugin dist-programs
 release-plugin:
 	cargo build --release --locked -p kubectl-ferrolb
 dist-programs:

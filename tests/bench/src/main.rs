@@ -1,11 +1,7 @@
-//! Benchmarks: how fast addresses are assigned, how long a failed owner interrupts
-//! clients, what survives restarts and upgrades, how fast ARP is answered, also in a flood,
-//! what an idle speaker uses, and whether a busy, lossy LAN causes needless takeovers. Each
-//! prints a report; `chaos`, `soak` and some rows of `restart` fail if a promise is broken.
+//! Benchmarks of FerroLB beside its peers. Each bench prints a report; `chaos`, `soak` and some rows of
+//! `restart` also fail on a bad result.
 
-mod answers;
 mod api_address;
-mod assign;
 mod bgp;
 mod busy;
 mod busy_node;
@@ -13,12 +9,9 @@ mod chaos;
 mod cli;
 mod client;
 mod count;
-mod engine;
 mod failover;
 mod figures;
-mod flood;
 mod forwarding;
-mod gossip;
 mod keepalived;
 mod lab_lock;
 mod manifests;
@@ -45,10 +38,10 @@ use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 
-/// Measures `FerroLB`.
+/// Measures `FerroLB`. Every bench needs root.
 #[derive(Debug, Parser)]
 #[command(name = "ferrolb-bench")]
-#[command(after_help = "`make bench NAME=cilium` times a failover beside Cilium's own (root).")]
+#[command(after_help = "`make bench NAME=cilium` times a failover beside Cilium's own.")]
 struct Cli {
     #[command(subcommand)]
     what: What,
@@ -56,60 +49,47 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum What {
-    /// Addresses assigned per second, compared with the API server alone.
-    Assign(assign::AssignArgs),
-    /// Interruption of a client when an owner fails (root).
+    /// Interruption of a client when an owner fails.
     Failover(failover::FailoverArgs),
-    /// Failed requests to a default Service when a node fails (root).
+    /// Failed requests to a default Service when a node fails.
     Requests(requests::RequestsArgs),
-    /// Broken connections and failed requests when a node is away for a moment, beside MetalLB (root).
+    /// Broken connections and failed requests when a node is away for a moment, beside MetalLB.
     Pauses(pauses::PausesArgs),
-    /// Failed requests and moves while three servers are drained and restarted in turn, beside MetalLB (root).
+    /// Failed requests and moves while three servers are drained and restarted in turn, beside MetalLB.
     ServerRestarts(server_restarts::ServerRestartsArgs),
-    /// Failover of the API server's address, beside keepalived (root).
+    /// Failover of the API server's address, beside keepalived.
     ApiAddress(api_address::ApiAddressArgs),
-    /// Route changes, failover, restarts and memory with BGP, beside MetalLB (root).
+    /// Route changes, failover, restarts and memory with BGP, beside MetalLB.
     Bgp(bgp::BgpArgs),
-    /// Broken connections, throughput and round trips with forwarding off and on (root).
+    /// Broken connections, throughput and round trips with forwarding off and on.
     Forwarding(forwarding::ForwardingArgs),
-    /// Latency and rate of ARP answers (root).
-    Answers(answers::AnswersArgs),
-    /// ARP answers while a stranger floods the LAN (root).
-    Flood(flood::FloodArgs),
-    /// CPU, memory, traffic and failover of 3 to 100 speakers, beside MetalLB (root).
+    /// CPU, memory, traffic and failover of 3 to 100 speakers, beside MetalLB.
     Rest(rest::RestArgs),
-    /// Stalls of a speaker on a node full of busy pods (root).
+    /// Stalls of a speaker on a node full of busy pods.
     BusyNode(busy_node::BusyNodeArgs),
-    /// What clients notice of restarts, upgrades and reboots (root).
+    /// What clients notice of restarts, upgrades and reboots.
     Restart(restart::RestartArgs),
-    /// Many Services at once: their creation, rest, a lost link, their deletion (root).
+    /// Many Services at once: their creation, rest, a lost link, their deletion.
     Scale(scale::ScaleArgs),
-    /// Faults alone and in pairs, and which promises they break (root).
+    /// Faults alone and in pairs, and which promises they break.
     Chaos(chaos::ChaosArgs),
-    /// Needless takeovers on a busy, lossy LAN (root).
+    /// Needless takeovers on a busy, lossy LAN.
     Soak(soak::SoakArgs),
-    /// Memory of a speaker and a controller, by the number of Services (root).
+    /// Memory of a speaker and a controller, by the number of Services.
     Memory(memory::MemoryArgs),
-    /// The time of the kubectl plugin's commands, by the number of Services (root).
+    /// The time of the kubectl plugin's commands, by the number of Services.
     Cli(cli::CliArgs),
-    /// How long one change keeps the engine busy.
-    Engine(engine::EngineArgs),
-    /// What gossip sends, and how fast it tells.
-    Gossip(gossip::GossipArgs),
 }
 
 fn main() -> ExitCode {
     let result = match Cli::parse().what {
-        What::Assign(args) => assign::run(&args),
         What::Failover(args) => failover::run(&args),
         What::Requests(args) => requests::run(&args),
         What::Pauses(args) => pauses::run(&args),
         What::ServerRestarts(args) => server_restarts::run(&args),
         What::ApiAddress(args) => api_address::run(&args),
         What::Bgp(args) => bgp::run(&args),
-        What::Answers(args) => answers::run(&args),
         What::Forwarding(args) => forwarding::run(&args),
-        What::Flood(args) => flood::run(&args),
         What::Rest(args) => rest::run(&args),
         What::BusyNode(args) => busy_node::run(&args),
         What::Restart(args) => restart::run(&args),
@@ -118,8 +98,6 @@ fn main() -> ExitCode {
         What::Soak(args) => soak::run(&args),
         What::Memory(args) => memory::run(&args),
         What::Cli(args) => cli::run(&args),
-        What::Engine(args) => engine::run(&args),
-        What::Gossip(args) => gossip::run(&args),
     };
     if let Err(error) = result {
         say::note(&format!("{error:#}"));

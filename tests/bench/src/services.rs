@@ -2,7 +2,7 @@
 //! connections. Their EndpointSlices are written here: pods would only keep the
 //! kubelets busy.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::ops::Range;
 use std::time::{Duration, Instant};
@@ -11,11 +11,9 @@ use anyhow::{Context, Result};
 use futures::{StreamExt, TryStreamExt, stream};
 use k8s_openapi::api::core::v1::{Namespace, Service};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
-use kube::api::{DeleteParams, ListParams, PostParams, WatchParams};
-use kube::{Api, Client};
+use kube::api::{DeleteParams, ListParams, PostParams, WatchEvent, WatchParams};
+use kube::{Api, Client, ResourceExt};
 use serde_json::{Value, from_value, json};
-
-use crate::assign::burst::addressed;
 
 /// Connections that create.
 const CONNECTIONS: usize = 8;
@@ -168,6 +166,41 @@ fn slice(number: usize) -> Value {
             "conditions": {"ready": true, "serving": true},
         }],
     })
+}
+
+/// The moment at which a watch has shown an address on each of `count` Services;
+/// `see` gets the address of each as soon as it is there.
+async fn addressed(
+    services: Api<Service>,
+    which: WatchParams,
+    mut from: String,
+    count: usize,
+    mut see: impl FnMut(IpAddr),
+) -> Result<Instant> {
+    let mut seen = BTreeSet::new();
+    loop {
+        let params = which.clone().timeout(290);
+        let mut events = services.watch(&params, &from).await?.boxed();
+        while let Some(event) = events.try_next().await? {
+            if let WatchEvent::Added(service) | WatchEvent::Modified(service) = event {
+                from = service.resource_version().unwrap_or(from);
+                if let Some(ip) = address(&service)
+                    && seen.insert(service.name_any())
+                {
+                    see(ip);
+                }
+                if seen.len() == count {
+                    return Ok(Instant::now());
+                }
+            }
+        }
+    }
+}
+
+fn address(service: &Service) -> Option<IpAddr> {
+    let balancer = service.status.as_ref()?.load_balancer.as_ref()?;
+    let ip = balancer.ingress.as_ref()?.first()?.ip.as_ref()?;
+    ip.parse().ok()
 }
 
 #[cfg(test)]

@@ -38,20 +38,6 @@ pub(crate) enum Kind {
     Claims,
     /// Requests for them.
     Questions,
-    /// Claims on addresses that are in no pool.
-    Elsewhere,
-}
-
-impl Kind {
-    pub(crate) const ALL: [Self; 3] = [Self::Claims, Self::Questions, Self::Elsewhere];
-
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::Claims => "claims",
-            Self::Questions => "questions",
-            Self::Elsewhere => "claims outside the pool",
-        }
-    }
 }
 
 impl Flood {
@@ -63,10 +49,6 @@ impl Flood {
         match self.kind {
             Kind::Claims => ArpFrame::gratuitous_reply(ip, mac),
             Kind::Questions => ArpFrame::probe(ip, mac),
-            Kind::Elsewhere => {
-                let elsewhere = Ipv4Addr::from_bits(0x0a00_0000 + nth);
-                ArpFrame::gratuitous_reply(elsewhere, mac)
-            }
         }
     }
 }
