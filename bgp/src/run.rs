@@ -10,7 +10,7 @@ use ferrolb_core::bgp::Password;
 use ferrolb_core::names::BGP;
 use ferrolb_core::proxy::ProxyHealth;
 use ferrolb_runtime::http::{self, Pages};
-use ferrolb_runtime::kube::{LastAnswers, client};
+use ferrolb_runtime::kube::{LastAnswers, Recovery, client};
 use ferrolb_runtime::metrics::Metrics;
 use ferrolb_runtime::ready::Readiness;
 use ferrolb_runtime::tasks::Tasks;
@@ -44,7 +44,7 @@ pub async fn run(args: Args) -> Result<()> {
             .await;
     }
     let (client, registry, readiness) = (
-        client().await?,
+        client(Recovery::default()).await?,
         Metrics::for_program()?,
         Readiness::default(),
     );

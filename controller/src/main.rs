@@ -30,6 +30,7 @@ async fn main() -> ExitCode {
 
 async fn run(args: Args) -> Result<(), Error> {
     let cancel = shutdown::on_signal().map_err(Error::Signals)?;
-    let client = kube::client().await?;
-    ferrolb_controller::run(args, client, cancel).await
+    let recovery = kube::Recovery::default();
+    let client = kube::client(recovery.clone()).await?;
+    ferrolb_controller::run(args, client, recovery, cancel).await
 }

@@ -5,7 +5,7 @@ use std::sync::{Arc, Once};
 use ferrolb_api::views::SilentNode;
 use ferrolb_core::names::CONTROLLER;
 use ferrolb_runtime::http::{self, Pages};
-use ferrolb_runtime::kube::LastAnswers;
+use ferrolb_runtime::kube::{LastAnswers, Recovery};
 use ferrolb_runtime::metrics::Metrics;
 use ferrolb_runtime::ready::Readiness;
 use ferrolb_runtime::state_page;
@@ -21,6 +21,7 @@ use crate::failed_nodes::marks::Scope;
 use crate::k8s::api_address::ApiAddress;
 use crate::k8s::background_writer::BackgroundWriter;
 use crate::k8s::failed_nodes::{FailedNodes, Marker};
+use crate::k8s::leadership::Leadership;
 use crate::k8s::lease::Elector;
 use crate::k8s::nodes::NodeStore;
 use crate::k8s::status::StatusWriter;
@@ -36,20 +37,17 @@ use crate::reconcile::Reconciler;
 /// # Errors
 /// When it cannot start, or a task ended that should have gone on. An API
 /// server that cannot be reached is no error; it is waited for.
-pub async fn run(args: Args, client: Client, cancel: CancellationToken) -> Result<(), Error> {
+pub async fn run(
+    args: Args,
+    client: Client,
+    recovery: Recovery,
+    cancel: CancellationToken,
+) -> Result<(), Error> {
     let registry = Metrics::for_program()?;
     let metrics = Arc::new(ControllerMetrics::register(&registry)?);
     let readiness = Readiness::default();
-    let namespace = args.common.namespace.clone();
     let identity = identity(&args.pod_name)?;
-    let (elector, leadership) = Elector::new(
-        client.clone(),
-        &namespace,
-        identity.clone(),
-        args.timing(),
-        &args.published(),
-        readiness.expect("lease"),
-    );
+    let (elector, leadership) = elector(&args, &client, &identity, &readiness);
     let namespaces = args.namespaces();
     let (sender, events) = events::channel(client.clone(), namespaces, &identity, metrics.clone());
     let (idle_since, quiet_periods) = watch::channel(None);
@@ -84,9 +82,10 @@ pub async fn run(args: Args, client: Client, cancel: CancellationToken) -> Resul
         client: client.clone(),
     };
     http::start(&args.common, pages, &cancel, &mut tasks)?;
+    let namespace = args.common.namespace.clone();
     let secret = secret::run(client, namespace, args.gossip_key_age(), cancel.clone());
     tasks.spawn_infallible("gossip secret", secret);
-    spawn_failed_nodes(&args, &engine, verdicts, &mut tasks, &cancel);
+    spawn_failed_nodes(&args, &engine, verdicts, recovery, &mut tasks, &cancel);
     spawn_api_address(&args, &engine, &mut tasks, &cancel);
     tasks.spawn_infallible("lease", elector.run(cancel.clone(), quiet.clone()));
     tasks.spawn_infallible("events", events.run(cancel.clone()));
@@ -94,11 +93,28 @@ pub async fn run(args: Args, client: Client, cancel: CancellationToken) -> Resul
     tasks.run(&cancel).await.map_err(Error::from)
 }
 
+fn elector(
+    args: &Args,
+    client: &Client,
+    identity: &str,
+    readiness: &Readiness,
+) -> (Elector, watch::Receiver<Leadership>) {
+    Elector::new(
+        client.clone(),
+        &args.common.namespace,
+        identity.to_owned(),
+        args.timing(),
+        &args.published(),
+        readiness.expect("lease"),
+    )
+}
+
 /// Starts the task that marks the pods of failed nodes, unless that is turned off.
 fn spawn_failed_nodes(
     args: &Args,
     engine: &Engine,
     verdicts: watch::Sender<Vec<SilentNode>>,
+    recovery: Recovery,
     tasks: &mut Tasks,
     cancel: &CancellationToken,
 ) {
@@ -119,6 +135,7 @@ fn spawn_failed_nodes(
         pod_name: args.pod_name.clone(),
         sources: engine.sources.clone(),
         verdicts,
+        recovery,
     };
     tasks.spawn_until("failed nodes", cancel, failed_nodes.run());
 }

@@ -61,7 +61,8 @@ pub async fn run(args: Args, leave: CancellationToken) -> Result<(), Error> {
     // Each query of a link can wait for the kernel's network lock.
     let links_thread = OwnThread::start("links").map_err(Error::Thread)?;
 
-    let client = kube::client().await?;
+    let recovery = kube::Recovery::default();
+    let client = kube::client(recovery.clone()).await?;
     let starting = readiness.expect("start");
     let (state, state_requests) = state_page::channel();
     let pages = Pages {
@@ -76,6 +77,7 @@ pub async fn run(args: Args, leave: CancellationToken) -> Result<(), Error> {
     let process = Process {
         args: &args,
         client: &client,
+        recovery: &recovery,
         metrics: &metrics,
         readiness: &readiness,
         done: &done,
@@ -105,6 +107,7 @@ pub async fn run(args: Args, leave: CancellationToken) -> Result<(), Error> {
 struct Process<'a> {
     args: &'a Args,
     client: &'a Client,
+    recovery: &'a kube::Recovery,
     metrics: &'a Metrics,
     readiness: &'a Readiness,
     done: &'a CancellationToken,
@@ -118,7 +121,7 @@ async fn start(
     tasks: &mut Tasks,
 ) -> Result<(Engine, Inputs), Error> {
     let (args, metrics, done) = (process.args, process.metrics, process.done);
-    let (client, guards) = (process.client, guards(process.readiness));
+    let guards = guards(process.readiness);
     // First, because it fails without the privilege.
     let (wire, wire_events) = open_wire(metrics)?;
     give_way_to_started_threads();
@@ -130,8 +133,7 @@ async fn start(
     let secret = follow_secret(process, answers.of("gossip keys"), tasks);
     let failures = answers.failures();
     let counters = SpeakerMetrics::register(metrics)?;
-    let (reporter, events) =
-        spawn_reporter(args, (client, answers), &counters, &links, tasks, done);
+    let (reporter, events) = spawn_reporter(process, &answers, &counters, &links, tasks);
 
     let storage = args.state_directory.clone().map(Storage::new);
     let keys = StartKeys::read(&args.node_name, secret, failures, storage.clone()).await?;
@@ -306,13 +308,15 @@ fn guards(readiness: &Readiness) -> Guards {
 
 /// Starts the tasks that report to the cluster, independently of the engine.
 fn spawn_reporter(
-    args: &Args,
-    (client, answers): (&Client, LastAnswers),
+    process: Process<'_>,
+    answers: &LastAnswers,
     counters: &SpeakerMetrics,
     links: &watch::Receiver<Arc<Links>>,
     tasks: &mut Tasks,
-    done: &CancellationToken,
 ) -> (Reporter, EventSender) {
+    let Process {
+        args, client, done, ..
+    } = process;
     let by = events::Reporter {
         controller: SPEAKER,
         instance: args.node_name.clone(),
@@ -331,9 +335,10 @@ fn spawn_reporter(
     let (namespace, author) = (&args.common.namespace, args.author());
     let writer = Publisher::new(
         client,
+        process.recovery,
         namespace,
         author,
-        &answers,
+        answers,
         counters.announced.clone(),
     );
     let following = writer.run(status_changes, done.clone());

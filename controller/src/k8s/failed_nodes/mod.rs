@@ -15,8 +15,8 @@ use std::time::Duration;
 
 use ferrolb_api::views::{SilentNode, Verdict};
 use ferrolb_core::key::NodeName;
+use ferrolb_runtime::kube::Recovery;
 use ferrolb_runtime::kube::events::{EventNote, reference};
-use ferrolb_runtime::kube::suspect_control_plane;
 use futures::{StreamExt, future, stream};
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
@@ -43,6 +43,8 @@ pub struct FailedNodes {
     pub sources: Sources,
     /// The verdicts, for `/state` and for the marker.
     pub verdicts: watch::Sender<Vec<SilentNode>>,
+    /// Started for each reported node, which may have run an API server or etcd.
+    pub recovery: Recovery,
 }
 
 /// One task for each of some nodes.
@@ -74,7 +76,6 @@ impl FailedNodes {
     }
 
     async fn follow_reports(&self) {
-        let client = &self.marker.client;
         let (mut watches, mut reports) = (Vec::new(), stream::SelectAll::new());
         for number in 0..REPORT_WATCHES {
             let (sender, mut changes) = mpsc::channel(BACKLOG);
@@ -106,10 +107,8 @@ impl FailedNodes {
             let nodes = verdicts.nodes();
             log_changes(&self.verdicts.send_replace(nodes.to_vec()), nodes);
             probes.follow(nodes.iter(), |silent| {
-                let (client, probing) = (client.clone(), prober.clone().run(silent.node.clone()));
-                async move {
-                    tokio::join!(suspect_control_plane(&client), probing);
-                }
+                self.recovery.start();
+                prober.clone().run(silent.node.clone())
             });
             let failed = nodes
                 .iter()

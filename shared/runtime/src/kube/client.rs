@@ -14,7 +14,7 @@ use tower::timeout::TimeoutLayer;
 use tower::{BoxError, ServiceBuilder, ServiceExt};
 
 use super::connector;
-use super::failover::Failover;
+use super::failover::{Failover, Recovery};
 
 /// The longest the beginning of an answer is waited for.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
@@ -36,8 +36,8 @@ pub enum ClientError {
 ///
 /// # Errors
 /// When no configuration is found, or it names unusable certificates.
-pub async fn client() -> Result<Client, ClientError> {
-    client_with(config().await?).map_err(ClientError::Client)
+pub async fn client(recovery: Recovery) -> Result<Client, ClientError> {
+    client_with(config().await?, recovery).map_err(ClientError::Client)
 }
 
 /// The server and the credentials of [`client`].
@@ -54,7 +54,7 @@ pub async fn config() -> Result<Config, ClientError> {
 ///
 /// # Errors
 /// When the configuration names unusable certificates.
-pub fn client_with(config: Config) -> kube::Result<Client> {
+pub fn client_with(config: Config, recovery: Recovery) -> kube::Result<Client> {
     let tcp = tower::service_fn(|server: Uri| {
         connector::race(move || connector::tcp().oneshot(server.clone()))
     });
@@ -66,7 +66,7 @@ pub fn client_with(config: Config) -> kube::Result<Client> {
         .layer(config.extra_headers_layer()?)
         .map_err(BoxError::from)
         .layer(TimeoutLayer::new(ANSWER_TIMEOUT))
-        .service(Failover::new(new_pool).into_service());
+        .service(Failover::new(recovery, new_pool).into_service());
     Ok(Client::new(service, config.default_namespace))
 }
 

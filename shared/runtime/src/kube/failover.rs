@@ -9,13 +9,14 @@
 //! connection again, so that the Service `kubernetes` can lead the next attempt to another server.
 
 use std::pin::pin;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use http_body_util::BodyExt;
+use http_body_util::combinators::UnsyncBoxBody;
 use hyper::body::Bytes;
 use hyper::{Method, Request, Response, StatusCode};
 use hyper_util::client::legacy::connect::capture_connection;
-use kube::Client;
 use kube::client::Body;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
@@ -33,66 +34,94 @@ const UNAVAILABLE_PAUSES_MS: [u64; 4] = [10, 30, 100, 200];
 /// The pause before a request that got 429 is repeated.
 const THROTTLED_PAUSE: Duration = Duration::from_secs(1);
 
-/// The extension of a request that only starts a recovery, and is not sent.
-#[derive(Clone, Copy)]
-struct NodeLost;
+/// Starts the recoveries of the client that was made with this handle.
+#[derive(Debug, Clone, Default)]
+pub struct Recovery(watch::Sender<Recoveries>);
 
-/// Tells the client that a node is silent, which may have run an API server or etcd.
-pub async fn suspect_control_plane(client: &Client) {
-    // A request is the only way to the layers inside kube's client.
-    let request = Request::get("/version").extension(NodeLost);
-    if let Ok(request) = request.body(Body::empty()) {
-        let _not_sent = client.send(request).await;
+#[derive(Debug, Default)]
+struct Recoveries {
+    /// The number of recoveries so far. Each recovery has its own pool of connections.
+    count: u64,
+    /// The end of the latest recovery. A write that was sent before this time may be lost.
+    end: Option<Instant>,
+}
+
+impl Recovery {
+    /// Tells the client that a node is unreachable, which may have run an API server or etcd.
+    pub fn start(&self) {
+        self.0.send_modify(|recoveries| {
+            recoveries.count += 1;
+            recoveries.end = Some(Instant::now() + MAX_RECOVERY);
+        });
+    }
+
+    /// etcd has accepted a write that was sent at this time.
+    fn end_at(&self, sent: Instant) {
+        self.0
+            .send_modify(|recoveries| recoveries.end = recoveries.end.min(Some(sent)));
+    }
+
+    fn count(&self) -> u64 {
+        self.0.borrow().count
     }
 }
 
-/// A pool of connections that is replaced at the start of each recovery.
+/// A pool of connections that is replaced in each recovery.
 pub(super) struct Failover<S> {
     new_pool: Box<dyn Fn() -> S + Send + Sync>,
-    state: watch::Sender<State<S>>,
+    /// The pool, and the number of the recovery for which it was made.
+    pool: Mutex<(S, u64)>,
+    recovery: Recovery,
 }
 
-struct State<S> {
-    pool: S,
-    /// When the pool was made.
-    since: Instant,
-    /// The end of the latest recovery. A write that was sent before this time may be lost.
-    recovered: Instant,
-}
+type ResponseBody = UnsyncBoxBody<Bytes, BoxError>;
 
 impl<S, B> Failover<S>
 where
     S: Service<Request<Body>, Response = Response<B>, Error: Into<BoxError>, Future: Send>,
     S: Clone + Send + Sync + 'static,
-    B: Send + 'static,
+    B: hyper::body::Body<Data = Bytes, Error: Into<BoxError>> + Send + 'static,
 {
-    pub(super) fn new(new_pool: impl Fn() -> S + Send + Sync + 'static) -> Self {
-        let now = Instant::now();
+    pub(super) fn new(
+        recovery: Recovery,
+        new_pool: impl Fn() -> S + Send + Sync + 'static,
+    ) -> Self {
         Self {
-            state: watch::Sender::new(State {
-                pool: new_pool(),
-                since: now,
-                recovered: now,
-            }),
+            pool: Mutex::new((new_pool(), recovery.count())),
             new_pool: Box::new(new_pool),
+            recovery,
         }
     }
 
-    pub(super) fn into_service(self) -> BoxCloneService<Request<Body>, Response<B>, BoxError> {
+    pub(super) fn into_service(
+        self,
+    ) -> BoxCloneService<Request<Body>, Response<ResponseBody>, BoxError> {
         let failover = Arc::new(self);
         BoxCloneService::new(tower::service_fn(move |request| {
             let failover = Arc::clone(&failover);
-            async move { failover.send(request).await }
+            async move {
+                let response = failover.send(request).await?;
+                Ok(response.map(|body| failover.monitor(body)))
+            }
         }))
+    }
+
+    /// A watch meets a dead host in the middle of its response.
+    fn monitor(&self, body: B) -> ResponseBody {
+        let recovery = self.recovery.clone();
+        let check = move |error: B::Error| {
+            let error: BoxError = error.into();
+            if is_dead_host(&*error) {
+                recovery.start();
+            }
+            error
+        };
+        body.map_err(check).boxed_unsync()
     }
 
     /// Sends a request, and a few more times if the server turns it away. A POST is never repeated. All
     /// other writes of FerroLB are idempotent or name a resource version.
     async fn send(&self, request: Request<Body>) -> Result<Response<B>, BoxError> {
-        if request.extensions().get::<NodeLost>().is_some() {
-            self.start_recovery();
-            return Err("the request only starts a recovery".into());
-        }
         let (head, body) = request.into_parts();
         let request = Request::from_parts(head, body.collect_bytes().await?);
         if request.method() == Method::POST {
@@ -151,14 +180,16 @@ where
 
     /// Waits until a write that is sent now is overdue and has overlapped with a recovery.
     async fn may_be_lost(&self) {
-        let (sent, mut states) = (Instant::now(), self.state.subscribe());
+        let sent = Some(Instant::now());
+        let mut recoveries = self.recovery.0.subscribe();
         sleep(REPEAT_AFTER).await;
         // The sender is in `self`, so the wait cannot fail.
-        drop(states.wait_for(|state| sent < state.recovered).await);
+        drop(recoveries.wait_for(|latest| sent < latest.end).await);
     }
 
     async fn attempt(&self, request: &Request<Bytes>) -> Result<Response<B>, BoxError> {
-        let (sent, pool) = (Instant::now(), self.state.borrow().pool.clone());
+        let sent = Instant::now();
+        let (pool, recoveries) = self.current_pool();
         let mut copy = request.clone().map(Body::from);
         let connection = capture_connection(&mut copy);
         let answer = pool.oneshot(copy).await.map_err(Into::into);
@@ -169,25 +200,25 @@ where
         }
         // Reviews of tokens and rights are POSTs, and succeed without etcd.
         let needs_etcd = ![Method::GET, Method::POST].contains(request.method());
-        let used_current_pool = sent >= self.state.borrow().since;
+        let used_current_pool = recoveries == self.recovery.count();
         match &answer {
             _ if !used_current_pool => {}
-            Err(error) if is_dead_host(&**error) => self.start_recovery(),
+            Err(error) if is_dead_host(&**error) => self.recovery.start(),
             Ok(response) if needs_etcd && response.status().is_success() => {
-                (self.state).send_modify(|state| state.recovered = state.recovered.min(sent));
+                self.recovery.end_at(sent);
             }
             Ok(_) | Err(_) => {}
         }
         answer
     }
 
-    fn start_recovery(&self) {
-        let now = Instant::now();
-        self.state.send_replace(State {
-            pool: (self.new_pool)(),
-            since: now,
-            recovered: now + MAX_RECOVERY,
-        });
+    fn current_pool(&self) -> (S, u64) {
+        let mut pool = self.pool.lock().unwrap_or_else(PoisonError::into_inner);
+        let recoveries = self.recovery.count();
+        if pool.1 != recoveries {
+            *pool = ((self.new_pool)(), recoveries);
+        }
+        pool.clone()
     }
 }
 

@@ -20,7 +20,7 @@ mod watch;
 
 pub use client::{ClientError, client, client_with, config};
 pub use discovery::Discovery;
-pub use failover::suspect_control_plane;
+pub use failover::Recovery;
 pub use ferrolb_core::change::Change;
 pub use last_answers::{LastAnswer, LastAnswers};
 pub use list::{ReadError, list};

@@ -7,6 +7,7 @@ use kube::client::Body;
 use kube::{Client, Config};
 
 use super::client::client_with;
+use super::failover::Recovery;
 
 /// One API server.
 #[derive(Clone)]
@@ -34,7 +35,7 @@ impl OneServer {
             .path_and_query("/")
             .build()
             .map_err(kube::Error::HttpError)?;
-        client_with(config).map(Self)
+        client_with(config, Recovery::default()).map(Self)
     }
 
     /// Whether `/readyz` passes.

@@ -23,7 +23,6 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use super::connector::is_dead_host;
-use super::failover::suspect_control_plane;
 use super::last_answers::LastAnswer;
 use super::list::{ANSWER_TIMEOUT, ReadError, read_list, within};
 use super::relist::{self, RelistRequests};
@@ -202,7 +201,6 @@ where
                         watch = self.answer.name(),
                         "the API server's host is silent; reconnecting"
                     );
-                    suspect_control_plane(&self.api.clone().into_client()).await;
                 }
                 ended => ended?,
             }

@@ -6,7 +6,7 @@ use std::net::IpAddr;
 
 use ferrolb_api::report::ReportKind;
 use ferrolb_core::key::ObjectKey;
-use ferrolb_runtime::kube::LastAnswers;
+use ferrolb_runtime::kube::{LastAnswers, Recovery};
 use ferrolb_runtime::metrics::IntGaugeVec;
 use kube::Client;
 use tokio_util::sync::CancellationToken;
@@ -28,6 +28,7 @@ impl Publisher {
     #[must_use]
     pub fn new(
         client: &Client,
+        recovery: &Recovery,
         namespace: &str,
         author: Author,
         answers: &LastAnswers,
@@ -37,6 +38,7 @@ impl Publisher {
             Writer::new(
                 kind,
                 client.clone(),
+                recovery.clone(),
                 namespace,
                 author.clone(),
                 answers.clone(),

@@ -8,7 +8,7 @@ use ferrolb_api::report::ReportKind;
 use ferrolb_core::announcement::NODE_LABEL;
 use ferrolb_core::names::SPEAKER;
 use ferrolb_core::text::Chain;
-use ferrolb_runtime::kube::{Discovery, LastAnswers, Selection, suspect_control_plane, watch};
+use ferrolb_runtime::kube::{Discovery, LastAnswers, Recovery, Selection, watch};
 use ferrolb_runtime::outage::Outage;
 use ferrolb_runtime::retry::{Pauses, backoff};
 use futures::StreamExt;
@@ -46,6 +46,7 @@ const RESYNC: Duration = Duration::from_secs(600);
 pub(super) struct Writer {
     kind: ReportKind,
     client: Client,
+    recovery: Recovery,
     api: Api<DynamicObject>,
     author: Author,
     answers: LastAnswers,
@@ -67,6 +68,7 @@ impl Writer {
     pub(super) fn new(
         kind: ReportKind,
         client: Client,
+        recovery: Recovery,
         namespace: &str,
         author: Author,
         answers: LastAnswers,
@@ -75,6 +77,7 @@ impl Writer {
             api: Api::namespaced_with(client.clone(), namespace, &kind.resource()),
             kind,
             client,
+            recovery,
             author,
             answers,
         }
@@ -180,7 +183,7 @@ impl Writer {
                 status,
             } => {
                 if !content.silent_nodes.is_empty() {
-                    suspect_control_plane(&self.client).await;
+                    self.recovery.start();
                 }
                 self.write(name, content, *status).await
             }

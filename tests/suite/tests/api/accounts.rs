@@ -82,5 +82,8 @@ async fn client(kubeconfig: &Path, user: Option<AuthInfo>) -> Result<Client, Fai
     let options = KubeConfigOptions::default();
     let mut config = Config::from_custom_kubeconfig(kubeconfig, &options).await?;
     config.auth_info = user.unwrap_or(config.auth_info);
-    Ok(ferrolb_runtime::kube::client_with(config)?)
+    Ok(ferrolb_runtime::kube::client_with(
+        config,
+        Default::default(),
+    )?)
 }

@@ -42,7 +42,12 @@ impl Controller {
         ];
         let args = Args::try_parse_from(flags.iter().chain(more))?;
         let cancel = CancellationToken::new();
-        let task = tokio::spawn(ferrolb_controller::run(args, client, cancel.clone()));
+        let task = tokio::spawn(ferrolb_controller::run(
+            args,
+            client,
+            Default::default(),
+            cancel.clone(),
+        ));
         Ok(Self { http, cancel, task })
     }
 

@@ -72,7 +72,14 @@ impl Speaker {
             LastAnswers::register("ferrolb-test", &Metrics::default(), &Readiness::default())?;
         let metrics = Metrics::default();
         let gauges = SpeakerMetrics::register(&metrics)?.announced;
-        let writer = Publisher::new(&client, "ferrolb-system", author, &answers, gauges);
+        let writer = Publisher::new(
+            &client,
+            &Default::default(),
+            "ferrolb-system",
+            author,
+            &answers,
+            gauges,
+        );
         let (changes, receiver) = mailbox();
         changes.send(first);
         let leave = CancellationToken::new();

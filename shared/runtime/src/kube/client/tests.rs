@@ -15,7 +15,7 @@ use kube::{Client, Config};
 use socket2::{SockFilter, SockRef};
 use tokio::time::{sleep, timeout};
 
-use super::client_with;
+use super::{Recovery, client_with};
 
 /// The classic BPF instruction `ret #0`, which drops every packet.
 const DROP: SockFilter = SockFilter::new(0x06, 0, 0, 0);
@@ -24,7 +24,7 @@ fn listen() -> (Client, tokio::net::TcpListener) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     listener.set_nonblocking(true).unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
-    let client = client_with(Config::new(url.parse().unwrap())).unwrap();
+    let client = client_with(Config::new(url.parse().unwrap()), Recovery::default()).unwrap();
     (client, listener.try_into().unwrap())
 }
 
@@ -71,7 +71,7 @@ async fn request_survives_a_reset_in_the_handshake() {
     let url = format!("https://{}", listener.local_addr().unwrap());
     let mut config = Config::new(url.parse().unwrap());
     config.root_cert = Some(Vec::new());
-    let client = client_with(config).unwrap();
+    let client = client_with(config, Recovery::default()).unwrap();
     let two_connections = async {
         let first = listener.accept().await.unwrap().0;
         first.readable().await.unwrap();

@@ -5,6 +5,10 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::SeqCst;
 
+use http_body_util::StreamBody;
+use hyper::body::Frame;
+use kube::Client;
+
 use super::*;
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -15,6 +19,7 @@ type Model = fn(usize, Duration) -> (Duration, Result<u16, ErrorKind>);
 
 struct Cluster {
     client: Client,
+    recovery: Recovery,
     attempts: Arc<AtomicUsize>,
 }
 
@@ -23,7 +28,8 @@ impl Cluster {
         let (start, pools) = (Instant::now(), AtomicUsize::new(0));
         let attempts = Arc::new(AtomicUsize::new(0));
         let counter = Arc::clone(&attempts);
-        let failover = Failover::new(move || {
+        let recovery = Recovery::default();
+        let failover = Failover::new(recovery.clone(), move || {
             let (pool, counter) = (pools.fetch_add(1, SeqCst), Arc::clone(&counter));
             tower::service_fn(move |_: Request<Body>| {
                 counter.fetch_add(1, SeqCst);
@@ -36,7 +42,11 @@ impl Cluster {
             })
         });
         let client = Client::new(failover.into_service(), "default");
-        Self { client, attempts }
+        Self {
+            client,
+            recovery,
+            attempts,
+        }
     }
 
     /// The status, the time until the answer, and the number of attempts.
@@ -59,7 +69,7 @@ async fn slow_server_gets_each_request_once() {
 #[tokio::test(start_paused = true)]
 async fn recovery_repeats_no_read_or_post_and_ends_with_the_first_write() {
     let cluster = Cluster::new(|_, _| (SECOND, Ok(200)));
-    suspect_control_plane(&cluster.client).await;
+    cluster.recovery.start();
     for (method, attempts) in [
         (Method::GET, 1),
         (Method::POST, 1),
@@ -78,7 +88,7 @@ async fn write_that_etcd_lost_succeeds_right_after_the_election() {
     });
     let ((status, time, _), ()) = tokio::join!(cluster.send(Method::PATCH), async {
         sleep(SECOND).await;
-        suspect_control_plane(&cluster.client).await;
+        cluster.recovery.start();
     });
     assert_eq!((status, time), (Some(200), SECOND * 2));
 }
@@ -86,7 +96,7 @@ async fn write_that_etcd_lost_succeeds_right_after_the_election() {
 #[tokio::test(start_paused = true)]
 async fn repeats_end_if_etcd_finds_no_leader() {
     let cluster = Cluster::new(|_, _| (NEVER, Ok(500)));
-    suspect_control_plane(&cluster.client).await;
+    cluster.recovery.start();
     assert_eq!(cluster.send(Method::PATCH).await, (Some(500), NEVER, 61));
 }
 
@@ -112,7 +122,7 @@ async fn conflict_with_the_first_attempt_is_not_returned() {
         true => (REPEAT_AFTER * 3 / 2, Ok(200)),
         false => (Duration::ZERO, Ok(409)),
     });
-    suspect_control_plane(&cluster.client).await;
+    cluster.recovery.start();
     assert_eq!(cluster.send(Method::PATCH).await.0, Some(200));
 }
 
@@ -128,5 +138,20 @@ async fn server_that_turns_requests_away_delays_the_caller_only_briefly() {
         assert!(time <= longest, "{time:?}");
         let post = cluster.send(Method::POST).await;
         assert_eq!(post, (Some(status), Duration::ZERO, 1));
+    }
+}
+
+#[tokio::test]
+async fn only_a_dead_host_in_the_middle_of_a_response_starts_a_recovery() {
+    for (kind, recoveries) in [(ErrorKind::TimedOut, 1), (ErrorKind::UnexpectedEof, 0)] {
+        let server = tower::service_fn(move |_: Request<Body>| async move {
+            let frames = futures::stream::iter([io::Result::<Frame<Bytes>>::Err(kind.into())]);
+            io::Result::Ok(Response::new(StreamBody::new(frames)))
+        });
+        let recovery = Recovery::default();
+        let service = Failover::new(recovery.clone(), move || server).into_service();
+        let response = service.oneshot(Request::new(Body::empty())).await.unwrap();
+        assert!(response.into_body().collect().await.is_err());
+        assert_eq!(recovery.count(), recoveries, "{kind}");
     }
 }

@@ -341,13 +341,11 @@ async fn a_watch_on_a_dead_host_goes_on_without_a_list_or_a_pause() {
     let answers = vec![
         Answer::Complete(list(&[], "")),
         Answer::HostDies,
-        // For the request that starts the client's recovery.
-        Answer::Complete(String::new()),
         Answer::Hangs(event("ADDED", &map("a", 6))),
     ];
     let changes = tokio::time::timeout(SILENCE, run(answers, Selection::all(), 2));
     let (seen, queries) = changes.await.unwrap();
     assert_eq!(seen, [reset(&[]), Change::Apply("a".to_owned())]);
-    assert!(queries[3].contains("resourceVersion=5"), "{queries:?}");
+    assert!(queries[2].contains("resourceVersion=5"), "{queries:?}");
     assert_eq!(begun.elapsed(), Duration::from_secs(2));
 }
