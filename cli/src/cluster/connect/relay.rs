@@ -21,9 +21,7 @@ use tower::{Layer, service_fn};
 use super::kubectl;
 use crate::args::Connection;
 
-/// Runs a command until standard input closes, and then removes the folder `$0`. So the relay ends
-/// with the plugin, even after SIGKILL.
-const SUPERVISOR: &str = r#""$@" 2>"$0/errors" & exec >&-; read -r _; kill $!; rm -rf "$0""#;
+const SUPERVISOR: &str = include_str!("supervise.sh");
 
 /// The relay runs until the client is dropped.
 pub(super) async fn start(flags: &Connection) -> Result<Client> {
@@ -33,7 +31,7 @@ pub(super) async fn start(flags: &Connection) -> Result<Client> {
         .tempdir()?;
     let socket = folder.path().join("api");
     let mut supervisor = Command::new("/bin/sh")
-        .args(["-c", SUPERVISOR])
+        .args(["-c", SUPERVISOR, "supervise.sh"])
         .arg(folder.path())
         .arg(kubectl::program())
         .args(["proxy", "--append-server-path", "--unix-socket"])
