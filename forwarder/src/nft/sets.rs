@@ -51,6 +51,8 @@ const TYPE_VERDICT: u32 = 0xffff_ff00;
 //
 // Before version 1.0.3, `nft` ignores the `typeof` of our maps, and aborts if a part of a key has the
 // type `integer`, which has no size. So the TTL and the bucket get types of their sizes.
+const TYPE_IPADDR: u32 = 7;
+const TYPE_IP6ADDR: u32 = 8;
 const TYPE_PROTOCOL: u32 = 12;
 const TYPE_PORT: u32 = 13;
 const TYPE_MARK: u32 = 19;
@@ -62,6 +64,12 @@ const EXPR_PAYLOAD: u32 = 7;
 const EXPR_META: u32 = 9;
 const EXPR_CONCAT: u32 = 13;
 const EXPR_NUMGEN: u32 = 23;
+const PROTO_DESC_IP: u32 = 12;
+const PROTO_DESC_IP6: u32 = 13;
+const IPHDR_TTL: u32 = 8;
+const IPHDR_DADDR: u32 = 12;
+const IP6HDR_HOPLIMIT: u32 = 7;
+const IP6HDR_DADDR: u32 = 9;
 const KEY_BYTE_ORDER: u8 = 0;
 const HOST_ENDIAN: u32 = 1;
 const KEY_TYPEOF: u8 = 3;
@@ -176,8 +184,8 @@ pub(super) fn buckets(family: Family, group: u32, copier: Copier) -> Declaration
 
 fn address(family: Family) -> KeyPart {
     let (kind, destination_field) = match family {
-        Family::V4 => (7, [12, 12]),
-        Family::V6 => (8, [13, 9]),
+        Family::V4 => (TYPE_IPADDR, [PROTO_DESC_IP, IPHDR_DADDR]),
+        Family::V6 => (TYPE_IP6ADDR, [PROTO_DESC_IP6, IP6HDR_DADDR]),
     };
     KeyPart {
         kind,
@@ -203,8 +211,8 @@ fn verdicts(parts: &[KeyPart]) -> Vec<SetAttribute> {
 /// A map from the TTL and one more value to a next hop.
 fn next_hops(family: Family, second: KeyPart, copier: Copier) -> Vec<SetAttribute> {
     let ttl_field = match family {
-        Family::V4 => [12, 8],
-        Family::V6 => [13, 7],
+        Family::V4 => [PROTO_DESC_IP, IPHDR_TTL],
+        Family::V6 => [PROTO_DESC_IP6, IP6HDR_HOPLIMIT],
     };
     let ttl = KeyPart {
         kind: TYPE_PROTOCOL,
