@@ -1,7 +1,6 @@
 //! What the API server last reported.
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
-use std::mem::{Discriminant, discriminant};
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 
 use ferrolb_cluster::convert::Accepted;
@@ -50,8 +49,35 @@ pub(crate) struct OwnReport {
     pub(crate) awaited: BTreeSet<String>,
 }
 
-/// The number of watches that always run. Each watch begins with a list.
-const WATCHES: usize = 6;
+/// Which of the permanent watches have delivered their first list.
+#[derive(Debug, Default)]
+pub(super) struct Listed {
+    services: bool,
+    slices: bool,
+    nodes: bool,
+    config: bool,
+    passwords: bool,
+    report: bool,
+}
+
+impl Listed {
+    /// The first change of each watch is its list.
+    fn record(&mut self, update: &Update) {
+        match update {
+            Update::Service(_) => self.services = true,
+            Update::Slice(_) => self.slices = true,
+            Update::Node(_) => self.nodes = true,
+            Update::Config(_) => self.config = true,
+            Update::Passwords(_) => self.passwords = true,
+            Update::Report(_) => self.report = true,
+            Update::Exports(_) => {}
+        }
+    }
+
+    const fn is_complete(&self) -> bool {
+        self.services && self.slices && self.nodes && self.config && self.passwords && self.report
+    }
+}
 
 /// The cluster as one node sees it.
 #[derive(Debug, Default)]
@@ -68,13 +94,13 @@ pub(crate) struct Cluster {
     pub(super) nodes: BTreeMap<NodeName, NodeDetails>,
     /// Only the Services that have any details.
     pub(super) services: BTreeMap<ObjectKey, ServiceDetails>,
-    pub(super) listed: HashSet<Discriminant<Update>>,
+    pub(super) listed: Listed,
 }
 
 impl Cluster {
     /// Whether every first list has arrived. Deciding earlier would withdraw routes.
     pub(crate) fn is_listed(&self) -> bool {
-        self.listed.len() == WATCHES
+        self.listed.is_complete()
     }
 
     pub(crate) fn own_node(&self) -> Option<&NodeView> {
@@ -115,9 +141,7 @@ impl Cluster {
     /// Stores a change. Returns whether all decisions are stale for a cause that `eligibility` does
     /// not track.
     pub(super) fn apply(&mut self, update: Update) -> bool {
-        if !matches!(update, Update::Exports(_)) {
-            self.listed.insert(discriminant(&update));
-        }
+        self.listed.record(&update);
         match update {
             Update::Service(change) => self.apply_service(change),
             Update::Slice(change) => self.eligibility.slices_changed(change),
