@@ -3,18 +3,20 @@
 //! BIRD has a container of its own, so a crash of the other container closes no session.
 
 use std::fs::{self, File};
-use std::io::Write;
+use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result};
+use ferrolb_api::bgp_status::Connection;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::UnixStream;
 use tokio::process::Command;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
+use crate::errors::BirdError;
 use crate::render;
 use crate::replies::Seen;
 use crate::sessions::{Distance, Session};
@@ -76,7 +78,8 @@ impl Bird {
     }
 
     /// Applies a file. A refused file changes neither the running BIRD nor the next one.
-    pub(crate) async fn configure(&self, text: &str) -> Result<()> {
+    pub(crate) async fn configure(&self, text: &str) -> Result<(), BirdError> {
+        let cannot_write = |error: io::Error| BirdError::Write(error.kind());
         let candidate = self.0.join(CANDIDATE);
         let file = File::options()
             .write(true)
@@ -85,28 +88,27 @@ impl Bird {
             .mode(0o600)
             .open(&candidate);
         file.and_then(|mut it| it.write_all(text.as_bytes()))
-            .context("cannot write BIRD's configuration")?;
+            .map_err(cannot_write)?;
         let (reply, outcome) = match self.request(&format!("configure \"{CANDIDATE}\"")).await {
             Ok(reply) => (reply, Ok(())),
             // BIRD may be reading the previous file right now, so the caller must try again.
             Err(error) => (self.parse_candidate().await?, Err(error)),
         };
-        ensure!(
-            !reply.is_error,
-            "BIRD refused its configuration ({})",
-            reply.text.lines().last().unwrap_or_default()
-        );
-        fs::rename(candidate, self.0.join(ACCEPTED))?;
+        if reply.is_error {
+            let last_line = reply.text.lines().last().unwrap_or_default();
+            return Err(BirdError::Refused(last_line.to_owned()));
+        }
+        fs::rename(candidate, self.0.join(ACCEPTED)).map_err(cannot_write)?;
         outcome
     }
 
-    async fn parse_candidate(&self) -> Result<Reply> {
+    async fn parse_candidate(&self) -> Result<Reply, BirdError> {
         let output = self
             .command()
             .args(["-p", "-c", CANDIDATE])
             .output()
             .await
-            .context("cannot start BIRD")?;
+            .map_err(|error| BirdError::Start(error.kind()))?;
         Ok(Reply {
             is_error: !output.status.success(),
             text: String::from_utf8_lossy(&output.stderr).into_owned(),
@@ -118,22 +120,22 @@ impl Bird {
         &self,
         session: &Session<'_>,
         before: Option<&Seen>,
-    ) -> Result<Seen> {
+    ) -> Result<Seen, BirdError> {
         let symbol = &session.symbol;
         let shown = self
             .request(&format!("show protocols all {symbol}"))
             .await?;
         let mut seen = Seen::new(&session.peer.name, &shown.text);
         match &session.transport {
-            Err(why) => seen.session.state.clone_from(why),
+            Err(error) => seen.session.state = Connection::Down(error.to_string()),
             Ok(transport) => {
                 let (path, peer) = (transport.path, session.peer);
                 let expects_link = !peer.ebgp_multi_hop && !peer.is_internal();
-                if !seen.session.is_established()
+                if let Connection::Down(last_error) = &mut seen.session.state
                     && expects_link
                     && path.distance == Distance::Routed
                 {
-                    seen.session.state += "; peerAddress is in no subnet of the node";
+                    last_error.push_str("; peerAddress is in no subnet of the node");
                 }
                 if let Some(profile) = session.bfd() {
                     let command =
@@ -159,7 +161,7 @@ impl Bird {
         command
     }
 
-    async fn request(&self, command: &str) -> Result<Reply> {
+    async fn request(&self, command: &str) -> Result<Reply, BirdError> {
         let exchange = async {
             let mut stream = BufReader::new(UnixStream::connect(self.0.join(SOCKET)).await?);
             let _greeting = read_reply(&mut stream).await?;
@@ -168,13 +170,13 @@ impl Bird {
         };
         timeout(REPLY_TIMEOUT, exchange)
             .await
-            .context("BIRD does not reply")?
-            .context("BIRD does not run")
+            .map_err(|_| BirdError::NoReply)?
+            .map_err(|_| BirdError::NotRunning)
     }
 }
 
 /// A line begins with a space, or with four digits and `-`. The last line has four digits and a space.
-async fn read_reply(stream: &mut BufReader<UnixStream>) -> Result<Reply> {
+async fn read_reply(stream: &mut BufReader<UnixStream>) -> io::Result<Reply> {
     let (mut lines, mut text) = (stream.lines(), String::new());
     while let Some(line) = lines.next_line().await? {
         let coded = line.split_at_checked(5).filter(|_| !line.starts_with(' '));
@@ -187,5 +189,5 @@ async fn read_reply(stream: &mut BufReader<UnixStream>) -> Result<Reply> {
             });
         }
     }
-    bail!("the control socket was closed")
+    Err(ErrorKind::UnexpectedEof.into())
 }

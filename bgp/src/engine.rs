@@ -15,6 +15,7 @@ use tokio::time::{MissedTickBehavior, interval, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
 use crate::bird::Bird;
+use crate::errors::BirdError;
 use crate::health_checks::HealthChecks;
 use crate::history::History;
 use crate::host::{self, Host};
@@ -73,7 +74,7 @@ impl Outputs {
 #[derive(Clone, PartialEq, Eq)]
 enum Progress {
     Planned,
-    Failed(String),
+    Failed(BirdError),
     Applied,
     Observed,
 }
@@ -235,7 +236,7 @@ impl Engine {
         };
         (self.file, self.progress) = match result {
             Ok(()) => (file, Progress::Applied),
-            Err(error) => (String::new(), Progress::Failed(error.to_string())),
+            Err(error) => (String::new(), Progress::Failed(error)),
         };
     }
 
@@ -286,7 +287,7 @@ impl Engine {
         let sessions = sessions(&self.plan.cluster, &self.paths);
         let is_current = self.progress == Progress::Observed;
         let mut error = match &self.progress {
-            Progress::Failed(error) => Some(error.clone()),
+            Progress::Failed(error) => Some(error.to_string()),
             _ => None,
         };
         let mut seen = Vec::new();
@@ -351,7 +352,7 @@ fn log_changes(before: &BgpState, now: &BgpState) {
         {
             tracing::info!(
                 peer = session.peer,
-                state = session.state,
+                state = %session.state,
                 "session changed"
             );
         }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use ferrolb_api::bgp_status::{BgpWarning, SessionState};
+use ferrolb_api::bgp_status::{BfdState, BgpWarning, SessionState};
 
 /// BFD comes up a few seconds after its BGP session.
 const BFD_GRACE: Duration = Duration::from_secs(15);
@@ -33,7 +33,7 @@ impl History {
             .get_or_insert_with(|| inherited.clone())
             .retain(is_down);
         let without_bfd = sessions.iter().filter(|session| {
-            session.is_established() && session.bfd.as_ref().is_some_and(|state| state != "Up")
+            session.is_established() && session.bfd.is_some_and(|state| state != BfdState::Up)
         });
         let since = |peer: &String| self.bfd_down_since.get(peer).copied().unwrap_or(now);
         self.bfd_down_since = without_bfd
@@ -57,13 +57,15 @@ impl History {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::from_value;
+
     use super::{BFD_GRACE, BTreeSet, History, Instant, SessionState};
 
     fn session(peer: &str, state: &str, bfd: Option<&str>) -> SessionState {
         SessionState {
             peer: peer.to_owned(),
-            state: state.to_owned(),
-            bfd: bfd.map(str::to_owned),
+            state: from_value(state.into()).unwrap(),
+            bfd: from_value(bfd.into()).unwrap(),
             ..SessionState::default()
         }
     }

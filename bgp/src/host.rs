@@ -16,6 +16,7 @@ use nix::ifaddrs::getifaddrs;
 use nix::net::if_::{InterfaceFlags, if_nametoindex};
 use nix::sys::socket::SockaddrStorage;
 
+use crate::errors::PeerError;
 use crate::plan::{Cluster, Resolution};
 use crate::sessions::{self, Distance, Path, Paths};
 
@@ -76,21 +77,16 @@ impl Host {
         ip.is_loopback() || self.0.iter().any(|address| address.own == ip)
     }
 
-    async fn path(&self, peer: &BgpPeer) -> Result<Path, String> {
+    async fn path(&self, peer: &BgpPeer) -> Result<Path, PeerError> {
         if let Some(vrf) = &peer.vrf {
             index("vrf", vrf)?;
         }
         if let Some(source) = peer.source_address.filter(|source| !self.has(*source)) {
-            return Err(format!(
-                "sourceAddress: {source} is no address of this node; give the peer nodeSelectors"
-            ));
+            return Err(PeerError::ForeignSource(source));
         }
         let neighbour = match &peer.neighbour {
             Neighbour::Address(IpAddr::V6(ip)) if ip.is_unicast_link_local() => {
-                return Err(
-                    "peerAddress: a link-local address needs the field interface instead"
-                        .to_owned(),
-                );
+                return Err(PeerError::LinkLocal);
             }
             Neighbour::Address(ip) => *ip,
             Neighbour::Interface(name) => return unnumbered(name).await,
@@ -117,9 +113,7 @@ impl Host {
             .or_else(|| Some(chosen().filter(|_| peer.vrf.is_none())?.ip()));
         let is_multihop = peer.ebgp_multi_hop || distance != Distance::OnLink;
         if source.is_none() && peer.bfd_profile.is_some() && is_multihop {
-            return Err(
-                "sourceAddress: needed for multihop BFD in a VRF or without a route".to_owned(),
-            );
+            return Err(PeerError::SourceRequired);
         }
         Ok(Path {
             neighbour,
@@ -129,15 +123,18 @@ impl Host {
     }
 }
 
-fn index(field: &str, name: &str) -> Result<u32, String> {
-    if_nametoindex(name).map_err(|_| format!("{field}: the node has no interface {name:?}"))
+fn index(field: &'static str, name: &str) -> Result<u32, PeerError> {
+    if_nametoindex(name).map_err(|_| PeerError::NoInterface {
+        field,
+        name: name.to_owned(),
+    })
 }
 
 /// The path to the one router whose link-local address is in an interface's neighbour cache.
-async fn unnumbered(name: &str) -> Result<Path, String> {
+async fn unnumbered(name: &str) -> Result<Path, PeerError> {
     let index = index("interface", name)?;
     let cache = neighbour_cache().await;
-    let cache = cache.map_err(|error| format!("interface: cannot read the neighbours: {error}"))?;
+    let cache = cache.map_err(|error| PeerError::NeighbourCache(error.kind()))?;
     let routers = cache.iter().filter(|entry| {
         entry.header.ifindex == index && entry.header.flags.contains(NeighbourFlags::Router)
     });
@@ -152,10 +149,10 @@ async fn unnumbered(name: &str) -> Result<Path, String> {
             source: None,
             distance: Distance::OnLink,
         }),
-        _ => Err(format!(
-            "interface: {} neighbours send IPv6 router advertisements on {name:?}; exactly one must",
-            found.len()
-        )),
+        _ => Err(PeerError::NotOneRouter {
+            interface: name.to_owned(),
+            count: found.len(),
+        }),
     }
 }
 
@@ -199,7 +196,7 @@ async fn neighbour_cache() -> io::Result<Vec<NeighbourMessage>> {
     let (connection, handle, _) = rtnetlink::new_connection()?;
     tokio::select! {
         () = connection => Err(io::ErrorKind::UnexpectedEof.into()),
-        all = handle.neighbours().get().execute().try_collect() => all.map_err(io::Error::other),
+        all = handle.neighbours().get().execute().try_collect() => all.map_err(netlink_error),
     }
 }
 
@@ -222,4 +219,11 @@ fn mac(entry: &NeighbourMessage) -> Option<Mac> {
             NeighbourAttribute::LinkLayerAddress(octets) => octets[..].try_into().ok().map(Mac),
             _ => None,
         })
+}
+
+fn netlink_error(error: rtnetlink::Error) -> io::Error {
+    match error {
+        rtnetlink::Error::NetlinkError(refusal) => refusal.to_io(),
+        other => io::Error::other(other),
+    }
 }

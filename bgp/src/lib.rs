@@ -7,6 +7,7 @@
 pub mod args;
 mod bird;
 mod engine;
+mod errors;
 mod health_checks;
 mod history;
 mod host;

@@ -1,6 +1,6 @@
 //! The metrics of `ferrolb-bgp`.
 
-use ferrolb_api::bgp_status::BgpState;
+use ferrolb_api::bgp_status::{BfdState, BgpState};
 use ferrolb_runtime::metrics::{IntGauge, IntGaugeVec, Metrics, MetricsError};
 
 /// The gauges, which follow what BIRD shows.
@@ -54,8 +54,8 @@ impl BgpMetrics {
                 &self.prefixes,
                 session.prefixes.try_into().unwrap_or(i64::MAX),
             );
-            if let Some(bfd) = &session.bfd {
-                set(&self.bfd_up, (bfd == "Up").into());
+            if let Some(bfd) = session.bfd {
+                set(&self.bfd_up, (bfd == BfdState::Up).into());
             }
         }
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use ferrolb_api::bgp_status::{SessionState, Timers};
+use ferrolb_api::bgp_status::{BfdState, Connection, SessionState, Timers};
 use ferrolb_core::range::Family;
 use ipnet::IpNet;
 
@@ -22,11 +22,11 @@ impl Seen {
     /// Reads the reply to `show protocols all NAME`.
     pub(crate) fn new(peer: &str, reply: &str) -> Self {
         let state = match (value(reply, "BGP state:"), value(reply, "Last error:")) {
-            (Some(state @ "Established"), _) => state,
+            (Some("Established"), _) => Connection::Established,
             // The state changes with each attempt, and every change would rewrite conditions.
-            (_, Some(error)) => error,
-            (Some(_), None) => "no reply yet",
-            (None, None) => "not configured in BIRD",
+            (_, Some(error)) => Connection::Down(error.to_owned()),
+            (Some(_), None) => Connection::Down("no reply yet".to_owned()),
+            (None, None) => Connection::Down("not configured in BIRD".to_owned()),
         };
         let mut seen = Self::default();
         for channel in reply.split("Channel ").skip(1) {
@@ -43,7 +43,8 @@ impl Seen {
             let count = counts.find_map(|count| count.strip_suffix(" exported")?.parse().ok());
             seen.session.prefixes += count.unwrap_or(0);
         }
-        (seen.session.peer, seen.session.state) = (peer.to_owned(), state.to_owned());
+        seen.session.peer = peer.to_owned();
+        seen.session.state = state;
         seen.session.timers = timers(reply);
         seen
     }
@@ -55,15 +56,17 @@ impl Seen {
             .map(|line| Vec::from_iter(line.split_whitespace()));
         let row = rows.find(|row| row.first().is_some_and(|ip| ip.parse() == Ok(neighbour)));
         let (state, interval) = match row.as_deref() {
-            Some([_, _, state, .., interval, _]) => (*state, *interval),
-            _ => ("Down", ""),
+            Some([_, _, "Up", .., interval, _]) => (BfdState::Up, Some(*interval)),
+            Some([_, _, "Init", ..]) => (BfdState::Init, None),
+            Some([_, _, "AdminDown", ..]) => (BfdState::AdminDown, None),
+            _ => (BfdState::Down, None),
         };
-        if let Some(timers) = self.session.timers.as_mut().filter(|_| state == "Up") {
+        if let (Some(timers), Some(interval)) = (&mut self.session.timers, interval) {
             // BIRD prints seconds with three decimals.
             let interval = interval.replace('.', "").parse::<u32>().ok();
             timers.bfd_milliseconds = interval.map(|time| time.saturating_mul(multiplier.into()));
         }
-        self.session.bfd = Some(state.to_owned());
+        self.session.bfd = Some(state);
     }
 
     /// Reads the reply to `show route exported NAME`.

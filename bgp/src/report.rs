@@ -78,7 +78,7 @@ fn outcome(
                 None if seen.session.is_established() => Obstacle::NotExported { peer },
                 None => Obstacle::SessionDown {
                     peer,
-                    error: seen.session.state.clone(),
+                    error: seen.session.state.to_string(),
                     side: match session.transport {
                         Ok(_) => Side::Router,
                         Err(_) => Side::Node,

@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use ferrolb_core::bgp::{Password, QUOTABLE, is_quotable};
+use ferrolb_core::bgp::{Password, is_quotable};
 use ferrolb_core::config::{BfdProfile, Bgp, BgpAdvertisement, BgpPeer, Neighbour};
 use ferrolb_core::selector::admits;
 use ipnet::IpNet;
 use sha2::{Digest, Sha256};
 
+use crate::errors::PeerError;
 use crate::plan::{Cluster, Decision, Offer, Plan};
 
 /// How the node reaches a peer.
@@ -32,7 +33,7 @@ pub(crate) enum Distance {
 }
 
 /// The path to each peer, or why there is none.
-pub(crate) type Paths = BTreeMap<String, Result<Path, String>>;
+pub(crate) type Paths = BTreeMap<String, Result<Path, PeerError>>;
 
 /// A text that may stand between double quotes in BIRD's configuration. No other text of a user
 /// reaches that file.
@@ -40,10 +41,10 @@ pub(crate) type Paths = BTreeMap<String, Result<Path, String>>;
 pub(crate) struct Text<'a>(&'a str);
 
 impl<'a> Text<'a> {
-    fn new(field: &str, text: &'a str) -> Result<Self, String> {
+    fn new(field: &'static str, text: &'a str) -> Result<Self, PeerError> {
         is_quotable(text)
             .then_some(Self(text))
-            .ok_or_else(|| format!("{field} {QUOTABLE}"))
+            .ok_or(PeerError::Unquotable { field })
     }
 
     pub(crate) fn quoted(self) -> String {
@@ -65,8 +66,7 @@ pub(crate) struct Session<'a> {
     pub(crate) peer: &'a BgpPeer,
     /// The name of BIRD's protocol. It depends only on the peer's name, because renaming resets a session.
     pub(crate) symbol: String,
-    /// The error says why the session cannot be configured.
-    pub(crate) transport: Result<Transport<'a>, String>,
+    pub(crate) transport: Result<Transport<'a>, PeerError>,
 }
 
 /// The attributes of a route.
@@ -109,10 +109,9 @@ pub(crate) fn sessions<'a>(cluster: &'a Cluster, paths: &Paths) -> Vec<Session<'
     let mut all: Vec<Session<'a>> = Vec::new();
     for mut session in peers(cluster).filter_map(session) {
         if let Some(first) = all.iter().find(|first| first.blocks(&session)) {
-            session.transport = Err(format!(
-                "peer {} has the session with this address and port; merge the two peers",
-                first.peer.name
-            ));
+            session.transport = Err(PeerError::Duplicate {
+                of: first.peer.name.clone(),
+            });
         }
         all.push(session);
     }
@@ -129,15 +128,13 @@ fn transport<'a>(
     peer: &'a BgpPeer,
     cluster: &'a Cluster,
     paths: &Paths,
-) -> Result<Transport<'a>, String> {
+) -> Result<Transport<'a>, PeerError> {
     Ok(Transport {
         password: match cluster.passwords.get(&peer.name) {
-            None => {
-                return Err(
-                    "the controller has not added the peer to Secret ferrolb-bgp".to_owned(),
-                );
+            None => return Err(PeerError::PasswordPending),
+            Some(Password::Unavailable(why)) => {
+                return Err(PeerError::PasswordUnavailable(why.clone()));
             }
-            Some(Password::Unavailable(why)) => return Err(why.clone()),
             Some(Password::Set(text)) => Some(Text::new("password", text)?),
             Some(Password::Unset) => None,
         },
@@ -152,7 +149,7 @@ fn transport<'a>(
             .transpose()?,
         path: paths
             .get(&peer.name)
-            .ok_or("no path to the peer yet")?
+            .ok_or(PeerError::PathPending)?
             .clone()?,
     })
 }

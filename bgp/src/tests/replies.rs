@@ -5,6 +5,7 @@ use std::time::Duration;
 use ferrolb_core::bgp::{Obstacle, Side};
 
 use super::{SMALLEST, World};
+use crate::errors::PeerError;
 use crate::replies::Seen;
 use crate::sessions::sessions;
 
@@ -74,7 +75,12 @@ fn a_second_peer_with_one_address_names_the_first() {
         .remove(1)
         .transport
         .err();
-    assert!(error.unwrap().starts_with("peer router has the session"));
+    assert_eq!(
+        error,
+        Some(PeerError::Duplicate {
+            of: "router".to_owned()
+        })
+    );
     let obstacles = world.obstacles(&[seen(ESTABLISHED, ROUTES), seen("", "")]);
     assert!(matches!(
         obstacles[1],
@@ -92,13 +98,13 @@ fn the_timers_are_the_negotiated_ones() {
     for (protocol, bfd, expected) in [
         (ESTABLISHED, "Down", Some(29_000)),
         (ESTABLISHED, "Up", Some(20_450)),
-        (&no_helper, "Down", Some(9_000)),
-        (&no_hold, "Down", None),
+        (&no_helper, "Init", Some(9_000)),
+        (&no_hold, "AdminDown", None),
     ] {
         let mut seen = seen(protocol, ROUTES);
         let row = format!("10.77.0.1  eth0  {bfd}  23:22:52.140  0.150  0.900");
         seen.read_bfd([10, 77, 0, 1].into(), 3, &row);
-        assert_eq!(seen.session.bfd.as_deref(), Some(bfd));
+        assert_eq!(serde_json::json!(seen.session.bfd), bfd);
         assert_eq!(
             seen.session.timers.unwrap().worst_case(),
             expected.map(Duration::from_millis)

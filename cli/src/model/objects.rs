@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use ferrolb_api::announcers::{self, Reporter};
-use ferrolb_api::bgp_status::{BgpState, NODE_FAILED, SessionState};
+use ferrolb_api::bgp_status::{BgpState, Connection, NODE_FAILED, SessionState};
 use ferrolb_core::announcement::{ANNOUNCES, read_announces};
 use ferrolb_core::bgp::Obstacle;
 use ferrolb_core::selector::Labels;
@@ -145,7 +145,7 @@ fn bgp_state(report: &Value, nodes: Option<&[Node]>) -> Option<BgpState> {
     for session in state.sessions.iter_mut().filter(|_| !is_alive) {
         *session = SessionState {
             peer: std::mem::take(&mut session.peer),
-            state: format!("the node {cause}"),
+            state: Connection::Down(format!("the node {cause}")),
             ..SessionState::default()
         };
     }

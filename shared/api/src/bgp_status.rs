@@ -2,6 +2,7 @@
 //! MetalLB's `ServiceBGPStatus` for other tools. Their CRDs are in `config/bgp`.
 
 use std::collections::BTreeSet;
+use std::fmt::{self, Display, Formatter};
 use std::time::Duration;
 
 use ferrolb_core::bgp::Group;
@@ -69,16 +70,55 @@ pub struct BgpState {
 pub struct SessionState {
     /// The name of the peer.
     pub peer: String,
-    /// `Established`, or the last error, or why the node cannot configure the session.
-    pub state: String,
+    pub state: Connection,
     /// The state of the BFD session, if there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub bfd: Option<String>,
+    pub bfd: Option<BfdState>,
     /// The number of exported prefixes.
     pub prefixes: usize,
     /// The timers of an established session; absent in earlier releases.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub timers: Option<Timers>,
+}
+
+/// Whether a BGP session is up. The JSON is one string: `Established`, or the last error.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Connection {
+    Established,
+    /// Holds BIRD's last error, or why the node cannot configure the session.
+    #[serde(untagged)]
+    Down(String),
+}
+
+impl Default for Connection {
+    fn default() -> Self {
+        Self::Down(String::new())
+    }
+}
+
+impl Display for Connection {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Established => "Established",
+            Self::Down(last_error) => last_error,
+        })
+    }
+}
+
+/// The states of RFC 5880.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum BfdState {
+    AdminDown,
+    Init,
+    Up,
+    #[serde(other)]
+    Down,
+}
+
+impl Display for BfdState {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        fmt::Debug::fmt(self, f)
+    }
 }
 
 /// How long the router keeps the routes of a dead node, as negotiated.
@@ -164,6 +204,6 @@ impl SessionState {
     /// Whether the session carries routes.
     #[must_use]
     pub fn is_established(&self) -> bool {
-        self.state == "Established"
+        self.state == Connection::Established
     }
 }
