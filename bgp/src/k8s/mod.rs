@@ -3,14 +3,14 @@
 mod views;
 mod writers;
 
-use ferrolb_api::bgp_status::{self, BgpState};
+use ferrolb_api::bgp_status;
 use ferrolb_cluster::watches::{Watched, Watcher};
 use ferrolb_core::change::Change;
 use ferrolb_core::names::{BGP, PASSWORDS_KEY};
 use ferrolb_runtime::kube::{self as runtime, LastAnswers, Selection};
 use k8s_openapi::api::core::v1::Secret;
+use kube::Api;
 use kube::core::DynamicObject;
-use kube::{Api, ResourceExt};
 use tokio::sync::{mpsc, watch};
 
 pub(crate) use self::writers::{Author, Handover};
@@ -62,10 +62,6 @@ async fn watch_exports(
     updates: mpsc::Sender<Update>,
     mut is_needed: watch::Receiver<bool>,
 ) {
-    let view = |mut report: DynamicObject| {
-        let state: BgpState = serde_json::from_value(report.data["status"].take()).ok()?;
-        (!bgp_status::is_failed(&report)).then(|| (report.name_any(), state.groups))
-    };
     // The receiver is gone only during shutdown.
     let sink = |change| async {
         updates
@@ -78,7 +74,7 @@ async fn watch_exports(
             reports.clone(),
             Selection::all(),
             answers.of("exports"),
-            view,
+            views::exports,
             sink,
         );
         tokio::select! {

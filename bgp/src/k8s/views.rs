@@ -2,17 +2,18 @@
 
 use std::net::IpAddr;
 
-use ferrolb_api::bgp_status;
+use ferrolb_api::bgp_status::{BgpState, ReportBody};
 use ferrolb_api::reason::Reason;
 use ferrolb_api::tenure::Tenure;
 use ferrolb_cluster::convert;
+use ferrolb_core::bgp::Group;
 use ferrolb_core::class::Classes;
+use ferrolb_core::key::NodeName;
 use ferrolb_core::names::ANNOUNCED;
 use ferrolb_eligibility::{NodeView, ServiceView};
 use ferrolb_runtime::kube::objects::{Node, Service};
 use kube::ResourceExt;
 use kube::core::DynamicObject;
-use serde_json::from_value;
 
 use crate::plan::{NodeDetails, OwnReport, ServiceDetails};
 
@@ -69,17 +70,27 @@ pub(super) fn node(object: Node) -> (NodeView, NodeDetails) {
 }
 
 pub(super) fn own_report(report: &DynamicObject) -> OwnReport {
+    let body = ReportBody::read(&report.data);
     OwnReport {
-        is_failed: bgp_status::is_failed(report),
-        awaited: from_value(report.data["status"]["awaited"].clone()).unwrap_or_default(),
+        is_failed: body.is_node_failed(),
+        awaited: body.status.map(BgpState::from).unwrap_or_default().awaited,
     }
+}
+
+/// What a node exports. A failed node's report is out of date, so that node can be no successor.
+pub(super) fn exports(report: DynamicObject) -> Option<(NodeName, Vec<Group>)> {
+    let body = ReportBody::read(&report.data);
+    if body.is_node_failed() {
+        return None;
+    }
+    Some((report.name_any(), body.into_state()?.groups))
 }
 
 #[cfg(test)]
 mod tests {
     use serde_json::{Value, from_value, json};
 
-    use super::{ANNOUNCED, Classes, service};
+    use super::{ANNOUNCED, Classes, exports, service};
 
     fn condition(kind: &str, status: &str, reason: &str) -> Value {
         json!({"type": kind, "status": status, "reason": reason, "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"})
@@ -128,5 +139,19 @@ mod tests {
             condition("address.ferrolb.io/fd00-0-0-0-0-0-0-1", "True", "Tentative"),
         ]);
         assert_eq!(unproven(&["10.0.0.1", "fd00::1"], &conditions), ["fd00::1"]);
+    }
+
+    #[test]
+    fn a_failed_node_is_no_successor() {
+        let outcome = json!({"exports": [{"peer": "router", "length": 32}]});
+        for is_failed in [false, true] {
+            let report = from_value(json!({
+                "metadata": {"name": "b"},
+                "spec": {"nodeFailed": is_failed},
+                "status": {"groups": [{"outcome": outcome, "addresses": ["10.90.0.1"]}]},
+            }));
+            let found = exports(report.unwrap()).map(|(node, groups)| (node, groups.len()));
+            assert_eq!(found, (!is_failed).then(|| ("b".to_owned(), 1)));
+        }
     }
 }

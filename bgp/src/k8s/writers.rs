@@ -5,17 +5,18 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::Result;
-use ferrolb_api::bgp_status::{self, BgpState};
+use ferrolb_api::bgp_status::{self, BgpState, ReportBody, ReportStatus, ServiceBgpStatus};
 use ferrolb_core::announcement::{NODE_LABEL, SERVICE_NAME_LABEL, SERVICE_NAMESPACE_LABEL};
 use ferrolb_core::key::ObjectKey;
 use ferrolb_core::names::BGP;
 use ferrolb_runtime::kube::objects::Pod;
 use ferrolb_runtime::kube::{Selection, list};
 use ferrolb_runtime::outage::Outage;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::api::{DeleteParams, Patch, PatchParams};
 use kube::core::{ApiResource, DynamicObject};
 use kube::{Api, Client, ResourceExt};
-use serde_json::{Value, from_value, json};
+use serde_json::{from_value, json};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
@@ -55,18 +56,23 @@ impl Author {
         matches!(pod, Ok(Ok(pod)) if pod.as_ref().is_none_or(|it| it.metadata.deletion_timestamp.is_some()))
     }
 
-    /// Replaces the report by the handover, which belongs to the Node and so outlives this pod. Readers
-    /// take a report without `groups` for a deleted report.
+    /// Replaces the report by the handover, which belongs to the Node and so outlives this pod.
     pub(crate) async fn hand_over(&self, handover: &Handover) -> Result<()> {
         let node = &self.args.node_name;
-        let mut report = self.object(&bgp_status::reports(), node);
-        report["metadata"]["ownerReferences"] =
-            json!([{"apiVersion": "v1", "kind": "Node", "name": node, "uid": handover.node_uid}]);
-        report["status"] = json!({"node": node, "awaited": handover.awaited});
-        Ok(timeout(POD_TIMEOUT, self.apply_report(report)).await??)
+        let owner = owner("Node", node, &handover.node_uid);
+        let status = ReportStatus::Handover {
+            node: node.clone(),
+            awaited: handover.awaited.clone(),
+        };
+        Ok(timeout(POD_TIMEOUT, self.apply_report(owner, status)).await??)
     }
 
-    async fn apply_report(&self, report: Value) -> kube::Result<()> {
+    async fn apply_report(&self, owner: OwnerReference, status: ReportStatus) -> kube::Result<()> {
+        let body = ReportBody {
+            spec: None,
+            status: Some(status),
+        };
+        let report = object(&bgp_status::reports(), &self.args.node_name, owner).data(json!(body));
         let (api, params) = (
             self.api(&bgp_status::reports()),
             PatchParams::apply(BGP).force(),
@@ -79,15 +85,16 @@ impl Author {
 
     /// Writes the report after each change, until the engine ends.
     pub(crate) async fn keep_report(&self, mut states: watch::Receiver<Option<BgpState>>) {
-        let (kind, mut outage) = (bgp_status::reports(), Outage::default());
+        let mut outage = Outage::default();
         while states.changed().await.is_ok() {
             let Some(state) = states.borrow_and_update().clone() else {
                 continue;
             };
             sleep(REPORT_DELAY).await;
-            let mut object = self.object(&kind, &state.node);
-            object["status"] = json!(state);
-            match self.apply_report(object).await {
+            match self
+                .apply_report(self.own_pod(), ReportStatus::Running(state))
+                .await
+            {
                 Ok(()) => outage = Outage::default(),
                 Err(error) => {
                     if outage.failed(()) {
@@ -152,13 +159,9 @@ impl Author {
             .to_owned();
         let label = |name| object.labels().get(name).map(String::as_str);
         let key = ObjectKey::new(label(SERVICE_NAMESPACE_LABEL)?, label(SERVICE_NAME_LABEL)?);
-        Some((
-            uid,
-            (
-                key,
-                from_value(object.data["status"]["peers"].clone()).unwrap_or_default(),
-            ),
-        ))
+        let status: ServiceBgpStatus =
+            from_value(object.data["status"].clone()).unwrap_or_default();
+        Some((uid, (key, status.peers)))
     }
 
     async fn write(&self, uid: &str, content: Option<&(ObjectKey, Vec<String>)>) -> Result<()> {
@@ -170,13 +173,17 @@ impl Author {
                 deleted => Ok(deleted.map(drop)?),
             };
         };
-        let mut object = self.object(&kind, &name);
-        let labels = &mut object["metadata"]["labels"];
-        labels[POD_LABEL] = json!(self.args.pod_uid);
-        labels[SERVICE_NAME_LABEL] = json!(*service.name);
-        labels[SERVICE_NAMESPACE_LABEL] = json!(*service.namespace);
-        if node.len() <= LONGEST_LABEL {
-            labels[NODE_LABEL] = json!(node);
+        let mut object = object(&kind, &name, self.own_pod());
+        let labels = [
+            (POD_LABEL, &*self.args.pod_uid),
+            (SERVICE_NAME_LABEL, &service.name),
+            (SERVICE_NAMESPACE_LABEL, &service.namespace),
+        ];
+        let of_node = (node.len() <= LONGEST_LABEL).then_some((NODE_LABEL, node.as_str()));
+        for (label, value) in labels.into_iter().chain(of_node) {
+            object
+                .labels_mut()
+                .insert(label.to_owned(), value.to_owned());
         }
         api.patch(
             &name,
@@ -184,10 +191,13 @@ impl Author {
             &Patch::Apply(object),
         )
         .await?;
-        let status = json!({"status": {
-            "node": node, "peers": peers,
-            "serviceName": *service.name, "serviceNamespace": *service.namespace,
-        }});
+        let status = ServiceBgpStatus {
+            node: node.clone(),
+            peers: peers.clone(),
+            service_name: service.name.to_string(),
+            service_namespace: service.namespace.to_string(),
+        };
+        let status = json!({"status": status});
         api.patch_status(&name, &PatchParams::default(), &Patch::Merge(status))
             .await?;
         Ok(())
@@ -197,10 +207,23 @@ impl Author {
         Api::namespaced_with(self.client.clone(), &self.args.common.namespace, kind)
     }
 
-    fn object(&self, kind: &ApiResource, name: &str) -> Value {
-        let (pod, uid) = (&self.args.pod_name, &self.args.pod_uid);
-        let owner = json!({"apiVersion": "v1", "kind": "Pod", "name": pod, "uid": uid});
-        let metadata = json!({"name": name, "ownerReferences": [owner]});
-        json!({"apiVersion": kind.api_version, "kind": kind.kind, "metadata": metadata})
+    fn own_pod(&self) -> OwnerReference {
+        owner("Pod", &self.args.pod_name, &self.args.pod_uid)
     }
+}
+
+fn owner(kind: &str, name: &str, uid: &str) -> OwnerReference {
+    OwnerReference {
+        api_version: "v1".to_owned(),
+        kind: kind.to_owned(),
+        name: name.to_owned(),
+        uid: uid.to_owned(),
+        ..OwnerReference::default()
+    }
+}
+
+fn object(kind: &ApiResource, name: &str, owner: OwnerReference) -> DynamicObject {
+    let mut object = DynamicObject::new(name, kind).data(json!({}));
+    object.owner_references_mut().push(owner);
+    object
 }

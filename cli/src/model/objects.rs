@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use ferrolb_api::announcers::{self, Reporter};
-use ferrolb_api::bgp_status::{BgpState, Connection, NODE_FAILED, SessionState};
+use ferrolb_api::bgp_status::{BgpState, Connection, ReportBody, SessionState};
 use ferrolb_core::announcement::{ANNOUNCES, read_announces};
 use ferrolb_core::bgp::Obstacle;
 use ferrolb_core::selector::Labels;
@@ -126,8 +126,9 @@ pub(crate) fn bgp_states(reports: &[Value], nodes: Option<&[Node]>) -> Vec<BgpSt
 }
 
 fn bgp_state(report: &Value, nodes: Option<&[Node]>) -> Option<BgpState> {
-    let mut state = BgpState::deserialize(&report["status"]).ok()?;
-    let is_failed = report["spec"][NODE_FAILED] == true;
+    let body = ReportBody::read(report);
+    let is_failed = body.is_node_failed();
+    let mut state = BgpState::from(body.status?);
     let reporter = Reporter::new(is_failed, is_node_ready(nodes, &state.node));
     let mut is_alive = reporter == Reporter::Ready;
     for group in &mut state.groups {

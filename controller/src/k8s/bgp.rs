@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ferrolb_api::bgp_status::{self, NODE_FAILED};
+use ferrolb_api::bgp_status::{self, ReportBody, ReportSpec};
 use ferrolb_api::views::{SilentNode, Verdict};
 use ferrolb_core::change::Change;
 use ferrolb_core::key::NodeName;
@@ -15,7 +15,6 @@ use ferrolb_runtime::outage::Outage;
 use kube::api::{Patch, PatchParams};
 use kube::core::DynamicObject;
 use kube::{Api, Client, ResourceExt};
-use serde_json::json;
 use tokio::sync::watch;
 
 use super::input::{Input, Sinks};
@@ -75,14 +74,15 @@ async fn serve(
 }
 
 /// The admission policy binds a report's name to the node that wrote the report.
-fn report(mut object: DynamicObject) -> Option<BgpReport> {
-    let groups = object.data.pointer_mut("/status/groups")?.take();
+fn report(object: DynamicObject) -> Option<BgpReport> {
+    let body = ReportBody::read(&object.data);
+    let is_failed = body.is_node_failed();
+    let state = body.into_state()?;
     Some(BgpReport {
         node: object.name_any(),
-        is_failed: bgp_status::is_failed(&object),
-        groups: serde_json::from_value(groups).ok()?,
-        warnings: serde_json::from_value(object.data["status"]["warnings"].take())
-            .unwrap_or_default(),
+        is_failed,
+        groups: state.groups,
+        warnings: state.warnings,
     })
 }
 
@@ -103,7 +103,10 @@ async fn flag_failed_nodes(
             .map(|(node, _)| node.clone())
             .collect();
         for node in wrong {
-            let patch = Patch::Merge(json!({"spec": {NODE_FAILED: has_failed(&node)}}));
+            let spec = Some(ReportSpec {
+                node_failed: has_failed(&node),
+            });
+            let patch = Patch::Merge(ReportBody { spec, status: None });
             match api.patch(&node, &PatchParams::default(), &patch).await {
                 Ok(_) => outage = Outage::default(),
                 Err(error) if outage.failed(()) => {

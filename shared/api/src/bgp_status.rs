@@ -9,13 +9,11 @@ use ferrolb_core::bgp::Group;
 use ferrolb_core::names::METALLB_GROUP;
 use ferrolb_core::text::Quoted;
 use ipnet::IpNet;
-use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
+use kube::core::{ApiResource, GroupVersionKind};
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use crate::settings::Settings;
-
-/// The field of a report's `spec` in which the controller says that the node has failed.
-pub const NODE_FAILED: &str = "nodeFailed";
 
 /// Where the API server serves `BGPReport`. A report has the name of its node.
 #[must_use]
@@ -33,31 +31,103 @@ pub fn service_statuses() -> ApiResource {
     ))
 }
 
-/// Whether a `BGPReport` says that its node has failed.
-#[must_use]
-pub fn is_failed(report: &DynamicObject) -> bool {
-    report.data["spec"][NODE_FAILED] == true
+/// The content of a `BGPReport`. Watches get untyped objects, so that one node's malformed report
+/// cannot stop them.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReportBody {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub spec: Option<ReportSpec>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub status: Option<ReportStatus>,
 }
 
-/// `status` of a `BGPReport`, and `/state` of `ferrolb-bgp`.
+impl ReportBody {
+    /// A malformed object counts as empty.
+    #[must_use]
+    pub fn read(object: &Value) -> Self {
+        Self::deserialize(object).unwrap_or_default()
+    }
+
+    #[must_use]
+    pub fn is_node_failed(&self) -> bool {
+        self.spec.is_some_and(|spec| spec.node_failed)
+    }
+
+    /// `None` between two pods.
+    #[must_use]
+    pub fn into_state(self) -> Option<BgpState> {
+        match self.status? {
+            ReportStatus::Running(state) => Some(state),
+            ReportStatus::Handover { .. } => None,
+        }
+    }
+}
+
+/// The controller's part of a report.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct ReportSpec {
+    /// The node withdraws its routes while this is set.
+    pub node_failed: bool,
+}
+
+/// The node's part of a report. Only a running pod writes `groups`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(untagged)]
+pub enum ReportStatus {
+    Running(BgpState),
+    /// What a deleted pod leaves for the next pod.
+    Handover {
+        #[serde(default)]
+        node: String,
+        /// The peers whose sessions must come back.
+        #[serde(default)]
+        awaited: BTreeSet<String>,
+    },
+}
+
+impl From<ReportStatus> for BgpState {
+    fn from(status: ReportStatus) -> Self {
+        match status {
+            ReportStatus::Running(state) => state,
+            ReportStatus::Handover { node, awaited } => Self {
+                node,
+                awaited,
+                ..Self::default()
+            },
+        }
+    }
+}
+
+/// `status` of a `ServiceBGPStatus`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
+#[serde(default, rename_all = "camelCase")]
+pub struct ServiceBgpStatus {
+    pub node: String,
+    pub peers: Vec<String>,
+    pub service_name: String,
+    pub service_namespace: String,
+}
+
+/// The state of a running `ferrolb-bgp`, in its report and in `/state`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BgpState {
-    /// The node.
+    #[serde(default)]
     pub node: String,
     /// Why BIRD does not run with the latest configuration.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
     /// One entry for each peer that selects the node.
+    #[serde(default)]
     pub sessions: Vec<SessionState>,
     /// Every address that has a BGP advertisement.
     pub groups: Vec<Group>,
     /// Mistakes that keep no route from being exported.
-    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub warnings: BTreeSet<BgpWarning>,
     /// The peers with which the previous pod had a session, and this pod has had none yet. The pod
     /// is not ready while there is any.
-    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub awaited: BTreeSet<String>,
     /// The effective settings; absent in earlier releases.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -205,5 +275,41 @@ impl SessionState {
     #[must_use]
     pub fn is_established(&self) -> bool {
         self.state == Connection::Established
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn reports_of_format_3_are_read_and_written_unchanged() {
+        let sessions = json!([
+            {"peer": "up", "state": "Established", "bfd": "Up", "prefixes": 1},
+            {"peer": "down", "state": "Received: Bad peer AS", "bfd": "Down", "prefixes": 0},
+        ]);
+        let running = json!({
+            "spec": {"nodeFailed": true},
+            "status": {"node": "a", "sessions": sessions, "groups": []},
+        });
+        let body = ReportBody::read(&running);
+        assert_eq!((json!(body), body.is_node_failed()), (running, true));
+        let sessions = body.into_state().unwrap().sessions;
+        assert!(sessions[0].is_established() && !sessions[1].is_established());
+
+        let handover = json!({"status": {"node": "a", "awaited": ["up"]}});
+        let body = ReportBody::read(&handover);
+        assert_eq!((json!(body), body.is_node_failed()), (handover, false));
+        assert_eq!(body.into_state(), None);
+    }
+
+    #[test]
+    fn a_malformed_status_does_not_hide_the_controllers_verdict() {
+        let body =
+            ReportBody::read(&json!({"spec": {"nodeFailed": true}, "status": {"groups": 7}}));
+        assert!(body.is_node_failed());
+        assert_eq!(body.into_state(), None);
     }
 }
