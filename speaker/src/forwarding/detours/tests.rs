@@ -111,8 +111,9 @@ fn a_detour_outlasts_the_marks_by_the_time_for_which_kube_proxy_can_be_blind() {
         let mut node = Node::with_pods(pods);
         assert_eq!(node.after(Duration::ZERO, "b"), AROUND_B);
         node.list(&[slice("web-1", "aBc")]);
-        assert_eq!(node.after(PROXY_BLINDNESS - REFRESH, "b"), AROUND_B);
-        assert_eq!(node.after(REFRESH, "b"), NONE);
+        // kube-proxy needs up to 45 s to leave a dead API server, and then has to list and sync.
+        assert_eq!(node.after(Duration::from_secs(55), "b"), AROUND_B);
+        assert_eq!(node.after(Duration::from_secs(5), "b"), NONE);
     }
 }
 

@@ -57,23 +57,71 @@ mod tests {
     use super::Keys::{Awaited, Usable};
     use super::Path::{OneWay, TwoWay};
     use super::State::{Alive, Dead, Deaf};
+    use super::{Heartbeats, Keys, Path, State};
+
+    /// Every state with every kind of evidence.
+    fn transitions() -> impl Iterator<Item = (State, Heartbeats, Path, Keys, State)> {
+        let mut all = Vec::new();
+        for before in [Dead, Alive, Deaf] {
+            for heartbeats in [Arriving, Uncertain, Stopped] {
+                for (path, keys) in [
+                    (TwoWay, Usable),
+                    (TwoWay, Awaited),
+                    (OneWay, Usable),
+                    (OneWay, Awaited),
+                ] {
+                    all.push((
+                        before,
+                        heartbeats,
+                        path,
+                        keys,
+                        before.next(heartbeats, path, keys),
+                    ));
+                }
+            }
+        }
+        all.into_iter()
+    }
+
+    /// With stale keys, the addresses that the member has taken over would look free.
+    #[test]
+    fn a_member_comes_alive_exactly_when_all_evidence_is_good() {
+        for (before, heartbeats, path, keys, after) in transitions() {
+            let is_good = (heartbeats, path, keys) == (Arriving, TwoWay, Usable);
+            assert!(
+                before == Alive || (after == Alive) == is_good,
+                "{before:?} {heartbeats:?} {path:?} {keys:?}"
+            );
+        }
+    }
 
     #[test]
-    fn every_transition_matches_the_diagram() {
-        let any = &[Usable, Awaited][..];
-        for (heartbeats, path, keys, expected) in [
-            (Arriving, TwoWay, &[Usable][..], [Alive, Alive, Alive]),
-            (Arriving, TwoWay, &[Awaited], [Dead, Alive, Deaf]),
-            (Arriving, OneWay, any, [Deaf, Deaf, Deaf]),
-            (Uncertain, TwoWay, any, [Dead, Alive, Deaf]),
-            (Uncertain, OneWay, any, [Dead, Deaf, Deaf]),
-            (Stopped, TwoWay, any, [Dead, Dead, Dead]),
-            (Stopped, OneWay, any, [Dead, Dead, Dead]),
-        ] {
-            for &keys in keys {
-                let next = [Dead, Alive, Deaf].map(|state| state.next(heartbeats, path, keys));
-                assert_eq!(next, expected, "{heartbeats:?} {path:?} {keys:?}");
+    fn a_live_member_stays_alive_until_a_direction_has_failed_for_certain() {
+        for (_, heartbeats, path, _, after) in transitions().filter(|(before, ..)| *before == Alive)
+        {
+            assert_eq!(
+                after == Alive,
+                heartbeats != Stopped && path == TwoWay,
+                "{heartbeats:?} {path:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn only_stopped_heartbeats_kill_and_only_arriving_heartbeats_revive() {
+        for (before, heartbeats, path, _, after) in transitions() {
+            match heartbeats {
+                Stopped => assert_eq!(after, Dead),
+                Uncertain => assert_eq!(after == Dead, before == Dead),
+                Arriving => assert!(path == TwoWay || after == Deaf),
             }
+        }
+    }
+
+    #[test]
+    fn steady_evidence_never_makes_a_member_flap() {
+        for (_, heartbeats, path, keys, after) in transitions() {
+            assert_eq!(after.next(heartbeats, path, keys), after);
         }
     }
 }

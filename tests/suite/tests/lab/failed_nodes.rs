@@ -1,13 +1,16 @@
 //! Claims about a Service with the default traffic policy: a failed node's pods leave it within
 //! seconds and come back by themselves, and a node that still replies keeps its pods.
 
+use std::collections::BTreeSet;
 use std::thread::sleep;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
+use ferrolb_api::report::Report;
 use ferrolb_lab::failed_nodes::{active_controller, readiness, verdicts, wait_for_pods};
 use ferrolb_lab::lab::FailureMode;
 use ferrolb_lab::probe::{Probe, Target};
 use ferrolb_lab::{netns, observe, plan, run};
+use kube::core::{DynamicObject, ObjectList};
 
 use crate::failover::TIMEOUT;
 use crate::failure::{Failure, ensure};
@@ -125,19 +128,44 @@ pub(crate) fn the_kubelet_has_the_last_word(fixture: &Fixture) -> Result<(), Fai
     })
 }
 
+/// The nodes that any speaker reports to the controller.
+fn reported_nodes(fixture: &Fixture) -> Result<BTreeSet<String>, Failure> {
+    let listed = fixture
+        .lab
+        .kubectl(["-n", SYSTEM, "get", "speakerreports", "-ojson"])?;
+    let listed: ObjectList<DynamicObject> =
+        serde_json::from_str(&listed).map_err(|error| Failure::new(error.to_string()))?;
+    let reports = listed.iter().map(|object| Report::read(object).0);
+    Ok(reports.flat_map(|report| report.silent_nodes).collect())
+}
+
 /// The speaker is frozen and a firewall drops all IP packets, so only ARP shows that the kernel lives.
+/// Without ARP as well, the same observation must find a report.
 pub(crate) fn a_node_that_replies_to_arp_is_not_reported(fixture: &Fixture) -> Result<(), Failure> {
     let lab = &fixture.lab;
-    let rules = ["iifname node-2 ether type { ip, ip6 }".to_owned()];
     lab.fail(2, FailureMode::Freeze)?;
-    while_dropping(fixture, &rules, || {
-        sleep(OBSERVATION);
-        let reports = lab.kubectl(["-n", SYSTEM, "get", "speakerreports", "-ojson"])?;
-        let logs = lab.logs("speaker-1")? + &lab.logs("speaker-3")?;
-        let is_reported = reports.contains("silent-nodes") || logs.contains("node is silent");
-        ensure(!is_reported, || "a speaker reported node-2".into())
+    while_dropping(
+        fixture,
+        &["iifname node-2 ether type { ip, ip6 }".to_owned()],
+        || {
+            let start = Instant::now();
+            while start.elapsed() < OBSERVATION {
+                let reported = reported_nodes(fixture)?;
+                ensure(reported.is_empty(), || {
+                    format!("speakers report {reported:?}")
+                })?;
+            }
+            Ok(())
+        },
+    )?;
+    while_dropping(fixture, &["iifname node-2".to_owned()], || {
+        fixture.wait("a report about node-2", || {
+            let reported = reported_nodes(fixture)?;
+            ensure(reported.contains("node-2"), || format!("{reported:?}"))
+        })
     })?;
-    Ok(lab.heal(2)?)
+    lab.heal(2)?;
+    Ok(wait_for_pods(lab, NAMESPACE, 2, true)?)
 }
 
 /// A rule rejects the controller's probes as a NetworkPolicy may, which looks like a live kernel's reply.

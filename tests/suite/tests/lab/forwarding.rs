@@ -1,6 +1,7 @@
 //! Claims about forwarding between nodes, and the Services and connections that they share.
 
 pub(crate) mod detour;
+mod documented;
 pub(crate) mod faults;
 pub(crate) mod keep;
 pub(crate) mod pauses;

@@ -7,14 +7,15 @@ use std::time::Duration;
 use ferrolb_lab::forwarding::{self, exclude, expect_detours, expect_owner, expect_serving};
 use ferrolb_lab::lab::FailureMode;
 use ferrolb_lab::udp_flow::UdpFlow;
-use ferrolb_lab::{files, observe, plan};
+use ferrolb_lab::{observe, plan};
 use serde_json::{Value, json};
 
+use super::documented::rules_are_documented;
 use super::spread::answers;
 use super::{ALL, breaks_nothing, expose, ping, refuse_trials};
 use crate::cli::shell;
 use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, NAMESPACE, checkout, configuration, note, service};
+use crate::fixture::{Fixture, NAMESPACE, configuration, note, service};
 use crate::speakers::wait_for_full_membership;
 
 /// The node that fails in the claims with several Services. It has a pod, and owns no address.
@@ -90,7 +91,7 @@ pub(crate) fn all_kinds(fixture: &Fixture) -> Result<(), Failure> {
         services.avoid_the_silent_node(fixture)?;
         services.stay_closed(fixture)?;
         only_stranded_clients_move(fixture, sticky, &before)?;
-        rules_are_documented(fixture)?;
+        rules_are_documented(fixture, "ferrolb-detour", &["entry"])?;
         lab.heal(SILENT)?;
         have_ended(fixture)
     })?;
@@ -362,17 +363,6 @@ fn only_stranded_clients_move(
     };
     let holds = stranded > 0 && before.iter().zip(&after).all(is_right);
     ensure(holds, || format!("{before:?} became {after:?}"))
-}
-
-/// The book has the sets and base chains of the table.
-fn rules_are_documented(fixture: &Fixture) -> Result<(), Failure> {
-    let listed = fixture.on("node-1", "nft --terse list table ip ferrolb-detour")?;
-    let page = files::read(checkout("docs/forwarding-rules.md").as_ref())?;
-    let is_fixed = |line: &&str| line.ends_with('{') && !line.contains('_');
-    let mut heads = listed.lines().filter(is_fixed);
-    ensure(heads.all(|line| page.contains(line.trim())), || {
-        listed.clone()
-    })
 }
 
 fn have_ended(fixture: &Fixture) -> Result<(), Failure> {

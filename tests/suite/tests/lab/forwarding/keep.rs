@@ -3,14 +3,15 @@
 use std::net::IpAddr;
 
 use ferrolb_lab::forwarding::{self, exclude, expect_owner};
-use ferrolb_lab::{files, observe};
+use ferrolb_lab::observe;
 use serde_json::{Value, json};
 
+use super::documented::rules_are_documented;
 use super::{
     ALL, SPEAKERS, breaks_nothing, expose, expose_both_policies, ping, restart_everything,
 };
 use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, NAMESPACE, checkout, configuration};
+use crate::fixture::{Fixture, NAMESPACE, configuration};
 
 pub(crate) fn one_move(fixture: &Fixture) -> Result<(), Failure> {
     let lab = &fixture.lab;
@@ -22,24 +23,19 @@ pub(crate) fn one_move(fixture: &Fixture) -> Result<(), Failure> {
         have_left(fixture, &ips, owner)
     })?;
     exclude(lab, owner, false)?;
-    rules_are_documented(fixture)
+    tables_can_be_read(fixture)
 }
 
-/// `nft` can print the tables and restore them from its output, and the book has the same chains and sets.
+/// `nft` can print the tables and restore them from its output, and the book has the same rules.
 /// A restore deletes a table first, because `nft` derives other key types for the maps than ours.
-fn rules_are_documented(fixture: &Fixture) -> Result<(), Failure> {
+fn tables_can_be_read(fixture: &Fixture) -> Result<(), Failure> {
     fixture.on(
         "node-1",
         "for family in ip ip6; do
             { echo delete table $family ferrolb; nft list table $family ferrolb; } | nft -cf -
         done",
     )?;
-    let listed = fixture.on("node-1", "nft --terse list table ip ferrolb")?;
-    let page = files::read(checkout("docs/forwarding-rules.md").as_ref())?;
-    let mut heads = listed.lines().filter(|line| line.ends_with('{'));
-    ensure(heads.all(|line| page.contains(line.trim())), || {
-        listed.clone()
-    })
+    rules_are_documented(fixture, "ferrolb", &["entry", "keep", "ring", "ping"])
 }
 
 pub(crate) fn all_moves(fixture: &Fixture) -> Result<(), Failure> {

@@ -1,0 +1,55 @@
+//! Compares the tables in a node's kernel with the examples in the book.
+
+use ferrolb_lab::files;
+
+use crate::failure::{Failure, ensure};
+use crate::fixture::{Fixture, checkout};
+
+/// The lines inside the block that begins with `head`.
+fn block<'a>(lines: &[&'a str], head: &str) -> Vec<&'a str> {
+    let mut depth = 1;
+    let inside = lines.iter().skip_while(|line| **line != head).skip(1);
+    let inside = inside.take_while(|line| {
+        depth = depth + line.matches('{').count() - line.matches('}').count();
+        depth > 0
+    });
+    inside.copied().collect()
+}
+
+/// The book names every set and chain of `table` that has no number, and has the rules of `chains` in
+/// their order. In the book, `…` stands for rules that are left out.
+pub(super) fn rules_are_documented(
+    fixture: &Fixture,
+    table: &str,
+    chains: &[&str],
+) -> Result<(), Failure> {
+    let listed = fixture.on("node-1", &format!("nft --terse list table ip {table}"))?;
+    let page = files::read(checkout("docs/forwarding-rules.md").as_ref())?;
+    let [kernel, book] = [&listed, &page].map(|text| {
+        block(
+            &Vec::from_iter(text.lines().map(str::trim)),
+            &format!("table ip {table} {{"),
+        )
+    });
+    let is_fixed =
+        |line: &&&str| line.ends_with('{') && !line.contains(|c: char| c.is_ascii_digit());
+    for head in kernel.iter().filter(is_fixed) {
+        ensure(book.iter().any(|line| line.starts_with(head)), || {
+            format!("the book lacks {head}")
+        })?;
+    }
+    for chain in chains {
+        let [real, shown] =
+            [&kernel, &book].map(|lines| block(lines, &format!("chain {chain} {{")));
+        let mut parts = shown.split(|line| line.starts_with('…'));
+        let first = parts.next().unwrap_or_default();
+        let agrees = match parts.next_back() {
+            Some(last) => real.starts_with(first) && real.ends_with(last),
+            None => real == shown,
+        };
+        ensure(agrees && !real.is_empty(), || {
+            format!("chain {chain} has {real:#?}, but the book shows {shown:#?}")
+        })?;
+    }
+    Ok(())
+}
