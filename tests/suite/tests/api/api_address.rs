@@ -6,11 +6,14 @@ use ferrolb_lab::child::ChildGuard;
 use ferrolb_lab::progress::Silent;
 use ferrolb_lab::tools::{self, Product};
 use k8s_openapi::api::core::v1::Service;
+use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
 use libtest_mimic::Failed;
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, ips};
+use crate::failed_nodes::{SILENT, report, speakers};
+use crate::reporting::Speaker;
 use crate::{Outcome, wait};
 
 const ADDRESS: &str = "10.77.0.230";
@@ -130,4 +133,40 @@ pub(crate) async fn no_refusal_names_the_pool_of_the_api_address(cluster: &mut C
         assert!(!format!("{note:?}").contains("ferrolb-api"), "{note:?}");
     }
     Ok(())
+}
+
+/// The active replica has died with node c. Its Lease outlasts the test, so no replica probes the servers.
+pub(crate) async fn the_standby_takes_a_failed_api_server_out(cluster: &mut Cluster) -> Outcome {
+    let speakers = speakers(cluster, SILENT).await?;
+    let leader = cluster.controller_with_long_lease().await?;
+    leader.metric("ferrolb_controller_leader", 1).await?;
+    leader.kill();
+    let endpoints = [("a", "10.77.0.11"), ("c", "10.77.0.13")].map(|(node, ip)| {
+        json!({"addresses": [ip], "nodeName": node, "conditions": {"ready": true, "serving": true}})
+    });
+    let slice = serde_json::from_value(json!({
+        "metadata": {
+            "name": "ferrolb-api",
+            "ownerReferences": [{"apiVersion": "v1", "kind": "Service", "name": "ferrolb-api", "uid": "1"}],
+        },
+        "addressType": "IPv4", "endpoints": endpoints,
+    }))?;
+    let slices = cluster.in_system::<EndpointSlice>();
+    slices.create(&PostParams::default(), &slice).await?;
+    let _standby = controller(cluster)?;
+    report(&speakers, &["c"]);
+    let result = wait::until("only the endpoint on a to be ready", async || {
+        let slice = slices.get("ferrolb-api").await;
+        let endpoints = json!(slice.map_err(|error| error.to_string())?.endpoints);
+        let is_ready = [0, 1].map(|index| endpoints[index]["conditions"]["ready"] == true);
+        (is_ready == [true, false])
+            .then_some(())
+            .ok_or(endpoints.to_string())
+    })
+    .await;
+    speakers.into_iter().for_each(Speaker::kill);
+    slices
+        .delete("ferrolb-api", &DeleteParams::default())
+        .await?;
+    result
 }

@@ -32,7 +32,7 @@ const REASON: &str = "FerroLBNodeSilent";
 /// The kernel refuses a TCP connection to this address.
 const REPLIES: &str = "127.0.0.1";
 /// A TCP connection to a multicast address fails without sending a packet.
-const SILENT: &str = "224.0.0.9";
+pub(crate) const SILENT: &str = "224.0.0.9";
 
 fn pods(cluster: &Cluster) -> Api<Pod> {
     Api::default_namespaced(cluster.admin.clone())
@@ -86,7 +86,10 @@ async fn set_node(cluster: &Cluster, node: &str, address: &str) -> Outcome {
 }
 
 /// The nodes a, b and c with their speakers. Node c has this address.
-async fn speakers(cluster: &Cluster, address_of_c: &str) -> Result<Vec<Speaker>, Failed> {
+pub(crate) async fn speakers(
+    cluster: &Cluster,
+    address_of_c: &str,
+) -> Result<Vec<Speaker>, Failed> {
     resources::install(cluster).await?;
     let (healthy, mut speakers) = (healthy_address().to_string(), Vec::new());
     for (node, address) in [("a", &*healthy), ("b", &*healthy), ("c", address_of_c)] {
@@ -99,7 +102,7 @@ async fn speakers(cluster: &Cluster, address_of_c: &str) -> Result<Vec<Speaker>,
 }
 
 /// The speakers of a and b report these nodes.
-fn report(speakers: &[Speaker], silent: &[&str]) {
+pub(crate) fn report(speakers: &[Speaker], silent: &[&str]) {
     for (speaker, node) in speakers.iter().zip(["a", "b"]) {
         let silent = silent.iter().map(ToString::to_string).collect();
         speaker.set(of_silent_nodes(node, silent, Duration::ZERO));
