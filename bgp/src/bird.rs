@@ -18,7 +18,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::errors::BirdError;
 use crate::render;
-use crate::replies::Seen;
+use crate::replies::BirdSession;
 use crate::sessions::{Distance, Session};
 
 const PROGRAM: &str = "/usr/sbin/bird";
@@ -119,13 +119,13 @@ impl Bird {
     pub(crate) async fn observe(
         &self,
         session: &Session<'_>,
-        before: Option<&Seen>,
-    ) -> Result<Seen, BirdError> {
+        before: Option<&BirdSession>,
+    ) -> Result<BirdSession, BirdError> {
         let symbol = &session.symbol;
         let shown = self
             .request(&format!("show protocols all {symbol}"))
             .await?;
-        let mut seen = Seen::new(&session.peer.name, &shown.text);
+        let mut seen = BirdSession::new(&session.peer.name, &shown.text);
         match &session.transport {
             Err(error) => seen.session.state = Connection::Down(error.to_string()),
             Ok(transport) => {

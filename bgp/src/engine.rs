@@ -24,7 +24,7 @@ use crate::metrics::BgpMetrics;
 use crate::phase::Phase;
 use crate::plan::{Exit, Plan, Standing, Update};
 use crate::render;
-use crate::replies::Seen;
+use crate::replies::BirdSession;
 use crate::report::{self, ServicePeers};
 use crate::sessions::{Paths, sessions};
 
@@ -90,7 +90,7 @@ pub(crate) struct Engine {
     paths: Paths,
     /// The file that BIRD runs with.
     file: String,
-    seen: Vec<Seen>,
+    seen: Vec<BirdSession>,
     history: History,
     state: BgpState,
 }
@@ -298,7 +298,7 @@ impl Engine {
                 .await;
             seen.push(observed.unwrap_or_else(|cause| {
                 error.get_or_insert(cause.to_string());
-                Seen::new(&session.peer.name, "")
+                BirdSession::new(&session.peer.name, "")
             }));
         }
         let (states, now) = (

@@ -11,14 +11,14 @@ use crate::render::RESTART_SECONDS;
 
 /// What BIRD shows of one session.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Seen {
+pub(crate) struct BirdSession {
     pub(crate) session: SessionState,
     /// The IP families without a valid next hop. BIRD lists their routes as exported, but sends none.
     pub(crate) dropped: BTreeSet<Family>,
     pub(crate) exported: BTreeSet<IpNet>,
 }
 
-impl Seen {
+impl BirdSession {
     /// Reads the reply to `show protocols all NAME`.
     pub(crate) fn new(peer: &str, reply: &str) -> Self {
         let state = match (value(reply, "BGP state:"), value(reply, "Last error:")) {

@@ -9,7 +9,7 @@ use ferrolb_core::key::ObjectKey;
 use ferrolb_core::range::Family;
 
 use crate::plan::{Decision, Offer, Plan};
-use crate::replies::Seen;
+use crate::replies::BirdSession;
 use crate::sessions::Session;
 
 /// The peers to which each Service is exported, by the Service's uid.
@@ -19,7 +19,7 @@ pub(crate) type ServicePeers = BTreeMap<String, (ObjectKey, Vec<String>)>;
 pub(crate) fn state(
     plan: &Plan,
     sessions: &[Session<'_>],
-    seen: &[Seen],
+    seen: &[BirdSession],
     error: Option<&str>,
 ) -> BgpState {
     let mut groups: BTreeMap<Outcome, BTreeSet<IpAddr>> = BTreeMap::new();
@@ -50,7 +50,7 @@ fn outcome(
     ip: IpAddr,
     decision: &Decision,
     sessions: &[Session<'_>],
-    seen: &[Seen],
+    seen: &[BirdSession],
     error: Option<&str>,
 ) -> Outcome {
     let mut exports = BTreeSet::new();

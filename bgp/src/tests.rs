@@ -17,7 +17,7 @@ use ferrolb_eligibility::{Endpoint, NodeFilter, NodeView, ServiceView, SliceView
 
 use crate::plan::{Exit, NodeDetails, OwnReport, Plan, Proxy, ServiceDetails, Update};
 use crate::render;
-use crate::replies::Seen;
+use crate::replies::BirdSession;
 use crate::report;
 use crate::sessions::{Distance, Path, Paths, sessions};
 
@@ -126,7 +126,7 @@ impl World {
     }
 
     /// The obstacle of each address, if BIRD shows these sessions.
-    fn obstacles(&mut self, seen: &[Seen]) -> Vec<Option<Obstacle>> {
+    fn obstacles(&mut self, seen: &[BirdSession]) -> Vec<Option<Obstacle>> {
         self.file();
         let sessions = sessions(&self.plan.cluster, &self.paths);
         let groups = report::state(&self.plan, &sessions, seen, None).groups;

@@ -24,7 +24,7 @@ pub(crate) enum Resolution {
 
 /// Whether another host has an address.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Probe {
+enum ProbeState {
     Queued,
     Sent,
     Answered(Mac),
@@ -36,7 +36,7 @@ enum Probe {
 pub(crate) struct Lan {
     pub(super) subnets: BTreeSet<IpNet>,
     pub(crate) ignored_macs: BTreeSet<Mac>,
-    probes: BTreeMap<IpAddr, Probe>,
+    probes: BTreeMap<IpAddr, ProbeState>,
 }
 
 impl Lan {
@@ -50,7 +50,7 @@ impl Lan {
     /// Starts or ends the probe of an address.
     pub(super) fn track(&mut self, ip: IpAddr, is_unproven: bool) {
         if is_unproven && self.subnet_of(ip).is_some() && self.refusal(ip).is_none() {
-            self.probes.entry(ip).or_insert(Probe::Queued);
+            self.probes.entry(ip).or_insert(ProbeState::Queued);
         } else {
             self.probes.remove(&ip);
         }
@@ -60,9 +60,9 @@ impl Lan {
     pub(super) fn obstacle(&self, ip: IpAddr) -> Option<Obstacle> {
         match self.probes.get(&ip) {
             None => self.refusal(ip).map(Obstacle::from),
-            Some(Probe::Queued | Probe::Sent) => Some(Obstacle::Probing),
-            Some(&Probe::Answered(mac)) => Some(Obstacle::Conflict { mac }),
-            Some(Probe::Unanswered) => None,
+            Some(ProbeState::Queued | ProbeState::Sent) => Some(Obstacle::Probing),
+            Some(&ProbeState::Answered(mac)) => Some(Obstacle::Conflict { mac }),
+            Some(ProbeState::Unanswered) => None,
         }
     }
 
@@ -77,7 +77,7 @@ impl Lan {
     pub(crate) fn is_probing(&self) -> bool {
         self.probes
             .values()
-            .any(|probe| *probe != Probe::Unanswered)
+            .any(|probe| *probe != ProbeState::Unanswered)
     }
 
     /// Reads the results from the neighbour cache. Returns the addresses to solicit, and the addresses
@@ -86,22 +86,27 @@ impl Lan {
         &mut self,
         cache: &BTreeMap<IpAddr, Resolution>,
     ) -> (Vec<IpAddr>, Vec<IpAddr>) {
-        let sent = self.probes.values().filter(|probe| **probe == Probe::Sent);
+        let sent = self
+            .probes
+            .values()
+            .filter(|probe| **probe == ProbeState::Sent);
         let mut free = MOST_PROBES.saturating_sub(sent.count());
         let (mut solicit, mut changed) = (Vec::new(), Vec::new());
         for (ip, probe) in &mut self.probes {
             let next = match (*probe, cache.get(ip)) {
-                (Probe::Queued, _) if free > 0 => {
+                (ProbeState::Queued, _) if free > 0 => {
                     free -= 1;
-                    Probe::Sent
+                    ProbeState::Sent
                 }
-                (Probe::Queued | Probe::Unanswered, _) | (_, Some(Resolution::Pending)) => *probe,
+                (ProbeState::Queued | ProbeState::Unanswered, _)
+                | (_, Some(Resolution::Pending)) => *probe,
                 (_, Some(Resolution::Reachable(mac))) if !self.ignored_macs.contains(mac) => {
-                    Probe::Answered(*mac)
+                    ProbeState::Answered(*mac)
                 }
-                _ => Probe::Unanswered,
+                _ => ProbeState::Unanswered,
             };
-            solicit.extend(matches!(next, Probe::Sent | Probe::Answered(_)).then_some(*ip));
+            solicit
+                .extend(matches!(next, ProbeState::Sent | ProbeState::Answered(_)).then_some(*ip));
             changed.extend((std::mem::replace(probe, next) != next).then_some(*ip));
         }
         (solicit, changed)

@@ -6,7 +6,7 @@ use ferrolb_core::bgp::{Obstacle, Side};
 
 use super::{SMALLEST, World};
 use crate::errors::PeerError;
-use crate::replies::Seen;
+use crate::replies::BirdSession;
 use crate::sessions::sessions;
 
 const ESTABLISHED: &str = "  BGP state:          Established
@@ -23,8 +23,8 @@ const ESTABLISHED: &str = "  BGP state:          Established
 ";
 const ROUTES: &str = "Table t:\n10.90.0.1/32  unreachable [s4 23:21:55.539] * (200)";
 
-fn seen(protocol: &str, routes: &str) -> Seen {
-    let mut seen = Seen::new("router", protocol);
+fn seen(protocol: &str, routes: &str) -> BirdSession {
+    let mut seen = BirdSession::new("router", protocol);
     seen.read_routes(routes);
     seen
 }

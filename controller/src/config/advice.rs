@@ -5,7 +5,7 @@ use ferrolb_core::names::CONFIG_MAP;
 use ferrolb_core::text::listed;
 
 use super::Namespaces;
-use super::maps::{LEGACY_CONFIG_MAP, Seen};
+use super::maps::{LEGACY_CONFIG_MAP, MapState};
 
 /// The most pools that one message names.
 const NAMED: usize = 3;
@@ -14,7 +14,7 @@ const NAMED: usize = 3;
 pub(super) fn unread(
     namespaces: &Namespaces,
     ignored: Option<&ObjectKey>,
-    legacy: &Seen,
+    legacy: &MapState,
 ) -> Option<String> {
     let Namespaces { own, metallb, .. } = namespaces;
     if let Some(pool) = ignored {
@@ -27,7 +27,7 @@ pub(super) fn unread(
         "there is no configuration; create an IPAddressPool in namespace {metallb}, or ConfigMap {CONFIG_MAP} in {own}"
     );
     match legacy {
-        Seen::Forbidden => Some(format!(
+        MapState::Forbidden => Some(format!(
             "{create}. If you use MetalLB's old ConfigMap: {}",
             forbidden(metallb)
         )),

@@ -10,7 +10,7 @@ pub const LEGACY_CONFIG_MAP: &str = "config";
 
 /// What is known of a ConfigMap.
 #[derive(Debug)]
-pub(super) enum Seen {
+pub(super) enum MapState {
     Unlisted,
     Forbidden,
     Absent,
@@ -28,7 +28,7 @@ pub(super) struct Map {
     pub(super) text: Result<String, String>,
 }
 
-impl Seen {
+impl MapState {
     pub(super) fn new(namespace: &str, name: &'static str, map: Option<ConfigMapView>) -> Self {
         map.map_or(Self::Absent, |map| {
             Self::Present(Map {

@@ -8,7 +8,7 @@ use ferrolb_core::names::{ACCEPTED_CONFIG_MAP, CONFIG_MAP};
 
 use super::accepted::{self, API_ADDRESS_ALONE, Accepted, AcceptedWrite};
 use super::bgp_crds::BgpCrds;
-use super::maps::{LEGACY_CONFIG_MAP, Map, Seen};
+use super::maps::{LEGACY_CONFIG_MAP, Map, MapState};
 use super::objects::Objects;
 use super::retained::Retained;
 use super::{ConfigLog, ConfigNotice, ConfigObject, ConfigOutput, Namespaces, SourceEvent};
@@ -20,9 +20,9 @@ use crate::reconcile::{ConfigState, InvalidConfig};
 pub struct ConfigSources {
     namespaces: Namespaces,
     leading: bool,
-    config_map: Seen,
+    config_map: MapState,
     /// MetalLB's old ConfigMap.
-    legacy: Seen,
+    legacy: MapState,
     objects: Objects,
     accepted: Accepted,
     retained: Retained,
@@ -43,12 +43,12 @@ impl ConfigSources {
         Self {
             objects: Objects::new(namespaces.metallb.clone()),
             legacy: match namespaces.legacy {
-                Some(_) => Seen::Unlisted,
-                None => Seen::Absent,
+                Some(_) => MapState::Unlisted,
+                None => MapState::Absent,
             },
             namespaces,
             leading,
-            config_map: Seen::Unlisted,
+            config_map: MapState::Unlisted,
             accepted: Accepted::default(),
             retained: Retained::default(),
             bgp_crds: BgpCrds::default(),
@@ -63,14 +63,14 @@ impl ConfigSources {
         let mut outputs = Vec::new();
         match event {
             SourceEvent::ConfigMap(map) => {
-                let seen = Seen::new(&self.namespaces.own, CONFIG_MAP, map);
+                let seen = MapState::new(&self.namespaces.own, CONFIG_MAP, map);
                 self.changed |= self.config_map.update(seen);
             }
             SourceEvent::Legacy(map) => {
-                let seen = Seen::new(&self.namespaces.metallb, LEGACY_CONFIG_MAP, map);
+                let seen = MapState::new(&self.namespaces.metallb, LEGACY_CONFIG_MAP, map);
                 self.changed |= self.legacy.update(seen);
             }
-            SourceEvent::LegacyForbidden => self.changed |= self.legacy.update(Seen::Forbidden),
+            SourceEvent::LegacyForbidden => self.changed |= self.legacy.update(MapState::Forbidden),
             SourceEvent::PoolCrd(crd) => {
                 self.changed |= self.retained.crd_changed(crd, &self.objects)
             }
@@ -224,7 +224,7 @@ impl ConfigSources {
             let state = why.map_or(ConfigState::Absent(None), ConfigState::Unread);
             return lacks_pools.then_some(state);
         };
-        if self.reads_legacy() && matches!(self.legacy, Seen::Forbidden) {
+        if self.reads_legacy() && matches!(self.legacy, MapState::Forbidden) {
             let why = advice::forbidden(&self.namespaces.metallb);
             return Some(self.rejected(Faults::whole(why), outputs));
         }

@@ -11,7 +11,7 @@ use ferrolb_api::views::{SilentNode, Verdict};
 use ferrolb_core::change::Change;
 use ferrolb_core::key::NodeName;
 
-use super::witness::Probe;
+use super::witness::KubeletReply;
 
 /// The number of speakers that must report a node, if the cluster has that many other nodes.
 const WITNESSES: usize = 2;
@@ -35,7 +35,7 @@ pub struct NodeReport {
 pub struct Verdicts {
     /// The objects by name, as each watch last saw them.
     reports: BTreeMap<usize, BTreeMap<String, NodeReport>>,
-    probes: BTreeMap<NodeName, Probe>,
+    probes: BTreeMap<NodeName, KubeletReply>,
     ready: BTreeSet<NodeName>,
     nodes: Vec<SilentNode>,
 }
@@ -61,7 +61,7 @@ impl Verdicts {
     }
 
     /// The controller has probed a node.
-    pub fn probed(&mut self, node: NodeName, probe: Probe) {
+    pub fn probed(&mut self, node: NodeName, probe: KubeletReply) {
         self.probes.insert(node, probe);
         self.judge();
     }
@@ -88,19 +88,24 @@ impl Verdicts {
         }
         self.probes.retain(|node, _| witnesses.contains_key(node));
         // Nodes that fail together are confirmed one after the other, so unconfirmed nodes count too.
-        let replying = self.probes.values().filter(|it| **it == Probe::Replied);
+        let replying = self
+            .probes
+            .values()
+            .filter(|it| **it == KubeletReply::Replied);
         let is_majority = (witnesses.len() - replying.count()) * 2 > speakers.len();
         let needed = WITNESSES.min(speakers.len().saturating_sub(1));
         let nodes = witnesses.into_iter().map(|(node, by)| SilentNode {
             node: node.clone(),
             verdict: match self.probes.get(node) {
-                Some(Probe::Replied) => Verdict::Reachable,
+                Some(KubeletReply::Replied) => Verdict::Reachable,
                 // Otherwise one speaker could have the same pods marked again and again.
                 _ if failed.contains(node) => Verdict::Failed,
-                Some(Probe::Silent | Probe::Blocked) if is_majority => Verdict::MajoritySilent,
-                Some(Probe::Silent) if by.len() >= needed => Verdict::Failed,
-                Some(Probe::Blocked) if by.len() >= WITNESSES => Verdict::Failed,
-                Some(Probe::Silent | Probe::Blocked) | None => Verdict::Unconfirmed,
+                Some(KubeletReply::Silent | KubeletReply::Blocked) if is_majority => {
+                    Verdict::MajoritySilent
+                }
+                Some(KubeletReply::Silent) if by.len() >= needed => Verdict::Failed,
+                Some(KubeletReply::Blocked) if by.len() >= WITNESSES => Verdict::Failed,
+                Some(KubeletReply::Silent | KubeletReply::Blocked) | None => Verdict::Unconfirmed,
             },
             grace_seconds: reports
                 .clone()
@@ -123,7 +128,7 @@ pub fn with_verdict(nodes: &[SilentNode], verdict: Verdict) -> BTreeSet<NodeName
 
 #[cfg(test)]
 mod tests {
-    use super::Probe::{Blocked, Replied, Silent};
+    use super::KubeletReply::{Blocked, Replied, Silent};
     use super::Verdict::{Failed, MajoritySilent, Reachable, Unconfirmed};
     use super::*;
 
@@ -137,7 +142,7 @@ mod tests {
         }
     }
 
-    fn cluster(nodes: &str, reports: &[(char, &str)], probes: &[(char, Probe)]) -> Verdicts {
+    fn cluster(nodes: &str, reports: &[(char, &str)], probes: &[(char, KubeletReply)]) -> Verdicts {
         let mut verdicts = Verdicts::default();
         verdicts.set_ready(nodes.chars().map(String::from).collect());
         let all = nodes.chars().map(|node| report(node, ""));

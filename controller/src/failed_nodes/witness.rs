@@ -16,7 +16,7 @@ pub enum Reply {
 
 /// The result of the controller's latest probe of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Probe {
+pub enum KubeletReply {
     /// The node's kernel accepted or refused a connection.
     Replied,
     /// The node did not reply.
@@ -25,7 +25,7 @@ pub enum Probe {
     Blocked,
 }
 
-impl Probe {
+impl KubeletReply {
     /// One control that fails is enough, because many network plugins never block a pod's own node.
     #[must_use]
     pub fn judge(suspect: Reply, controls: &[Reply]) -> Self {
@@ -39,21 +39,21 @@ impl Probe {
 
 #[cfg(test)]
 mod tests {
-    use super::Probe;
+    use super::KubeletReply;
     use super::Reply::{Accepted, None, Refused};
 
     #[test]
     fn probe_counts_only_if_healthy_nodes_reply_differently() {
         for (suspect, control, expected) in [
-            (None, Accepted, Probe::Silent),
-            (None, Refused, Probe::Silent),
-            (None, None, Probe::Blocked),
-            (Refused, Accepted, Probe::Replied),
-            (Refused, None, Probe::Replied),
-            (Refused, Refused, Probe::Blocked),
-            (Accepted, Accepted, Probe::Replied),
+            (None, Accepted, KubeletReply::Silent),
+            (None, Refused, KubeletReply::Silent),
+            (None, None, KubeletReply::Blocked),
+            (Refused, Accepted, KubeletReply::Replied),
+            (Refused, None, KubeletReply::Replied),
+            (Refused, Refused, KubeletReply::Blocked),
+            (Accepted, Accepted, KubeletReply::Replied),
         ] {
-            let judged = Probe::judge(suspect, &[Accepted, control]);
+            let judged = KubeletReply::judge(suspect, &[Accepted, control]);
             assert_eq!(judged, expected, "{suspect:?}, {control:?}");
         }
     }

@@ -22,7 +22,7 @@ use ferrolb_core::key::{NodeName, ObjectKey};
 pub use node_filter::{DRAIN_TAINTS, NodeFilter};
 pub use share::{even_share, succession_key};
 pub use troubles::{Fitness, PLUGIN_DOWN_TAINT, Troubles};
-pub use verdicts::{Verdict, Verdicts};
+pub use verdicts::{NodeEligibility, Verdicts};
 pub use views::{Endpoint, NodeView, ServiceView, SliceView, Trouble};
 
 /// What the API server last reported. Large values are boxed, because the maps have spare capacity.

@@ -9,7 +9,7 @@ use super::{Endpoint, NodeFilter, NodeView, ServiceView};
 
 /// Whether one node may serve the IP.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Verdict {
+pub struct NodeEligibility {
     /// Why the node may not serve the IP; none if it may.
     pub ineligible: Option<Ineligible>,
     /// The policy is `Local`, and all endpoints on the node are terminating.
@@ -62,7 +62,7 @@ impl<'a> Verdicts<'a> {
 
     /// The verdict about the node with this name.
     #[must_use]
-    pub fn of(&self, name: &str) -> Verdict {
+    pub fn of(&self, name: &str) -> NodeEligibility {
         let served = match &self.policy {
             Policy::Cluster(served) => Some(served),
             Policy::Local(by_node) => by_node.get(&Endpoint::new(Some(name), false)),
@@ -79,7 +79,7 @@ impl<'a> Verdicts<'a> {
             }
             of_node => of_node,
         };
-        Verdict {
+        NodeEligibility {
             ineligible,
             is_terminating: served == Served::Terminating,
         }

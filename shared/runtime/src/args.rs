@@ -39,7 +39,7 @@ pub struct CommonArgs {
     /// Request this path from the running program, print the response, and exit with
     /// 0 on status 200. For `exec` probes.
     #[arg(long, value_enum, value_name = "PAGE")]
-    pub probe: Option<Probe>,
+    pub probe: Option<HealthPage>,
 
     /// Log filter: a level, or directives such as `info,ferrolb_speaker=debug`.
     // The client logs every refused connection; the watches log once per outage. Of the gossip
@@ -67,7 +67,7 @@ impl CommonArgs {
 
 /// A page of the running program, to be requested by itself.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum Probe {
+pub enum HealthPage {
     /// Whether the program responds.
     Livez,
     /// Whether it is ready.

@@ -21,7 +21,7 @@ use super::counters::{DropReason, GossipCounters};
 use super::fragments;
 use super::message::Message;
 use super::seal::{self, Key, Keyring, NONCE_LEN, OpenError, Purpose, SealError};
-use super::session::{self, SessionId, Sessions, Stamp, Verdict};
+use super::session::{self, ReplayCheck, SessionId, Sessions, Stamp};
 use super::udp;
 
 /// Whether datagrams to and from an address pass. In production all pass; tests
@@ -227,12 +227,12 @@ impl Link {
             state.sessions = fresh;
         }
         match state.sessions.receive(&stamp, from, Instant::now()) {
-            Verdict::Accept => Ok(Received::Part {
+            ReplayCheck::Accept => Ok(Received::Part {
                 from,
                 fragment: fragment.to_vec(),
             }),
-            Verdict::Refuse => Err(DropReason::Replayed),
-            Verdict::Greet => {
+            ReplayCheck::Refuse => Err(DropReason::Replayed),
+            ReplayCheck::Greet => {
                 if !fragment.is_empty() {
                     self.greet(&mut state.sessions, from, stamp.by);
                 }

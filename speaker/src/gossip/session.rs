@@ -40,7 +40,7 @@ pub(super) struct Stamp {
 
 /// What to do with a datagram.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Verdict {
+pub(super) enum ReplayCheck {
     /// The datagram is new.
     Accept,
     /// The sender must first learn this speaker's session id.
@@ -100,25 +100,30 @@ impl Sessions {
     }
 
     /// Judges a datagram of the speaker that receives gossip at `sender`.
-    pub(super) fn receive(&mut self, stamp: &Stamp, sender: SocketAddr, now: Instant) -> Verdict {
+    pub(super) fn receive(
+        &mut self,
+        stamp: &Stamp,
+        sender: SocketAddr,
+        now: Instant,
+    ) -> ReplayCheck {
         if stamp.by == self.session() {
-            return Verdict::Refuse;
+            return ReplayCheck::Refuse;
         }
         if stamp.to != self.session() {
             // A fresh datagram has a higher number than all earlier ones of its session.
             let heard = self.heard.get(&stamp.by);
             let is_stale = heard.is_some_and(|window| window.latest >= stamp.number);
             return if is_stale || !self.may_greet(now) {
-                Verdict::Refuse
+                ReplayCheck::Refuse
             } else {
-                Verdict::Greet
+                ReplayCheck::Greet
             };
         }
         if !self.heard.entry(stamp.by).or_default().add(stamp.number) {
-            return Verdict::Refuse;
+            return ReplayCheck::Refuse;
         }
         self.at.insert(sender, stamp.by);
-        Verdict::Accept
+        ReplayCheck::Accept
     }
 
     fn session(&self) -> SessionId {

@@ -16,11 +16,11 @@ const LATEST: Duration = Duration::from_secs(1);
 #[derive(Debug, Default)]
 pub struct Prober {
     queue: Deadlines<IpAddr, Instant>,
-    open: BTreeMap<IpAddr, Probe>,
+    open: BTreeMap<IpAddr, ProbeSchedule>,
 }
 
 #[derive(Debug)]
-struct Probe {
+struct ProbeSchedule {
     gap: Duration,
     until: Instant,
 }
@@ -29,16 +29,16 @@ impl Prober {
     /// Probes an IP from `from` until `until`.
     pub fn start(&mut self, ip: IpAddr, from: Instant, until: Instant) {
         let gap = until.saturating_duration_since(from) / PROBES;
-        self.plan(ip, from, Probe { gap, until });
+        self.plan(ip, from, ProbeSchedule { gap, until });
     }
 
     /// Asks for an IP once.
     pub fn ask(&mut self, ip: IpAddr, next: Instant) {
         let (gap, until) = (LATEST, next + LATEST);
-        self.plan(ip, next, Probe { gap, until });
+        self.plan(ip, next, ProbeSchedule { gap, until });
     }
 
-    fn plan(&mut self, ip: IpAddr, next: Instant, probe: Probe) {
+    fn plan(&mut self, ip: IpAddr, next: Instant, probe: ProbeSchedule) {
         self.queue.set(ip, next);
         self.open.insert(ip, probe);
     }

@@ -25,7 +25,7 @@ use tokio::time::{sleep, timeout};
 
 use self::objects::Slice;
 use self::probes::Probes;
-use self::watches::Seen;
+use self::watches::WatchedObjects;
 use super::leadership::Leadership;
 use super::watches::Sources;
 use crate::api_address::{Health, Ranking, servers, without_failed};
@@ -53,7 +53,7 @@ impl ApiAddress {
     /// When there are no credentials for the probes.
     pub async fn run(self) -> Result<(), ClientError> {
         let probes = Probes::new(config().await?, self.address);
-        let (sender, seen) = watch::channel(Seen::default());
+        let (sender, seen) = watch::channel(WatchedObjects::default());
         tokio::join!(
             watches::run(&self.sources, sender),
             self.follow_probes(probes, &seen),
@@ -62,7 +62,7 @@ impl ApiAddress {
         Ok(())
     }
 
-    async fn follow_probes(&self, mut probes: Probes, seen: &watch::Receiver<Seen>) {
+    async fn follow_probes(&self, mut probes: Probes, seen: &watch::Receiver<WatchedObjects>) {
         let (mut ranking, mut outage) = (Ranking::default(), Outage::default());
         loop {
             let next = sleep(INTERVAL);
@@ -80,13 +80,13 @@ impl ApiAddress {
 
     async fn round(
         &self,
-        seen: &watch::Receiver<Seen>,
+        seen: &watch::Receiver<WatchedObjects>,
         probes: &mut Probes,
         ranking: &mut Ranking,
     ) -> kube::Result<()> {
         let (present, mut wanted, servers, port) = {
             let seen = seen.borrow();
-            let Seen {
+            let WatchedObjects {
                 service: Some(service),
                 advertised: Some(advertised),
                 slice: Some(present),
@@ -121,7 +121,7 @@ impl ApiAddress {
         self.write(&present, &wanted).await
     }
 
-    async fn follow_failures(&self, mut seen: watch::Receiver<Seen>) {
+    async fn follow_failures(&self, mut seen: watch::Receiver<WatchedObjects>) {
         let (mut silent_nodes, mut outage) = (self.sources.verdicts.clone(), Outage::default());
         loop {
             let present = seen.borrow_and_update().slice.clone().unwrap_or_default();

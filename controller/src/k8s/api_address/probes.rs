@@ -24,11 +24,11 @@ const CERTIFICATE_INTERVAL: Duration = Duration::from_secs(30);
 pub(super) struct Probes {
     config: Config,
     address: IpAddr,
-    servers: BTreeMap<SocketAddr, Probe>,
+    servers: BTreeMap<SocketAddr, ServerConnection>,
 }
 
 /// The connection to one server, and the last check of its certificate.
-struct Probe {
+struct ServerConnection {
     server: OneServer,
     certificate: Option<(Instant, bool)>,
 }
@@ -82,12 +82,12 @@ impl Probes {
     async fn probe(
         &self,
         socket: SocketAddr,
-        known: Option<Probe>,
-    ) -> kube::Result<(Probe, Health)> {
+        known: Option<ServerConnection>,
+    ) -> kube::Result<(ServerConnection, Health)> {
         let connect = |certified| OneServer::new(self.config.clone(), socket, certified);
         let mut probe = match known {
             Some(probe) => probe,
-            None => Probe {
+            None => ServerConnection {
                 server: connect(None)?,
                 certificate: None,
             },

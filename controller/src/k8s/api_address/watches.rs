@@ -13,7 +13,7 @@ use crate::k8s::watches::Sources;
 
 /// The objects as last seen.
 #[derive(Debug, Default)]
-pub(super) struct Seen {
+pub(super) struct WatchedObjects {
     pub(super) service: Option<Service>,
     pub(super) advertised: Option<Advertised>,
     /// None before the first list.
@@ -21,7 +21,7 @@ pub(super) struct Seen {
 }
 
 /// Keeps `seen` up to date until dropped.
-pub(super) async fn run(sources: &Sources, seen: watch::Sender<Seen>) {
+pub(super) async fn run(sources: &Sources, seen: watch::Sender<WatchedObjects>) {
     let (client, answers) = (&sources.client, &sources.answers);
     let namespace = &sources.namespaces.own;
     let named = |name: &str| Selection::all().fields(&format!("metadata.name={name}"));
@@ -51,7 +51,10 @@ pub(super) async fn run(sources: &Sources, seen: watch::Sender<Seen>) {
     );
 }
 
-fn update(seen: &watch::Sender<Seen>, change: impl FnOnce(&mut Seen)) -> Ready<()> {
+fn update(
+    seen: &watch::Sender<WatchedObjects>,
+    change: impl FnOnce(&mut WatchedObjects),
+) -> Ready<()> {
     seen.send_modify(change);
     ready(())
 }

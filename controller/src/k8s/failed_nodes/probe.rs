@@ -15,7 +15,7 @@ use tokio::net::TcpStream;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use crate::failed_nodes::witness::{Probe, Reply};
+use crate::failed_nodes::witness::{KubeletReply, Reply};
 use crate::k8s::nodes::Nodes;
 
 const KUBELET_PORT: u16 = 10250;
@@ -36,7 +36,7 @@ const MAX_CONTROLS: usize = 3;
 pub(super) struct Prober {
     pub(super) nodes: watch::Receiver<Nodes>,
     pub(super) verdicts: watch::Receiver<Vec<SilentNode>>,
-    pub(super) results: mpsc::Sender<(NodeName, Probe)>,
+    pub(super) results: mpsc::Sender<(NodeName, KubeletReply)>,
 }
 
 impl Prober {
@@ -55,7 +55,7 @@ impl Prober {
                 result @ None if warnings.failed(result) => {
                     tracing::warn!(node, "cannot probe this node, because it has no InternalIP");
                 }
-                result @ Some(Probe::Blocked) if warnings.failed(result) => tracing::warn!(
+                result @ Some(KubeletReply::Blocked) if warnings.failed(result) => tracing::warn!(
                     node,
                     "healthy nodes fail the probe too, so only the speakers judge this node; \
                      let the controller reach TCP port {KUBELET_PORT} of all nodes"
@@ -76,18 +76,18 @@ impl Prober {
         loop {
             let next = sleep(TIMEOUT);
             match self.probe(node).await {
-                Some(Probe::Blocked) => sleep(INTERVAL).await,
+                Some(KubeletReply::Blocked) => sleep(INTERVAL).await,
                 _ => next.await,
             }
         }
     }
 
     /// Probes once, and passes the result on.
-    async fn probe(&self, node: &str) -> Option<Probe> {
+    async fn probe(&self, node: &str) -> Option<KubeletReply> {
         let suspect = self.reply(node).await?;
         let controls = self.controls(node, suspect);
         let controls = join_all(controls.iter().map(|control| self.reply(control))).await;
-        let result = Probe::judge(suspect, &Vec::from_iter(controls.into_iter().flatten()));
+        let result = KubeletReply::judge(suspect, &Vec::from_iter(controls.into_iter().flatten()));
         // The receiver outlives the probes.
         drop(self.results.send((node.to_owned(), result)).await);
         Some(result)

@@ -40,12 +40,12 @@ pub struct Access {
 #[derive(Default)]
 struct Answers {
     /// Token, path, answer, and since when it is known.
-    last: VecDeque<(String, &'static str, Verdict, Instant)>,
+    last: VecDeque<(String, &'static str, AccessDecision, Instant)>,
 }
 
 /// Whether a reader gets a page.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Verdict {
+pub enum AccessDecision {
     /// Yes.
     Allowed,
     /// There is no token, or it is not valid here.
@@ -67,18 +67,23 @@ impl Access {
     }
 
     /// Whether a client at this address, perhaps with a token, may read the page at `path`.
-    pub async fn check(&self, peer: IpAddr, token: Option<&str>, path: &'static str) -> Verdict {
+    pub async fn check(
+        &self,
+        peer: IpAddr,
+        token: Option<&str>,
+        path: &'static str,
+    ) -> AccessDecision {
         if peer.to_canonical().is_loopback() {
-            return Verdict::Allowed;
+            return AccessDecision::Allowed;
         }
         match token {
             Some(token) => self.answer(token, path).await,
-            None => Verdict::Unknown,
+            None => AccessDecision::Unknown,
         }
     }
 
     /// One question is put at a time; the others wait for it, and may know the answer then.
-    async fn answer(&self, token: &str, path: &'static str) -> Verdict {
+    async fn answer(&self, token: &str, path: &'static str) -> AccessDecision {
         let mut answers = self.answers.lock().await;
         answers
             .last
@@ -95,9 +100,9 @@ impl Access {
             Ok(Ok(verdict)) => verdict,
             Ok(Err(error)) => {
                 tracing::debug!(error = %Chain(&error), path, "cannot check a token");
-                Verdict::Undecided
+                AccessDecision::Undecided
             }
-            Err(_) => Verdict::Undecided,
+            Err(_) => AccessDecision::Undecided,
         };
         if answers.last.len() == REMEMBERED {
             answers.last.pop_front();
@@ -107,7 +112,7 @@ impl Access {
         verdict
     }
 
-    async fn review(&self, token: &str, path: &str) -> kube::Result<Verdict> {
+    async fn review(&self, token: &str, path: &str) -> kube::Result<AccessDecision> {
         let review = TokenReview {
             spec: TokenReviewSpec {
                 audiences: Some(vec![AUDIENCE.to_owned()]),
@@ -125,13 +130,13 @@ impl Access {
             .user
             .filter(|_| status.authenticated == Some(true) && for_us)
         else {
-            return Ok(Verdict::Unknown);
+            return Ok(AccessDecision::Unknown);
         };
         let reviews: Api<SubjectAccessReview> = Api::all(self.client.clone());
         let answer = reviews.create(&create, &may_get(user, path)).await?.status;
         Ok(match answer.is_some_and(|status| status.allowed) {
-            true => Verdict::Allowed,
-            false => Verdict::Forbidden,
+            true => AccessDecision::Allowed,
+            false => AccessDecision::Forbidden,
         })
     }
 }
@@ -153,7 +158,7 @@ fn may_get(user: UserInfo, path: &str) -> SubjectAccessReview {
     }
 }
 
-impl Verdict {
+impl AccessDecision {
     /// What a reader gets instead of the page, with the next step; `None` if allowed.
     #[must_use]
     pub const fn refusal(self) -> Option<(StatusCode, &'static str)> {
@@ -188,7 +193,7 @@ mod tests {
     use serde_json::{Value, json};
     use tokio::time::{Instant, advance};
 
-    use super::{Access, LIFETIME, Verdict};
+    use super::{Access, AccessDecision, LIFETIME};
 
     /// An API server that knows the tokens `reader` and `other`, of which the first may
     /// get `/state`, and `elsewhere`, which is for another audience. Counts questions.
@@ -224,7 +229,7 @@ mod tests {
         }
     }
 
-    async fn check(access: &Access, peer: &str, token: Option<&str>) -> Verdict {
+    async fn check(access: &Access, peer: &str, token: Option<&str>) -> AccessDecision {
         let peer: IpAddr = peer.parse().unwrap();
         access.check(peer, token, "/state").await
     }
@@ -233,15 +238,18 @@ mod tests {
     async fn readers_are_on_the_same_host_or_allowed_by_kubernetes() {
         let (access, asked) = access();
         for peer in ["127.0.0.1", "::1", "::ffff:127.0.0.1"] {
-            assert_eq!(check(&access, peer, None).await, Verdict::Allowed);
+            assert_eq!(check(&access, peer, None).await, AccessDecision::Allowed);
         }
-        assert_eq!(check(&access, "192.0.2.1", None).await, Verdict::Unknown);
+        assert_eq!(
+            check(&access, "192.0.2.1", None).await,
+            AccessDecision::Unknown
+        );
         assert_eq!(asked.load(Ordering::Relaxed), 0);
         for (token, verdict) in [
-            ("reader", Verdict::Allowed),
-            ("other", Verdict::Forbidden),
-            ("elsewhere", Verdict::Unknown),
-            ("invented", Verdict::Unknown),
+            ("reader", AccessDecision::Allowed),
+            ("other", AccessDecision::Forbidden),
+            ("elsewhere", AccessDecision::Unknown),
+            ("invented", AccessDecision::Unknown),
         ] {
             let found = check(&access, "192.0.2.1", Some(token)).await;
             assert_eq!(found, verdict, "{token}");

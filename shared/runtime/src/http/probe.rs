@@ -6,7 +6,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::process::ExitCode;
 use std::time::Duration;
 
-use crate::args::{CommonArgs, Probe};
+use crate::args::{CommonArgs, HealthPage};
 
 /// The longest wait for the running program.
 const TIMEOUT: Duration = Duration::from_secs(3);
@@ -26,10 +26,10 @@ pub fn run(args: &CommonArgs) -> Option<ExitCode> {
 }
 
 /// The text of the page, and whether its status is 200.
-pub(super) fn probe(address: SocketAddr, page: Probe) -> (String, bool) {
+pub(super) fn probe(address: SocketAddr, page: HealthPage) -> (String, bool) {
     let path = match page {
-        Probe::Livez => "/livez",
-        Probe::Readyz => "/readyz",
+        HealthPage::Livez => "/livez",
+        HealthPage::Readyz => "/readyz",
     };
     match request(address, path) {
         Ok(response) => {

@@ -21,7 +21,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::server::Peer;
 use super::{Pages, Render, probe, servers};
-use crate::args::{CommonArgs, Probe};
+use crate::args::{CommonArgs, HealthPage};
 use crate::metrics::Metrics;
 use crate::ready::Readiness;
 use crate::tasks::Tasks;
@@ -308,15 +308,15 @@ async fn the_program_probes_itself() {
         let probe = move || probe::probe(address, page);
         tokio::task::spawn_blocking(probe).await.unwrap()
     };
-    assert_eq!(probed(Probe::Livez).await, ("ok\n".to_owned(), true));
+    assert_eq!(probed(HealthPage::Livez).await, ("ok\n".to_owned(), true));
     let pending = server.readiness.expect("lists");
-    let (text, ready) = probed(Probe::Readyz).await;
+    let (text, ready) = probed(HealthPage::Readyz).await;
     assert_eq!((text.as_str(), ready), ("waiting for: lists\n", false));
     drop(pending);
-    assert!(probed(Probe::Readyz).await.1);
+    assert!(probed(HealthPage::Readyz).await.1);
     server.cancel.cancel();
     server.tasks.run(&server.cancel).await.unwrap();
-    assert!(!probed(Probe::Livez).await.1);
+    assert!(!probed(HealthPage::Livez).await.1);
 }
 
 #[tokio::test]

@@ -4,7 +4,7 @@
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-use super::{GREETINGS_MAX, SESSIONS_MAX, Sessions, Stamp, Verdict, read_header, write_header};
+use super::{GREETINGS_MAX, ReplayCheck, SESSIONS_MAX, Sessions, Stamp, read_header, write_header};
 
 fn at(host: u8) -> SocketAddr {
     ([10, 0, 0, host], 9618).into()
@@ -18,9 +18,9 @@ fn start(number: u8) -> Sessions {
 fn acquainted() -> (Sessions, Sessions, Instant) {
     let (mut a, mut b, now) = (start(1), start(2), Instant::now());
     let first = a.stamp(at(2), None);
-    assert_eq!(b.receive(&first, at(1), now), Verdict::Greet);
+    assert_eq!(b.receive(&first, at(1), now), ReplayCheck::Greet);
     let greeting = b.stamp(at(1), Some(first.by));
-    assert_eq!(a.receive(&greeting, at(2), now), Verdict::Accept);
+    assert_eq!(a.receive(&greeting, at(2), now), ReplayCheck::Accept);
     (a, b, now)
 }
 
@@ -28,18 +28,18 @@ fn acquainted() -> (Sessions, Sessions, Instant) {
 fn a_datagram_is_accepted_once() {
     let (mut a, mut b, now) = acquainted();
     let stamp = a.stamp(at(2), None);
-    assert_eq!(b.receive(&stamp, at(1), now), Verdict::Accept);
-    assert_eq!(b.receive(&stamp, at(1), now), Verdict::Refuse);
-    assert_eq!(b.receive(&stamp, at(9), now), Verdict::Refuse);
+    assert_eq!(b.receive(&stamp, at(1), now), ReplayCheck::Accept);
+    assert_eq!(b.receive(&stamp, at(1), now), ReplayCheck::Refuse);
+    assert_eq!(b.receive(&stamp, at(9), now), ReplayCheck::Refuse);
 }
 
 #[test]
 fn an_answer_is_accepted_without_a_greeting() {
     let (mut a, mut b, now) = acquainted();
     let stamp = a.stamp(at(2), None);
-    assert_eq!(b.receive(&stamp, at(1), now), Verdict::Accept);
+    assert_eq!(b.receive(&stamp, at(1), now), ReplayCheck::Accept);
     let answer = b.stamp(at(1), None);
-    assert_eq!(a.receive(&answer, at(2), now), Verdict::Accept);
+    assert_eq!(a.receive(&answer, at(2), now), ReplayCheck::Accept);
 }
 
 #[test]
@@ -48,7 +48,7 @@ fn datagrams_may_overtake_each_other() {
     let mut stamps: Vec<Stamp> = (0..64).map(|_| a.stamp(at(2), None)).collect();
     stamps.reverse();
     for stamp in &stamps {
-        assert_eq!(b.receive(stamp, at(1), now), Verdict::Accept);
+        assert_eq!(b.receive(stamp, at(1), now), ReplayCheck::Accept);
     }
 }
 
@@ -57,10 +57,10 @@ fn a_copy_is_refused_however_old_it_is() {
     let (mut a, mut b, now) = acquainted();
     let stamps: Vec<Stamp> = (0..1_000).map(|_| a.stamp(at(2), None)).collect();
     for stamp in &stamps {
-        assert_eq!(b.receive(stamp, at(1), now), Verdict::Accept);
+        assert_eq!(b.receive(stamp, at(1), now), ReplayCheck::Accept);
     }
     for stamp in &stamps {
-        assert_eq!(b.receive(stamp, at(1), now), Verdict::Refuse);
+        assert_eq!(b.receive(stamp, at(1), now), ReplayCheck::Refuse);
     }
 }
 
@@ -69,19 +69,22 @@ fn what_was_made_for_a_former_start_is_not_accepted() {
     let (mut a, _, now) = acquainted();
     let recorded = a.stamp(at(2), None);
     let mut restarted = start(3);
-    assert_eq!(restarted.receive(&recorded, at(1), now), Verdict::Greet);
+    assert_eq!(restarted.receive(&recorded, at(1), now), ReplayCheck::Greet);
     let greeting = restarted.stamp(at(1), Some(recorded.by));
-    assert_eq!(a.receive(&greeting, at(2), now), Verdict::Accept);
+    assert_eq!(a.receive(&greeting, at(2), now), ReplayCheck::Accept);
     let again = a.stamp(at(2), None);
-    assert_eq!(restarted.receive(&again, at(1), now), Verdict::Accept);
-    assert_eq!(restarted.receive(&recorded, at(1), now), Verdict::Refuse);
+    assert_eq!(restarted.receive(&again, at(1), now), ReplayCheck::Accept);
+    assert_eq!(
+        restarted.receive(&recorded, at(1), now),
+        ReplayCheck::Refuse
+    );
 }
 
 #[test]
 fn a_speakers_own_datagrams_are_refused() {
     let (mut a, now) = (start(1), Instant::now());
     let own = a.stamp(at(2), None);
-    assert_eq!(a.receive(&own, at(9), now), Verdict::Refuse);
+    assert_eq!(a.receive(&own, at(9), now), ReplayCheck::Refuse);
 }
 
 #[test]
@@ -91,7 +94,7 @@ fn greetings_are_limited() {
     let mut greeted = |now| {
         let verdicts = (0..GREETINGS_MAX * 2).map(|_| b.receive(&replayed, at(1), now));
         verdicts
-            .filter(|verdict| *verdict == Verdict::Greet)
+            .filter(|verdict| *verdict == ReplayCheck::Greet)
             .count()
     };
     let most = usize::try_from(GREETINGS_MAX).unwrap();
@@ -108,7 +111,7 @@ fn no_more_than_a_bounded_number_of_starts_is_remembered() {
     while !b.are_full() {
         by += 1;
         let stamp = Stamp { by, number: 1, to };
-        assert_eq!(b.receive(&stamp, at(1), now), Verdict::Accept);
+        assert_eq!(b.receive(&stamp, at(1), now), ReplayCheck::Accept);
     }
     assert_eq!(b.heard.len(), SESSIONS_MAX + 1);
 }

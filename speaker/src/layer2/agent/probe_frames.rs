@@ -6,7 +6,7 @@ use ferrolb_core::key::NodeName;
 
 use super::output::Output;
 use crate::layer2::links::LanLink;
-use crate::layer2::liveness::method::Probe;
+use crate::layer2::liveness::method::PeerProbe;
 use crate::layer2::liveness::targets::Adjacency;
 use crate::layer2::peers::Peers;
 use crate::layer2::wire::frame::{Frame, FrameKind};
@@ -19,13 +19,13 @@ const IPS: usize = 4;
 /// The output that sends a probe from node `me`; none if the peer has no address to request.
 pub(super) fn output(
     me: &NodeName,
-    (to, adjacency, probe): (NodeName, Adjacency, Probe),
+    (to, adjacency, probe): (NodeName, Adjacency, PeerProbe),
     peers: &Peers,
     links: &[LanLink],
 ) -> Option<Output> {
     let send = |frame| Output::Send(adjacency.link, frame);
     match probe {
-        Probe::Hello(form, nonce) => Some(Output::Hello {
+        PeerProbe::Hello(form, nonce) => Some(Output::Hello {
             link: adjacency.link,
             mac: adjacency.mac,
             request: HelloRequest {
@@ -35,8 +35,8 @@ pub(super) fn output(
                 nonce,
             },
         }),
-        Probe::Request => request(&to, adjacency, peers, links).map(send),
-        Probe::KernelRequest => kernel_request(adjacency, links).map(send),
+        PeerProbe::Request => request(&to, adjacency, peers, links).map(send),
+        PeerProbe::KernelRequest => kernel_request(adjacency, links).map(send),
     }
 }
 

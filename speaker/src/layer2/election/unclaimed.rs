@@ -18,10 +18,10 @@ const MEMORY: Duration = Duration::from_secs(600);
 
 /// The sightings of each such IP.
 #[derive(Debug, Default)]
-pub(super) struct Unclaimed(BTreeMap<IpAddr, Seen>);
+pub(super) struct Unclaimed(BTreeMap<IpAddr, Episodes>);
 
 #[derive(Debug)]
-struct Seen {
+struct Episodes {
     /// The first and the latest frame of the current episode.
     since: Instant,
     last: Instant,
@@ -45,7 +45,7 @@ impl Unclaimed {
         } else {
             GOSSIP_LAG
         };
-        let seen = self.0.entry(ip).or_insert(Seen {
+        let seen = self.0.entry(ip).or_insert(Episodes {
             since: now,
             last: now,
             times: 1,

@@ -19,7 +19,7 @@ use crate::layer2::wire::rate::Used;
 
 /// One frame to send to a peer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Probe {
+pub enum PeerProbe {
     /// A hello in this form, with this nonce.
     Hello(HelloForm, u64),
     /// A request for one of the peer's IPs, or for the node's own address if the peer owns none.

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use ferrolb_core::key::NodeName;
 
 use super::link_health::LinkHealth;
-use super::method::{Probe, RequestTurns};
+use super::method::{PeerProbe, RequestTurns};
 use super::rounds::{self, Rounds};
 use super::session::Session;
 use super::state::{Corroboration, State, Transition};
@@ -242,7 +242,7 @@ impl Monitor {
     }
 
     /// The probes to send now.
-    pub fn due(&mut self, now: Instant) -> Vec<(NodeName, Adjacency, Probe)> {
+    pub fn due(&mut self, now: Instant) -> Vec<(NodeName, Adjacency, PeerProbe)> {
         let mut probes = Vec::new();
         let doubtful = self.doubtful_links(now);
         let is_any_due = (self.table.sessions()).any(|(_, it)| it.schedule.is_due(false, now));
@@ -272,10 +272,14 @@ impl Monitor {
             probes.extend(frames.map(|frame| (node.clone(), adjacency, frame)));
         }
         for (node, adjacency, probe) in self.rounds.due(&mut self.table, now) {
-            if let Probe::Hello(_, nonce) = probe
+            if let PeerProbe::Hello(_, nonce) = probe
                 && self.table.session(&node).is_some_and(has_only_arp)
             {
-                probes.push((node.clone(), adjacency, Probe::Hello(HelloForm::Arp, nonce)));
+                probes.push((
+                    node.clone(),
+                    adjacency,
+                    PeerProbe::Hello(HelloForm::Arp, nonce),
+                ));
             }
             probes.push((node, adjacency, probe));
         }

@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use ferrolb_core::key::NodeName;
 
-use super::method::Probe;
+use super::method::PeerProbe;
 use super::paths::Suspicion;
 use super::table::Neighbours;
 use super::targets::Adjacency;
@@ -17,7 +17,7 @@ use crate::layer2::wire::hello::HelloForm;
 /// The most witnesses that a round probes on one link.
 const WITNESSES: usize = 3;
 /// Any fresh reply proves a path, so rounds use a nonce that no session has.
-const HELLO: Probe = Probe::Hello(HelloForm::Plain, 0);
+const HELLO: PeerProbe = PeerProbe::Hello(HelloForm::Plain, 0);
 
 /// The schedule of the rounds.
 #[derive(Debug, Default)]
@@ -49,7 +49,7 @@ impl Rounds {
         &mut self,
         table: &mut Neighbours,
         now: Instant,
-    ) -> Vec<(NodeName, Adjacency, Probe)> {
+    ) -> Vec<(NodeName, Adjacency, PeerProbe)> {
         if suspects(table).next().is_none() {
             self.began = None;
             return Vec::new();
@@ -91,7 +91,7 @@ fn suspects(table: &Neighbours) -> impl Iterator<Item = (&NodeName, u32, &Suspic
 }
 
 /// The probes of one round.
-fn probes(table: &Neighbours) -> Vec<(NodeName, Adjacency, Probe)> {
+fn probes(table: &Neighbours) -> Vec<(NodeName, Adjacency, PeerProbe)> {
     let mut probes = Vec::new();
     let mut send = |node: &NodeName, link: Option<u32>, probe| {
         let session = table.session(node);
@@ -110,7 +110,7 @@ fn probes(table: &Neighbours) -> Vec<(NodeName, Adjacency, Probe)> {
         }
     }
     for (node, link, _) in suspects(table).filter(|(.., it)| it.needs_request()) {
-        send(node, Some(link), Probe::KernelRequest);
+        send(node, Some(link), PeerProbe::KernelRequest);
     }
     probes
 }

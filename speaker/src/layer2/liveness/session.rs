@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use super::method::{Fallback, Method, Probe};
+use super::method::{Fallback, Method, PeerProbe};
 use super::paths::Paths;
 use super::state::{Corroboration, Evidence, Status};
 use super::targets::{Adjacency, Role, Target};
@@ -296,7 +296,7 @@ impl Session {
         &mut self,
         nonce: u64,
         now: Instant,
-    ) -> Option<(Adjacency, [Option<Probe>; 3])> {
+    ) -> Option<(Adjacency, [Option<PeerProbe>; 3])> {
         let adjacencies = &self.target.adjacencies;
         let turn = self.schedule.turn.checked_rem(adjacencies.len())?;
         let adjacency = *adjacencies.get(turn)?;
@@ -325,9 +325,9 @@ impl Session {
         // The responder drops a reply that follows the reply to a later hello, so the preferred
         // plain hello goes second.
         let frames = [
-            arp_hello.then_some(Probe::Hello(HelloForm::Arp, nonce)),
-            Some(Probe::Hello(HelloForm::Plain, nonce)),
-            request.then_some(Probe::Request),
+            arp_hello.then_some(PeerProbe::Hello(HelloForm::Arp, nonce)),
+            Some(PeerProbe::Hello(HelloForm::Plain, nonce)),
+            request.then_some(PeerProbe::Request),
         ];
         Some((adjacency, frames))
     }

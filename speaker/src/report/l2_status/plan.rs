@@ -10,7 +10,7 @@ use crate::report::l2_status::{L2StatusChanges, Report};
 
 /// A change of this node's objects on the API server: names, and contents where they can
 /// be read.
-pub(super) type Seen = Change<(String, Option<Report>), String>;
+pub(super) type ObjectChange = Change<(String, Option<Report>), String>;
 
 /// The objects of this node, as they should be and as far as they are known.
 #[derive(Debug, Default)]
@@ -42,7 +42,7 @@ pub(super) enum Step {
 impl Objects {
     /// Follows a change on the API server. Of an object that was written, this speaker
     /// knows the content already.
-    pub(super) fn seen(&mut self, change: Option<Seen>) {
+    pub(super) fn seen(&mut self, change: Option<ObjectChange>) {
         match change {
             Some(Change::Reset(all)) => self.listed(all.into_iter().collect()),
             Some(Change::Delete(name)) => self.deleted(name),

@@ -20,7 +20,7 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
 use super::object::{self, Author};
-use super::plan::{Objects, Seen, Step};
+use super::plan::{ObjectChange, Objects, Step};
 use crate::report::l2_status::mailbox::ChangeReceiver;
 use crate::report::l2_status::{Report, label};
 
@@ -99,7 +99,7 @@ impl Writer {
     }
 
     /// Watches this node's objects, once the API server serves the kind.
-    async fn watch(&self, seen: mpsc::Sender<Seen>) {
+    async fn watch(&self, seen: mpsc::Sender<ObjectChange>) {
         let client = self.client.clone();
         let mut discovery = Discovery::new(client, [((), self.kind.resource())], NOT_SERVED_PAUSE);
         while discovery.next().await.is_empty() {
@@ -129,7 +129,7 @@ impl Writer {
         &self,
         objects: &mut Objects,
         changes: &mut ChangeReceiver,
-        mut seen: mpsc::Receiver<Seen>,
+        mut seen: mpsc::Receiver<ObjectChange>,
     ) {
         // Until the first list, nothing is known of what an earlier speaker has left.
         objects.seen(seen.recv().await);

@@ -1,7 +1,7 @@
 //! Claims about who may read `/state` over the network.
 
 use ferrolb_core::names::NAMESPACE;
-use ferrolb_runtime::http::access::{AUDIENCE, Access, Verdict};
+use ferrolb_runtime::http::access::{AUDIENCE, Access, AccessDecision};
 use k8s_openapi::api::core::v1::ServiceAccount;
 use k8s_openapi::api::rbac::v1::ClusterRoleBinding;
 use kube::Api;
@@ -30,17 +30,17 @@ pub(crate) async fn the_state_page_is_for_those_whom_kubernetes_allows(
         cluster.restricted().await?,
         cluster.speaker("node-1").await?,
     ];
-    let check = async |token: Option<&str>, expected: Verdict| {
+    let check = async |token: Option<&str>, expected: AccessDecision| {
         for client in &programs {
             let access = Access::new(client.clone());
             let verdict = access.check([192, 0, 2, 1].into(), token, "/state").await;
             assert_eq!(verdict, expected);
         }
     };
-    check(None, Verdict::Unknown).await;
-    check(Some("invented"), Verdict::Unknown).await;
-    check(Some(&of_the_api_server), Verdict::Unknown).await;
-    check(Some(&ours), Verdict::Forbidden).await;
+    check(None, AccessDecision::Unknown).await;
+    check(Some("invented"), AccessDecision::Unknown).await;
+    check(Some(&of_the_api_server), AccessDecision::Unknown).await;
+    check(Some(&ours), AccessDecision::Forbidden).await;
     let binding = json!({
         "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRoleBinding",
         "metadata": {"name": READER},
@@ -61,12 +61,12 @@ pub(crate) async fn the_state_page_is_for_those_whom_kubernetes_allows(
             .check([192, 0, 2, 1].into(), Some(&ours), "/state")
             .await
         {
-            Verdict::Allowed => Ok(()),
+            AccessDecision::Allowed => Ok(()),
             other => Err(format!("{other:?}")),
         }
     })
     .await?;
-    check(Some(&ours), Verdict::Allowed).await;
+    check(Some(&ours), AccessDecision::Allowed).await;
     bindings.delete(READER, &Default::default()).await?;
     Ok(())
 }

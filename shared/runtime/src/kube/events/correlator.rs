@@ -25,7 +25,7 @@ pub(super) struct EventKey {
 
 /// What to do with one Event.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Verdict {
+pub(super) enum Correlation {
     /// Write a new Event.
     New,
     /// Count it on the Event of this name.
@@ -60,7 +60,7 @@ struct Bucket {
 
 impl Correlator {
     /// Decides about one Event.
-    pub(super) fn judge(&mut self, key: &EventKey, now: Instant) -> Verdict {
+    pub(super) fn judge(&mut self, key: &EventKey, now: Instant) -> Correlation {
         self.sweep(now);
         let bucket = self.objects.entry(self.hasher.hash_one(&key.object));
         let allowed = bucket.or_insert_with(|| Bucket::full(now)).take(now);
@@ -68,15 +68,15 @@ impl Correlator {
         let again = again.map(|written| {
             written.count = written.count.saturating_add(1);
             written.last = now;
-            Verdict::Repeated {
+            Correlation::Repeated {
                 event: written.event.clone(),
                 count: written.count,
             }
         });
         match again {
-            _ if !allowed => Verdict::Withheld,
+            _ if !allowed => Correlation::Withheld,
             Some(again) => again,
-            None => Verdict::New,
+            None => Correlation::New,
         }
     }
 
@@ -133,7 +133,7 @@ impl Bucket {
 mod tests {
     use std::time::{Duration, Instant};
 
-    use super::{BURST, Correlator, EventKey, REFILL, REPEAT_WINDOW, Verdict};
+    use super::{BURST, Correlation, Correlator, EventKey, REFILL, REPEAT_WINDOW};
 
     fn event(object: &str, note: &str) -> EventKey {
         EventKey {
@@ -143,8 +143,8 @@ mod tests {
         }
     }
 
-    fn again(count: i32) -> Verdict {
-        Verdict::Repeated {
+    fn again(count: i32) -> Correlation {
+        Correlation::Repeated {
             event: "web.1".to_owned(),
             count,
         }
@@ -155,14 +155,14 @@ mod tests {
         let now = Instant::now();
         let mut correlator = Correlator::default();
         let key = event("web", "by node-1");
-        assert_eq!(correlator.judge(&key, now), Verdict::New);
+        assert_eq!(correlator.judge(&key, now), Correlation::New);
         correlator.written(&key, "web.1".to_owned(), now);
         assert_eq!(correlator.judge(&key, now), again(2));
         assert_eq!(correlator.judge(&key, now + REPEAT_WINDOW / 2), again(3));
         let other = event("web", "by node-2");
         assert_eq!(
             correlator.judge(&other, now + REPEAT_WINDOW / 2),
-            Verdict::New
+            Correlation::New
         );
     }
 
@@ -172,10 +172,16 @@ mod tests {
         let mut correlator = Correlator::default();
         let key = event("web", "by node-1");
         correlator.written(&key, "web.1".to_owned(), now);
-        assert_eq!(correlator.judge(&key, now + REPEAT_WINDOW), Verdict::New);
+        assert_eq!(
+            correlator.judge(&key, now + REPEAT_WINDOW),
+            Correlation::New
+        );
         correlator.written(&key, "web.1".to_owned(), now + REPEAT_WINDOW);
         correlator.forgotten(&key);
-        assert_eq!(correlator.judge(&key, now + REPEAT_WINDOW), Verdict::New);
+        assert_eq!(
+            correlator.judge(&key, now + REPEAT_WINDOW),
+            Correlation::New
+        );
     }
 
     #[test]
@@ -187,7 +193,7 @@ mod tests {
             for change in 0..10 {
                 let note = format!("{second}.{change}");
                 let now = start + Duration::from_secs(second);
-                if correlator.judge(&event("web", &note), now) == Verdict::New {
+                if correlator.judge(&event("web", &note), now) == Correlation::New {
                     written += 1;
                 }
             }
@@ -195,7 +201,7 @@ mod tests {
         let fair = u64::from(BURST) + 600 / REFILL.as_secs();
         assert!((fair - 2..=fair + 2).contains(&written), "{written}");
         let end = start + Duration::from_secs(600);
-        assert_eq!(correlator.judge(&event("dns", "x"), end), Verdict::New);
+        assert_eq!(correlator.judge(&event("dns", "x"), end), Correlation::New);
     }
 
     #[test]

@@ -13,7 +13,7 @@ use serde_json::json;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
-use super::correlator::{Correlator, EventKey, Verdict};
+use super::correlator::{Correlation, Correlator, EventKey};
 use super::quiet_period::{self, IdleSince};
 use super::{Counter, EventNote, Outcome, Reporter};
 
@@ -101,9 +101,9 @@ impl EventWriter {
         note.note = shortened(note.note, LONGEST_NOTE);
         let key = key(&note);
         match self.correlator.judge(&key, Instant::now()) {
-            Verdict::Withheld => Outcome::Dropped,
-            Verdict::New => self.create(note, key, at).await,
-            Verdict::Repeated { event, count } => {
+            Correlation::Withheld => Outcome::Dropped,
+            Correlation::New => self.create(note, key, at).await,
+            Correlation::Repeated { event, count } => {
                 let series = EventSeries {
                     count,
                     last_observed_time: MicroTime(at),

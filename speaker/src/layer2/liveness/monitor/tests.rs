@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
 use std::time::{Duration, Instant};
 
-use super::{Adjacency, HelloForm, Loss, Monitor, Probe, Role, Session, State, Targets};
+use super::{Adjacency, HelloForm, Loss, Monitor, PeerProbe, Role, Session, State, Targets};
 use crate::layer2::election::Reachability;
 use crate::layer2::liveness::state::Cause;
 use crate::layer2::liveness::targets::Target;
@@ -58,7 +58,7 @@ struct Scene {
     hellos: BTreeSet<NodeName>,
     in_arp: BTreeSet<NodeName>,
     requests: BTreeSet<NodeName>,
-    sent: Vec<(NodeName, Probe)>,
+    sent: Vec<(NodeName, PeerProbe)>,
 }
 
 impl Scene {
@@ -98,11 +98,11 @@ impl Scene {
                 HelloForm::Arp => self.in_arp.contains(&node),
             };
             match probe {
-                Probe::Hello(form, nonce) if answers(form) => {
+                PeerProbe::Hello(form, nonce) if answers(form) => {
                     let (link, now) = (adjacency.link, self.now);
                     assert!(self.monitor.hello_replied(&node, link, (form, nonce), now));
                 }
-                Probe::Request if self.requests.contains(&node) => {
+                PeerProbe::Request if self.requests.contains(&node) => {
                     self.monitor
                         .request_replied(&node, adjacency.link, self.now);
                     self.monitor.claim_seen(&node, adjacency.link, self.now);
@@ -136,7 +136,7 @@ impl Scene {
 
     fn requests(&self) -> usize {
         let requests = self.sent.iter();
-        requests.filter(|(_, it)| *it == Probe::Request).count()
+        requests.filter(|(_, it)| *it == PeerProbe::Request).count()
     }
 
     /// Milliseconds until `b` has failed.
@@ -375,8 +375,8 @@ fn replayed_hello_reply_is_ignored() {
     let mut scene = Scene::new(Role::Watched);
     scene.pass(100);
     let recorded = scene.sent.iter().find_map(|(_, probe)| match probe {
-        Probe::Hello(form, nonce) => Some((*form, *nonce)),
-        Probe::Request | Probe::KernelRequest => None,
+        PeerProbe::Hello(form, nonce) => Some((*form, *nonce)),
+        PeerProbe::Request | PeerProbe::KernelRequest => None,
     });
     scene.pass(1_000);
     let monitor = &mut scene.monitor;

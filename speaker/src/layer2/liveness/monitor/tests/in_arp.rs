@@ -13,7 +13,7 @@ fn filtered_for(time: u64) -> Scene {
 }
 
 fn sent_in_arp(scene: &Scene) -> usize {
-    let in_arp = |it: &Probe| matches!(it, Probe::Hello(HelloForm::Arp, _));
+    let in_arp = |it: &PeerProbe| matches!(it, PeerProbe::Hello(HelloForm::Arp, _));
     scene.sent.iter().filter(|(_, it)| in_arp(it)).count()
 }
 

@@ -15,7 +15,7 @@ fn looks(monitor: &mut Monitor, now: &mut Instant, silent: &str) -> usize {
             monitor.hello_replied(&node, LINK, (HelloForm::Plain, nonce), at);
         }
         for (node, _, probe) in monitor.due(*now) {
-            if let Probe::Hello(HelloForm::Plain, nonce) = probe
+            if let PeerProbe::Hello(HelloForm::Plain, nonce) = probe
                 && node != silent
             {
                 answers.push((node, nonce, *now + TICK));

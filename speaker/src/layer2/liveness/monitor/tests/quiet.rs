@@ -11,7 +11,7 @@ fn pass(monitor: &mut Monitor, now: &mut Instant, time: Duration, answer: bool) 
     while *now < end {
         *now += TICK * 10;
         for (node, adjacency, probe) in monitor.due(*now) {
-            if probe == Probe::Request {
+            if probe == PeerProbe::Request {
                 requests += 1;
                 if answer {
                     monitor.request_replied(&node, adjacency.link, *now);
@@ -134,7 +134,7 @@ fn asked(detect_time: Duration) -> (usize, usize) {
             moments += usize::from(!due.is_empty());
         }
         for (node, adjacency, probe) in due {
-            if let Probe::Hello(form, nonce) = probe {
+            if let PeerProbe::Hello(form, nonce) = probe {
                 monitor.hello_replied(&node, adjacency.link, (form, nonce), now);
             }
         }
