@@ -19,10 +19,10 @@ use crate::errors::BirdError;
 use crate::health_checks::HealthChecks;
 use crate::history::History;
 use crate::host::{self, Host};
-use crate::k8s::{Author, Handover};
+use crate::k8s::{Handover, ReportWriter};
 use crate::metrics::BgpMetrics;
 use crate::phase::Phase;
-use crate::plan::{Exit, Plan, Standing, Update};
+use crate::plan::{Exit, NodeState, Plan, Update};
 use crate::render;
 use crate::replies::BirdSession;
 use crate::report::{self, ServicePeers};
@@ -80,7 +80,7 @@ enum Progress {
 }
 
 pub(crate) struct Engine {
-    author: Author,
+    writer: ReportWriter,
     plan: Plan,
     bird: Bird,
     outputs: Outputs,
@@ -96,11 +96,11 @@ pub(crate) struct Engine {
 }
 
 impl Engine {
-    pub(crate) fn new(author: Author, outputs: Outputs) -> Self {
+    pub(crate) fn new(writer: ReportWriter, outputs: Outputs) -> Self {
         Self {
-            plan: author.args.plan(),
-            bird: Bird(author.args.state_directory.clone()),
-            author,
+            plan: writer.args.plan(),
+            bird: Bird(writer.args.state_directory.clone()),
+            writer,
             outputs,
             phase: Phase::Listing,
             progress: Progress::Planned,
@@ -136,12 +136,12 @@ impl Engine {
             }
             self.configure().await;
         }
-        let is_deleted = self.author.is_deleted().await;
+        let is_deleted = self.writer.is_deleted().await;
         let exit = self.plan.stop(is_deleted);
         tracing::info!(?exit, "stopping");
         if exit == Exit::Drain {
             self.configure().await;
-            if let Standing::Draining(_, until) = self.plan.standing {
+            if let NodeState::Draining(_, until) = self.plan.node_state {
                 sleep_until(until.into()).await;
                 self.configure().await;
             }
@@ -216,10 +216,10 @@ impl Engine {
             self.progress = Progress::Planned;
             self.outputs
                 .needs_successors
-                .send_replace(self.plan.standing.needs_successors());
+                .send_replace(self.plan.node_state.needs_successors());
         }
         let is_checked =
-            self.checks.is_empty() && !matches!(self.plan.standing, Standing::Starting(_));
+            self.checks.is_empty() && !matches!(self.plan.node_state, NodeState::Starting(_));
         self.phase = self.phase.planned(is_checked, now);
         if !self.phase.configures() || self.progress != Progress::Planned {
             return;
@@ -227,7 +227,7 @@ impl Engine {
         let file = render::file(
             &self.plan,
             &sessions(&self.plan.cluster, &self.paths),
-            self.author.args.bgp_port,
+            self.writer.args.bgp_port,
         );
         let result = if file == self.file {
             Ok(())
@@ -318,7 +318,7 @@ impl Engine {
             self.progress = Progress::Observed;
         }
         let mut state = report::state(&self.plan, &sessions, &seen, error.as_deref());
-        state.settings = Some(self.author.args.published());
+        state.settings = Some(self.writer.args.published());
         state.awaited = self.history.awaited();
         state.warnings.extend(self.history.warnings(now));
         log_changes(&self.state, &state);

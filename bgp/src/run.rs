@@ -22,7 +22,7 @@ use crate::args::{Args, Command};
 use crate::bird::Bird;
 use crate::engine::{Engine, Inputs, Outputs};
 use crate::host::Host;
-use crate::k8s::{self, Author};
+use crate::k8s::{self, ReportWriter};
 use crate::metrics::BgpMetrics;
 use crate::plan::{Proxy, Update};
 use crate::render;
@@ -92,21 +92,21 @@ pub async fn run(args: Args) -> Result<()> {
         stop: shutdown::on_signal()?,
     };
     tokio::select! {
-        result = announce(Author { client, args }, inputs, outputs) => result,
+        result = announce(ReportWriter { client, args }, inputs, outputs) => result,
         result = tasks.run(&cancel) => Ok(result?),
     }
 }
 
 /// Runs the engine and the writers until the engine ends.
-async fn announce(author: Author, inputs: Inputs, outputs: Outputs) -> Result<()> {
+async fn announce(writer: ReportWriter, inputs: Inputs, outputs: Outputs) -> Result<()> {
     let (report, statuses) = (outputs.report.subscribe(), outputs.statuses.subscribe());
     let handover = tokio::select! {
-        handover = Engine::new(author.clone(), outputs).run(inputs) => handover?,
-        () = author.keep_report(report) => None,
-        () = author.keep_statuses(statuses) => None,
+        handover = Engine::new(writer.clone(), outputs).run(inputs) => handover?,
+        () = writer.keep_report(report) => None,
+        () = writer.keep_statuses(statuses) => None,
     };
     if let Some(handover) = handover
-        && let Err(error) = author.hand_over(&handover).await
+        && let Err(error) = writer.hand_over(&handover).await
     {
         tracing::info!("the next pod will not wait for the sessions: {error:#}");
     }

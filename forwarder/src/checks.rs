@@ -16,7 +16,7 @@ use nix::sys::socket::{
 
 use crate::nft::{Nft, PROBE_PORT, PROBE_TTL, SAMPLE_TTL};
 use crate::problem::Problem;
-use crate::proxy::Fate;
+use crate::proxy::ProbeResult;
 
 const TCP_LOOSE: &str = "/proc/sys/net/netfilter/nf_conntrack_tcp_loose";
 
@@ -45,7 +45,7 @@ pub(crate) fn passing(
 
 /// Starts a connection to each sample, and reads what netfilter saw of it. An eBPF proxy changes the
 /// destination in the socket already.
-pub(crate) fn proxy(nft: &mut Nft, samples: &[ServicePort]) -> io::Result<Option<Fate>> {
+pub(crate) fn proxy(nft: &mut Nft, samples: &[ServicePort]) -> io::Result<Option<ProbeResult>> {
     let is_sent = |sample: &&ServicePort| {
         // Netfilter drops a datagram with an error, and a SYN without one.
         let outcome = probe(**sample, SAMPLE_TTL);
@@ -57,11 +57,11 @@ pub(crate) fn proxy(nft: &mut Nft, samples: &[ServicePort]) -> io::Result<Option
     Ok(if sent.is_empty() {
         None
     } else if !sent.is_subset(&nft.seen_samples()?) {
-        Some(Fate::Intercepted)
+        Some(ProbeResult::Intercepted)
     } else if nft.translated_samples()?.is_empty() {
-        Some(Fate::Untranslated)
+        Some(ProbeResult::Untranslated)
     } else {
-        Some(Fate::Translated)
+        Some(ProbeResult::Translated)
     })
 }
 

@@ -1,9 +1,9 @@
-//! Applies the speaker's updates. Each ability works even if the node lacks another.
+//! Applies the speaker's updates. Each feature works even if the node lacks another.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
-use ferrolb_core::forwarding::{Ability, Reply, Scope, Update};
+use ferrolb_core::forwarding::{Feature, Reply, Scope, Update};
 use ferrolb_core::range::Family;
 
 use crate::detours::Detours;
@@ -24,13 +24,13 @@ pub struct Forwarder {
     tables: Tables,
     detours: Detours,
     /// The problems in the last reply.
-    missing: BTreeMap<Ability, Problem>,
+    missing: BTreeMap<Feature, Problem>,
 }
 
-/// The abilities whose rules the kernel refuses.
+/// The features whose rules the kernel refuses.
 #[derive(Debug, Default)]
 struct Kernel {
-    refused: BTreeMap<Ability, Problem>,
+    refused: BTreeMap<Feature, Problem>,
     /// What passes packets on. It changes only together with the families or with `refused`, and both make us
     /// write new tables.
     copier: Copier,
@@ -50,10 +50,10 @@ impl Forwarder {
         let networks = update.lan.networks();
         let families: BTreeSet<Family> = networks.map(|net| Family::of(net.addr())).collect();
         self.kernel.try_rules(nft, &families, now);
-        let mut supported = BTreeSet::from(Ability::ALL);
-        supported.retain(|ability| !self.kernel.refused.contains_key(ability));
+        let mut supported = BTreeSet::from(Feature::ALL);
+        supported.retain(|feature| !self.kernel.refused.contains_key(feature));
 
-        let may_detour = supported.contains(&Ability::Detour) && self.proxy.problem().is_none();
+        let may_detour = supported.contains(&Feature::Detour) && self.proxy.problem().is_none();
         self.detours.want(update.detours.take());
         let detoured = self.detours.write(nft, may_detour, now);
 
@@ -78,31 +78,31 @@ impl Forwarder {
         self.tables = writer.follow(std::mem::take(&mut self.tables), changes);
         // Last, because a busy node has many conntrack entries.
         self.detours.free_flows(nft);
-        let refusal = |error: std::io::Error| Problem::Rules(Ability::Detour, error.to_string());
+        let refusal = |error: std::io::Error| Problem::Rules(Feature::Detour, error.to_string());
         self.reply(detoured.err().map(refusal))
     }
 
     fn reply(&mut self, detour_problem: Option<Problem>) -> Reply {
         let mut missing = BTreeMap::new();
-        for ability in Ability::ALL {
-            let own = match ability {
-                Ability::Detour => detour_problem.clone(),
-                Ability::Passing | Ability::Ping => self.tables.problem(ability),
+        for feature in Feature::ALL {
+            let own = match feature {
+                Feature::Detour => detour_problem.clone(),
+                Feature::Forward | Feature::Ping => self.tables.problem(feature),
             };
-            let refused = self.kernel.refused.get(&ability).cloned();
+            let refused = self.kernel.refused.get(&feature).cloned();
             let problem = self.proxy.problem().or(refused).or(own);
             match &problem {
-                _ if problem.as_ref() == self.missing.get(&ability) => {}
+                _ if problem.as_ref() == self.missing.get(&feature) => {}
                 Some(problem) => {
-                    tracing::info!(?ability, %problem, "forwarding feature unavailable")
+                    tracing::info!(?feature, %problem, "forwarding feature unavailable")
                 }
-                None => tracing::info!(?ability, "forwarding feature available again"),
+                None => tracing::info!(?feature, "forwarding feature available again"),
             }
-            missing.extend(problem.map(|problem| (ability, problem)));
+            missing.extend(problem.map(|problem| (feature, problem)));
         }
         self.missing = missing;
         let texts = self.missing.iter();
-        let texts = texts.map(|(ability, problem)| (*ability, problem.to_string()));
+        let texts = texts.map(|(feature, problem)| (*feature, problem.to_string()));
         Reply::Applied {
             missing: texts.collect(),
             has_seen_kube_proxy: self.proxy.has_translated(),
@@ -111,27 +111,27 @@ impl Forwarder {
 }
 
 impl Kernel {
-    /// Tries the rules of each ability in a transaction that leaves nothing behind. That also loads their
+    /// Tries the rules of each feature in a transaction that leaves nothing behind. That also loads their
     /// modules, long before a node fails.
     fn try_rules(&mut self, nft: &mut Nft, families: &BTreeSet<Family>, now: Instant) {
-        let abilities = match &self.tried {
+        let features = match &self.tried {
             Some((tried, at)) if tried == families && now < *at + RETRY_INTERVAL => return,
             Some((tried, _)) if tried == families => self.refused.keys().copied().collect(),
-            _ => Vec::from(Ability::ALL),
+            _ => Vec::from(Feature::ALL),
         };
-        for ability in abilities {
-            let mut trial = |copier| nft.commit(Batch::trial(ability, copier, families.clone()));
+        for feature in features {
+            let mut trial = |copier| nft.commit(Batch::trial(feature, copier, families.clone()));
             let mut outcome = trial(Copier::Dup);
-            if ability == Ability::Passing {
+            if feature == Feature::Forward {
                 self.copier = Copier::Dup;
                 if outcome.is_err() {
                     (self.copier, outcome) = (Copier::Tee, trial(Copier::Tee));
                 }
             }
             match outcome {
-                Ok(()) => self.refused.remove(&ability),
+                Ok(()) => self.refused.remove(&feature),
                 Err(error) => {
-                    (self.refused).insert(ability, Problem::Rules(ability, error.to_string()))
+                    (self.refused).insert(feature, Problem::Rules(feature, error.to_string()))
                 }
             };
         }

@@ -1,6 +1,6 @@
-//! Why this node lacks an ability. Pure.
+//! Why this node lacks a feature. Pure.
 
-use ferrolb_core::forwarding::Ability;
+use ferrolb_core::forwarding::Feature;
 use thiserror::Error;
 
 /// Each text continues "Node X does not forward: ".
@@ -11,7 +11,7 @@ pub(crate) enum Problem {
     )]
     Tables(String),
     #[error("the kernel refused the rules for {purpose}: {1}. They need NET_ADMIN and the modules {modules}", purpose = purpose(*.0), modules = modules(*.0))]
-    Rules(Ability, String),
+    Rules(Feature, String),
     #[error(
         "the node's firewall drops untracked packets. Accept `ct state untracked` in its output chain"
     )]
@@ -33,20 +33,20 @@ pub(crate) enum Problem {
     NoProxy,
 }
 
-const fn purpose(ability: Ability) -> &'static str {
-    match ability {
-        Ability::Passing => "keep and spread",
-        Ability::Ping => "ping",
-        Ability::Detour => "the detour",
+const fn purpose(feature: Feature) -> &'static str {
+    match feature {
+        Feature::Forward => "keep and spread",
+        Feature::Ping => "ping",
+        Feature::Detour => "the detour",
     }
 }
 
-const fn modules(ability: Ability) -> &'static str {
-    match ability {
-        Ability::Passing => {
+const fn modules(feature: Feature) -> &'static str {
+    match feature {
+        Feature::Forward => {
             "nft_hash and either nft_dup_ipv4 and nft_dup_ipv6, or nft_compat and xt_TEE"
         }
-        Ability::Ping => "nft_chain_nat and nft_redir",
-        Ability::Detour => "nft_chain_nat, nft_nat and nft_hash",
+        Feature::Ping => "nft_chain_nat and nft_redir",
+        Feature::Detour => "nft_chain_nat, nft_nat and nft_hash",
     }
 }

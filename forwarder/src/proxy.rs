@@ -10,7 +10,7 @@ const MISSES: u8 = 5;
 
 /// What became of a round of probes to the ports of Services.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Fate {
+pub(crate) enum ProbeResult {
     /// A probe had another destination before it reached netfilter.
     Intercepted,
     /// The probes left netfilter's NAT as they came.
@@ -25,17 +25,17 @@ pub(crate) struct Proxy {
     /// kube-proxy's rules stay while it restarts, but may lag behind the Services that we probe.
     has_translated: bool,
     /// The latest fate, and in how many rounds in a row.
-    streak: Option<(Fate, u8)>,
+    streak: Option<(ProbeResult, u8)>,
 }
 
 impl Proxy {
     /// Takes a round; it has no fate if no Service could be probed.
-    pub(crate) fn observe(&mut self, fate: Option<Fate>) {
-        self.streak = fate.map(|fate| match self.streak {
-            Some((last, rounds)) if last == fate => (fate, rounds.saturating_add(1)),
-            _ => (fate, 1),
+    pub(crate) fn observe(&mut self, result: Option<ProbeResult>) {
+        self.streak = result.map(|result| match self.streak {
+            Some((last, rounds)) if last == result => (result, rounds.saturating_add(1)),
+            _ => (result, 1),
         });
-        self.has_translated |= fate == Some(Fate::Translated);
+        self.has_translated |= result == Some(ProbeResult::Translated);
     }
 
     /// Whether another round is due. An eBPF proxy sends each probe to a pod, so that verdict is
@@ -51,13 +51,15 @@ impl Proxy {
 
     /// Whether the last round was the first with an interception. Damaged rules would look the same.
     pub(crate) const fn is_suspect(&self) -> bool {
-        matches!(self.streak, Some((Fate::Intercepted, 1)))
+        matches!(self.streak, Some((ProbeResult::Intercepted, 1)))
     }
 
     pub(crate) const fn problem(&self) -> Option<Problem> {
         match self.streak {
-            Some((Fate::Intercepted, INTERCEPTIONS..)) => Some(Problem::EbpfProxy),
-            Some((Fate::Untranslated, MISSES..)) if !self.has_translated => Some(Problem::NoProxy),
+            Some((ProbeResult::Intercepted, INTERCEPTIONS..)) => Some(Problem::EbpfProxy),
+            Some((ProbeResult::Untranslated, MISSES..)) if !self.has_translated => {
+                Some(Problem::NoProxy)
+            }
             _ => None,
         }
     }
@@ -65,11 +67,11 @@ impl Proxy {
 
 #[cfg(test)]
 mod tests {
-    use super::Fate::{Intercepted, Translated, Untranslated};
+    use super::ProbeResult::{Intercepted, Translated, Untranslated};
     use super::*;
 
     /// The numbers of the rounds after which the node does not forward.
-    fn refusals(rounds: &[Fate]) -> Vec<usize> {
+    fn refusals(rounds: &[ProbeResult]) -> Vec<usize> {
         let mut proxy = Proxy::default();
         let mut is_refused = |round: &usize| {
             proxy.observe(Some(rounds[*round]));

@@ -1,10 +1,10 @@
-//! Keeps the tables `ferrolb` equal to the plan, and leases each ability while the node passes its checks.
+//! Keeps the tables `ferrolb` equal to the plan, and leases each feature while the node passes its checks.
 
 use std::collections::BTreeSet;
 use std::io;
 use std::time::{Duration, Instant};
 
-use ferrolb_core::forwarding::{Ability, ServicePort};
+use ferrolb_core::forwarding::{Feature, ServicePort};
 use ferrolb_core::range::Family;
 
 use crate::checks;
@@ -35,8 +35,8 @@ pub(crate) enum Tables {
 #[derive(Debug)]
 pub(crate) struct Written {
     families: BTreeSet<Family>,
-    /// The abilities whose rules are in the tables.
-    supported: BTreeSet<Ability>,
+    /// The features whose rules are in the tables.
+    supported: BTreeSet<Feature>,
     samples: Vec<ServicePort>,
     leased: Option<Leased>,
     next_check: Instant,
@@ -47,17 +47,17 @@ pub(crate) struct Written {
 /// Which rules apply on which links.
 #[derive(Debug)]
 struct Leased {
-    abilities: BTreeSet<Ability>,
+    features: BTreeSet<Feature>,
     links: BTreeSet<u32>,
     since: Instant,
 }
 
 impl Tables {
     /// Why the rules for passing or for ping do not apply.
-    pub(crate) fn problem(&self, ability: Ability) -> Option<Problem> {
+    pub(crate) fn problem(&self, feature: Feature) -> Option<Problem> {
         match self {
             Self::Removed(problem, _) => Some(problem.clone()),
-            Self::Written(written) if ability == Ability::Passing => written.problem.clone(),
+            Self::Written(written) if feature == Feature::Forward => written.problem.clone(),
             Self::Written(_) | Self::Unknown => None,
         }
     }
@@ -69,8 +69,8 @@ pub(crate) struct Writer<'a> {
     pub(crate) plan: &'a Plan,
     pub(crate) proxy: &'a mut Proxy,
     pub(crate) families: BTreeSet<Family>,
-    /// The abilities whose rules the kernel accepts.
-    pub(crate) supported: BTreeSet<Ability>,
+    /// The features whose rules the kernel accepts.
+    pub(crate) supported: BTreeSet<Feature>,
     pub(crate) copier: Copier,
     pub(crate) samples: Vec<ServicePort>,
     pub(crate) lease: Duration,
@@ -133,10 +133,10 @@ impl Writer<'_> {
     }
 
     fn add_changes(&self, batch: &mut Batch, mut changes: Changes) {
-        if !self.supported.contains(&Ability::Passing) {
+        if !self.supported.contains(&Feature::Forward) {
             changes.keep_only_addresses();
         }
-        if !self.supported.contains(&Ability::Ping) {
+        if !self.supported.contains(&Feature::Ping) {
             changes.ping_sources = None;
         }
         batch.change(&changes, self.copier);
@@ -157,23 +157,23 @@ impl Writer<'_> {
             self.proxy.observe(checks::proxy(self.nft, &self.samples)?);
             written.next_check = self.now + CHECK_INTERVAL;
         }
-        let mut abilities = self.supported.clone();
+        let mut features = self.supported.clone();
         if self.proxy.problem().is_some() {
-            abilities.clear();
+            features.clear();
         } else if written.problem.is_some() {
-            abilities.remove(&Ability::Passing);
+            features.remove(&Feature::Forward);
         }
         let links = &self.links();
         let is_current = written.leased.as_ref().is_some_and(|leased| {
-            (&leased.abilities, &leased.links) == (&abilities, links)
+            (&leased.features, &leased.links) == (&features, links)
                 && self.now < leased.since + self.lease / RENEWALS
         });
         if !is_current {
             let mut batch = self.batch();
-            batch.lease_links(&abilities, links, self.lease);
+            batch.lease_links(&features, links, self.lease);
             self.nft.commit(batch)?;
             written.leased = Some(Leased {
-                abilities,
+                features,
                 links: links.clone(),
                 since: self.now,
             });

@@ -10,15 +10,15 @@ use ferrolb_core::mac::Mac;
 use ferrolb_runtime::args::CommonArgs;
 use ferrolb_runtime::version;
 
+use crate::checkpoint::Checkpoint;
 use crate::forwarding;
 use crate::gossip::Interval;
-use crate::kept::KeptState;
 use crate::layer2::agent::Settings;
 use crate::layer2::announcer::AnnounceOptions;
 use crate::layer2::arp_budget::ArpLimit;
 use crate::layer2::liveness::silence::{Coverage, SilenceWatch};
 use crate::layer2::liveness::timers;
-use crate::report::l2_status::publisher::Author;
+use crate::report::l2_status::publisher::ReportWriter;
 use ferrolb_core::key::ObjectKey;
 use ferrolb_core::names::API_SERVICE;
 use ferrolb_eligibility::{DRAIN_TAINTS, NodeFilter};
@@ -224,7 +224,7 @@ impl Args {
     /// The settings of the agent; `generation` is the number of this start, and `former` what
     /// the speaker before it has kept.
     #[must_use]
-    pub fn agent(&self, generation: u64, former: Option<&KeptState>, has_bond: bool) -> Settings {
+    pub fn agent(&self, generation: u64, former: Option<&Checkpoint>, has_bond: bool) -> Settings {
         Settings {
             node: self.node_name.clone(),
             mute_after: self.mute_after(has_bond),
@@ -237,7 +237,9 @@ impl Args {
             initial_probe: Duration::from_millis(self.initial_probe_ms),
             rebalance: self.rebalance,
             restart_limit: Duration::from_secs(self.restart_limit_seconds),
-            kept_claims: former.map(|kept| kept.claims.clone()).unwrap_or_default(),
+            kept_claims: former
+                .map(|checkpoint| checkpoint.claims.clone())
+                .unwrap_or_default(),
             ignored_hosts: self.ignore_macs.iter().copied().collect(),
             // Higher than any that an earlier process reached.
             nonce: generation << 20,
@@ -246,8 +248,8 @@ impl Args {
 
     /// The author of status objects.
     #[must_use]
-    pub fn author(&self) -> Author {
-        Author {
+    pub fn author(&self) -> ReportWriter {
+        ReportWriter {
             node: self.node_name.clone(),
             pod: self.pod_name.clone().zip(self.pod_uid.clone()),
         }

@@ -11,11 +11,11 @@ use tokio::sync::watch;
 use tokio::time::timeout_at;
 use tokio_util::sync::CancellationToken;
 
+use crate::checkpoint::storage::Storage;
 use crate::error::Error;
 use crate::gossip::{
     HeldKeys, Keyring, Publisher, SecretKeys, View, follow_keys, watch_other_keys,
 };
-use crate::kept::storage::Storage;
 use crate::layer2::io::responder::Wire;
 
 /// How long the API server is waited for before what was kept is used, unless a request fails: then
@@ -41,12 +41,12 @@ impl StartKeys {
         mut failures: watch::Receiver<bool>,
         storage: Option<Storage>,
     ) -> Result<Self, Error> {
-        let kept = storage.as_ref().map(Storage::gossip_keys);
-        let kept = kept.unwrap_or_default();
+        let saved = storage.as_ref().map(Storage::gossip_keys);
+        let saved = saved.unwrap_or_default();
         let patient_until = Instant::now() + API_PATIENCE;
         let away = async {
             let failing = failures.wait_for(|fails| *fails);
-            match kept.is_empty() {
+            match saved.is_empty() {
                 true => std::future::pending().await,
                 false => drop(timeout_at(patient_until.into(), failing).await),
             }
@@ -59,7 +59,7 @@ impl StartKeys {
         let (mut held, now) = (HeldKeys::default(), Instant::now());
         if is_late {
             tracing::warn!("no answer from the API server; using the saved gossip keys");
-            held.read(&kept, now);
+            held.read(&saved, now);
         }
         held.read(&secret.borrow(), now);
         let keyring = held.keyring(node, &View::default(), now);

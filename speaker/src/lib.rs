@@ -6,13 +6,13 @@
 //! task between them, `run` wires everything together.
 
 pub mod args;
+pub mod checkpoint;
 pub mod engine;
 pub mod error;
 mod forwarding;
 pub mod gossip;
 pub mod host;
 pub mod k8s;
-pub mod kept;
 mod keys;
 pub mod layer2;
 pub mod metrics;

@@ -24,14 +24,14 @@ use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
 use crate::args::Args;
-use crate::engine::{Engine, Guards, Inputs, KeptStates, Parts, Reporter, SilentNodes};
+use crate::checkpoint::storage::Storage;
+use crate::engine::{Checkpoints, Engine, Guards, Inputs, Parts, Reporter, SilentNodes};
 use crate::error::Error;
 use crate::gossip::{Gossip, GossipCounters, GossipOptions, SecretKeys};
 use crate::host::interfaces::{Links, Patterns, active_bond};
 use crate::host::strict_arp_watch::{self, SETTINGS};
 use crate::host::{links, proxy_watch};
 use crate::k8s::{self, Update, Watches};
-use crate::kept::storage::Storage;
 use crate::keys::{StartKeys, report_others};
 use crate::layer2::io::counters::WireCounters;
 use crate::layer2::io::port::{self, PortChecks};
@@ -154,10 +154,10 @@ async fn start(
         kernel_answers,
         state_requests,
     };
-    let kept = kept_states(storage, patient_until, tasks, done);
+    let checkpoint = kept_states(storage, patient_until, tasks, done);
     let engine = Engine::new(Parts {
-        settings: args.agent(generation(), kept.former.as_ref(), has_bond),
-        kept,
+        settings: args.agent(generation(), checkpoint.former.as_ref(), has_bond),
+        checkpoint,
         relist,
         gossip_port: args.gossip_port,
         forwarding: args.forwarding(),
@@ -265,13 +265,13 @@ fn kept_states(
     patient_until: Instant,
     tasks: &mut Tasks,
     done: &CancellationToken,
-) -> KeptStates {
+) -> Checkpoints {
     let former = storage.as_ref().and_then(Storage::state);
     let (keep, states) = watch::channel(None);
     if let Some(storage) = storage {
         tasks.spawn_infallible("kept state", storage.keep(states, done.clone()));
     }
-    KeptStates {
+    Checkpoints {
         patient_until,
         former,
         keep,

@@ -13,7 +13,7 @@ use kube::Api;
 use kube::core::DynamicObject;
 use tokio::sync::{mpsc, watch};
 
-pub(crate) use self::writers::{Author, Handover};
+pub(crate) use self::writers::{Handover, ReportWriter};
 use crate::args::Args;
 use crate::plan::Update;
 

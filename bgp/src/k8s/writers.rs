@@ -43,12 +43,12 @@ pub(crate) struct Handover {
 
 /// This pod, as a client of the API server.
 #[derive(Clone)]
-pub(crate) struct Author {
+pub(crate) struct ReportWriter {
     pub(crate) client: Client,
     pub(crate) args: Args,
 }
 
-impl Author {
+impl ReportWriter {
     /// Whether the API server confirms that this pod is deleted, as in a rollout.
     pub(crate) async fn is_deleted(&self) -> bool {
         let pods: Api<Pod> = Api::namespaced(self.client.clone(), &self.args.common.namespace);

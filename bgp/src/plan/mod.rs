@@ -2,7 +2,7 @@
 
 mod cluster;
 mod lan;
-mod standing;
+mod node_state;
 mod successors;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,7 +21,7 @@ use ipnet::IpNet;
 
 pub(crate) use self::cluster::{Cluster, NodeDetails, OwnReport, ServiceDetails, Update};
 pub(crate) use self::lan::{Lan, Resolution};
-pub(crate) use self::standing::{PROXY_TIMEOUT, Proxy, Standing};
+pub(crate) use self::node_state::{NodeState, PROXY_TIMEOUT, Proxy};
 use self::successors::{CORDON, served_peers};
 
 /// What the node offers for an address, from the worst to the best.
@@ -66,7 +66,7 @@ pub(crate) struct Plan {
     pub(crate) cluster: Cluster,
     pub(crate) lan: Lan,
     pub(crate) proxy: Proxy,
-    pub(crate) standing: Standing,
+    pub(crate) node_state: NodeState,
     pub(crate) decisions: BTreeMap<IpAddr, Decision>,
     exit: Option<Exit>,
     filter: NodeFilter,
@@ -88,7 +88,7 @@ impl Plan {
             },
             lan: Lan::default(),
             proxy: Proxy::Unchecked,
-            standing: Standing::Starting(Ineligible::ProxyUnhealthy),
+            node_state: NodeState::Starting(Ineligible::ProxyUnhealthy),
             decisions: BTreeMap::new(),
             exit: None,
             filter,
@@ -167,20 +167,21 @@ impl Plan {
         if stale.everything || self.troubles.is_due(now) {
             self.troubles.update(self.cluster.eligibility.nodes(), now);
         }
-        let goes = self
+        let drain_reason = self
             .cluster
             .own_node()
             .map_or(Some(Ineligible::NoNode), |it| self.filter.check(it));
-        let goes = goes.or((self.exit == Some(Exit::Drain)).then_some(Ineligible::ShuttingDown));
+        let drain_reason =
+            drain_reason.or((self.exit == Some(Exit::Drain)).then_some(Ineligible::ShuttingDown));
         // The network plugin says that it cannot forward; the other troubles are mere signs.
         let fitness = match self.cluster.own_node().and_then(|own| own.trouble) {
             Some(trouble @ Trouble::NetworkUnavailable) => Fitness::Unfit(trouble),
             _ => self.troubles.fitness(node),
         };
-        let standing = self.standing.next(goes, fitness, self.drain, now);
+        let node_state = self.node_state.next(drain_reason, fitness, self.drain, now);
         let mut changed =
-            std::mem::take(&mut self.is_stale) || stale.everything || standing != self.standing;
-        self.standing = standing;
+            std::mem::take(&mut self.is_stale) || stale.everything || node_state != self.node_state;
+        self.node_state = node_state;
         if changed {
             stale.ips.extend(
                 self.cluster
@@ -255,14 +256,14 @@ impl Plan {
             (Offer::Route, Some(check)) if !has_route => Offer::After(check),
             // The exclude label hides a missing endpoint, and a drain must not add a route.
             (Offer::LastResort(why), _)
-                if !has_route && matches!(self.standing, Standing::Draining(..)) =>
+                if !has_route && matches!(self.node_state, NodeState::Draining(..)) =>
             {
                 Offer::Nothing(why)
             }
             (offer, _) => offer,
         };
-        let left_to_others = match (&self.standing, &offer) {
-            (Standing::Sidelined(_) | Standing::Drained(_), Offer::LastResort(_)) => {
+        let left_to_others = match (&self.node_state, &offer) {
+            (NodeState::Degraded(_) | NodeState::Drained(_), Offer::LastResort(_)) => {
                 served_peers(&self.cluster, &self.filter, ip)
             }
             _ => BTreeSet::new(),
@@ -297,25 +298,29 @@ impl Plan {
             .own_node()
             .is_some_and(|own| own.taints.contains(CORDON));
         let no_endpoint = Ineligible::NoEndpoint;
-        match &self.standing {
+        match &self.node_state {
             _ if self.cluster.report.is_failed => Offer::Nothing(Obstacle::Failed),
             _ if verdict.ineligible.as_ref() == Some(&no_endpoint) => {
                 Offer::Nothing(no_endpoint.into())
             }
-            Standing::Serving if verdict.is_terminating => Offer::LastResort(no_endpoint.into()),
+            NodeState::Serving if verdict.is_terminating => Offer::LastResort(no_endpoint.into()),
             // With policy Local, the traffic leaves when the drain evicts the pods.
-            Standing::Serving if is_cordoned && !service.local => {
+            NodeState::Serving if is_cordoned && !service.local => {
                 let taint = CORDON.to_owned();
                 Offer::LastResort(Ineligible::Draining { taint }.into())
             }
-            Standing::Serving => Offer::Route,
-            Standing::Unfit(why, _) | Standing::Sidelined(why) | Standing::Draining(why, _) => {
+            NodeState::Serving => Offer::Route,
+            NodeState::Unfit(why, _) | NodeState::Degraded(why) | NodeState::Draining(why, _) => {
                 Offer::LastResort(why.clone().into())
             }
-            Standing::Drained(why) if self.exit.is_none() && self.standing.needs_successors() => {
+            NodeState::Drained(why)
+                if self.exit.is_none() && self.node_state.needs_successors() =>
+            {
                 Offer::LastResort(why.clone().into())
             }
-            Standing::Starting(why) | Standing::Drained(why) => Offer::Nothing(why.clone().into()),
+            NodeState::Starting(why) | NodeState::Drained(why) => {
+                Offer::Nothing(why.clone().into())
+            }
         }
     }
 }

@@ -44,7 +44,7 @@ fn a_cordon_makes_routes_a_last_resort_and_withdraws_none() {
         [0, 600].map(|seconds| world.routes_after(seconds)),
         [LAST_RESORT; 2]
     );
-    assert!(!world.plan.standing.needs_successors());
+    assert!(!world.plan.node_state.needs_successors());
     assert_eq!(world.plan.stop(true), Exit::Restart, "nor does a rollout");
     world.node("a", "");
     assert_eq!(world.routes_after(0), ROUTE);
@@ -85,7 +85,7 @@ fn a_node_withdraws_only_while_another_node_exports() {
             [0, 4, 1].map(|seconds| world.routes_after(seconds)),
             [LAST_RESORT, LAST_RESORT, ""]
         );
-        assert!(world.plan.standing.needs_successors());
+        assert!(world.plan.node_state.needs_successors());
         world.plan.apply(Update::Exports(Reset(Vec::new())));
         assert_eq!(world.routes_after(0), LAST_RESORT, "b has no session");
         export(&mut world, "router", Some(Ineligible::ProxyUnhealthy));
@@ -132,5 +132,5 @@ fn the_exclude_label_needs_no_successor() {
         [0, 5].map(|seconds| world.routes_after(seconds)),
         [LAST_RESORT, ""]
     );
-    assert!(!world.plan.standing.needs_successors());
+    assert!(!world.plan.node_state.needs_successors());
 }

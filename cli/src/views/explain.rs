@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use ferrolb_api::views::Ownership;
 use ferrolb_core::config::Pool;
-use ferrolb_core::forwarding::Ability;
+use ferrolb_core::forwarding::Feature;
 use ferrolb_core::names::{ADDRESS_POOL, ALLOCATED, ALLOW_SHARED_IP, ANNOUNCED, AVOID_NODE};
 use serde_json::{Value, json};
 
@@ -323,7 +323,7 @@ fn how_to_test(snapshot: &Snapshot, service: &Service) -> Option<Finding> {
         .speakers
         .values()
         .flat_map(|it| &it.forwarding)
-        .any(|view| view.active || view.abilities.contains(&Ability::Ping))
+        .any(|view| view.active || view.features.contains(&Feature::Ping))
     {
         true => "Ping reaches only the owner, not the Service.",
         false => "A Service does not answer ping.",

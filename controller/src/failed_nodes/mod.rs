@@ -3,8 +3,8 @@
 //!
 //! Every replica does this, with or without the Lease: the active replica may be on the failed node.
 
+pub mod anti_affinity;
 pub mod marks;
 pub mod rollouts;
-pub mod spread;
 pub mod verdicts;
 pub mod witness;

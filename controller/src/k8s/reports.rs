@@ -22,7 +22,7 @@ pub(super) async fn watch(client: Client, namespace: String, sinks: Sinks, ignor
             bytes: memory::limit() / share,
             size: status_objects::Report::size,
             owner: status_objects::by_node,
-            left_out: ignored.clone(),
+            evicted: ignored.clone(),
         };
         watch_kind(kind, client.clone(), &namespace, &sinks, limit)
     };

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ferrolb_core::forwarding::Ability;
+use ferrolb_core::forwarding::Feature;
 use ferrolb_core::range::Family;
 use netlink_packet_core::{NLM_F_APPEND, NLM_F_CREATE, NLM_F_DUMP, NLM_F_REQUEST, NetlinkMessage};
 use netlink_packet_netfilter::nftables::{
@@ -30,7 +30,7 @@ pub(crate) enum Table {
     Main,
     Detour,
     /// Exists only within a transaction.
-    Trial(Ability, Copier),
+    Trial(Feature, Copier),
 }
 
 impl Table {
@@ -38,10 +38,10 @@ impl Table {
         let name = match self {
             Self::Main => "ferrolb",
             Self::Detour => "ferrolb-detour",
-            Self::Trial(Ability::Passing, Copier::Dup) => "ferrolb-trial-passing",
-            Self::Trial(Ability::Passing, Copier::Tee) => "ferrolb-trial-tee",
-            Self::Trial(Ability::Ping, _) => "ferrolb-trial-ping",
-            Self::Trial(Ability::Detour, _) => "ferrolb-trial-detour",
+            Self::Trial(Feature::Forward, Copier::Dup) => "ferrolb-trial-passing",
+            Self::Trial(Feature::Forward, Copier::Tee) => "ferrolb-trial-tee",
+            Self::Trial(Feature::Ping, _) => "ferrolb-trial-ping",
+            Self::Trial(Feature::Detour, _) => "ferrolb-trial-detour",
         };
         name.to_owned()
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
-use ferrolb_core::forwarding::{Ability, Detour, PingSources, Protocol, ServicePort, SpreadBy};
+use ferrolb_core::forwarding::{Detour, Feature, PingSources, Protocol, ServicePort, SpreadBy};
 use ferrolb_core::range::Family;
 
 use super::batch::{Batch, Table};
@@ -17,17 +17,17 @@ use super::{detour, rules};
 use crate::plan::{Changes, Element, Group};
 
 impl Batch {
-    /// Creates tables with every kind of rule that an ability needs, and deletes them again.
-    pub(crate) fn trial(ability: Ability, copier: Copier, families: BTreeSet<Family>) -> Self {
-        let mut batch = Self::new(Table::Trial(ability, copier), families);
-        match ability {
-            Ability::Detour => batch.create_detours(&Family::ALL.map(example)),
-            Ability::Ping => {
-                batch.create_tables(&[ability].into(), copier);
+    /// Creates tables with every kind of rule that a feature needs, and deletes them again.
+    pub(crate) fn trial(feature: Feature, copier: Copier, families: BTreeSet<Family>) -> Self {
+        let mut batch = Self::new(Table::Trial(feature, copier), families);
+        match feature {
+            Feature::Detour => batch.create_detours(&Family::ALL.map(example)),
+            Feature::Ping => {
+                batch.create_tables(&[feature].into(), copier);
                 batch.set_ping_sources(&PingSources::new());
             }
-            Ability::Passing => {
-                batch.create_tables(&[ability].into(), copier);
+            Feature::Forward => {
+                batch.create_tables(&[feature].into(), copier);
                 let (number, by) = (0, SpreadBy::Flow);
                 let changes = Changes {
                     created: Family::ALL
@@ -43,10 +43,10 @@ impl Batch {
         batch
     }
 
-    /// Creates the tables `ferrolb` with the rules of these abilities, and with empty sets.
-    pub(crate) fn create_tables(&mut self, abilities: &BTreeSet<Ability>, copier: Copier) {
+    /// Creates the tables `ferrolb` with the rules of these features, and with empty sets.
+    pub(crate) fn create_tables(&mut self, features: &BTreeSet<Feature>, copier: Copier) {
         for family in self.families() {
-            let chains = rules::fixed(family, abilities, copier);
+            let chains = rules::fixed(family, features, copier);
             self.create_table(family, sets::fixed(family, copier), chains);
         }
     }
@@ -94,16 +94,16 @@ impl Batch {
         }
     }
 
-    /// Activates the rules of exactly these abilities on exactly these links, for this long.
+    /// Activates the rules of exactly these features on exactly these links, for this long.
     pub(crate) fn lease_links(
         &mut self,
-        abilities: &BTreeSet<Ability>,
+        features: &BTreeSet<Feature>,
         links: &BTreeSet<u32>,
         time: Duration,
     ) {
         for family in self.families() {
-            for (ability, set) in [(Ability::Passing, LEASE), (Ability::Ping, PING_LEASE)] {
-                let links = links.iter().filter(|_| abilities.contains(&ability));
+            for (feature, set) in [(Feature::Forward, LEASE), (Feature::Ping, PING_LEASE)] {
+                let links = links.iter().filter(|_| features.contains(&feature));
                 let entries = links.map(|link| Entry::expiring(link.to_ne_bytes().into(), time));
                 self.replace_entries(family, set, entries);
             }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use ferrolb_core::forwarding::{Ability, PingSources, Protocol, SpreadBy};
+use ferrolb_core::forwarding::{Feature, PingSources, Protocol, SpreadBy};
 use ferrolb_core::range::Family;
 use ipnet::IpNet;
 use netlink_packet_netfilter::nftables::InetHookNumber::{self, LocalOut, PostRouting, PreRouting};
@@ -68,8 +68,8 @@ impl Chain {
     }
 }
 
-/// The chains of a table with these abilities; each comes before the chains that refer to it.
-pub(super) fn fixed(family: Family, abilities: &BTreeSet<Ability>, copier: Copier) -> Vec<Chain> {
+/// The chains of a table with these features; each comes before the chains that refer to it.
+pub(super) fn fixed(family: Family, features: &BTreeSet<Feature>, copier: Copier) -> Vec<Chain> {
     let arrives = |lease| {
         let on_link = Rule::default()
             .load(Field::Meta(MetaKey::Iif))
@@ -77,8 +77,8 @@ pub(super) fn fixed(family: Family, abilities: &BTreeSet<Ability>, copier: Copie
         on_link.load(destination(family))
     };
     let mut chains = Vec::new();
-    if abilities.contains(&Ability::Passing) {
-        let passing = Passing {
+    if features.contains(&Feature::Forward) {
+        let passing = Forward {
             family,
             copier,
             map: OWNERS,
@@ -97,7 +97,7 @@ pub(super) fn fixed(family: Family, abilities: &BTreeSet<Ability>, copier: Copie
             Chain::base("entry", ("filter", PreRouting, AFTER_CONNTRACK), entry),
         ]);
     }
-    if abilities.contains(&Ability::Ping) {
+    if features.contains(&Feature::Ping) {
         let layout = Layout::of(family);
         let ping = arrives(PING_LEASE)
             .member_of(ADDRESSES)
@@ -148,7 +148,7 @@ pub(super) fn spread(group: Group, copier: Copier) -> Chain {
         SpreadBy::Flow => 2,
         SpreadBy::Client => 1,
     };
-    let passing = Passing {
+    let passing = Forward {
         family: group.family,
         copier,
         map: &map_of(group.number),
@@ -194,7 +194,7 @@ fn probes(family: Family) -> [Chain; 3] {
 }
 
 /// How a chain finds a packet's next hop.
-struct Passing<'a> {
+struct Forward<'a> {
     family: Family,
     copier: Copier,
     map: &'a str,
@@ -206,7 +206,7 @@ struct Passing<'a> {
     quoted: &'a [Field],
 }
 
-impl Passing<'_> {
+impl Forward<'_> {
     /// Sends a client's packet to the head of its bucket's trail; there the search begins.
     fn spread(&self) -> Vec<Rule> {
         let from_client = || Rule::default().load(ttl(self.family)).is(&[SPREAD_TTL]);
@@ -242,7 +242,7 @@ impl Passing<'_> {
 
     /// The end of every search. A segment that no node knows waits, or else gets a reset from the owner's pod.
     fn ring(&self) -> Vec<Rule> {
-        let next_node = Passing {
+        let next_node = Forward {
             map: RING,
             key: &[ttl(self.family), Field::Meta(MetaKey::Iif)],
             ..*self

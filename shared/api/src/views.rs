@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use ferrolb_core::forwarding::Ability;
+use ferrolb_core::forwarding::Feature;
 use ferrolb_core::ineligible::{Ineligible, UnannouncedReason};
 use ferrolb_core::key::NodeName;
 use ferrolb_core::proxy::ProxyHealth;
@@ -151,15 +151,15 @@ pub struct SpeakerState {
 pub struct ForwardingView {
     /// Whether the node's rules for keep and spread are up to date.
     pub active: bool,
-    /// The cause and the fix, if an ability is missing.
+    /// The cause and the fix, if a feature is missing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problem: Option<String>,
     /// Whether `problem` needs no action: the node cannot forward, and no Service asks for spread.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub inert: bool,
     /// The parts of forwarding that work on this node.
-    #[serde(default)]
-    pub abilities: Vec<Ability>,
+    #[serde(default, rename = "abilities")]
+    pub features: Vec<Feature>,
     /// The nodes to which this node passes packets.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub peers: Vec<NodeName>,

@@ -166,7 +166,7 @@ impl<U: Send + 'static> Watcher<'_, U> {
             bytes: memory::limit() / SHARE,
             size,
             owner: identity,
-            left_out: self.ignored.with_label_values(&[what]),
+            evicted: self.ignored.with_label_values(&[what]),
         });
         let (cancel, updates, answer) = (
             self.cancel.clone(),

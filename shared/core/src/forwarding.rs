@@ -54,8 +54,8 @@ pub enum Scope {
 pub enum Reply {
     /// The kernel has the rules.
     Applied {
-        /// The abilities whose rules do not apply, each with the cause and the fix.
-        missing: BTreeMap<Ability, String>,
+        /// The features whose rules do not apply, each with the cause and the fix.
+        missing: BTreeMap<Feature, String>,
         /// Whether a probe has shown that the Service proxy uses netfilter. Until then we only assume it.
         has_seen_kube_proxy: bool,
     },
@@ -66,18 +66,19 @@ pub enum Reply {
 /// A part of forwarding. A node can have each without the others.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Ability {
+pub enum Feature {
     /// Passing packets to other nodes, for keep and spread.
-    Passing,
+    #[serde(rename = "passing")]
+    Forward,
     /// Answering ping.
     Ping,
     /// Sending new connections around the endpoints on a silent node.
     Detour,
 }
 
-impl Ability {
-    /// Every ability.
-    pub const ALL: [Self; 3] = [Self::Passing, Self::Ping, Self::Detour];
+impl Feature {
+    /// Every feature.
+    pub const ALL: [Self; 3] = [Self::Forward, Self::Ping, Self::Detour];
 }
 
 /// A transport protocol.

@@ -85,7 +85,7 @@ impl Eligibility {
                 // A node with the exclude label may own the API server's address.
                 let api = self.node_filter.api_service.as_ref();
                 let api = api.filter(|key| self.services.contains_key(key));
-                self.node_filter.why_it_goes(node, api)
+                self.node_filter.drain_reason(node, api)
             }
         }
     }

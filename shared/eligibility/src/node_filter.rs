@@ -47,7 +47,7 @@ pub struct NodeFilter {
 impl NodeFilter {
     /// Why a speaker that stops on this Node hands its IPs over, instead of leaving them to
     /// the next one.
-    pub(super) fn why_it_goes(
+    pub(super) fn drain_reason(
         &self,
         node: &NodeView,
         service: Option<&ObjectKey>,

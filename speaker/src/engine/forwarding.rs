@@ -12,7 +12,7 @@ use ipnet::IpNet;
 
 use crate::forwarding::Settings;
 use crate::forwarding::detours::{Detours, all_peers_detour};
-use crate::forwarding::directory::Directory;
+use crate::forwarding::endpoint_index::EndpointIndex;
 use crate::forwarding::exchange::Exchange;
 use crate::forwarding::health::{Health, Status};
 use crate::forwarding::pauses::{Pause, Pauses};
@@ -33,7 +33,7 @@ pub(super) struct Forwarding {
     node: NodeName,
     enabled: Option<Enabled>,
     /// Empty while the option is off.
-    pub(super) directory: Directory,
+    pub(super) endpoint_index: EndpointIndex,
     /// The addresses whose Services ask for spread.
     annotated: BTreeSet<IpAddr>,
     published: Published,
@@ -85,7 +85,7 @@ impl Forwarding {
                 grace: settings.grace,
                 uses_ipvs: false,
             }),
-            directory: Directory::default(),
+            endpoint_index: EndpointIndex::default(),
             node,
             annotated: BTreeSet::new(),
             published: Published::default(),
@@ -108,7 +108,7 @@ impl Forwarding {
 
     pub(super) fn pools_changed(&mut self, networks: impl FnOnce() -> Vec<IpNet>) {
         if self.enabled.is_some() {
-            self.directory.pools_changed(networks());
+            self.endpoint_index.pools_changed(networks());
         }
     }
 
@@ -143,7 +143,7 @@ impl Forwarding {
         routes.touch(touched);
         let members = state.peers.members().iter().map(|(node, _)| node);
         let silent = silence.unreachable().collect();
-        detours.follow(members, &silent, &self.directory, now);
+        detours.follow(members, &silent, &self.endpoint_index, now);
         if let Some(reply) = exchange.take_reply(now) {
             health.replied(reply, now);
         }
@@ -157,11 +157,11 @@ impl Forwarding {
         {
             let (spread, samples) = match uses_ipvs {
                 true => (&BTreeSet::new(), Vec::new()),
-                false => (&self.annotated, self.directory.samples()),
+                false => (&self.annotated, self.endpoint_index.samples()),
             };
             let mut update = routes.update((scope, health.lease), spread, state, silence, now);
             (update.samples, update.detours) = (samples, detours.take(scope == Scope::All));
-            update.ping_sources = ping.take(&self.directory, scope == Scope::All);
+            update.ping_sources = ping.take(&self.endpoint_index, scope == Scope::All);
             exchange.send(update);
         }
     }

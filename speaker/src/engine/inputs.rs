@@ -25,8 +25,12 @@ impl Engine {
             }
             Update::Failing(fails) => self.agent.api_server_fails(fails, Instant::now()),
             Update::Listed(at) => self.agent.listed(at),
-            Update::Frontend(change) => return self.forwarding.directory.services_changed(change),
-            Update::Backends(change) => return self.forwarding.directory.slices_changed(change),
+            Update::Frontend(change) => {
+                return self.forwarding.endpoint_index.services_changed(change);
+            }
+            Update::Backends(change) => {
+                return self.forwarding.endpoint_index.slices_changed(change);
+            }
             _ => {}
         }
         if let Update::Service(change) = &update {
@@ -74,13 +78,13 @@ impl Engine {
         let now = Instant::now();
         let down_before = self.links.down().to_vec();
         let dropping_before = self.links.dropping_clients();
-        let left_out_before = self.links.left_out();
+        let left_out_before = self.links.over_limit();
         let flapped = self.links.update(links);
         self.forwarding.links_changed(links);
-        let left_out = self.links.left_out();
-        if left_out > left_out_before {
+        let over_limit = self.links.over_limit();
+        if over_limit > left_out_before {
             tracing::warn!(
-                left_out,
+                over_limit,
                 "this node has too many interfaces; skip the interfaces without clients \
                  with --exclude-interfaces"
             );

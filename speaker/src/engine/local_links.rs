@@ -20,7 +20,7 @@ pub(super) struct LocalLinks {
     exclude: Patterns,
     suitable: Vec<Link>,
     /// How many more are suitable than can be used.
-    left_out: usize,
+    over_limit: usize,
     /// Would be suitable, and have addresses, but are down or without carrier.
     down: Vec<LanLink>,
     views: Vec<LinkView>,
@@ -36,7 +36,7 @@ impl LocalLinks {
         Self {
             exclude,
             suitable: Vec::new(),
-            left_out: 0,
+            over_limit: 0,
             down: Vec::new(),
             views: Vec::new(),
             failed: BTreeMap::new(),
@@ -49,14 +49,14 @@ impl LocalLinks {
     pub(super) fn update(&mut self, links: &Links) -> bool {
         let before = std::mem::take(&mut self.suitable);
         let mut down = Vec::new();
-        self.left_out = 0;
+        self.over_limit = 0;
         self.views.clear();
         for link in links.values() {
             let result = suitable(link, &self.exclude);
             let mut unsuitable = result.as_ref().err().map(ToString::to_string);
             match result {
                 Ok(()) if self.suitable.len() == LINKS => {
-                    self.left_out += 1;
+                    self.over_limit += 1;
                     unsuitable = Some(format!("{LINKS} others are used"));
                 }
                 Ok(()) => self.suitable.push(link.clone()),
@@ -102,8 +102,8 @@ impl LocalLinks {
     }
 
     /// How many more links are suitable than can be used.
-    pub(super) const fn left_out(&self) -> usize {
-        self.left_out
+    pub(super) const fn over_limit(&self) -> usize {
+        self.over_limit
     }
 
     /// The links that would be suitable, and have addresses, but are down.
@@ -206,14 +206,14 @@ mod tests {
             assert!(used.iter().all(|link| !link.subnets.is_empty()));
             let all = usize::try_from(count).unwrap();
             assert_eq!(
-                (used.len(), local.left_out()),
+                (used.len(), local.over_limit()),
                 (all.min(LINKS), all - used.len())
             );
             let unsuitable = local
                 .views(&used)
                 .into_iter()
                 .filter(|it| it.unsuitable.is_some());
-            assert_eq!(unsuitable.count(), local.left_out());
+            assert_eq!(unsuitable.count(), local.over_limit());
         }
     }
 

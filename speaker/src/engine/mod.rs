@@ -2,10 +2,10 @@
 //! each message, or a deadline, leads to one turn. The agent, which is pure,
 //! decides what is done and in which order; here are the channels and the clock.
 
+mod checkpoint;
 mod cluster;
 mod forwarding;
 mod inputs;
-mod kept;
 mod local_links;
 mod outputs;
 mod parts;
@@ -22,11 +22,11 @@ use thiserror::Error;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
+use self::checkpoint::Checkpointer;
 use self::cluster::ClusterState;
 use self::forwarding::Forwarding;
-use self::kept::Kept;
 use self::local_links::LocalLinks;
-pub use self::parts::{Guards, Inputs, KeptStates, Parts};
+pub use self::parts::{Checkpoints, Guards, Inputs, Parts};
 use self::recorder::Recorder;
 use self::report::ReportSources;
 pub use self::report::Reporter;
@@ -74,7 +74,7 @@ pub struct Engine {
     recorder: Recorder,
     reporter: Reporter,
     guards: Guards,
-    kept: Kept,
+    checkpoint: Checkpointer,
     /// The health of this node's kube-proxy, once it is known.
     proxy: Option<ProxyHealth>,
     /// Until when the responder may answer, as far as this clock shows.
@@ -104,7 +104,7 @@ impl Engine {
             recorder: Recorder::new(parts.metrics),
             reporter: parts.reporter,
             guards: parts.guards,
-            kept: Kept::new(parts.kept),
+            checkpoint: Checkpointer::new(parts.checkpoint),
             proxy: None,
             renewed_until: Instant::now(),
             page: None,
@@ -222,7 +222,7 @@ impl Engine {
         let (state, silence) = (self.agent.state(), &self.silent_nodes.watch);
         self.forwarding.follow(&touched, &state, silence, now);
         if touched.any() {
-            self.kept.schedule.changed();
+            self.checkpoint.schedule.changed();
         }
         self.reporter.touch(touched);
     }

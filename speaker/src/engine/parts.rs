@@ -13,10 +13,10 @@ use tokio::sync::{mpsc, watch};
 use super::cluster::ClusterState;
 use super::report::Reporter;
 use super::silent_nodes::SilentNodes;
+use crate::checkpoint::Checkpoint;
 use crate::gossip::{Gossip, View};
 use crate::host::interfaces::{Links, Patterns};
 use crate::k8s::Update;
-use crate::kept::KeptState;
 use crate::layer2::agent::{Agent, Settings};
 use crate::layer2::io::port::PortChecks;
 use crate::layer2::io::responder::{Wire, WireEvents};
@@ -48,7 +48,7 @@ pub struct Parts {
     /// Which Nodes may not announce.
     pub node_filter: NodeFilter,
     /// What is kept from one speaker to the next.
-    pub kept: KeptStates,
+    pub checkpoint: Checkpoints,
     /// The counters.
     pub metrics: SpeakerMetrics,
     /// Writes Events and status objects.
@@ -59,13 +59,13 @@ pub struct Parts {
 
 /// What is kept from one speaker of this node to the next.
 #[derive(Debug)]
-pub struct KeptStates {
+pub struct Checkpoints {
     /// Until when the API server is waited for.
     pub patient_until: Instant,
     /// By the one before this.
-    pub former: Option<KeptState>,
+    pub former: Option<Checkpoint>,
     /// By this one.
-    pub keep: watch::Sender<Option<KeptState>>,
+    pub keep: watch::Sender<Option<Checkpoint>>,
 }
 
 /// Conditions of readiness that the engine meets; each is cleared once. If speakers could lose

@@ -23,7 +23,7 @@ const SECOND: Duration = Duration::from_secs(1);
 struct LineLimit {
     since: Option<Instant>,
     logged: u32,
-    left_out: u32,
+    over_limit: u32,
 }
 
 impl LineLimit {
@@ -32,7 +32,7 @@ impl LineLimit {
         self.since.get_or_insert(now);
         let allowed = self.logged < LINES;
         self.logged += u32::from(allowed);
-        self.left_out += u32::from(!allowed);
+        self.over_limit += u32::from(!allowed);
         allowed
     }
 
@@ -40,7 +40,7 @@ impl LineLimit {
     fn end(&mut self, now: Instant) -> Option<u32> {
         self.since.filter(|since| now >= *since + SECOND)?;
         let ended = std::mem::take(self);
-        (ended.left_out > 0).then_some(ended.left_out)
+        (ended.over_limit > 0).then_some(ended.over_limit)
     }
 }
 

@@ -103,7 +103,7 @@ impl Engine {
             node: self.reporter.node().clone(),
             settled: shown.settled,
             forwarding: self.forwarding.view(),
-            kept_seconds: self.kept.age(),
+            kept_seconds: self.checkpoint.age(),
             members: members.collect(),
             links,
             ips,

@@ -11,13 +11,13 @@ use ferrolb_core::forwarding::Detour;
 use ferrolb_core::key::{NodeName, ObjectKey};
 use ferrolb_eligibility::Endpoint;
 
-use super::directory::{Directory, endpoints};
+use super::endpoint_index::{EndpointIndex, endpoints};
 use crate::layer2::liveness::targets::adjacencies;
 use crate::layer2::peers::Peers;
 
 /// How long a detour lasts after the EndpointSlices have dropped a silent node's endpoints. kube-proxy
 /// needs up to 45 s to notice that its own API server has died.
-pub(super) const PROXY_BLINDNESS: Duration = Duration::from_secs(60);
+pub(super) const PROXY_SYNC_GRACE: Duration = Duration::from_secs(60);
 /// How often the detours follow the EndpointSlices while a node is silent.
 pub(super) const REFRESH: Duration = Duration::from_millis(250);
 /// The most rules of all detours together; each endpoint and each source range of a port takes one.
@@ -34,7 +34,7 @@ pub(crate) struct Detours {
     current: Option<Vec<Detour>>,
     views: Vec<DetourView>,
     /// The Services that need a detour, but do not fit into [`MAX_RULES`].
-    left_out: Vec<ObjectKey>,
+    over_limit: Vec<ObjectKey>,
     is_unsent: bool,
     next_refresh: Option<Instant>,
 }
@@ -45,11 +45,11 @@ impl Detours {
         &mut self,
         members: impl Iterator<Item = &'a NodeName>,
         silent: &BTreeSet<&NodeName>,
-        directory: &Directory,
+        endpoint_index: &EndpointIndex,
         now: Instant,
     ) {
         let is_at_rest = silent.is_empty() && self.silent.is_empty();
-        if !directory.is_complete() || (is_at_rest && self.current.is_some()) {
+        if !endpoint_index.is_complete() || (is_at_rest && self.current.is_some()) {
             return;
         }
         let members = members.collect();
@@ -58,16 +58,16 @@ impl Detours {
             return;
         }
         self.next_refresh = Some(now + REFRESH);
-        self.follow_services(directory, now);
+        self.follow_services(endpoint_index, now);
         let forgotten = self.silent.keys().filter(|node| !members.contains(node));
         // The network or this node is the likelier cause.
         let is_majority = self.silent.len() * 2 > 1 + members.len() + forgotten.count();
-        let (detours, views, left_out) = match is_majority || self.affected.is_empty() {
+        let (detours, views, over_limit) = match is_majority || self.affected.is_empty() {
             true => Default::default(),
-            false => self.plan(directory),
+            false => self.plan(endpoint_index),
         };
         self.is_unsent |= self.current.as_ref() != Some(&detours);
-        (self.current, self.views, self.left_out) = (Some(detours), views, left_out);
+        (self.current, self.views, self.over_limit) = (Some(detours), views, over_limit);
     }
 
     pub(crate) const fn has_changes(&self) -> bool {
@@ -84,13 +84,13 @@ impl Detours {
         &self.views
     }
 
-    pub(crate) fn left_out(&self) -> &[ObjectKey] {
-        &self.left_out
+    pub(crate) fn over_limit(&self) -> &[ObjectKey] {
+        &self.over_limit
     }
 
     /// Whether every Service that needs a detour has one.
     pub(crate) const fn is_complete(&self) -> bool {
-        self.current.is_some() && self.left_out.is_empty()
+        self.current.is_some() && self.over_limit.is_empty()
     }
 
     /// Returns whether the silent nodes have changed. Gossip forgets a dead node after ten minutes, but
@@ -114,18 +114,18 @@ impl Detours {
     }
 
     /// An endpoint that is not ready counts too, because the marks can be faster than our verdict.
-    fn follow_services(&mut self, directory: &Directory, now: Instant) {
+    fn follow_services(&mut self, endpoint_index: &EndpointIndex, now: Instant) {
         let silent = self.silent.iter();
         let silent: BTreeMap<Endpoint, _> = silent
             .map(|(node, since)| (backends::node(Some(node)), (node, *since)))
             .collect();
-        let slices = directory.slices();
+        let slices = endpoint_index.slices();
         for (service, slice) in slices.filter(|(service, _)| service.avoids_silent_nodes) {
             for backend in &slice.all {
                 let Some(&(node, since)) = silent.get(&backend.node) else {
                     continue;
                 };
-                let until = if backend.is_ready { now } else { since } + PROXY_BLINDNESS;
+                let until = if backend.is_ready { now } else { since } + PROXY_SYNC_GRACE;
                 let nodes = self.affected.entry(service.key.clone()).or_default();
                 let known = nodes.entry(node.clone()).or_insert(until);
                 *known = until.max(*known);
@@ -137,9 +137,12 @@ impl Detours {
         });
     }
 
-    fn plan(&self, directory: &Directory) -> (Vec<Detour>, Vec<DetourView>, Vec<ObjectKey>) {
+    fn plan(
+        &self,
+        endpoint_index: &EndpointIndex,
+    ) -> (Vec<Detour>, Vec<DetourView>, Vec<ObjectKey>) {
         let mut services = BTreeMap::<&ObjectKey, (&Frontend, Vec<&Backends>)>::new();
-        for (service, slice) in directory.slices() {
+        for (service, slice) in endpoint_index.slices() {
             if service.avoids_silent_nodes && self.affected.contains_key(&service.key) {
                 let entry = services.entry(&service.key);
                 entry.or_insert((service, Vec::new())).1.push(slice);
@@ -147,18 +150,18 @@ impl Detours {
         }
         let silent = self.silent.keys().map(|node| backends::node(Some(node)));
         let (silent, mut room) = (silent.collect(), MAX_RULES);
-        let (mut detours, mut views, mut left_out) = (BTreeMap::new(), Vec::new(), Vec::new());
+        let (mut detours, mut views, mut over_limit) = (BTreeMap::new(), Vec::new(), Vec::new());
         for (key, (service, slices)) in services {
             let ranges = service.source_ranges.len();
             let backends: usize = slices.iter().map(|slice| slice.all.len()).sum();
             let rules = service.ports.len() * (backends + service.ips.len() * ranges);
             let Some(rest) = room.checked_sub(rules) else {
-                left_out.push(key.clone());
+                over_limit.push(key.clone());
                 continue;
             };
             room = rest;
             let mut ips = BTreeSet::new();
-            for detour in of_service(directory, service, &slices, &silent) {
+            for detour in of_service(endpoint_index, service, &slices, &silent) {
                 ips.insert(detour.port.address.ip());
                 detours.entry(detour.port).or_insert(detour);
             }
@@ -169,7 +172,7 @@ impl Detours {
                 silent_nodes: nodes.clone().cloned().collect(),
             }));
         }
-        (detours.into_values().collect(), views, left_out)
+        (detours.into_values().collect(), views, over_limit)
     }
 }
 
@@ -185,12 +188,12 @@ pub(crate) fn all_peers_detour(peers: &Peers, silent: &BTreeSet<NodeName>) -> bo
 
 /// A port without a live endpoint gets no detour.
 fn of_service(
-    directory: &Directory,
+    endpoint_index: &EndpointIndex,
     service: &Frontend,
     slices: &[&Backends],
     silent: &BTreeSet<Endpoint>,
 ) -> Vec<Detour> {
-    let detours = directory.ports(service).filter_map(|(front, port)| {
+    let detours = endpoint_index.ports(service).filter_map(|(front, port)| {
         let select = |wanted: &dyn Fn(&Backend) -> bool| -> BTreeSet<_> {
             let all = endpoints(slices.iter().copied(), front, port);
             let chosen = all.filter(|(_, backend)| wanted(backend));

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use ferrolb_core::forwarding::{Ability, Reply};
+use ferrolb_core::forwarding::{Feature, Reply};
 
 use crate::layer2::forwarder_key::Forwarder;
 
@@ -74,8 +74,8 @@ impl Health {
     /// Whether this node passes packets on.
     pub(crate) fn status(&self, now: Instant) -> Status<'_> {
         match &self.reply {
-            Reply::Applied { missing, .. } if missing.contains_key(&Ability::Passing) => {
-                Status::Failed(&missing[&Ability::Passing])
+            Reply::Applied { missing, .. } if missing.contains_key(&Feature::Forward) => {
+                Status::Failed(&missing[&Feature::Forward])
             }
             Reply::Applied { .. } if self.is_responsive(now) => Status::Active,
             // The peers must stop using this node before its lease ends.
@@ -84,15 +84,15 @@ impl Health {
         }
     }
 
-    /// The abilities that the forwarder has just confirmed.
-    pub(crate) fn abilities(&self, now: Instant) -> Vec<Ability> {
-        let works = |ability: &Ability| match &self.reply {
-            Reply::Applied { missing, .. } => !missing.contains_key(ability),
+    /// The features that the forwarder has just confirmed.
+    pub(crate) fn features(&self, now: Instant) -> Vec<Feature> {
+        let works = |feature: &Feature| match &self.reply {
+            Reply::Applied { missing, .. } => !missing.contains_key(feature),
             Reply::SendAll => false,
         };
         let is_recent = self.is_responsive(now);
-        let all = Ability::ALL.into_iter();
-        all.filter(|ability| is_recent && works(ability)).collect()
+        let all = Feature::ALL.into_iter();
+        all.filter(|feature| is_recent && works(feature)).collect()
     }
 
     /// Whether a detour is known to take effect.
@@ -104,12 +104,12 @@ impl Health {
                 ..
             }
         );
-        has_seen_kube_proxy && self.abilities(now).contains(&Ability::Detour)
+        has_seen_kube_proxy && self.features(now).contains(&Feature::Detour)
     }
 
     /// Whether the forwarder replies, but the node's kernel, firewall or proxy keeps it from passing packets.
     pub(crate) fn is_refused(&self) -> bool {
-        matches!(&self.reply, Reply::Applied { missing, .. } if missing.contains_key(&Ability::Passing))
+        matches!(&self.reply, Reply::Applied { missing, .. } if missing.contains_key(&Feature::Forward))
     }
 
     /// Whether the forwarder has just replied.
@@ -117,7 +117,7 @@ impl Health {
         now < self.replied + SILENCE
     }
 
-    /// The cause and the fix for the first ability that the forwarder lacks.
+    /// The cause and the fix for the first feature that the forwarder lacks.
     pub(crate) fn problem(&self) -> Option<&str> {
         match &self.reply {
             Reply::Applied { missing, .. } => missing.values().next().map(String::as_str),

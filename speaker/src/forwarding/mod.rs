@@ -3,7 +3,7 @@
 //! container, does I/O.
 
 pub(crate) mod detours;
-pub(crate) mod directory;
+pub(crate) mod endpoint_index;
 pub(crate) mod exchange;
 pub(crate) mod health;
 mod members;

@@ -2,7 +2,7 @@
 
 use ferrolb_core::forwarding::PingSources;
 
-use super::directory::Directory;
+use super::endpoint_index::EndpointIndex;
 
 /// What the forwarder knows about ping.
 #[derive(Debug, Default)]
@@ -13,14 +13,18 @@ pub(crate) struct Ping {
 
 impl Ping {
     /// The sources, if they have changed since the last call or if the forwarder `needs_all`.
-    pub(crate) fn take(&mut self, directory: &Directory, needs_all: bool) -> Option<PingSources> {
-        let version = directory.services_version()?;
+    pub(crate) fn take(
+        &mut self,
+        endpoint_index: &EndpointIndex,
+        needs_all: bool,
+    ) -> Option<PingSources> {
+        let version = endpoint_index.services_version()?;
         let known = self.sent.take().filter(|_| !needs_all);
         if known.as_ref().is_some_and(|(sent, _)| *sent == version) {
             self.sent = known;
             return None;
         }
-        let sources = sources(directory);
+        let sources = sources(endpoint_index);
         self.sent = Some((version, sources.clone()));
         known
             .is_none_or(|(_, sent)| sent != sources)
@@ -29,9 +33,9 @@ impl Ping {
 }
 
 /// An address is open if one of the Services that share it is open.
-fn sources(directory: &Directory) -> PingSources {
+fn sources(endpoint_index: &EndpointIndex) -> PingSources {
     let addresses = || {
-        let services = directory.services();
+        let services = endpoint_index.services();
         services.flat_map(|service| service.ips.iter().map(|ip| (*ip, service.clients_of(*ip))))
     };
     let mut sources = PingSources::new();
@@ -64,8 +68,8 @@ mod tests {
 
     #[test]
     fn an_address_admits_the_clients_of_all_its_services_and_only_changes_are_sent() {
-        let (mut directory, mut ping) = (Directory::default(), Ping::default());
-        assert_eq!(ping.take(&directory, true), None);
+        let (mut endpoint_index, mut ping) = (EndpointIndex::default(), Ping::default());
+        assert_eq!(ping.take(&endpoint_index, true), None);
         let office = service("office", &["10.1.0.0/16"]);
         for (change, expected) in [
             (
@@ -79,9 +83,9 @@ mod tests {
             ),
             (Change::Apply(service("public", &[])), "Some({})"),
         ] {
-            directory.services_changed(change);
-            assert_eq!(format!("{:?}", ping.take(&directory, false)), expected);
+            endpoint_index.services_changed(change);
+            assert_eq!(format!("{:?}", ping.take(&endpoint_index, false)), expected);
         }
-        assert_eq!(ping.take(&directory, true), Some(PingSources::new()));
+        assert_eq!(ping.take(&endpoint_index, true), Some(PingSources::new()));
     }
 }

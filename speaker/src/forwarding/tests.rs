@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use clap::Parser;
-use ferrolb_core::forwarding::{Ability, Reply, Scope, SpreadBy, Update};
+use ferrolb_core::forwarding::{Feature, Reply, Scope, SpreadBy, Update};
 use ferrolb_core::mac::Mac;
 
 use super::detours::all_peers_detour;
@@ -38,7 +38,7 @@ fn link(host: u8) -> LanLink {
     }
 }
 
-fn applied<const N: usize>(missing: [(Ability, String); N]) -> Reply {
+fn applied<const N: usize>(missing: [(Feature, String); N]) -> Reply {
     Reply::Applied {
         missing: missing.into(),
         has_seen_kube_proxy: false,
@@ -219,14 +219,14 @@ fn a_silent_forwarder_takes_part_until_shortly_before_its_lease_ends() {
 }
 
 #[test]
-fn a_node_that_cannot_pass_packets_gets_none_and_keeps_its_other_abilities() {
+fn a_node_that_cannot_pass_packets_gets_none_and_keeps_its_other_features() {
     let now = Instant::now();
     let mut health = Health::new(SECOND, now);
-    let missing = [(Ability::Passing, "no dup".to_owned())];
+    let missing = [(Feature::Forward, "no dup".to_owned())];
     health.replied(applied(missing), now);
     assert_eq!(health.status(now), Status::Failed("no dup"));
-    assert_eq!(health.abilities(now), [Ability::Ping, Ability::Detour]);
-    assert_eq!(health.abilities(now + 5 * SECOND), []);
+    assert_eq!(health.features(now), [Feature::Ping, Feature::Detour]);
+    assert_eq!(health.features(now + 5 * SECOND), []);
     assert!(!health.can_detour(now), "the proxy may use eBPF");
 }
 

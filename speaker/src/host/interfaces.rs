@@ -193,15 +193,15 @@ pub fn own_networks(links: &Links) -> (BTreeSet<IpNet>, usize) {
     let links = links.filter(|link| !SERVICE_LINKS.contains(&link.name.as_str()));
     let addresses = links.flat_map(|link| link.addresses.iter().copied());
     let addresses = addresses.filter(|net| special_use(net.addr()).is_none());
-    let (mut reported, mut left_out) = (BTreeSet::new(), BTreeSet::new());
+    let (mut reported, mut over_limit) = (BTreeSet::new(), BTreeSet::new());
     for address in addresses {
         if reported.len() < MAX_NETWORKS {
             reported.insert(address);
         } else if !reported.contains(&address) {
-            left_out.insert(address);
+            over_limit.insert(address);
         }
     }
-    (reported, left_out.len())
+    (reported, over_limit.len())
 }
 
 /// Whether a link with carrier, both now and before, lost it in between: other
@@ -282,7 +282,7 @@ mod tests {
             link("kube-ipvs0", false, &["192.0.2.240/32"]),
         ];
         let links: Links = (1..).zip(links).collect();
-        let (networks, left_out) = own_networks(&links);
+        let (networks, over_limit) = own_networks(&links);
         let networks: Vec<String> = networks.iter().map(ToString::to_string).collect();
         let expected = [
             "172.17.0.1/16",
@@ -292,7 +292,7 @@ mod tests {
             "2001:db8::7/64",
         ];
         assert_eq!(networks, expected);
-        assert_eq!(left_out, 0);
+        assert_eq!(over_limit, 0);
     }
 
     #[test]
@@ -302,9 +302,9 @@ mod tests {
             addresses: many.collect(),
             ..lan_nic()
         };
-        let (networks, left_out) = own_networks(&[(1, link.clone()), (2, link)].into());
+        let (networks, over_limit) = own_networks(&[(1, link.clone()), (2, link)].into());
         assert_eq!(networks.len(), MAX_NETWORKS);
-        assert_eq!(left_out, 100 - MAX_NETWORKS);
+        assert_eq!(over_limit, 100 - MAX_NETWORKS);
         let read = read_networks(&write_networks(&networks));
         assert_eq!(read, Vec::from_iter(networks));
     }

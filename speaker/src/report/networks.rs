@@ -18,12 +18,12 @@ pub async fn watch(
 ) {
     let mut reported = BTreeSet::new();
     loop {
-        let (networks, left_out) = own_networks(&links.borrow_and_update());
+        let (networks, over_limit) = own_networks(&links.borrow_and_update());
         if networks != reported {
-            if left_out > 0 {
+            if over_limit > 0 {
                 tracing::warn!(
                     reported = networks.len(),
-                    left_out,
+                    over_limit,
                     "this node has too many addresses to report; keep all of them out of the pools"
                 );
             }

@@ -1,13 +1,13 @@
 //! The task that follows the speakers' reports about silent nodes. It runs a probe for each reported
 //! node, and marks the pods of each failed node. At rest it only holds watches.
 
+mod anti_affinity;
 mod marker;
 mod pods;
 mod probe;
 mod reports;
 mod retries;
 mod slices;
-mod spread;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -71,8 +71,8 @@ impl FailedNodes {
     /// Runs until dropped.
     pub async fn run(self) {
         let leadership = self.marker.leadership.clone();
-        let spreading = spread::run(&self.sources, &self.pod_name, leadership);
-        tokio::join!(spreading, self.follow_reports());
+        let separating = anti_affinity::run(&self.sources, &self.pod_name, leadership);
+        tokio::join!(separating, self.follow_reports());
     }
 
     async fn follow_reports(&self) {

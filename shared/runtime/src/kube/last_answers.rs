@@ -80,7 +80,7 @@ impl LastAnswer {
         self.watch
     }
 
-    pub(super) fn is_now(&self) {
+    pub(super) fn record_response(&self) {
         let now = SystemTime::now().duration_since(UNIX_EPOCH);
         let seconds = now.unwrap_or_default().as_secs();
         let gauge = self.all.gauges.with_label_values(&[self.watch]);
@@ -92,7 +92,7 @@ impl LastAnswer {
     }
 
     /// A request got no answer.
-    pub(super) fn is_missing(&self) {
+    pub(super) fn record_failure(&self) {
         let fails = &self.all.fails;
         fails.send_if_modified(|fails| !std::mem::replace(fails, true));
     }
@@ -102,7 +102,7 @@ impl LastAnswer {
     ///
     /// After a rollback the rights of the newer release are gone: if all its
     /// pods became unready, they would be replaced at once.
-    pub(super) fn is_refused(&self) {
+    pub(super) fn record_refusal(&self) {
         self.all.readiness.forget(self.watch);
     }
 }

@@ -2,6 +2,7 @@
 //! reduced to three verbs, and Events. An API server that refuses connections is
 //! waited for; it is never a reason to exit.
 
+mod budget;
 mod client;
 mod connector;
 mod discovery;
@@ -13,7 +14,6 @@ mod list;
 pub mod objects;
 mod one_server;
 mod relist;
-mod room;
 mod selection;
 mod trimmed;
 mod watch;

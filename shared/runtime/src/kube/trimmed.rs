@@ -147,17 +147,17 @@ impl<'de> Visitor<'de> for Limited {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
-        let (mut entries, mut room) = (BTreeMap::new(), MOST);
+        let (mut entries, mut budget) = (BTreeMap::new(), MOST);
         while let Some(name) = map.next_key::<String>()? {
-            if room == 0 || !(self.reads)(&name) {
+            if budget == 0 || !(self.reads)(&name) {
                 map.next_value::<IgnoredAny>()?;
                 continue;
             }
             let value: String = map.next_value()?;
-            room = room.saturating_sub(ENTRY + name.len() + value.len());
+            budget = budget.saturating_sub(ENTRY + name.len() + value.len());
             entries.insert(name, value);
         }
-        if room == 0 {
+        if budget == 0 {
             entries = BTreeMap::from([(TOO_LARGE.to_owned(), String::new())]);
         }
         Ok(entries)

@@ -22,11 +22,11 @@ use serde::de::DeserializeOwned;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
+use super::budget::MemoryBudget;
 use super::connector::is_dead_host;
 use super::last_answers::LastAnswer;
 use super::list::{ANSWER_TIMEOUT, ReadError, read_list, within};
 use super::relist::{self, RelistRequests};
-use super::room::Room;
 use super::selection::{Selection, WATCH_SECONDS};
 use crate::metrics::IntGauge;
 use crate::outage::Outage;
@@ -65,13 +65,13 @@ pub struct Limit<V> {
     /// Replaces the namespace in the key of an object, where that does not tell who wrote it.
     pub owner: fn(ObjectKey) -> ObjectKey,
     /// Shows how many are left out.
-    pub left_out: IntGauge,
+    pub evicted: IntGauge,
 }
 
 impl<V> Limit<V> {
     /// Keeps an object; those that have to go for it, which may be itself.
-    fn make_room(&self, room: &mut Room, key: &ObjectKey, view: &V) -> Vec<ObjectKey> {
-        room.put(key, (self.size)(view), self.bytes)
+    fn admit(&self, budget: &mut MemoryBudget, key: &ObjectKey, view: &V) -> Vec<ObjectKey> {
+        budget.put(key, (self.size)(view), self.bytes)
     }
 }
 
@@ -130,8 +130,8 @@ pub async fn watch_with<K, V, F>(
         answer,
         outage: Outage::default(),
         limit,
-        room: Room::default(),
-        shown_left_out: 0,
+        budget: MemoryBudget::default(),
+        shown_evicted: 0,
         relist: None,
     };
     let mut pauses = Pauses::new(retry::backoff(PAUSES.0, PAUSES.1));
@@ -163,9 +163,9 @@ struct Source<K, V> {
     outage: Outage,
     limit: Option<Limit<V>>,
     /// What the consumer keeps; empty without a limit.
-    room: Room,
-    /// This watch's part of [`Limit::left_out`], which several watches may share.
-    shown_left_out: i64,
+    budget: MemoryBudget,
+    /// This watch's part of [`Limit::evicted`], which several watches may share.
+    shown_evicted: i64,
     /// Confirms the next list to a [`Relister`](super::Relister).
     relist: Option<oneshot::Sender<()>>,
 }
@@ -182,7 +182,7 @@ where
     ) -> Result<Infallible, ReadError> {
         loop {
             let limit = self.limit.as_ref();
-            let is_free_again = limit.is_some_and(|limit| self.room.is_free_again(limit.bytes));
+            let is_free_again = limit.is_some_and(|limit| self.budget.is_free_again(limit.bytes));
             if self.version.is_none() || is_free_again {
                 let (all, version) = self.list(view).await?;
                 self.version = Some(version);
@@ -215,40 +215,43 @@ where
         &mut self,
         view: &impl Fn(K) -> Option<V>,
     ) -> Result<(Vec<V>, String), ReadError> {
-        let (mut all, mut room) = (BTreeMap::new(), Room::default());
+        let (mut all, mut budget) = (BTreeMap::new(), MemoryBudget::default());
         let limit = self.limit.as_ref();
         let each = |object: K| {
             let key = self.key_of(&object);
             if let Some(view) = view(object) {
-                let left_out = limit.map(|limit| limit.make_room(&mut room, &key, &view));
+                let evicted = limit.map(|limit| limit.admit(&mut budget, &key, &view));
                 all.insert(key, view);
-                for key in left_out.into_iter().flatten() {
+                for key in evicted.into_iter().flatten() {
                     all.remove(&key);
                 }
             }
         };
-        let version = read_list(&self.api, &self.selection, each, || self.answer.is_now()).await?;
-        self.room = room;
-        self.show_left_out();
+        let version = read_list(&self.api, &self.selection, each, || {
+            self.answer.record_response()
+        })
+        .await?;
+        self.budget = budget;
+        self.show_evicted();
         Ok((all.into_values().collect(), version))
     }
 
     /// Shows how many objects are left out, and logs when that begins.
-    fn show_left_out(&mut self) {
+    fn show_evicted(&mut self) {
         let Some(limit) = &self.limit else {
             return;
         };
-        let count = i64::try_from(self.room.left_out()).unwrap_or(i64::MAX);
-        let before = std::mem::replace(&mut self.shown_left_out, count);
+        let count = i64::try_from(self.budget.evicted()).unwrap_or(i64::MAX);
+        let before = std::mem::replace(&mut self.shown_evicted, count);
         if count > 0 && before == 0 {
-            let (watch, owner) = (self.answer.name(), self.room.largest());
+            let (watch, owner) = (self.answer.name(), self.budget.largest());
             tracing::warn!(
                 watch,
                 owner,
                 "memory budget exceeded; ignoring some objects of the largest namespace or node"
             );
         }
-        limit.left_out.add(count - before);
+        limit.evicted.add(count - before);
     }
 
     /// Hands over changes until the API server ends the watch, as it does in time.
@@ -260,13 +263,13 @@ where
         let (params, from) = (self.selection.watch_params(), self.version.clone());
         let from = from.unwrap_or_default();
         let events = within(ANSWER_TIMEOUT, self.api.watch(&params, &from)).await??;
-        self.answer.is_now();
+        self.answer.record_response();
         if self.outage.recovered() {
             tracing::info!(watch = self.answer.name(), "watch works again");
         }
         futures::pin_mut!(events);
         while let Some(event) = within(SILENCE, events.try_next()).await?? {
-            self.answer.is_now();
+            self.answer.record_response();
             let (key, view) = match event {
                 WatchEvent::Added(object) | WatchEvent::Modified(object) => {
                     self.version = object.resource_version();
@@ -300,19 +303,19 @@ where
 
     /// What the consumer is told of an object that looks like this now.
     fn changes(&mut self, key: ObjectKey, view: Option<V>) -> Vec<Change<V>> {
-        let left_out = match (&self.limit, &view) {
-            (Some(limit), Some(view)) => limit.make_room(&mut self.room, &key, view),
+        let evicted = match (&self.limit, &view) {
+            (Some(limit), Some(view)) => limit.admit(&mut self.budget, &key, view),
             _ => {
-                self.room.remove(&key);
+                self.budget.remove(&key);
                 Vec::new()
             }
         };
-        self.show_left_out();
+        self.show_evicted();
         let Some(view) = view else {
             return vec![Change::Delete(key)];
         };
-        let is_kept = !left_out.contains(&key);
-        let gone = left_out.into_iter().map(Change::Delete);
+        let is_kept = !evicted.contains(&key);
+        let gone = evicted.into_iter().map(Change::Delete);
         gone.chain(is_kept.then_some(Change::Apply(view))).collect()
     }
 
@@ -320,7 +323,7 @@ where
     fn failed(&mut self, error: &ReadError) {
         let (watch, error_text) = (self.answer.name(), Chain(error));
         if matches!(error.code(), Some(403 | 404)) {
-            self.answer.is_refused();
+            self.answer.record_refusal();
         }
         if error.code() == Some(404) {
             // The CRD was deleted, and the next CRD has other objects.
@@ -332,7 +335,7 @@ where
             self.version = None;
         }
         if error.is_outage() {
-            self.answer.is_missing();
+            self.answer.record_failure();
         }
         match error.code() {
             // The API server no longer knows the changes since then.

@@ -8,7 +8,7 @@ use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use ferrolb_api::views::{DetourView, ForwardingView, SpreadView};
-use ferrolb_core::forwarding::Ability;
+use ferrolb_core::forwarding::Feature;
 
 use super::{Enabled, Forwarding};
 use crate::engine::report::{ReportSources, Reporter};
@@ -28,7 +28,7 @@ impl Forwarding {
     pub(in crate::engine) fn view(&self) -> Option<ForwardingView> {
         let enabled = self.enabled.as_ref()?;
         Some(ForwardingView {
-            abilities: enabled.health.abilities(Instant::now()),
+            features: enabled.health.features(Instant::now()),
             peers: enabled.routes.peers().cloned().collect(),
             defers_marks: self.published.detours && !enabled.grace.is_zero(),
             active: self.status() == Status::Active,
@@ -155,10 +155,10 @@ impl Forwarding {
     }
 
     fn without_detour(&self) -> impl Iterator<Item = (Subject, String)> {
-        let left_out = self
+        let over_limit = self
             .able_to_detour()
-            .map_or(&[][..], |enabled| enabled.detours.left_out());
-        left_out.iter().take(MAX_WITHOUT_DETOUR).map(|key| {
+            .map_or(&[][..], |enabled| enabled.detours.over_limit());
+        over_limit.iter().take(MAX_WITHOUT_DETOUR).map(|key| {
             let problem = format!(
                 "the detours of a node have at most {MAX_RULES} rules, one for each endpoint of each port. \
                  Requests to that node's pods fail until the pods are not ready"
@@ -167,7 +167,7 @@ impl Forwarding {
         })
     }
 
-    /// Why this node lacks any ability.
+    /// Why this node lacks any feature.
     fn problem(&self) -> Option<&str> {
         let other = || self.enabled.as_ref()?.health.problem();
         self.status().problem().or_else(other)
@@ -187,8 +187,8 @@ impl Forwarding {
 
     fn able_to_detour(&self) -> Option<&Enabled> {
         let is_able = |enabled: &&Enabled| {
-            let abilities = enabled.health.abilities(Instant::now());
-            abilities.contains(&Ability::Detour)
+            let features = enabled.health.features(Instant::now());
+            features.contains(&Feature::Detour)
         };
         self.enabled.as_ref().filter(is_able)
     }

@@ -36,7 +36,7 @@ fn slice(name: &str, pods: &str) -> Value {
 }
 
 struct Node {
-    directory: Directory,
+    endpoint_index: EndpointIndex,
     detours: Detours,
     members: Vec<NodeName>,
     now: Instant,
@@ -45,20 +45,20 @@ struct Node {
 impl Node {
     fn new(services: &[Value], slices: &[Value]) -> Self {
         let mut node = Self {
-            directory: Directory::default(),
+            endpoint_index: EndpointIndex::default(),
             detours: Detours::default(),
             members: vec!["b".to_owned(), "c".to_owned()],
             now: Instant::now(),
         };
         let pools = ["192.0.2.0/24", "2001:db8::/64"].map(|net| net.parse().unwrap());
-        node.directory.pools_changed(pools.into());
+        node.endpoint_index.pools_changed(pools.into());
         let services = services.iter().filter_map(|object| {
             Frontend::read(
                 &serde_json::from_value(object.clone()).unwrap(),
                 &Classes::Unset,
             )
         });
-        (node.directory).services_changed(Change::Reset(services.collect()));
+        (node.endpoint_index).services_changed(Change::Reset(services.collect()));
         node.list(slices);
         node
     }
@@ -71,7 +71,7 @@ impl Node {
         let read =
             |object: &Value| Backends::read(&serde_json::from_value(object.clone()).unwrap());
         let slices = slices.iter().filter_map(read).collect();
-        self.directory.slices_changed(Change::Reset(slices));
+        self.endpoint_index.slices_changed(Change::Reset(slices));
     }
 
     /// The detours after this time, if these nodes are silent.
@@ -79,7 +79,7 @@ impl Node {
         self.now += time;
         let members = self.members.iter();
         let silent = members.clone().filter(|node| silent.contains(*node));
-        (self.detours).follow(members, &silent.collect(), &self.directory, self.now);
+        (self.detours).follow(members, &silent.collect(), &self.endpoint_index, self.now);
         let detours = self.detours.current.iter().flatten();
         let line = |detour: &Detour| {
             format!(
@@ -122,7 +122,7 @@ fn a_detour_outlasts_gossips_memory_until_the_node_is_back() {
     let mut node = Node::with_pods("abc");
     node.after(Duration::ZERO, "b");
     let forgotten = node.members.remove(0);
-    assert_eq!(node.after(PROXY_BLINDNESS * 20, ""), AROUND_B);
+    assert_eq!(node.after(PROXY_SYNC_GRACE * 20, ""), AROUND_B);
     node.members.push(forgotten);
     assert_eq!(node.after(Duration::ZERO, ""), NONE);
 }
@@ -225,7 +225,7 @@ fn a_service_that_is_too_large_is_named_and_leaves_the_room_to_others() {
     ];
     let mut node = Node::new(&[large, service("web")], &slices);
     assert_eq!(node.after(REFRESH, "b"), AROUND_B);
-    assert_eq!(node.detours.left_out(), [ObjectKey::new("demo", "large")]);
+    assert_eq!(node.detours.over_limit(), [ObjectKey::new("demo", "large")]);
     assert!(!node.detours.is_complete());
     node.after(REFRESH, "");
     assert!(node.detours.is_complete());
@@ -234,7 +234,7 @@ fn a_service_that_is_too_large_is_named_and_leaves_the_room_to_others() {
 #[test]
 fn a_speaker_without_the_api_server_leaves_the_detours_of_its_predecessor() {
     let mut node = Node::with_pods("abc");
-    node.directory = Directory::default();
+    node.endpoint_index = EndpointIndex::default();
     node.after(REFRESH, "b");
     assert_eq!(node.detours.take(true), None);
 }
@@ -249,7 +249,7 @@ fn a_sample_has_a_ready_endpoint_and_admits_this_node() {
         slice("idle-1", "A"),
         slice("web-1", "b"),
     ];
-    let samples = Node::new(&services, &slices).directory.samples();
+    let samples = Node::new(&services, &slices).endpoint_index.samples();
     let ports = samples.iter().map(|sample| sample.address.port());
     assert_eq!(Vec::from_iter(ports), [443]);
 }

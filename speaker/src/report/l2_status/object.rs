@@ -14,21 +14,21 @@ use crate::report::l2_status::{Report, label};
 
 /// Who writes the objects.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Author {
+pub struct ReportWriter {
     /// The node.
     pub node: String,
     /// Name and uid of the speaker's pod, whose end ends its objects too.
     pub pod: Option<(String, String)>,
 }
 
-impl Author {
+impl ReportWriter {
     fn pod_uid(&self) -> Option<&str> {
         self.pod.as_ref().map(|(_, uid)| uid.as_str())
     }
 }
 
 /// The object without its status.
-pub(super) fn object(name: &str, content: &Report, author: &Author) -> ServiceL2Status {
+pub(super) fn object(name: &str, content: &Report, author: &ReportWriter) -> ServiceL2Status {
     let of_service = content.service.iter().flat_map(|service| {
         [
             (SERVICE_NAME_LABEL, service.name.to_string()),
@@ -52,7 +52,7 @@ pub(super) fn object(name: &str, content: &Report, author: &Author) -> ServiceL2
 }
 
 /// The object with nothing but its status.
-pub(super) fn status(name: &str, content: &Report, author: &Author) -> ServiceL2Status {
+pub(super) fn status(name: &str, content: &Report, author: &ReportWriter) -> ServiceL2Status {
     let named = |name: &String| InterfaceInfo {
         name: Some(name.clone()),
     };
@@ -72,7 +72,7 @@ pub(super) fn speaker_report(
     name: &str,
     content: &Report,
     fields: &Report,
-    author: &Author,
+    author: &ReportWriter,
 ) -> DynamicObject {
     let mut status = json!(fields);
     status["node"] = json!(author.node);
@@ -89,7 +89,7 @@ pub(super) fn speaker_report(
 
 /// The content of an object of this author; `None` if the object is not as the
 /// author would have written it, so that it has to be written again.
-pub(super) fn read(object: DynamicObject, author: &Author) -> Option<Report> {
+pub(super) fn read(object: DynamicObject, author: &ReportWriter) -> Option<Report> {
     let owners = object.owner_references();
     let owned_by = owners.first().map(|owner| owner.uid.as_str());
     if owners.len() > 1 || owned_by != author.pod_uid() {
@@ -103,14 +103,14 @@ pub(super) fn read(object: DynamicObject, author: &Author) -> Option<Report> {
 mod tests {
     use kube::core::DynamicObject;
 
-    use super::{Author, ServiceL2Status, object, read, status};
+    use super::{ReportWriter, ServiceL2Status, object, read, status};
     use crate::report::l2_status::Report;
     use ferrolb_core::ineligible::{Ineligible, Unannounced};
     use ferrolb_core::key::ObjectKey;
     use ferrolb_core::mac::Mac;
 
-    fn author(pod: Option<&str>) -> Author {
-        Author {
+    fn author(pod: Option<&str>) -> ReportWriter {
+        ReportWriter {
             node: "node-1".to_owned(),
             pod: pod.map(|uid| ("speaker-x".to_owned(), uid.to_owned())),
         }
@@ -133,14 +133,14 @@ mod tests {
     }
 
     /// The object as the API server would hold it.
-    fn stored(author: &Author) -> ServiceL2Status {
+    fn stored(author: &ReportWriter) -> ServiceL2Status {
         ServiceL2Status {
             status: status("l2-x", &content(), author).status,
             ..object("l2-x", &content(), author)
         }
     }
 
-    fn read_back(stored: &ServiceL2Status, by: &Author) -> Option<Report> {
+    fn read_back(stored: &ServiceL2Status, by: &ReportWriter) -> Option<Report> {
         let stored = serde_json::to_value(stored).unwrap();
         let object: DynamicObject = serde_json::from_value(stored).unwrap();
         read(object, by)

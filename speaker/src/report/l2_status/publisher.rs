@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::L2StatusChanges;
 use super::mailbox::{ChangeReceiver, mailbox};
-pub use super::object::Author;
+pub use super::object::ReportWriter;
 use super::writer::Writer;
 
 /// The task that publishes this node's reports.
@@ -30,7 +30,7 @@ impl Publisher {
         client: &Client,
         recovery: &Recovery,
         namespace: &str,
-        author: Author,
+        author: ReportWriter,
         answers: &LastAnswers,
         gauges: IntGaugeVec,
     ) -> Self {

@@ -19,7 +19,7 @@ use thiserror::Error;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
-use super::object::{self, Author};
+use super::object::{self, ReportWriter};
 use super::plan::{ObjectChange, Objects, Step};
 use crate::report::l2_status::mailbox::ChangeReceiver;
 use crate::report::l2_status::{Report, label};
@@ -48,7 +48,7 @@ pub(super) struct Writer {
     client: Client,
     recovery: Recovery,
     api: Api<DynamicObject>,
-    author: Author,
+    author: ReportWriter,
     answers: LastAnswers,
 }
 
@@ -70,7 +70,7 @@ impl Writer {
         client: Client,
         recovery: Recovery,
         namespace: &str,
-        author: Author,
+        author: ReportWriter,
         answers: LastAnswers,
     ) -> Self {
         Self {

@@ -17,7 +17,7 @@ use ferrolb_runtime::metrics::Metrics;
 use ferrolb_runtime::ready::Readiness;
 use ferrolb_speaker::metrics::SpeakerMetrics;
 use ferrolb_speaker::report::l2_status::mailbox::{ChangeSender, mailbox};
-use ferrolb_speaker::report::l2_status::publisher::{Author, Publisher};
+use ferrolb_speaker::report::l2_status::publisher::{Publisher, ReportWriter};
 use ferrolb_speaker::report::l2_status::{L2StatusChanges, Report, name, of_node};
 use kube::api::{DeleteParams, ListParams};
 use kube::core::DynamicObject;
@@ -63,7 +63,7 @@ impl Speaker {
         node: &str,
         first: L2StatusChanges,
     ) -> Result<Self, Failed> {
-        let author = Author {
+        let author = ReportWriter {
             node: node.to_owned(),
             pod: None,
         };

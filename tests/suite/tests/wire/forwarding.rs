@@ -7,7 +7,7 @@ use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
 use ferrolb_core::forwarding::{
-    self, Ability, Detour, Protocol, Reply, Route, Scope, ServicePort, Spread, SpreadBy, Update,
+    self, Detour, Feature, Protocol, Reply, Route, Scope, ServicePort, Spread, SpreadBy, Update,
 };
 use ferrolb_forwarder::Forwarder;
 use ferrolb_lab::{netns, run};
@@ -89,14 +89,14 @@ fn detours() -> Vec<Detour> {
 }
 
 /// Lets a new forwarder apply an update in several rounds of checks, and returns what it lacks in the end.
-fn apply(lan: &Lan, update: &Update, rounds: u32) -> BTreeMap<Ability, String> {
+fn apply(lan: &Lan, update: &Update, rounds: u32) -> BTreeMap<Feature, String> {
     let (mut forwarder, start) = (Forwarder::default(), Instant::now());
     let round = |number| forwarder.apply(update.clone(), start + number * Duration::from_secs(2));
     let replies = netns::enter(&lan.speaker(), || Vec::from_iter((0..rounds).map(round)));
     missing(replies.unwrap().pop().unwrap())
 }
 
-fn missing(reply: Reply) -> BTreeMap<Ability, String> {
+fn missing(reply: Reply) -> BTreeMap<Feature, String> {
     match reply {
         Reply::Applied { missing, .. } => missing,
         Reply::SendAll => unreachable!("the update has all addresses"),
@@ -254,7 +254,7 @@ pub(crate) fn only_a_proxy_in_netfilter_lets_a_node_forward() {
             nft(&lan, &rules);
             let missing = apply(&lan, &update, 6);
             let is_named = |text: &&String| cause.is_some_and(|cause| text.starts_with(cause));
-            let expected = cause.map_or(0, |_| Ability::ALL.len());
+            let expected = cause.map_or(0, |_| Feature::ALL.len());
             let named = missing.values().filter(is_named).count();
             assert_eq!((named, missing.len()), (expected, expected), "{missing:?}");
             let is_active = nft(&lan, "list ruleset\n").contains("timeout 5m");
@@ -294,16 +294,16 @@ fn refuse_trials(lan: &Lan, trials: &[&str]) -> Child {
     owner
 }
 
-pub(crate) fn each_ability_works_without_the_others() {
-    for (ability, trials, statement) in [
-        (Ability::Passing, &["passing", "tee"][..], " dup to "),
-        (Ability::Ping, &["ping"], "redirect"),
-        (Ability::Detour, &["detour"], " dnat to "),
+pub(crate) fn each_feature_works_without_the_others() {
+    for (feature, trials, statement) in [
+        (Feature::Forward, &["passing", "tee"][..], " dup to "),
+        (Feature::Ping, &["ping"], "redirect"),
+        (Feature::Detour, &["detour"], " dnat to "),
     ] {
         let (lan, mut update) = (Lan::new(), update());
         update.detours = Some(detours());
         let mut owner = refuse_trials(&lan, trials);
-        assert!(apply(&lan, &update, 1).keys().eq([&ability]));
+        assert!(apply(&lan, &update, 1).keys().eq([&feature]));
         let rules = nft(&lan, "list ruleset\n");
         for other in [" dup to ", "redirect", " dnat to "] {
             assert_eq!(rules.contains(other), other != statement, "{rules}");

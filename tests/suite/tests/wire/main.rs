@@ -209,8 +209,8 @@ const CLAIMS: [(&str, Claim); 51] = [
         forwarding::only_a_proxy_in_netfilter_lets_a_node_forward,
     ),
     (
-        "each_ability_works_without_the_others",
-        forwarding::each_ability_works_without_the_others,
+        "each_feature_works_without_the_others",
+        forwarding::each_feature_works_without_the_others,
     ),
     (
         "a_detour_has_a_short_lease_that_a_running_forwarder_renews",

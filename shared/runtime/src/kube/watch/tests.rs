@@ -179,7 +179,7 @@ async fn objects_without_room_are_left_out_until_others_are_gone() {
         bytes: 300,
         size: |_| 100,
         owner: identity,
-        left_out: Metrics::default().gauge("ferrolb_test", "A test").unwrap(),
+        evicted: Metrics::default().gauge("ferrolb_test", "A test").unwrap(),
     };
     let events = event("ADDED", &map("aa", 6))
         + &event("DELETED", &map("a", 7))
@@ -190,7 +190,7 @@ async fn objects_without_room_are_left_out_until_others_are_gone() {
         Answer::Complete(events),
         Answer::Complete(list(&["b", "c", "d"], "")),
     ];
-    let left_out = limit.left_out.clone();
+    let evicted = limit.evicted.clone();
     let (seen, _) = run_within(Some(limit), answers, Selection::all(), 6).await;
     let changes = [
         reset(&["a", "b", "c"]),
@@ -201,7 +201,7 @@ async fn objects_without_room_are_left_out_until_others_are_gone() {
         reset(&["b", "c", "d"]),
     ];
     assert_eq!(seen, changes);
-    assert_eq!(left_out.get(), 0);
+    assert_eq!(evicted.get(), 0);
 }
 
 #[tokio::test(start_paused = true)]
@@ -213,7 +213,7 @@ async fn of_objects_in_one_namespace_whoever_has_most_has_to_do_without_some() {
             namespace: Arc::from(&key.name[..1]),
             ..key
         },
-        left_out: Metrics::default().gauge("ferrolb_test", "A test").unwrap(),
+        evicted: Metrics::default().gauge("ferrolb_test", "A test").unwrap(),
     };
     let answers = vec![Answer::Complete(list(&["a1", "a2", "a3", "b1"], ""))];
     let (seen, _) = run_within(Some(limit), answers, Selection::all(), 1).await;

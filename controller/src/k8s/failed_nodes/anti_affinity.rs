@@ -11,7 +11,7 @@ use kube::api::DeleteParams;
 use kube::{Api, ResourceExt};
 use tokio::sync::watch;
 
-use crate::failed_nodes::spread::{ReadyNodes, Replica, Spread};
+use crate::failed_nodes::anti_affinity::{ReadyNodes, Replica, Spread};
 use crate::k8s::leadership::Leadership;
 use crate::k8s::nodes::Nodes;
 use crate::k8s::watches::Sources;

@@ -11,7 +11,7 @@ use thiserror::Error;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use super::KeptState;
+use super::Checkpoint;
 use crate::gossip::KeyBytes;
 
 const STATE: &str = "state.json";
@@ -21,7 +21,7 @@ const MODE: u32 = 0o600;
 
 /// Why the state cannot be kept.
 #[derive(Debug, Error)]
-enum KeepError {
+enum SaveError {
     #[error("cannot write it")]
     Write(#[source] io::Error),
     #[error("cannot encode it")]
@@ -41,7 +41,7 @@ impl Storage {
 
     /// What the process before this one has kept, if it can be read.
     #[must_use]
-    pub fn state(&self) -> Option<KeptState> {
+    pub fn state(&self) -> Option<Checkpoint> {
         let text = fs::read(self.0.join(STATE)).ok()?;
         serde_json::from_slice(&text).ok()
     }
@@ -63,7 +63,7 @@ impl Storage {
     /// Keeps each state that arrives, the latest one if there are several, until cancelled.
     pub async fn keep(
         self,
-        mut states: watch::Receiver<Option<KeptState>>,
+        mut states: watch::Receiver<Option<Checkpoint>>,
         cancel: CancellationToken,
     ) {
         let mut outage = Outage::default();
@@ -87,12 +87,12 @@ impl Storage {
     }
 }
 
-fn write(path: &Path, state: Option<&KeptState>) -> Result<(), KeepError> {
+fn write(path: &Path, state: Option<&Checkpoint>) -> Result<(), SaveError> {
     let Some(state) = state else {
         return Ok(());
     };
-    let text = serde_json::to_vec(state).map_err(KeepError::Encode)?;
-    replace(path, &text).map_err(KeepError::Write)
+    let text = serde_json::to_vec(state).map_err(SaveError::Encode)?;
+    replace(path, &text).map_err(SaveError::Write)
 }
 
 /// Replaces a file in one step, so that a reader never finds half of it.
@@ -113,8 +113,8 @@ mod tests {
     use tokio::sync::watch;
     use tokio_util::sync::CancellationToken;
 
-    use super::{KEYS, KeepError, MODE, STATE, Storage, write};
-    use crate::kept::KeptState;
+    use super::{KEYS, MODE, STATE, SaveError, Storage, write};
+    use crate::checkpoint::Checkpoint;
 
     #[tokio::test]
     async fn what_one_process_keeps_the_next_one_reads() {
@@ -127,17 +127,17 @@ mod tests {
         let (sender, states) = watch::channel(None);
         let cancel = CancellationToken::new();
         let keeping = tokio::spawn(storage.clone().keep(states, cancel.clone()));
-        let state = KeptState {
+        let state = Checkpoint {
             written: 9,
-            ..KeptState::default()
+            ..Checkpoint::default()
         };
         sender.send(Some(state.clone())).unwrap();
-        let kept = async {
+        let saved = async {
             while storage.state().as_ref() != Some(&state) {
                 tokio::task::yield_now().await;
             }
         };
-        tokio::time::timeout(Duration::from_secs(30), kept)
+        tokio::time::timeout(Duration::from_secs(30), saved)
             .await
             .unwrap();
         cancel.cancel();
@@ -153,14 +153,14 @@ mod tests {
     fn where_there_is_no_room_what_was_kept_before_remains() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join(STATE);
-        let state = KeptState {
+        let state = Checkpoint {
             written: 9,
-            ..KeptState::default()
+            ..Checkpoint::default()
         };
         write(&path, Some(&state)).unwrap();
         symlink("/dev/full", path.with_extension("new")).unwrap();
-        let refused = write(&path, Some(&KeptState::default()));
-        assert!(matches!(refused, Err(KeepError::Write(_))), "{refused:?}");
+        let refused = write(&path, Some(&Checkpoint::default()));
+        assert!(matches!(refused, Err(SaveError::Write(_))), "{refused:?}");
         let storage = Storage::new(directory.path().to_owned());
         assert_eq!(storage.state(), Some(state));
     }

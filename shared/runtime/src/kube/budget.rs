@@ -11,11 +11,11 @@ use ferrolb_core::key::ObjectKey;
 
 /// The objects that are kept.
 #[derive(Debug, Default)]
-pub(super) struct Room {
+pub(super) struct MemoryBudget {
     namespaces: BTreeMap<Arc<str>, Share>,
     taken: usize,
     /// The others: hashes of their names, and the bytes that each would take.
-    left_out: BTreeMap<u64, usize>,
+    evicted: BTreeMap<u64, usize>,
 }
 
 /// The objects of one namespace, with the bytes that each takes.
@@ -25,7 +25,7 @@ struct Share {
     taken: usize,
 }
 
-impl Room {
+impl MemoryBudget {
     /// Keeps an object of this size; those that have to go for it, which may be itself.
     pub(super) fn put(&mut self, key: &ObjectKey, size: usize, limit: usize) -> Vec<ObjectKey> {
         self.remove(key);
@@ -33,13 +33,13 @@ impl Room {
         share.objects.insert(Box::from(&*key.name), size);
         share.taken += size;
         self.taken += size;
-        std::iter::from_fn(|| self.leave_out_one(limit)).collect()
+        std::iter::from_fn(|| self.evict_one(limit)).collect()
     }
 
     /// An object is gone, whether it was kept or not.
     pub(super) fn remove(&mut self, key: &ObjectKey) {
-        if !self.left_out.is_empty() {
-            self.left_out.remove(&hash(key));
+        if !self.evicted.is_empty() {
+            self.evicted.remove(&hash(key));
         }
         let Some(share) = self.namespaces.get_mut(&key.namespace) else {
             return;
@@ -53,8 +53,8 @@ impl Room {
     }
 
     /// How many objects are left out.
-    pub(super) fn left_out(&self) -> usize {
-        self.left_out.len()
+    pub(super) fn evicted(&self) -> usize {
+        self.evicted.len()
     }
 
     /// The namespace that takes most.
@@ -68,13 +68,13 @@ impl Room {
     /// quarter of the limit. So nobody causes one list after the other by a few objects that
     /// come and go.
     pub(super) fn is_free_again(&self, limit: usize) -> bool {
-        let all = self.taken + self.left_out.values().sum::<usize>();
+        let all = self.taken + self.evicted.values().sum::<usize>();
         let is_free = all <= limit - limit / 16 || self.taken <= limit - limit / 4;
-        is_free && !self.left_out.is_empty()
+        is_free && !self.evicted.is_empty()
     }
 
     /// The last by name of the largest namespace, so that all speakers do without the same.
-    fn leave_out_one(&mut self, limit: usize) -> Option<ObjectKey> {
+    fn evict_one(&mut self, limit: usize) -> Option<ObjectKey> {
         if self.taken <= limit {
             return None;
         }
@@ -83,7 +83,7 @@ impl Room {
         let size = *size;
         let key = ObjectKey::new(namespace, &**name);
         self.remove(&key);
-        self.left_out.insert(hash(&key), size);
+        self.evicted.insert(hash(&key), size);
         Some(key)
     }
 }
@@ -100,7 +100,7 @@ mod tests {
 
     use ferrolb_core::key::ObjectKey;
 
-    use super::Room;
+    use super::MemoryBudget;
 
     const LIMIT: usize = 1_000;
 
@@ -110,7 +110,8 @@ mod tests {
 
     #[test]
     fn whatever_comes_and_goes_what_is_kept_is_within_the_limit() {
-        let (mut room, mut kept, mut others) = (Room::default(), BTreeMap::new(), BTreeSet::new());
+        let (mut budget, mut kept, mut others) =
+            (MemoryBudget::default(), BTreeMap::new(), BTreeSet::new());
         let mut random = 1_usize;
         let mut below = |end: usize| {
             random = (random * 75 + 74) % 65_537;
@@ -120,18 +121,18 @@ mod tests {
             let key = key(["a", "b", "c"][below(3)], below(50));
             others.remove(&key);
             if below(4) == 0 {
-                room.remove(&key);
+                budget.remove(&key);
                 kept.remove(&key);
             } else {
                 let size = below(100);
                 kept.insert(key.clone(), size);
-                for gone in room.put(&key, size, LIMIT) {
+                for gone in budget.put(&key, size, LIMIT) {
                     assert!(kept.remove(&gone).is_some(), "{gone} was not kept");
                     others.insert(gone);
                 }
             }
             let taken: usize = kept.values().sum();
-            assert_eq!((room.taken, room.left_out()), (taken, others.len()));
+            assert_eq!((budget.taken, budget.evicted()), (taken, others.len()));
             assert!(taken <= LIMIT);
         }
         assert!(!others.is_empty());
@@ -139,36 +140,36 @@ mod tests {
 
     #[test]
     fn only_the_namespace_that_takes_most_has_to_do_without_objects() {
-        let mut room = Room::default();
+        let mut budget = MemoryBudget::default();
         for number in 0..10 {
-            assert_eq!(room.put(&key("shop", number), 30, LIMIT), []);
+            assert_eq!(budget.put(&key("shop", number), 30, LIMIT), []);
         }
         // Two that are greedy, before and after it in the order of names.
         for number in 0..1_000 {
             for greedy in ["a", "z"] {
-                let gone = room.put(&key(greedy, number), 10, LIMIT);
+                let gone = budget.put(&key(greedy, number), 10, LIMIT);
                 assert!(gone.iter().all(|key| &*key.namespace != "shop"), "{gone:?}");
             }
         }
-        assert_eq!(room.put(&key("shop", 10), 30, LIMIT).len(), 3);
-        assert_eq!(room.namespaces["shop"].taken, 330);
+        assert_eq!(budget.put(&key("shop", 10), 30, LIMIT).len(), 3);
+        assert_eq!(budget.namespaces["shop"].taken, 330);
     }
 
     #[test]
     fn objects_that_are_left_out_are_wanted_again_once_all_fit_or_a_quarter_of_the_room_is_free() {
         for (all, removed) in [(11, 2), (20, 3)] {
-            let mut room = Room::default();
+            let mut budget = MemoryBudget::default();
             for number in 0..all {
-                room.put(&key("a", number), 100, LIMIT);
+                budget.put(&key("a", number), 100, LIMIT);
             }
-            assert_eq!(room.left_out(), all - 10);
+            assert_eq!(budget.evicted(), all - 10);
             for number in 0..removed {
-                assert!(!room.is_free_again(LIMIT), "{number} of {all}");
-                room.remove(&key("a", number));
+                assert!(!budget.is_free_again(LIMIT), "{number} of {all}");
+                budget.remove(&key("a", number));
             }
-            assert!(room.is_free_again(LIMIT), "{all}");
-            (10..all).for_each(|number| room.remove(&key("a", number)));
-            assert!(!room.is_free_again(LIMIT), "those left out are gone");
+            assert!(budget.is_free_again(LIMIT), "{all}");
+            (10..all).for_each(|number| budget.remove(&key("a", number)));
+            assert!(!budget.is_free_again(LIMIT), "those left out are gone");
         }
     }
 }

@@ -11,30 +11,30 @@ pub(crate) const PROXY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Whether the node exports routes.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Standing {
+pub(crate) enum NodeState {
     /// The node has not been able to forward since this process began.
     Starting(Ineligible),
     Serving,
     /// The node cannot forward. Its routes are a last resort until this time.
     Unfit(Ineligible, Instant),
     /// The node still cannot forward, and keeps only the routes that no other node exports.
-    Sidelined(Ineligible),
+    Degraded(Ineligible),
     /// The routes are a last resort until this time, and are withdrawn then.
     Draining(Ineligible, Instant),
     Drained(Ineligible),
 }
 
-impl Standing {
-    /// The next state, given why the node must go and how fit it is.
+impl NodeState {
+    /// The next state, from the reason for a drain, if any, and the fitness of the node.
     pub(super) fn next(
         &self,
-        goes: Option<Ineligible>,
+        drain_reason: Option<Ineligible>,
         fitness: Fitness,
         drain: Duration,
         now: Instant,
     ) -> Self {
         let trouble = fitness.trouble().filter(|it| *it != Trouble::KubeletSilent);
-        match (self, goes, trouble) {
+        match (self, drain_reason, trouble) {
             (Self::Serving | Self::Unfit(..), Some(why), _) => Self::Draining(why, now + drain),
             (Self::Draining(_, until), Some(why), _) if now < *until => Self::Draining(why, *until),
             (Self::Starting(_), _, Some(trouble)) | (Self::Drained(_), None, Some(trouble)) => {
@@ -44,7 +44,7 @@ impl Standing {
             (_, None, Some(trouble)) if fitness == Fitness::Unfit(trouble) => match self {
                 Self::Serving => Self::Unfit(trouble.into(), now + drain),
                 Self::Unfit(_, until) if now < *until => Self::Unfit(trouble.into(), *until),
-                _ => Self::Sidelined(trouble.into()),
+                _ => Self::Degraded(trouble.into()),
             },
             (_, None, _) => Self::Serving,
         }
@@ -54,7 +54,7 @@ impl Standing {
     pub(crate) fn needs_successors(&self) -> bool {
         match self {
             Self::Starting(_) | Self::Serving => false,
-            Self::Unfit(..) | Self::Sidelined(_) => true,
+            Self::Unfit(..) | Self::Degraded(_) => true,
             Self::Draining(why, _) | Self::Drained(why) => {
                 matches!(why, Ineligible::Draining { .. } | Ineligible::ShuttingDown)
             }

@@ -16,7 +16,7 @@ const SAMPLE_SEARCH: usize = 256;
 
 /// The Services and all EndpointSlices; each is none before its first list.
 #[derive(Debug, Default)]
-pub(crate) struct Directory {
+pub(crate) struct EndpointIndex {
     services: Option<BTreeMap<ObjectKey, Frontend>>,
     /// Counts the changes of `services`.
     version: u64,
@@ -25,7 +25,7 @@ pub(crate) struct Directory {
     pools: Option<Vec<IpNet>>,
 }
 
-impl Directory {
+impl EndpointIndex {
     pub(crate) fn services_changed(&mut self, change: Change<Frontend>) {
         apply(&mut self.services, change, |service| &service.key);
         self.version += 1;

@@ -7,29 +7,29 @@ use std::time::{Instant, SystemTime, UNIX_EPOCH};
 use tokio::sync::watch;
 
 use super::cluster::ClusterState;
-use super::{Engine, KeptStates};
-use crate::kept::{KeptState, Schedule};
+use super::{Checkpoints, Engine};
+use crate::checkpoint::{Checkpoint, Schedule};
 use crate::layer2::agent::AgentState;
 use crate::layer2::policy::DesiredIp;
 
 /// The kept state on its way in and out.
-pub(super) struct Kept {
+pub(super) struct Checkpointer {
     /// Until when the API server is waited for.
     patient_until: Instant,
     /// What the speaker before this one has kept, until the API server's lists are complete.
-    former: Option<KeptState>,
+    former: Option<Checkpoint>,
     /// It is in force.
     used: bool,
     /// It came into force, and the API server has not answered since.
     api_lost: bool,
     pub(super) schedule: Schedule,
-    keep: watch::Sender<Option<KeptState>>,
+    keep: watch::Sender<Option<Checkpoint>>,
 }
 
 type DesiredChanges = Vec<(IpAddr, Option<Arc<DesiredIp>>)>;
 
-impl Kept {
-    pub(super) fn new(states: KeptStates) -> Self {
+impl Checkpointer {
+    pub(super) fn new(states: Checkpoints) -> Self {
         Self {
             patient_until: states.patient_until,
             former: states.former,
@@ -84,7 +84,7 @@ impl Kept {
     }
 
     /// The kept state, as soon as it is used and until all lists are complete.
-    fn in_force(&self) -> Option<&KeptState> {
+    fn in_force(&self) -> Option<&Checkpoint> {
         self.former.as_ref().filter(|_| self.used)
     }
 
@@ -96,7 +96,7 @@ impl Kept {
 
     fn save(&mut self, cluster: &ClusterState, agent: &AgentState<'_>) {
         let all = [IpAddr::from([0; 4]), IpAddr::from([0xff; 16])];
-        let state = KeptState {
+        let state = Checkpoint {
             written: seconds(),
             peers: cluster.peers(),
             networks: cluster.policy.networks(),
@@ -110,13 +110,13 @@ impl Kept {
 impl Engine {
     /// Gives the agent what the API server shows, or what was kept.
     pub(super) fn follow_cluster(&mut self, now: Instant) {
-        let was_in_force = self.kept.in_force().is_some();
-        let (changes, answers) = self.kept.follow(&mut self.cluster, now);
+        let was_in_force = self.checkpoint.in_force().is_some();
+        let (changes, answers) = self.checkpoint.follow(&mut self.cluster, now);
         if let Some(answers) = answers {
             self.agent.api_server_answers(answers, now);
         }
-        let age = self.kept.age();
-        if let Some(state) = self.kept.in_force().filter(|_| !was_in_force) {
+        let age = self.checkpoint.age();
+        if let Some(state) = self.checkpoint.in_force().filter(|_| !was_in_force) {
             let ips = state.desired.len();
             tracing::warn!(
                 ips,
@@ -133,15 +133,15 @@ impl Engine {
             self.agent.expect_peers(self.cluster.peers());
         }
         if !changes.is_empty() {
-            self.kept.schedule.changed();
+            self.checkpoint.schedule.changed();
             self.agent.desired_changed(changes);
         }
     }
 
     /// Keeps the state for the next speaker, if it has changed.
     pub(super) fn keep_state(&mut self, now: Instant) {
-        if self.cluster.is_synced() && self.kept.schedule.is_due(now) {
-            self.kept.save(&self.cluster, &self.agent.state());
+        if self.cluster.is_synced() && self.checkpoint.schedule.is_due(now) {
+            self.checkpoint.save(&self.cluster, &self.agent.state());
         }
     }
 }
@@ -159,25 +159,25 @@ mod tests {
     use ferrolb_core::config::Faults;
     use tokio::sync::watch;
 
-    use super::{ClusterState, Kept, KeptState, KeptStates};
+    use super::{Checkpoint, Checkpointer, Checkpoints, ClusterState};
     use crate::k8s::Update;
     use ferrolb_eligibility::NodeFilter;
 
     /// What the speaker before this one has kept, and an API server that is waited for.
-    fn begin(patient_until: Instant) -> (Kept, ClusterState) {
-        let kept = Kept::new(KeptStates {
+    fn begin(patient_until: Instant) -> (Checkpointer, ClusterState) {
+        let checkpoint = Checkpointer::new(Checkpoints {
             patient_until,
-            former: Some(KeptState::default()),
+            former: Some(Checkpoint::default()),
             keep: watch::channel(None).0,
         });
-        (kept, ClusterState::new(NodeFilter::default(), 9618))
+        (checkpoint, ClusterState::new(NodeFilter::default(), 9618))
     }
 
     #[test]
     fn the_api_server_counts_as_lost_from_the_use_of_the_kept_state_to_the_first_list() {
         let patient = Instant::now() + Duration::from_secs(1);
-        let (mut kept, mut cluster) = begin(patient);
-        let mut answers = |cluster: &mut ClusterState, now| kept.follow(cluster, now).1;
+        let (mut checkpoint, mut cluster) = begin(patient);
+        let mut answers = |cluster: &mut ClusterState, now| checkpoint.follow(cluster, now).1;
         let early = patient - Duration::from_millis(1);
         assert_eq!(answers(&mut cluster, early), None);
         assert_eq!(answers(&mut cluster, patient), Some(false));
@@ -185,13 +185,13 @@ mod tests {
         cluster.apply(Update::Service(Change::Reset(Vec::new())));
         assert_eq!(answers(&mut cluster, patient), Some(true));
         assert_eq!(answers(&mut cluster, patient), None);
-        assert!(kept.in_force().is_some());
+        assert!(checkpoint.in_force().is_some());
     }
 
     #[test]
     fn a_configuration_that_cannot_be_read_keeps_the_kept_state_but_is_no_outage() {
         let patient = Instant::now();
-        let (mut kept, mut cluster) = begin(patient);
+        let (mut checkpoint, mut cluster) = begin(patient);
         for update in [
             Update::Service(Change::Reset(Vec::new())),
             Update::Slice(Change::Reset(Vec::new())),
@@ -201,10 +201,10 @@ mod tests {
         ] {
             cluster.apply(update);
         }
-        assert_eq!(kept.follow(&mut cluster, patient).1, None);
-        assert!(kept.in_force().is_some() && kept.age().is_some());
+        assert_eq!(checkpoint.follow(&mut cluster, patient).1, None);
+        assert!(checkpoint.in_force().is_some() && checkpoint.age().is_some());
         cluster.apply(Update::Config(Change::Reset(Vec::new())));
-        assert_eq!(kept.follow(&mut cluster, patient).1, None);
-        assert!(kept.in_force().is_none() && kept.age().is_none());
+        assert_eq!(checkpoint.follow(&mut cluster, patient).1, None);
+        assert!(checkpoint.in_force().is_none() && checkpoint.age().is_none());
     }
 }

@@ -22,7 +22,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 
 /// All that is kept.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct KeptState {
+pub struct Checkpoint {
     /// When this was so, in seconds since 1970.
     pub written: u64,
     /// Where the other speakers receive gossip.
@@ -101,7 +101,7 @@ mod tests {
     use std::sync::Arc;
     use std::time::{Duration, Instant};
 
-    use super::{KeptState, PAUSE, Schedule};
+    use super::{Checkpoint, PAUSE, Schedule};
     use crate::host::interfaces::Patterns;
     use crate::layer2::policy::{DesiredIp, Ineligible, Interfaces, NodeEligibility};
 
@@ -110,7 +110,7 @@ mod tests {
     }
 
     /// Each IP may be announced by a few of thirty nodes.
-    fn state(ips: u32) -> KeptState {
+    fn state(ips: u32) -> Checkpoint {
         let named = NodeEligibility {
             interfaces: Interfaces::named(Patterns::new(["eth*".to_owned()])),
             score: 7,
@@ -124,7 +124,7 @@ mod tests {
                 no_common_node: ip.is_multiple_of(2),
             })
         };
-        KeptState {
+        Checkpoint {
             written: 1_766_000_000,
             peers: [([192, 0, 2, 1], 9618).into()].into(),
             networks: vec!["10.77.0.0/16".parse().unwrap()],
@@ -139,7 +139,7 @@ mod tests {
             let state = state(ips);
             let text = serde_json::to_vec(&state).unwrap();
             assert!(text.len() < 40_000 + 40 * ips as usize, "{}", text.len());
-            assert_eq!(serde_json::from_slice::<KeptState>(&text).unwrap(), state);
+            assert_eq!(serde_json::from_slice::<Checkpoint>(&text).unwrap(), state);
         }
     }
 
@@ -161,11 +161,11 @@ mod tests {
         let mut schedule = Schedule::default();
         let start = Instant::now();
         assert!(!schedule.is_due(start));
-        let kept = (0..300).filter(|turn| {
+        let saved = (0..300).filter(|turn| {
             schedule.changed();
             schedule.is_due(start + Duration::from_millis(10) * *turn)
         });
-        assert_eq!(kept.count(), 3);
+        assert_eq!(saved.count(), 3);
         assert!(schedule.is_due(start + PAUSE * 9), "the last change too");
         assert!(!schedule.is_due(start + PAUSE * 99));
     }
