@@ -212,7 +212,7 @@ impl Engine {
         }
         let now = Instant::now();
         if self.plan.update(now) {
-            self.checks.follow(self.plan.pending_checks());
+            self.checks.set_pending(self.plan.pending_checks());
             self.progress = Progress::Planned;
             self.outputs
                 .needs_successors

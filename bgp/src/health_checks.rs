@@ -27,7 +27,7 @@ pub(crate) struct HealthChecks {
 
 impl HealthChecks {
     /// Polls exactly these checks from now on.
-    pub(crate) fn follow(&mut self, pending: BTreeSet<SocketAddr>) {
+    pub(crate) fn set_pending(&mut self, pending: BTreeSet<SocketAddr>) {
         let mut before = std::mem::take(&mut self.running);
         for check in pending {
             let task = before

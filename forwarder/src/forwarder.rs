@@ -75,7 +75,7 @@ impl Forwarder {
             hold,
             now,
         };
-        self.tables = writer.follow(std::mem::take(&mut self.tables), changes);
+        self.tables = writer.reconcile(std::mem::take(&mut self.tables), changes);
         // Last, because a busy node has many conntrack entries.
         self.detours.free_flows(nft);
         let refusal = |error: std::io::Error| Problem::Rules(Feature::Detour, error.to_string());

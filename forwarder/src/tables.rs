@@ -79,7 +79,7 @@ pub(crate) struct Writer<'a> {
 }
 
 impl Writer<'_> {
-    pub(crate) fn follow(&mut self, tables: Tables, changes: Changes) -> Tables {
+    pub(crate) fn reconcile(&mut self, tables: Tables, changes: Changes) -> Tables {
         let outcome = match tables {
             Tables::Removed(_, since) if self.now < since + RETRY_INTERVAL => return tables,
             Tables::Written(written)

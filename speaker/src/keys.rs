@@ -13,9 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::checkpoint::storage::Storage;
 use crate::error::Error;
-use crate::gossip::{
-    HeldKeys, Keyring, Publisher, SecretKeys, View, follow_keys, watch_other_keys,
-};
+use crate::gossip::{HeldKeys, Keyring, Publisher, SecretKeys, View, sync_keys, watch_other_keys};
 use crate::layer2::io::responder::Wire;
 
 /// How long the API server is waited for before what was kept is used, unless a request fails: then
@@ -73,7 +71,7 @@ impl StartKeys {
     }
 
     /// Keeps gossip and hellos on the right keys until cancelled.
-    pub(crate) async fn follow(
+    pub(crate) async fn sync(
         self,
         node: String,
         gossip: Publisher,
@@ -87,8 +85,8 @@ impl StartKeys {
                 storage.keep_gossip_keys(&held.bytes());
             }
         };
-        let following = follow_keys(gossip, self.held, self.secret, changed);
-        cancel.run_until_cancelled(following).await;
+        let task = sync_keys(gossip, self.held, self.secret, changed);
+        cancel.run_until_cancelled(task).await;
         Ok(())
     }
 }

@@ -130,7 +130,7 @@ async fn start(
 
     let answers = LastAnswers::register(SPEAKER, metrics, process.readiness)?;
     let (updates, relist) = spawn_watches(process, &answers, tasks)?;
-    let secret = follow_secret(process, answers.of("gossip keys"), tasks);
+    let secret = watch_secret(process, answers.of("gossip keys"), tasks);
     let failures = answers.failures();
     let counters = SpeakerMetrics::register(metrics)?;
     let (reporter, events) = spawn_reporter(process, &answers, &counters, &links, tasks);
@@ -245,17 +245,17 @@ fn spawn_watches(
 }
 
 /// The keys in the Secret, each time they change.
-fn follow_secret(
+fn watch_secret(
     process: Process<'_>,
     answer: LastAnswer,
     tasks: &mut Tasks,
 ) -> watch::Receiver<SecretKeys> {
     let (sender, secret) = watch::channel(SecretKeys::default());
     let namespace = process.args.common.namespace.clone();
-    let following = k8s::follow_gossip_keys(process.client.clone(), namespace, answer, sender);
+    let task = k8s::watch_gossip_keys(process.client.clone(), namespace, answer, sender);
     let done = process.done.clone();
     tasks.spawn_infallible("gossip Secret", async move {
-        done.run_until_cancelled(following).await;
+        done.run_until_cancelled(task).await;
     });
     secret
 }
@@ -330,8 +330,8 @@ fn spawn_reporter(
     let (node, changes) = (args.node_name.clone(), statuses.clone());
     let settings = args.published();
     let report = move |networks| changes.send(l2_status::of_node(&node, networks, &settings));
-    let following = networks::watch(links.clone(), report, done.clone());
-    tasks.spawn_infallible("networks", following);
+    let task = networks::watch(links.clone(), report, done.clone());
+    tasks.spawn_infallible("networks", task);
     let (namespace, author) = (&args.common.namespace, args.author());
     let writer = Publisher::new(
         client,
@@ -341,8 +341,8 @@ fn spawn_reporter(
         answers,
         counters.announced.clone(),
     );
-    let following = writer.run(status_changes, done.clone());
-    tasks.spawn_infallible("ServiceL2Status", following);
+    let task = writer.run(status_changes, done.clone());
+    tasks.spawn_infallible("ServiceL2Status", task);
 
     let (node, events) = (args.node_name.clone(), sender.clone());
     let report = move |loose| strict_arp_watch::report(&node, &events, loose);
@@ -381,8 +381,8 @@ async fn join(
     let started = runtime.spawn(Gossip::start(options, counters)).await;
     let gossip = started.map_err(TaskError::Panicked)??;
     let (node, done) = (args.node_name.clone(), process.done.clone());
-    let following = keys.follow(node.clone(), gossip.publisher(), wire.clone(), done.clone());
-    tasks.spawn_on(runtime, "gossip keys", following);
+    let task = keys.sync(node.clone(), gossip.publisher(), wire.clone(), done.clone());
+    tasks.spawn_on(runtime, "gossip keys", task);
     let reporting = report_others(node, gossip.publisher(), events, done);
     tasks.spawn_infallible("other gossip keys", reporting);
     Ok(gossip)

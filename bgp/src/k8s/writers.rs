@@ -110,7 +110,7 @@ impl ReportWriter {
     pub(crate) async fn keep_statuses(&self, mut wanted: watch::Receiver<ServicePeers>) {
         let mut outage = Outage::default();
         while wanted.changed().await.is_ok() {
-            if let Ok(Err(error)) = timeout(RESYNC, self.follow(&mut wanted)).await
+            if let Ok(Err(error)) = timeout(RESYNC, self.sync_statuses(&mut wanted)).await
                 && outage.failed(error.to_string())
             {
                 tracing::warn!("cannot write ServiceBGPStatus objects; retrying: {error:#}");
@@ -120,7 +120,7 @@ impl ReportWriter {
         }
     }
 
-    async fn follow(&self, wanted: &mut watch::Receiver<ServicePeers>) -> Result<()> {
+    async fn sync_statuses(&self, wanted: &mut watch::Receiver<ServicePeers>) -> Result<()> {
         let own = Selection::all().labels(&format!("{POD_LABEL}={}", self.args.pod_uid));
         let listed = list(self.api(&bgp_status::service_statuses()), own, |it| {
             self.read(&it)

@@ -90,7 +90,7 @@ impl Groups {
 
     /// Adds an address to its group after a step. If there are many groups, the address gives up its
     /// history, and shares the buckets of all new addresses on its nodes.
-    pub(super) fn follow(&mut self, step: Step, is_live: impl Fn(&Hop) -> bool) -> Option<Group> {
+    pub(super) fn advance(&mut self, step: Step, is_live: impl Fn(&Hop) -> bool) -> Option<Group> {
         if let Some(&group) = self.steps.get(&step) {
             self.all.get_mut(&group)?.addresses += 1;
             return Some(group);

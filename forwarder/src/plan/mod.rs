@@ -177,7 +177,7 @@ impl Plan {
                 self.groups.leave(group);
             }
             let former = former.unwrap_or(Trails::Owners(Trail::default()));
-            let after = route.map(|route| self.follow(ip, route, former, &live));
+            let after = route.map(|route| self.advance_trails(ip, route, former, &live));
             let old = before.map(|address| address.elements(ip, &former_lan));
             let new = after
                 .as_ref()
@@ -191,7 +191,7 @@ impl Plan {
 
     /// Puts the node for new connections at the head of each trail. An absent node keeps its place among
     /// the owners. It needs no place in a bucket, because its rank brings it back there.
-    fn follow(
+    fn advance_trails(
         &mut self,
         ip: IpAddr,
         route: Route,
@@ -210,7 +210,7 @@ impl Plan {
                 .collect(),
         });
         let is_live = |hop: &Hop| live.contains(hop);
-        let group = step.and_then(|step| self.groups.follow(step, is_live));
+        let group = step.and_then(|step| self.groups.advance(step, is_live));
         let trails = group.map(Trails::Buckets).unwrap_or_else(|| {
             let former = match &former {
                 Trails::Owners(trail) => std::slice::from_ref(trail),

@@ -72,7 +72,7 @@ impl Checkpointer {
     /// changed. It does not from when the kept state comes into force until a list arrives: the
     /// outage is older than this start. One list is enough, because another may be of no use, as
     /// a configuration that cannot be read.
-    fn follow(
+    fn update(
         &mut self,
         cluster: &mut ClusterState,
         now: Instant,
@@ -109,9 +109,9 @@ impl Checkpointer {
 
 impl Engine {
     /// Gives the agent what the API server shows, or what was kept.
-    pub(super) fn follow_cluster(&mut self, now: Instant) {
+    pub(super) fn sync_cluster(&mut self, now: Instant) {
         let was_in_force = self.checkpoint.in_force().is_some();
-        let (changes, answers) = self.checkpoint.follow(&mut self.cluster, now);
+        let (changes, answers) = self.checkpoint.update(&mut self.cluster, now);
         if let Some(answers) = answers {
             self.agent.api_server_answers(answers, now);
         }
@@ -177,7 +177,7 @@ mod tests {
     fn the_api_server_counts_as_lost_from_the_use_of_the_kept_state_to_the_first_list() {
         let patient = Instant::now() + Duration::from_secs(1);
         let (mut checkpoint, mut cluster) = begin(patient);
-        let mut answers = |cluster: &mut ClusterState, now| checkpoint.follow(cluster, now).1;
+        let mut answers = |cluster: &mut ClusterState, now| checkpoint.update(cluster, now).1;
         let early = patient - Duration::from_millis(1);
         assert_eq!(answers(&mut cluster, early), None);
         assert_eq!(answers(&mut cluster, patient), Some(false));
@@ -201,10 +201,10 @@ mod tests {
         ] {
             cluster.apply(update);
         }
-        assert_eq!(checkpoint.follow(&mut cluster, patient).1, None);
+        assert_eq!(checkpoint.update(&mut cluster, patient).1, None);
         assert!(checkpoint.in_force().is_some() && checkpoint.age().is_some());
         cluster.apply(Update::Config(Change::Reset(Vec::new())));
-        assert_eq!(checkpoint.follow(&mut cluster, patient).1, None);
+        assert_eq!(checkpoint.update(&mut cluster, patient).1, None);
         assert!(checkpoint.in_force().is_none() && checkpoint.age().is_none());
     }
 }

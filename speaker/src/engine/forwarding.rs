@@ -113,7 +113,7 @@ impl Forwarding {
     }
 
     /// Sends the forwarder what has changed.
-    pub(super) fn follow(
+    pub(super) fn update(
         &mut self,
         touched: &Touched,
         state: &AgentState<'_>,
@@ -143,12 +143,12 @@ impl Forwarding {
         routes.touch(touched);
         let members = state.peers.members().iter().map(|(node, _)| node);
         let silent = silence.unreachable().collect();
-        detours.follow(members, &silent, &self.endpoint_index, now);
+        detours.update(members, &silent, &self.endpoint_index, now);
         if let Some(reply) = exchange.take_reply(now) {
             health.replied(reply, now);
         }
         if touched.nodes && health.is_refused() {
-            costly_pauses.extend(pauses.follow(&self.node, state, now));
+            costly_pauses.extend(pauses.update(&self.node, state, now));
         }
         // Until we have settled, the tables of the previous speaker are better than ours.
         if let Some(scope) = exchange

@@ -191,7 +191,7 @@ impl Engine {
         if let Some(keys) = self.forwarding.take_keys(now) {
             self.gossip.publish(keys).await;
         }
-        self.follow_cluster(now);
+        self.sync_cluster(now);
         if self.gossip.take_newer_keys() {
             self.agent.newer_key_heard(now);
         }
@@ -220,7 +220,7 @@ impl Engine {
     fn share_changes(&mut self, now: Instant) {
         let touched = self.agent.take_touched();
         let (state, silence) = (self.agent.state(), &self.silent_nodes.watch);
-        self.forwarding.follow(&touched, &state, silence, now);
+        self.forwarding.update(&touched, &state, silence, now);
         if touched.any() {
             self.checkpoint.schedule.changed();
         }

@@ -41,7 +41,7 @@ pub(crate) struct Detours {
 
 impl Detours {
     /// `members` has the other speakers, dead or alive; the kernels of the `silent` ones do not reply.
-    pub(crate) fn follow<'a>(
+    pub(crate) fn update<'a>(
         &mut self,
         members: impl Iterator<Item = &'a NodeName>,
         silent: &BTreeSet<&NodeName>,
@@ -53,12 +53,12 @@ impl Detours {
             return;
         }
         let members = members.collect();
-        let has_changed = self.follow_nodes(silent, &members, now);
+        let has_changed = self.update_nodes(silent, &members, now);
         if !has_changed && self.next_refresh.is_some_and(|next| now < next) {
             return;
         }
         self.next_refresh = Some(now + REFRESH);
-        self.follow_services(endpoint_index, now);
+        self.update_services(endpoint_index, now);
         let forgotten = self.silent.keys().filter(|node| !members.contains(node));
         // The network or this node is the likelier cause.
         let is_majority = self.silent.len() * 2 > 1 + members.len() + forgotten.count();
@@ -95,7 +95,7 @@ impl Detours {
 
     /// Returns whether the silent nodes have changed. Gossip forgets a dead node after ten minutes, but
     /// without an API server its endpoints stay ready for longer.
-    fn follow_nodes(
+    fn update_nodes(
         &mut self,
         silent: &BTreeSet<&NodeName>,
         members: &BTreeSet<&NodeName>,
@@ -114,7 +114,7 @@ impl Detours {
     }
 
     /// An endpoint that is not ready counts too, because the marks can be faster than our verdict.
-    fn follow_services(&mut self, endpoint_index: &EndpointIndex, now: Instant) {
+    fn update_services(&mut self, endpoint_index: &EndpointIndex, now: Instant) {
         let silent = self.silent.iter();
         let silent: BTreeMap<Endpoint, _> = silent
             .map(|(node, since)| (backends::node(Some(node)), (node, *since)))

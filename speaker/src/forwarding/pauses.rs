@@ -61,7 +61,7 @@ impl Pause {
 
 impl Pauses {
     /// Returns the pauses that have just ended, and that this node should report.
-    pub(crate) fn follow(&mut self, me: &str, state: &AgentState<'_>, now: Instant) -> Vec<Pause> {
+    pub(crate) fn update(&mut self, me: &str, state: &AgentState<'_>, now: Instant) -> Vec<Pause> {
         let members = state.peers.members();
         let peers = members.iter().filter_map(|(node, member)| {
             let is_live = is_live(state, node);

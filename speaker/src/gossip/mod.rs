@@ -6,7 +6,7 @@
 //!   ones are accepted (pure);
 //! - `admission`, `inbox` and `interval` limit what chitchat learns and how often it speaks
 //!   (pure);
-//! - `held_keys` decides which key seals (pure), `follow_keys` follows the Secret;
+//! - `held_keys` decides which key seals (pure), `sync_keys` follows the Secret;
 //! - `udp` makes the socket and `link` sends and receives on it;
 //! - `transport` and `cluster` adapt chitchat, and are the only files that name it;
 //! - `roster` turns what chitchat holds into a [`View`] (pure);
@@ -21,7 +21,6 @@ mod cluster;
 mod counters;
 mod driver;
 mod echo;
-mod follow_keys;
 mod fragments;
 mod handle;
 mod held_keys;
@@ -35,6 +34,7 @@ mod rounds;
 mod seal;
 mod session;
 mod signals;
+mod sync_keys;
 mod transport;
 mod udp;
 mod view;
@@ -43,7 +43,6 @@ mod view;
 mod tests;
 
 pub use counters::{DropReason, GossipCounters};
-pub use follow_keys::{follow_keys, watch_other_keys};
 pub use handle::{Gossip, GossipError, GossipOptions, Publisher};
 pub use held_keys::{HeldKeys, SecretKeys};
 pub use interval::Interval;
@@ -53,5 +52,6 @@ pub use roster::{Incarnation, LEAST_SILENCE, Observation, PACE, Roster, Version}
 pub use rounds::{Partners, Rounds};
 pub use seal::{Key, KeyBytes, KeyError, Keyring, OVERHEAD as SEAL_OVERHEAD, OpenError};
 pub use seal::{Purpose, SealError, cluster_key};
+pub use sync_keys::{sync_keys, watch_other_keys};
 pub use transport::is_message;
 pub use view::{Member, View};

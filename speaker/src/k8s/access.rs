@@ -16,7 +16,7 @@ const SILENCE: Duration = Duration::from_secs(90);
 const INTERVAL: Duration = Duration::from_secs(5);
 
 /// Reports each change until cancelled. At first the API server answers.
-pub(super) async fn follow(
+pub(super) async fn report_changes(
     answers: LastAnswers,
     updates: mpsc::Sender<Update>,
     cancel: CancellationToken,

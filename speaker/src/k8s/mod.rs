@@ -12,6 +12,6 @@ mod watches;
 
 pub use ferrolb_cluster::convert::Accepted;
 pub use pods::SpeakerPod;
-pub use secret::follow_gossip_keys;
+pub use secret::watch_gossip_keys;
 pub use update::Update;
 pub use watches::Watches;

@@ -18,7 +18,7 @@ const PAUSE: (Duration, Duration) = (Duration::from_millis(500), Duration::from_
 
 /// Hands over the keys, the newest first, each time they change, until dropped. Nothing is
 /// handed over while there are none.
-pub async fn follow_gossip_keys(
+pub async fn watch_gossip_keys(
     client: Client,
     namespace: String,
     answer: LastAnswer,

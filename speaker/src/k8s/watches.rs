@@ -52,8 +52,8 @@ impl Watches<'_> {
         let (seen, relayed) = mpsc::channel(BACKLOG);
         tasks.spawn_infallible("relay", relay(relayed, self.updates.clone()));
         let (answers, updates) = (self.answers.clone(), self.updates.clone());
-        let following = access::follow(answers, updates, self.cancel.clone());
-        tasks.spawn_infallible("API server", following);
+        let task = access::report_changes(answers, updates, self.cancel.clone());
+        tasks.spawn_infallible("API server", task);
         let mut watcher = Watcher {
             client: self.client,
             updates: seen,

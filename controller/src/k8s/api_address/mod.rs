@@ -56,13 +56,13 @@ impl ApiAddress {
         let (sender, seen) = watch::channel(WatchedObjects::default());
         tokio::join!(
             watches::run(&self.sources, sender),
-            self.follow_probes(probes, &seen),
-            self.follow_failures(seen.clone()),
+            self.probe_servers(probes, &seen),
+            self.remove_failed_servers(seen.clone()),
         );
         Ok(())
     }
 
-    async fn follow_probes(&self, mut probes: Probes, seen: &watch::Receiver<WatchedObjects>) {
+    async fn probe_servers(&self, mut probes: Probes, seen: &watch::Receiver<WatchedObjects>) {
         let (mut ranking, mut outage) = (Ranking::default(), Outage::default());
         loop {
             let next = sleep(INTERVAL);
@@ -95,7 +95,7 @@ impl ApiAddress {
                 return Ok(());
             };
             let mut wanted = present.clone();
-            wanted.follow(service, advertised.port);
+            wanted.copy_from_service(service, advertised.port);
             let nodes = self.sources.nodes.subscribe();
             let servers = servers(
                 self.address,
@@ -121,7 +121,7 @@ impl ApiAddress {
         self.write(&present, &wanted).await
     }
 
-    async fn follow_failures(&self, mut seen: watch::Receiver<WatchedObjects>) {
+    async fn remove_failed_servers(&self, mut seen: watch::Receiver<WatchedObjects>) {
         let (mut silent_nodes, mut outage) = (self.sources.verdicts.clone(), Outage::default());
         loop {
             let present = seen.borrow_and_update().slice.clone().unwrap_or_default();

@@ -74,7 +74,7 @@ impl Slice {
     }
 
     /// Takes owner and ports from the Service.
-    pub(super) fn follow(&mut self, service: &Service, api_port: u16) {
+    pub(super) fn copy_from_service(&mut self, service: &Service, api_port: u16) {
         let ports = service.spec.iter().flat_map(|spec| &spec.ports).flatten();
         let ports = ports.map(|port| EndpointPort {
             port: Some(match (port.name.as_deref(), &port.target_port) {
@@ -156,7 +156,7 @@ mod tests {
                 uncertified: uncertified.iter().map(ToString::to_string).collect(),
                 ..Slice::default()
             };
-            slice.follow(&serde_json::from_value(service.clone()).unwrap(), 16443);
+            slice.copy_from_service(&serde_json::from_value(service.clone()).unwrap(), 16443);
             assert_eq!(slice.extra_ports(), [9345]);
             let object = slice.object(ip);
             assert_eq!(

@@ -53,7 +53,7 @@ struct PerNode(BTreeMap<NodeName, AbortOnDropHandle<()>>);
 
 impl PerNode {
     /// Starts a task for each new one of `nodes`, and aborts the tasks of all other nodes.
-    fn follow<'a, F: Future<Output = ()> + Send + 'static>(
+    fn reconcile<'a, F: Future<Output = ()> + Send + 'static>(
         &mut self,
         nodes: impl Iterator<Item = &'a SilentNode>,
         start: impl Fn(&SilentNode) -> F,
@@ -72,10 +72,10 @@ impl FailedNodes {
     pub async fn run(self) {
         let leadership = self.marker.leadership.clone();
         let separating = anti_affinity::run(&self.sources, &self.pod_name, leadership);
-        tokio::join!(separating, self.follow_reports());
+        tokio::join!(separating, self.judge_reports());
     }
 
-    async fn follow_reports(&self) {
+    async fn judge_reports(&self) {
         let (mut watches, mut reports) = (Vec::new(), stream::SelectAll::new());
         for number in 0..REPORT_WATCHES {
             let (sender, mut changes) = mpsc::channel(BACKLOG);
@@ -106,14 +106,14 @@ impl FailedNodes {
             }
             let nodes = verdicts.nodes();
             log_changes(&self.verdicts.send_replace(nodes.to_vec()), nodes);
-            probes.follow(nodes.iter(), |silent| {
+            probes.reconcile(nodes.iter(), |silent| {
                 self.recovery.start();
                 prober.clone().run(silent.node.clone())
             });
             let failed = nodes
                 .iter()
                 .filter(|silent| silent.verdict == Verdict::Failed);
-            failures.follow(failed, |silent| self.handle_failure(silent, prober.clone()));
+            failures.reconcile(failed, |silent| self.handle_failure(silent, prober.clone()));
             let count = i64::try_from(failures.0.len()).unwrap_or(i64::MAX);
             self.marker.metrics.failed_nodes.nodes.set(count);
         }

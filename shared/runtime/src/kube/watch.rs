@@ -138,7 +138,7 @@ pub async fn watch_with<K, V, F>(
     loop {
         let begun = Instant::now();
         let error = tokio::select! {
-            Err(error) = source.follow(&view, &mut sink) => error,
+            Err(error) = source.list_and_watch(&view, &mut sink) => error,
             Some(request) = relist::next(relists.as_mut()) => {
                 (source.version, source.relist) = (None, Some(request));
                 continue;
@@ -175,7 +175,7 @@ where
     K: Resource + Clone + DeserializeOwned + Debug + Send + 'static,
 {
     /// Lists, if that is necessary, and watches from there until something fails.
-    async fn follow<F: Future<Output = ()>>(
+    async fn list_and_watch<F: Future<Output = ()>>(
         &mut self,
         view: &impl Fn(K) -> Option<V>,
         sink: &mut impl FnMut(Change<V>) -> F,

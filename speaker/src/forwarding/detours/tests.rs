@@ -79,7 +79,7 @@ impl Node {
         self.now += time;
         let members = self.members.iter();
         let silent = members.clone().filter(|node| silent.contains(*node));
-        (self.detours).follow(members, &silent.collect(), &self.endpoint_index, self.now);
+        (self.detours).update(members, &silent.collect(), &self.endpoint_index, self.now);
         let detours = self.detours.current.iter().flatten();
         let line = |detour: &Detour| {
             format!(

@@ -5,7 +5,7 @@ use tokio::sync::watch;
 use super::*;
 use crate::gossip::held_keys::SEALING_KEYS;
 use crate::gossip::seal::Key;
-use crate::gossip::{HeldKeys, SecretKeys, follow_keys};
+use crate::gossip::{HeldKeys, SecretKeys, sync_keys};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_member_with_another_key_is_never_seen() {
@@ -99,7 +99,7 @@ async fn filtered_follower(
     let keyring = held.keyring(&options.node, &View::default(), Instant::now());
     options.keyring = keyring.unwrap();
     let gossip = start_filtered(options, Arc::default(), filter).await;
-    tokio::spawn(follow_keys(gossip.publisher(), held, changes, |_, _| {}));
+    tokio::spawn(sync_keys(gossip.publisher(), held, changes, |_, _| {}));
     (gossip, secret)
 }
 

@@ -91,7 +91,7 @@ impl Writer {
         tokio::select! {
             () = cancel.cancelled() => {}
             () = self.watch(sender) => {}
-            () = self.follow(&mut objects, &mut changes, seen) => {}
+            () = self.reconcile(&mut objects, &mut changes, seen) => {}
         }
         if let Err(error) = self.pass(&mut objects, &mut changes).await {
             tracing::debug!(error = %Chain(&error), "cannot delete all status objects");
@@ -125,7 +125,7 @@ impl Writer {
     }
 
     /// Makes the objects as wanted whenever something has changed.
-    async fn follow(
+    async fn reconcile(
         &self,
         objects: &mut Objects,
         changes: &mut ChangeReceiver,

@@ -11,7 +11,7 @@ use ferrolb_runtime::kube::LastAnswers;
 use ferrolb_runtime::metrics::Metrics;
 use ferrolb_runtime::ready::Readiness;
 use ferrolb_speaker::gossip::{SecretKeys, cluster_key};
-use ferrolb_speaker::k8s::follow_gossip_keys;
+use ferrolb_speaker::k8s::watch_gossip_keys;
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace, Secret};
 use kube::api::{Patch, PatchParams};
 use kube::{Api, ResourceExt};
@@ -94,7 +94,7 @@ async fn keys_of_a_speaker(cluster: &Cluster) -> Result<SecretKeys, Failed> {
     let answers = LastAnswers::register("test", &Metrics::default(), &Readiness::default())?;
     let (sender, mut keys) = watch::channel(SecretKeys::default());
     let client = cluster.speaker("node-1").await?;
-    let following = follow_gossip_keys(client, NAMESPACE.to_owned(), answers.of("keys"), sender);
+    let following = watch_gossip_keys(client, NAMESPACE.to_owned(), answers.of("keys"), sender);
     let following = tokio::spawn(following);
     let read = keys.wait_for(|keys| !keys.is_empty());
     let keys = timeout(Duration::from_secs(30), read).await??.clone();

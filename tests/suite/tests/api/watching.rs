@@ -11,7 +11,7 @@ use ferrolb_runtime::metrics::Metrics;
 use ferrolb_runtime::ready::Readiness;
 use ferrolb_runtime::tasks::Tasks;
 use ferrolb_speaker::gossip::SecretKeys;
-use ferrolb_speaker::k8s::{Update, Watches, follow_gossip_keys};
+use ferrolb_speaker::k8s::{Update, Watches, watch_gossip_keys};
 use ferrolb_speaker::metrics::ignored_objects;
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
@@ -94,7 +94,7 @@ async fn follows_the_gossip_keys(
 ) -> Outcome {
     let (sender, mut keys) = watch::channel(SecretKeys::default());
     let answer = answers.of("gossip keys");
-    let following = follow_gossip_keys(client, NAMESPACE.to_owned(), answer, sender);
+    let following = watch_gossip_keys(client, NAMESPACE.to_owned(), answer, sender);
     let following = tokio::spawn(following);
     let secrets = cluster.in_system::<Secret>();
     let previous = json!({"data": {GOSSIP_SECRET_PREVIOUS: ByteString(vec![8; 32])}});

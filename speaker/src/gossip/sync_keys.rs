@@ -19,7 +19,7 @@ const UNKNOWN_KEY_GRACE: Duration = Duration::from_secs(60);
 
 /// Follows the Secret, and seals with a key that all speakers hold. Calls `changed` with each new
 /// keyring.
-pub async fn follow_keys(
+pub async fn sync_keys(
     gossip: Publisher,
     mut held: HeldKeys,
     mut secret: watch::Receiver<SecretKeys>,
