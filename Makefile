@@ -132,7 +132,7 @@ lint: $(TOOLS)/cargo-deny $(TOOLS)/shellcheck ## Check formatting, dependencies 
 advisories: $(TOOLS)/cargo-deny ## Check dependencies against the RustSec database, which is downloaded
 	$(TOOLS)/cargo-deny check advisories
 
-# Claims about load and outages, which need no other API than the rest.
+# Tests of load and outages, which need no other API than the rest.
 NOT_ON_OLDEST := case:: burst hundred killed unreachable processor slow_writes starts_before
 # Kubernetes serves ServiceCIDRs from 1.33 on.
 NOT_ON_OLDEST += addresses_that_the_cluster_uses

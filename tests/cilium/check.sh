@@ -6,7 +6,7 @@ cd -P "$(dirname "$0")/../.."
 . tests/cilium/cluster.sh
 . tests/cilium/client.sh
 
-# The bound of the lab's claims for a single failover.
+# The bound of the lab's tests for a single failover.
 OUTAGE_MS=5000
 
 # The sysctls of the whole machine that the agent can write.

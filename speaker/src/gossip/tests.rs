@@ -1,4 +1,4 @@
-//! Claims about gossip as a whole, over real UDP on loopback. Each waits for a
+//! Tests of gossip as a whole, over real UDP on loopback. Each waits for a
 //! condition with a deadline.
 
 use std::collections::BTreeSet;

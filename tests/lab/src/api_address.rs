@@ -1,4 +1,4 @@
-//! The API server's address in a lab with three servers: the steps that its claim and its bench share.
+//! The API server's address in a lab with three servers: the steps that its test and its bench share.
 
 use std::net::Ipv4Addr;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Claims about nodes that the API server no longer answers.
+//! Tests of nodes that the API server no longer answers.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;

@@ -97,8 +97,8 @@ fn knows_no_wrong_owner(world: &World) -> Result<(), String> {
             [owner] => scene::mac(owner) == *mac,
             _ => scene::station(*mac).is_some_and(is_its_own),
         };
-        let claim = format!("the access point believes that {address} is at {mac}");
-        ensure(world, is_right, &claim)?;
+        let message = format!("the access point believes that {address} is at {mac}");
+        ensure(world, is_right, &message)?;
     }
     Ok(())
 }

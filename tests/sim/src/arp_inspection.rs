@@ -1,4 +1,4 @@
-//! A claim about switches that shut a port which sends more than 15 ARP frames in a second.
+//! A test of switches that shut a port which sends more than 15 ARP frames in a second.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -41,9 +41,9 @@ fn only_with_the_limit_no_port_sends_over_15_frames_for_30_new_ips_and_a_failove
             for fault in [None, Some(Fault::Off(picked(&world, seed)))] {
                 fault.into_iter().for_each(|fault| world.apply(fault));
                 let peak = peak(&mut world, 9);
-                let claim =
+                let message =
                     format!("{peak} frames a second: {stations} nodes, {arp_limit:?}, {fault:?}");
-                ensure(&world, (peak <= 15) == arp_limit.is_some(), &claim)?;
+                ensure(&world, (peak <= 15) == arp_limit.is_some(), &message)?;
                 let are_owned = ips.iter().all(|ip| world.owners(*ip).len() == 1);
                 ensure(&world, are_owned, "an IP has no owner, or two")?;
             }

@@ -1,4 +1,4 @@
-//! Claims about IPs that are new: nodes learn of a Service at different times.
+//! Tests of IPs that are new: nodes learn of a Service at different times.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -1,4 +1,4 @@
-//! Claims about where endpoints, nodes and advertisements let Services be served, as a client sees
+//! Tests where endpoints, nodes and advertisements let Services be served, as a client sees
 //! them.
 
 use std::net::IpAddr;

@@ -1,4 +1,4 @@
-//! Claims about filters that let ARP pass: they take gossip and plain hellos away at about the same time,
+//! Tests of filters that let ARP pass: they take gossip and plain hellos away at about the same time,
 //! or gossip in one direction.
 
 use std::time::Duration;

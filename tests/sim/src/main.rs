@@ -1,6 +1,6 @@
 //! Many speakers in virtual time: the shipped agent, over a gossip network and a LAN
 //! that lose, delay, duplicate and reorder messages and are partitioned and healed, on
-//! machines that freeze, die and return. Claims about the whole cluster, each checked
+//! machines that freeze, die and return. Tests of the whole cluster, each checked
 //! with many seeds.
 
 #![allow(

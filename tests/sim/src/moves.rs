@@ -1,4 +1,4 @@
-//! Claims about how many IPs move and when, and how they are spread.
+//! Tests how many IPs move and when, and how they are spread.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;

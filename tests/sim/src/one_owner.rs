@@ -1,4 +1,4 @@
-//! Claims about random faults: how soon there is one owner again, and how long there may
+//! Tests of random faults: how soon there is one owner again, and how long there may
 //! be none.
 
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Claims about a cluster of two nodes.
+//! Tests of a cluster of two nodes.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Claims about networks that are partitioned and healed.
+//! Tests of networks that are partitioned and healed.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Claims about LAN ports that fail while gossip works.
+//! Tests of LAN ports that fail while gossip works.
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
@@ -139,8 +139,8 @@ fn an_owner_is_replaced_as_soon_in_a_cluster_of_thirty_nodes_as_in_one_of_three(
                 let from = world.now;
                 owner_is_cut_off(&mut world);
                 let moves = world.taken_since(from).count();
-                let claim = format!("{moves} of {stations} nodes took the IP");
-                ensure(&world, moves == 1, &claim)?;
+                let message = format!("{moves} of {stations} nodes took the IP");
+                ensure(&world, moves == 1, &message)?;
             }
             within(&world, Duration::ZERO, REPLACED)
         });

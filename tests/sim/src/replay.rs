@@ -1,4 +1,4 @@
-//! Checks a claim with many seeds. A failure is reported with its seed and script;
+//! Checks a test with many seeds. A failure is reported with its seed and script;
 //! `FERROLB_SIM_SEED` runs that seed alone.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -19,7 +19,7 @@ pub(crate) struct Limits {
     pub(crate) none: Duration,
 }
 
-/// Checks a claim with the seeds from 1 to `seeds`.
+/// Checks a test with the seeds from 1 to `seeds`.
 pub(crate) fn on_seeds(seeds: u64, run: impl Fn(u64) -> Result<(), String>) {
     let chosen = std::env::var(SEED).ok().map(|text| {
         let seed: u64 = text.parse().expect("FERROLB_SIM_SEED is a number");
@@ -89,12 +89,12 @@ pub(crate) fn picked(world: &World, seed: u64) -> usize {
     usize::try_from(seed).unwrap_or(0) % world.size.stations
 }
 
-/// A claim about one run; a failure includes the log of its end.
-pub(crate) fn ensure(world: &World, holds: bool, claim: &str) -> Result<(), String> {
+/// A check of one run; a failure includes the log of its end.
+pub(crate) fn ensure(world: &World, holds: bool, test: &str) -> Result<(), String> {
     if holds {
         return Ok(());
     }
     let loads = world.loads();
     let story = world.story(world.now);
-    Err(format!("{claim}; claims per station: {loads:?}\n{story}"))
+    Err(format!("{test}; claims per station: {loads:?}\n{story}"))
 }

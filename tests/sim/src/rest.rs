@@ -1,4 +1,4 @@
-//! Claims about a cluster without faults, except for lost messages.
+//! Tests of a cluster without faults, except for lost messages.
 
 use std::time::Duration;
 
@@ -56,9 +56,9 @@ fn a_node_at_rest_sends_at_most_five_arp_or_ndp_frames_a_second() {
             world.run(Duration::from_secs(10));
             let sent = world.frames.iter().zip(&before);
             let most = sent.map(|(now, before)| now - before).max().unwrap_or(0);
-            let claim =
+            let message =
                 format!("{stations} nodes, {ips} IPs, {faults:?}: {most} frames in ten seconds");
-            ensure(&world, most <= 50, &claim)
+            ensure(&world, most <= 50, &message)
         });
     }
 }

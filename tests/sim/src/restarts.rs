@@ -1,4 +1,4 @@
-//! Claims about speakers that end while their machines live: their IPs stay where they are,
+//! Tests of speakers that end while their machines live: their IPs stay where they are,
 //! so that established connections survive.
 
 use std::cmp::Reverse;

@@ -1,4 +1,4 @@
-//! Claims about speakers whose views of the API server differ.
+//! Tests of speakers whose views of the API server differ.
 
 use std::net::IpAddr;
 use std::sync::Arc;

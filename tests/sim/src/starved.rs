@@ -1,4 +1,4 @@
-//! Claims about speakers that hardly get a processor, all of them at once: ten virtual machines on
+//! Tests of speakers that hardly get a processor, all of them at once: ten virtual machines on
 //! one busy host.
 
 use std::time::{Duration, Instant};

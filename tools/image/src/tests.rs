@@ -1,4 +1,4 @@
-//! Claims about image archives: reproducible, and readable back by following
+//! Tests of image archives: reproducible, and readable back by following
 //! digests the way a node does.
 
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! Claims about what one change costs, with few and with many Services.
+//! Tests what one change costs, with few and with many Services.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Claims about endpoints that a Service publishes although they are not ready.
+//! Tests of endpoints that a Service publishes although they are not ready.
 
 use serde_json::{Value, json};
 

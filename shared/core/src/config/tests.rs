@@ -1,4 +1,4 @@
-//! Claims about pools in the ConfigMap text: what is accepted, and each fault
+//! Tests of pools in the ConfigMap text: what is accepted, and each fault
 //! with its path and value.
 
 use super::Config;

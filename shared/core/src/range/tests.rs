@@ -1,4 +1,4 @@
-//! Claims about the text form of ranges and about comparing them.
+//! Tests of the text form of ranges and about comparing them.
 
 use proptest::prelude::*;
 

@@ -1,4 +1,4 @@
-//! Claims about speakers that read the Secret at different times: what one of them seals, all
+//! Tests of speakers that read the Secret at different times: what one of them seals, all
 //! others open.
 
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! Claims about messages: what is read is what was written, parts fit and follow on each
+//! Tests of messages: what is read is what was written, parts fit and follow on each
 //! other, and nothing beyond the limits is read.
 
 use proptest::prelude::*;

@@ -1,4 +1,4 @@
-//! Claims about the roster: who is shown, who is alive, who is contacted.
+//! Tests of the roster: who is shown, who is alive, who is contacted.
 
 mod keys;
 mod rest;

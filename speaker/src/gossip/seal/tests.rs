@@ -1,4 +1,4 @@
-//! Claims about sealing: what is opened is what was sealed, and nothing else opens.
+//! Tests of sealing: what is opened is what was sealed, and nothing else opens.
 
 use proptest::prelude::*;
 

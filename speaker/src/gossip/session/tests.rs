@@ -1,4 +1,4 @@
-//! Claims about replays: a copy has no effect, and neither has what was made for a former
+//! Tests of replays: a copy has no effect, and neither has what was made for a former
 //! start.
 
 use std::net::SocketAddr;

@@ -1,4 +1,4 @@
-//! Claims about keys, and about datagrams that others recorded.
+//! Tests of keys, and about datagrams that others recorded.
 
 use tokio::sync::watch;
 

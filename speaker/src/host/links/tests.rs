@@ -1,4 +1,4 @@
-//! Claims about how netlink messages become links. No sockets: messages are
+//! Tests how netlink messages become links. No sockets: messages are
 //! made by hand; the wire suite tests against real kernels.
 
 use std::net::Ipv6Addr;

@@ -1,4 +1,4 @@
-//! Claims about when which IP is announced.
+//! Tests when which IP is announced.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};

@@ -1,4 +1,4 @@
-//! Claims about addresses that no host on a LAN can have.
+//! Tests of addresses that no host on a LAN can have.
 
 use std::net::IpAddr;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Claims about who is a candidate for an IP, and on which links.
+//! Tests who is a candidate for an IP, and on which links.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};

@@ -1,4 +1,4 @@
-//! Claims about what is read from the keys of others.
+//! Tests what is read from the keys of others.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};

@@ -1,4 +1,4 @@
-//! Claims about what is read from views.
+//! Tests what is read from views.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};

@@ -1,4 +1,4 @@
-//! Claims about who is a candidate for an IP.
+//! Tests who is a candidate for an IP.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;

@@ -1,4 +1,4 @@
-//! Claims about what a node reports of Services.
+//! Tests what a node reports of Services.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};

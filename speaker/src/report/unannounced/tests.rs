@@ -1,4 +1,4 @@
-//! Claims about reasons, and about which speaker reports them.
+//! Tests of reasons, and about which speaker reports them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};

@@ -1,4 +1,4 @@
-//! Claims about the prober: the result (pure), the parsers, and a run against a
+//! Tests of the prober: the result (pure), the parsers, and a run against a
 //! workload on the loopback interface.
 
 use std::collections::BTreeSet;

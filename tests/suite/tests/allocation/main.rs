@@ -10,7 +10,7 @@ use libtest_mimic::{Arguments, Failed, Trial};
 fn main() -> Result<std::process::ExitCode, Failed> {
     let arguments = Arguments::from_args();
     let trial = |(file, case): (String, table::Case)| {
-        Trial::test(format!("{file}: {}", case.claim), move || {
+        Trial::test(format!("{file}: {}", case.test), move || {
             block_on(table::run(&mut core::Core::new(), &case)).map_err(Failed::from)
         })
     };

@@ -13,8 +13,8 @@ use serde_json::{Value, json};
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Case {
-    /// The claim of the case.
-    pub(crate) claim: String,
+    /// The test of the case.
+    pub(crate) test: String,
     /// The ConfigMap, as a value or as text; none without it.
     #[serde(default)]
     config: Value,

@@ -1,4 +1,4 @@
-//! Claims about the active configuration: stored in a ConfigMap, and used at start
+//! Tests of the active configuration: stored in a ConfigMap, and used at start
 //! while the sources have a fault or nothing.
 
 use ferrolb_core::config::Config;

@@ -1,5 +1,5 @@
 //! Clients with the tokens that the programs have in a cluster, so that a right that is
-//! missing in `config/rbac` fails the claims that need it.
+//! missing in `config/rbac` fails the tests that need it.
 
 use std::path::Path;
 
@@ -18,7 +18,7 @@ use crate::cluster::Cluster;
 impl Cluster {
     /// A client with the rights of the controllers.
     pub(crate) async fn restricted(&self) -> Result<Client, Failed> {
-        // Made before, because some claims start controllers without an API server.
+        // Made before, because some tests start controllers without an API server.
         with_token(&self.server, &self.controller_token).await
     }
 
@@ -32,7 +32,7 @@ impl Cluster {
                 "containers": [{"name": "speaker", "image": "ferrolb"}],
             },
         });
-        let params = PatchParams::apply("claims");
+        let params = PatchParams::apply("tests");
         let pods = self.in_system::<Pod>();
         let pod = pods.patch(&name, &params, &Patch::Apply(pod)).await?;
         let bound = json!({"kind": "Pod", "apiVersion": "v1", "name": name, "uid": pod.uid()});

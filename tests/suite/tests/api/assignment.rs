@@ -1,4 +1,4 @@
-//! Claims about addresses of single Services.
+//! Tests of addresses of single Services.
 
 use kube::api::{DeleteParams, Patch, PatchParams};
 use serde_json::json;

@@ -1,4 +1,4 @@
-//! Claims about what a speaker may write, with the token of its pod: only about its own
+//! Tests what a speaker may write, with the token of its pod: only about its own
 //! node, so that who has stolen one node cannot speak for the others.
 
 use std::fmt::Debug;

@@ -1,4 +1,4 @@
-//! Claims about many Services at once, counted in versions of each.
+//! Tests of many Services at once, counted in versions of each.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! The API server under test and what claims do with it as an administrator.
+//! The API server under test and what tests do with it as an administrator.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -19,13 +19,13 @@ use crate::controller::Controller;
 use crate::rights::AuditLog;
 use crate::{failed_nodes, resources, speakers, wait};
 
-/// Where the Services of the claims are.
+/// Where the Services of the tests are.
 const SERVICES: &str = "default";
 
-/// Lease of the controllers in the claims: short, so that a take-over is quick.
+/// Lease of the controllers in the tests: short, so that a take-over is quick.
 const LEASE_SECONDS: u16 = 3;
 
-/// A lease that expires after any claim.
+/// A lease that expires after any test.
 const LONG_LEASE_SECONDS: u16 = 60;
 
 /// A real API server with FerroLB's namespace and rights.
@@ -58,12 +58,12 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// Fails if a right in `config/rbac` was used by no claim so far.
+    /// Fails if a right in `config/rbac` was used by no test so far.
     pub(crate) fn every_right_was_used(&self) -> Result<(), Failed> {
         self.audit.every_right_was_used(&root().join("config/rbac"))
     }
 
-    /// Removes what the last claim left.
+    /// Removes what the last test left.
     pub(crate) async fn clean(&mut self) -> Result<(), Failed> {
         self.server.start_api()?;
         let (all, delete) = (ListParams::default(), DeleteParams::default());
@@ -96,7 +96,7 @@ impl Cluster {
         Controller::start(self.restricted().await?, LEASE_SECONDS)
     }
 
-    /// A controller whose lease expires long after the claim.
+    /// A controller whose lease expires long after the test.
     pub(crate) async fn controller_with_long_lease(&self) -> Result<Controller, Failed> {
         Controller::start(self.restricted().await?, LONG_LEASE_SECONDS)
     }
@@ -109,7 +109,7 @@ impl Cluster {
         Api::namespaced(self.admin.clone(), NAMESPACE)
     }
 
-    /// The Services of the claims.
+    /// The Services of the tests.
     pub(crate) fn services(&self) -> Api<Service> {
         Api::namespaced(self.admin.clone(), SERVICES)
     }
@@ -120,7 +120,7 @@ impl Cluster {
             "apiVersion": "v1", "kind": "ConfigMap",
             "metadata": {"name": CONFIG_MAP}, "data": {"config.yaml": text},
         });
-        let params = PatchParams::apply("claims").force();
+        let params = PatchParams::apply("tests").force();
         let maps = self.in_system::<ConfigMap>();
         maps.patch(CONFIG_MAP, &params, &Patch::Apply(patch))
             .await?;

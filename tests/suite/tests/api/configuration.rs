@@ -1,4 +1,4 @@
-//! Claims about the configuration, the gossip key, and starting without an API
+//! Tests of the configuration, the gossip key, and starting without an API
 //! server.
 
 use std::collections::BTreeMap;
@@ -32,7 +32,7 @@ const FAULTS: [&str; 2] = [
     "pools[1].addresses[0]: \"10.0.0.300\" is not an IP address",
 ];
 
-pub(crate) async fn the_claims_run_with_no_more_rights_than_are_shipped(
+pub(crate) async fn the_tests_run_with_no_more_rights_than_are_shipped(
     cluster: &mut Cluster,
 ) -> Outcome {
     let client = cluster.restricted().await?;

@@ -119,7 +119,7 @@ async fn compare(
         object["metadata"] = json!({"name": "it"});
         let api: Api<DynamicObject> =
             Api::namespaced_with(cluster.admin.clone(), "default", &resource);
-        let params = PatchParams::apply("claims").dry_run().validation_strict();
+        let params = PatchParams::apply("tests").dry_run().validation_strict();
         let stored = api.patch("it", &params, &Patch::Apply(object)).await;
         stored.map(|stored| meaning(kind, &stored.data["spec"]))
     };

@@ -1,5 +1,5 @@
-//! Claims about the pods of a failed node: which the controller marks, on whose word, and what else
-//! its right allows. No kubelet runs here, so the claims write what kubelets would.
+//! Tests of the pods of a failed node: which the controller marks, on whose word, and what else
+//! its right allows. No kubelet runs here, so the tests write what kubelets would.
 
 pub(crate) mod delays;
 pub(crate) mod endpoints;
@@ -39,7 +39,7 @@ fn pods(cluster: &Cluster) -> Api<Pod> {
 }
 
 fn force() -> PatchParams {
-    PatchParams::apply("claims").force()
+    PatchParams::apply("tests").force()
 }
 
 /// Creates or changes the object that `value` names.
@@ -58,7 +58,7 @@ where
 {
     let operations = serde_json::from_value(operations.into()).map_err(kube::Error::SerdeError)?;
     let patch = Patch::Json::<()>(operations);
-    api.patch(name, &PatchParams::apply("claims"), &patch)
+    api.patch(name, &PatchParams::apply("tests"), &patch)
         .await
         .map(drop)
 }
@@ -144,7 +144,7 @@ async fn service(cluster: &Cluster, name: &str, more: Value, nodes: &[&str]) -> 
     apply(&slices, slice).await.map(drop)
 }
 
-/// Removes the pods and EndpointSlices of these claims.
+/// Removes the pods and EndpointSlices of these tests.
 pub(crate) async fn clear(cluster: &Cluster) -> Outcome {
     let (at_once, all) = (
         DeleteParams::default().grace_period(0),

@@ -1,4 +1,4 @@
-//! Claims about several controllers of which one may write.
+//! Tests of several controllers of which one may write.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -1,6 +1,6 @@
 //! The controller against a real etcd and kube-apiserver, with the rights it is
 //! shipped with: it has a token of its service account, so a missing right fails a
-//! claim. One claim runs at a time; each starts from a clean cluster. Set
+//! test. One test runs at a time; each starts from a clean cluster. Set
 //! FERROLB_LOG to `debug` to see the controllers' logs.
 
 mod accepted;
@@ -41,7 +41,7 @@ use tracing_subscriber::EnvFilter;
 
 use cluster::Cluster;
 
-/// The result of a claim; an error describes what was not as claimed.
+/// The result of a test; an error describes what was not as expected.
 type Outcome = Result<(), Failed>;
 
 fn main() -> Result<ExitCode, Box<dyn Error>> {
@@ -67,7 +67,7 @@ fn main() -> Result<ExitCode, Box<dyn Error>> {
             .map(|case| table_case(&bench, case)),
     );
     let conclusion = libtest_mimic::run(&arguments, trials);
-    // A check of the run as a whole: only all claims together use every right.
+    // A check of the run as a whole: only all tests together use every right.
     if let Some(bench) = bench.filter(|_| arguments.filter.is_none() && !conclusion.has_failed()) {
         let used = bench.cluster.blocking_lock().every_right_was_used();
         used.map_err(|failed| failed.message().unwrap_or_default().to_owned())?;
@@ -75,7 +75,7 @@ fn main() -> Result<ExitCode, Box<dyn Error>> {
     Ok(conclusion.exit_code())
 }
 
-/// What all claims share.
+/// What all tests share.
 struct Bench {
     runtime: Runtime,
     cluster: tokio::sync::Mutex<Cluster>,
@@ -89,17 +89,17 @@ impl Bench {
     }
 }
 
-/// Makes a claim of each async function, named after it.
-macro_rules! claims {
-    ($bench:expr, $($module:ident :: $claim:ident),* $(,)?) => {
+/// Makes a test of each async function, named after it.
+macro_rules! trials {
+    ($bench:expr, $($module:ident :: $test:ident),* $(,)?) => {
         vec![$({
             let bench: Option<Arc<Bench>> = $bench.clone();
-            Trial::test(stringify!($claim), move || {
+            Trial::test(stringify!($test), move || {
                 let bench = bench.ok_or("there is no cluster")?;
                 bench.runtime.block_on(async {
                     let mut cluster = bench.cluster.lock().await;
                     cluster.clean().await?;
-                    $module::$claim(&mut cluster).await?;
+                    $module::$test(&mut cluster).await?;
                     cluster.audit.check()
                 })
             })
@@ -110,7 +110,7 @@ macro_rules! claims {
 /// A trial of one case of the table. The Makefile selects these trials by their prefix.
 fn table_case(bench: &Option<Arc<Bench>>, (file, case): (String, cases::Case)) -> Trial {
     let bench = bench.clone();
-    Trial::test(format!("case::{file}: {}", case.claim), move || {
+    Trial::test(format!("case::{file}: {}", case.test), move || {
         let bench = bench.ok_or("there is no cluster")?;
         bench.runtime.block_on(async {
             let mut cluster = bench.cluster.lock().await;
@@ -122,7 +122,7 @@ fn table_case(bench: &Option<Arc<Bench>>, (file, case): (String, cases::Case)) -
 }
 
 fn trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
-    claims![
+    trials![
         bench,
         assignment::assigns_an_address_with_mode_vip_and_reports_it,
         assignment::frees_an_address_on_deletion_and_on_a_change_of_type,
@@ -137,7 +137,7 @@ fn trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
         accepted::a_deleted_config_map_releases_no_address_even_across_a_restart,
         burst::one_write_gives_each_service_of_a_burst_address_and_condition_together,
         burst::a_restart_with_three_hundred_services_moves_and_writes_nothing,
-        configuration::the_claims_run_with_no_more_rights_than_are_shipped,
+        configuration::the_tests_run_with_no_more_rights_than_are_shipped,
         configuration::an_invalid_configuration_changes_nothing_and_every_fault_is_listed,
         configuration::waits_without_a_configuration_and_reports_it,
         configuration::a_file_saved_on_windows_is_read,
@@ -175,9 +175,9 @@ fn trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
     ]
 }
 
-/// The claims about what earlier releases served and stored.
+/// The tests about what earlier releases served and stored.
 fn release_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
-    claims![
+    trials![
         bench,
         released::released_routes_still_answer,
         released::objects_of_the_first_release_open_unchanged,
@@ -186,9 +186,9 @@ fn release_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
     ]
 }
 
-/// The claims about the API server's address.
+/// The tests about the API server's address.
 fn api_address_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
-    claims![
+    trials![
         bench,
         api_address::the_api_address_needs_no_pool_and_releases_no_other_address,
         api_address::the_api_address_in_a_pool_is_assigned_only_on_request,
@@ -197,9 +197,9 @@ fn api_address_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
     ]
 }
 
-/// The claims about what MetalLB's users bring.
+/// The tests about what MetalLB's users bring.
 fn metallb_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
-    claims![
+    trials![
         bench,
         crds::our_crds_accept_what_metallbs_accept,
         crds::a_misspelt_field_is_refused_and_a_stored_one_opens,
@@ -212,10 +212,10 @@ fn metallb_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
     ]
 }
 
-/// The claims about a failed node's pods.
+/// The tests about a failed node's pods.
 fn failed_node_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
     use failed_nodes::{delays, endpoints, evidence, pauses, replicas};
-    claims![
+    trials![
         bench,
         failed_nodes::a_failed_nodes_pods_are_marked_once_and_without_the_lease,
         failed_nodes::no_pod_is_marked_on_one_report_or_while_the_node_replies,

@@ -1,4 +1,4 @@
-//! Claims about a configuration in MetalLB's namespace, and about removing MetalLB with Helm.
+//! Tests of a configuration in MetalLB's namespace, and about removing MetalLB with Helm.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Claims about pool statuses, warnings and `/state`.
+//! Tests of pool statuses, warnings and `/state`.
 
 use std::time::Instant;
 

@@ -1,4 +1,4 @@
-//! Claims about what users may do to the traffic between speakers.
+//! Tests what users may do to the traffic between speakers.
 
 use k8s_openapi::api::core::v1::Service;
 use kube::api::{Patch, PatchParams, PostParams};

@@ -1,4 +1,4 @@
-//! Claims about who may read `/state` over the network.
+//! Tests who may read `/state` over the network.
 
 use ferrolb_core::names::NAMESPACE;
 use ferrolb_runtime::http::access::{AUDIENCE, Access, AccessDecision};
@@ -17,7 +17,7 @@ const READER: &str = "dashboard";
 pub(crate) async fn the_state_page_is_for_those_whom_kubernetes_allows(
     cluster: &mut Cluster,
 ) -> Outcome {
-    let params = PatchParams::apply("claims");
+    let params = PatchParams::apply("tests");
     let account =
         json!({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": READER}});
     let accounts = cluster.in_system::<ServiceAccount>();

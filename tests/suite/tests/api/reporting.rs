@@ -1,4 +1,4 @@
-//! Claims about what a speaker writes, with the rights it is shipped with: its
+//! Tests what a speaker writes, with the rights it is shipped with: its
 //! `ServiceL2Status` objects and its Events.
 
 use std::sync::Arc;

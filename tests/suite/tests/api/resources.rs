@@ -1,4 +1,4 @@
-//! Claims about MetalLB's resources: read besides the ConfigMap, as soon as their
+//! Tests of MetalLB's resources: read besides the ConfigMap, as soon as their
 //! CRDs are installed.
 
 use ferrolb_api::l2::L2Advertisement;
@@ -14,7 +14,7 @@ use crate::Outcome;
 use crate::cluster::Cluster;
 use crate::wait;
 
-/// Removes what a claim left; nothing to do without the CRDs.
+/// Removes what a test left; nothing to do without the CRDs.
 pub(crate) async fn clear(cluster: &Cluster) -> Outcome {
     for kind in Kind::ALL {
         for namespace in ["ferrolb-system", "metallb-system", "default"] {

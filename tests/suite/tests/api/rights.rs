@@ -1,5 +1,5 @@
 //! The rights in `config/rbac` against the requests that the API server has seen: after each
-//! claim none may have been forbidden, and after all claims each right must have been used.
+//! test none may have been forbidden, and after all tests each right must have been used.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -66,7 +66,7 @@ impl AuditLog {
         let unused: Vec<_> = shipped.difference(&self.used).collect();
         match unused.is_empty() && !shipped.is_empty() {
             true => Ok(()),
-            false => Err(format!("config/rbac grants what no claim uses: {unused:?}").into()),
+            false => Err(format!("config/rbac grants what no test uses: {unused:?}").into()),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Claims about how the controller uses the reports of speakers. The claims write
+//! Tests how the controller uses the reports of speakers. The claims write
 //! the `ServiceL2Status` objects themselves.
 
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Claims about what a speaker reads, with the rights it is shipped with.
+//! Tests what a speaker reads, with the rights it is shipped with.
 
 use std::time::Duration;
 

@@ -23,7 +23,7 @@ const FOLDERS: [&str; 11] = [
     "tools/",
 ];
 
-/// What the claims need to know of a document.
+/// What the tests need to know of a document.
 #[derive(Debug, Default)]
 pub(crate) struct Document {
     /// Targets of its links.

@@ -1,4 +1,4 @@
-//! Claims about committed files: the CRDs match the types, every sample is a valid
+//! Tests of committed files: the CRDs match the types, every sample is a valid
 //! configuration without warnings, documents and manifests match the code and each other.
 
 #![allow(

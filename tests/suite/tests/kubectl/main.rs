@@ -14,12 +14,12 @@ use libtest_mimic::{Arguments, Trial};
 
 use crate::site::Site;
 
-macro_rules! claims {
-    ($($claim:path),* $(,)?) => { [$((stringify!($claim), $claim as fn(&Site))),*] };
+macro_rules! trials {
+    ($($test:path),* $(,)?) => { [$((stringify!($test), $test as fn(&Site))),*] };
 }
 
 fn main() -> std::process::ExitCode {
-    let claims = claims![
+    let tests = trials![
         files::check_agrees_with_the_api_server_and_the_reader,
         installs::rights_are_guarded_in_any_namespace_and_check_knows,
         installs::helm_installs_after_a_try_and_creates_policies_before_rights,
@@ -32,14 +32,14 @@ fn main() -> std::process::ExitCode {
         oidc::the_login_survives_the_plugin,
     ];
     let site = Arc::new(Site::start());
-    let trials = claims.map(|(name, claim)| {
+    let trials = tests.map(|(name, test)| {
         let site = Arc::clone(&site);
         Trial::test(name, move || {
-            claim(&site);
+            test(&site);
             Ok(())
         })
     });
-    // The claims share the site's folder.
+    // The tests share the site's folder.
     let arguments = Arguments {
         test_threads: Some(1),
         ..Arguments::from_args()

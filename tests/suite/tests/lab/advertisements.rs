@@ -1,4 +1,4 @@
-//! Claims about advertisements: which node announces an IP, and how speakers report it.
+//! Tests of advertisements: which node announces an IP, and how speakers report it.
 
 use std::net::Ipv4Addr;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use crate::fixture::{Fixture, NAMESPACE, SYSTEM, configuration, note, service};
 const TIMEOUT: Duration = Duration::from_secs(30);
 /// The bound on the outage of a planned move.
 const GRACEFUL_BOUND: Duration = Duration::from_secs(1);
-/// The Service of these claims, with a pod on every node.
+/// The Service of these tests, with a pod on every node.
 const SERVICE: &str = "echo";
 
 /// Its IP and its owner, once the cluster is ready.

@@ -1,4 +1,4 @@
-//! Claims about the condition `Announced`: it follows the owner on the LAN, through the
+//! Tests of the condition `Announced`: it follows the owner on the LAN, through the
 //! speaker's status object.
 
 use std::net::Ipv4Addr;
@@ -15,7 +15,7 @@ use crate::fixture::{Fixture, NAMESPACE};
 use crate::reasons::EXCLUDE_LABEL;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
-/// The Service of these claims, with a pod on every node.
+/// The Service of these tests, with a pod on every node.
 const SERVICE: &str = "echo";
 
 pub(crate) fn a_service_names_its_owner_before_and_after_a_move(

@@ -1,4 +1,4 @@
-//! Claims about the API server's address, in one lab with three servers that carry the exclude label.
+//! Tests of the API server's address, in one lab with three servers that carry the exclude label.
 
 use std::net::{Ipv4Addr, TcpListener};
 use std::thread::sleep;

@@ -1,4 +1,4 @@
-//! A claim about a switch that shuts a port at its 16th ARP frame in a second.
+//! A test of a switch that shuts a port at its 16th ARP frame in a second.
 
 use ferrolb_lab::lab::FailureMode;
 use ferrolb_lab::observe;

@@ -1,4 +1,4 @@
-//! Claims about BGP, observed on a real router and on a client behind it.
+//! Tests of BGP, observed on a real router and on a client behind it.
 
 pub(crate) mod fields;
 pub(crate) mod maintenance;
@@ -71,7 +71,7 @@ fn with_plain_routers(
     installed(fixture, &routers, || check(&routers))
 }
 
-/// Removes BGP as the book says. The runner fails the claim if the controller then misses a right.
+/// Removes BGP as the book says. The runner fails the test if the controller then misses a right.
 fn installed(
     fixture: &Fixture,
     routers: &[Router<'_>],

@@ -1,4 +1,4 @@
-//! Claims about faults of nodes, the network and the configuration, also several at once. `make
+//! Tests of faults of nodes, the network and the configuration, also several at once. `make
 //! chaos` tries many more.
 
 use ferrolb_lab::chaos::{Chaos, Faults, NAMESPACE};

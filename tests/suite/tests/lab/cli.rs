@@ -1,4 +1,4 @@
-//! Claims about `kubectl ferrolb` on a real cluster.
+//! Tests of `kubectl ferrolb` on a real cluster.
 
 pub(crate) mod dashboard;
 pub(crate) mod moves;

@@ -1,4 +1,4 @@
-//! Claims about a controller that is killed repeatedly: assigned addresses stay, and none
+//! Tests of a controller that is killed repeatedly: assigned addresses stay, and none
 //! is assigned twice.
 
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! A claim about a LAN that drops the speakers' own frames: the administrator can see that.
+//! A test of a LAN that drops the speakers' own frames: the administrator can see that.
 
 use ferrolb_lab::{netns, plan, run};
 use serde_json::Value;

@@ -1,4 +1,4 @@
-//! Claims about a Service with the default traffic policy: a failed node's pods leave it within
+//! Tests of a Service with the default traffic policy: a failed node's pods leave it within
 //! seconds and come back by themselves, and a node that still replies keeps its pods.
 
 use std::collections::BTreeSet;
@@ -23,11 +23,11 @@ const PROXY_LAG: Duration = Duration::from_secs(1);
 /// Several times as long as a verdict takes.
 pub(crate) const OBSERVATION: Duration = Duration::from_secs(4);
 
-/// Runs `claim` while the sample Service with the default policy exists and every node serves it. Its
+/// Runs `test` while the sample Service with the default policy exists and every node serves it. Its
 /// annotation keeps the marks from waiting for the grace time.
 pub(crate) fn with_default_service(
     fixture: &Fixture,
-    claim: impl FnOnce(Probe) -> Result<(), Failure>,
+    test: impl FnOnce(Probe) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
     let (lab, file) = (
         &fixture.lab,
@@ -43,7 +43,7 @@ pub(crate) fn with_default_service(
             by.node == node
         })?;
     }
-    claim(probe)?;
+    test(probe)?;
     lab.kubectl(["delete", "-f", &file])?;
     Ok(())
 }
@@ -83,11 +83,11 @@ pub(crate) fn survives_power_loss(fixture: &Fixture) -> Result<(), Failure> {
     survives(fixture, FailureMode::Power)
 }
 
-/// Runs `claim` while the switch drops the frames that match any of `rules`.
+/// Runs `test` while the switch drops the frames that match any of `rules`.
 fn while_dropping(
     fixture: &Fixture,
     rules: &[String],
-    claim: impl FnOnce() -> Result<(), Failure>,
+    test: impl FnOnce() -> Result<(), Failure>,
 ) -> Result<(), Failure> {
     let nft = |text: &str| {
         let mut nft = netns::exec(&fixture.lab.lan_namespace(), ["nft", "-f", "-"]);
@@ -97,7 +97,7 @@ fn while_dropping(
     nft(&format!(
         "table bridge cut {{ chain forward {{ type filter hook forward priority 0; {rules} drop; }}; }}\n"
     ))?;
-    claim()?;
+    test()?;
     nft("delete table bridge cut\n")?;
     Ok(())
 }

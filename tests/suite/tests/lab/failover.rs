@@ -1,4 +1,4 @@
-//! Claims about failover: after any failure of the owner another node answers soon, and
+//! Tests of failover: after any failure of the owner another node answers soon, and
 //! when the owner is back, exactly one node does.
 
 use std::net::Ipv4Addr;
@@ -24,7 +24,7 @@ const FAILOVERS: usize = 5;
 /// The bound on the outage of a graceful handover.
 pub(crate) const GRACEFUL_BOUND: Duration = Duration::from_secs(1);
 
-/// The Service of these claims, with a known owner.
+/// The Service of these tests, with a known owner.
 pub(crate) struct SettledService<'a> {
     pub(crate) lab: &'a Lab,
     pub(crate) ip: Ipv4Addr,

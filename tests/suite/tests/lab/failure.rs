@@ -1,16 +1,16 @@
-//! Why a claim failed: an observation, or an error with all its causes.
+//! Why a test failed: an observation, or an error with all its causes.
 
 use std::error::Error;
 use std::fmt;
 
 use ferrolb_core::text::Chain;
 
-/// A claim that does not hold or could not be checked.
+/// A test that does not hold or could not be checked.
 #[derive(Clone, Debug)]
 pub(crate) struct Failure(String);
 
 impl Failure {
-    /// A failure with the observation that contradicts the claim.
+    /// A failure with the observation that contradicts the test.
     pub(crate) fn new(what: impl Into<String>) -> Self {
         Self(what.into())
     }

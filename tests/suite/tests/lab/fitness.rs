@@ -1,4 +1,4 @@
-//! Claims that an announced address is served: its owner has a network plugin and a working proxy.
+//! Tests that an announced address is served: its owner has a network plugin and a working proxy.
 
 use ferrolb_lab::observe;
 use serde_json::json;

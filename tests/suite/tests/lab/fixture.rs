@@ -1,4 +1,4 @@
-//! The lab in which the claims are checked, and helpers that all claims use.
+//! The lab in which the tests are checked, and helpers that all tests use.
 
 use std::collections::BTreeSet;
 use std::io::Write;
@@ -16,12 +16,12 @@ use crate::logs;
 
 /// The namespace of FerroLB.
 pub(crate) const SYSTEM: &str = "ferrolb-system";
-/// The namespace of the claims, with the workload `echo`.
+/// The namespace of the tests, with the workload `echo`.
 pub(crate) const NAMESPACE: &str = "demo";
 /// How long the cluster may take to recover from a failure.
 const SETTLE: Duration = Duration::from_secs(90);
 
-/// The lab and what the claims have recorded so far.
+/// The lab and what the tests have recorded so far.
 pub(crate) struct Fixture {
     pub(crate) lab: Lab,
     bad_lines_found: Mutex<BTreeSet<String>>,
@@ -70,7 +70,7 @@ impl Fixture {
         Ok(fixture)
     }
 
-    /// Removes what an earlier claim leaves in a healthy cluster: its Events, its configuration,
+    /// Removes what an earlier test leaves in a healthy cluster: its Events, its configuration,
     /// and what speakers and kubelets remember of its faults (a longer failure timeout, flap
     /// damping, the back-off before a restart).
     pub(crate) fn reset(&self) -> Result<(), Failure> {
@@ -85,7 +85,7 @@ impl Fixture {
         crate::speakers::wait_for_full_membership(self)
     }
 
-    /// Checks that no Service of a claim is left to hold an address.
+    /// Checks that no Service of a test is left to hold an address.
     pub(crate) fn has_only_its_own_service(&self) -> Result<(), Failure> {
         let which = "--field-selector=spec.type=LoadBalancer";
         let found = self
@@ -119,7 +119,7 @@ impl Fixture {
             .try_for_each(|node| self.on(&plan::node_name(node), script).map(drop))
     }
 
-    /// Runs kubectl in the claims' namespace; no argument has a space.
+    /// Runs kubectl in the tests' namespace; no argument has a space.
     pub(crate) fn kubectl(&self, words: &str) -> Result<String, Failure> {
         Ok(self
             .lab
@@ -256,7 +256,7 @@ impl Fixture {
     }
 }
 
-/// The value, even if another claim panicked while it held the lock.
+/// The value, even if another test panicked while it held the lock.
 fn locked<T>(value: &Mutex<T>) -> MutexGuard<'_, T> {
     value.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -275,7 +275,7 @@ pub(crate) fn configuration(more: &str) -> Value {
     })
 }
 
-/// A Service of type LoadBalancer in the claims' namespace.
+/// A Service of type LoadBalancer in the tests' namespace.
 pub(crate) fn service(name: &str, selector: &str, policy: &str) -> Value {
     json!({
         "apiVersion": "v1",

@@ -1,4 +1,4 @@
-//! Claims about address conflicts: another host on the LAN, here the client, uses an
+//! Tests of address conflicts: another host on the LAN, here the client, uses an
 //! address of a pool.
 
 use ferrolb_lab::observe;

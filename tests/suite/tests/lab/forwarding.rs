@@ -1,4 +1,4 @@
-//! Claims about forwarding between nodes, and the Services and connections that they share.
+//! Tests of forwarding between nodes, and the Services and connections that they share.
 
 pub(crate) mod detour;
 mod documented;
@@ -19,7 +19,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::json;
 
-use crate::claim::{Claim, in_own_lab};
+use crate::definition::{Test, in_own_lab};
 use crate::failure::{Failure, ensure};
 use crate::fixture::{Fixture, NAMESPACE, note, service};
 use crate::{layouts, servers};
@@ -28,7 +28,7 @@ const ALL: [u8; 3] = [1, 2, 3];
 const SPEAKERS: &str = "-n ferrolb-system daemonset/ferrolb-speaker";
 
 /// `make lab-forwarding`.
-pub(crate) const CLAIMS: &[Claim] = &[
+pub(crate) const TESTS: &[Test] = &[
     in_own_lab("keep", keep::all_moves, Options::default),
     in_own_lab("spread", spread::works, Options::default),
     in_own_lab("iptables", both_policies, iptables),

@@ -1,4 +1,4 @@
-//! Claims about the Helm chart: what users do with a release, from its installation to
+//! Tests of the Helm chart: what users do with a release, from its installation to
 //! its removal, while a client uses a Service.
 
 use ferrolb_lab::observe;

@@ -1,4 +1,4 @@
-//! A claim about a host that fills the HTTP port of a speaker's node with idle
+//! A test of a host that fills the HTTP port of a speaker's node with idle
 //! connections: nobody notices.
 
 use std::collections::VecDeque;

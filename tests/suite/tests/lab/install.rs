@@ -1,4 +1,4 @@
-//! A claim about the book's page on installing: its commands lead to a Service that answers, and
+//! A test of the book's page on installing: its commands lead to a Service that answers, and
 //! remove everything. `make install-check` follows the whole page from an empty machine.
 
 use ferrolb_lab::observe;

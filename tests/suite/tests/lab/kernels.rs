@@ -1,4 +1,4 @@
-//! Claims about the limits and locks of real kernels.
+//! Tests of the limits and locks of real kernels.
 
 use std::collections::BTreeSet;
 use std::fs::{read_dir, read_to_string};

@@ -1,4 +1,4 @@
-//! Claims about clusters that are built differently from the default lab.
+//! Tests of clusters that are built differently from the default lab.
 
 use std::net::SocketAddr;
 

@@ -1,4 +1,4 @@
-//! What FerroLB's logs must not show after any claim: a denied permission, or a panic.
+//! What FerroLB's logs must not show after any test: a denied permission, or a panic.
 
 use crate::failure::{Failure, ensure};
 use crate::fixture::Fixture;

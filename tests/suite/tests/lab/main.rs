@@ -1,6 +1,6 @@
-//! End-to-end claims on a real cluster: the suite starts its own lab (`target/lab-test`), checks
-//! the claims one after another, and removes the lab at the end. Needs root; an error names
-//! missing programs. `LAB_SHUFFLE=SEED` checks the claims in a random order.
+//! End-to-end tests on a real cluster: the suite starts its own lab (`target/lab-test`), checks
+//! the tests one after another, and removes the lab at the end. Needs root; an error names
+//! missing programs. `LAB_SHUFFLE=SEED` checks the tests in a random order.
 
 mod advertisements;
 mod announced;
@@ -8,11 +8,10 @@ mod api_address;
 mod arp_inspection;
 mod bgp;
 mod chaos;
-mod claim;
-mod claims;
 mod cli;
 mod commands;
 mod controller;
+mod definition;
 mod dropped_hellos;
 mod failed_nodes;
 mod failover;
@@ -21,6 +20,7 @@ mod fitness;
 mod fixture;
 mod foreign_hosts;
 mod forwarding;
+mod groups;
 mod helm;
 mod idle_connections;
 mod install;
@@ -50,16 +50,16 @@ use rand::SeedableRng;
 use rand::seq::SliceRandom;
 use rand_xorshift::XorShiftRng;
 
-use crate::claim::Claim;
-use crate::claims::GROUPS;
+use crate::definition::Test;
+use crate::groups::GROUPS;
 
 fn main() -> Result<ExitCode, Box<dyn Error>> {
     let mut arguments = Arguments::from_args();
-    // There is one lab, and the claims break it on purpose, so they run in sequence.
+    // There is one lab, and the tests break it on purpose, so they run in sequence.
     arguments.test_threads = Some(1);
     let mut trials = Vec::new();
-    for (group, claims) in GROUPS {
-        trials.extend(claims.iter().map(|claim| trial(group, *claim)));
+    for (group, tests) in GROUPS {
+        trials.extend(tests.iter().map(|test| trial(group, *test)));
     }
     if let Ok(seed) = std::env::var("LAB_SHUFFLE") {
         let not_a_number = |_| format!("LAB_SHUFFLE is {seed:?}; set it to a whole number");
@@ -71,8 +71,8 @@ fn main() -> Result<ExitCode, Box<dyn Error>> {
     Ok(conclusion.exit_code())
 }
 
-fn trial(group: &str, claim: Claim) -> Trial {
-    Trial::test(format!("{group}::{}", claim.name), move || {
-        runner::check(claim).map_err(Failed::from)
+fn trial(group: &str, test: Test) -> Trial {
+    Trial::test(format!("{group}::{}", test.name), move || {
+        runner::check(test).map_err(Failed::from)
     })
 }

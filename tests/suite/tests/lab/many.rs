@@ -1,4 +1,4 @@
-//! Claims about many Services that are created at once: `make bench-scale` in short.
+//! Tests of many Services that are created at once: `make bench-scale` in short.
 
 use std::net::Ipv4Addr;
 use std::thread;

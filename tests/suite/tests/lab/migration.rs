@@ -1,4 +1,4 @@
-//! A claim about replacing MetalLB: the commands of docs/migrate.md on a cluster that runs
+//! A test of replacing MetalLB: the commands of docs/migrate.md on a cluster that runs
 //! the real MetalLB, forth and back.
 
 use ferrolb_lab::probe::{Probe, Target};

@@ -1,4 +1,4 @@
-//! Claims about nodes with several NICs. The pool is on the spare network, whose bridge is the client.
+//! Tests of nodes with several NICs. The pool is on the spare network, whose bridge is the client.
 
 use serde_json::json;
 

@@ -1,4 +1,4 @@
-//! A claim about which threads of a speaker come first where the processor is scarce.
+//! A test of which threads of a speaker come first where the processor is scarce.
 
 use std::fs::{read_dir, read_to_string};
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! Claims about why an IP is not announced: the condition `Announced`, `/state` of a
+//! Tests of why an IP is not announced: the condition `Announced`, `/state` of a
 //! speaker and its gauge report the same reason.
 
 use std::net::Ipv4Addr;

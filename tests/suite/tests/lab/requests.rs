@@ -1,4 +1,4 @@
-//! Claims about what a Service asks for: a node's own address, its former address, or a class.
+//! Tests what a Service asks for: a node's own address, its former address, or a class.
 
 use ferrolb_lab::observe;
 use serde_json::json;

@@ -1,4 +1,4 @@
-//! Claims about speakers that end while their nodes live: established connections of both
+//! Tests of speakers that end while their nodes live: established connections of both
 //! traffic policies go on, and the IPs stay where they are.
 
 use std::net::SocketAddr;

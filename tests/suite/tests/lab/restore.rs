@@ -1,4 +1,4 @@
-//! A claim about a cluster whose etcd is restored from a backup.
+//! A test of a cluster whose etcd is restored from a backup.
 
 use std::time::{Duration, Instant};
 
@@ -9,7 +9,7 @@ use crate::failover::TIMEOUT;
 use crate::failure::{Failure, ensure};
 use crate::fixture::{Fixture, NAMESPACE, note, service};
 
-/// Kubernetes' own controllers do not notice the restore, so the claim writes the EndpointSlice.
+/// Kubernetes' own controllers do not notice the restore, so the test writes the EndpointSlice.
 pub(crate) fn both_programs_follow_a_restored_etcd(fixture: &Fixture) -> Result<(), Failure> {
     let lab = &fixture.lab;
     lab.back_up_etcd()?;

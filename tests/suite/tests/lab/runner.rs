@@ -1,5 +1,5 @@
-//! Gives each claim a lab in the same state, so that the order of the claims does not matter,
-//! and decides whether a failed claim is repeated.
+//! Gives each test a lab in the same state, so that the order of the tests does not matter,
+//! and decides whether a failed test is repeated.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
@@ -7,42 +7,42 @@ use std::time::Instant;
 use ferrolb_lab::lab::Lab;
 use ferrolb_lab::{interrupt, progress};
 
-use crate::claim::{Claim, Repeat};
+use crate::definition::{Repeat, Test};
 use crate::failure::Failure;
 use crate::fixture::{Fixture, directory, note};
 use crate::{logs, speakers};
 
-/// How often a claim is repeated at most. Each repetition needs a stall of its own.
+/// How often a test is repeated at most. Each repetition needs a stall of its own.
 const MAX_REPEATS: usize = 2;
 
 static STATE: Mutex<State> = Mutex::new(State::NotStarted);
 
-/// The suite's lab between two claims.
+/// The suite's lab between two tests.
 enum State {
     NotStarted,
-    /// The last claim passed, so a reset is enough.
+    /// The last test passed, so a reset is enough.
     Reusable(Fixture),
-    /// The last claim failed, or had a lab of its own; the next claim gets a new lab.
+    /// The last test failed, or had a lab of its own; the next test gets a new lab.
     Spoiled,
-    /// The remaining claims fail at once, for this reason.
+    /// The remaining tests fail at once, for this reason.
     Unavailable(&'static str),
 }
 
-/// Checks a claim, and prints how long that took.
-pub(crate) fn check(claim: Claim) -> Result<(), Failure> {
+/// Checks a test, and prints how long that took.
+pub(crate) fn check(test: Test) -> Result<(), Failure> {
     let mut state = STATE.lock().unwrap_or_else(PoisonError::into_inner);
     let start = Instant::now();
     let mut repeats = 0;
     loop {
-        let fixture = state.take_fixture(claim)?;
-        let run = || (claim.check)(&fixture).and_then(|()| left_in_order(&fixture));
-        let (result, stalled) = match claim.repeat {
+        let fixture = state.take_fixture(test)?;
+        let run = || (test.check)(&fixture).and_then(|()| left_in_order(&fixture));
+        let (result, stalled) = match test.repeat {
             Repeat::Never => (run(), false),
             Repeat::AfterStall => speakers::watch_for_stalls(&fixture.lab, run),
         };
         match result {
             Ok(()) => {
-                if claim.own_lab.is_none() {
+                if test.own_lab.is_none() {
                     *state = State::Reusable(fixture);
                 }
                 note(&format!("{} s", start.elapsed().as_secs()));
@@ -62,19 +62,19 @@ pub(crate) fn check(claim: Claim) -> Result<(), Failure> {
     }
 }
 
-/// What must hold after every claim.
+/// What must hold after every test.
 fn left_in_order(fixture: &Fixture) -> Result<(), Failure> {
     logs::are_clean(fixture)?;
     fixture.has_only_its_own_service()
 }
 
 impl State {
-    /// A lab for the next claim. The state is `Spoiled` until that claim has passed.
-    fn take_fixture(&mut self, claim: Claim) -> Result<Fixture, Failure> {
+    /// A lab for the next test. The state is `Spoiled` until that test has passed.
+    fn take_fixture(&mut self, test: Test) -> Result<Fixture, Failure> {
         interrupt::check()?;
-        let options = claim.own_lab.map(|options| options()).unwrap_or_default();
+        let options = test.own_lab.map(|options| options()).unwrap_or_default();
         match std::mem::replace(self, Self::Spoiled) {
-            Self::Reusable(fixture) if claim.own_lab.is_none() => fixture.reset().map(|()| fixture),
+            Self::Reusable(fixture) if test.own_lab.is_none() => fixture.reset().map(|()| fixture),
             Self::Reusable(_) | Self::NotStarted | Self::Spoiled => Fixture::up(&options)
                 .inspect_err(|_| {
                     *self = Self::Unavailable("the lab did not start; see the first failure");
@@ -92,7 +92,7 @@ fn is_kept() -> bool {
     std::env::var_os("LAB_KEEP").is_some()
 }
 
-/// Removes the lab, if any claim was checked.
+/// Removes the lab, if any test was checked.
 pub(crate) fn finish() -> Result<(), Failure> {
     let state = STATE.lock().unwrap_or_else(PoisonError::into_inner);
     match *state {

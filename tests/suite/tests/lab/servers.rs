@@ -1,4 +1,4 @@
-//! Claims about clusters whose nodes run the control plane too.
+//! Tests of clusters whose nodes run the control plane too.
 
 use std::thread::sleep;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Claims about one Service without failures: address, answer, owner, withdrawal.
+//! Tests of one Service without failures: address, answer, owner, withdrawal.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! A claim about a speaker whose API server hangs behind a TCP proxy, so that its watches show no change
+//! A test of a speaker whose API server hangs behind a TCP proxy, so that its watches show no change
 //! and no error.
 
 use std::io::{self, Read, Write};

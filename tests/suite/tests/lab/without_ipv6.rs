@@ -1,4 +1,4 @@
-//! A claim about nodes whose kernel has no IPv6 (`ipv6.disable=1`).
+//! A test of nodes whose kernel has no IPv6 (`ipv6.disable=1`).
 
 use ferrolb_lab::files;
 use serde_json::{Value, json};

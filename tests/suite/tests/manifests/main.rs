@@ -1,4 +1,4 @@
-//! Claims about the files in `deploy` that need kustomize, helm and promtool: the rendered
+//! Tests of the files in `deploy` that need kustomize, helm and promtool: the rendered
 //! manifest is up to date, the chart renders the same objects, overlays change what they say, an API
 //! server accepts them, the alerts fire when they should.
 

@@ -80,7 +80,7 @@ fn all_overlays_but_the_one_for_metallb_install_the_crds() {
 }
 
 #[test]
-fn the_claims_above_know_all_overlays() {
+fn the_tests_above_know_all_overlays() {
     let folders = fs::read_dir(checkout().join("deploy/overlays")).expect("overlays");
     let names = folders.map(|folder| folder.expect("an overlay").file_name());
     let names: BTreeSet<_> = names

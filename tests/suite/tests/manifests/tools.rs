@@ -1,4 +1,4 @@
-//! The programs that these claims run. A missing one fails them.
+//! The programs that these tests run. A missing one fails them.
 
 use std::ffi::OsStr;
 use std::fs;

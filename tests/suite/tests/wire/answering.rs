@@ -1,4 +1,4 @@
-//! Claims about which requests are answered, on which link, and when none are.
+//! Tests which requests are answered, on which link, and when none are.
 
 use std::net::Ipv4Addr;
 use std::time::{Duration, Instant};

@@ -1,4 +1,4 @@
-//! Claims about IPv6: which solicitations are answered, and which groups are
+//! Tests of IPv6: which solicitations are answered, and which groups are
 //! joined. The peer's kernel sends the solicitations.
 
 use std::net::{Ipv6Addr, UdpSocket};

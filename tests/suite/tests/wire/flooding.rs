@@ -1,4 +1,4 @@
-//! Claims about strangers who send more than anybody needs: what the kernel drops, what
+//! Tests of strangers who send more than anybody needs: what the kernel drops, what
 //! the engine gets to hear, and that it is told when something was lost.
 
 use std::collections::BTreeSet;

@@ -1,4 +1,4 @@
-//! Claims about links: changes in the kernel are known at once.
+//! Tests of links: changes in the kernel are known at once.
 
 use std::time::Duration;
 

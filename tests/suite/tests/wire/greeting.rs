@@ -1,4 +1,4 @@
-//! Claims about hellos: which requests are answered, and what strangers, firewalls and
+//! Tests of hellos: which requests are answered, and what strangers, firewalls and
 //! changes of links do to them.
 
 use std::time::{Duration, Instant};

@@ -1,5 +1,5 @@
 //! A responder in a namespace, with its links followed and its sockets open. The
-//! claims take the engine's part.
+//! tests take the engine's part.
 
 use std::net::{IpAddr, Ipv6Addr};
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::wait::until;
 
-/// Longer than any claim takes.
+/// Longer than any test takes.
 pub(crate) const LONG: Duration = Duration::from_secs(600);
 
 /// Links of one namespace, followed on a thread in it.
@@ -76,7 +76,7 @@ impl Drop for Followed {
     }
 }
 
-/// A host on the LAN whose ARP and neighbour discovery the claims control.
+/// A host on the LAN whose ARP and neighbour discovery the tests control.
 pub(crate) struct Host {
     pub(crate) wire: Wire,
     pub(crate) counters: Arc<WireCounters>,

@@ -1,4 +1,4 @@
-//! A LAN for one claim: a bridge in a namespace of its own, and hosts with one NIC
+//! A LAN for one test: a bridge in a namespace of its own, and hosts with one NIC
 //! each. Removed when dropped.
 
 use std::ops::Deref;
@@ -99,7 +99,7 @@ impl Lan {
 impl Drop for Lan {
     fn drop(&mut self) {
         for namespace in [self.bridge(), self.speaker(), self.peer()] {
-            // A failed claim may still have a process in it; the next run cleans up.
+            // A failed test may still have a process in it; the next run cleans up.
             let _ = netns::delete(&namespace);
         }
     }

@@ -1,4 +1,4 @@
-//! Claims about IPv6: what neighbours learn from our announcements and probes, and
+//! Tests of IPv6: what neighbours learn from our announcements and probes, and
 //! what we learn from their answers.
 
 use std::net::{IpAddr, Ipv6Addr};

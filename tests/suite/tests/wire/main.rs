@@ -3,7 +3,7 @@
 //! same program is also the speaker process that is frozen, or runs without
 //! privileges (`process.rs`).
 
-#![allow(clippy::unwrap_used, reason = "a failed claim panics, as in any test")]
+#![allow(clippy::unwrap_used, reason = "a failed test panics, as in any test")]
 
 mod answering;
 mod discovering;
@@ -23,10 +23,10 @@ use std::process::ExitCode;
 
 use libtest_mimic::{Arguments, Failed, Trial};
 
-/// A claim; it panics if it does not hold.
-type Claim = fn();
+/// A test; it panics if it does not hold.
+type Test = fn();
 
-const CLAIMS: [(&str, Claim); 51] = [
+const TESTS: [(&str, Test); 51] = [
     (
         "answers_arping_only_for_owned_ips",
         answering::answers_arping_only_for_owned_ips,
@@ -230,8 +230,8 @@ const CLAIMS: [(&str, Claim); 51] = [
     ),
 ];
 
-/// Claims that need a kind of link that some kernels lack.
-const KERNELS_CLAIMS: [(&str, &str, Claim); 7] = [
+/// Tests that need a kind of link that some kernels lack.
+const KERNELS_CLAIMS: [(&str, &str, Test); 7] = [
     (
         "bond",
         "follows_a_bond_that_comes_later_and_its_members",
@@ -277,19 +277,17 @@ fn main() -> ExitCode {
     if !arguments.list {
         lan::prepare();
     }
-    let everywhere = CLAIMS.into_iter().map(|(name, claim)| trial(name, claim));
-    let here = KERNELS_CLAIMS.into_iter().map(|(kind, name, claim)| {
+    let everywhere = TESTS.into_iter().map(|(name, test)| trial(name, test));
+    let here = KERNELS_CLAIMS.into_iter().map(|(kind, name, test)| {
         let missing = arguments.list || !lan::kernel_has(kind);
-        trial(name, claim)
-            .with_kind(kind)
-            .with_ignored_flag(missing)
+        trial(name, test).with_kind(kind).with_ignored_flag(missing)
     });
     libtest_mimic::run(&arguments, everywhere.chain(here).collect()).exit_code()
 }
 
-fn trial(name: &str, claim: Claim) -> Trial {
+fn trial(name: &str, test: Test) -> Trial {
     Trial::test(name, move || {
-        claim();
+        test();
         Ok::<(), Failed>(())
     })
 }

@@ -1,4 +1,4 @@
-//! Claims about what neighbours learn from our announcements, and what we learn
+//! Tests what neighbours learn from our announcements, and what we learn
 //! from theirs.
 
 use std::net::{IpAddr, Ipv4Addr};

@@ -1,4 +1,4 @@
-//! Claims about links made of links, which come later than the speaker: VLANs,
+//! Tests of links made of links, which come later than the speaker: VLANs,
 //! bonds, bridges; and about kube-proxy's IPVS interface.
 
 use std::net::Ipv4Addr;

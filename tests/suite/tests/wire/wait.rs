@@ -3,7 +3,7 @@
 
 use std::time::{Duration, Instant};
 
-/// Long enough for a busy machine; no claim waits for it unless it fails.
+/// Long enough for a busy machine; no test waits for it unless it fails.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Waits for a value, and returns how long that took.

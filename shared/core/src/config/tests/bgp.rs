@@ -1,4 +1,4 @@
-//! Claims about the BGP configuration: what is accepted, and each fault with its
+//! Tests of the BGP configuration: what is accepted, and each fault with its
 //! path and value.
 
 use super::{fault, faults};

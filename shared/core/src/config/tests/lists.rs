@@ -1,4 +1,4 @@
-//! Claims about several addresses that are written as one item.
+//! Tests of several addresses that are written as one item.
 
 use super::{Config, faults};
 

@@ -1,4 +1,4 @@
-//! Claims about pinned pools, advertisements, the legacy text, and objects in
+//! Tests of pinned pools, advertisements, the legacy text, and objects in
 //! addition to the text.
 
 use serde_json::json;

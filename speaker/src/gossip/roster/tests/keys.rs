@@ -1,4 +1,4 @@
-//! Claims about a member that does not hear this speaker, and the gossip keys that both hold.
+//! Tests of a member that does not hear this speaker, and the gossip keys that both hold.
 
 use super::*;
 use crate::gossip::held_keys::SEALING_KEYS;

@@ -1,4 +1,4 @@
-//! Claims about the silence of a member while this speaker leaves out rounds.
+//! Tests of the silence of a member while this speaker leaves out rounds.
 
 use std::ops::Range;
 

@@ -1,4 +1,4 @@
-//! Tests of what a speaker does for an owner whose speaker is being restarted.
+//! Tests what a speaker does for an owner whose speaker is being restarted.
 
 use super::*;
 use crate::layer2::election::Action;

@@ -1,4 +1,4 @@
-//! Tests of how many IPs a change concerns.
+//! Tests how many IPs a change concerns.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Claims about what advertisements select: pools, nodes, interfaces, Services,
+//! Tests what advertisements select: pools, nodes, interfaces, Services,
 //! preferences, and what they mean for Services that share an IP.
 
 use std::collections::BTreeMap;

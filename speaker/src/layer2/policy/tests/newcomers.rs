@@ -1,4 +1,4 @@
-//! Claims about nodes whose endpoints are new or about to end, under the policy `Local`.
+//! Tests of nodes whose endpoints are new or about to end, under the policy `Local`.
 
 use std::time::{Duration, Instant};
 

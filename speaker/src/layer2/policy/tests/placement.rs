@@ -1,4 +1,4 @@
-//! Claims about where endpoints, traffic policies and labels of nodes place an IP.
+//! Tests where endpoints, traffic policies and labels of nodes place an IP.
 
 use std::net::IpAddr;
 

@@ -1,4 +1,4 @@
-//! Claims about Services that share an IP: it lives as long as any of them has an endpoint.
+//! Tests of Services that share an IP: it lives as long as any of them has an endpoint.
 
 use super::{
     IP, Ineligible, Policy, SliceView, candidates, desired, drained, draining, key, node, service,

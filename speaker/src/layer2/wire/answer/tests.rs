@@ -1,4 +1,4 @@
-//! Claims about which request is answered, and how. Pure.
+//! Tests which request is answered, and how. Pure.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 

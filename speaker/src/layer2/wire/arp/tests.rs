@@ -1,4 +1,4 @@
-//! Claims about the ARP codec. Pure.
+//! Tests of the ARP codec. Pure.
 
 use std::net::Ipv4Addr;
 

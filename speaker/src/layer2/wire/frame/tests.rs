@@ -1,4 +1,4 @@
-//! Claims about frames of either family. Pure.
+//! Tests of frames of either family. Pure.
 
 use std::net::{IpAddr, Ipv4Addr};
 

@@ -1,4 +1,4 @@
-//! Claims about hellos: what is written is read again, and nothing else is. Pure.
+//! Tests of hellos: what is written is read again, and nothing else is. Pure.
 
 use proptest::prelude::*;
 

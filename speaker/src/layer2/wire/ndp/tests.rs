@@ -1,4 +1,4 @@
-//! Claims about the codec of neighbour discovery. Pure.
+//! Tests of the codec of neighbour discovery. Pure.
 
 use std::net::Ipv6Addr;
 

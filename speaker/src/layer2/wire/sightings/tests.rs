@@ -1,4 +1,4 @@
-//! Claims about what passes to the engine, in quiet times and in a flood. Pure.
+//! Tests what passes to the engine, in quiet times and in a flood. Pure.
 
 use std::net::Ipv4Addr;
 use std::time::{Duration, Instant};

@@ -1,12 +1,12 @@
 # What other controllers write, and pools that come and go: other forms, twice, and only in part.
-- claim: a host name written by another controller is replaced like an address
+- test: a host name written by another controller is replaced like an address
   config: {pools: [{name: a, addresses: [10.9.0.0/24]}]}
   steps:
     - create: {name: x}
     - expect: {x: [10.9.0.0]}
     - overwrite: {name: x, by: cloud-controller-manager, addresses: [lb.example.com]}
     - expect: {x: [10.9.0.0]}
-- claim: without any configuration a host name from another provider stays
+- test: without any configuration a host name from another provider stays
   steps:
     - create: {name: x}
     - expect: {x: {reason: NoConfiguration}}
@@ -15,7 +15,7 @@
     - create: {name: w}
     - restart
     - expect: {x: {has: [lb.example.com], reason: NoConfiguration}, w: {reason: NoConfiguration}}
-- claim: where no pool serves a Service, a host name from another provider survives every new reason
+- test: where no pool serves a Service, a host name from another provider survives every new reason
   config: {pools: [{name: shop, addresses: [10.9.0.0/24], serviceAllocation: {namespaces: [shop]}}]}
   namespaces: {shop: {}}
   steps:
@@ -25,7 +25,7 @@
     - expect: {x: {has: [lb.example.com], reason: NoAddressAvailable, message: [pool shop, leaving the status to other-ipam]}}
     - configure: {pools: [{name: renamed, addresses: [10.9.0.0/24], serviceAllocation: {namespaces: [shop]}}]}
     - expect: {x: {has: [lb.example.com], reason: NoAddressAvailable, message: [pool renamed, leaving the status to other-ipam]}}
-- claim: an address from another provider stays while no pool has what the Service requests
+- test: an address from another provider stays while no pool has what the Service requests
   config: {pools: [{name: a, addresses: [10.9.0.0/24]}]}
   steps:
     - create: {name: x, spec: {loadBalancerIP: 192.0.2.7}}
@@ -36,7 +36,7 @@
     - expect: {x: {has: [192.0.2.7], reason: RequestedAddressUnavailable}, w: [10.9.0.0]}
     - configure: {pools: [{name: a, addresses: [10.9.0.0/24]}, {name: b, addresses: [192.0.2.0/24]}]}
     - expect: {x: [192.0.2.7]}
-- claim: an address from another provider is replaced once a pool serves the namespace
+- test: an address from another provider is replaced once a pool serves the namespace
   config: {pools: [{name: red, addresses: [10.9.0.0/24], serviceAllocation: {namespaceSelectors: [{matchLabels: {team: red}}]}}]}
   namespaces: {shop: {team: blue}}
   steps:
@@ -45,7 +45,7 @@
     - expect: {shop/x: {has: [192.0.2.7], reason: NoAddressAvailable}}
     - label: {shop: {team: red}}
     - expect: {shop/x: [10.9.0.0]}
-- claim: an address of a family that the Service does not have is taken back and free again
+- test: an address of a family that the Service does not have is taken back and free again
   config: {pools: [{name: a, addresses: [10.9.0.0/24, "fd09::/120"]}]}
   steps:
     - create: {name: x}
@@ -54,7 +54,7 @@
     - expect: {x: [10.9.0.0]}
     - create: {name: w, spec: {ipFamilies: [IPv6], loadBalancerIP: "fd09::9"}}
     - expect: {x: [10.9.0.0], w: ["fd09::9"]}
-- claim: a status that is cleared twice is restored twice with the same address
+- test: a status that is cleared twice is restored twice with the same address
   config: {pools: [{name: a, addresses: [10.9.0.0/24]}]}
   steps:
     - create: {name: x}
@@ -65,7 +65,7 @@
     - expect: {w: [10.9.0.1]}
     - overwrite: {name: w, by: kubectl-edit, addresses: []}
     - expect: {w: [10.9.0.1]}
-- claim: the address of another Service that a controller writes is taken back, and nobody moves
+- test: the address of another Service that a controller writes is taken back, and nobody moves
   config: {pools: [{name: a, addresses: [10.9.0.0/24]}]}
   steps:
     - create: {name: x}
@@ -74,7 +74,7 @@
     - overwrite: {name: w, by: k3s, addresses: [10.9.0.0]}
     - expect: {x: [10.9.0.0], w: [10.9.0.1]}
 # Pools.
-- claim: an IPv6 pool that is deleted and created again gives everybody the address it had
+- test: an IPv6 pool that is deleted and created again gives everybody the address it had
   pools: {lan: {addresses: ["fd09::1-fd09::9"]}}
   steps:
     - create: {name: x, spec: {ipFamilies: [IPv6]}}
@@ -85,7 +85,7 @@
     - pools: {lan: {addresses: ["fd09::1-fd09::9"]}}
     - restart
     - expect: {w: ["fd09::2"]}
-- claim: a pool that is deleted and created again twice moves nobody
+- test: a pool that is deleted and created again twice moves nobody
   pools: {lan: {addresses: [10.9.0.1-10.9.0.9]}}
   steps:
     - create: {name: x}
@@ -101,7 +101,7 @@
     - restart
     - create: {name: z}
     - expect: {w: [10.9.0.2], z: [10.9.0.1]}
-- claim: a pool that comes back smaller moves only who had what it lacks
+- test: a pool that comes back smaller moves only who had what it lacks
   pools: {lan: {addresses: [10.9.0.1-10.9.0.9]}}
   steps:
     - create: {name: x}
@@ -110,7 +110,7 @@
     - pools: {lan: null}
     - pools: {lan: {addresses: [10.9.0.2-10.9.0.9]}}
     - expect: {x: [10.9.0.3], w: [10.9.0.2]}
-- claim: a pool of the ConfigMap that is split and renamed moves nobody
+- test: a pool of the ConfigMap that is split and renamed moves nobody
   config: {pools: [{name: lan, addresses: [10.9.0.0/28]}]}
   steps:
     - create: {name: x}
@@ -120,7 +120,7 @@
     - expect:
         x: {has: [10.9.0.0], reason: Assigned, message: [from pool low]}
         w: {has: [10.9.0.9], reason: Assigned, message: [from pool high]}
-- claim: a pool that moves from the ConfigMap to an object moves nobody
+- test: a pool that moves from the ConfigMap to an object moves nobody
   config: {pools: [{name: text, addresses: [10.9.0.0/28]}]}
   pools: {other: {addresses: [10.9.5.0/24], autoAssign: false}}
   steps:
@@ -132,7 +132,7 @@
     - restart
     - configure: {pools: []}
     - expect: {w: {has: [10.9.0.1], reason: Assigned, message: [from pool object]}}
-- claim: an address that a pool lost for a while is free for others, not given back
+- test: an address that a pool lost for a while is free for others, not given back
   config: {pools: [{name: a, addresses: [10.9.0.0-10.9.0.3]}]}
   steps:
     - create: {name: x}
@@ -143,14 +143,14 @@
     - restart
     - create: {name: w}
     - expect: {x: [10.9.0.1], w: [10.9.0.0]}
-- claim: another IPv6 range in a pool replaces only the IPv6 address
+- test: another IPv6 range in a pool replaces only the IPv6 address
   config: {pools: [{name: a, addresses: [10.9.0.0/24, "fd09::1-fd09::4"]}]}
   steps:
     - create: {name: x, spec: {ipFamilyPolicy: RequireDualStack, ipFamilies: [IPv4, IPv6]}}
     - expect: {x: [10.9.0.0, "fd09::1"]}
     - configure: {pools: [{name: a, addresses: [10.9.0.0/24, "fd09::5-fd09::8"]}]}
     - expect: {x: [10.9.0.0, "fd09::5"]}
-- claim: a Service whose requested pool is renamed keeps its address and is told
+- test: a Service whose requested pool is renamed keeps its address and is told
   config: {pools: [{name: a, addresses: [10.9.0.0/24]}]}
   steps:
     - create: {name: x, annotations: {metallb.io/address-pool: a}}

@@ -1,4 +1,4 @@
-- claim: an address survives a restart and a better pool
+- test: an address survives a restart and a better pool
   config: {pools: [{name: a, addresses: [10.9.0.0/24]}]}
   steps:
     - create: {name: x}
@@ -9,7 +9,7 @@
     - configure: {pools: [{name: better, addresses: [10.9.1.0/24], serviceAllocation: {priority: 1}}, {name: a, addresses: [10.9.0.0/24]}]}
     - create: {name: z}
     - expect: {z: [10.9.1.0], w: [10.9.0.1]}
-- claim: a shrunk pool releases only what it no longer contains
+- test: a shrunk pool releases only what it no longer contains
   config: {pools: [{name: a, addresses: [10.9.0.0-10.9.0.3]}]}
   steps:
     - create: {name: x}
@@ -17,14 +17,14 @@
     - expect: {x: [10.9.0.0], w: [10.9.0.1]}
     - configure: {pools: [{name: a, addresses: [10.9.0.1-10.9.0.3]}]}
     - expect: {x: [10.9.0.2], w: [10.9.0.1]}
-- claim: a renamed pool keeps every address
+- test: a renamed pool keeps every address
   config: {pools: [{name: a, addresses: [10.9.0.0/24]}]}
   steps:
     - create: {name: x}
     - expect: {x: {has: [10.9.0.0], reason: Assigned, message: [from pool a]}}
     - configure: {pools: [{name: b, addresses: [10.9.0.0/24]}]}
     - expect: {x: {has: [10.9.0.0], reason: Assigned, message: [from pool b]}}
-- claim: a removed pool leaves its Services waiting until there is another
+- test: a removed pool leaves its Services waiting until there is another
   config: {pools: [{name: a, addresses: [10.9.0.0/24]}]}
   steps:
     - create: {name: x}
@@ -34,7 +34,7 @@
     - configure: {pools: [{name: b, addresses: [10.9.1.0/24]}]}
     - expect: {x: [10.9.1.0]}
 # A pool that now comes first takes nothing from Services that have an address.
-- claim: an assigned address survives a pin of another priority
+- test: an assigned address survives a pin of another priority
   config: {pools: [{name: a, addresses: [10.9.0.0/24], serviceAllocation: {priority: 1}}, {name: b, addresses: [10.9.1.0/24], serviceAllocation: {priority: 2}}]}
   steps:
     - create: {name: x}
@@ -44,7 +44,7 @@
     - create: {name: w}
     - expect: {x: [10.9.0.0], w: [10.9.1.0]}
 # A smaller quota blocks new Services and takes nothing from those that have an address.
-- claim: a smaller quota releases nothing
+- test: a smaller quota releases nothing
   config: {pools: [{name: a, addresses: [10.9.0.0/24], serviceAllocation: {maxPerNamespace: 2}}]}
   steps:
     - create: {name: x}
@@ -55,7 +55,7 @@
     - restart
     - expect: {x: [10.9.0.0], w: [10.9.0.1], z: {reason: NoAddressAvailable, message: [maxPerNamespace]}}
 # To its Service the address is the same in either pool.
-- claim: an address that moves to another pool stays with its Service
+- test: an address that moves to another pool stays with its Service
   config: {pools: [{name: a, addresses: [10.9.0.0/24]}, {name: b, addresses: [10.9.1.0/24]}]}
   steps:
     - create: {name: x}

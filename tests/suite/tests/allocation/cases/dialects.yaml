@@ -1,5 +1,5 @@
 # Requests in the annotations of Cilium, kube-vip and PureLB.
-- claim: a new Service gets the address that it requests from another provider
+- test: a new Service gets the address that it requests from another provider
   config: {pools: [{name: a, addresses: [10.9.0.1-10.9.0.9]}]}
   steps:
     - create: {name: a, annotations: {lbipam.cilium.io/ips: 10.9.0.5}}
@@ -8,7 +8,7 @@
     - create: {name: d, annotations: {purelb.io/addresses: 10.9.0.8}}
     - restart
     - expect: {a: {has: [10.9.0.5], reason: Assigned, without: [annotation]}, b: [10.9.0.6], c: [10.9.0.7], d: [10.9.0.8]}
-- claim: such a request moves no Service and keeps none pending, and is named if it has no effect
+- test: such a request moves no Service and keeps none pending, and is named if it has no effect
   config: {pools: [{name: a, addresses: [10.9.0.1-10.9.0.9]}]}
   steps:
     - create: {name: a}
@@ -21,13 +21,13 @@
         b: {has: [10.9.0.2], reason: Assigned, message: [kube-vip.io/loadbalancerIPs asks for 0.0.0.0]}
         c: {has: [10.9.0.3], reason: Assigned, message: [purelb.io/addresses is not one address]}
         d: {has: [10.9.0.7], reason: Assigned, message: [lbipam.cilium.io/ips]}
-- claim: a service group of PureLB names a pool
+- test: a service group of PureLB names a pool
   config: {pools: [{name: a, addresses: [10.9.0.1/32]}, {name: dmz, addresses: [10.9.1.1/32], autoAssign: false}]}
   steps:
     - create: {name: a, annotations: {purelb.io/service-group: dmz}}
     - create: {name: b, annotations: {purelb.io/service-group: default}}
     - expect: {a: [10.9.1.1], b: {has: [10.9.0.1], reason: Assigned, message: [purelb.io/service-group, ferrolb.io/address-pool]}}
-- claim: the sharing keys of Cilium and PureLB share, across namespaces only by consent
+- test: the sharing keys of Cilium and PureLB share, across namespaces only by consent
   config: {pools: [{name: a, addresses: [10.9.0.1-10.9.0.9]}]}
   namespaces: {shop: {}}
   steps:

@@ -1,23 +1,23 @@
 # What the controllers of the Gateway API write into a Service for a Gateway's spec.addresses.
-- claim: a Service of Envoy Gateway or NGINX Gateway Fabric gets the address in its external IPs
+- test: a Service of Envoy Gateway or NGINX Gateway Fabric gets the address in its external IPs
   config: {pools: [{name: a, addresses: [10.9.0.1-10.9.0.9]}, {name: dmz, addresses: [10.9.1.1/32], autoAssign: false}]}
   steps:
     - create: {name: a, spec: {externalIPs: [10.9.0.5], externalTrafficPolicy: Local}}
     - create: {name: b, spec: {externalIPs: [203.0.113.7, 10.9.1.1]}}
     - restart
     - expect: {a: {has: [10.9.0.5], reason: Assigned, without: [externalIPs]}, b: {has: [10.9.1.1], reason: Assigned, without: [externalIPs]}}
-- claim: a Service of Istio gets the address in its loadBalancerIP
+- test: a Service of Istio gets the address in its loadBalancerIP
   config: {pools: [{name: a, addresses: [10.9.0.1-10.9.0.9]}]}
   steps:
     - create: {name: a, spec: {loadBalancerIP: 10.9.0.5}}
     - expect: {a: [10.9.0.5]}
-- claim: a dual-stack Gateway gets each address that it lists, and any address of the other family
+- test: a dual-stack Gateway gets each address that it lists, and any address of the other family
   config: {pools: [{name: a, addresses: [10.9.0.1-10.9.0.9, "fd09::1-fd09::9"]}]}
   steps:
     - create: {name: a, spec: {ipFamilyPolicy: RequireDualStack, ipFamilies: [IPv4, IPv6], externalIPs: ["fd09::5", 10.9.0.5]}}
     - create: {name: b, spec: {ipFamilyPolicy: RequireDualStack, ipFamilies: [IPv4, IPv6], externalIPs: [10.9.0.6]}}
     - expect: {a: [10.9.0.5, "fd09::5"], b: [10.9.0.6, "fd09::1"]}
-- claim: an external IP moves no Service and keeps none pending, and is named if no node announces it
+- test: an external IP moves no Service and keeps none pending, and is named if no node announces it
   config: {pools: [{name: a, addresses: [10.9.0.1-10.9.0.9]}]}
   steps:
     - create: {name: a}
@@ -32,7 +32,7 @@
         c: {has: [10.9.0.7], reason: Assigned, message: [10.9.0.6 in spec.externalIPs]}
         d: {has: [10.9.0.8], reason: Assigned, message: [10.9.0.9 in spec.externalIPs]}
         e: {has: [10.9.0.3], reason: Assigned, without: [externalIPs]}
-- claim: an external IP is not assigned beside source ranges, which kube-proxy does not apply to it
+- test: an external IP is not assigned beside source ranges, which kube-proxy does not apply to it
   config: {pools: [{name: a, addresses: [10.9.0.1-10.9.0.9]}]}
   steps:
     - create: {name: a, spec: {externalIPs: [10.9.0.5], loadBalancerSourceRanges: [192.0.2.0/24]}}

@@ -1,5 +1,5 @@
 # Addresses that MetalLB assigned; its controller writes as `controller`.
-- claim: Services that share across namespaces go on sharing, with a warning until both agree
+- test: Services that share across namespaces go on sharing, with a warning until both agree
   config: {pools: [{name: a, addresses: [10.9.0.1-10.9.0.9]}]}
   namespaces: {shop: {}}
   steps:
@@ -20,7 +20,7 @@
         web: {has: [10.9.0.5], reason: Assigned, without: [but]}
         shop/ssh: {has: [10.9.0.5], reason: Assigned, without: [but]}
         shop/new: [10.9.0.1]
-- claim: Services with the same port do not go on sharing
+- test: Services with the same port do not go on sharing
   config: {pools: [{name: a, addresses: [10.9.0.1-10.9.0.9]}]}
   namespaces: {shop: {}}
   steps:
@@ -31,7 +31,7 @@
     - overwrite: {name: shop/web, by: controller, addresses: [10.9.0.5]}
     - restart
     - expect: {web: [10.9.0.5], shop/web: [10.9.0.1]}
-- claim: a Service keeps an address that FerroLB would not assign, with a warning
+- test: a Service keeps an address that FerroLB would not assign, with a warning
   config: {pools: [{name: a, addresses: [10.9.0.1-10.9.0.9, "fd09::/124"]}]}
   nodes: {n1: [10.9.0.5]}
   steps:

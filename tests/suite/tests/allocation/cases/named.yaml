@@ -1,5 +1,5 @@
 # Addresses that users name in objects of their own. Anybody can name any address there.
-- claim: a namespace that names a whole pool withholds four addresses of it
+- test: a namespace that names a whole pool withholds four addresses of it
   config: {pools: [{name: a, addresses: [10.9.0.1-10.9.0.6]}]}
   namespaces: {mallory: {}}
   steps:
@@ -13,7 +13,7 @@
         v: {reason: NoAddressAvailable, message: [4 withheld, 10.9.0.1 is an external IP of Service mallory/x]}
     - delete: mallory/x
     - expect: {w: [10.9.0.5], z: [10.9.0.6], v: [10.9.0.1]}
-- claim: what a namespace names beyond that is assigned on request, or when no other is free
+- test: what a namespace names beyond that is assigned on request, or when no other is free
   config: {pools: [{name: a, addresses: [10.9.0.1-10.9.0.7]}]}
   namespaces: {mallory: {}}
   steps:
@@ -27,7 +27,7 @@
         z: [10.9.0.6]
         v: {reason: RequestedAddressUnavailable, message: [10.9.0.4 is an external IP of Service mallory/x]}
         u: [10.9.0.5]
-- claim: the same addresses stay withheld whichever Service comes first, and after a restart
+- test: the same addresses stay withheld whichever Service comes first, and after a restart
   config: {pools: [{name: a, addresses: [10.9.0.1-10.9.0.6]}]}
   namespaces: {mallory: {}}
   steps:
@@ -39,7 +39,7 @@
     - create: {name: z}
     - create: {name: v}
     - expect: {w: [10.9.0.5], z: [10.9.0.6], v: {reason: NoAddressAvailable, message: [4 withheld]}}
-- claim: what a namespace names and what it has are together no more than its quota
+- test: what a namespace names and what it has are together no more than its quota
   config: {pools: [{name: a, addresses: [10.9.0.1-10.9.0.5], serviceAllocation: {maxPerNamespace: 2}}]}
   namespaces: {shop: {}, blog: {}}
   steps:
@@ -57,14 +57,14 @@
         blog/z: {reason: NoAddressAvailable, message: [1 withheld, 10.9.0.2 is an external IP of Service shop/x]}
     - delete: shop/web
     - expect: {w: [10.9.0.3], z: [10.9.0.4], blog/w: [10.9.0.5], blog/z: [10.9.0.1]}
-- claim: a namespace withholds nothing of a pool that is for another one
+- test: a namespace withholds nothing of a pool that is for another one
   config: {pools: [{name: a, addresses: [10.9.0.1/32], serviceAllocation: {namespaces: [shop]}}]}
   namespaces: {shop: {}, mallory: {}}
   steps:
     - create: {name: mallory/x, spec: {type: ClusterIP, externalIPs: [10.9.0.1]}}
     - create: {name: shop/w}
     - expect: {shop/w: [10.9.0.1]}
-- claim: a namespace withholds an address of a pool only as long as its labels admit it there
+- test: a namespace withholds an address of a pool only as long as its labels admit it there
   config: {pools: [{name: a, addresses: [10.9.0.1/32], serviceAllocation: {namespaceSelectors: [{matchLabels: {team: a}}]}}]}
   namespaces: {shop: {team: a}, blog: {team: a}}
   steps:
@@ -73,7 +73,7 @@
     - expect: {blog/w: {reason: NoAddressAvailable, message: [10.9.0.1 is an external IP of Service shop/x]}}
     - label: {shop: {team: b}}
     - expect: {blog/w: [10.9.0.1]}
-- claim: requests to other load balancers withhold no more than external IPs do
+- test: requests to other load balancers withhold no more than external IPs do
   config: {pools: [{name: a, addresses: [10.9.0.1-10.9.0.5]}]}
   namespaces: {mallory: {}}
   steps:
@@ -85,7 +85,7 @@
     - create: {name: z}
     - expect: {w: [10.9.0.5], z: {reason: NoAddressAvailable, message: [4 withheld]}}
 # Hosts outside of the cluster, entered by hand as endpoints of a Service without a selector.
-- claim: the address of an endpoint outside of the cluster is not assigned, and free again without it
+- test: the address of an endpoint outside of the cluster is not assigned, and free again without it
   config: {pools: [{name: a, addresses: [10.9.0.1-10.9.0.2]}]}
   endpoints: {db: [10.9.0.1]}
   steps:
@@ -98,13 +98,13 @@
         z: {reason: RequestedAddressUnavailable, message: [10.9.0.1 is an endpoint in EndpointSlice default/db]}
     - endpoints: {db: []}
     - expect: {x: [10.9.0.2], w: [10.9.0.1]}
-- claim: the IPv6 address of an endpoint outside of the cluster is not assigned
+- test: the IPv6 address of an endpoint outside of the cluster is not assigned
   config: {pools: [{name: a, addresses: ["fd09::5-fd09::6"]}]}
   endpoints: {db: ["fd09::5"]}
   steps:
     - create: {name: x, spec: {ipFamilies: [IPv6]}}
     - expect: {x: ["fd09::6"]}
-- claim: an endpoint takes no address from a Service that has it
+- test: an endpoint takes no address from a Service that has it
   config: {pools: [{name: a, addresses: [10.9.0.1-10.9.0.2]}]}
   steps:
     - create: {name: x}
@@ -113,7 +113,7 @@
     - restart
     - create: {name: w}
     - expect: {x: [10.9.0.1], w: [10.9.0.2]}
-- claim: endpoints and external IPs of a namespace are counted together
+- test: endpoints and external IPs of a namespace are counted together
   config: {pools: [{name: a, addresses: [10.9.0.1-10.9.0.5]}]}
   namespaces: {mallory: {}}
   endpoints: {mallory/e: [10.9.0.1, 10.9.0.2, 10.9.0.3]}

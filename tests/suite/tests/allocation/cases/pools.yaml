@@ -1,10 +1,10 @@
-- claim: allocates addresses in the order written
+- test: allocates addresses in the order written
   config: {pools: [{name: a, addresses: [10.9.1.1/32, 10.9.0.0/31]}]}
   steps:
     - create: {name: x}
     - create: {name: w}
     - expect: {x: [10.9.1.1], w: [10.9.0.0]}
-- claim: goes on to the next pool when one is exhausted
+- test: goes on to the next pool when one is exhausted
   config: {pools: [{name: a, addresses: [10.9.0.1/32]}, {name: b, addresses: [10.9.1.1/32]}]}
   steps:
     - create: {name: x}
@@ -16,7 +16,7 @@
         z: {reason: NoAddressAvailable, message: ["pool a: no free IPv4 address", "pool b: no free IPv4 address"]}
     - delete: x
     - expect: {z: [10.9.0.1]}
-- claim: without autoAssign a pool serves only Services that request it or its addresses
+- test: without autoAssign a pool serves only Services that request it or its addresses
   config: {pools: [{name: manual, addresses: [10.9.0.0/24], autoAssign: false}]}
   steps:
     - create: {name: none}
@@ -26,7 +26,7 @@
         none: {reason: NoAddressAvailable, message: ["pool manual: autoAssign is false"]}
         ip: [10.9.0.7]
         pool: [10.9.0.0]
-- claim: an assigned address survives autoAssign being turned off
+- test: an assigned address survives autoAssign being turned off
   config: {pools: [{name: a, addresses: [10.9.0.0/24]}]}
   steps:
     - create: {name: x}
@@ -35,7 +35,7 @@
     - restart
     - create: {name: w}
     - expect: {x: [10.9.0.0], w: {reason: NoAddressAvailable}}
-- claim: avoidBuggyIPs skips, refuses and releases
+- test: avoidBuggyIPs skips, refuses and releases
   config: {pools: [{name: a, addresses: [10.9.0.255-10.9.1.1]}]}
   steps:
     - create: {name: x}
@@ -44,7 +44,7 @@
     - expect: {x: [10.9.1.1]}
     - create: {name: w, spec: {loadBalancerIP: 10.9.1.0}}
     - expect: {w: {reason: RequestedAddressUnavailable, message: [avoidBuggyIPs]}}
-- claim: of pinned pools the lower priority comes first, those without one last
+- test: of pinned pools the lower priority comes first, those without one last
   config:
     pools:
       - {name: general, addresses: [10.9.0.1/32]}
@@ -62,7 +62,7 @@
         shop/b: [10.9.2.1]
         shop/c: [10.9.1.1]
         shop/d: {has: [10.9.0.1], reason: Assigned, message: ["falling back from pool ten"]}
-- claim: a pinned tenant without fallback gets nothing from general pools
+- test: a pinned tenant without fallback gets nothing from general pools
   config:
     pools:
       - {name: mine, addresses: [10.9.0.1/32], serviceAllocation: {namespaces: [shop], fallback: false}}
@@ -78,7 +78,7 @@
         other: [10.9.1.0]
     - delete: shop/a
     - expect: {shop/b: [10.9.0.1]}
-- claim: a pinned pool serves only selected Services, even if requested by name or address
+- test: a pinned pool serves only selected Services, even if requested by name or address
   config:
     pools: [{name: mine, addresses: [10.9.0.0/24], serviceAllocation: {namespaces: [shop]}}]
   namespaces: {shop: {}}
@@ -90,7 +90,7 @@
         any: {reason: NoAddressAvailable, message: ["pool mine: namespace default is not selected"]}
         ip: {reason: RequestedAddressUnavailable, message: ["namespace default is not selected"]}
         pool: {reason: NoAddressAvailable, message: ["namespace default is not selected"]}
-- claim: selectors that match no namespace select none, until a namespace gets the label
+- test: selectors that match no namespace select none, until a namespace gets the label
   config:
     pools: [{name: mine, addresses: [10.9.0.0/24], serviceAllocation: {namespaceSelectors: [{matchLabels: {team: red}}]}}]
   namespaces: {shop: {team: blue}}
@@ -102,7 +102,7 @@
     - expect: {shop/a: [10.9.0.0], shop/ip: [10.9.0.7]}
     - label: {shop: {team: blue}}
     - expect: {shop/a: {reason: NoAddressAvailable}, shop/ip: {reason: RequestedAddressUnavailable}}
-- claim: the namespace part and the Service part must both match
+- test: the namespace part and the Service part must both match
   config:
     pools: [{name: mine, addresses: [10.9.0.0/24], serviceAllocation: {namespaces: [shop], serviceSelectors: [{matchExpressions: [{key: tier, operator: In, values: [front, edge]}]}]}}]
   namespaces: {shop: {}}
@@ -118,7 +118,7 @@
     - expect: {shop/a: [10.9.0.1]}
     - change: {name: shop/c, labels: {tier: null}}
     - expect: {shop/c: {reason: NoAddressAvailable}}
-- claim: maxPerNamespace is a quota for each namespace
+- test: maxPerNamespace is a quota for each namespace
   config:
     pools: [{name: a, addresses: [10.9.0.0/24], serviceAllocation: {maxPerNamespace: 2}}]
   namespaces: {shop: {}}
@@ -141,7 +141,7 @@
     - delete: shop/a
     - expect: {shop/c: [10.9.0.3], shop/d: {reason: RequestedAddressUnavailable}}
 # A pin without names and selectors is still a pin: it comes before general pools.
-- claim: a pool with a priority alone is for everyone and comes before the general pools
+- test: a pool with a priority alone is for everyone and comes before the general pools
   config:
     pools:
       - {name: general, addresses: [10.9.0.0/24]}
@@ -151,7 +151,7 @@
     - create: {name: w}
     - expect: {x: [10.9.1.1], w: [10.9.0.0]}
 # MetalLB decides ties at random.
-- claim: pinned pools of one priority are tried in the order written
+- test: pinned pools of one priority are tried in the order written
   config:
     pools:
       - {name: z, addresses: [10.9.1.1/32], serviceAllocation: {priority: 5}}
@@ -161,7 +161,7 @@
     - create: {name: w}
     - expect: {x: [10.9.1.1], w: [10.9.0.1]}
 # Where autoAssign is false, selected Services must request the pool, and others cannot.
-- claim: a pinned pool without autoAssign serves only selected Services that request it
+- test: a pinned pool without autoAssign serves only selected Services that request it
   config:
     pools: [{name: mine, addresses: [10.9.0.0/24], autoAssign: false, serviceAllocation: {namespaces: [shop]}}]
   namespaces: {shop: {}}
@@ -174,14 +174,14 @@
         shop/pool: [10.9.0.0]
         pool: {reason: NoAddressAvailable, message: ["namespace default is not selected"]}
 # Only in IPv4 does old equipment mistake .0 and .255.
-- claim: avoidBuggyIPs leaves IPv6 alone
+- test: avoidBuggyIPs leaves IPv6 alone
   config: {pools: [{name: a, addresses: ["fd09::/120"], avoidBuggyIPs: true}]}
   steps:
     - create: {name: x, spec: {ipFamilies: [IPv6]}}
     - create: {name: w, spec: {ipFamilies: [IPv6], loadBalancerIP: "fd09::ff"}}
     - expect: {x: ["fd09::1"], w: ["fd09::ff"]}
 # An address has one owner in the whole cluster.
-- claim: two namespaces use one pool and never get the same address
+- test: two namespaces use one pool and never get the same address
   config: {pools: [{name: a, addresses: [10.9.0.1-10.9.0.2]}]}
   namespaces: {shop: {}}
   steps:
@@ -197,7 +197,7 @@
     - restart
     - expect: {shop/w: [10.9.0.1], shop/x: [10.9.0.2]}
 # Each tenant has its own pool and cannot use that of the other.
-- claim: two tenants with a pool each do not affect each other
+- test: two tenants with a pool each do not affect each other
   config:
     pools:
       - {name: one, addresses: [10.9.0.1/32], serviceAllocation: {namespaces: [shop], fallback: false}}
@@ -214,7 +214,7 @@
     - delete: bank/a
     - expect: {shop/b: {reason: NoAddressAvailable}}
 # An address is kept only as long as its pool selects the Service.
-- claim: a Service that is no longer selected loses the address and falls back to a general pool
+- test: a Service that is no longer selected loses the address and falls back to a general pool
   config:
     pools:
       - {name: mine, addresses: [10.9.0.0/24], serviceAllocation: {namespaceSelectors: [{matchLabels: {team: red}}]}}

@@ -1,4 +1,4 @@
-- claim: one key and different ports share one address
+- test: one key and different ports share one address
   config: {pools: [{name: a, addresses: [10.9.0.0/24]}]}
   steps:
     - create: {name: x, annotations: {metallb.io/allow-shared-ip: k}}
@@ -10,7 +10,7 @@
     - expect: {w: [10.9.0.0], z: [10.9.0.1]}
     - restart
     - expect: {w: [10.9.0.0], udp: [10.9.0.0], z: [10.9.0.1]}
-- claim: the same port is a conflict and is reported
+- test: the same port is a conflict and is reported
   config: {pools: [{name: a, addresses: [10.9.0.1/32]}]}
   steps:
     - create: {name: x, annotations: {metallb.io/allow-shared-ip: k}}
@@ -22,7 +22,7 @@
         web: {reason: RequestedAddressUnavailable, message: ["10.9.0.1 is held by Service default/x with the same port TCP 80"]}
     - change: {name: x, spec: {ports: [{port: 443}]}}
     - expect: {x: [10.9.0.1], w: [10.9.0.1], web: {reason: RequestedAddressUnavailable, message: [default/w]}}
-- claim: another key or none does not share
+- test: another key or none does not share
   config: {pools: [{name: a, addresses: [10.9.0.1/32]}]}
   steps:
     - create: {name: x, annotations: {metallb.io/allow-shared-ip: k}}
@@ -34,7 +34,7 @@
         z: {reason: RequestedAddressUnavailable, message: [held by Service default/x]}
     - change: {name: w, annotations: {metallb.io/allow-shared-ip: k}}
     - expect: {w: [10.9.0.1]}
-- claim: a Service whose request cannot be parsed keeps the address that it shares
+- test: a Service whose request cannot be parsed keeps the address that it shares
   config: {pools: [{name: a, addresses: [10.9.0.0/24]}]}
   steps:
     - create: {name: x, annotations: {metallb.io/allow-shared-ip: k}}
@@ -44,7 +44,7 @@
     - expect: {x: [10.9.0.0], w: {has: [10.9.0.0], reason: InvalidRequest}}
     - restart
     - expect: {x: [10.9.0.0], w: {has: [10.9.0.0], reason: InvalidRequest}}
-- claim: a Service that changes its key away from a shared address moves
+- test: a Service that changes its key away from a shared address moves
   config: {pools: [{name: a, addresses: [10.9.0.0/24]}]}
   steps:
     - create: {name: x, annotations: {metallb.io/allow-shared-ip: k}}
@@ -52,7 +52,7 @@
     - expect: {x: [10.9.0.0], w: [10.9.0.0]}
     - change: {name: w, annotations: {metallb.io/allow-shared-ip: other}}
     - expect: {x: [10.9.0.0], w: [10.9.0.1]}
-- claim: the sole user may change its key and ports in place
+- test: the sole user may change its key and ports in place
   config: {pools: [{name: a, addresses: [10.9.0.0/24]}]}
   steps:
     - create: {name: x, annotations: {metallb.io/allow-shared-ip: k}}
@@ -61,7 +61,7 @@
     - change: {name: x, annotations: {metallb.io/allow-shared-ip: other}, spec: {ports: [{port: 81}]}}
     - change: {name: w, annotations: {metallb.io/allow-shared-ip: other}}
     - expect: {x: [10.9.0.0], w: [10.9.0.1]}
-- claim: with Local traffic only the same pods share
+- test: with Local traffic only the same pods share
   config: {pools: [{name: a, addresses: [10.9.0.1/32]}]}
   steps:
     - create: {name: x, annotations: {metallb.io/allow-shared-ip: k}, spec: {externalTrafficPolicy: Local}}
@@ -71,7 +71,7 @@
         x: [10.9.0.1]
         w: [10.9.0.1]
         z: {reason: NoAddressAvailable, message: [selects other pods]}
-- claim: namespaces share only if each lists the other
+- test: namespaces share only if each lists the other
   config: {pools: [{name: a, addresses: [10.9.0.1/32]}]}
   namespaces: {shop: {}}
   steps:
@@ -83,7 +83,7 @@
     - change: {name: shop/w, annotations: {ferrolb.io/allow-shared-ip-namespaces: default}}
     - expect: {shop/w: [10.9.0.1]}
 # A Local Service without a selector has no pods to compare.
-- claim: with Local traffic other pods do not share
+- test: with Local traffic other pods do not share
   config: {pools: [{name: a, addresses: [10.9.0.1/32]}]}
   steps:
     - create: {name: x, annotations: {metallb.io/allow-shared-ip: k}, spec: {externalTrafficPolicy: Local}}
@@ -92,7 +92,7 @@
     - change: {name: w, spec: {selector: {app: web}}}
     - expect: {w: [10.9.0.1]}
 # Only a requested address is sure to be shared, but sharing is preferred.
-- claim: a newcomer with a key joins the lowest address it may share
+- test: a newcomer with a key joins the lowest address it may share
   config: {pools: [{name: a, addresses: [10.9.0.0/24]}]}
   steps:
     - create: {name: x}
@@ -100,7 +100,7 @@
     - create: {name: z, annotations: {metallb.io/allow-shared-ip: k}, spec: {ports: [{port: 443}]}}
     - expect: {x: [10.9.0.0], w: [10.9.0.1], z: [10.9.0.1]}
 # A key that is added or changed may help Services that wait.
-- claim: a Service that gets a key helps those that wait for it
+- test: a Service that gets a key helps those that wait for it
   config: {pools: [{name: a, addresses: [10.9.0.1/32]}]}
   steps:
     - create: {name: x}
@@ -109,7 +109,7 @@
     - change: {name: x, annotations: {metallb.io/allow-shared-ip: k}}
     - expect: {x: [10.9.0.1], w: [10.9.0.1]}
 # Listing a namespace applies to that namespace only.
-- claim: a third namespace that is not listed does not share
+- test: a third namespace that is not listed does not share
   config: {pools: [{name: a, addresses: [10.9.0.1/32]}]}
   namespaces: {shop: {}, bank: {}}
   steps:
@@ -118,7 +118,7 @@
     - create: {name: bank/z, annotations: {metallb.io/allow-shared-ip: k, ferrolb.io/allow-shared-ip-namespaces: "default,shop"}, spec: {ports: [{port: 444}]}}
     - expect: {x: [10.9.0.1], shop/w: [10.9.0.1], bank/z: {reason: NoAddressAvailable, message: [in another namespace]}}
 # A shared address counts for each namespace that holds it.
-- claim: a shared address needs room in the quota too
+- test: a shared address needs room in the quota too
   config: {pools: [{name: a, addresses: [10.9.0.0/24], serviceAllocation: {maxPerNamespace: 1}}]}
   namespaces: {shop: {}}
   steps:
@@ -127,7 +127,7 @@
     - create: {name: shop/w, annotations: {metallb.io/allow-shared-ip: k, ferrolb.io/allow-shared-ip-namespaces: default}, spec: {ports: [{port: 443}]}}
     - expect: {x: [10.9.0.0], shop/own: [10.9.0.1], shop/w: {reason: NoAddressAvailable, message: [maxPerNamespace]}}
 # What one Service lacks never takes the address from another.
-- claim: a shared address stays when one of its Services loses its selector
+- test: a shared address stays when one of its Services loses its selector
   config: {pools: [{name: a, addresses: [10.9.0.0/24]}]}
   steps:
     - create: {name: web, annotations: {metallb.io/allow-shared-ip: k}}
@@ -136,7 +136,7 @@
     - change: {name: dead, spec: {selector: null}}
     - restart
     - expect: {web: [10.9.0.0], dead: [10.9.0.0]}
-- claim: a shared address stays with the others when one Service is deleted, even the first
+- test: a shared address stays with the others when one Service is deleted, even the first
   config: {pools: [{name: a, addresses: [10.9.0.0/24]}]}
   steps:
     - create: {name: x, annotations: {metallb.io/allow-shared-ip: k}}
@@ -145,7 +145,7 @@
     - delete: x
     - create: {name: v}
     - expect: {w: [10.9.0.0], z: [10.9.0.0], v: [10.9.0.1]}
-- claim: a Service that moves to another address leaves the shared one to the others
+- test: a Service that moves to another address leaves the shared one to the others
   config: {pools: [{name: a, addresses: [10.9.0.0/24]}]}
   steps:
     - create: {name: x, annotations: {metallb.io/allow-shared-ip: k}}
@@ -155,7 +155,7 @@
     - change: {name: x, spec: {loadBalancerIP: null}}
     - restart
     - expect: {x: [10.9.0.9], w: [10.9.0.0]}
-- claim: a Service that shares and changes to Local traffic with other pods leaves, the rest stays
+- test: a Service that shares and changes to Local traffic with other pods leaves, the rest stays
   config: {pools: [{name: a, addresses: [10.9.0.0/24]}]}
   steps:
     - create: {name: x, annotations: {metallb.io/allow-shared-ip: k}}
@@ -163,7 +163,7 @@
     - expect: {x: [10.9.0.0], w: [10.9.0.0]}
     - change: {name: w, spec: {externalTrafficPolicy: Local}}
     - expect: {x: [10.9.0.0], w: [10.9.0.1]}
-- claim: a shared address with another role by now stays with neither of its Services
+- test: a shared address with another role by now stays with neither of its Services
   config: {pools: [{name: a, addresses: [10.9.0.5-10.9.0.6]}]}
   steps:
     - create: {name: x, annotations: {metallb.io/allow-shared-ip: k}}

@@ -1,11 +1,11 @@
 # Each Service without an address says the true cause and the next step.
-- claim: without any configuration a Service says so, and gets its address with the first one
+- test: without any configuration a Service says so, and gets its address with the first one
   steps:
     - create: {name: x}
     - expect: {x: {reason: NoConfiguration, message: [there is no configuration, create an IPAddressPool]}}
     - configure: {pools: [{name: a, addresses: [10.9.0.0/24]}]}
     - expect: {x: [10.9.0.0]}
-- claim: under a broken first configuration a Service names the fault, and the next one
+- test: under a broken first configuration a Service names the fault, and the next one
   config: {pools: [{name: a, addresses: [10.9.0.254]}]}
   steps:
     - create: {name: x}
@@ -16,7 +16,7 @@
     - expect: {x: {reason: NoConfiguration, message: [invalid YAML]}}
     - configure: {pools: [{name: a, addresses: [10.9.0.254/32]}]}
     - expect: {x: [10.9.0.254]}
-- claim: a broken second configuration takes nothing and serves new Services as before
+- test: a broken second configuration takes nothing and serves new Services as before
   config: {pools: [{name: a, addresses: [10.9.0.0/24]}]}
   steps:
     - create: {name: x}
@@ -25,7 +25,7 @@
     - restart
     - create: {name: w}
     - expect: {x: [10.9.0.0], w: [10.9.0.1]}
-- claim: a Service whose deletion hangs keeps its address, and who waits for it is told
+- test: a Service whose deletion hangs keeps its address, and who waits for it is told
   config: {pools: [{name: a, addresses: [10.9.0.1/32]}]}
   steps:
     - create: {name: x, finalizers: [example.com/hangs]}
@@ -38,7 +38,7 @@
         z: {reason: RequestedAddressUnavailable, message: [10.9.0.1 is held by Service default/x, until its finalizers are removed]}
     - change: {name: x, finalizers: []}
     - expect: {w: [10.9.0.1]}
-- claim: whoever waits for the address of another tenant's Service does not see the text of its finalizers
+- test: whoever waits for the address of another tenant's Service does not see the text of its finalizers
   config: {pools: [{name: a, addresses: [10.9.0.1/32]}]}
   namespaces: {mallory: {}}
   steps:

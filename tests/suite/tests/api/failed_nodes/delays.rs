@@ -1,4 +1,4 @@
-//! Claims about marks while some of the controller's requests hang.
+//! Tests of marks while some of the controller's requests hang.
 
 use ferrolb_core::names::NAMESPACE;
 use k8s_openapi::api::core::v1::Pod;

@@ -1,4 +1,4 @@
-//! Claims about the EndpointSlices of marked pods. No controller manager runs here, so no slice follows
+//! Tests of the EndpointSlices of marked pods. No controller manager runs here, so no slice follows
 //! its pods.
 
 use k8s_openapi::api::discovery::v1::EndpointSlice;

@@ -1,4 +1,4 @@
-//! Claims that verdicts and marks follow the evidence while a node stays silent.
+//! Tests that verdicts and marks follow the evidence while a node stays silent.
 
 use k8s_openapi::api::core::v1::Node;
 use kube::Api;

@@ -1,4 +1,4 @@
-//! Claims about the marks that would do harm if the node has only paused.
+//! Tests of the marks that would do harm if the node has only paused.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! The claim about two controllers on one node.
+//! The test of two controllers on one node.
 
 use ferrolb_core::names::{CONTROLLER, NAMESPACE};
 use k8s_openapi::api::core::v1::Pod;

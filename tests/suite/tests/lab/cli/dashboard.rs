@@ -116,7 +116,7 @@ impl<'a> Browser<'a> {
 
 impl Drop for Browser<'_> {
     fn drop(&mut self) {
-        // This ends Chromium. A failure here must not hide the result of the claim.
+        // This ends Chromium. A failure here must not hide the result of the test.
         let _ = self
             .fixture
             .lab

@@ -18,7 +18,7 @@ use crate::failure::{Failure, ensure};
 use crate::fixture::{Fixture, NAMESPACE, configuration, note, service};
 use crate::speakers::wait_for_full_membership;
 
-/// The node that fails in the claims with several Services. It has a pod, and owns no address.
+/// The node that fails in the tests with several Services. It has a pod, and owns no address.
 const SILENT: u8 = 3;
 /// An address of the client that the source ranges exclude.
 const OUTSIDER: &str = "10.77.0.201";

@@ -1,8 +1,8 @@
-//! The list of all claims, by the make target that checks them.
+//! The list of all tests, by the make target that checks them.
 
 use ferrolb_lab::lab::Options;
 
-use crate::claim::{Claim, in_own_lab, once, unless_stalled};
+use crate::definition::{Test, in_own_lab, once, unless_stalled};
 use crate::forwarding::detour;
 use crate::{
     advertisements, announced, api_address, arp_inspection, bgp, chaos, cli, controller,
@@ -12,18 +12,18 @@ use crate::{
 };
 
 /// Each group with the prefix of its test names, by which the Makefile selects the group.
-pub(crate) const GROUPS: [(&str, &[Claim]); 7] = [
+pub(crate) const GROUPS: [(&str, &[Test]); 7] = [
     ("short", SHORT),
     ("long", LONG),
     ("hosts", HOSTS),
     ("bgp", BGP),
-    ("forwarding", forwarding::CLAIMS),
+    ("forwarding", forwarding::TESTS),
     ("cli", CLI),
     ("migration", MIGRATION),
 ];
 
 /// `make lab`, a step of `make test`.
-const SHORT: &[Claim] = &[
+const SHORT: &[Test] = &[
     once(
         "a_plain_service_gets_an_ip_and_answers",
         service::gets_an_ip_and_answers,
@@ -90,7 +90,7 @@ const SHORT: &[Claim] = &[
 ];
 
 /// `make lab-long`.
-const LONG: &[Claim] = &[
+const LONG: &[Test] = &[
     once(
         "a_default_service_survives_power_loss",
         failed_nodes::survives_power_loss,
@@ -250,7 +250,7 @@ const LONG: &[Claim] = &[
 ];
 
 /// `make lab-hosts`: the kernels, NICs and switches of real machines.
-const HOSTS: &[Claim] = &[
+const HOSTS: &[Test] = &[
     in_own_lab(
         "api_address",
         api_address::survives_every_failure,
@@ -323,13 +323,13 @@ const HOSTS: &[Claim] = &[
 ];
 
 /// `make migration`, which compiles MetalLB.
-const MIGRATION: &[Claim] = &[once(
+const MIGRATION: &[Test] = &[once(
     "the_documented_migration_from_metallb_keeps_every_address",
     migration::every_service_keeps_its_address,
 )];
 
 /// `make lab-bgp`, which compiles MetalLB.
-const BGP: &[Claim] = &[
+const BGP: &[Test] = &[
     once(
         "all_routers_follow_drains_and_keep_routes_in_restarts",
         bgp::survives_disruptions,
@@ -352,7 +352,7 @@ const BGP: &[Claim] = &[
 ];
 
 /// `make lab-cli`, which needs Chromium.
-const CLI: &[Claim] = &[
+const CLI: &[Test] = &[
     in_own_lab(
         "fifteen_questions_are_answered",
         cli::questions::are_answered,
