@@ -87,7 +87,7 @@ impl Bird {
             .truncate(true)
             .mode(0o600)
             .open(&candidate);
-        file.and_then(|mut it| it.write_all(text.as_bytes()))
+        file.and_then(|mut opened| opened.write_all(text.as_bytes()))
             .map_err(cannot_write)?;
         let (reply, outcome) = match self.request(&format!("configure \"{CANDIDATE}\"")).await {
             Ok(reply) => (reply, Ok(())),

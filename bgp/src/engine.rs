@@ -166,7 +166,7 @@ impl Engine {
     async fn apply(&mut self, updates: Vec<Update>) {
         let concerns_peers = updates
             .iter()
-            .any(|it| matches!(it, Update::Config(_) | Update::Node(_)));
+            .any(|update| matches!(update, Update::Config(_) | Update::Node(_)));
         for update in updates {
             match &update {
                 // The garbage collector may delete the report of the previous pod late.
@@ -256,7 +256,11 @@ impl Engine {
             self.probe().await;
         }
         let has_changed = self.observe().await;
-        let are_up = self.state.sessions.iter().all(|it| it.is_established());
+        let are_up = self
+            .state
+            .sessions
+            .iter()
+            .all(|session| session.is_established());
         if self.phase.publishes(are_up, has_changed, Instant::now()) {
             self.phase = Phase::Running;
             self.publish();
@@ -331,9 +335,9 @@ impl Engine {
         if self.state.error.is_none() && self.state.awaited.is_empty() {
             self.outputs.unready = None;
         }
-        self.outputs
-            .report
-            .send_if_modified(|it| it.replace(self.state.clone()).as_ref() != Some(&self.state));
+        self.outputs.report.send_if_modified(|report| {
+            report.replace(self.state.clone()).as_ref() != Some(&self.state)
+        });
         self.outputs
             .statuses
             .send_replace(report::service_peers(&self.plan, &self.state));
@@ -348,7 +352,7 @@ fn log_changes(before: &BgpState, now: &BgpState) {
         if !before
             .sessions
             .iter()
-            .any(|it| it.peer == session.peer && it.state == session.state)
+            .any(|known| known.peer == session.peer && known.state == session.state)
         {
             tracing::info!(
                 peer = session.peer,

@@ -49,7 +49,7 @@ impl HealthChecks {
         Some(
             ended
                 .flatten()
-                .filter(|it| self.running.remove(it).is_some())
+                .filter(|check| self.running.remove(check).is_some())
                 .collect(),
         )
     }

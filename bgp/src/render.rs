@@ -42,11 +42,11 @@ pub(crate) fn file(plan: &Plan, sessions: &[Session<'_>], port: u16) -> String {
     let usable = || {
         sessions
             .iter()
-            .filter_map(|it| Some((it, it.transport.as_ref().ok()?)))
+            .filter_map(|session| Some((session, session.transport.as_ref().ok()?)))
     };
     let with_bfd: BTreeSet<_> = usable()
-        .filter(|(it, _)| it.bfd().is_some())
-        .map(|(_, it)| it.vrf)
+        .filter(|(session, _)| session.bfd().is_some())
+        .map(|(_, transport)| transport.vrf)
         .collect();
     for vrf in with_bfd {
         text += &format!(
@@ -62,7 +62,7 @@ pub(crate) fn file(plan: &Plan, sessions: &[Session<'_>], port: u16) -> String {
         text.push('\n');
         for (family, ipv6) in [("ipv4", false), ("ipv6", true)]
             .into_iter()
-            .filter(|(_, it)| session.peer.carries(*it))
+            .filter(|(_, is_ipv6)| session.peer.carries(*is_ipv6))
         {
             let table = format!("table {symbol}_{family};");
             text += &format!(
@@ -71,8 +71,8 @@ pub(crate) fn file(plan: &Plan, sessions: &[Session<'_>], port: u16) -> String {
             text.extend(
                 routes
                     .iter()
-                    .filter(|(it, _)| it.addr().is_ipv6() == ipv6)
-                    .map(|(prefix, it)| route(*prefix, it, session.peer)),
+                    .filter(|(prefix, _)| prefix.addr().is_ipv6() == ipv6)
+                    .map(|(prefix, attributes)| route(*prefix, attributes, session.peer)),
             );
             text += "}\n";
             let next_hop = next_hop(cluster, session.peer, transport, ipv6);
@@ -90,8 +90,8 @@ pub(crate) fn file(plan: &Plan, sessions: &[Session<'_>], port: u16) -> String {
 
 /// The name of the BFD protocol of a VRF.
 pub(crate) fn bfd_symbol(vrf: Option<Text<'_>>) -> String {
-    vrf.map_or("bfd_default".to_owned(), |it| {
-        format!("bfd_{:08x}", hash(&it.quoted()))
+    vrf.map_or("bfd_default".to_owned(), |name| {
+        format!("bfd_{:08x}", hash(&name.quoted()))
     })
 }
 
@@ -126,7 +126,7 @@ fn options(session: &Session<'_>, transport: &Transport<'_>, port: u16) -> Vec<S
         ("vrf", transport.vrf),
         ("password", transport.password),
     ] {
-        lines.extend(text.map(|it| format!("{option} {}", it.quoted())));
+        lines.extend(text.map(|text| format!("{option} {}", text.quoted())));
     }
     lines.extend(session.bfd().map(bfd));
     lines
@@ -145,7 +145,7 @@ fn timers(peer: &BgpPeer) -> String {
         .map(|time| time.map(|seconds| seconds.0).filter(|seconds| *seconds > 0));
     let hold = hold.unwrap_or(keepalive.unwrap_or(30).saturating_mul(3));
     let keepalive = keepalive.unwrap_or(hold / 3);
-    let retry = peer.connect_time.map_or(5, |it| it.0);
+    let retry = peer.connect_time.map_or(5, |time| time.0);
     format!(
         "hold time {hold}; keepalive time {keepalive}; connect delay time 1; connect retry time {retry}; error wait time 1, 10"
     )
@@ -157,8 +157,8 @@ pub(crate) fn multiplier(profile: &BfdProfile) -> u16 {
 }
 
 fn bfd(profile: &BfdProfile) -> String {
-    let [receive, transmit] =
-        [profile.receive_interval, profile.transmit_interval].map(|it| it.unwrap_or(300));
+    let [receive, transmit] = [profile.receive_interval, profile.transmit_interval]
+        .map(|interval| interval.unwrap_or(300));
     let (multiplier, passive) = (multiplier(profile), switch(profile.passive_mode));
     format!(
         "bfd {{ min rx interval {receive} ms; min tx interval {transmit} ms; multiplier {multiplier}; passive {passive}; }}"
@@ -196,7 +196,7 @@ fn route(prefix: IpNet, attributes: &Attributes, peer: &BgpPeer) -> String {
         }
     }
     let local_pref = if attributes.is_preferred {
-        Some(attributes.local_pref).filter(|it| *it > 0)
+        Some(attributes.local_pref).filter(|preference| *preference > 0)
     } else {
         commands += "bgp_community.add((65535,0)); ";
         if !peer.is_internal() {
@@ -207,7 +207,7 @@ fn route(prefix: IpNet, attributes: &Attributes, peer: &BgpPeer) -> String {
     commands.extend(
         local_pref
             .filter(|_| peer.is_internal())
-            .map(|it| format!("bgp_local_pref = {it}; ")),
+            .map(|preference| format!("bgp_local_pref = {preference}; ")),
     );
     match commands.is_empty() {
         true => format!("  route {prefix} unreachable;\n"),

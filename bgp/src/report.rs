@@ -38,7 +38,7 @@ pub(crate) fn state(
         warnings: config
             .flat_map(|config| plan.lan.warnings(config))
             .collect(),
-        sessions: seen.iter().map(|it| it.session.clone()).collect(),
+        sessions: seen.iter().map(|shown| shown.session.clone()).collect(),
         groups: groups
             .into_iter()
             .map(|(outcome, addresses)| Group { outcome, addresses })
@@ -101,7 +101,7 @@ pub(crate) fn service_peers(plan: &Plan, state: &BgpState) -> ServicePeers {
     for group in state
         .groups
         .iter()
-        .filter(|it| !it.outcome.exports.is_empty())
+        .filter(|group| !group.outcome.exports.is_empty())
     {
         for service in group
             .addresses
@@ -111,7 +111,13 @@ pub(crate) fn service_peers(plan: &Plan, state: &BgpState) -> ServicePeers {
             let (_, peers) = all
                 .entry(service.uid.clone())
                 .or_insert_with(|| (service.key.clone(), Vec::new()));
-            peers.extend(group.outcome.exports.iter().map(|it| it.peer.clone()));
+            peers.extend(
+                group
+                    .outcome
+                    .exports
+                    .iter()
+                    .map(|export| export.peer.clone()),
+            );
             peers.sort();
             peers.dedup();
         }

@@ -82,7 +82,7 @@ pub(crate) struct Attributes {
 
 /// The peers that select this node.
 pub(crate) fn peers(cluster: &Cluster) -> impl Iterator<Item = &BgpPeer> {
-    let all = cluster.config.iter().flat_map(|it| &it.bgp.peers);
+    let all = cluster.config.iter().flat_map(|config| &config.bgp.peers);
     all.filter(|peer| {
         cluster
             .own_node()
@@ -167,7 +167,7 @@ impl Session<'_> {
         self.bgp
             .bfd_profiles
             .iter()
-            .find(|it| self.peer.bfd_profile.as_ref() == Some(&it.name))
+            .find(|profile| self.peer.bfd_profile.as_ref() == Some(&profile.name))
     }
 
     /// The prefixes in which this peer is to get an address, each with its advertisement.
@@ -180,17 +180,17 @@ impl Session<'_> {
             && self.peer.carries(ip.is_ipv6())
             && !decision.left_to_others.contains(&self.peer.name);
         decision.advertisements.iter().filter_map(move |index| {
-            let it = self
+            let advertisement = self
                 .bgp
                 .advertisements
                 .get(*index)
-                .filter(|it| is_offered && it.is_for(&self.peer.name))?;
+                .filter(|advertisement| is_offered && advertisement.is_for(&self.peer.name))?;
             let length = if ip.is_ipv6() {
-                it.aggregation_length_v6
+                advertisement.aggregation_length_v6
             } else {
-                it.aggregation_length
+                advertisement.aggregation_length
             };
-            Some((IpNet::new(ip, length).ok()?.trunc(), it))
+            Some((IpNet::new(ip, length).ok()?.trunc(), advertisement))
         })
     }
 
@@ -204,7 +204,7 @@ impl Session<'_> {
                     advertisement
                         .communities
                         .iter()
-                        .filter_map(|it| self.community(it)),
+                        .filter_map(|name| self.community(name)),
                 );
                 route.local_pref = route.local_pref.max(advertisement.local_pref);
                 route.is_preferred |= decision.offer == Offer::Route;
@@ -214,14 +214,18 @@ impl Session<'_> {
     }
 
     fn community(&self, text: &str) -> Option<Vec<u32>> {
-        let mut aliases = self.bgp.communities.iter().flat_map(|it| &it.communities);
+        let mut aliases = self
+            .bgp
+            .communities
+            .iter()
+            .flat_map(|community| &community.communities);
         let value = aliases
-            .find(|it| it.name == text)
-            .map_or(text, |it| &it.value);
+            .find(|alias| alias.name == text)
+            .map_or(text, |alias| &alias.value);
         value
             .trim_start_matches("large:")
             .split(':')
-            .map(|it| it.parse().ok())
+            .map(|number| number.parse().ok())
             .collect()
     }
 }

@@ -156,7 +156,7 @@ impl World {
         self.file()
             .lines()
             .map(str::trim)
-            .filter(|it| it.starts_with("route "))
+            .filter(|line| line.starts_with("route "))
             .collect()
     }
 }
@@ -233,7 +233,10 @@ fn the_first_route_waits_for_kube_proxy() {
         let mut world = World::new(SMALLEST, None);
         world.plan.proxy = Proxy::Unchecked;
         world.plan.proxy.checked(health, world.now);
-        assert_eq!([9, 1].map(|it| world.routes_after(it)), ["", later]);
+        assert_eq!(
+            [9, 1].map(|seconds| world.routes_after(seconds)),
+            ["", later]
+        );
     }
 }
 
@@ -243,7 +246,7 @@ fn lasting_trouble_makes_routes_a_last_resort() {
     world.file();
     world.plan.proxy.checked(ProxyHealth::Absent, world.now);
     assert_eq!(
-        [0, 60].map(|it| world.routes_after(it)),
+        [0, 60].map(|seconds| world.routes_after(seconds)),
         [ROUTE, LAST_RESORT]
     );
 }
@@ -254,7 +257,10 @@ fn only_a_deleted_pod_leaves_its_routes() {
     assert_eq!(world.plan.stop(true), Exit::Restart);
     assert_eq!(world.routes_after(0), ROUTE);
     assert_eq!(world.plan.stop(false), Exit::Drain);
-    assert_eq!([0, 5].map(|it| world.routes_after(it)), [LAST_RESORT, ""]);
+    assert_eq!(
+        [0, 5].map(|seconds| world.routes_after(seconds)),
+        [LAST_RESORT, ""]
+    );
 }
 
 #[test]

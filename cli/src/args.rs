@@ -278,12 +278,12 @@ fn target(text: &str) -> Result<Target, String> {
 
 /// Names become parts of URLs, so only the characters of Kubernetes names pass.
 fn name(text: &str) -> Result<String, String> {
-    let is_letter = |it: char| it.is_ascii_lowercase() || it.is_ascii_digit();
+    let is_letter = |letter: char| letter.is_ascii_lowercase() || letter.is_ascii_digit();
     let is_valid = text.len() <= 253
         && text.starts_with(is_letter)
         && text
             .chars()
-            .all(|it| is_letter(it) || it == '-' || it == '.');
+            .all(|letter| is_letter(letter) || letter == '-' || letter == '.');
     is_valid.then(|| text.to_owned()).ok_or_else(|| {
         "a name has up to 253 lower-case letters, digits, dashes and dots".to_owned()
     })

@@ -91,12 +91,13 @@ pub(crate) async fn run(session: &Session, path: Option<&Path>, since: Duration)
 async fn objects(reader: &Reader<'_>, snapshot: &Snapshot) -> Files {
     let install = &snapshot.install;
     let own = |api, plural| (plural, Query::new(api, plural).within(&install.namespace));
-    let [controller, speaker] = [CONTROLLER, SPEAKER].map(|it| format!("reportingComponent={it}"));
+    let [controller, speaker] =
+        [CONTROLLER, SPEAKER].map(|program| format!("reportingComponent={program}"));
     let resources = snapshot
         .sources
         .iter()
-        .flat_map(|it| &it.objects)
-        .map(|(_, it)| it.clone());
+        .flat_map(|sources| &sources.objects)
+        .map(|(_, object)| object.clone());
     let mut lists = vec![
         ("workloads", json!(install.workloads)),
         ("pods", json!(install.pods)),
@@ -116,7 +117,12 @@ async fn objects(reader: &Reader<'_>, snapshot: &Snapshot) -> Files {
         own("ferrolb.io/v1", "speakerreports"),
         own("ferrolb.io/v1", "bgpreports"),
     ] {
-        lists.extend(reader.list(query).await.map(|it| (name, it.into())));
+        lists.extend(
+            reader
+                .list(query)
+                .await
+                .map(|objects| (name, objects.into())),
+        );
     }
     let files = lists.into_iter().map(|(name, mut list)| {
         redact(&mut list);
@@ -129,7 +135,7 @@ async fn of_pod(reader: &Reader<'_>, pod: &Value, since: Duration) -> Files {
     let (name, mut files) = (name(pod), Files::new());
     for (path, file) in [("/state", "state.json"), ("/metrics", "metrics.txt")] {
         let page = pods::page(reader, pod, path).await;
-        files.extend(page.map(|it| (format!("pods/{name}/{file}"), it.into())));
+        files.extend(page.map(|content| (format!("pods/{name}/{file}"), content.into())));
     }
     let url = format!(
         "{}/{name}/log?tailLines={MAX_LOG_LINES}&sinceSeconds={}",
@@ -145,19 +151,21 @@ async fn of_pod(reader: &Reader<'_>, pod: &Value, since: Duration) -> Files {
     ]
     .concat();
     for container in containers
-        .filter(|it| is_ours(it))
-        .map(|it| text(it, "/name"))
+        .filter(|container| is_ours(container))
+        .map(|container| text(container, "/name"))
     {
         let has_restarted = statuses
             .iter()
-            .any(|it| it["name"] == container && it["restartCount"] != 0);
+            .any(|status| status["name"] == container && status["restartCount"] != 0);
         let previous = has_restarted.then_some(("&previous=true", "previous.log"));
         for (option, ending) in previous.into_iter().chain([("", "log")]) {
             let log = reader
                 .text(&format!("{url}&container={container}{option}"))
                 .await;
             let log = reader.or_gap(&format!("get pods/log of {name}"), log);
-            files.extend(log.map(|it| (format!("pods/{name}/{container}.{ending}"), it.into())));
+            files.extend(
+                log.map(|content| (format!("pods/{name}/{container}.{ending}"), content.into())),
+            );
         }
     }
     files

@@ -27,14 +27,15 @@ pub(crate) fn candidates(words: &[String]) -> String {
         .map_or(("", words), |(last, rest)| (last, rest));
     let command = before
         .iter()
-        .find_map(|it| root.find_subcommand(it))
+        .find_map(|word| root.find_subcommand(word))
         .unwrap_or(&root);
-    let long = |arg: &Arg| arg.get_long().map(|it| format!("--{it}"));
+    let long = |arg: &Arg| arg.get_long().map(|name| format!("--{name}"));
     let is_open = |arg: &&Arg| {
         let mut spellings = long(arg)
             .into_iter()
-            .chain(arg.get_short().map(|it| format!("-{it}")));
-        arg.get_action().takes_values() && spellings.any(|it| before.last() == Some(&it))
+            .chain(arg.get_short().map(|letter| format!("-{letter}")));
+        arg.get_action().takes_values()
+            && spellings.any(|spelling| before.last() == Some(&spelling))
     };
     let expected = command
         .get_arguments()
@@ -46,16 +47,16 @@ pub(crate) fn candidates(words: &[String]) -> String {
         Some(arg) => arg
             .get_possible_values()
             .iter()
-            .map(|it| it.get_name().to_owned())
+            .map(|value| value.get_name().to_owned())
             .collect(),
         None => command
             .get_subcommands()
-            .map(|it| it.get_name().to_owned())
+            .map(|subcommand| subcommand.get_name().to_owned())
             .collect(),
     };
     all.into_iter()
-        .filter(|it| it.starts_with(partial))
-        .map(|it| it + "\n")
+        .filter(|candidate| candidate.starts_with(partial))
+        .map(|candidate| candidate + "\n")
         .collect::<String>()
         + ":4\n"
 }

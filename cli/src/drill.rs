@@ -100,7 +100,9 @@ fn interruption() -> Result<impl Future<Output = ()>> {
         signal(SignalKind::terminate())?,
         signal(SignalKind::hangup())?,
     ];
-    Ok(async move { drop(select_all(signals.iter_mut().map(|it| Box::pin(it.recv()))).await) })
+    Ok(
+        async move { drop(select_all(signals.iter_mut().map(|signal| Box::pin(signal.recv()))).await) },
+    )
 }
 
 #[cfg(windows)]
@@ -150,7 +152,7 @@ async fn successor(
         loop {
             let owner = subject::owners(reader, namespace, service)
                 .await
-                .and_then(|mut it| it.remove(&plan.ip));
+                .and_then(|mut owners| owners.remove(&plan.ip));
             match owner {
                 Some(owner) if owner.node != plan.from => return owner.node,
                 _ => sleep(POLL_INTERVAL).await,

@@ -39,7 +39,7 @@ use report::Exit;
 #[tokio::main(worker_threads = 2)]
 async fn main() -> ExitCode {
     let words: Vec<_> = std::env::args_os()
-        .map(|it| it.to_string_lossy().into_owned())
+        .map(|argument| argument.to_string_lossy().into_owned())
         .collect();
     let exit = match &words[..] {
         [_, first, rest @ ..] if first == completion::COMPLETE => {
@@ -147,7 +147,9 @@ async fn run(cli: Cli) -> Result<Exit> {
                 IfUnreachable::Refuse
             };
             let report = drill::run(&connect(flags).await?, &target, unreachable).await?;
-            return report.map_or(Ok(Exit::Interrupted), |it| terminal::show(&it, output));
+            return report.map_or(Ok(Exit::Interrupted), |report| {
+                terminal::show(&report, output)
+            });
         }
         Command::Bundle { file, since } => {
             let report = bundle::run(&connect(flags).await?, file.as_deref(), since).await?;

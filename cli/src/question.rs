@@ -94,7 +94,7 @@ impl Question {
 
 fn services(namespace: Option<&str>) -> Query<'_> {
     let all = Query::load_balancers();
-    namespace.map_or(all, |it| all.within(it))
+    namespace.map_or(all, |namespace| all.within(namespace))
 }
 
 async fn explain(reader: &Reader<'_>, target: &Target, detail: Detail) -> Result<Report> {
@@ -113,7 +113,7 @@ async fn explain(reader: &Reader<'_>, target: &Target, detail: Detail) -> Result
         let events = subject::events(reader, &service).await;
         report
             .sections
-            .extend(events.map(|it| views::events::table(&it, snapshot.now)));
+            .extend(events.map(|events| views::events::table(&events, snapshot.now)));
     }
     Ok(report)
 }

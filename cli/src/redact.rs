@@ -21,19 +21,21 @@ fn field(key: &str, value: &mut Value) {
     match (key, value) {
         ("password" | "httpHeaders", value) => *value = REDACTED.into(),
         ("annotations", Value::Object(all)) => {
-            let foreign = all
-                .iter_mut()
-                .filter(|(name, _)| !ANNOTATION_PREFIXES.iter().any(|it| name.starts_with(it)));
+            let foreign = all.iter_mut().filter(|(name, _)| {
+                !ANNOTATION_PREFIXES
+                    .iter()
+                    .any(|prefix| name.starts_with(prefix))
+            });
             foreign.for_each(|(_, value)| *value = REDACTED.into());
         }
         ("env", Value::Array(all)) => {
-            let foreign = all.iter_mut().filter(|it| {
-                !it["name"]
+            let foreign = all.iter_mut().filter(|variable| {
+                !variable["name"]
                     .as_str()
-                    .is_some_and(|it| it.starts_with("FERROLB_"))
+                    .is_some_and(|name| name.starts_with("FERROLB_"))
             });
             foreign
-                .filter_map(|it| it.get_mut("value"))
+                .filter_map(|variable| variable.get_mut("value"))
                 .for_each(|value| *value = REDACTED.into());
         }
         ("containers" | "initContainers" | "ephemeralContainers", Value::Array(all)) => {
@@ -53,5 +55,5 @@ fn field(key: &str, value: &mut Value) {
 pub(crate) fn is_ours(container: &Value) -> bool {
     container["command"][0]
         .as_str()
-        .is_some_and(|it| it.starts_with("/ferrolb-"))
+        .is_some_and(|command| command.starts_with("/ferrolb-"))
 }

@@ -150,7 +150,7 @@ pub(crate) async fn wait(
                 Ok(report) if exit(report, output) == Exit::Healthy => return,
                 Ok(report) => report.findings.first().map_or_else(
                     || report.gaps.join("; "),
-                    |it| format!("{}: {}", it.subject, it.reason),
+                    |finding| format!("{}: {}", finding.subject, finding.reason),
                 ),
                 Err(failure) => failure.to_string(),
             };

@@ -177,7 +177,7 @@ impl Election {
         };
         let names_us = record.holder == self.identity;
         // An older version shows that etcd was restored. A new term discards what we knew.
-        let number = |it: &Record| it.version.parse::<u64>().ok();
+        let number = |record: &Record| record.version.parse::<u64>().ok();
         let is_restored = number(&record) < self.held().and_then(number);
         if let Some(until) = self.until().filter(|_| names_us && !is_restored) {
             self.next = now;

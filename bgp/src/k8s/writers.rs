@@ -53,7 +53,7 @@ impl ReportWriter {
     pub(crate) async fn is_deleted(&self) -> bool {
         let pods: Api<Pod> = Api::namespaced(self.client.clone(), &self.args.common.namespace);
         let pod = timeout(POD_TIMEOUT, pods.get_opt(&self.args.pod_name)).await;
-        matches!(pod, Ok(Ok(pod)) if pod.as_ref().is_none_or(|it| it.metadata.deletion_timestamp.is_some()))
+        matches!(pod, Ok(Ok(pod)) if pod.as_ref().is_none_or(|pod| pod.metadata.deletion_timestamp.is_some()))
     }
 
     /// Replaces the report by the handover, which belongs to the Node and so outlives this pod.
@@ -122,8 +122,8 @@ impl ReportWriter {
 
     async fn sync_statuses(&self, wanted: &mut watch::Receiver<ServicePeers>) -> Result<()> {
         let own = Selection::all().labels(&format!("{POD_LABEL}={}", self.args.pod_uid));
-        let listed = list(self.api(&bgp_status::service_statuses()), own, |it| {
-            self.read(&it)
+        let listed = list(self.api(&bgp_status::service_statuses()), own, |object| {
+            self.read(&object)
         })
         .await?;
         let mut written: ServicePeers = listed.into_iter().collect();
@@ -143,7 +143,7 @@ impl ReportWriter {
                     self.write(&uid, content.as_ref()).await?;
                     sleep(WRITE_PAUSE).await;
                 }
-                written.extend(content.map(|it| (uid, it)));
+                written.extend(content.map(|content| (uid, content)));
             }
             if wanted.changed().await.is_err() {
                 return Ok(());

@@ -137,7 +137,7 @@ impl Plan {
     pub(crate) fn pending_checks(&self) -> BTreeSet<SocketAddr> {
         self.decisions
             .values()
-            .filter_map(|it| match it.offer {
+            .filter_map(|decision| match decision.offer {
                 Offer::After(check) => Some(check),
                 _ => None,
             })
@@ -170,7 +170,7 @@ impl Plan {
         let drain_reason = self
             .cluster
             .own_node()
-            .map_or(Some(Ineligible::NoNode), |it| self.filter.check(it));
+            .map_or(Some(Ineligible::NoNode), |node| self.filter.check(node));
         let drain_reason =
             drain_reason.or((self.exit == Some(Exit::Drain)).then_some(Ineligible::ShuttingDown));
         // The network plugin says that it cannot forward; the other troubles are mere signs.
@@ -194,7 +194,8 @@ impl Plan {
             self.lan.track(ip, self.needs_probe(ip));
             let decision = self.decide(ip);
             changed |= self.decisions.remove(&ip) != decision;
-            self.decisions.extend(decision.map(|it| (ip, it)));
+            self.decisions
+                .extend(decision.map(|decision| (ip, decision)));
         }
         changed
     }
@@ -244,7 +245,7 @@ impl Plan {
         all.first()?;
         let selecting = |node: &NodeView| -> Vec<usize> {
             all.iter()
-                .filter(|(_, it)| admits(&it.node_selectors, &node.labels))
+                .filter(|(_, advertisement)| admits(&advertisement.node_selectors, &node.labels))
                 .map(|(index, _)| *index)
                 .collect()
         };

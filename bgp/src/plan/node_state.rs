@@ -33,7 +33,9 @@ impl NodeState {
         drain: Duration,
         now: Instant,
     ) -> Self {
-        let trouble = fitness.trouble().filter(|it| *it != Trouble::KubeletSilent);
+        let trouble = fitness
+            .trouble()
+            .filter(|trouble| *trouble != Trouble::KubeletSilent);
         match (self, drain_reason, trouble) {
             (Self::Serving | Self::Unfit(..), Some(why), _) => Self::Draining(why, now + drain),
             (Self::Draining(_, until), Some(why), _) if now < *until => Self::Draining(why, *until),

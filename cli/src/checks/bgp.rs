@@ -20,24 +20,27 @@ const SHORT_HOLD_SECONDS: u16 = 9;
 pub(crate) fn sessions(snapshot: &Snapshot) -> Option<Outcome> {
     let (reports, config) = (snapshot.bgp.as_ref()?, snapshot.config()?);
     let all = || {
-        reports
-            .iter()
-            .flat_map(|report| report.sessions.iter().map(|it| (&report.node, it)))
+        reports.iter().flat_map(|report| {
+            report
+                .sessions
+                .iter()
+                .map(|session| (&report.node, session))
+        })
     };
-    let errors = reports
-        .iter()
-        .filter_map(|it| Some(Problem.finding("NotExported", &it.node, it.error.as_ref()?)));
+    let errors = reports.iter().filter_map(|report| {
+        Some(Problem.finding("NotExported", &report.node, report.error.as_ref()?))
+    });
     let mut findings: Vec<_> = errors.collect();
     for peer in &config.bgp.peers {
         let subject = format!("peer {}", peer.name);
         let (up, down): (Vec<_>, Vec<_>) = all()
-            .filter(|(_, it)| it.peer == peer.name)
-            .partition(|(_, it)| it.is_established());
+            .filter(|(_, session)| session.peer == peer.name)
+            .partition(|(_, session)| session.is_established());
         if !down.is_empty() {
             let level = if up.is_empty() { Problem } else { Warning };
             let nodes = names(
                 down.iter()
-                    .map(|(node, it)| format!("{node} ({})", it.state)),
+                    .map(|(node, session)| format!("{node} ({})", session.state)),
             );
             findings.push(level.finding(
                 "BGPSessionDown",
@@ -52,10 +55,12 @@ pub(crate) fn sessions(snapshot: &Snapshot) -> Option<Outcome> {
     }
     findings.extend(warnings(snapshot, |_| true));
     findings.extend(reports.iter().filter_map(rollout));
-    let up = all().filter(|(_, it)| it.is_established()).count();
+    let up = all()
+        .filter(|(_, session)| session.is_established())
+        .count();
     Some(Outcome::new(
         format!("{up}/{} established", all().count()),
-        findings.into_iter().map(|it| it.see(book::BGP)),
+        findings.into_iter().map(|finding| finding.see(book::BGP)),
     ))
 }
 

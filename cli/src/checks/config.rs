@@ -51,7 +51,7 @@ pub(crate) fn configuration(snapshot: &Snapshot) -> Option<Outcome> {
     let ignored: Vec<_> = sources
         .objects
         .iter()
-        .filter(|(_, it)| namespace(it) != read)
+        .filter(|(_, object)| namespace(object) != read)
         .collect();
     if !ignored.is_empty() {
         summary += &format!(", {} ignored", plural(ignored.len(), "object"));
@@ -94,9 +94,9 @@ pub(crate) fn of_reader(loaded: &Result<Loaded, Faults>) -> Vec<Finding> {
     };
     faults
         .into_iter()
-        .map(|it| {
+        .map(|fault| {
             level
-                .finding(reason, "configuration", it.to_string())
+                .finding(reason, "configuration", fault.to_string())
                 .see(book::CONFIG)
         })
         .collect()
@@ -107,13 +107,13 @@ pub(crate) fn pools(snapshot: &Snapshot) -> Option<Outcome> {
         return Some(Outcome::new("none", []));
     }
     let state = snapshot.controller.as_ref()?;
-    let usage = state.pools.iter().map(|it| {
+    let usage = state.pools.iter().map(|pool| {
         format!(
             "{} {}/{} {}",
-            it.name,
-            it.used,
-            amount(&it.total),
-            it.family
+            pool.name,
+            pool.used,
+            amount(&pool.total),
+            pool.family
         )
     });
     // Users fill a pool on purpose if its addresses are assigned only on request.
@@ -122,13 +122,13 @@ pub(crate) fn pools(snapshot: &Snapshot) -> Option<Outcome> {
             config
                 .pools
                 .iter()
-                .any(|it| it.name == name && it.auto_assign)
+                .any(|pool| pool.name == name && pool.auto_assign)
         })
     };
     let full = state
         .pools
         .iter()
-        .filter(|it| it.free == "0" && is_automatic(&it.name));
+        .filter(|pool| pool.free == "0" && is_automatic(&pool.name));
     Some(Outcome::new(
         names(usage),
         full.map(exhausted)
@@ -138,8 +138,8 @@ pub(crate) fn pools(snapshot: &Snapshot) -> Option<Outcome> {
 
 /// A number of addresses; the size of an IPv6 pool is rounded.
 pub(crate) fn amount(digits: &str) -> String {
-    let large = digits.parse::<f64>().ok().filter(|it| *it >= 1e9);
-    large.map_or_else(|| digits.to_owned(), |it| format!("{it:.1e}"))
+    let large = digits.parse::<f64>().ok().filter(|count| *count >= 1e9);
+    large.map_or_else(|| digits.to_owned(), |count| format!("{count:.1e}"))
 }
 
 fn exhausted(pool: &PoolState) -> Finding {

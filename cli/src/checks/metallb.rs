@@ -22,7 +22,7 @@ pub(crate) fn differences(snapshot: &Snapshot, around: &Surroundings) -> Option<
     let (metallb, sources) = (around.metallb.as_ref()?, snapshot.sources.as_ref()?);
     let (namespace, maps) = (&metallb.namespace, metallb.config_maps.as_ref()?);
     snapshot.services.as_ref()?;
-    let map = |wanted| maps.iter().find(|it| name(it) == wanted);
+    let map = |wanted| maps.iter().find(|map| name(map) == wanted);
     let legacy = map("config").filter(|_| !sources.has_pool_in(namespace));
     let loaded = sources.load(legacy.unwrap_or(&Value::Null), namespace);
     let mut findings = of_reader(&loaded);
@@ -30,12 +30,12 @@ pub(crate) fn differences(snapshot: &Snapshot, around: &Surroundings) -> Option<
         .providers
         .iter()
         .flatten()
-        .find_map(|(_, it)| flag(it, "lb-class"));
+        .find_map(|(_, workload)| flag(workload, "lb-class"));
     if let Ok(loaded) = &loaded {
         findings.extend(announcements(&loaded.config));
         findings.extend(lost_families(&loaded.config));
         for (ip, mut services) in snapshot.holders() {
-            services.retain(|it| it.spec.load_balancer_class.as_deref() == class);
+            services.retain(|service| service.spec.load_balancer_class.as_deref() == class);
             findings.extend(address(snapshot, &loaded.config, ip, &services));
         }
     }
@@ -79,13 +79,13 @@ fn announcements(config: &Config) -> impl Iterator<Item = Finding> {
     let is_implied = config
         .l2_advertisements
         .iter()
-        .any(|it| it.name == IMPLIED_ADVERTISEMENT);
+        .any(|advertisement| advertisement.name == IMPLIED_ADVERTISEMENT);
     let implied = (is_implied && !config.pools.is_empty()).then(|| {
         let message = "There is no advertisement. MetalLB announces nothing, but FerroLB would announce every pool on layer 2.";
         Warning.finding("ImpliedAdvertisement", "configuration", message)
     });
     let bgp = (!config.bgp.peers.is_empty()).then(|| {
-        let peers = names(config.bgp.peers.iter().map(|it| &it.name));
+        let peers = names(config.bgp.peers.iter().map(|peer| &peer.name));
         Warning.finding(
             "NeedsBGP",
             "configuration",
@@ -128,11 +128,8 @@ fn address(
     services: &[&Service],
 ) -> Option<Finding> {
     let namespace = &services.first()?.metadata.namespace;
-    let node = snapshot
-        .nodes
-        .iter()
-        .flatten()
-        .find(|it| it.addresses.contains(&ip));
+    let mut nodes = snapshot.nodes.iter().flatten();
+    let node = nodes.find(|node| node.addresses.contains(&ip));
     let (level, reason, message) = if config.pool_of(ip).is_none() {
         (
             Problem,
@@ -156,7 +153,7 @@ fn address(
         )
     } else if services
         .iter()
-        .any(|it| it.metadata.namespace != *namespace)
+        .any(|service| service.metadata.namespace != *namespace)
     {
         (
             Warning,
@@ -176,7 +173,11 @@ fn address(
     } else {
         return None;
     };
-    Some(level.finding(reason, &names(services.iter().map(|it| it.key())), message))
+    Some(level.finding(
+        reason,
+        &names(services.iter().map(|service| service.key())),
+        message,
+    ))
 }
 
 /// Only the speakers know the nodes' subnets, so this assumes /24 and /64.

@@ -30,7 +30,7 @@ pub(crate) fn nodes(snapshot: &Snapshot) -> Option<Outcome> {
     if !barred.is_empty() {
         summary += &format!("; {why}");
     }
-    if let count @ 1.. = nodes.iter().filter(|it| !it.ready).count() {
+    if let count @ 1.. = nodes.iter().filter(|node| !node.ready).count() {
         summary += &format!("; {count} not Ready");
     }
     let mut findings: Vec<_> = snapshot.speakers.values().flat_map(host).collect();
@@ -46,7 +46,7 @@ pub(crate) fn nodes(snapshot: &Snapshot) -> Option<Outcome> {
                 .see(book::UNANNOUNCED),
         );
     }
-    findings.extend(nodes.iter().filter(|it| !it.ready).map(|node| {
+    findings.extend(nodes.iter().filter(|node| !node.ready).map(|node| {
         Warning
             .finding("NodeNotReady", &node.view.name, "The Node is not Ready.")
             .next(format!("kubectl describe node {}", node.view.name))
@@ -111,7 +111,7 @@ pub(crate) fn host(speaker: &SpeakerState) -> impl Iterator<Item = Finding> {
     let no_link = speaker
         .links
         .iter()
-        .all(|it| it.unsuitable.is_some())
+        .all(|link| link.unsuitable.is_some())
         .then(|| {
             Warning
                 .finding("NoLink", &speaker.node, "The node has no usable interface.")
@@ -127,12 +127,16 @@ pub(crate) fn host(speaker: &SpeakerState) -> impl Iterator<Item = Finding> {
 /// Compares only speakers that have replied to the plugin. These speakers run, so if they do not
 /// hear each other, the network between them is at fault.
 pub(crate) fn gossip(snapshot: &Snapshot) -> Option<Outcome> {
-    let speakers = Some(&snapshot.speakers).filter(|it| !it.is_empty())?;
+    let speakers = Some(&snapshot.speakers).filter(|speakers| !speakers.is_empty())?;
     let mut deaf: Vec<(&String, Vec<&String>)> = speakers
         .iter()
         .map(|(node, state)| {
-            let hears =
-                |other: &String| state.members.iter().any(|it| it.node == *other && it.alive);
+            let hears = |other: &String| {
+                state
+                    .members
+                    .iter()
+                    .any(|member| member.node == *other && member.alive)
+            };
             (
                 node,
                 speakers
@@ -146,7 +150,7 @@ pub(crate) fn gossip(snapshot: &Snapshot) -> Option<Outcome> {
     deaf.sort_by_key(|(_, unheard)| std::cmp::Reverse(unheard.len()));
     let mut findings: Vec<Finding> = Vec::new();
     for (node, mut unheard) in deaf {
-        unheard.retain(|other| findings.iter().all(|it| it.subject != **other));
+        unheard.retain(|other| findings.iter().all(|finding| finding.subject != **other));
         if !unheard.is_empty() {
             let settings = snapshot.install.settings_on(Component::Speaker, node);
             let port = settings.gossip_port.unwrap_or(9618);
@@ -167,10 +171,13 @@ pub(crate) fn gossip(snapshot: &Snapshot) -> Option<Outcome> {
         0 => format!("{members}, all connected"),
         count => format!("{members}, {count} cut off"),
     };
-    let filtered = speakers
-        .values()
-        .filter(|it| it.members.iter().any(|it| it.alive && it.hellos_dropped));
-    let filtered = names(filtered.map(|it| &it.node));
+    let filtered = speakers.values().filter(|speaker| {
+        speaker
+            .members
+            .iter()
+            .any(|member| member.alive && member.hellos_dropped)
+    });
+    let filtered = names(filtered.map(|speaker| &speaker.node));
     if !filtered.is_empty() {
         let message = "The LAN drops the speakers' hellos, so a failed node is noticed later.";
         findings.push(

@@ -139,8 +139,8 @@ fn differences(install: &Install, component: Component) -> Vec<Finding> {
 fn not_ready(pod: &Value, namespace: &str) -> Finding {
     let containers = items(pod, "/status/containerStatuses").iter();
     let waiting = containers
-        .map(|it| text(it, "/state/waiting/reason"))
-        .find(|it| !it.is_empty());
+        .map(|container| text(container, "/state/waiting/reason"))
+        .find(|reason| !reason.is_empty());
     let message = match (node_of(pod), waiting) {
         ("", _) => "The pod is not scheduled.".to_owned(),
         (node, Some(reason)) => format!("The pod on {node} does not run: {reason}."),

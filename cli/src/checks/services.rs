@@ -32,17 +32,20 @@ pub(crate) fn services(snapshot: &Snapshot) -> Option<Outcome> {
         (Note, "of another class"),
     ];
     let counts = groups.into_iter().filter_map(|(level, words)| {
-        let count = verdicts.iter().filter(|it| it.level == level).count();
+        let count = verdicts
+            .iter()
+            .filter(|verdict| verdict.level == level)
+            .count();
         (count > 0 || level == Level::Ok).then(|| format!("{count} {words}"))
     });
     let summary = counts.collect::<Vec<_>>().join(", ");
     let findings = verdicts
         .into_iter()
-        .filter(|it| it.level >= Warning)
-        .map(|it| Finding {
-            next: Some(format!("kubectl ferrolb explain {}", it.subject)),
+        .filter(|verdict| verdict.level >= Warning)
+        .map(|verdict| Finding {
+            next: Some(format!("kubectl ferrolb explain {}", verdict.subject)),
             docs: None,
-            ..it
+            ..verdict
         });
     Some(Outcome::new(summary, findings))
 }
@@ -138,9 +141,11 @@ pub(crate) fn by_conditions(service: &Service, classes: Option<&Classes>) -> Fin
         service.spec.load_balancer_class.as_deref(),
         service.condition(ALLOCATED),
     );
-    if !classes.map_or(class.is_none() || allocated.is_some(), |it| it.serve(class)) {
-        let which = class.map_or("without a loadBalancerClass".to_owned(), |it| {
-            format!("of class {it}")
+    if !classes.map_or(class.is_none() || allocated.is_some(), |classes| {
+        classes.serve(class)
+    }) {
+        let which = class.map_or("without a loadBalancerClass".to_owned(), |name| {
+            format!("of class {name}")
         });
         return Note
             .finding(
@@ -162,12 +167,16 @@ pub(crate) fn by_conditions(service: &Service, classes: Option<&Classes>) -> Fin
     };
     match (allocated, service.condition(ANNOUNCED)) {
         (None, _) => waiting("No controller has handled the Service yet."),
-        (Some(it), _) if it.status != "True" => of(Problem, it, book::PENDING),
+        (Some(condition), _) if condition.status != "True" => of(Problem, condition, book::PENDING),
         (_, None) => waiting("The Service has an address, but no announcement is confirmed yet."),
-        (_, Some(it)) if it.status == "False" => of(Problem, it, book::UNANNOUNCED),
-        (_, Some(it)) if it.status != "True" => of(Warning, it, book::UNANNOUNCED),
-        (Some(it), _) if is_partial(it) => of(Warning, it, book::PENDING),
-        (_, Some(it)) => Level::Ok.finding(&it.reason, &key, &it.message),
+        (_, Some(condition)) if condition.status == "False" => {
+            of(Problem, condition, book::UNANNOUNCED)
+        }
+        (_, Some(condition)) if condition.status != "True" => {
+            of(Warning, condition, book::UNANNOUNCED)
+        }
+        (Some(condition), _) if is_partial(condition) => of(Warning, condition, book::PENDING),
+        (_, Some(condition)) => Level::Ok.finding(&condition.reason, &key, &condition.message),
     }
 }
 

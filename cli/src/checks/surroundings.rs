@@ -25,8 +25,8 @@ pub(crate) fn kubernetes(around: &Surroundings) -> Option<Outcome> {
     let version = text(around.version.as_ref()?, "/gitVersion");
     let minor = version
         .strip_prefix("v1.")
-        .and_then(|it| it.split('.').next()?.parse::<u32>().ok());
-    let finding = minor.filter(|it| *it < OLDEST_MINOR).map(|_| {
+        .and_then(|rest| rest.split('.').next()?.parse::<u32>().ok());
+    let finding = minor.filter(|minor| *minor < OLDEST_MINOR).map(|_| {
         Problem
             .finding(
                 "KubernetesTooOld",
@@ -43,8 +43,10 @@ pub(crate) fn providers(snapshot: &Snapshot, around: &Surroundings) -> Option<Ou
         .providers
         .as_ref()?
         .iter()
-        .filter(|(provider, it)| assigns(provider, it));
-    let active: BTreeMap<_, _> = active.map(|(provider, it)| (*provider, it)).collect();
+        .filter(|(provider, workload)| assigns(provider, workload));
+    let active: BTreeMap<_, _> = active
+        .map(|(provider, workload)| (*provider, workload))
+        .collect();
     if active.is_empty() {
         return Some(Outcome::new("no other load balancer found", []));
     }
@@ -84,9 +86,9 @@ pub(crate) fn kube_proxy(snapshot: &Snapshot, around: &Surroundings) -> Option<O
     let files = around.proxy.as_ref()?["data"]
         .as_object()
         .into_iter()
-        .flat_map(|it| it.values());
-    let mut files = files.filter_map(|it| serde_saphyr::from_str::<Value>(it.as_str()?).ok());
-    let Some(config) = files.find(|it| it["kind"] == "KubeProxyConfiguration") else {
+        .flat_map(|data| data.values());
+    let mut files = files.filter_map(|yaml| serde_saphyr::from_str::<Value>(yaml.as_str()?).ok());
+    let Some(config) = files.find(|file| file["kind"] == "KubeProxyConfiguration") else {
         // The speakers report IPVS without strict ARP themselves.
         let summary = match seen.is_empty() {
             true => "no configuration found; if kube-proxy runs in IPVS mode, set strictARP",
@@ -95,7 +97,7 @@ pub(crate) fn kube_proxy(snapshot: &Snapshot, around: &Surroundings) -> Option<O
         return Some(Outcome::new(summary, []));
     };
     let mode = Some(text(&config, "/mode"))
-        .filter(|it| !it.is_empty())
+        .filter(|mode| !mode.is_empty())
         .unwrap_or("iptables");
     let loose = (mode == "ipvs" && config["ipvs"]["strictARP"] != true).then(|| {
         Problem.finding("StrictARPDisabled", "kube-proxy", "In IPVS mode without strictARP, every node answers ARP for every external IP.")
@@ -133,7 +135,9 @@ pub(crate) fn platform(snapshot: &Snapshot) -> Option<Outcome> {
     let finding = snapshot.nodes.as_ref()?.iter().find_map(platform_of);
     let summary = finding
         .as_ref()
-        .map_or("no cloud or container nodes found", |it| &it.subject);
+        .map_or("no cloud or container nodes found", |finding| {
+            &finding.subject
+        });
     Some(Outcome::new(summary.to_owned(), finding))
 }
 

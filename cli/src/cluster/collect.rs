@@ -204,7 +204,7 @@ async fn sources(
     for (kind, list) in Kind::ALL.into_iter().zip(lists) {
         sources
             .objects
-            .extend(list?.into_iter().map(|it| (kind, it)));
+            .extend(list?.into_iter().map(|object| (kind, object)));
     }
     // The controller reads MetalLB's old ConfigMap only if that is the first configuration.
     let legacy =

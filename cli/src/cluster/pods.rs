@@ -131,7 +131,7 @@ pub(crate) async fn controller(
     reader.or_gap(
         "read the usage of the pools",
         state
-            .filter(|it| it.active)
+            .filter(|state| state.active)
             .context("no controller is active"),
     )
 }

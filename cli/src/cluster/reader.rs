@@ -60,14 +60,14 @@ impl<'a> Query<'a> {
         let root = if self.api == "v1" { "api" } else { "apis" };
         let scope = self
             .namespace
-            .map(|it| format!("namespaces/{it}/"))
+            .map(|namespace| format!("namespaces/{namespace}/"))
             .unwrap_or_default();
         format!("/{root}/{}/{scope}{}", self.api, self.plural)
     }
 
     fn scope(&self) -> String {
         self.namespace
-            .map(|it| format!(" in namespace {it}"))
+            .map(|namespace| format!(" in namespace {namespace}"))
             .unwrap_or_default()
     }
 }

@@ -79,15 +79,19 @@ async fn holder(
     let address = snapshot
         .controller
         .iter()
-        .flat_map(|it| &it.addresses)
-        .find(|it| it.ip == ip);
-    if let Some((namespace, name)) = address.and_then(|it| it.services.first()?.split_once('/')) {
+        .flat_map(|controller| &controller.addresses)
+        .find(|address| address.ip == ip);
+    if let Some((namespace, name)) =
+        address.and_then(|address| address.services.first()?.split_once('/'))
+    {
         return named(reader, namespace, name).await.map(Some);
     }
     let all = reader.list_as::<Service>(Query::load_balancers()).await;
     let all = all
         .with_context(|| format!("cannot list services to find {ip}; name the Service instead"))?;
-    Ok(all.into_iter().find(|it| it.ips().any(|own| own == ip)))
+    Ok(all
+        .into_iter()
+        .find(|service| service.ips().any(|own| own == ip)))
 }
 
 async fn add_announcers(reader: &Reader<'_>, snapshot: &mut Snapshot, service: &Service) {

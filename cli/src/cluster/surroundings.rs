@@ -36,7 +36,7 @@ pub(crate) async fn read(reader: &Reader<'_>, snapshot: &Snapshot) -> Surroundin
         providers: providers
             .into_iter()
             .collect::<Option<Vec<_>>>()
-            .map(|it| it.concat()),
+            .map(|lists| lists.concat()),
         proxy,
         namespace,
         metallb: None,
@@ -55,7 +55,12 @@ async fn provider(reader: &Reader<'_>, sign: Sign) -> Option<Vec<(&'static str, 
                 .labels(sign.labels),
         )
         .await?;
-    Some(objects.into_iter().map(|it| (sign.provider, it)).collect())
+    Some(
+        objects
+            .into_iter()
+            .map(|object| (sign.provider, object))
+            .collect(),
+    )
 }
 
 /// MetalLB's installation, even if its controller is already scaled down.

@@ -56,13 +56,13 @@ pub(super) fn report(report: &Report) -> Markup {
     let shown = report
         .sections
         .iter()
-        .filter(|it| !it.rows.is_empty() || report.sections.len() == 1);
+        .filter(|section| !section.rows.is_empty() || report.sections.len() == 1);
     let (records, tables): (Vec<_>, Vec<_>) =
-        shown.partition(|it| matches!(it.layout, Layout::Records));
+        shown.partition(|section| matches!(section.layout, Layout::Records));
     html! {
         (findings(&report.findings))
-        div.columns { @for it in records { (section(it)) } }
-        @for it in tables { (section(it)) }
+        div.columns { @for record in records { (section(record)) } }
+        @for table in tables { (section(table)) }
         (gaps(&report.gaps))
     }
 }
@@ -77,15 +77,15 @@ pub(super) fn section(section: &Section) -> Markup {
                     table {
                         tr { @for key in &section.columns[..narrow] { th { (title(key)) } } }
                         @for row in &section.rows {
-                            tr { @for it in &row[..narrow] { td { (cell(it)) } } }
+                            tr { @for value in &row[..narrow] { td { (cell(value)) } } }
                         }
                     }
                 }
                 Layout::Records => {
                     @for row in &section.rows {
                         dl {
-                            @for (key, it) in section.columns.iter().zip(row) {
-                                @if !it.text.is_empty() { dt { (title(key)) } dd { (cell(it)) } }
+                            @for (key, finding) in section.columns.iter().zip(row) {
+                                @if !finding.text.is_empty() { dt { (title(key)) } dd { (cell(finding)) } }
                             }
                         }
                     }
@@ -106,13 +106,13 @@ fn cell(cell: &Cell) -> Markup {
 
 pub(super) fn findings(findings: &[Finding]) -> Markup {
     html! {
-        @for it in findings.iter().take(MAX_FINDINGS) {
-            article class=(it.level.label()) {
-                (cell(&Cell::result(it.level))) " "
-                strong { (printable(&it.subject)) ": " (printable(&it.reason)) }
-                p { (printable(&it.message)) }
-                @if let Some(next) = &it.next { p { "Next: " code { (printable(next)) } } }
-                @if let Some(docs) = it.docs { small { "See " (docs) } }
+        @for finding in findings.iter().take(MAX_FINDINGS) {
+            article class=(finding.level.label()) {
+                (cell(&Cell::result(finding.level))) " "
+                strong { (printable(&finding.subject)) ": " (printable(&finding.reason)) }
+                p { (printable(&finding.message)) }
+                @if let Some(next) = &finding.next { p { "Next: " code { (printable(next)) } } }
+                @if let Some(docs) = finding.docs { small { "See " (docs) } }
             }
         }
         @if findings.len() > MAX_FINDINGS { p { (findings.len() - MAX_FINDINGS) " more findings" } }

@@ -27,10 +27,10 @@ pub(super) fn pools(snapshot: &Snapshot) -> Markup {
     html! {
         section {
             h2 { "Address map" }
-            @for pool in config.iter().flat_map(|it| &it.pools) {
-                @for it in &pool.ranges {
-                    h3 { (printable(&pool.name)) " " small { (it) } }
-                    (range(snapshot, &holders, it))
+            @for pool in config.iter().flat_map(|config| &config.pools) {
+                @for configured in &pool.ranges {
+                    h3 { (printable(&pool.name)) " " small { (configured) } }
+                    (range(snapshot, &holders, configured))
                 }
             }
             p.map.legend {
@@ -48,7 +48,9 @@ fn range(snapshot: &Snapshot, holders: &Holders<'_>, range: &IpRange) -> Markup 
     } else {
         size
     });
-    let mut shown: BTreeSet<_> = start.filter_map(|it| range.family().address(it)).collect();
+    let mut shown: BTreeSet<_> = start
+        .filter_map(|number| range.family().address(number))
+        .collect();
     shown.extend(
         holders
             .range(range.first()..=range.last())
@@ -71,12 +73,12 @@ fn tile(snapshot: &Snapshot, ip: IpAddr, services: &[&Service]) -> Markup {
     let worst = services
         .iter()
         .map(|service| Judge::new(snapshot).verdict(service))
-        .max_by_key(|it| it.level);
+        .max_by_key(|verdict| verdict.level);
     let foreign = snapshot
         .controller
         .iter()
-        .flat_map(|it| &it.quarantined)
-        .find(|it| it.ip == ip);
+        .flat_map(|controller| &controller.quarantined)
+        .find(|quarantined| quarantined.ip == ip);
     match (worst, foreign) {
         (Some(worst), _) => {
             let class = if worst.level == Level::Ok {
@@ -86,7 +88,7 @@ fn tile(snapshot: &Snapshot, ip: IpAddr, services: &[&Service]) -> Markup {
             };
             let title = format!(
                 "{ip}: {} ({})",
-                names(services.iter().map(|it| it.key())),
+                names(services.iter().map(|service| service.key())),
                 worst.reason
             );
             html! {
@@ -103,7 +105,7 @@ fn tile(snapshot: &Snapshot, ip: IpAddr, services: &[&Service]) -> Markup {
 pub(super) fn nodes(snapshot: &Snapshot) -> Markup {
     let nodes = snapshot.nodes.iter().flatten();
     let mut announced: BTreeMap<_, _> = nodes
-        .map(|it| (it.view.name.as_str(), Vec::new()))
+        .map(|node| (node.view.name.as_str(), Vec::new()))
         .collect();
     for (ip, services) in snapshot.holders() {
         let nodes: BTreeSet<_> = snapshot
@@ -114,7 +116,7 @@ pub(super) fn nodes(snapshot: &Snapshot) -> Markup {
             announced
                 .entry(node)
                 .or_default()
-                .extend(services.iter().map(|it| (ip, it.key())));
+                .extend(services.iter().map(|service| (ip, service.key())));
         }
     }
     let is_known = snapshot.owners.is_some() && snapshot.services.is_some();

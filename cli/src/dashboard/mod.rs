@@ -65,12 +65,16 @@ pub(crate) async fn serve(mut session: Session, port: u16) -> Result<Exit> {
 
 /// Any port passes, so that an SSH tunnel works.
 fn is_local(headers: &HeaderMap) -> bool {
-    let header = |name| headers.get(name).map(|it| it.to_str().unwrap_or_default());
+    let header = |name| {
+        headers
+            .get(name)
+            .map(|value| value.to_str().unwrap_or_default())
+    };
     let host = header("host").unwrap_or_default();
     matches!(
-        host.rsplit_once(':').map_or(host, |it| it.0),
+        host.rsplit_once(':').map_or(host, |split| split.0),
         "127.0.0.1" | "localhost"
-    ) && header("origin").is_none_or(|it| it.strip_prefix("http://") == Some(host))
+    ) && header("origin").is_none_or(|origin| origin.strip_prefix("http://") == Some(host))
         && matches!(
             header("sec-fetch-site"),
             None | Some("none" | "same-origin")

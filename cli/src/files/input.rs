@@ -33,13 +33,14 @@ fn expand(path: &Path) -> Result<Vec<PathBuf>> {
     }
     let mut paths = path
         .read_dir()?
-        .map(|it| Ok(it?.path()))
+        .map(|entry| Ok(entry?.path()))
         .collect::<Result<Vec<_>>>()?;
-    paths.retain(|it| {
-        it.extension()
-            .is_some_and(|it| it == "yaml" || it == "yml" || it == "json")
+    paths.retain(|path| {
+        path.extension().is_some_and(|extension| {
+            extension == "yaml" || extension == "yml" || extension == "json"
+        })
     });
-    paths.retain(|it| it.file_stem().is_some_and(|it| it != "kustomization"));
+    paths.retain(|file| file.file_stem().is_some_and(|stem| stem != "kustomization"));
     ensure!(
         !paths.is_empty(),
         "the directory has no .yaml, .yml or .json file"

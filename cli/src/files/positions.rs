@@ -93,7 +93,7 @@ impl Index {
             };
             let path = ferrolb_core::text::shortened(path, MAX_PATH);
             found.0.entry(path.clone()).or_insert(at);
-            open.extend(opens.map(|it| (path, it)));
+            open.extend(opens.map(|opened| (path, opened)));
         }
         index
     }

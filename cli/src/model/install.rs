@@ -55,7 +55,7 @@ impl Install {
         self.workloads
             .as_ref()?
             .iter()
-            .find(|it| component.owns(it))
+            .find(|workload| component.owns(workload))
     }
 
     /// The pods of a component that have neither ended nor been deleted.
@@ -78,7 +78,7 @@ impl Install {
     pub(crate) fn speaker_nodes(&self) -> impl Iterator<Item = &str> {
         self.pods(Component::Speaker)
             .map(node_of)
-            .filter(|it| !it.is_empty())
+            .filter(|node| !node.is_empty())
     }
 
     pub(crate) fn speaker_on(&self, node: &str) -> Option<&Value> {
@@ -207,8 +207,8 @@ pub(crate) fn version_of(pod: &Value) -> &str {
 pub(crate) fn http_port(pod: &Value) -> Option<u16> {
     let mut ports = items(pod, "/spec/containers")
         .iter()
-        .flat_map(|it| items(it, "/ports"));
-    ports.find(|it| it["name"] == "http")?["containerPort"]
+        .flat_map(|container| items(container, "/ports"));
+    ports.find(|port| port["name"] == "http")?["containerPort"]
         .as_u64()?
         .try_into()
         .ok()

@@ -91,11 +91,13 @@ pub(crate) struct MetalLb {
 /// A failed node remains a candidate until gossip forgets the node, although the election skips it.
 pub(crate) fn drop_failed_candidates(state: &mut SpeakerState) {
     let members = state.members.iter();
-    let failed =
-        members.filter(|it| !it.alive || it.lan.as_ref().is_some_and(|lan| lan.state == "down"));
-    let failed: BTreeSet<_> = failed.map(|it| &it.node).collect();
+    let failed = members.filter(|member| {
+        !member.alive || member.lan.as_ref().is_some_and(|lan| lan.state == "down")
+    });
+    let failed: BTreeSet<_> = failed.map(|member| &member.node).collect();
     for view in &mut state.ips {
-        view.candidates.retain(|it| !failed.contains(&it.node));
+        view.candidates
+            .retain(|candidate| !failed.contains(&candidate.node));
     }
 }
 
@@ -113,10 +115,10 @@ impl Snapshot {
 
     /// The owner's view of an address, or else the view of any speaker.
     pub(crate) fn view_of(&self, ip: IpAddr) -> Option<&IpView> {
-        let views = self.speakers.values().flat_map(|it| &it.ips);
+        let views = self.speakers.values().flat_map(|speaker| &speaker.ips);
         views
-            .filter(|it| it.ip == ip)
-            .max_by_key(|it| it.ownership.is_some())
+            .filter(|view| view.ip == ip)
+            .max_by_key(|view| view.ownership.is_some())
     }
 
     /// The layer 2 owner according to the ServiceL2Status objects.
@@ -127,14 +129,17 @@ impl Snapshot {
     /// What each node does about an address by BGP.
     pub(crate) fn routes(&self, ip: IpAddr) -> impl Iterator<Item = (&str, &Outcome)> {
         self.bgp.iter().flatten().filter_map(move |state| {
-            let group = state.groups.iter().find(|it| it.addresses.contains(&ip))?;
+            let group = state
+                .groups
+                .iter()
+                .find(|group| group.addresses.contains(&ip))?;
             Some((state.node.as_str(), &group.outcome))
         })
     }
 
     pub(crate) fn exporters(&self, ip: IpAddr) -> impl Iterator<Item = &str> {
         self.routes(ip)
-            .filter(|(_, it)| !it.exports.is_empty())
+            .filter(|(_, outcome)| !outcome.exports.is_empty())
             .map(|(node, _)| node)
     }
 

@@ -71,14 +71,14 @@ impl Node {
             view: NodeView {
                 name: name(object).to_owned(),
                 labels: labels(object),
-                taints: taints.map(|it| text(it, "/key").to_owned()).collect(),
+                taints: taints.map(|taint| text(taint, "/key").to_owned()).collect(),
                 trouble: is_plugin_down.then_some(Trouble::NetworkUnavailable),
                 shutting_down: false,
             },
             ready: is_ready(object),
             provider_id: text(object, "/spec/providerID").to_owned(),
             addresses: addresses
-                .filter_map(|it| text(it, "/address").parse().ok())
+                .filter_map(|address| text(address, "/address").parse().ok())
                 .collect(),
         }
     }
@@ -157,9 +157,9 @@ fn bgp_state(report: &Value, nodes: Option<&[Node]>) -> Option<BgpState> {
 /// have the empty name.
 pub(crate) fn endpoints(slices: &[Value], ip: IpAddr) -> BTreeMap<&str, (usize, usize)> {
     let family = if ip.is_ipv4() { "IPv4" } else { "IPv6" };
-    let slices = slices.iter().filter(|it| it["addressType"] == family);
+    let slices = slices.iter().filter(|slice| slice["addressType"] == family);
     let mut counts: BTreeMap<_, (usize, usize)> = BTreeMap::new();
-    for endpoint in slices.flat_map(|it| items(it, "/endpoints")) {
+    for endpoint in slices.flat_map(|slice| items(slice, "/endpoints")) {
         let (ready, total) = counts.entry(text(endpoint, "/nodeName")).or_default();
         *ready += usize::from(endpoint["conditions"]["ready"] != false);
         *total += 1;
@@ -178,7 +178,11 @@ pub(crate) fn event_time(event: &Value) -> Option<Timestamp> {
 /// The value of a workload's flag, or of the variable for that flag. A switch has the value `true`.
 pub(crate) fn flag<'a>(workload: &'a Value, name: &str) -> Option<&'a str> {
     let containers = || items(workload, "/spec/template/spec/containers").iter();
-    let words = containers().flat_map(|it| items(it, "/command").iter().chain(items(it, "/args")));
+    let words = containers().flat_map(|container| {
+        items(container, "/command")
+            .iter()
+            .chain(items(container, "/args"))
+    });
     let mut words = words.filter_map(Value::as_str);
     let option = format!("--{name}");
     while let Some(word) = words.next() {
@@ -187,7 +191,7 @@ pub(crate) fn flag<'a>(workload: &'a Value, name: &str) -> Option<&'a str> {
             None if word == option => {
                 return words
                     .next()
-                    .filter(|it| !it.starts_with('-'))
+                    .filter(|value| !value.starts_with('-'))
                     .or(Some("true"));
             }
             _ => {}
@@ -195,7 +199,7 @@ pub(crate) fn flag<'a>(workload: &'a Value, name: &str) -> Option<&'a str> {
     }
     let variable = format!("FERROLB_{}", name.to_uppercase().replace('-', "_"));
     containers()
-        .flat_map(|it| items(it, "/env"))
-        .find(|it| it["name"] == *variable)?["value"]
+        .flat_map(|container| items(container, "/env"))
+        .find(|entry| entry["name"] == *variable)?["value"]
         .as_str()
 }

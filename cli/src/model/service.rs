@@ -91,11 +91,14 @@ impl Service {
             .load_balancer
             .ingress
             .iter()
-            .filter_map(|it| it.ip.parse().ok())
+            .filter_map(|ingress| ingress.ip.parse().ok())
     }
 
     pub(crate) fn condition(&self, kind: &str) -> Option<&Condition> {
-        self.status.conditions.iter().find(|it| it.kind == kind)
+        self.status
+            .conditions
+            .iter()
+            .find(|condition| condition.kind == kind)
     }
 
     /// An annotation with FerroLB's prefix or one of MetalLB's.
@@ -103,7 +106,9 @@ impl Service {
         let values = ANNOTATION_PREFIXES
             .iter()
             .filter_map(|prefix| self.metadata.annotations.get(&format!("{prefix}{name}")));
-        values.map(|it| it.trim()).find(|it| !it.is_empty())
+        values
+            .map(|value| value.trim())
+            .find(|value| !value.is_empty())
     }
 
     /// The addresses that the Service requests, as the user wrote them.
@@ -120,10 +125,16 @@ impl Service {
         self.spec
             .ports
             .iter()
-            .map(|it| format!("{}/{}", it.port, it.protocol))
+            .map(|port| format!("{}/{}", port.port, port.protocol))
     }
 
     pub(crate) fn tcp_port(&self) -> Option<u16> {
-        Some(self.spec.ports.iter().find(|it| it.protocol == "TCP")?.port)
+        Some(
+            self.spec
+                .ports
+                .iter()
+                .find(|port| port.protocol == "TCP")?
+                .port,
+        )
     }
 }

@@ -22,7 +22,7 @@ impl ConfigObjects {
     pub(crate) fn has_pool_in(&self, wanted: &str) -> bool {
         self.objects
             .iter()
-            .any(|(kind, it)| *kind == Kind::IpAddressPool && namespace(it) == wanted)
+            .any(|(kind, pool)| *kind == Kind::IpAddressPool && namespace(pool) == wanted)
     }
 
     /// Reads a ConfigMap together with the resources of one namespace.
@@ -34,10 +34,10 @@ impl ConfigObjects {
         let objects = self
             .objects
             .iter()
-            .filter(|(_, it)| namespace(it) == wanted);
+            .filter(|(_, object)| namespace(object) == wanted);
         config::load(&Sources {
             text,
-            objects: objects.map(|(kind, it)| object(*kind, it)).collect(),
+            objects: objects.map(|(kind, value)| object(*kind, value)).collect(),
         })
     }
 }
@@ -60,8 +60,11 @@ pub(crate) fn map_text(manifest: &Value) -> Result<String, String> {
     let texts = texts
         .into_iter()
         .flatten()
-        .map(|(key, it)| (key, it.into_bytes()));
-    let files = files.into_iter().flatten().map(|(key, it)| (key, it.0));
+        .map(|(key, content)| (key, content.into_bytes()));
+    let files = files
+        .into_iter()
+        .flatten()
+        .map(|(key, bytes)| (key, bytes.0));
     map::text(
         texts
             .chain(files)

@@ -40,7 +40,7 @@ impl Cell {
     }
 
     pub(crate) fn list(items: impl IntoIterator<Item = impl Display>) -> Self {
-        let items: Vec<_> = items.into_iter().map(|it| it.to_string()).collect();
+        let items: Vec<_> = items.into_iter().map(|item| item.to_string()).collect();
         Self::new(items.join(","), json!(items))
     }
 

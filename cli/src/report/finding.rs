@@ -16,7 +16,10 @@ pub(crate) enum Level {
 impl Level {
     /// The worst level of these findings. Notes do not count.
     pub(crate) fn of(findings: &[Finding]) -> Self {
-        findings.iter().map(|it| it.level).fold(Self::Ok, Self::max)
+        findings
+            .iter()
+            .map(|finding| finding.level)
+            .fold(Self::Ok, Self::max)
     }
 
     pub(crate) fn label(self) -> &'static str {

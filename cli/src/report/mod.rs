@@ -76,8 +76,10 @@ impl Section {
         key: &'static str,
         records: impl IntoIterator<Item = Vec<(&'static str, Cell)>>,
     ) -> Self {
-        let (mut columns, rows): (Vec<Vec<_>>, _) =
-            records.into_iter().map(|it| it.into_iter().unzip()).unzip();
+        let (mut columns, rows): (Vec<Vec<_>>, _) = records
+            .into_iter()
+            .map(|record| record.into_iter().unzip())
+            .unzip();
         Self {
             key,
             layout: Layout::Records,
@@ -93,7 +95,7 @@ impl Report {
         sections: Vec<Section>,
         mut findings: Vec<Finding>,
     ) -> Self {
-        findings.sort_by_key(|it| std::cmp::Reverse(it.level));
+        findings.sort_by_key(|finding| std::cmp::Reverse(finding.level));
         Self {
             kind,
             sections,

@@ -51,7 +51,11 @@ pub(crate) fn title(key: &str) -> String {
 
 pub(crate) fn render(report: &Report, options: Options) -> String {
     let mut blocks = Vec::new();
-    for section in report.sections.iter().filter(|it| !it.rows.is_empty()) {
+    for section in report
+        .sections
+        .iter()
+        .filter(|section| !section.rows.is_empty())
+    {
         match section.layout {
             Layout::Table { narrow } => blocks.push(table(section, narrow, options)),
             Layout::Records => blocks.extend(section.rows.iter().map(|row| record(section, row))),
@@ -128,7 +132,7 @@ fn record(section: &Section, row: &[Cell]) -> String {
         .columns
         .iter()
         .zip(row)
-        .filter(|(_, it)| !it.text.is_empty());
+        .filter(|(_, cell)| !cell.text.is_empty());
     let lines = fields.map(|(key, cell)| {
         format!(
             "{:<15}{}\n",
@@ -151,9 +155,9 @@ fn finding(finding: &Finding) -> String {
         finding
             .next
             .iter()
-            .map(|it| format!("  Next: {}\n", printable(it))),
+            .map(|step| format!("  Next: {}\n", printable(step))),
     );
-    out.extend(finding.docs.map(|it| format!("  See:  {it}\n")));
+    out.extend(finding.docs.map(|page| format!("  See:  {page}\n")));
     out
 }
 

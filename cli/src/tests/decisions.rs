@@ -10,16 +10,16 @@ use crate::views::{drain, drill};
 fn speaker(node: &str, hears: &[&str]) -> Value {
     let members: Value = hears
         .iter()
-        .map(|it| json!({"node": it, "alive": true, "hellosDropped": false}))
+        .map(|other| json!({"node": other, "alive": true, "hellosDropped": false}))
         .collect();
     json!({"node": node, "settled": true, "members": members, "links": [], "ips": []})
 }
 
 fn snapshot(speakers: &[Value]) -> Snapshot {
-    let speakers = speakers.iter().map(|it| {
+    let speakers = speakers.iter().map(|speaker| {
         (
-            objects::text(it, "/node").to_owned(),
-            from_value(it.clone()).unwrap(),
+            objects::text(speaker, "/node").to_owned(),
+            from_value(speaker.clone()).unwrap(),
         )
     });
     Snapshot {
@@ -39,7 +39,7 @@ fn gossip_blames_only_the_blocked_node() {
         let findings = network::gossip(&snapshot(speakers)).unwrap().findings;
         findings
             .into_iter()
-            .map(|it| it.subject)
+            .map(|finding| finding.subject)
             .collect::<Vec<_>>()
     };
     assert_eq!(blamed(&all), ["c"]);
@@ -55,7 +55,7 @@ fn drain_orders_by_preference_then_load_then_rank() {
         (5, 9, "bbbb"),
     ] {
         let candidates = [("a", 9), ("b", preference_of_b), ("c", 0)]
-            .map(|(node, it)| json!({"node": node, "preference": it}));
+            .map(|(node, other)| json!({"node": node, "preference": other}));
         let mut state = speaker("a", &[]);
         state["held"] = json!({"a": 4, "b": held_by_b, "c": 0});
         let view = |host| json!({"ip": format!("192.0.2.{host}"), "services": [], "owner": "a", "ineligible": {}, "candidates": candidates});

@@ -22,7 +22,11 @@ fn places(texts: &[&str]) -> Vec<String> {
             metallb: None,
         },
     );
-    report.findings.into_iter().map(|it| it.subject).collect()
+    report
+        .findings
+        .into_iter()
+        .map(|finding| finding.subject)
+        .collect()
 }
 
 #[test]

@@ -18,12 +18,12 @@ pub(crate) fn successors(view: &IpView) -> Vec<&str> {
     let others = || {
         view.candidates
             .iter()
-            .filter(|it| Some(&it.node) != view.owner.as_ref())
+            .filter(|candidate| Some(&candidate.node) != view.owner.as_ref())
     };
-    let best = others().map(|it| it.preference).max();
+    let best = others().map(|candidate| candidate.preference).max();
     others()
-        .filter(|it| Some(it.preference) == best)
-        .map(|it| it.node.as_str())
+        .filter(|candidate| Some(candidate.preference) == best)
+        .map(|candidate| candidate.node.as_str())
         .collect()
 }
 
@@ -33,7 +33,7 @@ fn forecast(speaker: &SpeakerState) -> Vec<(&IpView, Option<&str>)> {
         speaker
             .ips
             .iter()
-            .filter(|it| it.owner.as_ref() == Some(&speaker.node))
+            .filter(|view| view.owner.as_ref() == Some(&speaker.node))
     };
     let group = |view| {
         let mut nodes = successors(view);
@@ -69,7 +69,10 @@ fn forecast(speaker: &SpeakerState) -> Vec<(&IpView, Option<&str>)> {
 pub(crate) fn drain(snapshot: &Snapshot, node: &str) -> Report {
     let (mut rows, mut findings) = (Vec::new(), Vec::new());
     // A speaker that is older than the plugin shows neither loads nor candidates.
-    let speaker = snapshot.speakers.get(node).filter(|it| !it.held.is_empty());
+    let speaker = snapshot
+        .speakers
+        .get(node)
+        .filter(|speaker| !speaker.held.is_empty());
     let is_known = speaker.map_or(!snapshot.install.may_get_speaker(node), |state| {
         state.settled
     });
@@ -88,9 +91,11 @@ pub(crate) fn drain(snapshot: &Snapshot, node: &str) -> Report {
         rows.extend((!own.is_empty()).then(|| row(view.ip, &view.services, "spread", others)));
     }
     for (ip, services) in snapshot.holders() {
-        let (own, others): (Vec<_>, Vec<_>) = snapshot.exporters(ip).partition(|it| *it == node);
+        let (own, others): (Vec<_>, Vec<_>) = snapshot
+            .exporters(ip)
+            .partition(|exporter| *exporter == node);
         if !own.is_empty() {
-            let services: Vec<_> = services.iter().map(|it| it.key()).collect();
+            let services: Vec<_> = services.iter().map(|service| service.key()).collect();
             findings.extend(others.is_empty().then(|| stranded(ip, &services, None)));
             rows.push(row(ip, &services, "BGP", others));
         }
@@ -133,6 +138,6 @@ fn stranded(ip: IpAddr, services: &[String], why: Option<Unannounced>) -> Findin
         &names(services),
         format!("No other node can announce {ip}{cause}."),
     );
-    finding.next = why.map(|it| format!("{}.", it.next_step()));
+    finding.next = why.map(|reason| format!("{}.", reason.next_step()));
     finding.see(book::UNANNOUNCED)
 }

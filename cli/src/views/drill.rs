@@ -50,7 +50,7 @@ pub(crate) fn plan(snapshot: &Snapshot, service: &Service, wanted: Option<IpAddr
     ensure!(
         snapshot
             .view_of(ip)
-            .is_none_or(|it| !successors(it).is_empty()),
+            .is_none_or(|view| !successors(view).is_empty()),
         "no other node can announce {ip}; {hint}"
     );
     ensure!(
@@ -65,7 +65,7 @@ pub(crate) fn plan(snapshot: &Snapshot, service: &Service, wanted: Option<IpAddr
 
 /// The longest run of failed attempts.
 pub(crate) fn outage(attempts: &[Attempt]) -> Duration {
-    let runs = attempts.split(|it| it.connected);
+    let runs = attempts.split(|attempt| attempt.connected);
     runs.filter_map(|run| Some(run.last()?.at - run.first()?.at + PROBE_INTERVAL))
         .max()
         .unwrap_or_default()
@@ -87,18 +87,21 @@ pub(crate) fn report(
         ("to", Cell::optional(to)),
         (
             "connections",
-            Cell::known(attempts, |it| Cell::count(it.len())),
+            Cell::known(attempts, |attempts| Cell::count(attempts.len())),
         ),
         (
             "failed",
-            Cell::known(attempts, |it| {
-                Cell::count(it.iter().filter(|it| !it.connected).count())
+            Cell::known(attempts, |attempts| {
+                Cell::count(attempts.iter().filter(|attempt| !attempt.connected).count())
             }),
         ),
         (
             "outage",
-            Cell::known(attempts.map(outage), |it| {
-                Cell::new(format!("{} ms", it.as_millis()), json!(it.as_secs_f64()))
+            Cell::known(attempts.map(outage), |time| {
+                Cell::new(
+                    format!("{} ms", time.as_millis()),
+                    json!(time.as_secs_f64()),
+                )
             }),
         ),
     ];
@@ -111,7 +114,7 @@ pub(crate) fn report(
         );
     } else if attempts
         .and_then(<[_]>::last)
-        .is_some_and(|it| !it.connected)
+        .is_some_and(|attempt| !attempt.connected)
     {
         let message = "Connections still failed at the end of the drill. This machine or its router may ignore gratuitous ARP.";
         findings.push(
@@ -130,7 +133,7 @@ fn real_failure(snapshot: &Snapshot, service: &Service) -> Finding {
             .metadata
             .annotations
             .get(MARK_PODS)
-            .is_some_and(|it| it.trim().eq_ignore_ascii_case("false"));
+            .is_some_and(|value| value.trim().eq_ignore_ascii_case("false"));
     let planned = "This was a planned move. When a node fails, the speakers first need a fraction of a second to notice.";
     let key = service.key();
     match (service.is_local(), is_unmarked) {

@@ -14,7 +14,7 @@ const MAX_EVENTS: usize = 100;
 
 pub(crate) fn table(events: &[Value], now: Timestamp) -> Section {
     let mut events: Vec<_> = events.iter().collect();
-    events.sort_by_cached_key(|it| Reverse(event_time(it)));
+    events.sort_by_cached_key(|event| Reverse(event_time(event)));
     let rows = events.into_iter().take(MAX_EVENTS).map(|event| {
         let service = format!(
             "{}/{}",

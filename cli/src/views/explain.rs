@@ -54,7 +54,7 @@ pub(crate) fn service(
             .speakers
             .values()
             .flat_map(network::host)
-            .filter(|it| it.level == Problem),
+            .filter(|finding| finding.level == Problem),
     );
     findings.extend(service.ips().filter_map(|ip| {
         let problem = snapshot.view_of(ip)?.spread.as_ref()?.problem.as_ref()?;
@@ -134,8 +134,8 @@ pub(crate) fn unassigned(snapshot: &Snapshot, ip: IpAddr) -> Report {
     );
     let conflicts = config::pools(snapshot)
         .into_iter()
-        .flat_map(|it| it.findings)
-        .filter(|it| it.subject == subject);
+        .flat_map(|outcome| outcome.findings)
+        .filter(|finding| finding.subject == subject);
     Report::new(
         "Explanation",
         Vec::new(),
@@ -151,12 +151,12 @@ fn summary(service: &Service, verdict: &Finding) -> Record {
     request.extend(
         service
             .annotation(ADDRESS_POOL)
-            .map(|it| format!(" from pool {it}")),
+            .map(|pool| format!(" from pool {pool}")),
     );
     request.extend(
         service
             .annotation(ALLOW_SHARED_IP)
-            .map(|it| format!(", with sharing key {it}")),
+            .map(|key| format!(", with sharing key {key}")),
     );
     let policy = service.spec.external_traffic_policy.as_str();
     let meaning = match policy {
@@ -169,8 +169,8 @@ fn summary(service: &Service, verdict: &Finding) -> Record {
         Cell::optional(
             service
                 .condition(kind)
-                .filter(|it| it.status == "True")
-                .map(|it| &it.message),
+                .filter(|condition| condition.status == "True")
+                .map(|condition| &condition.message),
         )
     };
     vec![
@@ -193,36 +193,36 @@ fn summary(service: &Service, verdict: &Finding) -> Record {
 
 fn address(snapshot: &Snapshot, service: &Service, ip: IpAddr) -> Record {
     let (pool, view) = (snapshot.pool_of(ip), snapshot.view_of(ip));
-    let owner = view.map_or(snapshot.owner_of(ip), |it| it.owner.as_deref());
+    let owner = view.map_or(snapshot.owner_of(ip), |view| view.owner.as_deref());
     let is_unowned = (owner.is_none() && (view.is_some() || snapshot.owners.is_some()))
         || !node_roles::is_on_layer_2(snapshot, service, ip);
     let if_owned = |cell: Option<Cell>| match is_unowned {
         true => Cell::default(),
-        false => Cell::known(cell, |it| it),
+        false => Cell::known(cell, |cell| cell),
     };
-    let ownership = view.and_then(|it| it.ownership.as_ref());
-    let since = ownership.and_then(|it| {
+    let ownership = view.and_then(|view| view.ownership.as_ref());
+    let since = ownership.and_then(|ownership| {
         snapshot
             .now
-            .checked_sub(Duration::from_secs(it.since_seconds))
+            .checked_sub(Duration::from_secs(ownership.since_seconds))
             .ok()
     });
     let since = since.or_else(|| snapshot.owners.as_ref()?.get(&ip)?.since);
     let others = view
         .into_iter()
-        .flat_map(|it| &it.services)
-        .filter(|it| **it != service.key());
+        .flat_map(|view| &view.services)
+        .filter(|other| **other != service.key());
     vec![
         ("address", Cell::text(ip)),
         (
             "pool",
             Cell::known(snapshot.accepted.as_ref(), |_| {
-                Cell::optional(pool.map(|it| &it.name))
+                Cell::optional(pool.map(|pool| &pool.name))
             }),
         ),
         (
             "choice",
-            Cell::optional(pool.map(|it| choice(service, it, ip))),
+            Cell::optional(pool.map(|pool| choice(service, pool, ip))),
         ),
         ("sharedWith", Cell::list(others)),
         ("owner", if_owned(owner.map(Cell::text))),
@@ -230,19 +230,19 @@ fn address(snapshot: &Snapshot, service: &Service, ip: IpAddr) -> Record {
             "spreadOver",
             Cell::list(
                 view.iter()
-                    .flat_map(|it| &it.spread)
-                    .flat_map(|it| &it.nodes),
+                    .flat_map(|view| &view.spread)
+                    .flat_map(|spread| &spread.nodes),
             ),
         ),
         ("interfaces", if_owned(ownership.map(interfaces))),
         (
             "since",
-            if_owned(since.map(|it| Cell::since(Some(it), snapshot.now))),
+            if_owned(since.map(|time| Cell::since(Some(time), snapshot.now))),
         ),
         ("cause", if_owned(ownership.map(cause))),
         (
             "lastRequest",
-            if_owned(ownership.map(|it| last_request(it, ip))),
+            if_owned(ownership.map(|ownership| last_request(ownership, ip))),
         ),
     ]
 }
@@ -251,16 +251,21 @@ fn address(snapshot: &Snapshot, service: &Service, ip: IpAddr) -> Record {
 fn choice(service: &Service, pool: &Pool, ip: IpAddr) -> &'static str {
     let names_ip = |list: &str| {
         list.split([',', ' '])
-            .any(|it| ferrolb_core::range::address(it).ok() == Some(ip))
+            .any(|word| ferrolb_core::range::address(word).ok() == Some(ip))
     };
     let is_refused = service
         .condition(ALLOCATED)
-        .is_some_and(|it| it.status != "True");
+        .is_some_and(|condition| condition.status != "True");
     if service.requested_ips().is_some_and(names_ip) {
         "the Service requests this address"
     } else if service.annotation(ADDRESS_POOL) == Some(&pool.name) {
         "the Service requests this pool, and the address was available"
-    } else if service.metadata.annotations.values().any(|it| names_ip(it)) {
+    } else if service
+        .metadata
+        .annotations
+        .values()
+        .any(|value| names_ip(value))
+    {
         "another annotation of the Service names this address"
     } else if service
         .spec
@@ -305,12 +310,12 @@ fn last_request(ownership: &Ownership, ip: IpAddr) -> Cell {
     let words = ownership
         .last_request
         .as_ref()
-        .map_or("none".to_owned(), |it| {
-            let sender = it
+        .map_or("none".to_owned(), |request| {
+            let sender = request
                 .node
                 .as_ref()
-                .map_or(it.mac.clone(), |node| format!("node {node}"));
-            format!("{protocol} from {sender}, {} ago", age(it.seconds_ago))
+                .map_or(request.mac.clone(), |node| format!("node {node}"));
+            format!("{protocol} from {sender}, {} ago", age(request.seconds_ago))
         });
     Cell::new(words, json!(ownership.last_request))
 }
@@ -322,14 +327,16 @@ fn how_to_test(snapshot: &Snapshot, service: &Service) -> Option<Finding> {
     test += match snapshot
         .speakers
         .values()
-        .flat_map(|it| &it.forwarding)
+        .flat_map(|speaker| &speaker.forwarding)
         .any(|view| view.active || view.features.contains(&Feature::Ping))
     {
         true => "Ping reaches only the owner, not the Service.",
         false => "A Service does not answer ping.",
     };
     let ip = service.ips().next()?;
-    let ownership = snapshot.view_of(ip).and_then(|it| it.ownership.as_ref());
+    let ownership = snapshot
+        .view_of(ip)
+        .and_then(|view| view.ownership.as_ref());
     // The speaker keeps only the last request, so a node's request says nothing about clients.
     let finding = match ownership.map(|owner| &owner.last_request) {
         Some(None) => Note.finding("NoClientRequest", &service.key(), format!(

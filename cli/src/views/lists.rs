@@ -44,8 +44,11 @@ pub(crate) fn services(snapshot: &Snapshot, filter: &Filter) -> Report {
             .collect();
         let nodes = snapshot.announcers(service);
         let is_wanted = (!filter.problems || verdict.level >= Level::Warning)
-            && filter.pool.as_ref().is_none_or(|it| pools.contains(it))
-            && filter.node.as_deref().is_none_or(|it| nodes.contains(it));
+            && filter.pool.as_ref().is_none_or(|pool| pools.contains(pool))
+            && filter
+                .node
+                .as_deref()
+                .is_none_or(|node| nodes.contains(node));
         is_wanted.then(|| {
             worst = worst.max(verdict.level);
             [
@@ -89,11 +92,15 @@ pub(crate) fn services(snapshot: &Snapshot, filter: &Filter) -> Report {
 
 pub(crate) fn pools(snapshot: &Snapshot) -> Report {
     let rows = snapshot.config().into_iter().flat_map(|config| {
-        config.pools.iter().flat_map(move |it| {
-            let families: BTreeSet<_> = it.ranges.iter().map(|range| range.family()).collect();
+        config.pools.iter().flat_map(move |configured| {
+            let families: BTreeSet<_> = configured
+                .ranges
+                .iter()
+                .map(|range| range.family())
+                .collect();
             families
                 .into_iter()
-                .map(move |family| pool(snapshot, config, it, family))
+                .map(move |family| pool(snapshot, config, configured, family))
         })
     });
     let columns = [
@@ -116,32 +123,32 @@ fn pool(snapshot: &Snapshot, config: &Config, pool: &Pool, family: Family) -> [C
     let state = snapshot
         .controller
         .iter()
-        .flat_map(|it| &it.pools)
-        .find(|it| it.name == pool.name && it.family == family.to_string());
+        .flat_map(|controller| &controller.pools)
+        .find(|usage| usage.name == pool.name && usage.family == family.to_string());
     let count = |field: fn(&PoolState) -> &String| {
-        Cell::known(state.map(field), |it| {
-            Cell::new(config::amount(it), json!(it))
+        Cell::known(state.map(field), |digits| {
+            Cell::new(config::amount(digits), json!(digits))
         })
     };
     let layer_2 = config
         .l2_advertisements
         .iter()
-        .filter(|it| it.pools.selects(pool))
-        .map(|it| ("L2", &it.name));
+        .filter(|advertisement| advertisement.pools.selects(pool))
+        .map(|advertisement| ("L2", &advertisement.name));
     let bgp = config
         .bgp
         .advertisements
         .iter()
-        .filter(|it| it.pools.selects(pool))
-        .map(|it| ("BGP", &it.name));
+        .filter(|advertisement| advertisement.pools.selects(pool))
+        .map(|advertisement| ("BGP", &advertisement.name));
     let (protocols, advertisements): (BTreeSet<_>, Vec<_>) = layer_2.chain(bgp).unzip();
     [
         Cell::text(&pool.name),
         Cell::text(family),
-        Cell::list(pool.ranges.iter().filter(|it| it.family() == family)),
-        count(|it| &it.used),
-        count(|it| &it.withheld),
-        count(|it| &it.free),
+        Cell::list(pool.ranges.iter().filter(|range| range.family() == family)),
+        count(|usage| &usage.used),
+        count(|usage| &usage.withheld),
+        count(|usage| &usage.free),
         Cell::list(protocols),
         Cell::text(match (pool.auto_assign, &pool.service_allocation) {
             (false, _) => "on-request",
@@ -153,7 +160,11 @@ fn pool(snapshot: &Snapshot, config: &Config, pool: &Pool, family: Family) -> [C
 }
 
 pub(crate) fn nodes(snapshot: &Snapshot) -> Report {
-    let rows = snapshot.nodes.iter().flatten().map(|it| node(snapshot, it));
+    let rows = snapshot
+        .nodes
+        .iter()
+        .flatten()
+        .map(|member| node(snapshot, member));
     let columns = [
         "name",
         "status",
@@ -178,7 +189,7 @@ fn node(snapshot: &Snapshot, node: &Node) -> [Cell; 8] {
     let (pod, state) = (install.speaker_on(name), snapshot.speakers.get(name));
     let reported = |cell: Option<Cell>| match install.pods.is_some() && pod.is_none() {
         true => Cell::default(),
-        false => Cell::known(cell, |it| it),
+        false => Cell::known(cell, |cell| cell),
     };
     [
         Cell::text(name),
@@ -187,30 +198,33 @@ fn node(snapshot: &Snapshot, node: &Node) -> [Cell; 8] {
             Some(why) => Cell::optional(json!(why)["reason"].as_str()).at(Level::Note),
             None => Cell::text("Eligible").at(Level::Ok),
         },
-        reported(pod.map(|it| match is_ready(it) {
+        reported(pod.map(|pod| match is_ready(pod) {
             true => Cell::text("Ready").at(Level::Ok),
             false => Cell::text("NotReady").at(Level::Warning),
         })),
         reported(
             state
-                .and_then(|it| it.held.get(name))
-                .map(|it| Cell::count(*it)),
+                .and_then(|speaker| speaker.held.get(name))
+                .map(|held| Cell::count(*held)),
         ),
-        reported(state.map(|it| Cell::count(1 + it.members.iter().filter(|it| it.alive).count()))),
-        reported(state.map(|it| {
+        reported(state.map(|speaker| {
+            Cell::count(1 + speaker.members.iter().filter(|member| member.alive).count())
+        })),
+        reported(state.map(|speaker| {
             Cell::list(
-                it.links
+                speaker
+                    .links
                     .iter()
-                    .filter(|it| it.unsuitable.is_none())
-                    .map(|it| &it.name),
+                    .filter(|link| link.unsuitable.is_none())
+                    .map(|link| &link.name),
             )
         })),
         reported(pod.map(version_of).map(Cell::text)),
-        reported(state.map(|it| {
+        reported(state.map(|speaker| {
             Cell::list(
-                it.links
-                    .iter()
-                    .filter_map(|it| Some(format!("{} ({})", it.name, it.unsuitable.as_ref()?))),
+                speaker.links.iter().filter_map(|link| {
+                    Some(format!("{} ({})", link.name, link.unsuitable.as_ref()?))
+                }),
             )
         })),
     ]
@@ -226,10 +240,16 @@ pub(crate) fn peers(snapshot: &Snapshot) -> Report {
 }
 
 pub(super) fn sessions(snapshot: &Snapshot) -> Section {
-    let peers = snapshot.config().into_iter().flat_map(|it| &it.bgp.peers);
+    let peers = snapshot
+        .config()
+        .into_iter()
+        .flat_map(|config| &config.bgp.peers);
     let rows = peers.flat_map(|peer| {
         snapshot.bgp.iter().flatten().filter_map(|report| {
-            let state = report.sessions.iter().find(|it| it.peer == peer.name)?;
+            let state = report
+                .sessions
+                .iter()
+                .find(|session| session.peer == peer.name)?;
             Some(session(peer, &report.node, state))
         })
     });
@@ -270,6 +290,6 @@ fn findings(checks: impl IntoIterator<Item = Option<Outcome>>) -> Vec<Finding> {
     checks
         .into_iter()
         .flatten()
-        .flat_map(|it| it.findings)
+        .flat_map(|outcome| outcome.findings)
         .collect()
 }

@@ -20,20 +20,27 @@ use crate::report::finding::Level;
 type Role = (Cell, Cell);
 
 pub(super) fn is_on_layer_2(snapshot: &Snapshot, service: &Service, ip: IpAddr) -> bool {
-    snapshot.config().is_none_or(|it| {
-        it.pool_of(ip).is_some() && it.protocols(ip, &service.metadata.labels) != Protocols::Bgp
+    snapshot.config().is_none_or(|config| {
+        config.pool_of(ip).is_some()
+            && config.protocols(ip, &service.metadata.labels) != Protocols::Bgp
     })
 }
 
 pub(super) fn table(snapshot: &Snapshot, service: &Service, slices: Option<&[Value]>) -> Section {
     let mut rows = Vec::new();
     for ip in service.ips() {
-        let (view, counts) = (snapshot.view_of(ip), slices.map(|it| endpoints(it, ip)));
-        let mut nodes: BTreeSet<&str> = counts.iter().flat_map(|it| it.keys().copied()).collect();
+        let (view, counts) = (
+            snapshot.view_of(ip),
+            slices.map(|slices| endpoints(slices, ip)),
+        );
+        let mut nodes: BTreeSet<&str> = counts
+            .iter()
+            .flat_map(|counts| counts.keys().copied())
+            .collect();
         nodes.extend(snapshot.install.speaker_nodes());
         nodes.extend(
             view.iter()
-                .flat_map(|it| it.ineligible.keys().map(String::as_str)),
+                .flat_map(|view| view.ineligible.keys().map(String::as_str)),
         );
         nodes.retain(|_| is_on_layer_2(snapshot, service, ip));
         let on_lan = nodes
@@ -41,7 +48,7 @@ pub(super) fn table(snapshot: &Snapshot, service: &Service, slices: Option<&[Val
             .map(|node| (node, "L2", layer_2(snapshot, ip, node)));
         let routed = snapshot
             .routes(ip)
-            .map(|(node, it)| (node, "BGP", bgp(it, node)));
+            .map(|(node, outcome)| (node, "BGP", bgp(outcome, node)));
         rows.extend(on_lan.chain(routed).map(|(node, protocol, (role, why))| {
             let endpoints = Cell::known(counts.as_ref(), |counts| {
                 let (ready, total) = counts.get(node).copied().unwrap_or_default();
@@ -73,7 +80,7 @@ fn layer_2(snapshot: &Snapshot, ip: IpAddr, node: &str) -> Role {
         return (Cell::default(), Cell::text("endpoints outside the cluster"));
     }
     let Some(view) = snapshot.view_of(ip) else {
-        let owner = snapshot.owner_of(ip).filter(|it| *it == node);
+        let owner = snapshot.owner_of(ip).filter(|owner| *owner == node);
         let role = Cell::known(owner, |_| Cell::text("owner").at(Level::Ok));
         return (role, Cell::known(owner, |_| Cell::default()));
     };
@@ -84,8 +91,8 @@ fn layer_2(snapshot: &Snapshot, ip: IpAddr, node: &str) -> Role {
     if view
         .spread
         .iter()
-        .flat_map(|it| &it.nodes)
-        .any(|it| it == node)
+        .flat_map(|spread| &spread.nodes)
+        .any(|serving| serving == node)
     {
         return (
             Cell::text("serving").at(Level::Ok),
@@ -109,13 +116,17 @@ fn standby(view: &IpView, node: &str) -> Option<&'static str> {
     let own = view
         .candidates
         .iter()
-        .find(|it| it.node == node)?
+        .find(|candidate| candidate.node == node)?
         .preference;
     Some(if view.owner.is_none() {
         "eligible"
     } else if own < 0 {
         "takes over only if no other node can"
-    } else if view.candidates.iter().any(|it| it.preference > own) {
+    } else if view
+        .candidates
+        .iter()
+        .any(|candidate| candidate.preference > own)
+    {
         "another node is preferred"
     } else {
         "can take over if the owner fails"
@@ -133,7 +144,7 @@ fn bgp(outcome: &Outcome, node: &str) -> Role {
     let routes = outcome
         .exports
         .iter()
-        .map(|it| format!("/{} to {}", it.length, it.peer));
+        .map(|export| format!("/{} to {}", export.length, export.peer));
     (
         Cell::text("exports").at(Level::Ok),
         Cell::text(names(routes.chain(obstacle))),

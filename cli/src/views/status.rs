@@ -67,7 +67,7 @@ fn installation(snapshot: &Snapshot) -> Checks {
     }
     let is_routed_only = snapshot
         .config()
-        .is_some_and(|it| it.l2_advertisements.is_empty());
+        .is_some_and(|config| config.l2_advertisements.is_empty());
     if !is_routed_only || install.workload(Component::Speaker).is_some() {
         checks.push(("speakers", pods::component(install, Component::Speaker)));
         checks.push(("gossip", network::gossip(snapshot)));
@@ -92,17 +92,19 @@ fn report(kind: &'static str, checks: Checks) -> Report {
     let rows = checks.iter().map(|(name, outcome)| {
         [
             Cell::text(name),
-            Cell::known(outcome.as_ref(), |it| Cell::result(Level::of(&it.findings))),
-            Cell::known(outcome.as_ref(), |it| Cell::text(&it.summary)),
+            Cell::known(outcome.as_ref(), |outcome| {
+                Cell::result(Level::of(&outcome.findings))
+            }),
+            Cell::known(outcome.as_ref(), |outcome| Cell::text(&outcome.summary)),
         ]
     });
     let table = Section::table("checks", ["check", "result", "summary"], 3, rows);
     let is_complete = checks
         .iter()
-        .all(|(name, it)| it.is_some() || OPTIONAL.contains(name));
+        .all(|(name, outcome)| outcome.is_some() || OPTIONAL.contains(name));
     let findings = checks
         .into_iter()
-        .filter_map(|(_, it)| it)
-        .flat_map(|it| it.findings);
+        .filter_map(|(_, outcome)| outcome)
+        .flat_map(|outcome| outcome.findings);
     Report::new(kind, vec![table], findings.collect()).requires(is_complete.then_some(()))
 }

@@ -82,7 +82,10 @@ fn precheck_lists_only_the_differences_that_apply() {
     mock.list("l2advertisements", &[object(json!({}))]);
     mock.announce("True", "");
     let text = mock.expect("check --pre", 4, &["--metallb-namespace=old"]);
-    assert!(special.iter().all(|it| !text.contains(it)), "{text}");
+    assert!(
+        special.iter().all(|character| !text.contains(character)),
+        "{text}"
+    );
 }
 
 #[test]

@@ -24,7 +24,7 @@ fn context_exec_plugin_and_flags_shape_the_request() {
         assert!(
             requests
                 .iter()
-                .any(|it| parts.iter().all(|part| it.contains(part))),
+                .any(|request| parts.iter().all(|part| request.contains(part))),
             "{requests:?}"
         );
     }

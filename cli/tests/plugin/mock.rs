@@ -46,7 +46,7 @@ impl Running {
         (&mut self.1)
             .lines()
             .map(Result::unwrap)
-            .find(|it| !it.is_empty())
+            .find(|line| !line.is_empty())
             .unwrap()
     }
 }

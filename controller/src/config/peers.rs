@@ -55,7 +55,9 @@ pub fn password(
         Some(Ok(_)) => format!("the password {QUOTABLE}"),
         Some(Err(problem)) => problem,
     };
-    let kept = before.filter(|it| matches!(it, Password::Set(_))).cloned();
+    let kept = before
+        .filter(|password| matches!(password, Password::Set(_)))
+        .cloned();
     (
         kept.unwrap_or_else(|| Password::Unavailable(problem.clone())),
         Some(problem),

@@ -266,7 +266,7 @@ fn stay_in_dispute(
         let mut chosen = choice.addresses.iter();
         chosen.all(|other| Family::of(*other) != Family::of(*ip))
     };
-    let disputed = released.iter().filter(in_dispute).map(|it| it.ip);
+    let disputed = released.iter().filter(in_dispute).map(|release| release.ip);
     let staying: Vec<IpAddr> = disputed.filter(is_missing).collect();
     if !staying.is_empty() {
         let kept = [&choice.addresses[..], &staying].concat();

@@ -91,7 +91,7 @@ impl Verdicts {
         let replying = self
             .probes
             .values()
-            .filter(|it| **it == KubeletReply::Replied);
+            .filter(|reply| **reply == KubeletReply::Replied);
         let is_majority = (witnesses.len() - replying.count()) * 2 > speakers.len();
         let needed = WITNESSES.min(speakers.len().saturating_sub(1));
         let nodes = witnesses.into_iter().map(|(node, by)| SilentNode {
@@ -157,7 +157,11 @@ mod tests {
     }
 
     fn all(verdicts: &Verdicts) -> Vec<Verdict> {
-        verdicts.nodes().iter().map(|it| it.verdict).collect()
+        verdicts
+            .nodes()
+            .iter()
+            .map(|silent| silent.verdict)
+            .collect()
     }
 
     #[test]

@@ -57,7 +57,7 @@ async fn serve(
     while discovery.next().await.is_empty() {}
     let (sender, flags) = watch::channel(Flags::new());
     let sink = |change: Change<BgpReport>| {
-        let flag = |it: &BgpReport| (it.node.clone(), it.is_failed);
+        let flag = |report: &BgpReport| (report.node.clone(), report.is_failed);
         sender.send_modify(|flags| match &change {
             Change::Apply(report) => flags.extend([flag(report)]),
             Change::Delete(key) => drop(flags.remove(&*key.name)),

@@ -70,7 +70,7 @@ async fn write(
     let api: Api<Secret> = Api::namespaced(client.clone(), &namespaces.own);
     let mut secret = api.get_opt(BGP).await?.unwrap_or_default();
     let before: Passwords = entry(&secret, PASSWORDS_KEY)
-        .and_then(|it| serde_json::from_str(it).ok())
+        .and_then(|json| serde_json::from_str(json).ok())
         .unwrap_or_default();
     let (mut passwords, mut problems) = (Passwords::new(), BTreeSet::new());
     for peer in peers {
@@ -79,7 +79,8 @@ async fn write(
             None => None,
         };
         let (password, problem) = password(peer, of_secret, before.get(&peer.name));
-        problems.extend(problem.map(|it| format!("BGPPeer {}: {it}", Quoted(&peer.name))));
+        problems
+            .extend(problem.map(|problem| format!("BGPPeer {}: {problem}", Quoted(&peer.name))));
         passwords.insert(peer.name.clone(), password);
     }
     if passwords != before {

@@ -187,7 +187,7 @@ fn a_failed_node_breaks_only_its_own_share_and_returns_harmlessly() {
     let mut cluster = Cluster::default();
     cluster.tell_all(&ALL, &spread(0, &ALL));
     let before = cluster.connect(0);
-    let share = |node| before.iter().filter(|it| **it == node).count();
+    let share = |node| before.iter().filter(|owner| **owner == node).count();
     assert!(
         ALL.iter().all(|node| (28..=58).contains(&share(*node))),
         "{:?}",

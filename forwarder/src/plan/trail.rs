@@ -36,8 +36,8 @@ impl Trail {
         let via = |ttl| {
             next_hops
                 .clone()
-                .find(|it| it.0 == ttl)
-                .map(|it| Hop::Via(it.1))
+                .find(|hop| hop.0 == ttl)
+                .map(|hop| Hop::Via(hop.1))
         };
         let is_here =
             |ttl| via(ttl) == via(ttl - 1) || (ttl < SEARCH_TTL - 1 && via(ttl) == via(SEARCH_TTL));

@@ -119,7 +119,9 @@ pub fn node(node: &Node) -> NodeView {
         name: node.name_any(),
         labels: node.labels().clone(),
         taints: taints.map(|taint| taint.key.clone()).collect(),
-        trouble: troubles.into_iter().find_map(|(has, it)| has.then_some(it)),
+        trouble: troubles
+            .into_iter()
+            .find_map(|(has, trouble)| has.then_some(trouble)),
         shutting_down,
     }
 }
@@ -191,8 +193,8 @@ mod tests {
                           endpoint("c", false, false), endpoint("a", true, true)],
         })))
         .unwrap();
-        let mut expected =
-            [("a", false), ("b", true)].map(|(node, it)| Endpoint::new(Some(node), it));
+        let mut expected = [("a", false), ("b", true)]
+            .map(|(node, terminating)| Endpoint::new(Some(node), terminating));
         expected.sort_unstable();
         assert_eq!(view.serving, expected);
     }

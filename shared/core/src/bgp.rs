@@ -43,7 +43,10 @@ pub const QUOTABLE: &str =
 /// Whether BIRD can take this text. Its strings have no escapes, and Linux limits MD5 keys to 80 bytes.
 #[must_use]
 pub fn is_quotable(text: &str) -> bool {
-    (1..=80).contains(&text.len()) && !text.chars().any(|it| it == '"' || it.is_control())
+    (1..=80).contains(&text.len())
+        && !text
+            .chars()
+            .any(|character| character == '"' || character.is_control())
 }
 
 /// The addresses for which a node has the same outcome.

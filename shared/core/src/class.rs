@@ -50,7 +50,9 @@ mod tests {
 
     #[test]
     fn default_class_adds_services_without_a_class() {
-        let served = |it: Classes| [None, Some("ours"), Some("other")].map(|class| it.serve(class));
+        let served = |classes: Classes| {
+            [None, Some("ours"), Some("other")].map(|class| classes.serve(class))
+        };
         assert_eq!(served(Classes::Unset), [true, false, false]);
         assert_eq!(served(Classes::Only("ours".into())), [false, true, false]);
         assert_eq!(

@@ -272,7 +272,7 @@ impl Unannounced {
             by_reason.entry(reason).or_default().push(node);
         }
         let furthest = by_reason.keys().next_back();
-        let furthest = furthest.map_or(UnannouncedReason::NotSelected, |it| (*it).into());
+        let furthest = furthest.map_or(UnannouncedReason::NotSelected, |why| (*why).into());
         let nodes = by_reason.into_iter().rev();
         let nodes = nodes.map(|(reason, nodes)| NodesByReason {
             reason: reason.clone(),

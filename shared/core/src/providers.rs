@@ -87,7 +87,7 @@ pub fn assigns(provider: &str, object: &Value) -> bool {
         let list = spec.pointer(&format!("/template/spec/containers/0/{field}"));
         list.and_then(Value::as_array).into_iter().flatten()
     };
-    let is_on = |it: &Value| it["name"] == KUBE_VIP.1 && it["value"] == "true";
+    let is_on = |variable: &Value| variable["name"] == KUBE_VIP.1 && variable["value"] == "true";
     if provider == KUBE_VIP.0 && !of_container("env").any(is_on) {
         return false;
     }

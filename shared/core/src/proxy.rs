@@ -52,7 +52,9 @@ impl ProxyHealth {
 /// nodes run kube-proxy.
 #[must_use]
 pub fn failing(nodes: &BTreeMap<&NodeName, ProxyHealth>) -> BTreeSet<NodeName> {
-    let absent = nodes.values().filter(|it| **it == ProxyHealth::Absent);
+    let absent = nodes
+        .values()
+        .filter(|health| **health == ProxyHealth::Absent);
     let is_expected = absent.count() * 2 <= nodes.len();
     let failing = nodes.iter().filter(|(_, health)| match health {
         ProxyHealth::Healthy => false,

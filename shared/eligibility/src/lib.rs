@@ -218,7 +218,7 @@ impl Eligibility {
     /// The Services that have an IP.
     pub fn services_of(&self, ip: IpAddr) -> impl Iterator<Item = &ServiceView> {
         let from = self.services_of.range((ip, first_key())..);
-        let of_ip = from.take_while(move |(it, _)| *it == ip);
+        let of_ip = from.take_while(move |(held, _)| *held == ip);
         of_ip.filter_map(move |(_, key)| self.service(key))
     }
 

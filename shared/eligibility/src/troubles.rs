@@ -69,10 +69,9 @@ impl Troubles {
     #[must_use]
     pub fn is_due(&self, now: Instant) -> bool {
         self.is_stale
-            || self
-                .nodes
-                .values()
-                .any(|it| matches!(it, (Fitness::Troubled(_), Some(until)) if now >= *until))
+            || self.nodes.values().any(
+                |fitness| matches!(fitness, (Fitness::Troubled(_), Some(until)) if now >= *until),
+            )
     }
 
     /// Judges all nodes again.
@@ -98,6 +97,8 @@ impl Troubles {
     /// A node's fitness at the last update.
     #[must_use]
     pub fn fitness(&self, node: &str) -> Fitness {
-        self.nodes.get(node).map_or(Fitness::Fit, |(it, _)| *it)
+        self.nodes
+            .get(node)
+            .map_or(Fitness::Fit, |(fitness, _)| *fitness)
     }
 }

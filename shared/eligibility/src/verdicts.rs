@@ -92,7 +92,8 @@ fn by_node<'e>(
     endpoints: impl Iterator<Item = &'e Endpoint>,
 ) -> BTreeMap<Endpoint, Served> {
     let hashes = nodes.keys().map(|name| Endpoint::new(Some(name), false));
-    let mut by_node: BTreeMap<Endpoint, Served> = hashes.map(|it| (it, Served::No)).collect();
+    let mut by_node: BTreeMap<Endpoint, Served> =
+        hashes.map(|endpoint| (endpoint, Served::No)).collect();
     for endpoint in endpoints {
         if let Some(best) = by_node.get_mut(&endpoint.ready()) {
             *best = (*best).max(match endpoint.is_terminating() {

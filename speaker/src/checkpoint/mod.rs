@@ -76,7 +76,9 @@ fn write_desired<S: Serializer>(desired: &DesiredIps, to: S) -> Result<S::Ok, S:
         let nodes = desired.nodes.iter();
         let nodes = nodes.filter(|(_, node)| node.ineligible.is_none());
         let desired = DesiredIp {
-            nodes: nodes.map(|(name, it)| (name.clone(), it.clone())).collect(),
+            nodes: nodes
+                .map(|(name, node)| (name.clone(), node.clone()))
+                .collect(),
             ..*desired
         };
         let text = serde_json::to_string(&desired).map_err(S::Error::custom)?;
@@ -128,8 +130,10 @@ mod tests {
             written: 1_766_000_000,
             peers: [([192, 0, 2, 1], 9618).into()].into(),
             networks: vec!["10.77.0.0/16".parse().unwrap()],
-            desired: (0..ips).map(|it| (ip(it), desired(it))).collect(),
-            claims: (0..ips).map(|it| (ip(it), 3)).collect(),
+            desired: (0..ips)
+                .map(|number| (ip(number), desired(number)))
+                .collect(),
+            claims: (0..ips).map(|number| (ip(number), 3)).collect(),
         }
     }
 

@@ -52,7 +52,7 @@ impl Checkpointer {
             self.used = true;
             let desired = former.desired.iter();
             return desired
-                .map(|(ip, it)| (*ip, Some(Arc::clone(it))))
+                .map(|(ip, desired)| (*ip, Some(Arc::clone(desired))))
                 .collect();
         }
         let mut changes = cluster.policy.update(now);

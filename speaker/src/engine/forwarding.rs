@@ -121,7 +121,12 @@ impl Forwarding {
         now: Instant,
     ) {
         for ip in &touched.ips {
-            match state.candidates.desired().get(ip).and_then(|it| it.spread) {
+            match state
+                .candidates
+                .desired()
+                .get(ip)
+                .and_then(|desired| desired.spread)
+            {
                 Some(_) => self.annotated.insert(*ip),
                 None => self.annotated.remove(ip),
             };
@@ -188,6 +193,6 @@ impl Forwarding {
     fn status(&self) -> Status<'_> {
         self.enabled
             .as_ref()
-            .map_or(Status::Off, |it| it.health.status(Instant::now()))
+            .map_or(Status::Off, |enabled| enabled.health.status(Instant::now()))
     }
 }

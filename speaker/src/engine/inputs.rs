@@ -59,7 +59,8 @@ impl Engine {
     /// Gossip reported a change.
     pub(super) fn view_changed(&mut self, view: Arc<View>) {
         let live = view.members.values().filter(|member| member.alive);
-        let proxies = live.filter_map(|it| Some((&it.node, gossip_keys::read_proxy(&it.state)?)));
+        let proxies =
+            live.filter_map(|member| Some((&member.node, gossip_keys::read_proxy(&member.state)?)));
         self.cluster
             .policy
             .troubles
@@ -180,8 +181,9 @@ impl Engine {
                     // For the node's own address its kernel answers, also without a speaker.
                     Some(node) if state.candidates.desired().contains_key(&seen.ip) => {
                         let session = state.monitor.table.session(node);
-                        let is_silent =
-                            session.is_some_and(|it| it.is_retrying() || it.are_hellos_dropped());
+                        let is_silent = session.is_some_and(|session| {
+                            session.is_retrying() || session.are_hellos_dropped()
+                        });
                         answers.reply(node, is_silent, seen.at);
                     }
                     _ => {}

@@ -116,8 +116,8 @@ impl LocalLinks {
         let view = |link: &LinkView| {
             let is_used = used.iter().any(|used| used.name == link.name);
             let held_down = || "its carrier has just returned".to_owned();
-            let known = self.suitable.iter().find(|it| it.name == link.name);
-            let error = known.and_then(|it| self.failed.get(&it.index));
+            let known = self.suitable.iter().find(|local| local.name == link.name);
+            let error = known.and_then(|local| self.failed.get(&local.index));
             let unsuitable = link.unsuitable.as_ref().or(error).cloned();
             LinkView {
                 unsuitable: unsuitable.or_else(|| (!is_used).then(held_down)),
@@ -212,7 +212,7 @@ mod tests {
             let unsuitable = local
                 .views(&used)
                 .into_iter()
-                .filter(|it| it.unsuitable.is_some());
+                .filter(|link| link.unsuitable.is_some());
             assert_eq!(unsuitable.count(), local.over_limit());
         }
     }
@@ -234,7 +234,9 @@ mod tests {
             ("docker0", "192.0.2.101/32"),
         ];
         let links: Links = (1..).zip(links.map(link)).collect();
-        let published = addresses(&links).into_iter().map(|it| it.to_string());
+        let published = addresses(&links)
+            .into_iter()
+            .map(|address| address.to_string());
         assert!(published.eq(["192.0.2.100/24", "192.0.2.101/32"]));
     }
 
@@ -244,11 +246,11 @@ mod tests {
         let (bond, port, mac) = (u32::MAX - 2, u32::MAX - 1, Mac([2, 0, 0, 0, 0, 9]));
         links
             .entry(port)
-            .and_modify(|it| (it.master, it.mac) = (Some(bond), mac));
+            .and_modify(|link| (link.master, link.mac) = (Some(bond), mac));
         let mut local = LocalLinks::new(Patterns::default());
         local.update(&links);
         assert!(local.bond_macs.is_empty(), "a bridge rewrites nothing");
-        links.entry(bond).and_modify(|it| it.bond = true);
+        links.entry(bond).and_modify(|link| link.bond = true);
         local.update(&links);
         assert_eq!(local.bond_macs, [mac].into());
     }

@@ -139,7 +139,9 @@ impl Engine {
             self.agent.next_timeout(),
             self.silent_nodes.watch.next_timeout(),
         );
-        let deadline = next_probe.map_or(deadline, |it| it.min(deadline)).into();
+        let deadline = next_probe
+            .map_or(deadline, |probe| probe.min(deadline))
+            .into();
         let leaving = self.agent.state().leaving;
         // A mute node waits for hellos to be answered until it may answer again itself. Otherwise
         // they can wait for the next turn.

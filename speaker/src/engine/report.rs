@@ -105,7 +105,7 @@ impl ReportSources<'_> {
         let state = self.agent.state();
         let used = state.links;
         let held_down = self.links.lan_links().into_iter();
-        let held_down = held_down.filter(|link| used.iter().all(|it| it.index != link.index));
+        let held_down = held_down.filter(|link| used.iter().all(|other| other.index != link.index));
         let down = self.links.down().iter().cloned().chain(held_down);
         ReasonSources::new(
             node,

@@ -108,7 +108,7 @@ impl Engine {
             links,
             ips,
             held: held.chain([own]).collect(),
-            loose_arp: loose.map(|it| it.to_string()),
+            loose_arp: loose.map(|cause| cause.to_string()),
             proxy: self.proxy,
         }
     }
@@ -139,20 +139,25 @@ impl Engine {
                 preference,
             })
             .collect();
-        all.sort_by_cached_key(|it| Reverse((it.preference, rank(ip, &it.node))));
+        all.sort_by_cached_key(|candidate| {
+            Reverse((candidate.preference, rank(ip, &candidate.node)))
+        });
         all
     }
 
     fn ownership(&self, ip: IpAddr) -> Option<Ownership> {
         let state = self.agent.state();
         let (indices, takeover) = (state.answering.get(&ip)?, self.recorder.takeovers.get(ip)?);
-        let links = state.links.iter().filter(|it| indices.contains(&it.index));
+        let links = state
+            .links
+            .iter()
+            .filter(|link| indices.contains(&link.index));
         Some(Ownership {
             since_seconds: takeover.at.elapsed().as_secs(),
             cause: takeover.cause.to_owned(),
             from: takeover.from.clone(),
             interfaces: links
-                .map(|it| (it.name.clone(), it.mac.to_string()))
+                .map(|link| (link.name.clone(), link.mac.to_string()))
                 .collect(),
             last_request: self.wire.last_resolver(ip).map(|(mac, at)| LastRequest {
                 seconds_ago: at.elapsed().as_secs(),

@@ -143,7 +143,11 @@ pub(super) fn is_live(state: &AgentState<'_>, node: &str) -> bool {
     match state.lan.of(node) {
         Reachability::Failed => false,
         Reachability::Reachable | Reachability::Probing => true,
-        Reachability::Unknown => state.peers.members().get(node).is_some_and(|it| it.alive),
+        Reachability::Unknown => state
+            .peers
+            .members()
+            .get(node)
+            .is_some_and(|member| member.alive),
     }
 }
 

@@ -128,7 +128,7 @@ impl Routes {
             .candidates
             .desired()
             .get(&ip)
-            .filter(|it| !it.no_common_node)?;
+            .filter(|desired| !desired.no_common_node)?;
         let nodes = fit_nodes(ip, state).filter(|node| self.members.admits(ip, node, now));
         Some(Spread {
             by: desired.spread?,

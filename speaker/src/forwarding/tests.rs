@@ -75,7 +75,7 @@ impl Node {
         let mut agent = Agent::new(args.agent(1, None, false), start);
         let desired = Some(Arc::new(DesiredIp {
             nodes: ["a", "b"]
-                .map(|it| (it.to_owned(), NodeEligibility::default()))
+                .map(|name| (name.to_owned(), NodeEligibility::default()))
                 .into(),
             no_common_node: false,
             spread: Some(SpreadBy::Flow),

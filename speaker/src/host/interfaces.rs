@@ -208,7 +208,12 @@ pub fn own_networks(links: &Links) -> (BTreeSet<IpNet>, usize) {
 /// nodes may have taken over and given back meanwhile.
 #[must_use]
 pub fn flapped(before: &[Link], now: &[Link]) -> bool {
-    let known = |link: &Link| before.iter().find(|it| it.index == link.index).cloned();
+    let known = |link: &Link| {
+        before
+            .iter()
+            .find(|known| known.index == link.index)
+            .cloned()
+    };
     let pairs = now.iter().filter_map(|link| Some((known(link)?, link)));
     let mut steady = pairs.filter(|(before, now)| before.carrier && now.carrier);
     steady.any(|(before, now)| before.carrier_changes != now.carrier_changes)

@@ -125,7 +125,9 @@ impl CandidateTable {
         self.subnets = subnets.into_iter().collect();
         self.recent.clear();
         let all = self.desired.iter();
-        let all: Vec<_> = all.map(|(ip, it)| (*ip, Arc::clone(it))).collect();
+        let all: Vec<_> = all
+            .map(|(ip, desired)| (*ip, Arc::clone(desired)))
+            .collect();
         for (ip, desired) in all {
             self.find(ip, &desired, answering);
         }
@@ -236,9 +238,9 @@ impl CandidateTable {
 
     fn known(&mut self, ip: IpAddr, desired: &Arc<DesiredIp>) -> &Known {
         let near: Vec<bool> = self.subnets.iter().map(|net| net.contains(&ip)).collect();
-        let is_it = |it: &Known| {
-            let same = Arc::ptr_eq(&it.desired, desired) || it.desired.nodes == desired.nodes;
-            it.near == near && same
+        let is_it = |known: &Known| {
+            let same = Arc::ptr_eq(&known.desired, desired) || known.desired.nodes == desired.nodes;
+            known.near == near && same
         };
         let place = self.recent.iter().position(is_it);
         let known = place.and_then(|place| self.recent.remove(place));
@@ -258,7 +260,7 @@ impl CandidateTable {
         }
         let links = links.into_iter();
         let links: BTreeMap<NodeName, Arc<[u32]>> = links
-            .map(|(node, it)| (node.clone(), it.into_iter().collect()))
+            .map(|(node, indices)| (node.clone(), indices.into_iter().collect()))
             .collect();
         let own_links = links.get(&self.me).cloned();
         Known {
@@ -287,7 +289,7 @@ impl CandidateTable {
 /// The nodes with a link for the IP that may announce it, each with its preference.
 fn candidates(desired: &DesiredIp, has_link: impl Fn(&NodeName) -> bool) -> Candidates {
     let nodes = desired.nodes.iter().filter(|(node, _)| has_link(node));
-    let nodes = nodes.filter_map(|(node, it)| Some((node.clone(), preference(it)?)));
+    let nodes = nodes.filter_map(|(node, state)| Some((node.clone(), preference(state)?)));
     nodes.collect()
 }
 

@@ -42,6 +42,6 @@ impl Forwarder {
         let label = keys.get(KEY)?;
         [Self::Starting, Self::Ready]
             .into_iter()
-            .find(|it| it.label() == label)
+            .find(|state| state.label() == label)
     }
 }

@@ -274,7 +274,9 @@ pub fn proxy(health: ProxyHealth) -> KeyChange {
 #[must_use]
 pub fn read_proxy(state: &Keys) -> Option<ProxyHealth> {
     let label = state.get(PROXY)?;
-    ProxyHealth::ALL.into_iter().find(|it| it.label() == label)
+    ProxyHealth::ALL
+        .into_iter()
+        .find(|health| health.label() == label)
 }
 
 /// Reads a member's links that are down.
@@ -325,7 +327,8 @@ pub fn read(member: &Member) -> (MemberState, Peer) {
     let mute_after = number(MUTE_AFTER, state).map(Duration::from_millis);
     let failed = under(FAILED, state).map(|(node, _)| node.to_owned());
     let restarting = under(RESTARTING_OTHER, state);
-    let restarting = restarting.filter_map(|(node, it)| Some((node.to_owned(), it.parse().ok()?)));
+    let restarting =
+        restarting.filter_map(|(node, restart)| Some((node.to_owned(), restart.parse().ok()?)));
     let peer = Peer {
         links,
         mute_after: mute_after

@@ -150,7 +150,7 @@ impl Peers {
         let ended = self.view.members.values().filter(|member| !member.alive);
         let mut ended = ended.chain(&self.view.former);
         let is_restarting = gossip_keys::stage(last) == Stage::Restarting;
-        let is_orphaned = is_restarting && ended.any(|it| it.state.contains_key(&report));
+        let is_orphaned = is_restarting && ended.any(|member| member.state.contains_key(&report));
         is_orphaned.then_some(last)
     }
 
@@ -217,8 +217,8 @@ impl Peers {
         } else {
             member
         };
-        let same = |it: &&Arc<Member>| {
-            it.alive && it.generation == last.generation && it.state == last.state
+        let same = |other: &&Arc<Member>| {
+            other.alive && other.generation == last.generation && other.state == last.state
         };
         if let Some(known) = self.read.get(&member.node).filter(same) {
             return Arc::clone(known);
@@ -284,7 +284,8 @@ impl Peers {
     pub fn addresses_heard(&self, time: Duration, now: Instant) -> BTreeSet<SocketAddr> {
         let lately = |since: Instant| now < since + time;
         let members = self.view.members.values();
-        let heard = members.filter(|it| it.alive || it.silent_since.is_some_and(lately));
+        let heard =
+            members.filter(|member| member.alive || member.silent_since.is_some_and(lately));
         heard.map(|member| member.addr).collect()
     }
 
@@ -369,13 +370,19 @@ impl PeerChanges {
     fn add(&mut self, before: &MemberState, now: &MemberState) {
         let conflicts = before.conflicts.symmetric_difference(&now.conflicts);
         self.ips.extend(conflicts);
-        let forced = |it: &MemberState| it.forced_takeovers.clone().into_iter().collect();
+        let forced = |state: &MemberState| state.forced_takeovers.clone().into_iter().collect();
         let (old, new): (BTreeSet<_>, BTreeSet<_>) = (forced(before), forced(now));
         let forced = old.symmetric_difference(&new);
         self.ips.extend(forced.map(|(ip, _)| *ip));
-        let about_itself = |it: &MemberState| {
-            let flags = (it.alive, it.draining, it.starting, it.isolated, it.outdated);
-            (it.generation, flags, it.macs.clone())
+        let about_itself = |state: &MemberState| {
+            let flags = (
+                state.alive,
+                state.draining,
+                state.starting,
+                state.isolated,
+                state.outdated,
+            );
+            (state.generation, flags, state.macs.clone())
         };
         self.nodes |= about_itself(before) != about_itself(now);
     }

@@ -169,7 +169,7 @@ pub fn observe_gossip(metrics: &Metrics, gossip: &Arc<GossipCounters>) -> Result
         "Gossip datagrams that were not sent, not received or not accepted, by reason",
         "reason",
         move || {
-            let dropped = DropReason::ALL.map(|it| (it.label(), counters.dropped(it)));
+            let dropped = DropReason::ALL.map(|reason| (reason.label(), counters.dropped(reason)));
             let errors = [
                 ("send_error", counters.send_errors()),
                 ("receive_error", counters.receive_errors()),

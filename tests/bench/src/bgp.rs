@@ -153,7 +153,7 @@ impl Bench<'_> {
             self.lab.fail(1, FailureMode::Link)?;
             times.push(
                 monitor
-                    .next(TIMEOUT, |it| !it.contains(&address(1)))
+                    .next(TIMEOUT, |route| !route.contains(&address(1)))
                     .context("the route stays")?
                     - start,
             );
@@ -198,7 +198,7 @@ impl Bench<'_> {
             match self
                 .router
                 .run("ip route show proto bgp")
-                .map(|it| it.matches("via").count())
+                .map(|routes| routes.matches("via").count())
             {
                 Ok(hops) if hops == prefixes * ALL.len() => Ok(()),
                 other => Err(format!("{other:?} next hops")),
@@ -233,7 +233,9 @@ impl Bench<'_> {
     }
 
     fn memory(&self, who: &str, programs: &[&str]) -> Result<()> {
-        let pids = programs.iter().flat_map(|it| bgp::pids(self.lab, 1, it));
+        let pids = programs
+            .iter()
+            .flat_map(|program| bgp::pids(self.lab, 1, program));
         let each = pids
             .map(|pid| Ok(Usage::of(pid.try_into()?)?.resident))
             .collect::<Result<Vec<f64>>>()?;
@@ -278,7 +280,7 @@ impl Subject {
 }
 
 fn row(what: &str, times: &[Duration]) {
-    let times: Vec<f64> = times.iter().map(|it| it.as_secs_f64() * 1e3).collect();
+    let times: Vec<f64> = times.iter().map(|time| time.as_secs_f64() * 1e3).collect();
     if let Some(Figures {
         count, median, max, ..
     }) = Figures::of(&times)

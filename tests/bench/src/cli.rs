@@ -45,7 +45,7 @@ pub(crate) fn run(args: &CliArgs) -> Result<()> {
     ];
     let (mut table, mut created) = (Table::new(0, &head), 0);
     for &count in &args.services {
-        let more = count.checked_sub(created).filter(|it| *it > 0);
+        let more = count.checked_sub(created).filter(|missing| *missing > 0);
         workload.create(more.context("--services must be ascending, and above 0")?)?;
         created = count;
         run::output(&mut plugin(
@@ -55,7 +55,7 @@ pub(crate) fn run(args: &CliArgs) -> Result<()> {
         )?)?;
         let [kubectl, status, name, ip] = medians(args, &testbed)?;
         let mut row = vec![count.to_string()];
-        row.extend([kubectl, status, name, ip].map(|it| format!("{it:.0}")));
+        row.extend([kubectl, status, name, ip].map(|time| format!("{time:.0}")));
         row.insert(3, format!("{:.2}", status / kubectl));
         say::note(&row.join(" "));
         table.row(row);
@@ -99,5 +99,5 @@ fn medians(args: &CliArgs, testbed: &Testbed) -> Result<[f64; 4]> {
             times.push(start.elapsed().as_secs_f64() * 1000.0);
         }
     }
-    Ok(series.map(|(_, times)| Figures::of(&times).map_or(f64::NAN, |it| it.median)))
+    Ok(series.map(|(_, times)| Figures::of(&times).map_or(f64::NAN, |figures| figures.median)))
 }

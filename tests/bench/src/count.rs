@@ -55,7 +55,7 @@ impl Count {
             more.stalls,
             more.mute,
         ];
-        match all.iter().any(|it| *it < 0.0) {
+        match all.iter().any(|count| *count < 0.0) {
             true => self,
             false => more,
         }

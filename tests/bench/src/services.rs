@@ -219,7 +219,8 @@ mod tests {
     #[test]
     fn kube_proxy_sees_a_thousand_services_and_their_slices() {
         let is_hidden = |object: Value| object["metadata"]["labels"].get(OTHER_PROXY).is_some();
-        let hidden = [999, 1_000].map(|it| (is_hidden(service(it, 0)), is_hidden(slice(it))));
+        let hidden =
+            [999, 1_000].map(|number| (is_hidden(service(number, 0)), is_hidden(slice(number))));
         assert_eq!(hidden, [(false, false), (true, true)]);
     }
 

@@ -137,7 +137,7 @@ impl Testbed {
             let (family, ip) = (if ip.is_ipv4() { "ip" } else { "ip6" }, ip.to_string());
             let holds = |map| {
                 self.kube_proxy_map(node, family, map)
-                    .map(|it| it.contains(&ip))
+                    .map(|entries| entries.contains(&ip))
             };
             if !holds("service-ips")? {
                 return Err(format!("none for {ip}"));

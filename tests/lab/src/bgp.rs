@@ -154,7 +154,7 @@ fn kill(lab: &Lab, program: &str) -> Result<(), LabError> {
     let process = pids(lab, 1, program)
         .into_iter()
         .filter_map(Proc::of)
-        .find(|it| it.children().is_empty());
+        .find(|process| process.children().is_empty());
     process
         .ok_or_else(|| LabError::ComponentStopped {
             component: program.to_owned(),

@@ -64,7 +64,10 @@ pub fn wait_for_pods(lab: &Lab, namespace: &str, node: u8, ready: bool) -> Resul
     let what = format!("the pods on {} to be {state}", plan::node_name(node));
     wait::until(&what, TIMEOUT, || {
         let pods = readiness(lab, namespace, node).map_err(|error| error.sentence())?;
-        if pods.iter().all(|it| it.starts_with("True") == ready) {
+        if pods
+            .iter()
+            .all(|readiness| readiness.starts_with("True") == ready)
+        {
             return Ok(());
         }
         std::thread::sleep(POLL_PAUSE);

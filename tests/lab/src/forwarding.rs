@@ -96,7 +96,7 @@ fn expect(lab: &Lab, ip: IpAddr, holds: impl Fn(u8, &Value) -> bool) -> Result<u
         let shown = state["ips"]
             .as_array()?
             .iter()
-            .find(|it| it["ip"] == json!(ip) && it["owner"] == state["node"])?;
+            .find(|view| view["ip"] == json!(ip) && view["owner"] == state["node"])?;
         Some((node, shown.clone()))
     };
     wait::until(&format!("the nodes of {ip}"), TIMEOUT, || {
@@ -111,5 +111,6 @@ fn state(lab: &Lab, node: u8) -> Result<Value, String> {
     let page = lab
         .node(node)
         .exec(["curl", "-sSm5", "http://127.0.0.1:9617/state"]);
-    serde_json::from_str(&page.map_err(|it| it.sentence())?).map_err(|it| it.to_string())
+    serde_json::from_str(&page.map_err(|error| error.sentence())?)
+        .map_err(|error| error.to_string())
 }

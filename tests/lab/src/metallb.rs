@@ -59,7 +59,7 @@ pub fn install_for_bgp(
     let sample = files::read(&checkout().join("config/samples/bgp.yaml"))?;
     let objects: Vec<_> = sample
         .split("---\n")
-        .filter(|it| !it.contains("kind: BFDProfile"))
+        .filter(|document| !document.contains("kind: BFDProfile"))
         .collect();
     let objects = objects
         .join("---\n")

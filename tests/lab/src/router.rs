@@ -175,7 +175,7 @@ impl<'a> Router<'a> {
         let shown = self.run("ss -tnH state established sport = :179")?;
         Ok(shown
             .lines()
-            .filter_map(|it| it.split_whitespace().last())
+            .filter_map(|line| line.split_whitespace().last())
             .map(str::to_owned)
             .collect())
     }
@@ -198,10 +198,10 @@ impl<'a> Router<'a> {
         std::thread::spawn(move || {
             let lines = out
                 .into_iter()
-                .flat_map(|it| BufReader::new(it).lines())
+                .flat_map(|output| BufReader::new(output).lines())
                 .map_while(Result::ok);
             lines
-                .filter(|it| it.contains(&word))
+                .filter(|line| line.contains(&word))
                 .try_for_each(|line| sender.send((Instant::now(), line)))
         });
         let monitor = Monitor { child, changes };
@@ -209,10 +209,10 @@ impl<'a> Router<'a> {
         wait::until("the route monitor", TIMEOUT, || {
             for verb in ["add", "del"] {
                 self.run(&format!("ip route {verb} blackhole {ip} table 99"))
-                    .map_err(|it| it.sentence())?;
+                    .map_err(|error| error.sentence())?;
             }
             monitor
-                .next(Duration::from_secs(1), |it| it.starts_with("Deleted"))
+                .next(Duration::from_secs(1), |line| line.starts_with("Deleted"))
                 .ok_or_else(String::new)
         })?;
         Ok(monitor)

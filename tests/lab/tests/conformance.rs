@@ -104,6 +104,6 @@ fn run(
     let report: Value = files::read_json(&report).unwrap();
     let specs = report[0]["SpecReports"].as_array().unwrap().iter();
     specs
-        .filter(|it| it["LeafNodeType"] == "It" && it["State"] == "passed")
+        .filter(|spec| spec["LeafNodeType"] == "It" && spec["State"] == "passed")
         .count()
 }

@@ -33,7 +33,10 @@ fn a_node_that_alone_has_lost_the_api_server_hands_its_ips_over_without_a_gap() 
             "an IP moved although it may be back soon",
         )?;
         world.run(Duration::from_secs(10));
-        let taken: BTreeSet<IpAddr> = world.taken_since(lost).map(|it| it.ip).collect();
+        let taken: BTreeSet<IpAddr> = world
+            .taken_since(lost)
+            .map(|takeover| takeover.ip)
+            .collect();
         ensure(&world, taken == its, "other IPs moved than its own")?;
         let gone = world.claimed_by(station).is_empty();
         ensure(&world, gone, "it still owns IPs")?;

@@ -50,14 +50,14 @@ impl Crowd {
         let changes = ips.iter().map(|ip| (*ip, one.values().next().cloned()));
         let agent = |station| {
             let mut agent = Agent::new(settings(station), now);
-            let peers = (0..SPEAKERS).filter(|it| *it != station);
+            let peers = (0..SPEAKERS).filter(|other| *other != station);
             agent.expect_peers(peers.map(gossip_address).collect());
             agent.desired_changed(changes.clone().collect());
             agent.links_changed(vec![scene::link(station)], now);
             Some(agent)
         };
         let agents = (0..SPEAKERS).map(agent).collect();
-        let members = (0..SPEAKERS).map(|it| (node_name(it), Arc::new(member(it))));
+        let members = (0..SPEAKERS).map(|number| (node_name(number), Arc::new(member(number))));
         let view = View {
             members: members.collect(),
             ..View::default()
@@ -116,7 +116,7 @@ impl Crowd {
             Output::Publish(changes) => self.publish(station, changes),
             Output::Hello { mac, request, .. } => {
                 self.asked += 1;
-                let asked = scene::station(mac).and_then(|it| self.agents[it].as_ref());
+                let asked = scene::station(mac).and_then(|index| self.agents[index].as_ref());
                 if asked.is_some() {
                     let answer = HelloAnswer {
                         form: request.form,
@@ -229,11 +229,11 @@ fn of_two_hundred_speakers_five_die_and_each_of_their_ips_has_one_owner_within_a
     assert!(asked <= most, "{asked} questions a second");
 
     let before = crowd.owners();
-    let dead: Vec<usize> = (0..5).map(|it| it * 7).collect();
+    let dead: Vec<usize> = (0..5).map(|number| number * 7).collect();
     crowd.kill(&dead);
     crowd.run(SECOND - DETECTION);
     for ((ip, before), now) in crowd.ips.iter().zip(before).zip(crowd.owners()) {
-        let was_lost = before.is_some_and(|it| dead.contains(&it));
+        let was_lost = before.is_some_and(|owner| dead.contains(&owner));
         assert!(now.is_some(), "{ip} of {before:?} has not one owner");
         assert!(was_lost || now == before, "{ip} moved to {now:?}");
     }

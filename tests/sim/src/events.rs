@@ -136,7 +136,10 @@ impl World {
 
     pub(super) fn flush(&mut self, station: usize, start: u64) {
         let now = self.now;
-        let Some(process) = self.process(station).filter(|it| it.start == start) else {
+        let Some(process) = self
+            .process(station)
+            .filter(|process| process.start == start)
+        else {
             return;
         };
         let passed = process.sightings.flush(now);
@@ -162,8 +165,10 @@ impl World {
 
     pub(super) fn wake(&mut self, station: usize, start: u64) {
         let now = self.now;
-        let process = self.process(station).filter(|it| it.start == start);
-        if process.is_some_and(|it| it.wake_at == Some(now)) {
+        let process = self
+            .process(station)
+            .filter(|process| process.start == start);
+        if process.is_some_and(|process| process.wake_at == Some(now)) {
             self.poll(station);
         }
     }
@@ -256,8 +261,8 @@ impl World {
                 let nodes = self
                     .desired
                     .get_mut(&ip)
-                    .map(|it| &mut Arc::make_mut(it).nodes);
-                if let Some(node) = nodes.and_then(|it| it.get_mut(&node_name(station))) {
+                    .map(|desired| &mut Arc::make_mut(desired).nodes);
+                if let Some(node) = nodes.and_then(|nodes| nodes.get_mut(&node_name(station))) {
                     node.score = score;
                 }
                 self.desired_changed();

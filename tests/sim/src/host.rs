@@ -84,7 +84,7 @@ impl Host {
     /// Starts a speaker without any state.
     pub(crate) fn start(&mut self, size: Size, desired: Desired, now: Instant) -> u64 {
         self.starts += 1;
-        let peers = (0..size.stations).filter(|it| *it != self.station);
+        let peers = (0..size.stations).filter(|other| *other != self.station);
         let peers = peers.map(gossip_address).collect();
         let who = (self.station, self.starts);
         self.process = Some(Process {
@@ -123,7 +123,7 @@ impl Host {
     /// Whether the speaker answers at `now`, as far as this machine goes.
     pub(crate) fn may_answer(&self, now: Instant) -> bool {
         let process = self.awake_ref();
-        let until = process.and_then(|it| it.speaker.table.renewed_until);
+        let until = process.and_then(|process| process.speaker.table.renewed_until);
         self.carrier && until.is_some_and(|until| now < until)
     }
 

@@ -203,8 +203,8 @@ impl Member {
     fn delta(&self, digest: &Digest) -> Delta {
         let version = |who: Who| {
             let mut all = digest.iter();
-            all.find(|(it, _, _)| *it == who)
-                .map_or(0, |(_, _, it)| *it)
+            all.find(|(member, _, _)| *member == who)
+                .map_or(0, |(_, _, heartbeat)| *heartbeat)
         };
         let peers = self.peers.iter().map(|(who, peer)| (*who, &peer.state));
         let all = peers.chain([(self.own, &self.state)]);

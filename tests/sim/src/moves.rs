@@ -40,8 +40,10 @@ fn spread(world: &World) -> usize {
 }
 
 fn causes(world: &World, from: Instant, cause: Cause) -> BTreeSet<IpAddr> {
-    let taken = world.taken_since(from).filter(|it| it.cause == cause);
-    taken.map(|it| it.ip).collect()
+    let taken = world
+        .taken_since(from)
+        .filter(|takeover| takeover.cause == cause);
+    taken.map(|takeover| takeover.ip).collect()
 }
 
 #[test]
@@ -93,7 +95,9 @@ fn a_dead_node_moves_its_ips_and_no_other_and_takes_back_only_what_evens_the_spr
 /// at the same time; each node took one IP per rebalance interval.
 fn even_again(world: &World, from: Instant, held: &[usize]) -> Result<(), String> {
     let taken: Vec<_> = world.taken_since(from).collect();
-    let right = taken.iter().all(|it| it.cause == Cause::Rebalance);
+    let right = taken
+        .iter()
+        .all(|takeover| takeover.cause == Cause::Rebalance);
     ensure(world, right, "an IP moved for another reason")?;
     let least = fewest_moves(held);
     ensure(
@@ -104,8 +108,8 @@ fn even_again(world: &World, from: Instant, held: &[usize]) -> Result<(), String
     for station in 0..world.size.stations {
         let times: Vec<Instant> = taken
             .iter()
-            .filter(|it| it.by == station)
-            .map(|it| it.at)
+            .filter(|takeover| takeover.by == station)
+            .map(|takeover| takeover.at)
             .collect();
         let paced = times
             .windows(2)
@@ -131,7 +135,7 @@ fn fewest_moves(held: &[usize]) -> usize {
     let surplus = held
         .iter()
         .enumerate()
-        .map(|(place, it)| it.saturating_sub(due(place)));
+        .map(|(place, load)| load.saturating_sub(due(place)));
     surplus.sum()
 }
 
@@ -304,7 +308,7 @@ fn rebalancing_gives_the_last_rebooted_node_its_share_and_moves_nothing_else() {
         world.run(stabilization_window() + rebalance_interval() * 13);
         even_again(&world, from, &held)?;
         let last = world.size.stations - 1;
-        let to_it = world.taken_since(from).all(|it| it.by == last);
+        let to_it = world.taken_since(from).all(|takeover| takeover.by == last);
         ensure(&world, to_it, "another node took an IP, too")
     });
 }

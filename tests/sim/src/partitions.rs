@@ -26,9 +26,9 @@ fn a_partition_of_gossip_alone_makes_no_second_owner_and_moves_nothing() {
     on_seeds(4, |seed| {
         let mut world = begin(seed);
         let (from, half) = (world.now, world.size.stations / 2);
-        put(&mut world, half, |it| Fault::Gossip(it, 1));
+        put(&mut world, half, |station| Fault::Gossip(station, 1));
         world.run(Duration::from_secs(10));
-        put(&mut world, half, |it| Fault::Gossip(it, 0));
+        put(&mut world, half, |station| Fault::Gossip(station, 0));
         world.run(Duration::from_secs(5));
         ensure(&world, world.taken_since(from).count() == 0, "an IP moved")?;
         within(&world, Duration::ZERO, Duration::ZERO)
@@ -55,9 +55,9 @@ fn owners_that_gossip_reaches_no_more_keep_their_ips_when_it_has_forgotten_them(
             world.apply(Fault::ArpHellosLost(in_arp));
             world.run(Duration::from_secs(20));
             let from = world.now;
-            put(&mut world, 2, |it| Fault::Gossip(it, it + 1));
+            put(&mut world, 2, |station| Fault::Gossip(station, station + 1));
             world.run(Duration::from_secs(660));
-            put(&mut world, 2, |it| Fault::Gossip(it, 0));
+            put(&mut world, 2, |station| Fault::Gossip(station, 0));
             world.run(Duration::from_secs(5));
             ensure(&world, world.taken_since(from).count() == 0, "an IP moved")
         });
@@ -104,8 +104,8 @@ fn each_part_of_a_partitioned_cluster_has_one_owner_and_the_healed_cluster_has_o
     on_seeds(4, |seed| {
         let mut world = begin(seed);
         let half = world.size.stations / 2;
-        put(&mut world, half, |it| Fault::Lan(it, 1));
-        put(&mut world, half, |it| Fault::Gossip(it, 1));
+        put(&mut world, half, |station| Fault::Lan(station, 1));
+        put(&mut world, half, |station| Fault::Gossip(station, 1));
         world.run(Duration::from_secs(5));
         let twice = world.each_has_owners(2);
         ensure(
@@ -114,8 +114,8 @@ fn each_part_of_a_partitioned_cluster_has_one_owner_and_the_healed_cluster_has_o
             "a partition does not have one owner for each IP",
         )?;
         let joined = world.now;
-        put(&mut world, half, |it| Fault::Lan(it, 0));
-        put(&mut world, half, |it| Fault::Gossip(it, 0));
+        put(&mut world, half, |station| Fault::Lan(station, 0));
+        put(&mut world, half, |station| Fault::Gossip(station, 0));
         world.run(ONE);
         let once = world.each_has_owners(1);
         ensure(
@@ -128,7 +128,7 @@ fn each_part_of_a_partitioned_cluster_has_one_owner_and_the_healed_cluster_has_o
             world
                 .announced
                 .iter()
-                .any(|(at, by, it)| *at >= joined && *by == owner && it == ip)
+                .any(|(at, by, announced)| *at >= joined && *by == owner && announced == ip)
         });
         ensure(&world, announced, "a winner did not announce again")?;
         within(&world, ONE, ONE * 3)
@@ -304,12 +304,12 @@ fn a_partition_of_the_lan_alone_flaps_for_a_limited_time_and_leaves_one_owner() 
     on_seeds(2, |seed| {
         let mut world = begin(seed);
         let (from, half) = (world.now, world.size.stations / 2);
-        put(&mut world, half, |it| Fault::Lan(it, 1));
+        put(&mut world, half, |station| Fault::Lan(station, 1));
         world.run(Duration::from_secs(9));
         let moves = world.taken_since(from).count();
         let few = moves <= 4 * world.ips.len();
         ensure(&world, few, &format!("{moves} moves: IPs flap"))?;
-        put(&mut world, half, |it| Fault::Lan(it, 0));
+        put(&mut world, half, |station| Fault::Lan(station, 0));
         world.run(Duration::from_secs(3));
         let once = world.each_has_owners(1);
         ensure(

@@ -37,7 +37,9 @@ fn port_dies(seed: u64, dead: impl Fn(usize) -> Vec<Fault>) -> Result<(), String
     ensure(&world, world.loads()[victim] == 0, "it got IPs back")?;
     ensure(
         &world,
-        world.taken_since(died).all(|it| it.by != victim),
+        world
+            .taken_since(died)
+            .all(|takeover| takeover.by != victim),
         "it took IPs back",
     )?;
     let moved = world.taken_since(died).count();
@@ -54,17 +56,21 @@ fn port_dies(seed: u64, dead: impl Fn(usize) -> Vec<Fault>) -> Result<(), String
 
 #[test]
 fn a_node_that_cannot_send_loses_its_ips_and_gets_none_back() {
-    on_seeds(2, |seed| port_dies(seed, |it| vec![Fault::Tx(it, false)]));
+    on_seeds(2, |seed| {
+        port_dies(seed, |station| vec![Fault::Tx(station, false)])
+    });
 }
 
 #[test]
 fn a_node_that_receives_nothing_loses_its_ips_and_gets_none_back() {
-    on_seeds(2, |seed| port_dies(seed, |it| vec![Fault::Rx(it, false)]));
+    on_seeds(2, |seed| {
+        port_dies(seed, |station| vec![Fault::Rx(station, false)])
+    });
 }
 
 #[test]
 fn a_node_whose_port_is_dead_loses_its_ips_and_gets_none_back() {
-    let both = |it| vec![Fault::Tx(it, false), Fault::Rx(it, false)];
+    let both = |station| vec![Fault::Tx(station, false), Fault::Rx(station, false)];
     on_seeds(2, |seed| port_dies(seed, both));
 }
 
@@ -102,7 +108,10 @@ fn a_node_that_receives_nothing_is_not_waited_for_when_another_dies() {
         let died = world.now;
         world.apply(Fault::Off(dying));
         world.run(ONE);
-        let taken = world.taken_since(died).filter(|it| it.by != deaf).count();
+        let taken = world
+            .taken_since(died)
+            .filter(|takeover| takeover.by != deaf)
+            .count();
         ensure(
             &world,
             taken == lost.len(),
@@ -160,7 +169,9 @@ fn a_successor_whose_own_port_has_just_died_takes_nothing_also_when_it_works_aga
         world.run(Duration::from_secs(1));
         set_port(&mut world, successor, true);
         world.run(Duration::from_secs(2));
-        let by_others = world.taken_since(from).all(|it| it.by != successor);
+        let by_others = world
+            .taken_since(from)
+            .all(|takeover| takeover.by != successor);
         ensure(&world, by_others, "it took the IP")?;
         let once = world.each_has_owners(1) && world.owners(world.ips[0]) != [owner];
         ensure(&world, once, "the IP was not taken by one node")

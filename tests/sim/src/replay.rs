@@ -90,11 +90,13 @@ pub(crate) fn picked(world: &World, seed: u64) -> usize {
 }
 
 /// A check of one run; a failure includes the log of its end.
-pub(crate) fn ensure(world: &World, holds: bool, test: &str) -> Result<(), String> {
+pub(crate) fn ensure(world: &World, holds: bool, expected: &str) -> Result<(), String> {
     if holds {
         return Ok(());
     }
     let loads = world.loads();
     let story = world.story(world.now);
-    Err(format!("{test}; claims per station: {loads:?}\n{story}"))
+    Err(format!(
+        "{expected}; claims per station: {loads:?}\n{story}"
+    ))
 }

@@ -21,7 +21,7 @@ fn ten_nodes_with_one_percent_loss_move_nothing_in_ten_minutes() {
         world.run(Duration::from_secs(600));
         let failovers = world
             .taken_since(from)
-            .filter(|it| it.cause == Cause::Failover);
+            .filter(|takeover| takeover.cause == Cause::Failover);
         ensure(&world, failovers.count() == 0, "a live owner was replaced")?;
         let moves = world.taken_since(from).count();
         ensure(&world, moves == 0, "an IP moved")?;

@@ -93,7 +93,7 @@ pub(crate) fn link(station: usize) -> LanLink {
 
 /// Every station is eligible for every IP, none is preferred.
 pub(crate) fn desired(stations: usize, ips: &[IpAddr]) -> DesiredIps {
-    let nodes = (0..stations).map(|it| (node_name(it), NodeEligibility::default()));
+    let nodes = (0..stations).map(|station| (node_name(station), NodeEligibility::default()));
     let desired = DesiredIp {
         nodes: nodes.collect(),
         no_common_node: false,

@@ -59,7 +59,9 @@ fn scripts(depth: usize) -> Vec<Script> {
     let mut longest = vec![Script::new()];
     let mut all = longest.clone();
     for _ in 0..depth {
-        let longer = longest.iter().flat_map(|it| continued(it, &pauses));
+        let longer = longest
+            .iter()
+            .flat_map(|sequence| continued(sequence, &pauses));
         longest = longer.collect();
         all.extend_from_slice(&longest);
     }
@@ -87,7 +89,12 @@ fn continued(script: &[(Duration, Fault)], pauses: &[Duration]) -> Vec<Script> {
 
 /// The faults of a station that change something after the ones before, and how long each takes.
 fn faults_of(station: usize, before: &[(Duration, Fault)]) -> Vec<(Duration, Fault)> {
-    let count = |fault: Fault| before.iter().filter(|(_, it)| *it == fault).count();
+    let count = |fault: Fault| {
+        before
+            .iter()
+            .filter(|(_, earlier)| *earlier == fault)
+            .count()
+    };
     let toggled = |cut, healed| match count(cut) == count(healed) {
         true => cut,
         false => healed,
@@ -103,7 +110,7 @@ fn faults_of(station: usize, before: &[(Duration, Fault)]) -> Vec<(Duration, Fau
     let (kill, stop) = (Fault::Kill(station), Fault::Stop(station));
     let (off, start) = (Fault::Off(station), Fault::Start(station));
     let mut latest = before.iter().rev().map(|(_, fault)| *fault);
-    let faults = match latest.find(|it| [kill, stop, off, start].contains(it)) {
+    let faults = match latest.find(|latest| [kill, stop, off, start].contains(latest)) {
         Some(Fault::Off(_)) => return vec![(BOOT, start)],
         Some(Fault::Kill(_) | Fault::Stop(_)) => vec![start, off, carrier],
         _ => vec![kill, stop, off, carrier, gossip],
@@ -128,8 +135,9 @@ fn play(script: &[(Duration, Fault)], order: u64) -> Result<(), String> {
 /// gossip cannot tell its peers that it has withdrawn, and it still replies to their hellos. That is a
 /// known limit (docs/limits.md).
 fn limits(script: &[(Duration, Fault)]) -> Limits {
-    let has = |fault: Fault| script.iter().any(|(_, it)| *it == fault);
-    let is_held_down = |it| has(Fault::Gossip(it, it + 1)) && has(Fault::Carrier(it, true));
+    let has = |fault: Fault| script.iter().any(|(_, earlier)| *earlier == fault);
+    let is_held_down =
+        |station| has(Fault::Gossip(station, station + 1)) && has(Fault::Carrier(station, true));
     match (0..STATIONS).any(is_held_down) {
         true => Limits {
             none: LIMITS.none + Duration::from_secs(35),

@@ -105,8 +105,8 @@ impl Speaker {
     pub(crate) fn set_desired(&mut self, desired: Desired) {
         let new = desired
             .iter()
-            .filter(|(ip, it)| self.desired.get(*ip) != Some(*it));
-        let new = new.map(|(ip, it)| (*ip, Some(Arc::clone(it))));
+            .filter(|(ip, wanted)| self.desired.get(*ip) != Some(*wanted));
+        let new = new.map(|(ip, wanted)| (*ip, Some(Arc::clone(wanted))));
         let gone = self.desired.keys().filter(|ip| !desired.contains_key(*ip));
         let changes = new.chain(gone.map(|ip| (*ip, None))).collect();
         self.agent.desired_changed(changes);
@@ -127,7 +127,10 @@ impl Speaker {
     fn check(&mut self, output: &Output) {
         match output {
             Output::Publish(changes) => {
-                let claims: Vec<_> = changes.iter().flat_map(|it| self.claims_in(it)).collect();
+                let claims: Vec<_> = changes
+                    .iter()
+                    .flat_map(|change| self.claims_in(change))
+                    .collect();
                 for (ip, claimed) in claims {
                     let answers = self.table.owned.contains_key(&ip);
                     assert_eq!(claimed, answers, "{ip}: {output:?}");

@@ -125,7 +125,9 @@ impl Site {
     }
 
     fn connects(&self, stations: [u8; 2], lan: u8) -> bool {
-        !stations.iter().any(|it| self.dead.0.contains(&(*it, lan)))
+        !stations
+            .iter()
+            .any(|station| self.dead.0.contains(&(*station, lan)))
     }
 
     /// Returns the number of takeovers meanwhile.
@@ -142,7 +144,7 @@ impl Site {
                 let agent = &mut self.nodes[usize::from(station)].agent;
                 agent.poll(self.now);
                 let outputs = agent.take_outputs().into_iter();
-                self.sent.extend(outputs.map(|it| (station, it)));
+                self.sent.extend(outputs.map(|output| (station, output)));
             }
         }
         std::mem::take(&mut self.takeovers)
@@ -173,7 +175,7 @@ impl Site {
             Output::Hello { link, mac, request } => {
                 let [.., lan, to] = mac.0;
                 let is_filtered = request.form == HelloForm::Plain || self.drop_arp_hellos;
-                let drops = |it| is_filtered && self.without_hellos.contains(&(it, lan));
+                let drops = |form| is_filtered && self.without_hellos.contains(&(form, lan));
                 let passes = self.connects([from, to], lan) && !drops(from) && !drops(to);
                 if passes && !self.rng.random_bool(self.loss) {
                     self.nodes[index].agent.hello_answered(&HelloAnswer {
@@ -224,7 +226,9 @@ impl Site {
             let all = (0..).zip(&self.nodes);
             let all = all.filter(|(_, node)| node.agent.state().answering.contains_key(&ip));
             let all = all.map(|(station, _)| station);
-            let heard: Vec<u8> = all.filter(|it| self.connects([*it; 2], lan)).collect();
+            let heard: Vec<u8> = all
+                .filter(|sender| self.connects([*sender; 2], lan))
+                .collect();
             assert_eq!(heard.len(), 1, "{heard:?} answer for {ip}");
             heard[0]
         };
@@ -254,7 +258,8 @@ fn the_ips_behind_a_dead_port_move_and_those_on_the_other_lan_stay() {
 fn they_do_so_too_if_the_port_had_gossip_and_the_other_lan_drops_plain_hellos() {
     for owner in 0..3 {
         let mut site = Site::new(3, &[]);
-        site.without_hellos.extend((0..3).map(|it| (it, 2)));
+        site.without_hellos
+            .extend((0..3).map(|station| (station, 2)));
         site.drop_arp_hellos = false;
         site.run(SECOND * 10);
         let others = site.owners(2);

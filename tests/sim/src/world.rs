@@ -286,11 +286,11 @@ impl World {
     fn look(&mut self) {
         let sides = 1
             + (0..self.size.stations)
-                .map(|it| self.lan.side(it))
+                .map(|side| self.lan.side(side))
                 .max()
                 .unwrap_or(0);
         let mut owners = vec![Vec::new(); sides * self.ips.len()];
-        for host in self.hosts.iter().filter(|it| self.answers(it)) {
+        for host in self.hosts.iter().filter(|host| self.answers(host)) {
             let side = self.lan.side(host.station);
             let Some(process) = host.awake_ref() else {
                 continue;
@@ -299,7 +299,8 @@ impl World {
             let own = table.owned.keys().map(|ip| (ip, host.station));
             let others = table.on_behalf.iter();
             let others = others.filter_map(|(ip, mac)| Some((ip, scene::station(*mac)?)));
-            for (ip, station) in own.chain(others.filter(|(_, it)| self.forwards(*it, side))) {
+            for (ip, station) in own.chain(others.filter(|(_, other)| self.forwards(*other, side)))
+            {
                 let owners: &mut Vec<usize> =
                     &mut owners[side * self.ips.len() + scene::index(*ip)];
                 if !owners.contains(&station) {
@@ -338,7 +339,9 @@ impl World {
         self.hosts.iter().any(|host| {
             let station = host.station;
             self.lan.side(station) == side
-                && host.awake_ref().is_some_and(|it| it.speaker.is_willing())
+                && host
+                    .awake_ref()
+                    .is_some_and(|process| process.speaker.is_willing())
                 && self.answers(host)
                 && scene::may_announce(&self.desired[&ip], station)
         })
@@ -347,7 +350,9 @@ impl World {
     /// How many IPs each station claims.
     pub(crate) fn loads(&self) -> Vec<usize> {
         let elections = (0..self.hosts.len()).map(|station| self.election(station));
-        elections.map(|it| it.map_or(0, Election::held)).collect()
+        elections
+            .map(|election| election.map_or(0, Election::held))
+            .collect()
     }
 
     /// The IPs that a station claims.
@@ -366,7 +371,7 @@ impl World {
 
     fn claims(&self, station: usize, ip: IpAddr) -> bool {
         let election = self.election(station);
-        election.is_some_and(|it| it.epoch(ip).is_some())
+        election.is_some_and(|election| election.epoch(ip).is_some())
     }
 
     fn election(&self, station: usize) -> Option<&Election> {
@@ -381,7 +386,9 @@ impl World {
 
     /// The takeovers since `from`.
     pub(crate) fn taken_since(&self, from: Instant) -> impl Iterator<Item = &Taken> {
-        self.taken.iter().filter(move |it| it.at >= from)
+        self.taken
+            .iter()
+            .filter(move |takeover| takeover.at >= from)
     }
 
     /// The log of the second and a half before `at`.

@@ -59,10 +59,10 @@ impl PerNode {
         start: impl Fn(&SilentNode) -> F,
     ) {
         let mut running = std::mem::take(&mut self.0);
-        for it in nodes {
-            let spawn = || AbortOnDropHandle::new(tokio::spawn(start(it)));
-            let task = running.remove(&it.node).unwrap_or_else(spawn);
-            self.0.insert(it.node.clone(), task);
+        for silent in nodes {
+            let spawn = || AbortOnDropHandle::new(tokio::spawn(start(silent)));
+            let task = running.remove(&silent.node).unwrap_or_else(spawn);
+            self.0.insert(silent.node.clone(), task);
         }
     }
 }
@@ -132,7 +132,11 @@ impl FailedNodes {
         let grace_ends = grace.map(|grace| Instant::now() + grace);
         async move {
             let report = async {
-                if leadership.wait_for(|it| it.until.is_some()).await.is_ok() {
+                if leadership
+                    .wait_for(|leadership| leadership.until.is_some())
+                    .await
+                    .is_ok()
+                {
                     marker.events.send(event);
                 }
             };

@@ -60,7 +60,8 @@ const NAMES: [&str; 7] = ["a", "b", "c", "d", "shop/a", "shop/e", "other/a"];
 /// Mostly one wish, or the same several times.
 fn wishes() -> impl Strategy<Value = Wishes> {
     let places = prop::array::uniform3(any::<bool>());
-    let one = (1u8..7, places).prop_map(|(ip, places)| places.map(|it| it.then_some(ip)));
+    let one =
+        (1u8..7, places).prop_map(|(ip, places)| places.map(|is_there| is_there.then_some(ip)));
     let several = prop::array::uniform3(prop::option::of(1u8..7));
     prop_oneof![3 => one, 1 => several]
 }

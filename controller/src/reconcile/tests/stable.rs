@@ -36,7 +36,7 @@ fn a_tool_that_copies_each_address_to_a_node_causes_no_loop() {
             world
                 .notices()
                 .iter()
-                .any(|it| it.to_string().contains("kube-vip"))
+                .any(|notice| notice.to_string().contains("kube-vip"))
         );
     }
 }

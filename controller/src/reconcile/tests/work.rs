@@ -51,8 +51,8 @@ fn the_work_for_one_service_does_not_grow_with_the_number_of_services() {
             work(&mut world, |world| world.set_ready("n1", false)),
         ]
     });
-    assert!(works[0].iter().all(|it| it.decisions > 0), "{works:?}");
-    assert!(works.iter().all(|it| *it == works[0]), "{works:?}");
+    assert!(works[0].iter().all(|work| work.decisions > 0), "{works:?}");
+    assert!(works.iter().all(|work| *work == works[0]), "{works:?}");
 }
 
 #[test]

@@ -24,8 +24,9 @@ impl Config {
             return Protocols::Layer2;
         }
         let pool = self.pool_of(ip);
-        let on_lan = self.l2_advertisements.iter().any(|it| {
-            pool.is_some_and(|pool| it.pools.selects(pool)) && admits(&it.service_selectors, labels)
+        let on_lan = self.l2_advertisements.iter().any(|advertisement| {
+            pool.is_some_and(|pool| advertisement.pools.selects(pool))
+                && admits(&advertisement.service_selectors, labels)
         });
         if on_lan {
             Protocols::Both
@@ -45,9 +46,9 @@ impl Config {
             .advertisements
             .iter()
             .enumerate()
-            .filter(move |(_, it)| {
-                pool.is_some_and(|pool| it.pools.selects(pool))
-                    && admits(&it.service_selectors, labels)
+            .filter(move |(_, advertisement)| {
+                pool.is_some_and(|pool| advertisement.pools.selects(pool))
+                    && admits(&advertisement.service_selectors, labels)
             })
     }
 

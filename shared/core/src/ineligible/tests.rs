@@ -38,7 +38,7 @@ fn the_role_of_an_address_is_named_once_for_all_nodes() {
 #[test]
 fn a_message_stays_short_however_many_nodes_there_are() {
     let nodes: Vec<String> = (100..400).map(|number| format!("n{number}")).collect();
-    let all: Vec<_> = nodes.iter().map(|it| (&**it, draining())).collect();
+    let all: Vec<_> = nodes.iter().map(|name| (&**name, draining())).collect();
     let expected = "drain taint going on 300 nodes (n100, n101, n102, …)";
     assert_eq!(unannounced(&all).to_string(), expected);
     assert_eq!(unannounced(&all).nodes[0].nodes.len(), 3);

@@ -36,7 +36,9 @@ impl Excerpts {
 
 /// The addresses in a query, if it has the parameter `ips`.
 pub(super) fn requested(query: &str) -> Option<Result<BTreeSet<IpAddr>, String>> {
-    let list = query.split('&').find_map(|it| it.strip_prefix("ips="))?;
+    let list = query
+        .split('&')
+        .find_map(|parameter| parameter.strip_prefix("ips="))?;
     let list = list.to_uppercase().replace("%2C", ",").replace("%3A", ":");
     let ips: Option<BTreeSet<_>> = list
         .split_terminator(',')

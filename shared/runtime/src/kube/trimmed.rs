@@ -126,7 +126,7 @@ impl<'de> Deserialize<'de> for OurAnnotations {
                 ANNOTATION_PREFIXES
                     .iter()
                     .chain(&OTHER_PROVIDERS)
-                    .any(|it| name.starts_with(it))
+                    .any(|prefix| name.starts_with(prefix))
             },
         };
         deserializer.deserialize_map(ours).map(Self)

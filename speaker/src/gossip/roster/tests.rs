@@ -360,7 +360,7 @@ fn changes(named: impl Fn(u64) -> [Option<Option<u64>>; 2]) -> Vec<u64> {
             }
         }
         now += QUIET / 3;
-        let both = [("a", 5), ("b", 1)].map(|(it, start)| observation(it, start, *round, true));
+        let both = [("a", 5), ("b", 1)].map(|(name, start)| observation(name, start, *round, true));
         roster.update(both.into(), now).is_some()
     });
     rounds.skip(1).collect()

@@ -100,7 +100,8 @@ impl Access {
         // to keep its IPs.
         let left_behind = is_heard && (self.outdated || self.left_behind);
         let mut others = members.running();
-        if self.no_peer_had_api_at.is_some() && !others.any(|(_, it)| !it.api_lost && !it.starting)
+        if self.no_peer_had_api_at.is_some()
+            && !others.any(|(_, member)| !member.api_lost && !member.starting)
         {
             self.no_peer_had_api_at = Some(now);
         }

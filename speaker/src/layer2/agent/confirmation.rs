@@ -60,7 +60,7 @@ impl Confirmation {
         };
         open.retain(|node, answered| {
             // The election ignores the claims of a peer that is still dead in gossip.
-            let alive = peers.members().get(node).is_some_and(|it| it.alive);
+            let alive = peers.members().get(node).is_some_and(|member| member.alive);
             let known = peers.get(node).map(|peer| peer.revision);
             let known = known.filter(|_| alive);
             answered.is_none_or(|answered| known.is_none_or(|known| known < answered))

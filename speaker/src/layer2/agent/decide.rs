@@ -212,7 +212,7 @@ impl Agent {
         let for_ips = outputs.take();
         self.monitoring.send_due(&self.peers, links, now, outputs);
         for (share, mut frames) in [(Share::Ips, for_ips), (Share::Speakers, outputs.take())] {
-            frames.retain(|it| !it.is_arp() || self.transmissions.budget.take(share, now));
+            frames.retain(|frame| !frame.is_arp() || self.transmissions.budget.take(share, now));
             self.outputs.extend(frames);
         }
     }
@@ -260,7 +260,7 @@ fn last_sign(action: &Action, peers: &Peers, monitoring: &Monitoring) -> Option<
     let member = peers.view().members.get(from);
     let gossip = member.and_then(|member| member.silent_since);
     let session = monitoring.monitor.table.session(from);
-    let answer = session.and_then(|it| it.last_reply);
+    let answer = session.and_then(|session| session.last_reply);
     gossip.into_iter().chain(answer).max()
 }
 

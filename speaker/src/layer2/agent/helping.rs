@@ -68,8 +68,9 @@ impl Helping<'_> {
             return false;
         }
         let member = self.peers.members().get(node);
-        member.is_some_and(|it| it.alive && !it.starting && !it.draining && !it.isolated)
-            && self.peers.get(node).is_some_and(|peer| peer.helps)
+        member.is_some_and(|member| {
+            member.alive && !member.starting && !member.draining && !member.isolated
+        }) && self.peers.get(node).is_some_and(|peer| peer.helps)
             && !self.peers.restarting().contains(node)
     }
 

@@ -54,7 +54,7 @@ impl HeldDownLinks {
         at: Instant,
     ) {
         for held in &mut self.0 {
-            let link = now.iter().find(|it| is_same(it, &held.link));
+            let link = now.iter().find(|link| is_same(link, &held.link));
             if let Some(link) = link {
                 // A link that was deleted and created again has a new index.
                 held.link.index = link.index;
@@ -132,7 +132,7 @@ fn has_network(link: &LanLink) -> bool {
 }
 
 fn has(links: &[LanLink], link: &LanLink) -> bool {
-    links.iter().any(|it| is_same(it, link))
+    links.iter().any(|other| is_same(other, link))
 }
 
 /// A renamed link keeps its index, and a re-created link keeps its name.

@@ -197,7 +197,9 @@ impl Agent {
         let members = self.peers.members();
         let table = &self.monitoring.monitor.table;
         let has_no_hellos = members.iter().next().is_none()
-            || table.sessions().any(|(_, it)| it.are_hellos_dropped());
+            || table
+                .sessions()
+                .any(|(_, session)| session.are_hellos_dropped());
         if has_no_hellos && members.live().next().is_none() && members.get(met.0).is_none() {
             let actions = self.election.unheard_peer_seen(ip, met, now);
             self.apply(actions, now);

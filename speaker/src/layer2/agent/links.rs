@@ -84,7 +84,7 @@ impl OwnLinks {
         }
         let changed = |link: &&LanLink| {
             let mut before = self.in_use.iter();
-            before.any(|it| it.index == link.index && it.mac != link.mac)
+            before.any(|known| known.index == link.index && known.mac != link.mac)
         };
         let changed = in_use.iter().filter(changed).map(|link| link.index);
         self.new_macs.extend(changed);

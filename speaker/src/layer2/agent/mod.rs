@@ -116,7 +116,7 @@ impl Agent {
         let timing = settings
             .announce
             .arp_limit
-            .map_or(timing, |it| it.pace(timing));
+            .map_or(timing, |budget| budget.pace(timing));
         let mut outputs = Outputs::default();
         outputs.publish(vec![gossip_keys::starting(true)]);
         if !settings.restart_limit.is_zero() {

@@ -73,7 +73,9 @@ impl Monitoring {
         let ports = self.restarts.ports(&targets, peers);
         self.monitor.table.watch_ports(&ports, peers.view());
         let adjacencies = targets.values().flat_map(|target| &target.adjacencies);
-        let addresses: BTreeSet<IpAddr> = adjacencies.filter_map(|it| it.address).collect();
+        let addresses: BTreeSet<IpAddr> = adjacencies
+            .filter_map(|adjacency| adjacency.address)
+            .collect();
         let gone = self.addresses.difference(&addresses).map(|ip| (*ip, false));
         let new = addresses.difference(&self.addresses).map(|ip| (*ip, true));
         outputs.watch(gone.chain(new).collect());
@@ -85,7 +87,7 @@ impl Monitoring {
     /// Polls the neighbour table. Returns true if the election's view of the LAN has changed.
     pub(super) fn update(&mut self, peers: &Peers, now: Instant, outputs: &mut Outputs) -> bool {
         let transitions = self.monitor.poll(now).into_iter();
-        outputs.extend(transitions.map(|it| Output::Note(Note::Transition(it))));
+        outputs.extend(transitions.map(|transition| Output::Note(Note::Transition(transition))));
         let (mut dead, mut failed) = (BTreeMap::new(), BTreeMap::new());
         for (node, session) in self.monitor.table.sessions() {
             let state = session.status.state;
@@ -163,7 +165,11 @@ impl Monitoring {
     }
 
     fn saw(&mut self, node: &NodeName, peers: &Peers, at: Instant) {
-        if peers.members().get(node).is_some_and(|it| !it.alive) {
+        if peers
+            .members()
+            .get(node)
+            .is_some_and(|member| !member.alive)
+        {
             self.monitor.table.saw(node, at);
         }
     }
@@ -209,7 +215,9 @@ impl Monitoring {
         outputs: &mut Outputs,
     ) {
         let probes = self.monitor.due(now).into_iter();
-        outputs.extend(probes.filter_map(|it| probe_frames::output(&self.node, it, peers, links)));
+        outputs.extend(
+            probes.filter_map(|probe| probe_frames::output(&self.node, probe, peers, links)),
+        );
         let checks = self.monitor.table.due_port_checks(now).into_iter();
         outputs.extend(checks.map(|(node, address)| Output::CheckPort { node, address }));
     }
@@ -248,7 +256,9 @@ fn returned(
         _ if failed_links(failed_on, node) < failed_links(&before.failed_on, node) => Some(now),
         _ => before.returned.get(node).copied(),
     };
-    let there = dead.iter().filter(|(_, it)| **it != Reachability::Failed);
+    let there = dead
+        .iter()
+        .filter(|(_, reachability)| **reachability != Reachability::Failed);
     let returned = there.filter_map(|(node, _)| Some((node.clone(), since(node)?)));
     returned.collect()
 }

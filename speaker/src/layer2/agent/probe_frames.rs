@@ -53,7 +53,7 @@ fn request(node: &str, adjacency: Adjacency, peers: &Peers, links: &[LanLink]) -
     let is_near = |ip: &&IpAddr| link.networks().any(|network| network.contains(*ip));
     let ip = ips.iter().find(is_near).or(ips.first());
     // The kernel would answer for the node's address even if the speaker is dead.
-    let alive = peers.members().get(node).is_some_and(|it| it.alive);
+    let alive = peers.members().get(node).is_some_and(|member| member.alive);
     let ip = ip.copied().or(adjacency.address.filter(|_| alive))?;
     request_for(ip, adjacency, links)
 }

@@ -87,7 +87,9 @@ impl Published {
     /// Updates the responder's answers on behalf of peers.
     pub(super) fn help(&mut self, answers: OnBehalf, outputs: &mut Outputs) {
         let known = |ip: &IpAddr| self.on_behalf.get(ip).map_or(&[][..], Vec::as_slice);
-        let changed = answers.into_iter().filter(|(ip, it)| known(ip) != it);
+        let changed = answers
+            .into_iter()
+            .filter(|(ip, answer)| known(ip) != answer);
         let changed: Vec<_> = changed.collect();
         for (ip, links) in &changed {
             match links.is_empty() {

@@ -106,7 +106,10 @@ impl RestartReports {
 /// A peer that gossip does not reach can restart like any other.
 fn port_of(target: &Target, port: u16) -> Option<SocketAddr> {
     let watched = !matches!(target.role, Role::Reported | Role::Witness);
-    let address = target.adjacencies.iter().find_map(|it| it.address);
+    let address = target
+        .adjacencies
+        .iter()
+        .find_map(|adjacency| adjacency.address);
     address
         .filter(|_| watched)
         .map(|address| SocketAddr::new(address, port))

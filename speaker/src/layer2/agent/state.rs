@@ -58,11 +58,14 @@ impl AgentState<'_> {
     pub fn is_cut_off_from(&self, speaker: SocketAddr) -> bool {
         let replies = |node| {
             let session = self.monitor.table.session(node);
-            session.is_some_and(|it| it.status.state.reachability() == Reachability::Reachable)
+            session.is_some_and(|session| {
+                session.status.state.reachability() == Reachability::Reachable
+            })
         };
         let mut members = self.peers.view().members.values();
         self.links.is_empty()
-            || members.any(|it| it.addr == speaker && !it.alive && !replies(&it.node))
+            || members
+                .any(|member| member.addr == speaker && !member.alive && !replies(&member.node))
     }
 }
 

@@ -176,7 +176,10 @@ fn an_address_with_another_role_has_no_candidate_and_is_not_answered_for_any_lon
 fn a_node_that_gets_another_address_on_the_same_network_concerns_no_ip() {
     let mut table = after_answering(Some(on("eth2")), &[link(2)]);
     let at = |subnets: &[&str]| LanLink {
-        subnets: subnets.iter().map(|it| it.parse().unwrap()).collect(),
+        subnets: subnets
+            .iter()
+            .map(|subnet| subnet.parse().unwrap())
+            .collect(),
         ..link(2)
     };
     for (subnets, nodes) in [

@@ -104,7 +104,9 @@ impl Election {
         let (_, holder) = input.members.claims_on(ip).best?;
         let eligible = self.eligible(ip, input);
         let mine = *eligible.get(&self.me)?;
-        let theirs = *eligible.get(holder).filter(|it| **it != LAST)?;
+        let theirs = *eligible
+            .get(holder)
+            .filter(|preference| **preference != LAST)?;
         let load = |node: &str| match node == self.me {
             true => self.index.held,
             false => input.members.held(node),

@@ -57,7 +57,9 @@ fn eligible(ip: IpAddr, candidates: &Candidates, me: &str, input: &ElectionInput
         let isolated = is_isolated(node, ip, me, input);
         (isolated, -tier(preference), is_outdated(node, me, input))
     };
-    let available: Vec<_> = available.map(|it| (defect(it.0, *it.1), it)).collect();
+    let available: Vec<_> = available
+        .map(|entry| (defect(entry.0, *entry.1), entry))
+        .collect();
     let least = available.iter().map(|(defect, _)| *defect).min();
     let best = available.into_iter();
     let best = best.filter(|(defect, _)| Some(*defect) == least);

@@ -76,7 +76,8 @@ impl IpState {
 
     /// Whether we neither claim nor probe the IP.
     pub(super) fn is_idle(&self) -> bool {
-        self.candidate().is_some_and(|it| !it.is_probing())
+        self.candidate()
+            .is_some_and(|candidate| !candidate.is_probing())
     }
 
     pub(super) fn answers(&self) -> bool {

@@ -168,7 +168,7 @@ impl Members {
     pub fn claims_on(&self, ip: IpAddr) -> Claims<'_> {
         let mut claims = Claims::default();
         let from_ip = self.claims.range((ip, NodeName::new())..);
-        for ((_, node), epoch) in from_ip.take_while(|((it, _), _)| *it == ip) {
+        for ((_, node), epoch) in from_ip.take_while(|((claimed, _), _)| *claimed == ip) {
             let claim = (*epoch, node);
             let known = match self.get(node).is_some_and(|member| member.alive) {
                 true => &mut claims.best,
@@ -179,7 +179,7 @@ impl Members {
             }
         }
         let mut reporting = self.reporting.iter().filter_map(|node| self.get(node));
-        claims.reported = reporting.any(|it| it.alive && it.conflicts.contains(&ip));
+        claims.reported = reporting.any(|member| member.alive && member.conflicts.contains(&ip));
         claims
     }
 }
@@ -194,7 +194,7 @@ impl DeadMembers {
     pub(super) fn update(&mut self, members: &Members) -> bool {
         let is_back = |(node, generation): (&NodeName, &u64)| {
             let member = members.get(node);
-            member.is_some_and(|it| it.alive && it.generation == *generation)
+            member.is_some_and(|member| member.alive && member.generation == *generation)
         };
         let returned = self.0.iter().any(is_back);
         let dead = members.iter().filter(|(_, other)| !other.alive);

@@ -192,7 +192,7 @@ impl Election {
         let is_met_again = self.returned.update(input.lan, now);
         let mut due = self.index.take_due(now);
         for ip in &touched.ips {
-            if let Some(candidate) = self.ips.get_mut(ip).and_then(|it| it.candidate_mut()) {
+            if let Some(candidate) = self.ips.get_mut(ip).and_then(|state| state.candidate_mut()) {
                 candidate.changed_at = Some(now);
             }
         }
@@ -257,7 +257,7 @@ impl Election {
     pub fn start_over(&mut self, now: Instant) {
         let undecided = self.ips.iter().filter(|(_, state)| {
             let candidate = state.candidate();
-            candidate.is_some_and(|it| it.is_undecided(state.history.is_fresh()))
+            candidate.is_some_and(|candidate| candidate.is_undecided(state.history.is_fresh()))
         });
         for ip in undecided.map(|(ip, _)| *ip).collect::<Vec<_>>() {
             self.change(ip, now, &mut Vec::new(), |state, _| {

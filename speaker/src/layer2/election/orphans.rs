@@ -121,7 +121,8 @@ impl Orphans {
         let places: BTreeMap<&str, usize> = loads.0.keys().map(String::as_str).zip(0..).collect();
         let group = |eligible: &Eligible| {
             let nodes = eligible.iter();
-            let nodes = nodes.filter_map(|(node, it)| Some((*places.get(&**node)?, *it)));
+            let nodes =
+                nodes.filter_map(|(node, preference)| Some((*places.get(&**node)?, *preference)));
             Group {
                 nodes: nodes.collect(),
                 me: eligible.keys().position(|node| node == me),
@@ -150,7 +151,9 @@ impl Loads {
     /// spread evenly over them.
     fn share(&self, nodes: &Eligible, ips: usize) -> usize {
         let most = nodes.values().max();
-        let preferred = nodes.iter().filter(|(_, it)| Some(*it) == most);
+        let preferred = nodes
+            .iter()
+            .filter(|(_, preference)| Some(*preference) == most);
         even_share(preferred.map(|(node, _)| self.held(node)).collect(), ips)
     }
 }
@@ -185,7 +188,7 @@ mod tests {
             }
         }
         let orders = orders.into_iter();
-        orders.map(|it| it.into_values().collect()).collect()
+        orders.map(|order| order.into_values().collect()).collect()
     }
 
     /// What three nodes hold.

@@ -63,7 +63,9 @@ impl Election {
         let mut gave_way = false;
         if order(node) > order(&self.me) {
             self.change(ip, now, &mut Vec::new(), |state, ctx| {
-                gave_way = state.candidate_mut().is_some_and(|it| it.give_way(ctx));
+                gave_way = state
+                    .candidate_mut()
+                    .is_some_and(|candidate| candidate.give_way(ctx));
             });
         }
         gave_way

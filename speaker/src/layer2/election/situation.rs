@@ -37,7 +37,7 @@ impl<'a> Known<'a> {
         me: &str,
         input: &ElectionInput<'_>,
     ) -> Arc<Eligible> {
-        let of = |it| sets.of(self.ip, it, me, input);
+        let of = |desired| sets.of(self.ip, desired, me, input);
         self.candidates.map(of).unwrap_or_default()
     }
 }
@@ -168,7 +168,7 @@ fn owner_state(owner: Option<&NodeName>, lan: LanOfIp<'_>) -> OwnerState {
         Some(Reachability::Probing) => return OwnerState::Undecided,
         Some(Reachability::Failed) => {}
     }
-    let any = |of| lan.all().any(|it| it == of);
+    let any = |of| lan.all().any(|reachability| reachability == of);
     if any(Reachability::Reachable) {
         OwnerState::Unknown
     } else if any(Reachability::Probing) {
@@ -182,7 +182,7 @@ fn owner_state(owner: Option<&NodeName>, lan: LanOfIp<'_>) -> OwnerState {
 /// single peer we cannot tell.
 fn others(ip: IpAddr, input: &ElectionInput<'_>) -> Others {
     let on_lan = || input.lan_of(ip).all();
-    let all_failed = || on_lan().all(|it| it == Reachability::Failed);
+    let all_failed = || on_lan().all(|reachability| reachability == Reachability::Failed);
     match input.members.live().next() {
         Some(_) => Others::Alive,
         None if on_lan().len() > 1 && all_failed() => Others::OutOfReach,
@@ -193,7 +193,9 @@ fn others(ip: IpAddr, input: &ElectionInput<'_>) -> Others {
 /// Whether policy lets an owner keep an IP. No eligible node may be of a higher tier.
 fn is_candidate(node: &str, known: &Known<'_>, eligible: &Eligible) -> bool {
     let preference = known.candidates.and_then(|all| all.get(node));
-    preference.is_some_and(|it| *it >= LAST || eligible.values().all(|other| tier(*other) <= *it))
+    preference.is_some_and(|preference| {
+        *preference >= LAST || eligible.values().all(|other| tier(*other) <= *preference)
+    })
 }
 
 /// Whether a peer asks for a successor in gossip. An outdated node is no successor for another.
@@ -218,6 +220,6 @@ fn forced_takeovers(node: &str, ip: IpAddr, input: &ElectionInput<'_>) -> u32 {
 /// Whether flap damping lets `node` keep an IP although the node is down on the LAN. A node that
 /// reports its own isolation is not protected.
 fn is_flap_protected(node: &str, ip: IpAddr, input: &ElectionInput<'_>) -> bool {
-    let is_well = |it: &MemberState| it.alive && !it.draining && !it.isolated;
+    let is_well = |member: &MemberState| member.alive && !member.draining && !member.isolated;
     forced_takeovers(node, ip, input) >= FLAP_LIMIT && input.members.get(node).is_some_and(is_well)
 }

@@ -117,7 +117,8 @@ impl World {
 
     fn step_for(&mut self, touched: Touched) -> Vec<Action> {
         let preferring = self.candidates.iter();
-        let preferring = preferring.filter(|(_, nodes)| nodes.values().any(|it| *it > 0));
+        let preferring =
+            preferring.filter(|(_, nodes)| nodes.values().any(|preference| *preference > 0));
         let input = ElectionInput {
             members: &self.members,
             candidates: &self.candidates,
@@ -206,8 +207,15 @@ fn ips_of_down_owner_are_taken_without_probes() {
         assert!(!early.iter().any(is_takeover), "before the answer is due");
         world.see_b(Reachability::Failed);
         let taken = world.step();
-        assert_eq!(taken.iter().filter(|it| is_takeover(it)).count(), ips.len());
-        assert!(!taken.iter().any(|it| matches!(it, Action::Probe { .. })));
+        assert_eq!(
+            taken.iter().filter(|action| is_takeover(action)).count(),
+            ips.len()
+        );
+        assert!(
+            !taken
+                .iter()
+                .any(|action| matches!(action, Action::Probe { .. }))
+        );
     }
 }
 

@@ -69,7 +69,7 @@ impl Monitor {
             target.raise_detect_time(self.tolerated_outage);
         }
         let adjacencies = targets.values().flat_map(|target| &target.adjacencies);
-        let links: BTreeSet<u32> = adjacencies.map(|it| it.link).collect();
+        let links: BTreeSet<u32> = adjacencies.map(|adjacency| adjacency.link).collect();
         self.table.set_targets(targets, links.len() > 1, is_member);
         self.links.retain(|link, _| links.contains(link));
         for link in links {
@@ -90,7 +90,7 @@ impl Monitor {
             }
         }
         match loss {
-            Loss::Stall => (self.table.watches_mut()).for_each(|(_, it)| it.discard_misses()),
+            Loss::Stall => (self.table.watches_mut()).for_each(|(_, watch)| watch.discard_misses()),
             Loss::Hellos => self.rounds.discard_current(&mut self.table),
             Loss::ArpReplies => return,
         }
@@ -134,8 +134,8 @@ impl Monitor {
         now: Instant,
     ) -> bool {
         let session = self.table.session(node);
-        let sent = session.and_then(|it| it.schedule.sent_at(nonce));
-        let was_awaited = session.is_some_and(|it| it.misses.count > 0);
+        let sent = session.and_then(|session| session.schedule.sent_at(nonce));
+        let was_awaited = session.is_some_and(|session| session.misses.count > 0);
         if let Some(sent) = sent {
             // The link first: an outage of our own port must not count as the peer's delay.
             self.link_replied(link, sent, now);
@@ -150,7 +150,7 @@ impl Monitor {
                 session.fallback.arp_hello_replied();
                 session.gossip_loss.replies_only_since = None;
                 if was_awaited {
-                    session.fallback_replied(|it| self.request_turns.book(it, peers, now), now);
+                    session.fallback_replied(|time| self.request_turns.book(time, peers, now), now);
                 }
             }
             _ => {}
@@ -167,10 +167,11 @@ impl Monitor {
     pub fn request_replied(&mut self, node: &str, link: u32, now: Instant) {
         let peers = self.table.sessions().count();
         let mut session = self.table.session_mut(node);
-        if (session.as_mut()).is_some_and(|it| it.paths.request_replied(link, peers, now)) {
+        if (session.as_mut()).is_some_and(|session| session.paths.request_replied(link, peers, now))
+        {
             return;
         }
-        let misses = session.map(|it| it.misses).unwrap_or_default();
+        let misses = session.map(|session| session.misses).unwrap_or_default();
         self.link_replied(link, misses.since.unwrap_or(now), now);
         let may_be_filtered = self.may_be_filtered(node, link);
         let Some(session) = self.table.session_mut(node) else {
@@ -187,7 +188,7 @@ impl Monitor {
             if !is_dead {
                 session.fallback.spend_credit();
             }
-            session.fallback_replied(|it| self.request_turns.book(it, peers, now), now);
+            session.fallback_replied(|time| self.request_turns.book(time, peers, now), now);
         }
     }
 
@@ -214,13 +215,15 @@ impl Monitor {
         for (node, session) in self.table.sessions_mut() {
             let is_dead = session.target.role == Role::GossipDead;
             let links = session.target.adjacencies.iter();
-            let mut links = links.filter_map(|it| self.links.get(&it.link));
+            let mut links = links.filter_map(|adjacency| self.links.get(&adjacency.link));
             let corroboration = |since| match is_dead {
                 true if session.gossip_loss.is_cached(self.cached_arp_limit, now) => {
                     Corroboration::GossipDespiteCachedArp
                 }
                 true => Corroboration::Gossip,
-                false if links.any(|it| it.has_worked_since(since, now)) => Corroboration::Witness,
+                false if links.any(|health| health.has_worked_since(since, now)) => {
+                    Corroboration::Witness
+                }
                 false => Corroboration::None,
             };
             let evidence = session.evidence(corroboration, now);
@@ -245,7 +248,8 @@ impl Monitor {
     pub fn due(&mut self, now: Instant) -> Vec<(NodeName, Adjacency, PeerProbe)> {
         let mut probes = Vec::new();
         let doubtful = self.doubtful_links(now);
-        let is_any_due = (self.table.sessions()).any(|(_, it)| it.schedule.is_due(false, now));
+        let is_any_due =
+            (self.table.sessions()).any(|(_, session)| session.schedule.is_due(false, now));
         for (node, session) in self.table.sessions_mut() {
             let target = &session.target;
             let is_prime_witness = target.role == Role::Witness && !target.is_spare;
@@ -289,7 +293,10 @@ impl Monitor {
     /// When to poll and send probes again at the latest.
     #[must_use]
     pub fn next_timeout(&self) -> Option<Instant> {
-        let sessions = self.table.sessions().map(|(_, it)| it.next_timeout());
+        let sessions = self
+            .table
+            .sessions()
+            .map(|(_, session)| session.next_timeout());
         let others = [
             self.rounds.next_timeout(&self.table),
             self.table.next_port_check(),
@@ -314,37 +321,48 @@ impl Monitor {
     #[must_use]
     pub fn needs_no_gossip(&self) -> bool {
         let mut live = self.live_sessions();
-        let has_witness = |link: &u32| live.clone().filter(|it| it.target.is_on(*link)).count() > 1;
+        let has_witness = |link: &u32| {
+            live.clone()
+                .filter(|session| session.target.is_on(*link))
+                .count()
+                > 1
+        };
         let have_witnesses = !self.links.is_empty() && self.links.keys().all(has_witness);
-        have_witnesses && live.all(|it| it.fallback.uses_hellos() && !it.is_retrying())
+        have_witnesses
+            && live.all(|session| session.fallback.uses_hellos() && !session.is_retrying())
     }
 
     /// Whether an ARP cache replies for a peer that is dead in gossip.
     #[must_use]
     pub fn is_cached(&self, node: &str, now: Instant) -> bool {
         let session = self.table.session(node);
-        session.is_some_and(|it| it.gossip_loss.is_cached(self.cached_arp_limit, now))
+        session.is_some_and(|session| session.gossip_loss.is_cached(self.cached_arp_limit, now))
     }
 
     /// Whether our own LAN ports are dead: gossip shows live peers, but none replies on any link.
     #[must_use]
     pub fn is_isolated(&self, now: Instant) -> bool {
-        let adjacencies = self.live_sessions().flat_map(|it| &it.target.adjacencies);
-        let mut links = adjacencies.map(|it| self.links.get(&it.link)).peekable();
+        let adjacencies = self
+            .live_sessions()
+            .flat_map(|session| &session.target.adjacencies);
+        let mut links = adjacencies
+            .map(|adjacency| self.links.get(&adjacency.link))
+            .peekable();
         let is_isolated = |link: &LinkHealth| link.is_isolated(self.tolerated_outage, now);
         links.peek().is_some() && links.all(|link| link.is_some_and(is_isolated))
     }
 
     fn live_sessions(&self) -> impl Iterator<Item = &Session> + Clone {
         let sessions = self.table.sessions().map(|(_, session)| session);
-        sessions.filter(|it| it.target.role.expects_reply())
+        sessions.filter(|session| session.target.role.expects_reply())
     }
 
     /// Whether a filter may drop all hellos to a peer on `link`. Either we saw that while the peer was
     /// alive in gossip, or neither this peer nor any other on the link has replied to a hello.
     fn may_be_filtered(&self, node: &str, link: u32) -> bool {
         let mut sessions = self.table.sessions();
-        let pass = sessions.any(|(_, it)| it.target.is_on(link) && it.fallback.uses_hellos());
+        let pass = sessions
+            .any(|(_, session)| session.target.is_on(link) && session.fallback.uses_hellos());
         self.table.session(node).is_some_and(|session| {
             let fallback = &session.fallback;
             let is_untested = fallback.last_hello_reply.is_none() && !pass;
@@ -366,9 +384,9 @@ impl Monitor {
 
     /// The links on which a live peer is late. We probe the witnesses there to test the link.
     fn doubtful_links(&self, now: Instant) -> BTreeSet<u32> {
-        let late = self.live_sessions().filter(|it| it.is_late(now));
-        let adjacencies = late.flat_map(|it| &it.target.adjacencies);
-        adjacencies.map(|it| it.link).collect()
+        let late = self.live_sessions().filter(|session| session.is_late(now));
+        let adjacencies = late.flat_map(|session| &session.target.adjacencies);
+        adjacencies.map(|adjacency| adjacency.link).collect()
     }
 }
 

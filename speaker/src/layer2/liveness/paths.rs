@@ -92,7 +92,10 @@ impl Paths {
         let Some(path) = self.0.get_mut(&link) else {
             return false;
         };
-        let is_ours = path.suspicion.take_if(|it| it.is_nearly_down()).is_some();
+        let is_ours = path
+            .suspicion
+            .take_if(|suspicion| suspicion.is_nearly_down())
+            .is_some();
         if is_ours {
             // The ARP rate must not grow with the number of filtered peers.
             let pause = REQUEST_INTERVAL * u32::try_from(peers).unwrap_or(1);

@@ -38,7 +38,7 @@ impl Rounds {
     /// When the next round is due. The first round needs no timer, because a reply triggers it.
     pub(super) fn next_timeout(&self, table: &Neighbours) -> Option<Instant> {
         let began = self.began?;
-        match suspects(table).any(|(.., it)| it.is_urgent()) {
+        match suspects(table).any(|(.., suspicion)| suspicion.is_urgent()) {
             true => Some(began + RETRY_INTERVAL),
             false => Some(began + SLOW_INTERVAL),
         }
@@ -59,7 +59,7 @@ impl Rounds {
         }
         let began = self.began.replace(now).unwrap_or(now);
         let sessions = table.sessions();
-        let working = sessions.flat_map(|(_, it)| it.paths.replied_since(began));
+        let working = sessions.flat_map(|(_, session)| session.paths.replied_since(began));
         let working: BTreeSet<u32> = working.collect();
         for (_, it) in table.sessions_mut() {
             it.paths.end_round(began, &working, it.target.role);
@@ -71,7 +71,7 @@ impl Rounds {
 /// The peers that are down on some of our links, with those links.
 pub(super) fn failed(table: &Neighbours) -> FailedOn {
     let mut failed = FailedOn::new();
-    for (node, link, _) in suspects(table).filter(|(.., it)| it.is_down()) {
+    for (node, link, _) in suspects(table).filter(|(.., suspicion)| suspicion.is_down()) {
         failed.entry(node.clone()).or_default().insert(link);
     }
     failed
@@ -79,7 +79,7 @@ pub(super) fn failed(table: &Neighbours) -> FailedOn {
 
 /// Our links on which no peer replies, although peers reply on our other links.
 pub(super) fn silent_links(table: &Neighbours) -> BTreeSet<u32> {
-    let silent = suspects(table).filter(|(.., it)| it.is_link_silent());
+    let silent = suspects(table).filter(|(.., suspicion)| suspicion.is_link_silent());
     silent.map(|(_, link, _)| link).collect()
 }
 
@@ -95,8 +95,10 @@ fn probes(table: &Neighbours) -> Vec<(NodeName, Adjacency, PeerProbe)> {
     let mut probes = Vec::new();
     let mut send = |node: &NodeName, link: Option<u32>, probe| {
         let session = table.session(node);
-        let all = session.into_iter().flat_map(|it| &it.target.adjacencies);
-        let chosen = all.filter(|it| link.is_none_or(|link| it.link == link));
+        let all = session
+            .into_iter()
+            .flat_map(|session| &session.target.adjacencies);
+        let chosen = all.filter(|adjacency| link.is_none_or(|link| adjacency.link == link));
         probes.extend(chosen.map(|adjacency| (node.clone(), *adjacency, probe)));
     };
     let (peers, links): (BTreeSet<&NodeName>, BTreeSet<u32>) =
@@ -105,11 +107,11 @@ fn probes(table: &Neighbours) -> Vec<(NodeName, Adjacency, PeerProbe)> {
         send(node, None, HELLO);
     }
     for link in links {
-        for node in witnesses(table, link).filter(|it| !peers.contains(it)) {
+        for node in witnesses(table, link).filter(|witness| !peers.contains(witness)) {
             send(node, Some(link), HELLO);
         }
     }
-    for (node, link, _) in suspects(table).filter(|(.., it)| it.needs_request()) {
+    for (node, link, _) in suspects(table).filter(|(.., suspicion)| suspicion.needs_request()) {
         send(node, Some(link), PeerProbe::KernelRequest);
     }
     probes
@@ -118,7 +120,8 @@ fn probes(table: &Neighbours) -> Vec<(NodeName, Adjacency, PeerProbe)> {
 /// The peers that replied most recently on a link.
 fn witnesses(table: &Neighbours, link: u32) -> impl Iterator<Item = &NodeName> {
     let sessions = table.sessions();
-    let paths = sessions.filter_map(|(node, it)| Some((it.paths.last_hello_reply(link)?, node)));
+    let paths =
+        sessions.filter_map(|(node, session)| Some((session.paths.last_hello_reply(link)?, node)));
     let mut paths: Vec<_> = paths.collect();
     paths.sort_by_key(|(replied, _)| Reverse(*replied));
     paths.into_iter().map(|(_, node)| node).take(WITNESSES)

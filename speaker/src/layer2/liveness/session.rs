@@ -71,7 +71,8 @@ impl Schedule {
     }
 
     fn may_retry(&self, now: Instant) -> bool {
-        self.last_sent().is_none_or(|it| now >= it + RETRY_INTERVAL)
+        self.last_sent()
+            .is_none_or(|sent| now >= sent + RETRY_INTERVAL)
     }
 }
 
@@ -185,7 +186,9 @@ impl Session {
         if misses_hellos && self.fallback.schedule_trial(now) {
             // The peer's other ports may be dead.
             let adjacencies = &self.target.adjacencies;
-            let on_link = adjacencies.iter().position(|it| it.link == link);
+            let on_link = adjacencies
+                .iter()
+                .position(|adjacency| adjacency.link == link);
             self.schedule.turn = on_link.unwrap_or(self.schedule.turn);
         }
         if is_dead && self.schedule.may_retry(now) {
@@ -287,7 +290,7 @@ impl Session {
     fn recent_delay(&self, now: Instant) -> Duration {
         let recent = self
             .longest_delay
-            .filter(|it| now < it.1 + self.target.false_alarm.memory());
+            .filter(|delay| now < delay.1 + self.target.false_alarm.memory());
         recent.map(|(delay, _)| delay).unwrap_or_default()
     }
 

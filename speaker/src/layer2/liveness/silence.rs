@@ -132,8 +132,8 @@ impl SilenceWatch {
             return Vec::new();
         };
         let members = peers.members();
-        (self.kernels).retain(|node, _| members.get(node).is_some_and(|it| !it.alive));
-        for (node, _) in members.iter().filter(|(_, it)| !it.alive) {
+        (self.kernels).retain(|node, _| members.get(node).is_some_and(|member| !member.alive));
+        for (node, _) in members.iter().filter(|(_, member)| !member.alive) {
             if !self.kernels.contains_key(node) {
                 self.kernels.insert(node.clone(), Kernel::new(now));
             }
@@ -170,9 +170,10 @@ impl SilenceWatch {
     /// Takes a frame from the LAN. Returns true if the frame is a kernel's reply to our request. Such
     /// a reply says nothing about the speaker, so the neighbour table must not get it.
     pub fn take_reply(&mut self, seen: &Sighting) -> bool {
-        let is_answered = |it: &Adjacency| {
+        let is_answered = |adjacency: &Adjacency| {
             seen.kind != FrameKind::Request
-                && (it.link, it.mac, it.address) == (seen.link, seen.mac, Some(seen.ip))
+                && (adjacency.link, adjacency.mac, adjacency.address)
+                    == (seen.link, seen.mac, Some(seen.ip))
         };
         let node = self.kernels.iter_mut().find_map(|(node, kernel)| {
             let index = kernel.requested.iter().position(is_answered)?;
@@ -195,7 +196,7 @@ impl SilenceWatch {
     /// All nodes whose kernel does not reply to us.
     pub fn unreachable(&self) -> impl Iterator<Item = &NodeName> {
         let kernels = self.kernels.iter();
-        let silent = kernels.filter(|(_, it)| matches!(it.state, KernelState::Silent));
+        let silent = kernels.filter(|(_, kernel)| matches!(kernel.state, KernelState::Silent));
         silent.map(|(node, _)| node)
     }
 
@@ -212,7 +213,7 @@ impl SilenceWatch {
     /// When to poll again at the latest.
     #[must_use]
     pub fn next_timeout(&self) -> Option<Instant> {
-        self.kernels.values().map(|it| it.next_probe).min()
+        self.kernels.values().map(|kernel| kernel.next_probe).min()
     }
 }
 
@@ -228,7 +229,7 @@ fn paths(me: &NodeName, node: &NodeName, peers: &Peers, links: &[LanLink]) -> Op
         return None;
     }
     let gossip = peers.view().members.get(node)?.addr;
-    let on_links = own.iter().filter_map(|it| it.address);
+    let on_links = own.iter().filter_map(|adjacency| adjacency.address);
     let ports = on_links.map(|ip| SocketAddr::new(ip, gossip.port()));
     Some(Paths {
         ports: ports.chain([gossip]).collect(),

@@ -216,7 +216,11 @@ mod tests {
         let mut status = Status::default();
         for (second, (evidence, expected)) in (0..).zip(steps) {
             let next = status.next(evidence, at(second));
-            assert_eq!(next.map(|it| (it.state, it.cause)), expected, "{second}");
+            assert_eq!(
+                next.map(|transition| (transition.state, transition.cause)),
+                expected,
+                "{second}"
+            );
             status = next.unwrap_or(status);
         }
     }

@@ -77,7 +77,7 @@ impl Neighbours {
     /// All sessions, by node name.
     pub fn sessions(&self) -> impl Iterator<Item = (&NodeName, &Session)> + Clone {
         let all = self.0.iter();
-        all.filter_map(|(node, it)| Some((node, it.probing.session()?)))
+        all.filter_map(|(node, neighbour)| Some((node, neighbour.probing.session()?)))
     }
 
     pub(super) fn session_mut(&mut self, node: &str) -> Option<&mut Session> {
@@ -86,7 +86,7 @@ impl Neighbours {
 
     pub(super) fn sessions_mut(&mut self) -> impl Iterator<Item = (&NodeName, &mut Session)> {
         let all = self.0.iter_mut();
-        all.filter_map(|(node, it)| Some((node, it.probing.session_mut()?)))
+        all.filter_map(|(node, neighbour)| Some((node, neighbour.probing.session_mut()?)))
     }
 
     /// Starts, updates and ends sessions to match `targets`. `is_member` says which other peers are
@@ -122,9 +122,11 @@ impl Neighbours {
 
     /// Drops old sightings, and records that have nothing left.
     pub(super) fn expire(&mut self, now: Instant) {
-        self.0.retain(|_, it| {
-            it.last_seen.take_if(|at| now >= *at + PEER_MEMORY);
-            !matches!(it.probing, Probing::Off) || it.restart.is_some() || it.last_seen.is_some()
+        self.0.retain(|_, neighbour| {
+            neighbour.last_seen.take_if(|at| now >= *at + PEER_MEMORY);
+            !matches!(neighbour.probing, Probing::Off)
+                || neighbour.restart.is_some()
+                || neighbour.last_seen.is_some()
         });
     }
 }
@@ -140,7 +142,11 @@ impl Neighbours {
     /// Adds to `view` the dead peers of the view `before` that we still see on the LAN.
     #[must_use]
     pub fn complete(&self, mut view: Arc<View>, before: &View) -> Arc<View> {
-        for (node, _) in self.0.iter().filter(|(_, it)| it.last_seen.is_some()) {
+        for (node, _) in self
+            .0
+            .iter()
+            .filter(|(_, neighbour)| neighbour.last_seen.is_some())
+        {
             if let Some(member) = before.members.get(node).filter(|member| !member.alive)
                 && !view.members.contains_key(node)
             {
@@ -157,8 +163,9 @@ impl Neighbours {
     /// Watches the speakers with these `ports`. A watch that has detected a restart stays until the
     /// peer's next speaker is ready, or gossip forgets the peer.
     pub fn watch_ports(&mut self, ports: &BTreeMap<NodeName, SocketAddr>, view: &View) {
-        for (node, it) in &mut self.0 {
-            it.restart
+        for (node, neighbour) in &mut self.0 {
+            neighbour
+                .restart
                 .take_if(|watch| watch.is_running() && !ports.contains_key(node));
         }
         for (node, address) in ports {
@@ -174,9 +181,10 @@ impl Neighbours {
 
     /// Takes a new gossip view.
     pub fn view_changed(&mut self, view: &View) {
-        for (node, it) in &mut self.0 {
+        for (node, neighbour) in &mut self.0 {
             let member = view.members.get(node);
-            it.restart
+            neighbour
+                .restart
                 .take_if(|watch| !member.is_some_and(|member| watch.gossip_changed(member)));
         }
     }
@@ -220,15 +228,18 @@ impl Neighbours {
     /// Whether a peer's restart has failed by our own evidence, whatever other peers report.
     #[must_use]
     pub fn has_restart_failed(&self, node: &str) -> bool {
-        let watch = self.0.get(node).and_then(|it| it.restart.as_ref());
+        let watch = self
+            .0
+            .get(node)
+            .and_then(|neighbour| neighbour.restart.as_ref());
         watch.is_some_and(RestartWatch::has_failed)
     }
 
     /// The ports to check now.
     pub fn due_port_checks(&mut self, now: Instant) -> Vec<(NodeName, SocketAddr)> {
-        let due = self.0.iter_mut().filter_map(|(node, it)| {
-            let (watch, session) = (it.restart.as_mut()?, it.probing.session());
-            watch.dismiss_if_forged(session.and_then(|it| it.last_reply), now);
+        let due = self.0.iter_mut().filter_map(|(node, neighbour)| {
+            let (watch, session) = (neighbour.restart.as_mut()?, neighbour.probing.session());
+            watch.dismiss_if_forged(session.and_then(|session| session.last_reply), now);
             let address = watch.check(session.is_some_and(Session::is_retrying), now)?;
             Some((node.clone(), address))
         });
@@ -236,14 +247,17 @@ impl Neighbours {
     }
 
     pub(super) fn next_port_check(&self) -> Option<Instant> {
-        let watches = self.0.values().filter_map(|it| it.restart.as_ref());
+        let watches = self
+            .0
+            .values()
+            .filter_map(|neighbour| neighbour.restart.as_ref());
         watches.filter_map(RestartWatch::next_timeout).min()
     }
 
     /// A peer is down in gossip and on the LAN.
     pub(super) fn peer_died(&mut self, node: &str, now: Instant) {
-        if let Some(it) = self.0.get_mut(node) {
-            it.restart.take_if(|watch| watch.ends_with_peer(now));
+        if let Some(neighbour) = self.0.get_mut(node) {
+            neighbour.restart.take_if(|watch| watch.ends_with_peer(now));
         }
     }
 
@@ -253,7 +267,7 @@ impl Neighbours {
 
     pub(super) fn watches_mut(&mut self) -> impl Iterator<Item = (&NodeName, &mut RestartWatch)> {
         let all = self.0.iter_mut();
-        all.filter_map(|(node, it)| Some((node, it.restart.as_mut()?)))
+        all.filter_map(|(node, neighbour)| Some((node, neighbour.restart.as_mut()?)))
     }
 }
 

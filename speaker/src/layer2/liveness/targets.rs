@@ -89,7 +89,9 @@ pub struct Target {
 
 impl Target {
     pub(super) fn is_on(&self, link: u32) -> bool {
-        self.adjacencies.iter().any(|it| it.link == link)
+        self.adjacencies
+            .iter()
+            .any(|adjacency| adjacency.link == link)
     }
 
     /// Raises the detect times to at least `least`. A watcher's report has already waited that long.
@@ -244,7 +246,7 @@ fn neighbours<'a>(node: &NodeName, lan: &'a Lan) -> impl Iterator<Item = &'a Nod
 pub fn adjacencies(own: &[LanLink], theirs: &[LanLink]) -> Vec<Adjacency> {
     let pairs = own
         .iter()
-        .flat_map(|own| theirs.iter().map(move |it| (own, it)));
+        .flat_map(|own| theirs.iter().map(move |other| (own, other)));
     let near = pairs.filter_map(|(own, other)| {
         let address = other.subnets.iter().find(|subnet| is_near(own, subnet));
         let unknown = !has_network(own) && !has_network(other);

@@ -92,7 +92,7 @@ fn a_node_has_its_addresses_while_its_speaker_is_being_restarted() {
         members: [("b".to_owned(), Arc::new(next))].into(),
         former: vec![Arc::new(former)],
     }));
-    assert!(peers.addresses().map(|(_, it)| it).eq([address]));
+    assert!(peers.addresses().map(|(_, address)| address).eq([address]));
 }
 
 #[test]

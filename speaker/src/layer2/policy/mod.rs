@@ -137,7 +137,7 @@ impl Policy {
     /// One Service's annotation or affinity applies to all Services that share the IP.
     fn spread(&self, ip: IpAddr) -> Option<SpreadBy> {
         let any = |has: fn(&ServiceView) -> bool| self.eligibility.services_of(ip).any(has);
-        any(|it| it.spread).then(|| match any(|it| it.affinity) {
+        any(|service| service.spread).then(|| match any(|service| service.affinity) {
             true => SpreadBy::Client,
             false => SpreadBy::Flow,
         })

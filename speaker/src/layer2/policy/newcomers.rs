@@ -34,7 +34,7 @@ impl Newcomers {
         lag: Duration,
         now: Instant,
     ) {
-        let Some(after) = after.filter(|it| it.serving().next().is_some()) else {
+        let Some(after) = after.filter(|after| after.serving().next().is_some()) else {
             self.served_since.remove(&ip);
             self.until.remove(&ip);
             return;
@@ -42,7 +42,7 @@ impl Newcomers {
         let since = *self.served_since.entry(ip).or_insert(now);
         let mut newcomers = self.until.remove(&ip).unwrap_or_default();
         if now >= since + lag {
-            let known = before.map(|it| &it.nodes);
+            let known = before.map(|known| &known.nodes);
             let reason =
                 |node: &NodeName| known.and_then(|nodes| nodes.get(node)?.ineligible.as_ref());
             let new = |node: &&NodeName| reason(node) == Some(&Ineligible::NoEndpoint);

@@ -139,13 +139,13 @@ impl DesiredIp {
     #[must_use]
     pub fn lacks_only_endpoints(&self, node: &str) -> bool {
         let of_node = self.nodes.get(node);
-        let reason = of_node.and_then(|it| it.ineligible.as_ref());
+        let reason = of_node.and_then(|node| node.ineligible.as_ref());
         reason == Some(&Ineligible::NoEndpoint) && self.serving().next().is_none()
     }
 
     /// The nodes that serve it, including those that are being drained.
     pub(super) fn serving(&self) -> impl Iterator<Item = &NodeName> {
-        let serving = self.nodes.iter().filter(|(_, it)| it.can_serve());
+        let serving = self.nodes.iter().filter(|(_, node)| node.can_serve());
         serving.map(|(node, _)| node)
     }
 }

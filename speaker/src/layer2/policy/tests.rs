@@ -95,7 +95,7 @@ fn desired(policy: &mut Policy) -> &DesiredIps {
 
 fn candidates(policy: &mut Policy) -> Vec<String> {
     let nodes = desired(policy)[&IP].nodes.iter();
-    let eligible = nodes.filter(|(_, it)| it.ineligible.is_none());
+    let eligible = nodes.filter(|(_, node)| node.ineligible.is_none());
     eligible.map(|(node, _)| node.clone()).collect()
 }
 

@@ -103,7 +103,7 @@ impl Sightings {
         let known = self.claimants.get_mut(&key);
         let count = known.as_ref().map_or(0, |claimants| claimants.len());
         let mut same = known.into_iter().flatten();
-        if let Some(claimant) = same.find(|it| it.mac == sighting.mac) {
+        if let Some(claimant) = same.find(|claimant| claimant.mac == sighting.mac) {
             claimant.kept = Some(sighting);
             claimant.asked |= asked;
             return Observed::Kept;
@@ -135,7 +135,7 @@ impl Sightings {
         for (key, claimants) in std::mem::take(&mut self.claimants) {
             let repeated = claimants
                 .into_iter()
-                .filter_map(|it| Some((it.kept?, it.asked)));
+                .filter_map(|claimant| Some((claimant.kept?, claimant.asked)));
             for (kept, asked) in repeated {
                 if asked || self.allows(kept.mac, now) {
                     passed.push(kept);
@@ -148,7 +148,7 @@ impl Sightings {
             }
         }
         // The order of the map is random, and the simulation has to be repeatable.
-        passed.sort_by_key(|it| (it.at, it.link, it.ip, it.mac));
+        passed.sort_by_key(|sighting| (sighting.at, sighting.link, sighting.ip, sighting.mac));
         self.sources.retain(|_, used| !used.is_unused(now));
         self.opened = (!passed.is_empty()).then_some(now);
         passed

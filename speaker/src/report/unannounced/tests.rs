@@ -260,8 +260,9 @@ fn a_speaker_that_is_being_restarted_is_not_the_one_that_reports() {
 
 #[test]
 fn exactly_one_member_reports_each_ip_whoever_comes_and_goes() {
-    let set =
-        |names: &[&str]| -> BTreeSet<String> { names.iter().map(|it| (*it).to_owned()).collect() };
+    let set = |names: &[&str]| -> BTreeSet<String> {
+        names.iter().map(|name| (*name).to_owned()).collect()
+    };
     let memberships = [
         set(&["a", "b", "c"]),
         set(&["a", "c"]),

@@ -82,7 +82,12 @@ fn attempts(
     results: &mut Results,
 ) -> Result<()> {
     let options = row.lab();
-    let fits = |testbed: &Testbed| testbed.lab.options().is_ok_and(|it| it == options);
+    let fits = |testbed: &Testbed| {
+        testbed
+            .lab
+            .options()
+            .is_ok_and(|current| current == options)
+    };
     if !slot.as_ref().is_some_and(fits) {
         *slot = None;
     }

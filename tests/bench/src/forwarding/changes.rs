@@ -84,18 +84,24 @@ fn row(addresses: u32) -> Result<Vec<String>> {
         Scope::All,
         NODES,
         (0..addresses)
-            .map(|it| route(it, 2, (it < spread).then_some(NODES)))
+            .map(|number| route(number, 2, (number < spread).then_some(NODES)))
             .collect(),
     )?;
     let moves = (0..TRIALS)
-        .map(|it| apply(Scope::Changes, NODES, vec![route(spread, 3 + it % 2, None)]))
-        .collect::<Result<Vec<_>>>()?;
-    let drains = (0..TRIALS)
-        .map(|it| {
+        .map(|trial| {
             apply(
                 Scope::Changes,
                 NODES,
-                vec![route(0, 2, Some(NODES - it % 2))],
+                vec![route(spread, 3 + trial % 2, None)],
+            )
+        })
+        .collect::<Result<Vec<_>>>()?;
+    let drains = (0..TRIALS)
+        .map(|trial| {
+            apply(
+                Scope::Changes,
+                NODES,
+                vec![route(0, 2, Some(NODES - trial % 2))],
             )
         })
         .collect::<Result<Vec<_>>>()?;

@@ -91,8 +91,8 @@ fn row(testbed: &Testbed, mode: Mode) -> Result<Vec<String>> {
     lab.heal(owner)?;
 
     let mut cells = vec![lab.nodes().to_string(), format!("{mode:?}")];
-    cells.extend([round_trip, without_rules, download].map(|it| format!("{it:.1}")));
-    cells.extend([moved, failed, own].map(|it| it.to_string()));
+    cells.extend([round_trip, without_rules, download].map(|value| format!("{value:.1}")));
+    cells.extend([moved, failed, own].map(|count| count.to_string()));
     Ok(cells)
 }
 

@@ -40,7 +40,7 @@ pub(super) fn round_trips(lab: &Lab, address: SocketAddr, owner: u8) -> Result<[
                 both[side].push(start.elapsed().as_secs_f64() * 1e6);
             }
         }
-        Ok(both.map(|times| Figures::of(&times).map_or(f64::NAN, |it| it.median)))
+        Ok(both.map(|times| Figures::of(&times).map_or(f64::NAN, |figures| figures.median)))
     })?
 }
 

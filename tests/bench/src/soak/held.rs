@@ -74,9 +74,9 @@ impl Course {
         let mut table = Table::new(0, &head);
         let step = self.0.len().div_ceil(ROWS).max(1);
         for (minute, held) in self.0.iter().enumerate().rev().step_by(step).rev() {
-            let cells = held.iter().flat_map(|it| {
-                let counts = [it.descriptors, it.threads].map(|count| count.to_string());
-                std::iter::once(format!("{:.1}", it.resident)).chain(counts)
+            let cells = held.iter().flat_map(|held| {
+                let counts = [held.descriptors, held.threads].map(|count| count.to_string());
+                std::iter::once(format!("{:.1}", held.resident)).chain(counts)
             });
             table.row(std::iter::once(minute.to_string()).chain(cells).collect());
         }
@@ -95,7 +95,13 @@ mod tests {
             descriptors: minute,
             threads: 5,
         };
-        let course = |minutes| Course((0..minutes).map(|it| [held(it), held(20)]).collect());
+        let course = |minutes| {
+            Course(
+                (0..minutes)
+                    .map(|minute| [held(minute), held(20)])
+                    .collect(),
+            )
+        };
         assert!(course(QUARTER * 4 - 1).growth().is_empty(), "too short");
         let expected = "a speaker holds more descriptors: 44.0, then 104.0";
         assert_eq!(course(120).growth(), [expected]);

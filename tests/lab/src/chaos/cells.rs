@@ -98,7 +98,11 @@ impl Cell {
 
 impl fmt::Display for Cell {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let names: Vec<&str> = self.faults.iter().map(|it| it.name.as_str()).collect();
+        let names: Vec<&str> = self
+            .faults
+            .iter()
+            .map(|fault| fault.name.as_str())
+            .collect();
         f.write_str(&names.join("+"))
     }
 }

@@ -80,7 +80,8 @@ impl Chaos {
     pub fn begin(lab: &Lab) -> Result<Self, LabError> {
         run::output(&mut script(Some(lab), &["setup"]))?;
         let service = |number| format!("watched-{number}");
-        let ips = (1..=WATCHED).map(|it| observe::wait_for_ip(lab, NAMESPACE, &service(it)));
+        let ips =
+            (1..=WATCHED).map(|number| observe::wait_for_ip(lab, NAMESPACE, &service(number)));
         Ok(Self {
             watch: Watch::start(lab, ips.collect::<Result<_, _>>()?)?,
             lab: lab.clone(),

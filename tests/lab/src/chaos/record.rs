@@ -56,20 +56,25 @@ impl Record {
     /// A node is about to fail. Silence counts from now on for all of its IPs, however long it
     /// takes until each is asked for again.
     pub(super) fn fails(&mut self, node: u8, now: Instant) {
-        let theirs = self.ips.iter().filter(|(_, it)| it.nodes.contains(&node));
+        let theirs = self
+            .ips
+            .iter()
+            .filter(|(_, record)| record.nodes.contains(&node));
         let theirs: Vec<Ipv4Addr> = theirs.map(|(ip, _)| *ip).collect();
         theirs.into_iter().for_each(|ip| self.asked(ip, now));
     }
 
     /// Whether nobody has answered the open question about an IP.
     pub(super) fn is_silent(&self, ip: Ipv4Addr) -> bool {
-        self.ips.get(&ip).is_some_and(|it| it.answered.is_empty())
+        self.ips
+            .get(&ip)
+            .is_some_and(|record| record.answered.is_empty())
     }
 
     /// Whether each IP got an answer to the last complete question; from one node, unless the LAN
     /// `is_split`.
     pub(super) fn is_served(&self, is_split: bool) -> bool {
-        let mut answers = self.ips.values().map(|it| it.nodes.len());
+        let mut answers = self.ips.values().map(|record| record.nodes.len());
         answers.all(|nodes| nodes == 1 || (is_split && nodes > 1))
     }
 

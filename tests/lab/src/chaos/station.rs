@@ -128,8 +128,8 @@ pub fn flood(lab: &Lab) -> Result<(), LabError> {
 /// A socket for all frames of a NIC, and the NIC's hardware address.
 fn open(namespace: &str, nic: &str) -> Result<(OwnedFd, Mac), LabError> {
     let open = || -> nix::Result<(OwnedFd, Mac)> {
-        let mut addresses = getifaddrs()?.filter(|it| it.interface_name == nic);
-        let address = addresses.find_map(|it| it.address?.as_link_addr().copied());
+        let mut addresses = getifaddrs()?.filter(|interface| interface.interface_name == nic);
+        let address = addresses.find_map(|interface| interface.address?.as_link_addr().copied());
         let address = address.ok_or(Errno::ENODEV)?;
         let (flags, all) = (SockFlag::SOCK_CLOEXEC, SockProtocol::EthAll);
         let socket = socket(AddressFamily::Packet, SockType::Raw, flags, all)?;
@@ -176,7 +176,7 @@ fn announced(frame: &[u8]) -> Option<Ipv4Addr> {
     let frame: &[u8; 42] = frame.first_chunk()?;
     let is_arp = [REQUEST, REPLY]
         .into_iter()
-        .any(|it| frame[12..22] == header(it));
+        .any(|operation| frame[12..22] == header(operation));
     let ip: [u8; 4] = frame[28..32].try_into().ok()?;
     (is_arp && frame[38..] == ip).then_some(ip.into())
 }

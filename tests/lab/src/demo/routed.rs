@@ -57,7 +57,7 @@ fn show(router: Router<'_>, nodes: &[u8], out: &mut Printer<'_>) -> Result<(), S
     }
     let message = wait::until("the condition to name the nodes", 3 * TIMEOUT, || {
         let words = r#"-n demo get service routed -ojsonpath={..conditions[?(@.reason=="Announced")].message}"#;
-        let message = bgp::kubectl(router.lab, words).map_err(|it| it.sentence())?;
+        let message = bgp::kubectl(router.lab, words).map_err(|error| error.sentence())?;
         if message.contains(&format!("BGP from node-{}", nodes[0])) {
             Ok(message)
         } else {

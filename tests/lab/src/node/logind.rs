@@ -27,7 +27,7 @@ const SIGNAL: u8 = 4;
 /// Asks the node with this init process to shut down.
 pub(super) fn shut_down(init: i32) -> Result<(), LabError> {
     let path = PathBuf::from(format!("/proc/{init}/root{SOCKET}"));
-    let asked = UnixStream::connect(&path).and_then(|mut it| it.write_all(&[SHUT_DOWN]));
+    let asked = UnixStream::connect(&path).and_then(|mut stream| stream.write_all(&[SHUT_DOWN]));
     asked.map_err(|source| LabError::File {
         doing: "connect to",
         path,

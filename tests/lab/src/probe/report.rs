@@ -128,10 +128,10 @@ fn longest(first: Duration, end: Duration, answers: &[&Answer]) -> (Duration, us
 }
 
 fn failing(samples: &[Sample]) -> Duration {
-    let lost = samples.iter().filter(|it| it.answer.is_none());
-    let lost: Vec<Duration> = lost.map(|it| it.sent).collect();
+    let lost = samples.iter().filter(|sample| sample.answer.is_none());
+    let lost: Vec<Duration> = lost.map(|sample| sample.sent).collect();
     let periods = lost.chunk_by(|one, next| *next < *one + Duration::from_secs(1));
-    let lengths = periods.filter_map(|it| it.last()?.checked_sub(*it.first()?));
+    let lengths = periods.filter_map(|period| period.last()?.checked_sub(*period.first()?));
     lengths.max().unwrap_or_default()
 }
 

@@ -39,7 +39,9 @@ pub fn release(tag: &str, progress: &dyn Progress) -> Result<Release, LabError> 
     let programs = products.iter();
     let release = Release {
         reference,
-        programs: programs.map(|it| folder.join(it.name())).collect(),
+        programs: programs
+            .map(|product| folder.join(product.name()))
+            .collect(),
         manifests: folder.join("lab"),
     };
     // Written last, so that it shows that everything else is there.

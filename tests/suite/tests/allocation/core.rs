@@ -157,7 +157,8 @@ impl Core {
         let shown = object["status"]["conditions"].as_array();
         let mut conditions = shown.cloned().unwrap_or_default();
         for (kind, change) in [(ALLOCATED, &write.allocated), (ANNOUNCED, &write.announced)] {
-            conditions.retain(|it| *change == ConditionChange::Keep || it["type"] != kind);
+            conditions
+                .retain(|condition| *change == ConditionChange::Keep || condition["type"] != kind);
             if let ConditionChange::Set(condition) = change {
                 conditions.push(json!({
                     "type": kind, "status": condition.status.as_str(),

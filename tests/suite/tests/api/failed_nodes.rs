@@ -110,7 +110,8 @@ pub(crate) fn report(speakers: &[Speaker], silent: &[&str]) {
 }
 
 async fn set_ready(cluster: &Cluster, pod: &str) -> Outcome {
-    let conditions = ["Ready", "ContainersReady"].map(|it| json!({"type": it, "status": "True"}));
+    let conditions =
+        ["Ready", "ContainersReady"].map(|kind| json!({"type": kind, "status": "True"}));
     let status = json!({"status": {"phase": "Running", "conditions": conditions}});
     let params = PatchParams::default();
     (pods(cluster).patch_status(pod, &params, &Patch::Merge(status))).await?;
@@ -178,7 +179,10 @@ async fn shows(controller: &Controller, verdict: &str, by: &[&str]) -> Outcome {
         _ => json!([{"node": "c", "verdict": verdict, "reportedBy": by}]),
     };
     wait::until(&expected.to_string(), async || {
-        let state = controller.state().await.map_err(|it| format!("{it:?}"))?;
+        let state = controller
+            .state()
+            .await
+            .map_err(|error| format!("{error:?}"))?;
         let shown = &state["silentNodes"];
         (*shown == expected).then_some(()).ok_or(shown.to_string())
     })

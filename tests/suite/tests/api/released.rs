@@ -31,7 +31,9 @@ pub(crate) async fn released_routes_still_answer(cluster: &mut Cluster) -> Outco
     let controller = cluster.controller().await?;
     controller.ready().await?;
     let lines = include_str!("../config/released.txt").lines();
-    let routes: Vec<&str> = lines.filter_map(|it| it.strip_prefix("route ")).collect();
+    let routes: Vec<&str> = lines
+        .filter_map(|line| line.strip_prefix("route "))
+        .collect();
     assert!(!routes.is_empty());
     for route in routes {
         let answer = controller.get(route).await?;
@@ -41,15 +43,17 @@ pub(crate) async fn released_routes_still_answer(cluster: &mut Cluster) -> Outco
 }
 
 pub(crate) async fn objects_of_the_first_release_open_unchanged(cluster: &mut Cluster) -> Outcome {
-    cluster.apply("-f", FIXTURES).map_err(|it| it.to_string())?;
+    cluster
+        .apply("-f", FIXTURES)
+        .map_err(|error| error.to_string())?;
     let (source, accepted) = (
         text(cluster, CONFIG_MAP).await?,
         text(cluster, ACCEPTED_CONFIG_MAP).await?,
     );
-    let expected = Config::from_yaml(&source).map_err(|it| it.to_string())?;
+    let expected = Config::from_yaml(&source).map_err(|error| error.to_string())?;
     // Speakers read the accepted configuration this way.
     assert_eq!(
-        Config::from_accepted(&accepted).map_err(|it| it.to_string())?,
+        Config::from_accepted(&accepted).map_err(|error| error.to_string())?,
         expected
     );
     let key = stored_key(cluster).await?;
@@ -86,7 +90,9 @@ async fn text(cluster: &Cluster, name: &str) -> Result<String, Failed> {
 
 async fn stored_key(cluster: &Cluster) -> Result<Vec<u8>, Failed> {
     let secret = cluster.in_system::<Secret>().get(GOSSIP_SECRET).await?;
-    let key = secret.data.and_then(|mut it| it.remove(GOSSIP_SECRET_KEY));
+    let key = secret
+        .data
+        .and_then(|mut data| data.remove(GOSSIP_SECRET_KEY));
     Ok(key.ok_or("the Secret has no key")?.0)
 }
 

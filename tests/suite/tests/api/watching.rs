@@ -78,7 +78,7 @@ pub(crate) async fn a_speaker_reads_all_it_needs_with_the_rights_it_is_shipped_w
     let names: Vec<String> = services
         .await
         .into_iter()
-        .map(|it| it.key.name.to_string())
+        .map(|service| service.key.name.to_string())
         .collect();
     assert_eq!(names, ["web"]);
 

@@ -55,9 +55,9 @@ impl Document {
                 Event::Text(text) if in_block => {
                     document.code.extend(text.lines().map(str::to_owned));
                 }
-                Event::Text(text) => heading.iter_mut().for_each(|it| it.push_str(&text)),
+                Event::Text(text) => heading.iter_mut().for_each(|title| title.push_str(&text)),
                 Event::Code(text) => {
-                    heading.iter_mut().for_each(|it| it.push_str(&text));
+                    heading.iter_mut().for_each(|title| title.push_str(&text));
                     document.code.push(text.into_string());
                 }
                 _ => {}
@@ -134,7 +134,7 @@ fn every_link_leads_to_a_file_and_a_heading() {
             let has_anchor = || {
                 documents
                     .get(&target)
-                    .is_some_and(|it| it.anchors.contains(anchor))
+                    .is_some_and(|document| document.anchors.contains(anchor))
             };
             if !checkout().join(&target).exists() || !(anchor.is_empty() || has_anchor()) {
                 dead.push(format!("{}: {link}", path.display()));

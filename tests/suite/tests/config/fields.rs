@@ -44,7 +44,7 @@ fn type_of(schema: &Value) -> String {
 fn add_rows(text: &mut String, above: &str, object: &Value) {
     let is_required = |name: &str| {
         let required = object["required"].as_array();
-        required.is_some_and(|names| names.iter().any(|it| it == name))
+        required.is_some_and(|names| names.iter().any(|required| required == name))
     };
     for (name, schema) in object["properties"].as_object().expect("fields") {
         let default = match &schema["default"] {

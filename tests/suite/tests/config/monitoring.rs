@@ -70,7 +70,7 @@ fn alerts_select_label_values_that_exist() {
             .split('"')
             .skip(1)
             .step_by(2)
-            .flat_map(|it| it.split('|'))
+            .flat_map(|alternatives| alternatives.split('|'))
         {
             assert!(values.contains(value), "{}: {value}", alert["alert"]);
         }

@@ -19,7 +19,9 @@ fn privileges(mut pod: Value) -> Value {
     let mut containers = pod["containers"].take();
     let containers = containers.as_array_mut().expect("containers");
     let containers = containers.iter_mut();
-    let of_containers: Vec<Value> = containers.map(|it| it["securityContext"].take()).collect();
+    let of_containers: Vec<Value> = containers
+        .map(|container| container["securityContext"].take())
+        .collect();
     let of_host = ["hostIPC", "hostNetwork", "hostPID"];
     let of_host = of_host
         .into_iter()

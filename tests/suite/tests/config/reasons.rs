@@ -71,7 +71,7 @@ fn the_reference_has_the_reasons_of_events_and_no_others() {
         let pairs = parts.chunks_exact(2).map(|pair| (pair[0], pair[1]));
         pairs.collect::<Vec<_>>()
     });
-    let reasons = literals.filter(|(before, _)| BEFORE.iter().any(|it| before.ends_with(*it)));
+    let reasons = literals.filter(|(before, _)| BEFORE.iter().any(|word| before.ends_with(*word)));
     let reasons = reasons.map(|(_, word)| word).filter(|word| is_reason(word));
     let unknown: BTreeSet<_> = reasons.filter(|word| !documented.contains(word)).collect();
     assert!(unknown.is_empty(), "the table lacks {unknown:?}");

@@ -127,8 +127,8 @@ fn received(router: Router<'_>, prefix: &str, parts: &[&str]) -> Result<String, 
         || {
             let shown = router
                 .vty("bgpd", &format!("show bgp {family} {prefix}"))
-                .map_err(|it| it.sentence())?;
-            if parts.iter().all(|it| shown.contains(it)) {
+                .map_err(|error| error.sentence())?;
+            if parts.iter().all(|part| shown.contains(part)) {
                 Ok(shown)
             } else {
                 Err(shown)
@@ -244,7 +244,7 @@ fn a_failed_node_withdraws(fixture: &Fixture, router: Router<'_>) -> Result<(), 
         nft add rule bridge apart it oifname node-{node} iifname '\"node-*\"' drop"
     );
     fixture.on("lan", &rules)?;
-    let others: Vec<u8> = ALL.into_iter().filter(|it| *it != node).collect();
+    let others: Vec<u8> = ALL.into_iter().filter(|other| *other != node).collect();
     router.expect(CLUSTER_IP, &others)?;
     fixture.on("lan", "nft delete table bridge apart")?;
     router.expect(CLUSTER_IP, &ALL)?;

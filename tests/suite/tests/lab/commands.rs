@@ -19,14 +19,18 @@ fn below(heading: &str, text: &str) -> Vec<String> {
     for event in Parser::new(text) {
         match event {
             Event::Start(Tag::Heading { .. }) => title = Some(String::new()),
-            Event::End(TagEnd::Heading(_)) => found = title.take().is_some_and(|it| it == heading),
+            Event::End(TagEnd::Heading(_)) => {
+                found = title.take().is_some_and(|title| title == heading)
+            }
             Event::Start(Tag::CodeBlock(CodeBlockKind::Fenced(language))) => {
                 block = (found && &*language == "sh").then(String::new);
             }
             Event::End(TagEnd::CodeBlock) => blocks.extend(block.take()),
             Event::Text(text) => {
                 let target = title.as_mut().or(block.as_mut());
-                target.into_iter().for_each(|it| it.push_str(&text));
+                target
+                    .into_iter()
+                    .for_each(|commands| commands.push_str(&text));
             }
             _ => {}
         }

@@ -35,7 +35,8 @@ fn wait_until_shown(fixture: &Fixture, owner: u8, dropped: bool) -> Result<(), F
         for page in pages(fixture, "state")? {
             let state: Value = serde_json::from_str(&page)?;
             let (node, members) = (&state["node"], &state["members"]);
-            let is_right = |it: &Value| it["node"] == owner && it["hellosDropped"] == dropped;
+            let is_right =
+                |member: &Value| member["node"] == owner && member["hellosDropped"] == dropped;
             let shown = members.as_array().into_iter().flatten().any(is_right);
             ensure(shown || *node == owner, || format!("{node} has {members}"))?;
         }

@@ -122,7 +122,10 @@ fn breaks_nothing(
         .map(|ip| open(fixture, *ip, 60 / ips.len()))
         .collect::<Result<_, _>>()?;
     event()?;
-    let broken: Vec<usize> = all.into_iter().map(|it| it.finish().broken).collect();
+    let broken: Vec<usize> = all
+        .into_iter()
+        .map(|connections| connections.finish().broken)
+        .collect();
     let line = format!("{what}: broken {broken:?} of {ips:?}");
     note(&line);
     ensure(broken.iter().all(|count| *count == 0), || line)

@@ -66,7 +66,7 @@ pub(crate) fn engine_and_responder_never_wait_for_the_network_lock(
                 let read = |file| read_to_string(thread.path().join(file)).unwrap_or_default();
                 if ["rtnl", "rtnetlink"]
                     .iter()
-                    .any(|it| read("wchan").contains(it))
+                    .any(|symbol| read("wchan").contains(symbol))
                 {
                     waiting.insert(read("comm").trim().to_owned());
                 }
@@ -76,7 +76,9 @@ pub(crate) fn engine_and_responder_never_wait_for_the_network_lock(
         ensure(!waiting.is_empty(), || "no query met the lock".to_owned())
     })?;
     ensure(
-        waiting.iter().all(|it| it == "links" || it == "sockets"),
+        waiting
+            .iter()
+            .all(|thread| thread == "links" || thread == "sockets"),
         || format!("{waiting:?} waited"),
     )
 }

@@ -119,7 +119,9 @@ fn create(lab: &Lab, services: u32) -> Result<(), Failure> {
     let numbers: Vec<u32> = (0..services).collect();
     thread::scope(|scope| {
         let shares = numbers.chunks(SHARE).map(|numbers| {
-            let objects = numbers.iter().flat_map(|it| [service(*it), slice(*it)]);
+            let objects = numbers
+                .iter()
+                .flat_map(|number| [service(*number), slice(*number)]);
             let objects: Vec<Value> = objects.collect();
             let list = json!({ "apiVersion": "v1", "kind": "List", "items": objects }).to_string();
             scope.spawn(move || {

@@ -90,11 +90,13 @@ fn check_state(fixture: &Fixture, ip: Ipv4Addr, reason: &str) -> Result<(), Fail
         let shown = ips
             .into_iter()
             .flatten()
-            .find(|it| it["ip"] == ip.to_string());
-        let right = shown.is_some_and(|it| {
-            let nodes = it["ineligible"].as_object().map_or(0, serde_json::Map::len);
-            it["owner"].is_null()
-                && it["reason"] == reason
+            .find(|view| view["ip"] == ip.to_string());
+        let right = shown.is_some_and(|view| {
+            let nodes = view["ineligible"]
+                .as_object()
+                .map_or(0, serde_json::Map::len);
+            view["owner"].is_null()
+                && view["reason"] == reason
                 && nodes == usize::from(fixture.lab.nodes())
         });
         ensure(right, || format!("/state shows {shown:?}"))?;

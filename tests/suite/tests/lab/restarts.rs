@@ -199,7 +199,7 @@ fn undisturbed(
     let [own, others] = owners;
     stayed(&settled, own?)?;
     ensure(others? == before, || "the other IP moved".to_owned())?;
-    ensure(outcomes.iter().all(|it| it.broken == 0), || texts)?;
+    ensure(outcomes.iter().all(|outcome| outcome.broken == 0), || texts)?;
     bounded(&silence, OUTAGE_BOUND)
 }
 

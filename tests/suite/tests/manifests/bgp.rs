@@ -49,7 +49,7 @@ fn values_reach_the_pods_and_only_bird_has_a_capability() {
     );
     assert_eq!(containers[0]["ports"][0]["containerPort"], 9000);
     assert_eq!(containers[1]["image"], "registry.example/ferrolb-bgp:7");
-    let added = [0, 1].map(|it| &containers[it]["securityContext"]["capabilities"]["add"]);
+    let added = [0, 1].map(|index| &containers[index]["securityContext"]["capabilities"]["add"]);
     assert_eq!(json!(added), json!([null, ["NET_RAW"]]));
     assert_eq!(
         objects.get("Role old/ferrolb-bgp-passwords")["rules"][0]["verbs"],
@@ -76,7 +76,7 @@ fn bird_accepts_the_golden_files() {
     for name in ["smallest", "every-field"] {
         let mut bird = Command::new(root.join(loader));
         bird.arg("--library-path")
-            .args(["usr/lib", "usr/sbin/bird"].map(|it| root.join(it)));
+            .args(["usr/lib", "usr/sbin/bird"].map(|path| root.join(path)));
         assert_eq!(
             output(bird.args(["-p", "-c", &format!("bgp/golden/{name}.conf")])),
             ""

@@ -194,7 +194,11 @@ fn values_reach_both_programs() {
         json!(["--load-balancer-class=example.com/lan"])
     );
     let image = format!("registry.example/ferrolb@sha256:{:064}", 7);
-    assert!([speaker, controller].iter().all(|it| it["image"] == image));
+    assert!(
+        [speaker, controller]
+            .iter()
+            .all(|container| container["image"] == image)
+    );
     let config = &objects.get("ConfigMap ferrolb-system/ferrolb")["data"]["config.yaml"];
     assert!(
         config

@@ -64,7 +64,7 @@ fn mutate(input: &mut Vec<u8>, seeds: &[Vec<u8>], random: &mut XorShiftRng) {
             input[place..end]
                 .iter_mut()
                 .take(2)
-                .for_each(|it| *it = byte);
+                .for_each(|target| *target = byte);
         }
     }
 }

@@ -102,7 +102,9 @@ fn documented(heading: &str, block: usize) -> String {
     let page = files::read(&checkout().join("docs/install.md")).expect("the page");
     let section = page.split_once(&format!("# {heading}\n"));
     let mut blocks = section.expect("the heading").1.split("```sh\n");
-    let commands = blocks.nth(block + 1).and_then(|it| it.split_once("```"));
+    let commands = blocks
+        .nth(block + 1)
+        .and_then(|rest| rest.split_once("```"));
     commands.expect("commands").0.to_owned()
 }
 

@@ -156,7 +156,9 @@ fn shipped_capabilities() -> Vec<String> {
     let text = std::fs::read_to_string(path).unwrap();
     let objects: Vec<Value> = serde_saphyr::from_multiple(&text).unwrap();
     let mut objects = objects.iter();
-    let speaker = objects.find(|it| it["kind"] == "DaemonSet").unwrap();
+    let speaker = objects
+        .find(|object| object["kind"] == "DaemonSet")
+        .unwrap();
     let container = &speaker["spec"]["template"]["spec"]["containers"][0];
     let added = container["securityContext"]["capabilities"]["add"].as_array();
     let added = added.unwrap().iter().map(|name| name.as_str().unwrap());

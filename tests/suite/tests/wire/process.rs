@@ -180,7 +180,9 @@ impl Speaker {
     fn numbers(&mut self) -> Vec<u64> {
         self.input.write_all(b"\n").unwrap();
         let line = self.line();
-        line.split(' ').map(|it| it.parse().unwrap()).collect()
+        line.split(' ')
+            .map(|number| number.parse().unwrap())
+            .collect()
     }
 
     /// Freezes it like a machine that is not scheduled.

@@ -85,7 +85,7 @@ pub(crate) fn remembers_which_ip_was_asked_for_last() {
     let host = Host::new(&lan.speaker(), &["eth0"]);
     let other = Host::new(&lan.peer(), &["eth0"]);
     let theirs = other.link("eth0");
-    let [first, last, announced] = [101, 102, 103].map(|it| Ipv4Addr::new(192, 0, 2, it));
+    let [first, last, announced] = [101, 102, 103].map(|host| Ipv4Addr::new(192, 0, 2, host));
     for ip in [first, last, announced] {
         host.watch_for(ip);
     }

@@ -276,7 +276,7 @@ fn bgp_fields_without_effect_are_warnings() {
     let found = warnings(Some(text), Vec::new());
     let fields: Vec<_> = found
         .iter()
-        .filter_map(|it| it.split(['.', ':']).nth(1))
+        .filter_map(|fault| fault.split(['.', ':']).nth(1))
         .collect();
     assert_eq!(fields, ["password", "echoMode", "minimumTtl", "localPref"]);
     assert!(!found.concat().contains("hid"));

@@ -94,7 +94,10 @@ fn run_beside_b(agent: &mut Agent, from: Instant, time: Duration) {
         now += STALL_LIMIT / 4;
         agent.poll(now);
         let outputs = agent.take_outputs();
-        if outputs.iter().any(|it| matches!(it, Output::Hello { .. })) {
+        if outputs
+            .iter()
+            .any(|output| matches!(output, Output::Hello { .. }))
+        {
             answer(agent, &outputs, 0, now);
         }
         if outputs.contains(&Output::Relist(now)) {

@@ -170,6 +170,8 @@ fn clients_probe_during_verification_is_no_conflict() {
     agent.take_outputs();
     agent.observe(&sighting(FrameKind::ArpProbe, now));
     let outputs = agent.take_outputs();
-    let notes = outputs.iter().filter(|it| matches!(it, Output::Note(_)));
+    let notes = outputs
+        .iter()
+        .filter(|output| matches!(output, Output::Note(_)));
     assert_eq!(notes.count(), 0, "{outputs:?}");
 }

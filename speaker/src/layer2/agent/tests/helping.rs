@@ -69,6 +69,6 @@ fn foreign_hosts_claim_is_answered_with_the_owners_address_and_reported() {
 fn what_another_helper_announces_with_the_owners_address_is_no_claim() {
     let outputs = after_claim_of(link(2).mac);
     assert!(announced(&outputs).is_empty());
-    let is_action = |it: &Output| matches!(it, Output::Note(Note::Action { .. }));
+    let is_action = |output: &Output| matches!(output, Output::Note(Note::Action { .. }));
     assert!(!outputs.iter().any(is_action), "{outputs:?}");
 }

@@ -156,7 +156,9 @@ fn speaker_that_is_cut_off_takes_no_ip_from_a_node_that_it_has_never_heard() {
         ];
         let mut agent = alone(now);
         agent.view_changed(Arc::new(View {
-            members: members.map(|it| (it.node.clone(), Arc::new(it))).into(),
+            members: members
+                .map(|member| (member.node.clone(), Arc::new(member)))
+                .into(),
             ..View::default()
         }));
         agent.expect_peers(BTreeSet::new());

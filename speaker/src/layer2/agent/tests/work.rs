@@ -82,12 +82,15 @@ fn work_for_one_ip_does_not_grow_with_the_number_of_ips() {
         let [few, _, _] = &works;
         assert!(few.decisions <= 5 && few.keys <= 5, "{works:?}");
         assert!(
-            works.iter().all(|it| it.decisions == few.decisions),
+            works.iter().all(|work| work.decisions == few.decisions),
             "{works:?}"
         );
-        assert!(works.iter().all(|it| it.keys == few.keys), "{works:?}");
-        assert!(works.iter().all(|it| it.frames <= 2), "{works:?}");
-        assert!(works.iter().all(|it| it.table_entries <= 2), "{works:?}");
+        assert!(works.iter().all(|work| work.keys == few.keys), "{works:?}");
+        assert!(works.iter().all(|work| work.frames <= 2), "{works:?}");
+        assert!(
+            works.iter().all(|work| work.table_entries <= 2),
+            "{works:?}"
+        );
     }
 }
 
@@ -99,14 +102,14 @@ fn joining_peer_without_claims_steps_no_ips() {
             state: BTreeMap::new(),
             ..member_b()
         };
-        let members = [b_owning(0..ips), c].map(|it| (it.node.clone(), Arc::new(it)));
+        let members = [b_owning(0..ips), c].map(|member| (member.node.clone(), Arc::new(member)));
         agent.view_changed(Arc::new(View {
             members: members.into(),
             ..View::default()
         }));
     });
     // One IP may still be without an owner.
-    assert!(works.iter().all(|it| it.decisions <= 3), "{works:?}");
+    assert!(works.iter().all(|work| work.decisions <= 3), "{works:?}");
 }
 
 #[test]
@@ -126,7 +129,10 @@ fn changed_node_addresses_step_only_those_ips() {
     });
     let of_one = works[0].decisions;
     assert!((1..=5).contains(&of_one), "{works:?}");
-    assert!(works.iter().all(|it| it.decisions == of_one), "{works:?}");
+    assert!(
+        works.iter().all(|work| work.decisions == of_one),
+        "{works:?}"
+    );
 }
 
 #[test]
@@ -139,7 +145,9 @@ fn frame_from_a_foreign_host_concerns_its_ip_only() {
         });
     });
     assert!(
-        works.iter().all(|it| it.decisions == 0 && it.keys == 0),
+        works
+            .iter()
+            .all(|work| work.decisions == 0 && work.keys == 0),
         "{works:?}"
     );
 }

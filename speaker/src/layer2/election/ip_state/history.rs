@@ -60,8 +60,8 @@ impl History {
         self.was_rival_candidate |= rival.is_some_and(|rival| rival.is_candidate);
         // Once gossip has lost the former owner too, the takeover was no flap: the whole node
         // failed.
-        let has_failed = |it: &Forced| situation.last_owner.as_ref() == Some(&it.from);
-        self.forced = self.forced.take().filter(|it| !has_failed(it));
+        let has_failed = |forced: &Forced| situation.last_owner.as_ref() == Some(&forced.from);
+        self.forced = self.forced.take().filter(|forced| !has_failed(forced));
     }
 
     /// Whether these claims would change nothing in [`record`](Self::record) or, for an owned IP,
@@ -93,12 +93,12 @@ impl History {
 
     /// Forgets that the IP was taken by force, if that was at least `memory` ago.
     pub(super) fn forget_forced(&mut self, memory: Duration, now: Instant) {
-        self.forced = self.forced.take().filter(|it| now < it.at + memory);
+        self.forced = self.forced.take().filter(|forced| now < forced.at + memory);
     }
 
     /// The time of the last forced takeover, and the count in quick succession.
     pub(in super::super) fn forced(&self) -> Option<(Instant, u32)> {
-        self.forced.as_ref().map(|it| (it.at, it.times))
+        self.forced.as_ref().map(|forced| (forced.at, forced.times))
     }
 
     /// Whether we never saw a peer own the IP.

@@ -164,7 +164,11 @@ fn only_the_first_successor_probes_an_ip_that_a_foreign_host_uses() {
         b.conflicts.insert(IP);
     });
     let first = rank(IP, "a") > rank(IP, "b");
-    let probes = |actions: Vec<Action>| actions.iter().any(|it| matches!(it, Action::Probe { .. }));
+    let probes = |actions: Vec<Action>| {
+        actions
+            .iter()
+            .any(|action| matches!(action, Action::Probe { .. }))
+    };
     let mut probed = probes(world.step());
     probed |= probes(world.pass(Timing::default().rank_backoff * 3));
     assert_eq!(probed, first);

@@ -118,7 +118,7 @@ fn rank_backoff_starts_when_owner_goes_down() {
     for meanwhile in [Reachability::Reachable, Reachability::Probing] {
         let (mut world, first) = (World::owned_by_b(), higher());
         world.desire(IP, nodes(["a", "b", &first]));
-        world.member(&first, |it| it.alive = true);
+        world.member(&first, |member| member.alive = true);
         world.b(|b| b.alive = false);
         world.see_b(meanwhile);
         assert_eq!(world.step(), []);
@@ -197,8 +197,8 @@ fn higher() -> String {
 /// Node `a` owns the IP, and a member with a higher rank that gossip has lost seems to have it, too.
 fn disputed(mac: Mac) -> World {
     let mut world = World::owning();
-    world.member(&higher(), |it| {
-        (it.generation, it.macs) = (1, BTreeSet::from([mac]));
+    world.member(&higher(), |member| {
+        (member.generation, member.macs) = (1, BTreeSet::from([mac]));
     });
     world.step();
     world.claim_seen(mac);
@@ -276,7 +276,7 @@ fn claim_made_while_cut_off_yields_until_stable() {
     let window = Timing::default().stabilization_window;
     let mut world = World::owned_by_b();
     for node in ["b", "c"] {
-        world.member(node, |it| it.alive = false);
+        world.member(node, |member| member.alive = false);
         let failed = Reachability::Failed;
         world.lan.reachability.insert(node.to_owned(), failed);
     }
@@ -365,7 +365,7 @@ fn concurrent_probes_are_limited() {
     let probed = |actions: Vec<Action>| {
         let probes = actions.into_iter();
         probes
-            .filter(|it| matches!(it, Action::Probe { .. }))
+            .filter(|action| matches!(action, Action::Probe { .. }))
             .count()
     };
     assert_eq!(probed(world.step()), at_once);

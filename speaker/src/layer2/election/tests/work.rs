@@ -17,7 +17,10 @@ fn looks(others: u32) -> u64 {
     let before = world.election.decisions();
     world.see_b(Reachability::Failed);
     let taken = world.step();
-    assert_eq!(taken.iter().filter(|it| is_takeover(it)).count(), 11);
+    assert_eq!(
+        taken.iter().filter(|action| is_takeover(action)).count(),
+        11
+    );
     world.pass(Duration::ZERO);
     world.b(|b| b.alive = false);
     world.step();

@@ -122,7 +122,7 @@ impl Groups {
         };
         self.retry_at.get_or_insert(now + RETRY);
         self.failed.extend(self.due.range(on(link)));
-        self.due.retain(|it| it.0 != link);
+        self.due.retain(|entry| entry.0 != link);
         self.failed.insert(membership);
         let error = Chain(&error).to_string();
         let first = self.reported.insert(link);

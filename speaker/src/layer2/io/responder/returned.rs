@@ -52,7 +52,8 @@ mod tests {
         assert!(!returned.reports(1, now), "it was there from the start");
         returned.set([2].into(), now);
         returned.set([1, 2, 3].into(), now);
-        let reported = |returned: &mut Returned, at| [1, 2, 3].map(|it| returned.reports(it, at));
+        let reported =
+            |returned: &mut Returned, at| [1, 2, 3].map(|link| returned.reports(link, at));
         assert_eq!(reported(&mut returned, now), [true, false, true]);
         assert_eq!(reported(&mut returned, now), [false; 3]);
         assert_eq!(reported(&mut returned, now + EVERY), [true, false, true]);

@@ -23,7 +23,8 @@ struct LinkSockets([LinkSocket; 4]);
 
 impl LinkSockets {
     fn open(link: &Link, relevant: &Relevant) -> Result<Self, SocketError> {
-        let [v4, v6, plain, arp] = Protocol::ALL.map(|it| LinkSocket::open(link, it, relevant));
+        let [v4, v6, plain, arp] =
+            Protocol::ALL.map(|protocol| LinkSocket::open(link, protocol, relevant));
         Ok(Self([v4?, v6?, plain?, arp?]))
     }
 

@@ -115,7 +115,9 @@ impl Tables {
         }
         let on_behalf = self.on_behalf.pin();
         let mut links = on_behalf.get(&ip)?.iter();
-        links.find(|(it, _)| *it == link).map(|(_, mac)| *mac)
+        links
+            .find(|(answered, _)| *answered == link)
+            .map(|(_, mac)| *mac)
     }
 
     /// Whether this node owns an IP and answers for it on a link.
@@ -221,7 +223,7 @@ mod tests {
 
     fn on(tables: &Tables, ip: IpAddr, links: &[u32]) -> Vec<(u32, bool)> {
         let groups = tables.set_owned(vec![(ip, links.into())]);
-        let change = |it: &super::GroupChange| (it.membership.0, it.needed);
+        let change = |change: &super::GroupChange| (change.membership.0, change.needed);
         groups.iter().map(change).collect()
     }
 

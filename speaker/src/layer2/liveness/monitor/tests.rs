@@ -45,7 +45,7 @@ fn target(number: u8, role: Role) -> Target {
 fn b(monitor: &mut Monitor, now: Instant) -> Reachability {
     monitor.poll(now);
     let session = monitor.table.session("b");
-    let state = session.map(|it| it.status.state.reachability());
+    let state = session.map(|session| session.status.state.reachability());
     state.unwrap_or_default()
 }
 
@@ -136,7 +136,9 @@ impl Scene {
 
     fn requests(&self) -> usize {
         let requests = self.sent.iter();
-        requests.filter(|(_, it)| *it == PeerProbe::Request).count()
+        requests
+            .filter(|(_, probe)| *probe == PeerProbe::Request)
+            .count()
     }
 
     /// Milliseconds until `b` has failed.

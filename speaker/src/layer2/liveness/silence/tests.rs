@@ -109,7 +109,10 @@ fn dead_kernel_is_silent_after_the_silence_time_until_it_replies() {
 fn kernel_that_replies_on_any_single_path_is_not_silent() {
     let (_, probes) = Scene::new(2, 3).run(SILENCE, |_| false);
     let last_round = &probes[probes.len() - 5..];
-    assert_eq!(last_round.iter().filter(|it| is_request(it)).count(), 2);
+    assert_eq!(
+        last_round.iter().filter(|probe| is_request(probe)).count(),
+        2
+    );
     for path in last_round {
         let (silent, _) = Scene::new(2, 3).run(SILENCE * 20, |probe| probe == path);
         assert_eq!(silent, None, "{path:?}");

@@ -54,7 +54,7 @@ fn targets_during(
 ) -> Targets {
     let mut peers = Peers::new(me.to_owned());
     let all = members.iter();
-    let members = all.map(|it| (it.node.clone(), Arc::new(it.clone())));
+    let members = all.map(|member| (member.node.clone(), Arc::new(member.clone())));
     peers.update(Arc::new(View {
         members: members.collect(),
         ..View::default()

@@ -25,8 +25,8 @@ fn served_by_a(start: Instant) -> Policy {
 fn nodes(policy: &mut Policy, now: Instant) -> Vec<String> {
     policy.update(now);
     let nodes = policy.desired()[&IP].nodes.iter();
-    let eligible = nodes.filter(|(_, it)| it.ineligible.is_none());
-    let texts = eligible.map(|(node, it)| match it.reserve {
+    let eligible = nodes.filter(|(_, node)| node.ineligible.is_none());
+    let texts = eligible.map(|(node, state)| match state.reserve {
         true => format!("{node}?"),
         false => node.clone(),
     });

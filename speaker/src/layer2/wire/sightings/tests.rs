@@ -122,6 +122,8 @@ fn a_flood_does_not_hide_the_answer_to_a_question() {
 fn forged_claimants_of_one_address_are_bounded() {
     let (mut sightings, now) = (Sightings::default(), Instant::now());
     let observed = (0..=255).map(|mac| sightings.observe(sighting(7, mac, now), true));
-    let passed = observed.filter(|it| *it == Observed::Passes).count();
+    let passed = observed
+        .filter(|observed| *observed == Observed::Passes)
+        .count();
     assert_eq!(passed, CLAIMANTS);
 }

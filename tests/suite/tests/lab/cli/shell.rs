@@ -42,7 +42,7 @@ pub(crate) fn answers(
         let missing = parts
             .iter()
             .map(AsRef::as_ref)
-            .find(|it| !words.contains(it));
+            .find(|part| !words.contains(part));
         ensure(code == exit && missing.is_none(), || {
             format!("exit code {code}, missing {missing:?}:\n{output}")
         })?;

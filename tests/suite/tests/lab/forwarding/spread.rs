@@ -68,7 +68,7 @@ pub(super) fn turn_on_drain_and_join(fixture: &Fixture, ips: &[IpAddr]) -> Resul
 }
 
 fn without(node: u8) -> Vec<u8> {
-    ALL.into_iter().filter(|it| *it != node).collect()
+    ALL.into_iter().filter(|other| *other != node).collect()
 }
 
 /// Checks `/state` for each address. The first two have the policy `Local`, so their pods must agree.
@@ -82,7 +82,10 @@ pub(super) fn are_served_by(
     }
     ips.iter().take(2).try_for_each(|ip| {
         let pods = answers(fixture, "client", *ip, "")?;
-        let answered = |node| pods.iter().any(|it| it.ends_with(&format!("node-{node}")));
+        let answered = |node| {
+            pods.iter()
+                .any(|pod| pod.ends_with(&format!("node-{node}")))
+        };
         ensure(
             pods.len() == nodes.len() && nodes.iter().all(answered),
             || format!("{ip} on {nodes:?}: {pods:?}"),
@@ -120,10 +123,10 @@ fn fragmented_datagrams(ip: IpAddr) -> io::Result<BTreeSet<String>> {
 
 fn failure(fixture: &Fixture, ips: &[IpAddr], node: u8) -> Result<(), Failure> {
     let all = [open(fixture, ips[0], 30)?, open(fixture, ips[1], 30)?];
-    let own = all.each_ref().map(|it| it.on(node));
+    let own = all.each_ref().map(|connections| connections.on(node));
     fixture.lab.fail(node, FailureMode::Link)?;
     are_served_by(fixture, ips, &without(node))?;
-    let broken = all.map(|it| it.finish().broken);
+    let broken = all.map(|connections| connections.finish().broken);
     let line = format!("node {node} fails: it had {own:?}, and {broken:?} broke");
     note(&line);
     ensure(broken == own, || line)?;

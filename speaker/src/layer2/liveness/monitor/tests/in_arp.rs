@@ -13,8 +13,8 @@ fn filtered_for(time: u64) -> Scene {
 }
 
 fn sent_in_arp(scene: &Scene) -> usize {
-    let in_arp = |it: &PeerProbe| matches!(it, PeerProbe::Hello(HelloForm::Arp, _));
-    scene.sent.iter().filter(|(_, it)| in_arp(it)).count()
+    let in_arp = |probe: &PeerProbe| matches!(probe, PeerProbe::Hello(HelloForm::Arp, _));
+    scene.sent.iter().filter(|(_, probe)| in_arp(probe)).count()
 }
 
 #[test]

@@ -79,14 +79,14 @@ fn gossip_may_rest_while_two_peers_reply_to_hellos() {
     };
     assert!(needs_none(Role::Watched, |_| ()));
     assert!(!needs_none(Role::GossipDead, |_| ()), "there is no witness");
-    assert!(!needs_none(Role::Watched, |it| it.silence(&["b"])));
-    assert!(!needs_none(Role::Watched, |it| it.hellos.clear()));
-    assert!(!needs_none(Role::Watched, |it| {
-        let sessions = it.monitor.table.sessions();
-        let targets = sessions.map(|(node, it)| (node.clone(), it.target.clone()));
+    assert!(!needs_none(Role::Watched, |scene| scene.silence(&["b"])));
+    assert!(!needs_none(Role::Watched, |scene| scene.hellos.clear()));
+    assert!(!needs_none(Role::Watched, |scene| {
+        let sessions = scene.monitor.table.sessions();
+        let targets = sessions.map(|(node, session)| (node.clone(), session.target.clone()));
         let mut targets: Targets = targets.collect();
         targets.get_mut("c").unwrap().adjacencies[0].link += 1;
-        it.monitor.set_targets(targets, |_| true);
+        scene.monitor.set_targets(targets, |_| true);
     }));
 }
 

@@ -15,8 +15,12 @@ fn dying_owner_passes_through_suspect_and_down_with_causes() {
         transitions.extend(scene.monitor.poll(scene.now));
         scene.tick();
     }
-    let of_b = transitions.iter().filter(|it| it.peer == "b");
-    let seen: Vec<_> = of_b.map(|it| (it.from, it.to, it.cause)).collect();
+    let of_b = transitions
+        .iter()
+        .filter(|transition| transition.peer == "b");
+    let seen: Vec<_> = of_b
+        .map(|transition| (transition.from, transition.to, transition.cause))
+        .collect();
     let expected = [
         (State::Up, State::Suspect, Cause::ProbesMissed),
         (State::Suspect, State::Down, Cause::DetectTimeExpired),
@@ -88,7 +92,7 @@ fn dropped_arp_delays_verdict_by_one_second() {
         scene.pass(1) == Reachability::Failed
     });
     assert!(
-        time.is_some_and(|it| (950..=1_200).contains(&it)),
+        time.is_some_and(|milliseconds| (950..=1_200).contains(&milliseconds)),
         "{time:?} ms"
     );
 }
