@@ -32,7 +32,6 @@ const TICK: Duration = Duration::from_secs(1);
 /// The time in which BIRD sends the withdrawals at the end of a drain.
 const WITHDRAWAL: Duration = Duration::from_secs(1);
 
-/// What wakes the engine.
 pub(crate) struct Inputs {
     pub(crate) updates: mpsc::Receiver<Update>,
     pub(crate) proxy: mpsc::Receiver<ProxyHealth>,

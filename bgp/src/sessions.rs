@@ -21,7 +21,6 @@ pub(crate) struct Path {
     pub(crate) distance: Distance,
 }
 
-/// Where a neighbour is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Distance {
     /// A routing daemon on the node itself.

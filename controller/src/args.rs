@@ -66,7 +66,6 @@ impl Args {
         }
     }
 
-    /// Where the configuration is.
     #[must_use]
     pub fn namespaces(&self) -> Namespaces {
         Namespaces {
@@ -91,7 +90,6 @@ impl Args {
         days.map(|days| i64::from(days) * 86_400)
     }
 
-    /// The lease's timing.
     #[must_use]
     pub fn timing(&self) -> Timing {
         Timing {

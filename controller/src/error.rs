@@ -24,7 +24,6 @@ pub enum Error {
     /// The system provides no random numbers.
     #[error("cannot get random numbers from the system: {0}")]
     Random(#[from] getrandom::Error),
-    /// A task ended unexpectedly.
     #[error(transparent)]
     Task(#[from] TaskError),
 }

@@ -21,7 +21,6 @@ pub fn age_limit(max_age: Option<i64>, uptime: Duration) -> Option<i64> {
     max_age.filter(|_| uptime >= FIRST_DAY)
 }
 
-/// What the Secret holds.
 #[derive(Clone, PartialEq, Eq)]
 #[cfg_attr(test, derive(Debug))]
 pub struct GossipKeys {

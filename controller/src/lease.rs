@@ -74,18 +74,14 @@ pub struct Record {
     pub duration: Duration,
 }
 
-/// What to do next.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Step {
-    /// Read the lease.
     Read,
     /// Create it; there is none.
     Create,
     /// Acquire it; its holder is gone.
     Take(Record),
-    /// Renew it.
     Renew(Record),
-    /// Wait this long.
     Wait(Duration),
 }
 

@@ -36,7 +36,6 @@ impl WriteResult {
     }
 }
 
-/// The metrics of one controller.
 #[derive(Debug)]
 pub struct ControllerMetrics {
     /// 1 while this replica holds the lease.
@@ -63,7 +62,6 @@ pub struct ControllerMetrics {
 /// Failed nodes and their pods. Every replica has its own verdicts.
 #[derive(Debug)]
 pub struct FailedNodeMetrics {
-    /// The nodes that have failed.
     pub nodes: IntGauge,
     marks: IntCounterVec,
     slice_writes: IntCounterVec,
@@ -169,12 +167,10 @@ impl ControllerMetrics {
         })
     }
 
-    /// Counts a status write.
     pub fn write_ended(&self, result: WriteResult) {
         self.writes.with_label_values(&[result.label()]).inc();
     }
 
-    /// Counts an Event.
     pub fn event_ended(&self, outcome: events::Outcome) {
         self.events.with_label_values(&[outcome.label()]).inc();
     }

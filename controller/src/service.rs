@@ -29,7 +29,6 @@ const ENTRY: usize = 64;
 /// One version of a Service.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ServiceView {
-    /// Which Service.
     pub key: ObjectKey,
     /// `metadata.uid`; another Service may come later under the same name.
     pub uid: String,
@@ -48,7 +47,6 @@ pub struct ServiceView {
     pub families: Vec<Family>,
     /// `spec.ipFamilyPolicy`
     pub policy: FamilyPolicy,
-    /// `metadata.labels`
     pub labels: PackedLabels,
     /// The addresses that the user requests by field or annotation.
     pub request: Request,
@@ -62,9 +60,7 @@ pub struct ServiceView {
     pub terms: Option<Arc<Terms>>,
     /// Annotations with one of our prefixes that mean nothing, such as misspelt ones.
     pub unknown_annotations: Vec<String>,
-    /// `spec.clusterIPs`
     pub cluster_ips: Vec<IpAddr>,
-    /// `spec.externalIPs`
     pub external_ips: Vec<IpAddr>,
     /// Our condition `ferrolb.io/Allocated` in its status.
     pub allocated: Option<ObservedCondition>,
@@ -208,7 +204,6 @@ impl ServiceView {
 /// A Service that claims an address, and the terms on which it shares one.
 #[derive(Debug, Clone, Copy)]
 pub struct Claimant<'a> {
-    /// The Service.
     pub key: &'a ObjectKey,
     /// `None` if the Service does not share.
     pub terms: Option<&'a Arc<Terms>>,
@@ -246,14 +241,11 @@ pub fn hash<T: Hash + ?Sized>(value: &T) -> u64 {
     hasher.finish()
 }
 
-/// `spec.ports[].protocol`
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Protocol {
     /// `TCP`, the default.
     Tcp,
-    /// `UDP`
     Udp,
-    /// `SCTP`
     Sctp,
 }
 
@@ -281,9 +273,7 @@ pub enum FamilyPolicy {
 /// The addresses that a user requests.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Request {
-    /// None in particular.
     Any,
-    /// These, one per family.
     These(Vec<IpAddr>),
     /// A value that cannot be parsed; why.
     Malformed(String),

@@ -175,7 +175,6 @@ pub struct Args {
 }
 
 impl Args {
-    /// The gossip interval.
     #[must_use]
     pub const fn gossip_interval(&self) -> Interval {
         match self.gossip_interval_ms {

@@ -18,7 +18,6 @@ const FAILOVER_BUCKETS: &[f64] = &[
     0.05, 0.1, 0.15, 0.2, 0.25, 0.3, 0.4, 0.5, 0.75, 1.0, 2.0, 5.0,
 ];
 
-/// What the engine counts.
 #[derive(Debug, Clone)]
 pub struct SpeakerMetrics {
     /// IPs this node answers for.
@@ -31,19 +30,15 @@ pub struct SpeakerMetrics {
     unannounced: IntGaugeVec,
     /// Live gossip members, this node included.
     pub members: IntGauge,
-    /// Changes of ownership.
     pub ownership: OwnershipMetrics,
     /// Frames in which another host claimed an IP of ours.
     pub conflicts: IntCounter,
     /// Times in which this process did not run.
     pub stalls: StallMetrics,
-    /// Kubernetes Events, by result.
     pub events: IntCounterVec,
     /// How often the situation of an IP was looked at.
     pub decisions: IntCounter,
-    /// Failure detection.
     pub peers: PeerMetrics,
-    /// Forwarding between nodes.
     pub forwarding: ForwardingMetrics,
 }
 
@@ -71,7 +66,6 @@ pub struct PeerMetrics {
 pub struct OwnershipMetrics {
     /// IPs taken over, by cause.
     pub takeovers: IntCounterVec,
-    /// IPs withdrawn.
     pub withdrawals: IntCounter,
     /// IPs probed before a takeover, by result.
     pub probes: IntCounterVec,
@@ -93,7 +87,6 @@ pub struct StallMetrics {
 /// What a probe before a takeover found; the label `result`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ProbeResult {
-    /// Another host answered.
     Answered,
     /// Nobody answered, and the IP was taken over.
     Silent,

@@ -51,7 +51,6 @@ impl Decision {
     }
 }
 
-/// How the process ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Exit {
     /// Another pod follows, so the routes stay.

@@ -77,7 +77,6 @@ struct List<T> {
     items: Option<Vec<T>>,
 }
 
-/// Reads for one report.
 pub(crate) struct Reader<'a> {
     pub(crate) session: &'a Session,
     gaps: Mutex<BTreeSet<String>>,

@@ -14,7 +14,6 @@ const MAX_PATH: usize = 512;
 #[derive(Default)]
 pub(super) struct Positions(BTreeMap<String, Position>);
 
-/// An open collection.
 enum Open {
     Sequence { next: usize },
     Mapping { key: Option<String> },

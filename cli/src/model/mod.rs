@@ -82,7 +82,6 @@ pub(crate) struct Policies {
     pub(crate) pods: Vec<Labels>,
 }
 
-/// An installation of MetalLB.
 pub(crate) struct MetalLb {
     pub(crate) namespace: String,
     pub(crate) config_maps: Option<Vec<Value>>,

@@ -27,7 +27,6 @@ pub(crate) struct Plan {
     pub(crate) from: String,
 }
 
-/// One TCP connection attempt.
 pub(crate) struct Attempt {
     /// The time since the first attempt.
     pub(crate) at: Duration,

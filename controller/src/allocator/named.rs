@@ -34,7 +34,6 @@ struct Names {
     addresses: BTreeSet<IpAddr>,
     /// Each with the roles that objects give it.
     roles: BTreeSet<(IpAddr, Role)>,
-    /// Those that are withheld.
     withheld: BTreeSet<IpAddr>,
 }
 

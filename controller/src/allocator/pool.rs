@@ -17,11 +17,9 @@ const CROWDED: usize = 3;
 /// How full a pool is in one family.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Usage {
-    /// The family counted.
     pub family: Family,
     /// Addresses of the pool; saturates at `u128::MAX`.
     pub total: u128,
-    /// Addresses held.
     pub used: u128,
     /// Addresses that no Service holds and that are not free: in quarantine, or with another
     /// role.
@@ -29,7 +27,6 @@ pub struct Usage {
 }
 
 impl Usage {
-    /// Addresses left.
     #[must_use]
     pub fn free(&self) -> u128 {
         self.total

@@ -20,24 +20,12 @@ pub enum ClaimRefusal {
     Uncovered(IpAddr),
     /// Its pool has `avoidBuggyIPs` on and it ends in .0 or .255.
     #[error("{ip} is excluded from pool {pool} (avoidBuggyIPs)")]
-    Avoided {
-        /// The address.
-        ip: IpAddr,
-        /// The pool's name.
-        pool: String,
-    },
-    /// It has another role.
+    Avoided { ip: IpAddr, pool: String },
     #[error("{ip} is {role}")]
-    Reserved {
-        /// The address.
-        ip: IpAddr,
-        /// Its role.
-        role: Role,
-    },
+    Reserved { ip: IpAddr, role: Role },
     /// Another Service holds it, and the two may not share it.
     #[error("{ip} is held by Service {holder}{conflict}")]
     Held {
-        /// The address.
         ip: IpAddr,
         /// The Service that holds it.
         holder: ObjectKey,
@@ -47,19 +35,14 @@ pub enum ClaimRefusal {
     /// It is in another pool than the requested one.
     #[error("{ip} is in pool {pool}, not in the requested pool {requested}")]
     OtherPool {
-        /// The address.
         ip: IpAddr,
-        /// The pool it is in.
         pool: String,
-        /// The requested pool.
         requested: String,
     },
     /// Its pool does not serve this Service.
     #[error("{ip} is in pool {pool}: {why}")]
     Barred {
-        /// The address.
         ip: IpAddr,
-        /// The pool it is in.
         pool: String,
         /// Why the pool does not serve it.
         why: PoolRefusal,
@@ -84,9 +67,7 @@ pub enum PoolRefusal {
     /// The namespace holds as many of its addresses as it may.
     #[error("namespace {namespace} already holds {most} {family} addresses (maxPerNamespace)")]
     Quota {
-        /// The Service's namespace.
         namespace: Arc<str>,
-        /// The family counted.
         family: Family,
         /// How many it may hold.
         most: u32,
@@ -100,18 +81,15 @@ pub enum PoolRefusal {
     /// Every address of the family is held or withheld.
     #[error("no free {family} address; {count} withheld{}", list(named, *count))]
     Withheld {
-        /// The family.
         family: Family,
         /// How many addresses no Service holds and none gets.
         count: u128,
-        /// Some of them.
         named: Vec<WithheldAddresses>,
     },
     /// Every address of the family is held, and one with the Service's sharing
     /// key cannot be shared.
     #[error("no free {family} address, and none can be shared: {refusal}")]
     Unshareable {
-        /// The family.
         family: Family,
         /// The first address with the same key, and why it cannot be shared.
         refusal: Box<ClaimRefusal>,
@@ -151,7 +129,6 @@ impl PoolRefusal {
 /// Addresses that no Service gets although a pool contains them.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct WithheldAddresses {
-    /// The addresses.
     pub range: IpRange,
     /// Why; follows "is".
     why: String,

@@ -20,21 +20,16 @@ use super::refusal::WithheldAddresses;
 use super::role::Role;
 use super::{Allocator, Opening};
 
-/// Addresses with one role.
 pub type Reservation = (IpRange, Role);
 
 /// The object that gives addresses their roles.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Source {
-    /// A Node.
     Node(NodeName),
     /// The networks that a speaker reports for its node.
     Networks(NodeName),
-    /// A ServiceCIDR.
     ServiceCidr(String),
-    /// A Service.
     Service(ObjectKey),
-    /// An EndpointSlice.
     EndpointSlice(ObjectKey),
     /// An object with addresses of the API server.
     ApiServer(&'static str),
@@ -64,7 +59,6 @@ impl Source {
 /// When an address is assigned to Services that request none in particular.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Availability {
-    /// In its turn.
     Free,
     /// After those, because a Service released it lately.
     Recent,
@@ -72,11 +66,9 @@ pub(super) enum Availability {
     Last,
     /// To a Service that would have none, since another host uses or tests it.
     Disputed,
-    /// Never.
     Withheld,
 }
 
-/// All reservations.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Reserved {
     by_source: BTreeMap<Source, Vec<Reservation>>,

@@ -14,9 +14,7 @@ use crate::service::{Claimant, Protocol, Terms};
 pub enum Conflict {
     /// One of them does not share.
     Unshared,
-    /// Their keys differ.
     Key,
-    /// Both use this port.
     Port(Protocol, u16),
     /// With `externalTrafficPolicy: Local` they select different pods.
     Pods,

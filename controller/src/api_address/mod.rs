@@ -24,13 +24,11 @@ const RECOVERY_ROUNDS: u8 = 10;
 /// An API server as an endpoint of the Service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Endpoint {
-    /// The server's address.
     pub ip: IpAddr,
     /// Whether the server gets traffic.
     pub is_ready: bool,
 }
 
-/// The endpoint on each node that has one.
 pub type Endpoints = BTreeMap<NodeName, Endpoint>;
 
 /// The result of one probe.
@@ -47,7 +45,6 @@ pub enum Health {
 /// An API server that is probed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Server {
-    /// Its node.
     pub node: NodeName,
     /// Its address, in the family of the Service.
     pub ip: IpAddr,
@@ -94,9 +91,7 @@ pub fn without_failed(present: &Endpoints, failed: &BTreeSet<NodeName>) -> Endpo
 /// The result of all probes of one server.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Probed {
-    /// The server.
     pub server: Server,
-    /// The result of `/readyz`.
     pub health: Health,
     /// The Service's other TCP ports that accept connections on the server's node.
     pub open_ports: BTreeSet<u16>,

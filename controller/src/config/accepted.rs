@@ -17,13 +17,11 @@ pub(super) const API_ADDRESS_ALONE: &str = "--api-address";
 pub struct AcceptedWrite {
     /// The version to replace; none where the ConfigMap is to be created.
     pub version: Option<String>,
-    /// The configuration.
     pub text: String,
     /// What it was made from.
     pub made_from: String,
 }
 
-/// The configuration in force.
 #[derive(Debug)]
 struct InForce {
     config: Config,
@@ -40,7 +38,6 @@ struct Stored {
     made_from: Option<String>,
 }
 
-/// Both.
 #[derive(Debug, Default)]
 pub(super) struct Accepted {
     listed: bool,

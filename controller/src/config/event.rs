@@ -17,7 +17,6 @@ pub enum SourceEvent {
     Legacy(Option<ConfigMapView>),
     /// The controller has no right to read MetalLB's old ConfigMap.
     LegacyForbidden,
-    /// The CRD of `IPAddressPool`.
     PoolCrd(Crd),
     /// The CRD of a BGP kind, read before each change of its objects; `None` without the right.
     BgpCrd(Kind, Option<Crd>),
@@ -38,10 +37,8 @@ pub enum Crd {
     Gone,
 }
 
-/// A ConfigMap.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConfigMapView {
-    /// `metadata.uid`
     pub uid: String,
     /// `metadata.resourceVersion`
     pub version: Option<String>,
@@ -54,9 +51,7 @@ pub struct ConfigMapView {
 /// One of MetalLB's resources.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConfigObject {
-    /// `metadata.namespace`
     pub namespace: String,
-    /// `metadata.uid`
     pub uid: String,
     /// `metadata.generation`: unlike the version it stays when a status is written.
     pub generation: i64,
@@ -67,11 +62,9 @@ pub struct ConfigObject {
 /// What follows from a change.
 #[derive(Debug)]
 pub enum ConfigOutput {
-    /// The configuration as it is now.
     State(ConfigState),
     /// Something to report about an object of the configuration, as an Event.
     Notice(ConfigNotice),
-    /// Something to log.
     Log(ConfigLog),
 }
 
@@ -89,16 +82,10 @@ pub enum ConfigLog {
 /// Something to report about an object of the configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConfigNotice {
-    /// Kind of the object.
     pub kind: &'static str,
-    /// Its namespace.
     pub namespace: String,
-    /// Its name.
     pub name: String,
-    /// Its `metadata.uid`.
     pub uid: String,
-    /// Reason of the Event.
     pub reason: &'static str,
-    /// Message of the Event.
     pub note: String,
 }

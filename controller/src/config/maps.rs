@@ -17,7 +17,6 @@ pub(super) enum MapState {
     Present(Map),
 }
 
-/// A ConfigMap that exists.
 #[derive(Debug, Clone)]
 pub(super) struct Map {
     pub(super) namespace: String,

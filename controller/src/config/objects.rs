@@ -58,7 +58,6 @@ impl Objects {
         self.discovered && self.unlisted.is_empty()
     }
 
-    /// Takes in a change.
     pub(super) fn apply(&mut self, kind: Kind, change: Change<ConfigObject>) -> Effect {
         let mut effect = Effect::default();
         match change {
@@ -115,7 +114,6 @@ impl Objects {
         }
     }
 
-    /// Whether there is none.
     pub(super) fn are_empty(&self) -> bool {
         self.known.is_empty()
     }
@@ -125,7 +123,6 @@ impl Objects {
         self.known.values()
     }
 
-    /// The pools that count.
     pub(super) fn pools(&self) -> impl Iterator<Item = &ConfigObject> {
         self.iter()
             .filter(|one| one.object.kind == Kind::IpAddressPool)
@@ -142,7 +139,6 @@ impl Objects {
             .min_by_key(|key| &*key.namespace != "metallb-system")
     }
 
-    /// One by kind and name.
     pub(super) fn get(&self, kind: Kind, name: &str) -> Option<&ConfigObject> {
         self.known.get(&(kind, name.to_owned()))
     }

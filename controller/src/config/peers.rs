@@ -16,7 +16,6 @@ pub enum Peers {
 }
 
 impl Peers {
-    /// The peers in a state of the configuration.
     #[must_use]
     pub fn of(state: &ConfigState) -> Self {
         match state {

@@ -51,7 +51,6 @@ pub(super) struct Retained {
 }
 
 impl Retained {
-    /// Notes a deleted object.
     pub(super) fn deleted(&mut self, deleted: ConfigObject, now: Duration) {
         let is_doomed = self.doomed.remove(&deleted.uid);
         let stay = match is_doomed || self.crd == Some(Crd::Gone) {

@@ -12,7 +12,6 @@ use super::refusal::Leaving;
 use crate::allocator::{Allocator, PoolRefusal};
 use crate::service::{Request, ServiceView};
 
-/// The labels of each namespace.
 pub type Namespaces = BTreeMap<String, Labels>;
 
 /// What a decision depends on besides the Service and the allocator.

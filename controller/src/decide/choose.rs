@@ -34,7 +34,6 @@ impl Choice {
         }
     }
 
-    /// Keeps what it has.
     fn refused(addresses: Vec<IpAddr>, refusal: Refusal) -> Self {
         Self {
             addresses,

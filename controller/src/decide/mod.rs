@@ -69,9 +69,7 @@ pub enum ConditionChange {
     /// Leave it as it is.
     #[default]
     Keep,
-    /// Remove it.
     Remove,
-    /// Replace it.
     Set(Condition),
 }
 

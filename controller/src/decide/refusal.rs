@@ -27,7 +27,6 @@ pub enum Refusal {
     TooLarge,
     /// The requested addresses do not match the Service's IP families.
     RequestedFamilies {
-        /// The requested addresses.
         requested: Vec<IpAddr>,
         /// The families of the Service, primary first.
         needed: Vec<Family>,
@@ -36,9 +35,7 @@ pub enum Refusal {
     Requested(Vec<ClaimRefusal>),
     /// The requested pool does not exist.
     UnknownPool {
-        /// The requested pool.
         requested: String,
-        /// The existing pools.
         known: Vec<String>,
     },
     /// The Service requires dual stack but has one family only.
@@ -51,12 +48,7 @@ pub enum Refusal {
     NoConfiguration(String),
     /// Refused, and Services that are being deleted still hold addresses that would
     /// help.
-    Leaving {
-        /// Why it is refused.
-        refusal: Box<Refusal>,
-        /// These Services.
-        by: Leaving,
-    },
+    Leaving { refusal: Box<Refusal>, by: Leaving },
 }
 
 /// Every reason that [`Refusal::reason`] can return.
@@ -209,7 +201,6 @@ fn is_on_a_node(refusal: &ClaimRefusal) -> bool {
 /// A preference for two families of which one is unavailable.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Missing {
-    /// What is missing.
     pub families: Vec<Family>,
     /// The pool of the other address.
     pub pool: String,
@@ -231,9 +222,7 @@ impl fmt::Display for Missing {
 /// An address that a Service must release.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Released {
-    /// The address.
     pub ip: IpAddr,
-    /// Why.
     pub why: ReleaseReason,
 }
 
@@ -314,7 +303,6 @@ pub(super) fn shortened<T: Into<String>>(
     texts.join(separator)
 }
 
-/// Values separated by commas.
 pub(crate) fn list<T: ToString>(values: &[T]) -> String {
     values
         .iter()

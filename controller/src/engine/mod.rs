@@ -30,25 +30,19 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Everything the engine works with.
 pub struct Engine {
-    /// For the watches.
     pub sources: Sources,
-    /// The state machine.
     pub reconciler: Reconciler,
-    /// Whether this replica leads.
     pub leadership: watch::Receiver<Leadership>,
     /// Writes statuses of Services.
     pub writer: StatusWriter,
     /// Writes what is less urgent.
     pub background: BackgroundWriter,
-    /// Sends Events.
     pub events: EventSender,
     /// Since when no status write has been in flight; Events wait for that.
     pub idle_since: watch::Sender<Option<tokio::time::Instant>>,
-    /// The metrics.
     pub metrics: Arc<ControllerMetrics>,
     /// Dropped once the first lists have arrived.
     pub unlisted: Option<Guard>,
-    /// Requests for `/state`.
     pub state_requests: mpsc::Receiver<StateRequest<ControllerState>>,
 }
 

@@ -7,7 +7,6 @@ use ferrolb_core::deadlines::Deadlines;
 use ferrolb_core::key::ObjectKey;
 use tokio::time::{Instant, sleep_until};
 
-/// The Services that wait.
 #[derive(Debug, Default)]
 pub(super) struct Retries(Deadlines<ObjectKey, Instant>);
 

@@ -23,7 +23,6 @@ pub enum Scope {
 pub enum Choice {
     /// The scope decides.
     Unset,
-    /// Its pods are marked.
     In,
     /// Its pods are not marked, even if they are behind another Service too.
     Out,
@@ -46,28 +45,21 @@ impl Choice {
 /// A Service in the namespace of the pods.
 #[derive(Debug, Clone)]
 pub struct Service {
-    /// Its name.
     pub name: String,
-    /// Whether FerroLB serves it.
     pub is_served: bool,
     /// `publishNotReadyAddresses`: its endpoints stay ready whatever their pods say.
     pub publishes_not_ready: bool,
-    /// Its annotation.
     pub choice: Choice,
 }
 
-/// An EndpointSlice.
 #[derive(Debug, Clone)]
 pub struct Slice {
-    /// Its name.
     pub name: String,
-    /// Its resource version.
     pub version: String,
     /// The name of its Service.
     pub service: String,
     /// Whether Kubernetes derives the slice from pods. Nothing would undo a change of another slice.
     pub follows_pods: bool,
-    /// Its ready endpoints.
     pub ready: Vec<Endpoint>,
 }
 
@@ -101,7 +93,6 @@ pub struct Endpoint {
     pub index: usize,
     /// The uid of its pod.
     pub pod: Option<String>,
-    /// Its node.
     pub node: Option<NodeName>,
 }
 

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 /// A pod of a DaemonSet.
 #[derive(Debug, Clone)]
 pub struct DaemonPod {
-    /// The pod's uid.
     pub uid: String,
     /// What the names of the DaemonSet's pods begin with.
     pub daemon_set: String,

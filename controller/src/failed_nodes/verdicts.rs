@@ -54,7 +54,6 @@ impl Verdicts {
         self.judge();
     }
 
-    /// These Nodes are Ready.
     pub fn set_ready(&mut self, ready: BTreeSet<NodeName>) {
         self.ready = ready;
         self.judge();
@@ -119,7 +118,6 @@ impl Verdicts {
     }
 }
 
-/// The names of the nodes that have this verdict.
 #[must_use]
 pub fn with_verdict(nodes: &[SilentNode], verdict: Verdict) -> BTreeSet<NodeName> {
     let chosen = nodes.iter().filter(|silent| silent.verdict == verdict);

@@ -36,7 +36,6 @@ pub struct BackgroundWriter {
 }
 
 impl BackgroundWriter {
-    /// An empty queue.
     #[must_use]
     pub fn new(
         client: Client,
@@ -58,7 +57,6 @@ impl BackgroundWriter {
         }
     }
 
-    /// Queues a write.
     pub fn push(&mut self, write: BackgroundWrite) {
         self.queue.push(write);
     }
@@ -79,7 +77,6 @@ impl BackgroundWriter {
         (write, done)
     }
 
-    /// Aborts everything.
     pub fn abort(&mut self) {
         self.queue.abort();
     }

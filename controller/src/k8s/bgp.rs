@@ -29,7 +29,6 @@ const RECHECK: Duration = Duration::from_secs(1);
 /// Whether each node's report says that the node has failed.
 type Flags = BTreeMap<NodeName, bool>;
 
-/// Runs until aborted.
 pub(super) async fn run(
     client: Client,
     namespaces: Namespaces,

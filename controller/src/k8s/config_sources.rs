@@ -40,7 +40,6 @@ const CRD_RETRY: Duration = Duration::from_secs(1);
 
 /// On whose behalf the sources are watched.
 pub(super) struct Role {
-    /// Where the sources are.
     pub(super) namespaces: Namespaces,
     /// Only a leader stores what is accepted, and reports on objects; `None`
     /// while following.

@@ -18,7 +18,6 @@ const CAUSES: usize = 16;
 pub(super) struct Failure {
     /// The same for all writes that fail for one reason, whatever they are about.
     pub(super) cause: String,
-    /// What the log says.
     pub(super) error: String,
 }
 

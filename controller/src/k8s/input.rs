@@ -14,9 +14,7 @@ use crate::service::ServiceView;
 /// their names.
 #[derive(Debug)]
 pub enum Input {
-    /// Services.
     Services(Box<Change<ServiceView>>),
-    /// Namespaces with their labels.
     Namespaces(Change<(String, Labels), String>),
     /// The configuration of all sources, and `metadata.uid` of the ConfigMap.
     Config(ConfigState, Option<String>),
@@ -24,11 +22,9 @@ pub enum Input {
     ConfigNotice(ConfigNotice),
     /// Nodes and other objects that use addresses.
     Cluster(ClusterChange),
-    /// What the speakers report.
     Announcements(ReportKind, Change<Announcement, String>),
     /// The number of speaker pods that report.
     Speakers(usize),
-    /// What `ferrolb-bgp` reports.
     Bgp(Change<BgpReport, String>),
     /// `IPAddressPool`s as objects with a status.
     Pools(Change<PoolObject, String>),
@@ -38,7 +34,6 @@ pub enum Input {
 /// watches are about to be aborted.
 #[derive(Debug, Clone)]
 pub(super) struct Sinks {
-    /// To the engine.
     pub(super) inputs: mpsc::Sender<Input>,
     /// To the reader of the configuration.
     pub(super) events: mpsc::Sender<SourceEvent>,

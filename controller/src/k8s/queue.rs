@@ -58,7 +58,6 @@ impl<W, O> Queue<W, O> {
         self.waiting.is_empty() && self.running.is_empty()
     }
 
-    /// Aborts everything.
     pub(super) fn abort(&mut self) {
         self.waiting.clear();
         self.running.clear();

@@ -28,7 +28,6 @@ use crate::service::{Condition, ObservedCondition};
 /// The longest wait for a single write.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// A write that ended, and how.
 type Ended = (StatusWrite, Result<Written, Failure>);
 
 /// Status writes, queued and in flight.
@@ -49,7 +48,6 @@ impl StatusWriter {
         }
     }
 
-    /// Queues a write.
     pub fn push(&mut self, write: StatusWrite) {
         self.queue.push(write);
     }
@@ -81,7 +79,6 @@ impl StatusWriter {
         (write, written)
     }
 
-    /// Aborts everything.
     pub fn abort(&mut self) {
         self.queue.abort();
     }

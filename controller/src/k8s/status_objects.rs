@@ -34,7 +34,6 @@ type NodeNetworks = (NodeName, Vec<IpNet>);
 /// What a speaker reports in one object.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Report {
-    /// About a Service.
     Service(Announcement),
     /// About the speaker's own node, with the name of the object.
     Node(String, NodeNetworks),

@@ -30,9 +30,7 @@ pub struct Watches {
 /// What the watches of every term start from.
 #[derive(Clone)]
 pub struct Sources {
-    /// The API server.
     pub client: Client,
-    /// Where the configuration is.
     pub namespaces: Namespaces,
     /// When the API server last answered each watch.
     pub answers: LastAnswers,

@@ -30,9 +30,7 @@ pub enum ConfigState {
 /// A configuration that was rejected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InvalidConfig {
-    /// `metadata.uid` of the ConfigMap.
     pub uid: String,
-    /// All its faults.
     pub faults: Faults,
     /// The one accepted last, which stays active.
     pub in_force: Option<Config>,
@@ -41,7 +39,6 @@ pub struct InvalidConfig {
 /// Something to be done outside.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Action {
-    /// Write a status.
     Write(StatusWrite),
     /// Report to the owner of a Service, as an Event.
     NotifyService(ServiceNotice),
@@ -67,7 +64,6 @@ pub enum Action {
     /// Call [`Reconciler::reconcile`](super::Reconciler::reconcile) after a pause that
     /// grows with the number of failures.
     Retry {
-        /// Which Service.
         key: ObjectKey,
         /// How many writes in a row have failed; from 1.
         failures: u32,
@@ -79,11 +75,8 @@ pub enum Action {
 pub enum BackgroundWrite {
     /// Write the status of an `IPAddressPool`.
     PoolStatus {
-        /// Which pool.
         name: String,
-        /// Its `metadata.uid`.
         uid: String,
-        /// What to write.
         counts: IPAddressPoolStatus,
     },
     /// Delete a report that its speaker left behind, unless it has
@@ -91,7 +84,6 @@ pub enum BackgroundWrite {
     DeleteOrphan {
         /// Kind and name, as `ReportKind::id` joins them.
         name: String,
-        /// `metadata.uid`
         uid: String,
         /// `metadata.resourceVersion`
         version: String,
@@ -101,22 +93,17 @@ pub enum BackgroundWrite {
 /// A warning about a pool that fills up.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PoolNotice {
-    /// The pool's name.
     pub pool: String,
     /// `metadata.uid` of its `IPAddressPool`; `None` if it is in the ConfigMap.
     pub uid: Option<String>,
-    /// Reason of the Event.
     pub reason: &'static str,
-    /// The message.
     pub note: String,
 }
 
 /// A status to be written, valid only for the version it was decided from.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StatusWrite {
-    /// Which Service.
     pub key: ObjectKey,
-    /// Its `metadata.uid`.
     pub uid: String,
     /// Its `metadata.resourceVersion` when this was decided.
     pub version: String,
@@ -141,9 +128,7 @@ pub struct StatusWrite {
 pub enum PoolAnnotation {
     /// Leave it as it is.
     Keep,
-    /// Remove it.
     Remove,
-    /// Name this pool.
     Set(String),
 }
 
@@ -164,7 +149,6 @@ impl PoolAnnotation {
 /// How a status write ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Written {
-    /// The Service as it is now.
     Done(Box<ServiceView>),
     /// The Service has changed since that version; the watch will show it.
     Outdated,
@@ -175,11 +159,8 @@ pub enum Written {
 /// A message to the owner of a Service.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ServiceNotice {
-    /// Which Service.
     pub key: ObjectKey,
-    /// Its `metadata.uid`.
     pub uid: String,
-    /// The message.
     pub notice: Notice,
 }
 
@@ -190,7 +171,6 @@ pub enum Notice {
     Assigned(String),
     /// It does not get what it requests.
     Refused(Refusal),
-    /// A refusal lasts.
     StillRefused(String),
     /// It has addresses, but the user should change something.
     Caveat(String),
@@ -206,7 +186,6 @@ pub enum Notice {
     Conflict {
         /// The address, which it keeps.
         ip: IpAddr,
-        /// The other host.
         host: ForeignHost,
     },
     /// Another controller writes its addresses, too; which, and what to do.
@@ -215,7 +194,6 @@ pub enum Notice {
     OtherClass {
         /// `spec.loadBalancerClass`
         requested: Option<String>,
-        /// What this controller serves.
         served: Option<String>,
     },
 }

@@ -37,11 +37,8 @@ pub(super) fn status_of(reason: Reason) -> ConditionStatus {
 pub struct Announcement {
     /// `metadata.name` of the object; long, and in several maps.
     pub name: Arc<str>,
-    /// Its `metadata.uid`.
     pub uid: String,
-    /// Its `metadata.resourceVersion`.
     pub version: String,
-    /// The Service.
     pub service: ObjectKey,
     /// The node; `None` while the object has no status yet.
     pub node: Option<String>,
@@ -65,7 +62,6 @@ impl Announcement {
     }
 }
 
-/// Everything that is reported.
 #[derive(Debug, Default)]
 pub(super) struct Announcements {
     /// Whether the first list has arrived; until then, and without the CRD, a
@@ -309,7 +305,6 @@ impl Announcements {
         deletions
     }
 
-    /// The next deadline.
     pub(super) fn next_timeout(&self) -> Option<Duration> {
         let timeouts = [
             self.orphans.next_timeout(),

@@ -30,7 +30,6 @@ const LONGEST_TEXT: usize = 300;
 /// The `BGPReport` of one node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct BgpReport {
-    /// The node.
     pub node: NodeName,
     /// The node has failed, so its groups are out of date.
     pub is_failed: bool,

@@ -20,13 +20,10 @@ use crate::service::{Request, ServiceView};
 /// Namespace and name of the EndpointSlice that the API servers keep of themselves.
 const API_SERVERS: (&str, &str) = ("default", "kubernetes");
 
-/// What a source reserves now.
 type Reserved = (Source, Vec<Reservation>);
 
-/// A Node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NodeView {
-    /// `metadata.name`
     pub name: NodeName,
     /// Whether its condition `Ready` is true.
     pub ready: bool,
@@ -40,32 +37,24 @@ pub struct NodeView {
     pub taints: BTreeSet<String>,
 }
 
-/// A ServiceCIDR.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ServiceCidrView {
-    /// `metadata.name`
     pub name: String,
-    /// `spec.cidrs`
     pub ranges: Vec<IpRange>,
 }
 
 /// The endpoints in an EndpointSlice that are neither pods nor nodes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EndpointsView {
-    /// The EndpointSlice.
     pub key: ObjectKey,
-    /// Their addresses.
     pub addresses: Vec<IpAddr>,
 }
 
 /// A change of objects that use addresses.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ClusterChange {
-    /// Nodes have changed.
     Nodes(Change<NodeView, String>),
-    /// ServiceCIDRs have changed.
     ServiceCidrs(Change<ServiceCidrView, String>),
-    /// EndpointSlices have changed.
     Endpoints(Change<EndpointsView>),
     /// The addresses of the API server according to an object with this name.
     ApiServer(&'static str, Vec<IpAddr>),

@@ -23,10 +23,8 @@ pub(super) struct Configuration {
     api: Option<ApiAddress>,
 }
 
-/// `--api-address`.
 #[derive(Debug)]
 pub struct ApiAddress {
-    /// The address.
     pub ip: IpAddr,
     /// The Service that requests the address.
     pub service: ObjectKey,

@@ -18,7 +18,6 @@ const AT_ONCE: u32 = 3;
 /// The first pause; each is twice as long as the one before.
 const FIRST_PAUSE: Duration = Duration::from_secs(10);
 
-/// The longest pause.
 const LONGEST_PAUSE: Duration = Duration::from_secs(600);
 
 /// A dispute is over when the other controller has been silent for this long.
@@ -35,7 +34,6 @@ pub(super) struct Dispute {
     until: Duration,
 }
 
-/// All disputes.
 #[derive(Debug, Default)]
 pub(super) struct Disputes {
     by_service: BTreeMap<ObjectKey, Dispute>,
@@ -82,7 +80,6 @@ impl Disputes {
         dispute.filter(|dispute| dispute.until > now)
     }
 
-    /// The Service is gone.
     pub(super) fn end(&mut self, key: &ObjectKey) {
         self.by_service.remove(key);
         self.due.remove(key);

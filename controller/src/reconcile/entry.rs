@@ -45,7 +45,6 @@ pub(super) struct Entry {
 #[derive(Debug)]
 pub(super) struct Desired {
     pub(super) decision: Decision,
-    /// The change of the condition `Announced`.
     pub(super) announced: ConditionChange,
     pub(super) pool: PoolAnnotation,
     pub(super) tenures: Vec<(IpAddr, Tenure)>,
@@ -234,7 +233,6 @@ impl Entry {
         self.refused.as_ref().map(Refusal::reason)
     }
 
-    /// The present refusal.
     pub(super) fn refusal(&self) -> Option<&Refusal> {
         self.refused.as_ref()
     }

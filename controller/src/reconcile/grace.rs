@@ -84,7 +84,6 @@ impl GracePeriods {
         self.due.take_due(now)
     }
 
-    /// The next deadline.
     pub(super) fn next_timeout(&self) -> Option<Duration> {
         self.due.next_timeout()
     }

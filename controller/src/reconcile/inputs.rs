@@ -41,7 +41,6 @@ impl Reconciler {
         self.list_arrived(List::Configuration);
     }
 
-    /// Services have changed.
     pub fn services_changed(&mut self, change: Change<ServiceView>) {
         match change {
             Change::Apply(view) => self.service_changed(view),
@@ -131,7 +130,6 @@ impl Reconciler {
         }
     }
 
-    /// Labels of namespaces have changed.
     pub fn namespaces_changed(&mut self, change: Change<(String, Labels), String>) {
         let all = matches!(change, Change::Reset(_));
         for name in self.scope.apply(change) {
@@ -212,7 +210,6 @@ impl Reconciler {
         self.pools.apply(change);
     }
 
-    /// A status write ended.
     pub fn written(&mut self, write: &StatusWrite, outcome: Written) {
         let entry = self.services.get_mut(&write.key);
         let Some(entry) = entry.filter(|entry| entry.view.uid == write.uid) else {

@@ -92,7 +92,6 @@ pub struct Gauges<'a> {
     pub refused: &'a BTreeMap<Reason, usize>,
     /// The usage of each pool and family; `None` if unchanged since the caller's revision.
     pub usage: Option<Vec<(&'a str, Usage)>>,
-    /// The revision of `usage`.
     pub revision: u64,
     /// How often a Service was looked at since the process began.
     pub decisions: u64,

@@ -39,7 +39,6 @@ impl Orphans {
         }
     }
 
-    /// The next deadline.
     pub(super) fn next_timeout(&self) -> Option<Duration> {
         self.due.next_timeout()
     }

@@ -34,9 +34,7 @@ const REPEAT: Duration = Duration::from_secs(600);
 /// An `IPAddressPool` in our namespace.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PoolObject {
-    /// `metadata.name`
     pub name: String,
-    /// `metadata.uid`
     pub uid: String,
     /// Its status, if it has one.
     pub shown: Option<IPAddressPoolStatus>,

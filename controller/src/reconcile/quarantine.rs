@@ -23,10 +23,8 @@ const PROXY: usize = 3;
 /// them, and their conditions name the conflict.
 const MOST_OF_A_POOL: usize = 256;
 
-/// The addresses in quarantine.
 #[derive(Debug, Default)]
 pub(super) struct Quarantine {
-    /// Until when.
     until: Deadlines<IpAddr, Duration>,
     /// The addresses by the hardware address of the host that uses them.
     hosts: BTreeMap<String, BTreeSet<IpAddr>>,
@@ -86,14 +84,12 @@ impl Quarantine {
         allocator.readmit(ip);
     }
 
-    /// Ends the expired quarantines.
     pub(super) fn end_due(&mut self, allocator: &mut Allocator, now: Duration) {
         for ip in self.until.take_due(now) {
             self.end(ip, allocator);
         }
     }
 
-    /// The next deadline.
     pub(super) fn next_timeout(&self) -> Option<Duration> {
         self.until.next_timeout()
     }

@@ -51,7 +51,6 @@ impl Role {
         self.leads && self.is_listed()
     }
 
-    /// Whether addresses are chosen.
     pub(super) fn is_active(&self) -> bool {
         self.active
     }

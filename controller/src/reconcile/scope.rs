@@ -39,7 +39,6 @@ impl Scope {
         self.leaving.insert(view.key.clone())
     }
 
-    /// A Service is gone.
     pub(super) fn forget(&mut self, key: &ObjectKey) {
         self.leaving.remove(key);
     }

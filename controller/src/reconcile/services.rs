@@ -18,7 +18,6 @@ use super::grace::GracePeriods;
 use crate::decide::{is_ours, list};
 use crate::service::ServiceView;
 
-/// The Services by name.
 #[derive(Debug)]
 pub(super) struct Services {
     entries: BTreeMap<ObjectKey, Entry>,
@@ -87,7 +86,6 @@ impl Services {
         self.entries.keys()
     }
 
-    /// The Services of a namespace.
     pub(super) fn in_namespace(&self, name: &str) -> Vec<ObjectKey> {
         let first = ObjectKey::new(name, "");
         let its = self.entries.range(first..).map(|(key, _)| key);
@@ -123,7 +121,6 @@ impl Services {
         }
     }
 
-    /// Removes a Service.
     pub(super) fn remove(&mut self, key: &ObjectKey) -> Option<Entry> {
         let entry = self.entries.remove(key)?;
         self.count_refusal(entry.refused_for(), None);
@@ -204,7 +201,6 @@ impl Services {
         self.entries.values_mut().for_each(|entry| entry.moves = 0);
     }
 
-    /// The next deadline.
     pub(super) fn next_timeout(&self) -> Option<Duration> {
         let timeouts = [
             self.disputes.next_timeout(),

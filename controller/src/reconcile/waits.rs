@@ -48,7 +48,6 @@ impl Waits {
         places.range((start, Bound::Unbounded)).next().cloned()
     }
 
-    /// How many Services wait.
     pub(super) fn len(&self) -> usize {
         self.by_service.len()
     }
@@ -73,7 +72,6 @@ impl Pass {
         }
     }
 
-    /// The next Service.
     pub(super) fn next(&mut self, waits: &Waits, allocator: &mut Allocator) -> Option<ObjectKey> {
         self.openings.retain(|opening| allocator.is_open(opening));
         let next = |opening| waits.next(opening, self.last.as_ref());

@@ -6,11 +6,8 @@ use ferrolb_core::text::shortened;
 /// `status` of a condition (`metav1.ConditionStatus`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ConditionStatus {
-    /// `True`
     True,
-    /// `False`
     False,
-    /// `Unknown`
     Unknown,
 }
 
@@ -36,7 +33,6 @@ impl ConditionStatus {
     }
 }
 
-/// One of our conditions.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Condition {
     /// `status`: whether the Service has what it requests, or whether its addresses
@@ -66,11 +62,9 @@ impl Condition {
 /// One of our conditions as read from the API server.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ObservedCondition {
-    /// `status`
     pub status: ConditionStatus,
     /// `reason`; `None` for a reason of a newer version.
     pub reason: Option<Reason>,
-    /// `message`
     pub message: String,
     /// `lastTransitionTime`, as read.
     pub since: String,

@@ -14,7 +14,6 @@ impl PackedLabels {
         self.0.len()
     }
 
-    /// The labels themselves.
     #[must_use]
     pub fn unpack(&self) -> Labels {
         let pairs = self.0.split(',').filter_map(|pair| pair.split_once('='));

@@ -24,7 +24,6 @@ use super::sets::{Declaration, Entry};
 /// A netlink attribute holds 64 kB.
 const ELEMENTS_PER_MESSAGE: usize = 512;
 
-/// One of our tables.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Table {
     Main,

@@ -13,7 +13,6 @@ const TEE_INFO: usize = 40;
 const TEE_REVISION: u32 = 1;
 const VIA: &str = "via_";
 
-/// What sends the copy.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum Copier {
     /// The statement `dup` of nftables.

@@ -185,7 +185,6 @@ impl Rule {
         }
     }
 
-    /// `dup to … map @MAP`
     pub(super) fn dup_by(self, map: &str) -> Self {
         let mut next_hop = lookup(map);
         next_hop.push(Lookup::DestinationRegister(VALUE.into()));

@@ -132,7 +132,6 @@ pub(super) fn ping_sources(family: Family, sources: &PingSources) -> Chain {
     Chain::regular(PING_SOURCES.to_owned(), rules)
 }
 
-/// The chain of a group.
 pub(super) fn spread(group: Group, copier: Copier) -> Chain {
     let layout = Layout::of(group.family);
     let client = [source(group.family), SOURCE_PORT];

@@ -90,7 +90,6 @@ impl Nft {
             .is_empty())
     }
 
-    /// The elements of all maps.
     pub(crate) fn maps(&mut self) -> io::Result<Vec<Element>> {
         let mut all = Vec::new();
         for family in Family::ALL {

@@ -39,7 +39,6 @@ pub(super) struct Step {
     pub(super) serving: Vec<(NodeName, Hop)>,
 }
 
-/// All groups.
 #[derive(Debug, Default)]
 pub(super) struct Groups {
     all: BTreeMap<Group, Buckets>,

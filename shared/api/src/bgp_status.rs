@@ -99,7 +99,6 @@ impl From<ReportStatus> for BgpState {
     }
 }
 
-/// `status` of a `ServiceBGPStatus`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct ServiceBgpStatus {
@@ -231,7 +230,6 @@ pub enum BgpWarning {
     PoolInSubnet {
         /// The name of the pool.
         pool: String,
-        /// The subnet.
         subnet: IpNet,
     },
     /// The BGP session is established, but BFD stays down.

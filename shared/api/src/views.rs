@@ -9,7 +9,6 @@ use ferrolb_core::key::NodeName;
 use ferrolb_core::proxy::ProxyHealth;
 use serde::{Deserialize, Serialize};
 
-/// `/state` of the controller.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ControllerState {
@@ -32,7 +31,6 @@ pub struct ControllerState {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct SilentNode {
-    /// The node.
     pub node: NodeName,
     /// What the controller concludes.
     pub verdict: Verdict,
@@ -62,7 +60,6 @@ pub enum Verdict {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct PoolState {
-    /// The pool's name.
     pub name: String,
     /// `IPv4` or `IPv6`.
     pub family: String,
@@ -80,9 +77,7 @@ pub struct PoolState {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct AddressState {
-    /// The address.
     pub ip: IpAddr,
-    /// Its pool.
     pub pool: Option<String>,
     /// Namespace and name of each Service that has it.
     pub services: Vec<String>,
@@ -92,9 +87,7 @@ pub struct AddressState {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct QuarantinedAddress {
-    /// The address.
     pub ip: IpAddr,
-    /// Its pool.
     pub pool: Option<String>,
     /// The other host's hardware address.
     pub foreign_mac: String,
@@ -114,11 +107,9 @@ pub struct RefusedService {
     pub message: String,
 }
 
-/// `/state` of a speaker.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct SpeakerState {
-    /// Its node.
     pub node: NodeName,
     /// Whether it knows enough to announce anything.
     pub settled: bool,
@@ -197,7 +188,6 @@ pub struct SpreadView {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct MemberView {
-    /// Its node.
     pub node: NodeName,
     /// Whether the failure detector considers it alive.
     pub alive: bool,
@@ -242,7 +232,6 @@ pub struct LinkView {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct IpView {
-    /// The IP.
     pub ip: IpAddr,
     /// Namespace and name of each Service that has it.
     pub services: Vec<String>,
@@ -267,7 +256,6 @@ pub struct IpView {
 /// A node that can announce an IP.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Candidate {
-    /// The node.
     pub node: NodeName,
     /// The sum of the advertisements' weights; negative for a node that is a last resort.
     pub preference: i64,

@@ -53,9 +53,7 @@ pub struct SourceRange {
 pub struct Port {
     /// May be empty if it is the only port.
     pub name: Box<str>,
-    /// The protocol.
     pub protocol: Protocol,
-    /// The number.
     pub number: u16,
 }
 
@@ -64,7 +62,6 @@ pub struct Port {
 pub struct Backends {
     /// Its name.
     pub key: ObjectKey,
-    /// Its Service.
     pub service: ObjectKey,
     /// Its TCP and UDP ports.
     pub ports: Box<[Port]>,

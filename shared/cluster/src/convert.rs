@@ -91,7 +91,6 @@ fn serves(endpoint: &objects::Endpoint) -> bool {
     conditions.ready.unwrap_or(true) || conditions.serving == Some(true)
 }
 
-/// A Node.
 #[must_use]
 pub fn node(node: &Node) -> NodeView {
     let has = |name: &str, status: &str, message: &str| {

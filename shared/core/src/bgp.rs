@@ -20,7 +20,6 @@ pub type Passwords = BTreeMap<String, Password>;
 pub enum Password {
     /// The peer has no password.
     Unset,
-    /// The password.
     Set(String),
     /// The peer needs a password; the text says why there is none.
     Unavailable(String),

@@ -37,7 +37,6 @@ impl<K: Ord + Clone, T: Ord + Copy> Deadlines<K, T> {
         }
     }
 
-    /// Whether a key has a deadline.
     #[must_use]
     pub fn contains(&self, key: &K) -> bool {
         self.by_key.contains_key(key)

@@ -84,9 +84,7 @@ impl Feature {
 /// A transport protocol.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Protocol {
-    /// TCP.
     Tcp,
-    /// UDP.
     Udp,
 }
 
@@ -104,9 +102,7 @@ impl Protocol {
 /// One port on one address of a Service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct ServicePort {
-    /// The address and the port.
     pub address: SocketAddr,
-    /// The protocol.
     pub protocol: Protocol,
 }
 
@@ -114,7 +110,6 @@ pub struct ServicePort {
 /// the endpoints on a silent node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Detour {
-    /// The port.
     pub port: ServicePort,
     /// What selects the endpoint.
     pub by: SpreadBy,
@@ -129,7 +124,6 @@ pub struct Detour {
 /// The nodes that forward, as one node sees them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lan {
-    /// This node.
     pub me: NodeName,
     /// The links on which this node receives packets from clients, by the kernel's index, each with its networks.
     pub links: BTreeMap<u32, Vec<IpNet>>,

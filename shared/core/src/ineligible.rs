@@ -58,20 +58,11 @@ pub enum Ineligible {
     /// Its reverse path filter drops the clients' packets on all links for the IP.
     ReversePathFilter,
     /// A node has the address itself, so no node may announce it.
-    NodeAddress {
-        /// The node that has it.
-        of: NodeName,
-    },
+    NodeAddress { of: NodeName },
     /// Hosts on a network of the nodes take the address for a broadcast.
-    Broadcast {
-        /// The network.
-        network: IpNet,
-    },
+    Broadcast { network: IpNet },
     /// The standards reserve the address, so no node may announce it.
-    Special {
-        /// For what.
-        what: SpecialUse,
-    },
+    Special { what: SpecialUse },
     /// A newer version has a reason that this one does not know.
     #[serde(other)]
     Unknown,
@@ -231,7 +222,6 @@ impl From<&Ineligible> for UnannouncedReason {
 /// The nodes that share a reason: how many, and the first few names.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodesByReason {
-    /// The reason.
     #[serde(flatten)]
     pub reason: Ineligible,
     /// How many nodes have it.

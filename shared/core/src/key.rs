@@ -18,7 +18,6 @@ pub struct ObjectKey {
 }
 
 impl ObjectKey {
-    /// The key of an object with this namespace and name.
     #[must_use]
     pub fn new(namespace: impl Into<Arc<str>>, name: impl Into<Arc<str>>) -> Self {
         Self {

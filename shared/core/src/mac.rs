@@ -32,7 +32,6 @@ impl Mac {
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error("{} is not a MAC address such as 02:00:5e:10:00:01", Quoted(.text))]
 pub struct MacError {
-    /// The text.
     pub text: String,
 }
 

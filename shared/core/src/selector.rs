@@ -16,7 +16,6 @@ pub struct LabelSelector {
     /// `matchLabels`: labels that must have these values.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub match_labels: Labels,
-    /// `matchExpressions`.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub match_expressions: BTreeSet<Expression>,
 }
@@ -42,12 +41,10 @@ pub enum Operator {
     NotIn,
     /// The label exists.
     Exists,
-    /// The label is absent.
     DoesNotExist,
 }
 
 impl LabelSelector {
-    /// Whether every requirement matches.
     #[must_use]
     pub fn matches(&self, labels: &Labels) -> bool {
         let mut required = self.match_labels.iter();

@@ -155,7 +155,6 @@ impl Eligibility {
         self.slices.insert(slice.key.clone(), slice);
     }
 
-    /// An EndpointSlice was deleted.
     pub fn delete_slice(&mut self, key: &ObjectKey) {
         if let Some(slice) = self.slices.remove(key) {
             self.endpoints_changed(&slice.service);
@@ -163,7 +162,6 @@ impl Eligibility {
         }
     }
 
-    /// These are all EndpointSlices.
     pub fn reset_slices(&mut self, slices: Vec<SliceView>) {
         self.slices.clear();
         self.slices_of.clear();
@@ -189,12 +187,10 @@ impl Eligibility {
         }
     }
 
-    /// A Node was deleted.
     pub fn delete_node(&mut self, name: &str) {
         self.stale.everything |= self.nodes.remove(name).is_some();
     }
 
-    /// These are all Nodes.
     pub fn reset_nodes(&mut self, nodes: Vec<NodeView>) {
         self.nodes = nodes
             .into_iter()
@@ -203,19 +199,16 @@ impl Eligibility {
         self.stale.everything = true;
     }
 
-    /// The Nodes there are.
     #[must_use]
     pub const fn nodes(&self) -> &BTreeMap<NodeName, NodeView> {
         &self.nodes
     }
 
-    /// A Service of ours.
     #[must_use]
     pub fn service(&self, key: &ObjectKey) -> Option<&ServiceView> {
         self.services.get(key).map(Box::as_ref)
     }
 
-    /// The Services that have an IP.
     pub fn services_of(&self, ip: IpAddr) -> impl Iterator<Item = &ServiceView> {
         let from = self.services_of.range((ip, first_key())..);
         let of_ip = from.take_while(move |(held, _)| *held == ip);

@@ -49,7 +49,6 @@ impl Fitness {
     }
 }
 
-/// The nodes in trouble.
 #[derive(Debug, Default)]
 pub struct Troubles {
     failing_proxies: BTreeSet<NodeName>,
@@ -74,7 +73,6 @@ impl Troubles {
             )
     }
 
-    /// Judges all nodes again.
     pub fn update(&mut self, nodes: &BTreeMap<NodeName, NodeView>, now: Instant) {
         let judged = nodes.iter().filter_map(|(name, node)| {
             let proxy = self

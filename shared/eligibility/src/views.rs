@@ -22,7 +22,6 @@ const LABEL: usize = 64;
 /// A Service of type LoadBalancer that is ours.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct ServiceView {
-    /// Its name.
     pub key: ObjectKey,
     /// `metadata.uid`, by which Events name it.
     pub uid: String,
@@ -53,7 +52,6 @@ impl ServiceView {
 pub struct SliceView {
     /// The Service it belongs to (label `kubernetes.io/service-name`).
     pub service: ObjectKey,
-    /// Its name.
     pub key: ObjectKey,
     /// `addressType` is `IPv6`.
     pub ipv6: bool,
@@ -103,10 +101,8 @@ impl Endpoint {
     }
 }
 
-/// A Node.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct NodeView {
-    /// `metadata.name`.
     pub name: NodeName,
     /// `metadata.labels`, by which advertisements select nodes.
     pub labels: Labels,

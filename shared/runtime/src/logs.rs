@@ -14,7 +14,6 @@ pub enum LogError {
     /// `--log` is not a list of filter directives.
     #[error("--log {filter:?} is neither a level nor a list of filter directives")]
     Filter {
-        /// The flag's value.
         filter: String,
         /// What is wrong with it.
         #[source]

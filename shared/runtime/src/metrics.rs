@@ -18,21 +18,17 @@ pub use prometheus::{Error as MetricsError, IntGauge, IntGaugeVec};
 
 use crate::version::{COMMIT, VERSION};
 
-/// A program's metrics.
 #[derive(Debug, Clone, Default)]
 pub struct Metrics {
     registry: Registry,
     described: Arc<Mutex<Vec<Description>>>,
 }
 
-/// What a metric counts.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Description {
-    /// The full name.
     pub name: String,
     /// counter, gauge or histogram.
     pub kind: &'static str,
-    /// The help text.
     pub help: String,
     /// The labels, each with the values that its series have now.
     pub labels: BTreeMap<String, Vec<String>>,

@@ -19,21 +19,11 @@ const ENDING: Duration = Duration::from_millis(800);
 /// A task ended that should have run until shutdown.
 #[derive(Debug, Error)]
 pub enum TaskError {
-    /// It returned an error.
     #[error("task {name} failed: {reason}")]
-    Failed {
-        /// The task's name.
-        name: &'static str,
-        /// Its error, with causes.
-        reason: String,
-    },
+    Failed { name: &'static str, reason: String },
     /// It returned without an error before shutdown.
     #[error("task {name} exited unexpectedly")]
-    Ended {
-        /// The task's name.
-        name: &'static str,
-    },
-    /// It panicked.
+    Ended { name: &'static str },
     #[error("a task panicked")]
     Panicked(#[source] tokio::task::JoinError),
 }
@@ -47,7 +37,6 @@ pub struct Tasks {
 }
 
 impl Tasks {
-    /// Starts a task.
     pub fn spawn<F, E>(&mut self, name: &'static str, task: F)
     where
         F: Future<Output = Result<(), E>> + Send + 'static,

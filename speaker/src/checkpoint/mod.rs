@@ -20,7 +20,6 @@ use crate::layer2::policy::{DesiredIp, DesiredIps};
 /// The shortest time between two versions.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// All that is kept.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Checkpoint {
     /// When this was so, in seconds since 1970.
@@ -32,7 +31,6 @@ pub struct Checkpoint {
     /// The desired IPs, and who may announce them.
     #[serde(serialize_with = "write_desired", deserialize_with = "read_desired")]
     pub desired: DesiredIps,
-    /// This node's claims.
     pub claims: BTreeMap<IpAddr, Epoch>,
 }
 
@@ -44,7 +42,6 @@ pub struct Schedule {
 }
 
 impl Schedule {
-    /// Something has changed.
     pub fn changed(&mut self) {
         self.changed = true;
     }

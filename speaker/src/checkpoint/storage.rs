@@ -53,7 +53,6 @@ impl Storage {
         bytes.as_chunks().0.to_vec()
     }
 
-    /// Keeps the gossip keys.
     pub fn keep_gossip_keys(&self, keys: &[KeyBytes]) {
         if let Err(error) = replace(&self.0.join(KEYS), keys.as_flattened()) {
             tracing::warn!(directory = %self.0.display(), %error, "cannot save the gossip keys");

@@ -18,7 +18,6 @@ pub(super) struct Checkpointer {
     patient_until: Instant,
     /// What the speaker before this one has kept, until the API server's lists are complete.
     former: Option<Checkpoint>,
-    /// It is in force.
     used: bool,
     /// It came into force, and the API server has not answered since.
     api_lost: bool,

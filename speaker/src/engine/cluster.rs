@@ -106,7 +106,6 @@ impl ClusterState {
         pods.filter_map(speaker).collect()
     }
 
-    /// The Services that have an IP.
     pub(super) fn services_of(&self, ip: IpAddr) -> Vec<String> {
         let services = self.policy.eligibility.services_of(ip);
         services.map(|service| service.key.to_string()).collect()
@@ -124,7 +123,6 @@ impl ClusterState {
         both.flat_map(|service| &service.ips).copied().collect()
     }
 
-    /// Applies a change.
     pub(super) fn apply(&mut self, update: Update) {
         match update {
             Update::Config(change) => self.apply_config(change),

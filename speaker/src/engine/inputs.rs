@@ -56,7 +56,6 @@ impl Engine {
         }
     }
 
-    /// Gossip reported a change.
     pub(super) fn view_changed(&mut self, view: Arc<View>) {
         let live = view.members.values().filter(|member| member.alive);
         let proxies =

@@ -51,7 +51,6 @@ pub enum EngineError {
     /// The interfaces are no longer watched.
     #[error("the interfaces are no longer watched")]
     LinksLost,
-    /// Gossip ended.
     #[error("gossip ended unexpectedly")]
     GossipLost,
     /// The responder's thread ended.

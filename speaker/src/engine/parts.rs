@@ -35,9 +35,7 @@ pub struct Parts {
     pub forwarding: Option<crate::forwarding::Settings>,
     /// Asks the watches for new lists.
     pub relist: watch::Sender<Instant>,
-    /// The membership.
     pub gossip: Gossip,
-    /// The packet sockets.
     pub wire: Wire,
     /// Checks whether the processes of other speakers live.
     pub port_checks: PortChecks,
@@ -49,11 +47,9 @@ pub struct Parts {
     pub node_filter: NodeFilter,
     /// What is kept from one speaker to the next.
     pub checkpoint: Checkpoints,
-    /// The counters.
     pub metrics: SpeakerMetrics,
     /// Writes Events and status objects.
     pub reporter: Reporter,
-    /// Conditions of readiness.
     pub guards: Guards,
 }
 
@@ -64,7 +60,6 @@ pub struct Checkpoints {
     pub patient_until: Instant,
     /// By the one before this.
     pub former: Option<Checkpoint>,
-    /// By this one.
     pub keep: watch::Sender<Option<Checkpoint>>,
 }
 
@@ -97,21 +92,15 @@ impl Guards {
 
 /// Where the engine's messages come from.
 pub struct Inputs {
-    /// The API server.
     pub updates: mpsc::Receiver<Update>,
-    /// The gossip cluster.
     pub view: watch::Receiver<Arc<View>>,
-    /// The interfaces.
     pub links: watch::Receiver<Arc<Links>>,
-    /// This node's kube-proxy.
     pub proxy: mpsc::Receiver<ProxyHealth>,
-    /// The packet sockets.
     pub wire_events: WireEvents,
     /// The kernels of other nodes, about the ports of their speakers.
     pub port_answers: mpsc::Receiver<PortAnswer>,
     /// The replies to the TCP probes of `silent_nodes`.
     pub kernel_answers: mpsc::Receiver<PortAnswer>,
-    /// The page `/state`.
     pub state_requests: mpsc::Receiver<StateRequest<SpeakerState>>,
 }
 

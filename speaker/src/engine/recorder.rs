@@ -44,7 +44,6 @@ impl LineLimit {
     }
 }
 
-/// Counts and logs.
 pub(super) struct Recorder {
     pub(super) metrics: SpeakerMetrics,
     /// When a conflict on an IP was last logged.
@@ -58,7 +57,6 @@ pub(super) struct Recorder {
 }
 
 impl Recorder {
-    /// Counts with these metrics.
     pub(super) fn new(metrics: SpeakerMetrics) -> Self {
         Self {
             metrics,
@@ -238,7 +236,6 @@ impl Recorder {
     }
 }
 
-/// A count as a gauge has it.
 pub(super) fn gauge(count: usize) -> i64 {
     i64::try_from(count).unwrap_or(i64::MAX)
 }

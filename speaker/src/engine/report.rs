@@ -174,12 +174,10 @@ impl Reporter {
         }
     }
 
-    /// This node.
     pub(super) const fn node(&self) -> &NodeName {
         &self.node
     }
 
-    /// Writes an Event.
     pub(super) fn event(&self, event: EventNote) {
         self.events.send(event);
     }

@@ -14,7 +14,6 @@ const SHORTEST_LEASE: Duration = Duration::from_secs(15);
 /// What this node does about forwarding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Status<'a> {
-    /// The option is off.
     Off,
     /// The forwarder does not answer, but its last rules are still active.
     Waiting,

@@ -17,7 +17,6 @@ use crate::layer2::links::LanLink;
 use crate::layer2::liveness::silence::SilenceWatch;
 use crate::layer2::liveness::targets::is_network;
 
-/// The peers that forward.
 #[derive(Debug)]
 pub(super) struct Members {
     pub(super) lan: Lan,

@@ -16,10 +16,11 @@ pub(super) const SETTLING: Duration = Duration::from_secs(4);
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Speaker {
     /// It runs. `is_ready`: so does its forwarder.
-    Up { is_ready: bool },
+    Up {
+        is_ready: bool,
+    },
     /// It is dead in gossip, but has not failed on the LAN.
     Unproven,
-    /// It has failed.
     Down,
     /// It said that it stops.
     Stopped,

@@ -44,7 +44,6 @@ struct Usage {
 }
 
 impl Admission {
-    /// Begins with `own` alone.
     pub(super) fn new(own: Incarnation) -> Self {
         let known = BTreeMap::from([(own.clone(), 0)]);
         Self {

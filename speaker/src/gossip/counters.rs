@@ -95,7 +95,6 @@ impl GossipCounters {
         self.send_errors.load(Relaxed)
     }
 
-    /// Errors while receiving.
     #[must_use]
     pub fn receive_errors(&self) -> u64 {
         self.receive_errors.load(Relaxed)

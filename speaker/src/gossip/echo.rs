@@ -46,7 +46,6 @@ impl Hearing {
 pub(super) struct Echo(Option<(u64, Duration)>);
 
 impl Echo {
-    /// Records an echoed heartbeat.
     pub(super) fn record(&mut self, heartbeat: u64) {
         if self.0.is_none_or(|(newest, _)| heartbeat > newest) {
             self.0 = Some((heartbeat, Duration::ZERO));

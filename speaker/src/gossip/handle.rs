@@ -49,20 +49,13 @@ pub enum GossipError {
     /// The socket could not be bound.
     #[error("cannot bind UDP address {} port {} for gossip", listen.ip(), listen.port())]
     Bind {
-        /// The requested address.
         listen: SocketAddr,
-        /// The cause.
         #[source]
         source: std::io::Error,
     },
     /// chitchat did not start.
     #[error("cannot start gossip on {listen}: {reason}")]
-    SessionId {
-        /// The requested address.
-        listen: SocketAddr,
-        /// The cause.
-        reason: String,
-    },
+    SessionId { listen: SocketAddr, reason: String },
 }
 
 /// Membership in the gossip cluster. Dropping it leaves like a killed process;
@@ -223,7 +216,6 @@ impl Gossip {
 }
 
 impl Publisher {
-    /// As [`Gossip::publish`].
     pub(super) async fn publish(&self, changes: Vec<(String, Option<String>)>) {
         let published = self.cluster.change(&changes).await;
         if let Some(deltas) = published.deltas {

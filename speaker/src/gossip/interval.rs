@@ -24,7 +24,6 @@ pub(super) const AT_REST: Duration = Duration::from_millis(500);
 /// The time between two rounds of gossip.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Interval {
-    /// Always this.
     Fixed(Duration),
     /// 50 ms with up to 5 members, 100 ms with up to 20, then 5 ms for each member, up to 1 s.
     BySize,

@@ -45,7 +45,6 @@ enum SendError {
 
 /// What was read from the socket.
 pub(super) enum Received {
-    /// No datagram is there.
     Nothing,
     /// A datagram that is not used.
     Dropped,
@@ -71,7 +70,6 @@ pub(super) struct Link {
 
 struct State {
     sessions: Sessions,
-    /// Messages sent.
     messages: u32,
     /// Senders whose key is not on the keyring.
     other_keys: BTreeSet<IpAddr>,
@@ -118,7 +116,6 @@ impl Link {
         self.own
     }
 
-    /// The current sealing key.
     pub(super) fn seals_with(&self) -> Key {
         self.keyring.load().send.clone()
     }
@@ -317,7 +314,6 @@ fn sessions() -> io::Result<Sessions> {
     Ok(Sessions::new(std::array::from_fn(|index| random[index])))
 }
 
-/// The stamp of a datagram for the session `to`.
 fn stamp(datagram: &[u8], to: SessionId) -> Option<Stamp> {
     let nonce = seal::nonce(datagram)?;
     Some(Stamp {

@@ -44,7 +44,6 @@ const CLUSTER_DOMAIN: &[u8] = b"ferrolb gossip key of a cluster 1";
 const HEADER_LEN: usize = 1 + ID_LEN + NONCE_LEN;
 const TAG_LEN: usize = 16;
 
-/// The bytes of a key.
 pub type KeyBytes = [u8; KEY_LEN];
 
 /// The key that a cluster makes of an entry of the Secret; `uid` identifies the cluster.
@@ -69,7 +68,6 @@ fn key_bytes(secret: &[u8]) -> Result<KeyBytes, KeyError> {
 /// The bytes are not a key.
 #[derive(Debug, Error, PartialEq, Eq)]
 pub enum KeyError {
-    /// Wrong length.
     #[error("a gossip key has 32 bytes, but the Secret holds {found}")]
     Length {
         /// The number of bytes found.
@@ -97,12 +95,8 @@ pub enum OpenError {
         /// The datagram's length in bytes.
         length: usize,
     },
-    /// Another layout.
     #[error("unknown layout version {found}")]
-    Version {
-        /// The version it claims.
-        found: u8,
-    },
+    Version { found: u8 },
     /// A key that is not on the ring.
     #[error("key id {} is not on the ring", hex(*id))]
     UnknownKey {
@@ -130,7 +124,6 @@ impl Key {
         key_bytes(secret).map(Self::new)
     }
 
-    /// The key with these bytes.
     #[must_use]
     pub fn new(bytes: KeyBytes) -> Self {
         let digest = Sha256::new()

@@ -27,10 +27,8 @@ const SECOND: Duration = Duration::from_secs(1);
 /// The most sessions that are tracked.
 const SESSIONS_MAX: usize = 4_096;
 
-/// What identifies a datagram.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Stamp {
-    /// The sender's session.
     pub(super) by: SessionId,
     /// The sequence number within that session.
     pub(super) number: u64,
@@ -41,7 +39,6 @@ pub(super) struct Stamp {
 /// What to do with a datagram.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ReplayCheck {
-    /// The datagram is new.
     Accept,
     /// The sender must first learn this speaker's session id.
     Greet,

@@ -45,7 +45,6 @@ struct State {
 }
 
 impl Signals {
-    /// For the speaker `own`.
     pub(super) fn new(own: Incarnation) -> Self {
         let state = State {
             admission: Admission::new(own.clone()),

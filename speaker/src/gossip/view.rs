@@ -10,7 +10,6 @@ use ferrolb_core::key::NodeName;
 /// One speaker as gossip knows it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Member {
-    /// Its Kubernetes node's name.
     pub node: NodeName,
     /// Increases with each restart of the node's speaker.
     pub generation: u64,

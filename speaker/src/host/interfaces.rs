@@ -56,13 +56,11 @@ pub enum Unsuitable {
     /// Neighbours do not use ARP on it.
     #[error("it does not use ARP")]
     NoArp,
-    /// No Ethernet address.
     #[error("it has no Ethernet address")]
     NotEthernet,
     /// Frames for it arrive at its master.
     #[error("it is a port of link {0}")]
     Port(u32),
-    /// Administratively down.
     #[error("it is down")]
     Down,
     /// The cable is not connected, or the other end is down.

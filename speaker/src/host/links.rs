@@ -58,7 +58,6 @@ pub enum LinksError {
     /// The kernel did not list them.
     #[error("cannot list links and addresses over netlink")]
     List(#[source] rtnetlink::Error),
-    /// The socket was closed.
     #[error("the netlink socket for link events was closed")]
     Closed,
 }

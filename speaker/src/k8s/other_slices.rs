@@ -9,7 +9,6 @@ use ferrolb_core::key::ObjectKey;
 
 use ferrolb_eligibility::{Endpoint, SliceView};
 
-/// The slices.
 #[derive(Debug, Default)]
 pub(super) struct OtherSlices {
     /// By `namespace/slice`.
@@ -27,7 +26,6 @@ struct OtherSlice {
 }
 
 impl OtherSlices {
-    /// Keeps a slice.
     pub(super) fn insert(&mut self, slice: &SliceView) {
         self.remove(&slice.key);
         let kept = OtherSlice {
@@ -39,7 +37,6 @@ impl OtherSlices {
         self.slices.insert(slice.key.to_string().into(), kept);
     }
 
-    /// Forgets a slice.
     pub(super) fn remove(&mut self, key: &ObjectKey) -> Option<SliceView> {
         let kept = self.slices.remove(&*key.to_string())?;
         self.of_services.remove(&place(key, &kept.service));
@@ -63,7 +60,6 @@ impl OtherSlices {
         keys.filter_map(|key| self.remove(&key)).collect()
     }
 
-    /// Forgets them all.
     pub(super) fn clear(&mut self) {
         *self = Self::default();
     }

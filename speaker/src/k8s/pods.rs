@@ -5,15 +5,12 @@ use std::net::IpAddr;
 use ferrolb_core::key::NodeName;
 use ferrolb_runtime::kube::objects::Pod;
 
-/// The speaker's own container.
 const CONTAINER: &str = "speaker";
 
-/// A speaker's pod.
 #[derive(Debug, Clone)]
 pub struct SpeakerPod {
     /// Its address, which is the Node's: it is on the host network.
     pub ip: IpAddr,
-    /// Its node.
     pub node: Option<NodeName>,
     /// Its kubelet reports that the speaker's container does not run.
     pub has_ended: bool,

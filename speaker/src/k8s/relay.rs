@@ -13,7 +13,6 @@ use super::other_slices::OtherSlices;
 use super::update::Update;
 use ferrolb_eligibility::{NodeView, ServiceView, SliceView};
 
-/// What the engine knows.
 #[derive(Debug, Default)]
 pub(super) struct Relay {
     services: Known,

@@ -15,13 +15,11 @@ use ferrolb_eligibility::{NodeView, ServiceView, SliceView};
 pub enum Update {
     /// A Service; none when it is gone or not ours.
     Service(Change<ServiceView>),
-    /// An EndpointSlice.
     Slice(Change<SliceView>),
     /// The ports of a Service; only with forwarding.
     Frontend(Change<Frontend>),
     /// The addresses in an EndpointSlice; only with forwarding.
     Backends(Change<Backends>),
-    /// A Node.
     Node(Change<NodeView>),
     /// A speaker's pod, by name.
     Pod(Change<(ObjectKey, SpeakerPod)>),

@@ -20,13 +20,11 @@ use super::update::Update;
 use super::{access, pods, relist};
 use ferrolb_eligibility::ServiceView;
 
-/// Selects the speaker's pods.
 const SPEAKER_PODS: &str = "app.kubernetes.io/name=ferrolb,app.kubernetes.io/component=speaker";
 
 /// Changes on their way from the watches to the relay.
 const BACKLOG: usize = 64;
 
-/// What every watch needs.
 pub struct Watches<'a> {
     /// Talks to the API server.
     pub client: &'a Client,
@@ -40,14 +38,12 @@ pub struct Watches<'a> {
     pub ignored: &'a IntGaugeVec,
     /// Held back until each first list is in.
     pub readiness: &'a Readiness,
-    /// Ends the watches.
     pub cancel: &'a CancellationToken,
     /// Whether forwarding is on, which needs ports and the addresses of endpoints.
     pub forwards: bool,
 }
 
 impl Watches<'_> {
-    /// Starts them all.
     pub fn spawn(self, tasks: &mut Tasks, namespace: &str, classes: Classes) {
         let (seen, relayed) = mpsc::channel(BACKLOG);
         tasks.spawn_infallible("relay", relay(relayed, self.updates.clone()));

@@ -39,7 +39,6 @@ const BURSTS: u32 = 20;
 /// of other speakers add some, and switches with ARP inspection close a port at fifteen.
 const REFRESH_GAP: Duration = Duration::from_secs(1);
 
-/// How a node announces.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct AnnounceOptions {
     /// The usual time between two refreshes of an IP; none turns the refresh off. With many
@@ -105,7 +104,6 @@ struct Refresh {
 }
 
 impl Announcer {
-    /// Announces nothing yet.
     #[must_use]
     pub fn new(options: AnnounceOptions) -> Self {
         let allowed = options.arp_limit.map_or(u32::MAX, ArpLimit::announce_rate);
@@ -184,7 +182,6 @@ impl Announcer {
         self.defences.begin(ip, now);
     }
 
-    /// Stops announcing an IP.
     pub fn stop(&mut self, ip: IpAddr) {
         if let Some(Some(plan)) = self.plans.remove(&ip) {
             self.queue.remove(&plan.turn);

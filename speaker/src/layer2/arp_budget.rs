@@ -18,7 +18,6 @@ const WINDOW: Duration = Duration::from_millis(1050);
 pub struct ArpLimit(pub u16);
 
 impl ArpLimit {
-    /// The announcements a second.
     #[must_use]
     pub fn announce_rate(self) -> u32 {
         u32::from(self.0) * 4 / 15

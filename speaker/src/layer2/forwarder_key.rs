@@ -27,7 +27,6 @@ pub enum Forwarder {
 }
 
 impl Forwarder {
-    /// The key's value.
     #[must_use]
     pub const fn label(self) -> &'static str {
         match self {

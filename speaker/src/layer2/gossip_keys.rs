@@ -291,7 +291,6 @@ pub fn read_all_links(state: &Keys) -> Vec<LanLink> {
     [read_links(LINKS, state), read_links(LINKS_DOWN, state)].concat()
 }
 
-/// Reads a member's addresses.
 #[must_use]
 pub fn read_addresses(state: &Keys) -> Vec<IpNet> {
     let text = state.get(ADDRESSES);

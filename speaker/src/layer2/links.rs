@@ -22,7 +22,6 @@ use ferrolb_core::special_use::broadcasts;
 pub struct LanLink {
     /// The kernel's index, meaningful on its own node only.
     pub index: u32,
-    /// The interface's name.
     pub name: String,
     /// Its hardware address, by which the node is known on the LAN.
     pub mac: Mac,

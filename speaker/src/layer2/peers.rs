@@ -16,7 +16,6 @@ use crate::layer2::links::LanLink;
 
 type Keys = BTreeMap<String, String>;
 
-/// The other speakers.
 #[derive(Debug, Default)]
 pub struct Peers {
     me: NodeName,
@@ -52,7 +51,6 @@ impl Peers {
         }
     }
 
-    /// Reads a new view.
     pub fn update(&mut self, view: Arc<View>) -> PeerChanges {
         let former = std::mem::replace(&mut self.view, view);
         let others = self.view.members.iter();
@@ -231,7 +229,6 @@ impl Peers {
         })
     }
 
-    /// The last view.
     #[must_use]
     pub fn view(&self) -> &View {
         &self.view
@@ -248,7 +245,6 @@ impl Peers {
         self.peers.iter()
     }
 
-    /// The same of one.
     #[must_use]
     pub fn get(&self, node: &str) -> Option<&Peer> {
         self.peers.get(node)

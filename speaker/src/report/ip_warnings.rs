@@ -55,9 +55,7 @@ impl Cause {
 /// An IP that a line names.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Example {
-    /// The IP.
     pub ip: IpAddr,
-    /// Its Services.
     pub services: String,
     /// The nodes and their reasons, if there is more to say than the cause.
     pub why: Option<String>,
@@ -76,7 +74,6 @@ impl Display for Example {
 /// The IPs with one cause.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Group {
-    /// Their number.
     pub ips: usize,
     /// The first few of them.
     pub examples: Vec<Example>,

@@ -13,9 +13,7 @@ use crate::layer2::liveness::targets::has_network;
 /// This node's links, and those of its peers.
 #[derive(Debug)]
 pub struct Layout<'a> {
-    /// This node.
     pub node: &'a str,
-    /// The agent.
     pub state: AgentState<'a>,
     /// The links on which the reverse path filter drops the packets of IPv4 clients.
     pub dropping: BTreeSet<u32>,

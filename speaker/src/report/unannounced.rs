@@ -21,11 +21,9 @@ const REPORT_DELAY: Duration = Duration::from_secs(3);
 /// What a node's reasons are derived from.
 #[derive(Debug)]
 pub struct ReasonSources<'a> {
-    /// This node.
     pub node: &'a str,
     /// The Nodes that the API server has.
     pub nodes: BTreeSet<&'a NodeName>,
-    /// The other speakers.
     pub peers: &'a Peers,
     /// The candidates for each IP.
     pub candidates: &'a CandidateTable,
@@ -194,7 +192,6 @@ impl UnannouncedIps {
 #[derive(Debug, Default)]
 struct Reporters {
     members: BTreeSet<NodeName>,
-    /// Rank and name.
     first: BTreeMap<IpAddr, (u64, NodeName)>,
 }
 

@@ -30,7 +30,6 @@ pub struct UnheardCheck {
 }
 
 impl UnheardCheck {
-    /// This speaker has started.
     pub fn started(&mut self, now: Instant) {
         self.due = Some(now + STARTUP_GRACE);
     }

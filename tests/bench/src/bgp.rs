@@ -26,7 +26,6 @@ use crate::{client, lab_lock, services};
 const ALL: [u8; 3] = [1, 2, 3];
 const TIMEOUT: Duration = Duration::from_secs(180);
 const POOL: &str = "10.90.0.0/16";
-/// The Service that changes.
 const NAMESPACE: &str = "kept";
 const NAME: &str = "scale-0";
 
@@ -247,7 +246,6 @@ impl Bench<'_> {
     }
 }
 
-/// The object that changes.
 #[derive(Debug, Clone, Copy)]
 enum Subject {
     Endpoint,

@@ -20,7 +20,6 @@ use crate::workload::Workload;
 const NODE: u8 = 1;
 /// The sample workload, which can also be busy.
 const IMAGE: &str = concat!("ferrolb.local/ferrolb-echo:", env!("CARGO_PKG_VERSION"));
-/// The number of Services.
 const SERVICES: usize = 30;
 /// How long a speaker may take to start again on the busy node.
 const RESTART: Duration = Duration::from_secs(120);

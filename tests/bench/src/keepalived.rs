@@ -26,7 +26,6 @@ pub(crate) struct Keepalived {
     nodes: Vec<Node>,
 }
 
-/// On one node.
 #[derive(Debug)]
 struct Node {
     namespace: String,

@@ -19,7 +19,6 @@ pub(crate) fn mac(member: u8) -> String {
     Network::Lan.mac(plan::node_host(member + 1))
 }
 
-/// The namespace.
 pub(crate) fn namespace() -> Value {
     json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": SYSTEM}})
 }

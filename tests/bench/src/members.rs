@@ -181,7 +181,6 @@ impl Members<'_> {
             .collect()
     }
 
-    /// The metrics of each member.
     pub(crate) fn metrics(&self) -> Result<Vec<Metrics>> {
         let count = u8::try_from(self.programs.len())?;
         let namespace = self.rig.lab.lan_namespace();
@@ -201,7 +200,6 @@ impl Members<'_> {
         Ok(())
     }
 
-    /// The members' processes.
     pub(crate) fn pids(&self) -> Vec<u32> {
         self.programs.iter().map(ChildGuard::pid).collect()
     }

@@ -19,12 +19,10 @@ pub(crate) struct Held {
     pub(crate) resident: f64,
     /// Open files and sockets.
     pub(crate) descriptors: usize,
-    /// Its threads.
     pub(crate) threads: usize,
 }
 
 impl Held {
-    /// By this process.
     pub(crate) fn of(pid: u32) -> Result<Self> {
         let count = |what: &str| {
             let folder = format!("/proc/{pid}/{what}");
@@ -89,7 +87,6 @@ pub(crate) struct Processors {
 }
 
 impl Processors {
-    /// Until now.
     pub(crate) fn now() -> Result<Self> {
         let stat = std::fs::read_to_string("/proc/stat").context("cannot read /proc/stat")?;
         Self::read(&stat).context("no processor time in /proc/stat")

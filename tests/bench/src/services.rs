@@ -15,7 +15,6 @@ use kube::api::{DeleteParams, ListParams, PostParams, WatchEvent, WatchParams};
 use kube::{Api, Client, ResourceExt};
 use serde_json::{Value, from_value, json};
 
-/// Connections that create.
 const CONNECTIONS: usize = 8;
 /// The namespace of the Services that are deleted together.
 const BULK: &str = "bulk";

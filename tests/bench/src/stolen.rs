@@ -7,7 +7,6 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 use std::time::Duration;
 
-/// How often to look.
 const EVERY: Duration = Duration::from_millis(100);
 /// What counts: so much within two looks, in hundredths of a second.
 const LONG: u64 = 6;
@@ -16,7 +15,6 @@ const LONG: u64 = 6;
 pub(crate) struct Standstills(Arc<AtomicUsize>);
 
 impl Standstills {
-    /// From now on.
     pub(crate) fn watch() -> Self {
         let count = Arc::<AtomicUsize>::default();
         let shared = Arc::downgrade(&count);
@@ -31,7 +29,6 @@ impl Standstills {
         Self(count)
     }
 
-    /// So far.
     pub(crate) fn count(&self) -> usize {
         self.0.load(Ordering::Relaxed)
     }

@@ -40,7 +40,6 @@ const METRICS_PORT: u16 = 9617;
 #[derive(Debug)]
 pub(crate) struct Testbed {
     pub(crate) lab: Lab,
-    /// The IPv4 Service's address.
     pub(crate) v4: Ipv4Addr,
     /// The IPv6 Service's address.
     pub(crate) v6: IpAddr,
@@ -85,7 +84,6 @@ impl Testbed {
         }
     }
 
-    /// The number of nodes.
     pub(crate) fn nodes(&self) -> u8 {
         self.lab.nodes()
     }

@@ -72,7 +72,6 @@ impl Workload {
         self.create(count)
     }
 
-    /// Their addresses.
     pub(crate) fn ips(&self) -> BTreeSet<Ipv4Addr> {
         locked(&self.ips).clone()
     }

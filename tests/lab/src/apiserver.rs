@@ -90,7 +90,6 @@ impl ApiServer {
         Ok(server)
     }
 
-    /// The administrator's kubeconfig.
     #[must_use]
     pub fn kubeconfig(&self) -> &Path {
         &self.kubeconfig

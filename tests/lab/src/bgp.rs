@@ -76,7 +76,6 @@ pub fn smallest_setup(routers: &[Router<'_>]) -> Result<String, LabError> {
     Ok(text.replace(peer, &Vec::from_iter(peers).join(", ")))
 }
 
-/// The pids of a program on a node.
 #[must_use]
 pub fn pids(lab: &Lab, node: u8, program: &str) -> Vec<i32> {
     components::pids_on(lab.dirs(), node, program)
@@ -96,7 +95,6 @@ pub enum Disruption {
 }
 
 impl Disruption {
-    /// Every disruption.
     pub const ALL: [Self; 4] = [Self::Drain, Self::KillBgp, Self::KillBird, Self::Rollout];
 
     /// Causes the disruption and waits for the recovery. Returns each router's changes of the route to

@@ -146,7 +146,6 @@ impl Group {
         })
     }
 
-    /// Whether the group is frozen.
     #[must_use]
     pub(crate) fn is_frozen(&self) -> bool {
         self.freezer().is_ok_and(|(dir, freezer)| {

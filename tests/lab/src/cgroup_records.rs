@@ -17,7 +17,6 @@ pub(crate) fn create(dirs: &Dirs, name: &str) -> Result<Group, LabError> {
     Ok(group)
 }
 
-/// A recorded group.
 pub(crate) fn read(dirs: &Dirs, name: &str) -> Result<Group, LabError> {
     files::read_json(&file(dirs, name))
 }

@@ -45,7 +45,6 @@ pub struct Connections {
     threads: Vec<(String, JoinHandle<Connection>)>,
 }
 
-/// What became of them.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Outcome {
     /// Those that still worked at the end.

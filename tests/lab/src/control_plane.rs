@@ -77,7 +77,6 @@ pub(crate) fn prepare(dirs: &Dirs, options: &Options) -> Result<(), LabError> {
     credentials::write_tokens(&dirs.file("tokens.csv"), &users)
 }
 
-/// The kubeconfig of a user.
 pub(crate) fn kubeconfig(dirs: &Dirs, user: &str) -> std::path::PathBuf {
     dirs.file(&format!("{user}.kubeconfig"))
 }

@@ -13,9 +13,7 @@ use crate::files;
 pub(crate) struct User {
     /// The user name in Kubernetes, e.g. `system:node:node-1`.
     pub(crate) name: String,
-    /// The group, if any.
     pub(crate) group: Option<String>,
-    /// The bearer token.
     pub(crate) token: String,
 }
 
@@ -29,7 +27,6 @@ impl User {
         })
     }
 
-    /// The cluster's administrator.
     pub(crate) fn admin() -> Result<Self, LabError> {
         Self::fresh("admin", Some("system:masters"))
     }

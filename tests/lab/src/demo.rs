@@ -39,18 +39,15 @@ pub enum Topic {
 pub struct DemoError {
     /// The step, by number and title.
     position: String,
-    /// The cause.
     #[source]
     cause: StepError,
 }
 
-/// Why a step failed.
 #[derive(Debug, Error)]
 pub(crate) enum StepError {
     /// An operation on the lab failed.
     #[error(transparent)]
     Lab(#[from] LabError),
-    /// Probing failed.
     #[error(transparent)]
     Probe(#[from] ProbeError),
     /// The output could not be written.
@@ -61,12 +58,7 @@ pub(crate) enum StepError {
     ConnectionBroke,
     /// The address is configured on an interface of these nodes.
     #[error("{ip} is configured on an interface of {nodes}, but must not be on any")]
-    OnInterface {
-        /// The address.
-        ip: Ipv4Addr,
-        /// Names of the nodes.
-        nodes: String,
-    },
+    OnInterface { ip: Ipv4Addr, nodes: String },
 }
 
 impl DemoError {

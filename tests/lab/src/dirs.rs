@@ -40,7 +40,6 @@ impl Dirs {
             .map_or_else(|| tools::checkout().join("target/lab"), PathBuf::from)
     }
 
-    /// The directory itself.
     #[must_use]
     pub fn root(&self) -> &Path {
         &self.root
@@ -70,7 +69,6 @@ impl Dirs {
         self.root.join(name)
     }
 
-    /// A node's own directory.
     #[must_use]
     pub fn node(&self, node: u8) -> PathBuf {
         self.root.join("nodes").join(plan::node_name(node))

@@ -24,7 +24,6 @@ pub enum FailureMode {
     ArpInspection,
 }
 
-/// Makes a node fail.
 pub(crate) fn fail(dirs: &Dirs, number: u8, how: FailureMode) -> Result<(), LabError> {
     let port = plan::node_name(number);
     if !node::is_on(dirs, number) {

@@ -15,9 +15,7 @@ use crate::progress::Progress;
 use crate::tools::{self, Product, Tools};
 use crate::{control_plane, files, node, run, wait};
 
-/// FerroLB's namespace.
 pub(crate) const NAMESPACE: &str = "ferrolb-system";
-/// Its workloads.
 const WORKLOADS: [&str; 2] = ["deployment/ferrolb-controller", "daemonset/ferrolb-speaker"];
 /// How long a rollout may take on a loaded machine.
 const ROLLOUT_SECONDS: u64 = 180;

@@ -115,7 +115,6 @@ pub fn write_json(path: &Path, value: &impl Serialize) -> Result<(), LabError> {
     replace(path, text)
 }
 
-/// Reads a JSON file.
 pub fn read_json<T: DeserializeOwned>(path: &Path) -> Result<T, LabError> {
     serde_json::from_str(&read(path)?).map_err(|source| LabError::Parse {
         what: path.display().to_string(),

@@ -14,7 +14,6 @@ pub(crate) const ETCD_PEER_PORT: u16 = 2380;
 /// Flags of an etcd with one member.
 #[derive(Debug, Clone)]
 pub(crate) struct EtcdFlags {
-    /// Its data directory.
     pub(crate) data: PathBuf,
     /// Its client port on loopback.
     pub(crate) client: u16,
@@ -67,7 +66,6 @@ fn etcd(data: &Path, client_port: u16, peers: &[String], own: usize) -> Vec<Stri
     ]
 }
 
-/// Flags of kube-apiserver.
 #[derive(Debug, Clone)]
 pub(crate) struct ApiFlags {
     /// etcd's client port on loopback.
@@ -80,9 +78,7 @@ pub(crate) struct ApiFlags {
     pub(crate) bind: String,
     /// The port to listen on.
     pub(crate) port: u16,
-    /// Certificates and keys.
     pub(crate) pki: Pki,
-    /// The token file.
     pub(crate) tokens: PathBuf,
     /// Whether kubelets and service accounts exist: adds their authorizer and admission.
     pub(crate) nodes: bool,

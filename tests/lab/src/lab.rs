@@ -78,7 +78,6 @@ impl Lab {
         self.options().map_or(0, |options| options.nodes)
     }
 
-    /// The state directory.
     #[must_use]
     pub fn dirs(&self) -> &Dirs {
         &self.dirs
@@ -147,19 +146,16 @@ impl Lab {
         })
     }
 
-    /// The number of a node of this lab, from its name.
     #[must_use]
     pub fn node_number(&self, name: &str) -> Option<u8> {
         (1..=self.nodes()).find(|node| plan::node_name(*node) == name)
     }
 
-    /// The client's namespace.
     #[must_use]
     pub fn client_namespace(&self) -> String {
         self.dirs.name("client")
     }
 
-    /// The control plane's namespace.
     #[must_use]
     pub fn api_namespace(&self) -> String {
         self.dirs.name(control_plane::API)
@@ -171,7 +167,6 @@ impl Lab {
         lan::namespace(&self.dirs)
     }
 
-    /// A node's namespace.
     #[must_use]
     pub fn node_namespace(&self, node: u8) -> String {
         self.dirs.node_name(node)
@@ -183,7 +178,6 @@ impl Lab {
         plan::node_name(node)
     }
 
-    /// Makes a node fail.
     pub fn fail(&self, node: u8, how: FailureMode) -> Result<(), LabError> {
         faults::fail(&self.dirs, node, how)
     }

@@ -6,19 +6,15 @@ use crate::error::LabError;
 use crate::plan::{self, Network};
 use crate::{netns, run};
 
-/// The LAN's namespace.
 const LAN: &str = "lan";
 
-/// A NIC to create.
 #[derive(Debug, Clone)]
 pub(crate) struct Nic<'a> {
     /// The namespace it belongs to.
     pub(crate) netns: &'a str,
-    /// Its name there.
     pub(crate) name: &'a str,
     /// The name of its port on the bridge.
     pub(crate) port: &'a str,
-    /// Which bridge.
     pub(crate) network: Network,
     /// The last part of its addresses.
     pub(crate) host: u8,
@@ -125,7 +121,6 @@ pub(crate) fn unplug(dirs: &Dirs, port: &str) -> Result<(), LabError> {
     batch(&namespace(dirs), &format!("link del {port}\n"))
 }
 
-/// Whether the port exists.
 pub(crate) fn has_port(dirs: &Dirs, port: &str) -> bool {
     run::line(&format!("ip -n {} link show {port}", namespace(dirs))).is_ok()
 }

@@ -33,7 +33,6 @@ pub fn path(name: &str) -> PathBuf {
     PathBuf::from(DIR).join(name)
 }
 
-/// Whether the namespace exists.
 #[must_use]
 pub fn exists(name: &str) -> bool {
     path(name).exists()

@@ -12,7 +12,6 @@ pub struct Options {
     pub nodes: u8,
     /// Only the cluster, without FerroLB.
     pub bare: bool,
-    /// The mode of kube-proxy.
     pub proxy_mode: ProxyMode,
     /// When Kubernetes marks a dead node NotReady.
     pub timing: Timing,
@@ -132,7 +131,6 @@ pub enum ProxyMode {
 }
 
 impl ProxyMode {
-    /// The flag's value.
     #[must_use]
     pub fn flag(self) -> &'static str {
         match self {
@@ -168,7 +166,6 @@ pub struct Clocks {
 }
 
 impl Timing {
-    /// The intervals.
     #[must_use]
     pub fn clocks(self) -> Clocks {
         match self {

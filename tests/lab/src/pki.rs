@@ -54,19 +54,16 @@ impl Pki {
         Ok(pki)
     }
 
-    /// The CA certificate.
     #[must_use]
     pub(crate) fn ca(&self) -> PathBuf {
         self.dir.join("ca.crt")
     }
 
-    /// The certificate `name`.
     #[must_use]
     pub(crate) fn cert(&self, name: &str) -> PathBuf {
         self.dir.join(format!("{name}.crt"))
     }
 
-    /// The private key `name`.
     #[must_use]
     pub(crate) fn key(&self, name: &str) -> PathBuf {
         self.dir.join(format!("{name}.key"))

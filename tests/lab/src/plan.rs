@@ -20,11 +20,8 @@ pub const SERVICES_V6: &str = "fd96::/108";
 pub const API_SERVICE: &str = "10.96.0.1";
 /// The same in a cluster without IPv4.
 pub const API_SERVICE_V6: &str = "fd96::1";
-/// All pods, IPv4.
 pub const PODS_V4: &str = "10.78.0.0/16";
-/// All pods, IPv6.
 pub const PODS_V6: &str = "fd78::/16";
-/// The API server's port.
 pub const API_PORT: u16 = 6443;
 /// An address for all API servers, which their certificate has. It is in no pool.
 pub const API_ADDRESS: std::net::Ipv4Addr = std::net::Ipv4Addr::new(10, 77, 0, 230);

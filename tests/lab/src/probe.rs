@@ -50,7 +50,6 @@ pub enum Kind {
 /// What to probe, and how often.
 #[derive(Clone, Copy, Debug)]
 pub struct Target {
-    /// The kind of probe.
     pub kind: Kind,
     /// The workload's address, usually a Service's external IP.
     pub addr: SocketAddr,
@@ -92,25 +91,20 @@ pub enum ProbeError {
     /// The network namespace could not be entered.
     #[error("cannot enter the network namespace {namespace}")]
     Enter {
-        /// The namespace's name.
         namespace: String,
-        /// The reason.
         #[source]
         source: Box<LabError>,
     },
     /// The prober's thread could not be started.
     #[error("cannot start the prober of {addr}")]
     Start {
-        /// The probed address.
         addr: SocketAddr,
         /// The operating system's answer.
         #[source]
         source: io::Error,
     },
-    /// Waiting for answers failed.
     #[error("cannot wait for answers from {addr}")]
     Wait {
-        /// The probed address.
         addr: SocketAddr,
         /// The operating system's answer.
         #[source]
@@ -121,10 +115,7 @@ pub enum ProbeError {
     Write(#[source] io::Error),
     /// The prober's thread panicked.
     #[error("the prober of {addr} exited unexpectedly")]
-    Ended {
-        /// The probed address.
-        addr: SocketAddr,
-    },
+    Ended { addr: SocketAddr },
 }
 
 /// A running prober. It also stops if dropped without [`Probe::finish`].

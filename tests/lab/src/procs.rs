@@ -11,7 +11,6 @@ use crate::dirs::Dirs;
 use crate::error::LabError;
 use crate::files;
 
-/// One process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Proc {
     /// Its pid in the root namespace.
@@ -41,7 +40,6 @@ impl Proc {
         }
     }
 
-    /// Its children.
     #[must_use]
     pub(crate) fn children(&self) -> Vec<i32> {
         let path = format!("/proc/{0}/task/{0}/children", self.pid);
@@ -71,7 +69,6 @@ pub(crate) fn names(dirs: &Dirs) -> Result<Vec<String>, LabError> {
     Ok(names.map(str::to_owned).collect())
 }
 
-/// All recorded processes.
 pub(crate) fn all(dirs: &Dirs) -> Result<Vec<Proc>, LabError> {
     Ok(names(dirs)?
         .iter()

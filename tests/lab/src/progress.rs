@@ -5,7 +5,6 @@ use std::time::Instant;
 
 /// Receives one line per step of a long operation, whose parts may run side by side.
 pub trait Progress: Sync {
-    /// A step begins.
     fn step(&self, what: &str);
 }
 

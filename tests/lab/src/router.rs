@@ -219,7 +219,6 @@ impl<'a> Router<'a> {
     }
 }
 
-/// A node's IPv4 address.
 #[must_use]
 pub fn address(node: u8) -> String {
     Network::Lan.v4(plan::node_host(node))

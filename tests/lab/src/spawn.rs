@@ -18,7 +18,6 @@ use crate::{exits, netns, procs, run};
 /// What to start, and where.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct SpawnOrder {
-    /// The cgroup to enter.
     pub(crate) group: Group,
     /// The namespace to enter; the caller's own if absent.
     pub(crate) netns: Option<String>,

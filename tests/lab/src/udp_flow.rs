@@ -13,7 +13,6 @@ use crate::{netns, plan, wait};
 const EVERY: Duration = Duration::from_millis(10);
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A connected socket.
 #[derive(Debug)]
 pub struct UdpFlow(UdpSocket);
 

@@ -17,7 +17,6 @@ pub(crate) enum Fault {
     Gossip(usize, usize),
     /// Whether a station's LAN port sends.
     Tx(usize, bool),
-    /// Whether it receives.
     Rx(usize, bool),
     /// Whether what it gossips arrives.
     GossipTx(usize, bool),
@@ -25,7 +24,6 @@ pub(crate) enum Fault {
     GossipRx(usize, bool),
     /// Whether its link has carrier.
     Carrier(usize, bool),
-    /// Whether all gossip is lost.
     GossipLost(bool),
     /// Whether all frames on the LAN are lost.
     FramesLost(bool),
@@ -33,7 +31,6 @@ pub(crate) enum Fault {
     HellosLost(bool),
     /// Whether those from and to a station pass.
     Hellos(usize, bool),
-    /// Whether all hellos in ARP are lost.
     ArpHellosLost(bool),
     /// Whether many messages on both networks are overtaken by later ones.
     Reordered(bool),

@@ -24,7 +24,6 @@ const FRAMES: usize = 1000;
 /// Which part of a machine is frozen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Freeze {
-    /// Nothing.
     No,
     /// The speaker's process: its messages are queued.
     Process,
@@ -32,7 +31,6 @@ pub(crate) enum Freeze {
     Machine,
 }
 
-/// A running speaker.
 pub(crate) struct Process {
     pub(crate) start: u64,
     pub(crate) speaker: Speaker,
@@ -132,7 +130,6 @@ impl Host {
         self.on && self.carrier && self.freeze != Freeze::Machine
     }
 
-    /// The kernel's own answer.
     pub(crate) fn kernel(&self, frame: &Frame) -> Option<Frame> {
         let runs = self.on && self.freeze != Freeze::Machine;
         let mac = self.mac();

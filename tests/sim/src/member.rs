@@ -28,7 +28,6 @@ pub(crate) struct State {
 type Digest = Vec<(Who, u64, u64)>;
 type Delta = Vec<(Who, Rc<State>)>;
 
-/// The messages between members.
 #[derive(Debug, Clone)]
 pub(crate) enum Message {
     Syn(Rc<Digest>),
@@ -51,7 +50,6 @@ impl Peer {
     }
 }
 
-/// A member.
 #[derive(Debug)]
 pub(crate) struct Member {
     own: Who,
@@ -101,7 +99,6 @@ impl Member {
         Message::Ack(Rc::new(vec![(self.own, Rc::clone(&self.state))]))
     }
 
-    /// Opens an exchange.
     pub(crate) fn syn(&self, now: Instant) -> Message {
         Message::Syn(Rc::new(self.digest(now)))
     }
@@ -273,7 +270,6 @@ fn station_at(address: SocketAddr) -> Option<usize> {
     usize::from(u16::from_be_bytes([high, low])).checked_sub(1)
 }
 
-/// The name of a station's Node.
 pub(crate) fn node_name(station: usize) -> String {
     format!("node-{station}")
 }

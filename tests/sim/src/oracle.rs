@@ -12,7 +12,6 @@ pub(crate) struct Worst {
     pub(crate) after: Duration,
     /// How long it lasted, with or without a disturbance.
     pub(crate) length: Duration,
-    /// Which stations and IP.
     pub(crate) what: String,
     pub(crate) at: Option<Instant>,
 }
@@ -65,7 +64,6 @@ impl Oracle {
         }
     }
 
-    /// Forgets the worst cases.
     pub(crate) fn forget(&mut self) {
         *self = Self {
             planned: std::mem::take(&mut self.planned),

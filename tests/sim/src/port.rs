@@ -33,7 +33,6 @@ impl World {
         }
     }
 
-    /// Its answer arrives.
     pub(super) fn port_answer(&mut self, from: usize, to: usize, state: PortState) {
         let (node, at, carrier) = (node_name(from), self.now, self.hosts[to].carrier);
         if let Some(process) = self.hosts[to].awake().filter(|_| carrier) {

@@ -13,7 +13,6 @@ const SEED: &str = "FERROLB_SIM_SEED";
 /// How long after the last disturbance a violation may last.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Limits {
-    /// Two stations answer.
     pub(crate) two: Duration,
     /// No station answers although one could.
     pub(crate) none: Duration,

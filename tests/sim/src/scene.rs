@@ -10,7 +10,6 @@ use ferrolb_speaker::layer2::policy::{DesiredIp, DesiredIps, Ineligible, NodeEli
 
 use crate::member::node_name;
 
-/// The gossip interval.
 pub(crate) const INTERVAL: Duration = Duration::from_millis(50);
 /// How long it takes at most to notice that a member is dead, in gossip or on the LAN.
 pub(crate) const DETECTION: Duration = Duration::from_millis(250);
@@ -51,7 +50,6 @@ pub(crate) fn index(ip: IpAddr) -> usize {
     }
 }
 
-/// A station's own addresses.
 pub(crate) fn addresses(station: usize) -> [IpAddr; 3] {
     let number = u16::try_from(station + 1).unwrap_or(u16::MAX);
     let [high, low] = number.to_be_bytes();
@@ -109,7 +107,6 @@ pub(crate) fn set_ineligible(desired: &mut Arc<DesiredIp>, station: usize, ineli
     }
 }
 
-/// Whether a station may announce an IP.
 pub(crate) fn may_announce(desired: &DesiredIp, station: usize) -> bool {
     let node = desired.nodes.get(&node_name(station));
     node.is_some_and(|node| node.ineligible.is_none())

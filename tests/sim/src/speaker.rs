@@ -25,13 +25,11 @@ use crate::member::node_name;
 use crate::scene::{self, INITIAL_PROBE, MUTE_AFTER};
 use crate::world::{Size, World};
 
-/// The desired IPs.
 pub(crate) type Desired = Arc<DesiredIps>;
 
 /// Owned IPs, each with the links that they are announced on.
 pub(crate) type Owned = HashMap<IpAddr, Arc<[u32]>>;
 
-/// The responder's state.
 #[derive(Debug, Default)]
 pub(crate) struct Table {
     pub(crate) owned: Owned,
@@ -101,7 +99,6 @@ impl Speaker {
         state.settled && !state.links.is_empty() && !state.leaving
     }
 
-    /// Passes on what differs.
     pub(crate) fn set_desired(&mut self, desired: Desired) {
         let new = desired
             .iter()

@@ -30,11 +30,8 @@ const LOOK: Duration = Duration::from_millis(2);
 /// An event at a moment.
 #[derive(Debug)]
 pub(super) enum Event {
-    /// A datagram arrives.
     Datagram(usize, usize, Message),
-    /// A frame arrives.
     Frame(usize, Frame),
-    /// A hello arrives.
     Hello(usize, usize, Hello),
     /// A connection to the port of a speaker arrives.
     PortCheck(usize, usize),
@@ -208,7 +205,6 @@ impl World {
         self.oracle.forget();
     }
 
-    /// Lets time pass.
     pub(crate) fn run(&mut self, time: Duration) {
         let end = self.now + time;
         while let Some(Reverse(next)) = self.queue.peek()
@@ -261,7 +257,6 @@ impl World {
         }
     }
 
-    /// Records an action.
     pub(super) fn record(&mut self, station: usize, action: &Action) {
         if let Action::TakeOver { ip, cause, .. } = action {
             let (at, by) = (self.now, station);
@@ -355,7 +350,6 @@ impl World {
             .collect()
     }
 
-    /// The IPs that a station claims.
     pub(crate) fn claimed_by(&self, station: usize) -> BTreeSet<IpAddr> {
         let ips = self.ips.iter().copied();
         ips.filter(|ip| self.claims(station, *ip)).collect()
@@ -384,7 +378,6 @@ impl World {
         self.ips.iter().all(|ip| self.owners(*ip).len() == count)
     }
 
-    /// The takeovers since `from`.
     pub(crate) fn taken_since(&self, from: Instant) -> impl Iterator<Item = &Taken> {
         self.taken
             .iter()

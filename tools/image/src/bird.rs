@@ -6,7 +6,6 @@ use std::{fs, io};
 
 use crate::product::{checkout, target_dir};
 
-/// This machine's architecture.
 pub const HOST: &str = if cfg!(target_arch = "aarch64") {
     "arm64"
 } else {

@@ -64,7 +64,6 @@ impl ImageSpec {
 pub struct Digest(String);
 
 impl Digest {
-    /// The digest of these bytes.
     pub(crate) fn of(bytes: &[u8]) -> Self {
         let hash = Sha256::digest(bytes);
         Self(hash.iter().fold("sha256:".to_owned(), |text, byte| {
@@ -90,9 +89,7 @@ pub enum ImageError {
     /// A file that should go into the image cannot be read.
     #[error("cannot read {path} for image {reference}")]
     Read {
-        /// The image's name.
         reference: String,
-        /// The file on disk.
         path: PathBuf,
         /// The operating system's answer.
         #[source]
@@ -101,7 +98,6 @@ pub enum ImageError {
     /// The archive cannot be written.
     #[error("cannot write image archive {path}")]
     Write {
-        /// The archive.
         path: PathBuf,
         /// The operating system's answer.
         #[source]
@@ -113,17 +109,12 @@ pub enum ImageError {
     /// The entry point is not among the files.
     #[error("image {reference}: the entry point {entrypoint} is not among its files")]
     NoEntrypoint {
-        /// The image's name.
         reference: String,
-        /// The missing path.
         entrypoint: String,
     },
     /// The programs are for no architecture that images exist for, or for several.
     #[error("image {reference}: its programs are not 64-bit ELF files for either amd64 or arm64")]
-    Architecture {
-        /// The image's name.
-        reference: String,
-    },
+    Architecture { reference: String },
 }
 
 /// Makes the archive `out` (replaced in one step, so a reader never sees half

@@ -13,9 +13,7 @@ const COMMIT: &str = "FERROLB_COMMIT";
 /// A program of this workspace that goes into an image.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Product {
-    /// The controller.
     Controller,
-    /// The speaker.
     Speaker,
     /// The optional second container of the speaker's pod.
     Forwarder,
@@ -94,7 +92,6 @@ impl Image {
         }
     }
 
-    /// Its programs.
     #[must_use]
     pub fn products(self) -> &'static [Product] {
         match self {

@@ -21,7 +21,6 @@ pub(crate) enum Architecture {
 }
 
 impl Architecture {
-    /// This machine's.
     fn host() -> Self {
         match cfg!(target_arch = "aarch64") {
             true => Self::Arm64,

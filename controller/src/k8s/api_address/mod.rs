@@ -38,7 +38,6 @@ const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// What the task works with.
 pub struct ApiAddress {
-    /// `--api-address`.
     pub address: IpAddr,
     /// The API server, the Nodes, and the verdicts about them.
     pub sources: Sources,

@@ -37,7 +37,6 @@ impl Advertised {
     }
 }
 
-/// The Service's EndpointSlice.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(super) struct Slice {
     /// None if the slice does not exist.

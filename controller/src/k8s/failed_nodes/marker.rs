@@ -43,15 +43,12 @@ const EVENT_DELAY: Duration = Duration::from_secs(3);
 
 /// Marks pods and their endpoints.
 pub struct Marker {
-    /// The API server.
     pub client: Client,
     /// Whose pods are marked.
     pub scope: Scope,
     /// The class of the Services that FerroLB serves.
     pub class: Classes,
-    /// Sends Events.
     pub events: EventSender,
-    /// The metrics.
     pub metrics: Arc<ControllerMetrics>,
     /// Whether this replica holds the Lease. Marking does not wait for that.
     pub leadership: watch::Receiver<Leadership>,

@@ -68,7 +68,6 @@ impl PerNode {
 }
 
 impl FailedNodes {
-    /// Runs until dropped.
     pub async fn run(self) {
         let leadership = self.marker.leadership.clone();
         let separating = anti_affinity::run(&self.sources, &self.pod_name, leadership);

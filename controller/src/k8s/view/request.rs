@@ -26,7 +26,6 @@ const KNOWN: [&str; 4] = [
     IP_ALLOCATED_FROM_POOL,
 ];
 
-/// Everything that is requested.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Requests {
     /// The addresses; malformed also if anything else contradicts itself.

@@ -40,7 +40,6 @@ enum Step {
     Configure(usize),
     /// Another host uses the address that the Service has now.
     Conflict(usize),
-    /// The speakers announce it.
     Announce(usize),
     /// The speakers report nothing about it.
     RemoveReport(usize),

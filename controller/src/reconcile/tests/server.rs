@@ -36,7 +36,6 @@ pub(super) fn report(node: &str, service: &str, ips: &[(&str, u64)]) -> Announce
     }
 }
 
-/// A Node without addresses.
 pub(super) fn node(name: &str, ready: bool) -> NodeView {
     NodeView {
         name: name.to_owned(),
@@ -56,7 +55,6 @@ pub(super) struct World {
     clock: u64,
     pub(super) services: BTreeMap<ObjectKey, ServiceView>,
     sources: Sources,
-    /// The configuration in force.
     pub(super) config: Config,
     watch_events: VecDeque<WatchEvent>,
     pub(super) writes: VecDeque<StatusWrite>,
@@ -303,7 +301,6 @@ impl World {
         self.services.insert(view.key.clone(), view);
     }
 
-    /// This many seconds pass.
     pub(super) fn pass(&mut self, seconds: u64) {
         self.now += Duration::from_secs(seconds);
         let states = self.sources.tick(self.now);

@@ -19,7 +19,6 @@ const POOLS: [&str; 3] = [
     "[{name: new, addresses: [10.0.0.3-10.0.0.6], serviceAllocation: {maxPerNamespace: 2}}]",
 ];
 
-/// In three namespaces.
 const NAMES: [&str; 6] = ["x/a", "x/b", "x/c", "y/d", "y/e", "z/f"];
 
 /// The most addresses of one namespace, in every configuration.

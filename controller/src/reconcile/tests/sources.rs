@@ -61,7 +61,6 @@ impl Sources {
             .collect()
     }
 
-    /// The text has these pools now.
     pub(super) fn set_text(&mut self, pools: &str) -> Vec<ConfigState> {
         self.text = format!("pools: {pools}");
         self.apply(SourceEvent::ConfigMap(Some(map(&self.text, None))))
@@ -93,7 +92,6 @@ impl Sources {
         self.apply(SourceEvent::Objects(POOL, change))
     }
 
-    /// Time passes.
     pub(super) fn tick(&mut self, now: Duration) -> Vec<ConfigState> {
         let outputs = self.view.tick(now);
         self.states(outputs)

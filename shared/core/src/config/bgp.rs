@@ -11,16 +11,12 @@ use crate::selector::LabelSelector;
 /// The BGP configuration.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Bgp {
-    /// `bgpPeers`.
     #[serde(rename = "bgpPeers", skip_serializing_if = "Vec::is_empty")]
     pub peers: Vec<BgpPeer>,
-    /// `bgpAdvertisements`.
     #[serde(rename = "bgpAdvertisements", skip_serializing_if = "Vec::is_empty")]
     pub advertisements: Vec<BgpAdvertisement>,
-    /// `bfdProfiles`.
     #[serde(rename = "bfdProfiles", skip_serializing_if = "Vec::is_empty")]
     pub bfd_profiles: Vec<BfdProfile>,
-    /// `communities`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub communities: Vec<Community>,
 }
@@ -57,7 +53,6 @@ pub struct BgpPeer {
     /// `connectTime`: at least 1 s.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub connect_time: Option<Seconds>,
-    /// `routerID`.
     #[serde(rename = "routerID", skip_serializing_if = "Option::is_none")]
     pub router_id: Option<Ipv4Addr>,
     /// `nodeSelectors`: nodes that open the session; empty means all.
@@ -67,13 +62,11 @@ pub struct BgpPeer {
     /// ConfigMap than the resource it may have come from.
     #[serde(skip)]
     pub password: Option<String>,
-    /// `passwordSecret`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub password_secret: Option<SecretName>,
     /// `bfdProfile`: name of the profile.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bfd_profile: Option<String>,
-    /// `enableGracefulRestart`.
     pub enable_graceful_restart: bool,
     /// `ebgpMultiHop`: whether an external peer may be several hops away.
     pub ebgp_multi_hop: bool,
@@ -114,10 +107,8 @@ impl BgpPeer {
     }
 }
 
-/// The AS of a peer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub enum PeerAsn {
-    /// `peerASN`: this number.
     #[serde(rename = "peerASN")]
     Number(u32),
     /// `dynamicASN`: taken from the peer's OPEN message.
@@ -149,7 +140,6 @@ pub enum Neighbour {
 /// A reference to a Secret.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct SecretName {
-    /// Its name.
     pub name: String,
     /// Its namespace; none means FerroLB's own.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -211,17 +201,14 @@ impl BgpAdvertisement {
 pub struct BfdProfile {
     /// `name`: unique, not empty.
     pub name: String,
-    /// `receiveInterval`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub receive_interval: Option<u16>,
-    /// `transmitInterval`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub transmit_interval: Option<u16>,
     /// `detectMultiplier`: number of missed packets after which the session is
     /// down.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub detect_multiplier: Option<u16>,
-    /// `echoInterval`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub echo_interval: Option<u16>,
     /// `echoMode`: whether echo packets are sent.
@@ -238,7 +225,6 @@ pub struct BfdProfile {
 pub struct Community {
     /// `name`: unique, not empty.
     pub name: String,
-    /// `communities`.
     pub communities: Vec<CommunityAlias>,
 }
 

@@ -8,7 +8,6 @@ use crate::text::shortened;
 /// was put there by mistake.
 const LONGEST_PROBLEM: usize = 1000;
 
-/// One fault.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Fault {
     /// The path, such as `pools[1].addresses[0]`; empty for the whole document.
@@ -77,7 +76,6 @@ impl Faults {
         self.0.push(Fault::new(path, problem));
     }
 
-    /// The faults.
     pub fn iter(&self) -> impl Iterator<Item = &Fault> {
         self.0.iter()
     }

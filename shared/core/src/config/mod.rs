@@ -46,7 +46,6 @@ pub struct Config {
     /// advertisement of any kind, there is one named [`IMPLIED_ADVERTISEMENT`]
     /// that announces every pool on every node.
     pub l2_advertisements: Vec<L2Advertisement>,
-    /// The BGP configuration.
     #[serde(flatten)]
     pub bgp: Bgp,
 }
@@ -57,7 +56,6 @@ pub const IMPLIED_ADVERTISEMENT: &str = "implied";
 /// A configuration and the warnings about it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Loaded {
-    /// The configuration.
     pub config: Config,
     /// Remarks that do not prevent its use.
     pub warnings: Vec<Warning>,

@@ -22,7 +22,6 @@ pub struct PoolSelection {
 }
 
 impl PoolSelection {
-    /// Whether the pool is selected.
     #[must_use]
     pub fn selects(&self, pool: &Pool) -> bool {
         let every = self.names.is_empty() && self.selectors.is_empty();

@@ -18,7 +18,6 @@ pub struct Sources {
 /// One of MetalLB's resources.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Object {
-    /// Its kind.
     pub kind: Kind,
     /// `metadata.name`.
     pub name: String,
@@ -37,7 +36,6 @@ pub enum Kind {
     L2Advertisement,
     /// Announcement by BGP.
     BgpAdvertisement,
-    /// A BGP peer.
     BgpPeer,
     /// Failure detection for BGP sessions.
     BfdProfile,
@@ -46,7 +44,6 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// All of them.
     pub const ALL: [Self; 6] = [
         Self::IpAddressPool,
         Self::L2Advertisement,

@@ -46,7 +46,6 @@ struct Answers {
 /// Whether a reader gets a page.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AccessDecision {
-    /// Yes.
     Allowed,
     /// There is no token, or it is not valid here.
     Unknown,

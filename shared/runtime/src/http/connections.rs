@@ -20,7 +20,6 @@ impl Dropped {
         self.timeout.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// The values by label.
     pub(super) fn values(&self) -> Vec<(&'static str, u64)> {
         let values = [("limit", &self.limit), ("timeout", &self.timeout)];
         let read = |(label, value): (_, &AtomicU64)| (label, value.load(Ordering::Relaxed));

@@ -14,7 +14,6 @@ use super::Render;
 const MAX_IPS: usize = 16;
 const MIN_GAP: Duration = Duration::from_millis(20);
 
-/// Renders excerpts.
 pub(super) struct Excerpts {
     render: Render,
     not_before: Mutex<Instant>,

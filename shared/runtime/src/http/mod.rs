@@ -73,9 +73,7 @@ pub enum HttpError {
     Listen {
         /// The flag that chooses the address.
         flag: &'static str,
-        /// The address requested.
         address: SocketAddr,
-        /// The system's answer.
         source: std::io::Error,
     },
     /// The listeners' own metric cannot be registered.
@@ -87,15 +85,11 @@ pub enum HttpError {
 pub type Render =
     Arc<dyn Fn(Option<BTreeSet<IpAddr>>) -> BoxFuture<'static, Option<String>> + Send + Sync>;
 
-/// What the listeners show.
 pub struct Pages {
     /// The program's name, whose metrics begin with it.
     pub program: &'static str,
-    /// `/metrics`
     pub metrics: Metrics,
-    /// `/readyz`
     pub readiness: Readiness,
-    /// `/state`
     pub state: Render,
     /// Whom to ask who may read it.
     pub client: Client,

@@ -11,20 +11,16 @@ use serde::de::IgnoredAny;
 
 use super::trimmed::metadata;
 
-/// A Service.
 #[derive(Resource, Debug, Clone, Default, Deserialize)]
 #[resource(inherit = "k8s_openapi::api::core::v1::Service")]
 pub struct Service {
     /// Without annotations of others.
     #[serde(deserialize_with = "metadata")]
     pub metadata: ObjectMeta,
-    /// All of it.
     pub spec: Option<ServiceSpec>,
-    /// All of it.
     pub status: Option<ServiceStatus>,
 }
 
-/// A Node.
 #[derive(Resource, Debug, Clone, Default, Deserialize)]
 #[resource(inherit = "k8s_openapi::api::core::v1::Node")]
 pub struct Node {
@@ -34,32 +30,25 @@ pub struct Node {
     /// What it should be like.
     #[serde(default)]
     pub spec: NodeSpec,
-    /// What it is like.
     #[serde(default)]
     pub status: NodeStatus,
 }
 
-/// `spec` of a Node.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeSpec {
     /// `podCIDRs`: the ranges of its pods.
     #[serde(rename = "podCIDRs")]
     pub pod_cidrs: Option<Vec<String>>,
-    /// Its taints.
     pub taints: Option<Vec<Taint>>,
 }
 
-/// `status` of a Node.
 #[derive(Debug, Clone, Default, Deserialize)]
 pub struct NodeStatus {
-    /// Its addresses and names.
     pub addresses: Option<Vec<NodeAddress>>,
-    /// Its conditions.
     pub conditions: Option<Vec<NodeCondition>>,
 }
 
-/// A Namespace.
 #[derive(Resource, Debug, Clone, Default, Deserialize)]
 #[resource(inherit = "k8s_openapi::api::core::v1::Namespace")]
 pub struct Namespace {
@@ -68,7 +57,6 @@ pub struct Namespace {
     pub metadata: ObjectMeta,
 }
 
-/// A Pod.
 #[derive(Resource, Debug, Clone, Default, Deserialize)]
 #[resource(inherit = "k8s_openapi::api::core::v1::Pod")]
 pub struct Pod {
@@ -78,12 +66,10 @@ pub struct Pod {
     /// Where it is to run.
     #[serde(default)]
     pub spec: PodSpec,
-    /// Where it is.
     #[serde(default)]
     pub status: PodStatus,
 }
 
-/// `spec` of a Pod.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct PodSpec {
@@ -91,20 +77,15 @@ pub struct PodSpec {
     pub node_name: Option<String>,
 }
 
-/// `status` of a Pod.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct PodStatus {
-    /// Its first address.
     #[serde(rename = "podIP")]
     pub pod_ip: Option<String>,
-    /// What its containers do.
     pub container_statuses: Option<Vec<ContainerStatus>>,
-    /// Its conditions.
     pub conditions: Option<Vec<PodCondition>>,
 }
 
-/// A condition of a Pod.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(default)]
 pub struct PodCondition {
@@ -117,10 +98,8 @@ pub struct PodCondition {
     pub reason: Option<String>,
 }
 
-/// What a container does.
 #[derive(Debug, Clone, Default, Deserialize)]
 pub struct ContainerStatus {
-    /// The container's name.
     #[serde(default)]
     pub name: String,
     /// Nothing if that is not known.
@@ -130,11 +109,9 @@ pub struct ContainerStatus {
 /// `state` of a container: one of its fields is set.
 #[derive(Debug, Clone, Default, Deserialize)]
 pub struct ContainerState {
-    /// It runs.
     pub running: Option<IgnoredAny>,
 }
 
-/// An EndpointSlice.
 #[derive(Resource, Debug, Clone, Default, Deserialize)]
 #[resource(inherit = "k8s_openapi::api::discovery::v1::EndpointSlice")]
 #[serde(rename_all = "camelCase")]
@@ -169,13 +146,11 @@ pub struct AddressSlice {
     /// Without annotations of others.
     #[serde(deserialize_with = "metadata")]
     pub metadata: ObjectMeta,
-    /// The ports of each endpoint.
     pub ports: Option<Vec<EndpointPort>>,
     /// `null` without any.
     pub endpoints: Option<Vec<AddressEndpoint>>,
 }
 
-/// An endpoint with its addresses.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct AddressEndpoint {
@@ -187,14 +162,12 @@ pub struct AddressEndpoint {
     pub conditions: EndpointConditions,
 }
 
-/// `targetRef` of an endpoint.
 #[derive(Debug, Clone, Default, Deserialize)]
 pub struct TargetRef {
     /// `metadata.uid` of the pod.
     pub uid: Option<String>,
 }
 
-/// `conditions` of an endpoint.
 #[derive(Debug, Clone, Copy, Default, Deserialize)]
 pub struct EndpointConditions {
     /// Nothing means yes.

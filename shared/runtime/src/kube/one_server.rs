@@ -9,7 +9,6 @@ use kube::{Client, Config};
 use super::client::client_with;
 use super::failover::Recovery;
 
-/// One API server.
 #[derive(Clone)]
 pub struct OneServer(Client);
 

@@ -74,7 +74,6 @@ impl Selection {
         }
     }
 
-    /// For a watch.
     pub(super) fn watch_params(&self) -> WatchParams {
         WatchParams {
             label_selector: self.labels.clone(),

@@ -106,7 +106,6 @@ fn status_writers(all: Vec<ManagedFields>) -> Vec<ManagedFieldsEntry> {
     entries.collect()
 }
 
-/// All labels.
 struct Labels(BTreeMap<String, String>);
 
 impl<'de> Deserialize<'de> for Labels {

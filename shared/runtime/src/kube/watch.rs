@@ -111,7 +111,6 @@ pub async fn watch<K, V, F>(
     watch_with(WatchOptions::default(), api, selection, answer, view, sink).await;
 }
 
-/// Like [`watch`], with options.
 pub async fn watch_with<K, V, F>(
     WatchOptions { limit, mut relists }: WatchOptions<V>,
     api: Api<K>,

@@ -14,7 +14,6 @@ use crate::gossip::roster::Incarnation;
 const PREAMBLE: [u8; 3] = [0x53, 0xB0, 0];
 /// The size limit of a peer's decompressed message.
 const UNPACKED_MAX: usize = 1 << 18;
-/// The longest block.
 const BLOCK_MAX: usize = u16::MAX as usize;
 /// Versions and heartbeats grow by one, so a higher value is bogus and could overflow.
 const NUMBER_MAX: u64 = 1 << 48;
@@ -88,7 +87,6 @@ impl Message {
         is_whole.then_some(message).ok_or(MalformedMessage)
     }
 
-    /// Writes it, without compression.
     pub(in crate::gossip) fn write(&self) -> Vec<u8> {
         let mut out = PREAMBLE.to_vec();
         match self {

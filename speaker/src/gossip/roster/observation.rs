@@ -6,7 +6,6 @@ use std::net::SocketAddr;
 /// One run of a node's speaker: chitchat's `ChitchatId`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Incarnation {
-    /// The node's name.
     pub node: String,
     /// Increases with each restart.
     pub generation: u64,
@@ -20,9 +19,7 @@ pub type Version = (u64, u64);
 /// What chitchat holds about one incarnation at one moment.
 #[derive(Debug, Clone)]
 pub struct Observation {
-    /// The observed incarnation.
     pub id: Incarnation,
-    /// Its heartbeat counter.
     pub heartbeat: u64,
     /// The version of its keys.
     pub version: Version,

@@ -45,7 +45,6 @@ pub(super) struct Record {
     pub(super) version: Version,
     keys_awaited_since: Option<Instant>,
     pub(super) hearing: Hearing,
-    /// The entry in views.
     pub(super) member: Arc<Member>,
 }
 

@@ -22,7 +22,6 @@ use crate::layer2::wire::hello::HelloAnswer;
 use crate::layer2::wire::sightings::Sighting;
 
 impl Agent {
-    /// The gossip view changed.
     pub fn view_changed(&mut self, view: Arc<View>) {
         let table = &mut self.monitoring.monitor.table;
         let view = table.complete(view, self.peers.view());

@@ -9,7 +9,6 @@ use super::output::{Note, Outputs};
 use crate::layer2::gossip_keys;
 use crate::layer2::links::LanLink;
 
-/// This node's links.
 #[derive(Debug, Default)]
 pub(super) struct OwnLinks {
     /// The suitable links with carrier.

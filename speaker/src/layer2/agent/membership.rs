@@ -18,7 +18,6 @@ const DRAIN_LIMIT: Duration = Duration::from_secs(5);
 /// How long a restarting speaker waits for a helper before it hands its IPs over instead.
 const HELPER_LIMIT: Duration = Duration::from_millis(500);
 
-/// How a speaker leaves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Leaving {
     /// Its IPs stay for the next speaker on this node.
@@ -106,7 +105,6 @@ impl Membership {
         }
     }
 
-    /// Begins to leave.
     pub(super) fn leave(&mut self, how: Leaving, now: Instant) {
         self.leaving = Some((how, now));
     }

@@ -64,12 +64,10 @@ use transmissions::Transmissions;
 /// Settings that do not change while a speaker runs.
 #[derive(Debug, Clone)]
 pub struct Settings {
-    /// This node.
     pub node: NodeName,
     /// A stall of this length mutes the responder. Peers wait longer than that before they take our
     /// IPs over.
     pub mute_after: Duration,
-    /// How we announce IPs.
     pub announce: AnnounceOptions,
     /// How long we probe an IP that no node has announced before.
     pub initial_probe: Duration,

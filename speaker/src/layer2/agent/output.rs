@@ -33,12 +33,10 @@ pub enum Output {
         link: u32,
         /// The peer's MAC address on that link.
         mac: Mac,
-        /// The hello.
         request: HelloRequest,
     },
     /// Connect to the port of a speaker, to see whether its process and its kernel live.
     CheckPort {
-        /// The speaker's node.
         node: NodeName,
         /// The node's address on the LAN, and the port.
         address: SocketAddr,
@@ -71,14 +69,12 @@ impl Output {
 pub enum Note {
     /// An action that the election decided on.
     Action {
-        /// The action.
         action: Action,
         /// For a failover from a known owner: how long that owner had been silent.
         silence: Option<Duration>,
     },
     /// Another host answered for an IP that was being probed.
     ProbeAnswered,
-    /// This process stalled.
     Stalled {
         /// The length of the stall.
         gap: Duration,
@@ -91,7 +87,6 @@ pub enum Note {
     Mute(Duration),
     /// We published the length of a stall that mutes us.
     MuteAfter {
-        /// The new value.
         time: Duration,
         /// The previous value; none at start-up.
         before: Option<Duration>,
@@ -105,7 +100,6 @@ pub enum Note {
     Counted {
         /// The live members, this node included.
         live: usize,
-        /// The desired IPs.
         desired: usize,
         /// How often we have stepped an IP so far.
         decisions: u64,

@@ -27,12 +27,14 @@ const MAX_RAISED: Duration = Duration::from_secs(1);
 /// What the time since the last poll means.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Gap {
-    /// The gap is normal.
     Short,
     /// We may have probed our peers too rarely to judge them.
     Long,
     /// The responder was `mute` for part of the gap, so a peer may have taken over.
-    Stall { gap: Duration, mute: Duration },
+    Stall {
+        gap: Duration,
+        mute: Duration,
+    },
 }
 
 /// Measures the gaps between polls.

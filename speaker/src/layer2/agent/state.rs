@@ -27,13 +27,10 @@ pub struct AgentState<'a> {
     pub settled: bool,
     /// Whether this speaker is leaving.
     pub leaving: bool,
-    /// The other speakers.
     pub peers: &'a Peers,
     /// The desired IPs and who can announce them.
     pub candidates: &'a CandidateTable,
-    /// Claims and conflicts.
     pub election: &'a Election,
-    /// The neighbour table.
     pub monitor: &'a Monitor,
     /// What the election knows of the neighbour table.
     pub lan: &'a LanState,

@@ -23,7 +23,6 @@ pub enum Cause {
 }
 
 impl Cause {
-    /// Every cause.
     pub const ALL: [Self; 5] = [
         Self::Fresh,
         Self::Failover,
@@ -50,20 +49,16 @@ impl Cause {
 pub enum Action {
     /// Probe the IP repeatedly from `from` until `until`.
     Probe {
-        /// The IP.
         ip: IpAddr,
-        /// When to begin.
         from: Instant,
         /// When the election decides.
         until: Instant,
     },
     /// Publish the claim, start to answer and to announce.
     TakeOver {
-        /// The IP.
         ip: IpAddr,
         /// The epoch of the claim.
         epoch: Epoch,
-        /// The reason.
         cause: Cause,
         /// The previous owner, if known.
         from: Option<NodeName>,
@@ -71,35 +66,20 @@ pub enum Action {
     /// Answer again for an IP that the previous speaker on this node owned. Neighbours need no
     /// announcement.
     Resume {
-        /// The IP.
         ip: IpAddr,
         /// The epoch of the claim, as it was.
         epoch: Epoch,
     },
     /// Announce again: the claim is no longer disputed, or is defended.
-    Announce {
-        /// The IP.
-        ip: IpAddr,
-    },
+    Announce { ip: IpAddr },
     /// Stop answering and delete the claim.
     Withdraw {
-        /// The IP.
         ip: IpAddr,
         /// The new owner, if known.
         to: Option<NodeName>,
     },
     /// A host that is not a speaker uses the IP.
-    Conflict {
-        /// The IP.
-        ip: IpAddr,
-        /// That host's MAC.
-        mac: Mac,
-    },
+    Conflict { ip: IpAddr, mac: Mac },
     /// A host that is not a speaker probes whether the IP is free, and may take it.
-    Tested {
-        /// The IP.
-        ip: IpAddr,
-        /// That host's MAC.
-        mac: Mac,
-    },
+    Tested { ip: IpAddr, mac: Mac },
 }

@@ -56,11 +56,9 @@ pub(super) enum OwnerState {
     /// probe the IP itself.
     #[default]
     Unknown,
-    /// The owner replies.
     Up,
     /// The verdict about the owner, or about another peer that gossip has lost, is still open.
     Undecided,
-    /// The owner has failed.
     Down,
 }
 
@@ -100,7 +98,6 @@ pub(super) enum ClaimSource {
     /// A peer that is dead in gossip. If two owners see each other only on the LAN, the owner with
     /// a yielding claim withdraws, or else the owner with the lower rank.
     DeadMember {
-        /// The peer's node.
         node: NodeName,
         /// The peer is down on the LAN too, so another host uses its MAC address.
         failed: bool,

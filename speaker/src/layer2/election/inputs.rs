@@ -38,11 +38,9 @@ pub enum Reachability {
     /// We do not probe the peer.
     #[default]
     Unknown,
-    /// The peer replies.
     Reachable,
     /// The peer missed recent probes, or has not replied yet.
     Probing,
-    /// The peer is down.
     Failed,
 }
 
@@ -120,7 +118,6 @@ impl LanState {
 /// Everything that the election decides on, at one moment.
 #[derive(Debug, Clone, Copy)]
 pub struct ElectionInput<'a> {
-    /// The other members.
     pub members: &'a Members,
     /// For each desired IP: all nodes that may announce it, dead or alive, with their preferences
     /// (0 is none).
@@ -137,7 +134,6 @@ pub struct ElectionInput<'a> {
     pub listed_at: Option<Instant>,
     /// What our probes show about the LAN.
     pub lan: &'a LanState,
-    /// This node is leaving.
     pub draining: bool,
     /// We yield our IPs, because we cannot reach the API server.
     pub outdated: bool,
@@ -166,7 +162,6 @@ pub struct Touched {
 }
 
 impl Touched {
-    /// Whether anything has changed.
     #[must_use]
     pub fn any(&self) -> bool {
         self.nodes || !self.ips.is_empty()

@@ -117,7 +117,6 @@ impl Members {
         }
     }
 
-    /// Whether a member claims an IP.
     pub(super) fn has_claimed(&self, ip: IpAddr, node: &NodeName) -> bool {
         self.claims.contains_key(&(ip, node.clone()))
     }
@@ -129,7 +128,6 @@ impl Members {
         self.states.remove(node);
     }
 
-    /// All peers, by name.
     pub fn iter(&self) -> impl Iterator<Item = (&NodeName, &MemberState)> {
         self.states.iter()
     }
@@ -163,7 +161,6 @@ impl Members {
         !self.running().any(|(node, _)| node.as_str() < me)
     }
 
-    /// The claims on an IP.
     #[must_use]
     pub fn claims_on(&self, ip: IpAddr) -> Claims<'_> {
         let mut claims = Claims::default();

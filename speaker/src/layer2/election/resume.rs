@@ -10,7 +10,6 @@ use super::{Action, Election, ElectionInput, Epoch, YIELDING};
 /// The claims of the previous speaker on this node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct KeptClaims {
-    /// The claimed IPs, with their epochs.
     pub claims: BTreeMap<IpAddr, Epoch>,
     /// A helper has answered for these IPs, so no peer can have taken them. Otherwise we probe the
     /// IPs first.

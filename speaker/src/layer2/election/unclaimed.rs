@@ -25,7 +25,6 @@ struct Episodes {
     /// The first and the latest frame of the current episode.
     since: Instant,
     last: Instant,
-    /// The number of episodes.
     times: u32,
 }
 

@@ -5,22 +5,18 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use ferrolb_core::range::Family;
 
-/// A counter.
 #[derive(Debug, Default)]
 pub struct Counter(AtomicU64);
 
 impl Counter {
-    /// Adds one.
     pub fn increment(&self) {
         self.add(1);
     }
 
-    /// Adds some.
     pub fn add(&self, count: u32) {
         self.0.fetch_add(count.into(), Ordering::Relaxed);
     }
 
-    /// The count so far.
     #[must_use]
     pub fn get(&self) -> u64 {
         self.0.load(Ordering::Relaxed)
@@ -30,11 +26,9 @@ impl Counter {
 /// Frames by protocol, and reports to the engine.
 #[derive(Debug, Default)]
 pub struct WireCounters {
-    /// ARP, for IPv4.
     pub arp: FrameCounters,
     /// Neighbour discovery, for IPv6.
     pub ndp: FrameCounters,
-    /// Hellos between speakers.
     pub hello: HelloCounters,
     /// Claims of other hosts that were not reported to the engine because there were
     /// too many of them.
@@ -44,7 +38,6 @@ pub struct WireCounters {
 }
 
 impl WireCounters {
-    /// The counters of one family.
     #[must_use]
     pub const fn of(&self, family: Family) -> &FrameCounters {
         match family {
@@ -59,7 +52,6 @@ impl WireCounters {
 pub struct FrameCounters {
     /// Requests or solicitations for an IP owned on the link they came in on.
     pub requests: Counter,
-    /// Answers sent.
     pub answers: Counter,
     /// Probes sent, to all or to one host.
     pub probes_sent: Counter,
@@ -75,14 +67,11 @@ pub struct FrameCounters {
     pub overflowed: Counter,
 }
 
-/// Hellos, by result.
 #[derive(Debug, Default)]
 pub struct HelloCounters {
-    /// Requests sent.
     pub requests_sent: Counter,
     /// Requests received that name this node.
     pub requests: Counter,
-    /// Answers sent.
     pub answers_sent: Counter,
     /// Answers received, each counted once.
     pub answers: Counter,

@@ -9,7 +9,6 @@ use crate::layer2::wire::hello::HelloForm;
 pub(super) enum Protocol {
     /// ARP or neighbour discovery.
     Discovery(Family),
-    /// Hellos between speakers.
     Hello(HelloForm),
 }
 

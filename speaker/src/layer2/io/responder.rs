@@ -47,7 +47,6 @@ use crate::layer2::wire::hello::HelloRequest;
 /// The responder cannot be used.
 #[derive(Debug, Error)]
 pub enum WireError {
-    /// Packet sockets are unavailable.
     #[error("packet sockets are unavailable")]
     Socket(#[from] SocketError),
     /// No thread, or no channel to wake it.
@@ -64,7 +63,6 @@ pub enum WireError {
     Send {
         /// Kernel index of the link.
         link: u32,
-        /// The cause.
         #[source]
         source: io::Error,
     },
@@ -124,7 +122,6 @@ impl Wire {
         Ok((Self(Arc::new(handle)), events))
     }
 
-    /// What it counts.
     #[must_use]
     pub fn counters(&self) -> Arc<WireCounters> {
         Arc::clone(&self.0.shared.counters)

@@ -50,17 +50,13 @@ pub enum SocketError {
     Gone {
         /// Its name when it was last seen.
         name: String,
-        /// Its kernel index.
         index: u32,
     },
     /// Binding, filtering or emptying failed.
     #[error("cannot {action} the packet socket of link {name}")]
     Setup {
-        /// What failed.
         action: &'static str,
-        /// The link's name.
         name: String,
-        /// The cause.
         #[source]
         source: io::Error,
     },
@@ -176,7 +172,6 @@ impl LinkSocket {
         self.mac
     }
 
-    /// What it receives.
     pub(super) const fn protocol(&self) -> Protocol {
         self.protocol
     }

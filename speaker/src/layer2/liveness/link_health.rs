@@ -6,7 +6,6 @@ use super::timers::{
     ISOLATION_MULT, ISOLATION_TIME, LINK_HOLD_DOWN, LINK_OUTAGE, Misses, WITNESS_MARGIN,
 };
 
-/// One of our links.
 #[derive(Debug, Default)]
 pub(super) struct LinkHealth {
     /// When we sent the latest probe that got a reply on this link.

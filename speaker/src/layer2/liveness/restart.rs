@@ -37,7 +37,6 @@ pub enum PortState {
 pub struct PortAnswer {
     /// The node that was checked.
     pub node: NodeName,
-    /// The response.
     pub state: PortState,
     /// When the response arrived.
     pub at: Instant,

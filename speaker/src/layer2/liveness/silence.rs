@@ -115,7 +115,6 @@ impl Kernel {
 }
 
 impl SilenceWatch {
-    /// The watch of node `me`.
     #[must_use]
     pub const fn new(me: NodeName, silence_time: Option<Duration>, coverage: Coverage) -> Self {
         Self {
@@ -183,7 +182,6 @@ impl SilenceWatch {
         node.inspect(|node| self.heard(node, seen.at)).is_some()
     }
 
-    /// The nodes to report.
     pub fn silent(&self) -> impl Iterator<Item = &NodeName> {
         let is_watched = |node: &&NodeName| {
             self.kernels

@@ -15,7 +15,6 @@ pub enum State {
     /// The peer has not replied yet.
     #[default]
     Init,
-    /// The peer replies.
     Up,
     /// The peer missed several probes, but its failure is not proven.
     Suspect,
@@ -78,7 +77,6 @@ pub(super) enum Corroboration {
 /// A peer's state, and how the peer got there.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Status {
-    /// The current state.
     pub state: State,
     /// The cause of the last transition.
     pub cause: Cause,
@@ -89,13 +87,9 @@ pub struct Status {
 /// A change of a peer's state, or of the reason why it is down.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Transition {
-    /// The peer's node.
     pub peer: NodeName,
-    /// The previous state.
     pub from: State,
-    /// The new state.
     pub to: State,
-    /// The cause.
     pub cause: Cause,
 }
 
@@ -126,7 +120,6 @@ impl Status {
 }
 
 impl State {
-    /// Every state.
     pub const ALL: [Self; 5] = [
         Self::Init,
         Self::Up,

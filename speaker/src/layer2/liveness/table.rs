@@ -74,7 +74,6 @@ impl Neighbours {
         self.0.get(node)?.probing.session()
     }
 
-    /// All sessions, by node name.
     pub fn sessions(&self) -> impl Iterator<Item = (&NodeName, &Session)> + Clone {
         let all = self.0.iter();
         all.filter_map(|(node, neighbour)| Some((node, neighbour.probing.session()?)))
@@ -235,7 +234,6 @@ impl Neighbours {
         watch.is_some_and(RestartWatch::has_failed)
     }
 
-    /// The ports to check now.
     pub fn due_port_checks(&mut self, now: Instant) -> Vec<(NodeName, SocketAddr)> {
         let due = self.0.iter_mut().filter_map(|(node, neighbour)| {
             let (watch, session) = (neighbour.restart.as_mut()?, neighbour.probing.session());

@@ -34,7 +34,6 @@ const PRIME_WITNESSES: usize = 6;
 pub struct Adjacency {
     /// Kernel index of our link.
     pub link: u32,
-    /// The peer's MAC address.
     pub mac: Mac,
     /// The peer's own IP address.
     pub address: Option<IpAddr>,
@@ -68,7 +67,6 @@ impl Role {
     }
 }
 
-/// A peer to probe.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Target {
     /// Where we can reach the peer; never empty.

@@ -14,7 +14,6 @@ use ferrolb_eligibility::NodeView;
 use super::node::{EligibilityByNode, Interfaces, NodeEligibility};
 use crate::host::interfaces::Patterns;
 
-/// The evaluated advertisements.
 #[derive(Debug, Default)]
 pub(super) struct Advertisements {
     /// The first and last address of each range, and the number of its pool.

@@ -24,7 +24,6 @@ impl Interfaces {
         Self(vec![patterns])
     }
 
-    /// Whether an interface of this name is one of them.
     #[must_use]
     pub fn allow(&self, name: &str) -> bool {
         self.0.iter().all(|list| list.matching(name).is_some())

@@ -33,7 +33,6 @@ pub struct ArpFrame {
     pub eth_src: Mac,
     /// Destination in the Ethernet header.
     pub eth_dst: Mac,
-    /// Request or reply.
     pub operation: Operation,
     /// Hardware address of the sender in the ARP header.
     pub sender_mac: Mac,
@@ -55,7 +54,6 @@ pub enum ArpError {
     /// there is an interface, so a tagged frame is not for us.
     #[error("frame carries a VLAN tag")]
     Tagged,
-    /// Another protocol.
     #[error("EtherType {0:#06x} is not ARP")]
     NotArp(u16),
     /// `ar$hrd` is not Ethernet.

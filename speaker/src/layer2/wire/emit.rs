@@ -34,7 +34,6 @@ impl ArpFrame {
 }
 
 impl NdpFrame {
-    /// The bytes to send.
     #[must_use]
     pub fn emit(&self) -> FrameBytes {
         ndp(self)

@@ -72,16 +72,13 @@ impl Form {
 /// A request for the owner of an address, or an answer to one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Frame {
-    /// For IPv4.
     Arp(ArpFrame),
-    /// For IPv6.
     Ndp(NdpFrame),
 }
 
 /// Why bytes are not a frame of their family.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum FrameError {
-    /// Malformed ARP.
     #[error("malformed ARP frame")]
     Arp(#[from] ArpError),
     /// Malformed neighbour discovery.
@@ -113,7 +110,6 @@ impl Frame {
         })
     }
 
-    /// The bytes to send.
     #[must_use]
     pub fn emit(&self) -> FrameBytes {
         match self {
@@ -175,7 +171,6 @@ impl Frame {
         }
     }
 
-    /// Its family.
     #[must_use]
     pub const fn family(&self) -> Family {
         match self {

@@ -31,7 +31,6 @@ use thiserror::Error;
 use super::arp::{self, TYPE_ARP};
 use super::bytes::{ETHERNET_LEN, at};
 
-/// The EtherType of hellos.
 pub const TYPE_HELLO: u16 = 0x88b5;
 /// The `ar$op` of a hello in ARP: `OP_EXP1`.
 pub const OPERATION_HELLO: u8 = 24;
@@ -83,7 +82,6 @@ impl HelloForm {
 pub struct HelloRequest {
     /// The frame to send it in.
     pub form: HelloForm,
-    /// The node that asks.
     pub from: NodeName,
     /// The node that shall answer.
     pub to: NodeName,
@@ -98,11 +96,8 @@ pub struct HelloAnswer {
     pub form: HelloForm,
     /// Kernel index of the link on which it was received.
     pub link: u32,
-    /// The node that answered.
     pub node: NodeName,
-    /// Its hardware address there.
     pub mac: Mac,
-    /// That of the request.
     pub nonce: u64,
     /// The revision of the claims that the node has published.
     pub revision: u64,
@@ -110,12 +105,9 @@ pub struct HelloAnswer {
     pub at: Instant,
 }
 
-/// What a hello is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum HelloKind {
-    /// A question.
     Request,
-    /// The answer to one.
     Answer {
         /// The revision of the claims that the answering node has published.
         revision: u64,
@@ -125,7 +117,6 @@ pub enum HelloKind {
 /// The message in a hello.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Hello {
-    /// Request or answer.
     pub kind: HelloKind,
     /// The node that sends it.
     pub from: NodeName,
@@ -144,7 +135,6 @@ pub enum HelloError {
     /// Shorter than the headers, or than they say.
     #[error("hello of {0} bytes is cut off")]
     TooShort(usize),
-    /// Another protocol.
     #[error("this frame of EtherType {0:#06x} is no hello")]
     Type(u16),
     /// Neither request nor answer.
@@ -167,7 +157,6 @@ pub struct HelloFrame<'a> {
     pub eth_src: Mac,
     /// Destination in the Ethernet header.
     pub eth_dst: Mac,
-    /// The message, sealed.
     pub sealed: &'a [u8],
 }
 

@@ -46,7 +46,6 @@ pub const fn group_mac(group: Ipv6Addr) -> Mac {
     Mac([0x33, 0x33, a, b, c, d])
 }
 
-/// A message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Message {
     /// Who has the target?
@@ -66,7 +65,6 @@ pub enum Message {
     },
 }
 
-/// One neighbour discovery frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct NdpFrame {
     /// Source in the Ethernet header.
@@ -77,7 +75,6 @@ pub struct NdpFrame {
     pub src: Ipv6Addr,
     /// Destination in the IPv6 header.
     pub dst: Ipv6Addr,
-    /// The address in solicitation.
     pub target: Ipv6Addr,
     /// What the frame is to that address.
     pub message: Message,

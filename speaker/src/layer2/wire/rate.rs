@@ -3,7 +3,6 @@
 
 use std::time::{Duration, Instant};
 
-/// A limit.
 #[derive(Debug, Clone, Copy)]
 pub struct Rate {
     /// The gap in the long run.

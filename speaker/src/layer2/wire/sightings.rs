@@ -38,7 +38,6 @@ const ALL: Rate = Rate {
 pub struct Sighting {
     /// Kernel index of the link on which the frame was received.
     pub link: u32,
-    /// The IP.
     pub ip: IpAddr,
     /// The hardware address that the host gave.
     pub mac: Mac,
@@ -68,7 +67,6 @@ pub const fn is_of_interest(
 /// What becomes of a sighting.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Observed {
-    /// It passes at once.
     Passes,
     /// It is kept until the window ends, in place of an older one.
     Kept,

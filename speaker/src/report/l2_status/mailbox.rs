@@ -13,11 +13,9 @@ struct Mailbox {
     arrived: Notify,
 }
 
-/// The sending end.
 #[derive(Debug, Clone)]
 pub struct ChangeSender(Arc<Mailbox>);
 
-/// The writer's end.
 #[derive(Debug)]
 pub struct ChangeReceiver(Arc<Mailbox>);
 

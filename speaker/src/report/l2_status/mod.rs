@@ -88,7 +88,6 @@ pub struct IpStatus {
 /// Maps a changed IP to the reports that must change.
 #[derive(Debug, Default)]
 pub struct Reported {
-    /// The Services for which each IP is reported.
     services: BTreeMap<IpAddr, Box<[ObjectKey]>>,
 }
 

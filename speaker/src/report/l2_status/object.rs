@@ -15,7 +15,6 @@ use crate::report::l2_status::{Report, label};
 /// Who writes the objects.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReportWriter {
-    /// The node.
     pub node: String,
     /// Name and uid of the speaker's pod, whose end ends its objects too.
     pub pod: Option<(String, String)>,

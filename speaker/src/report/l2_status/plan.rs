@@ -133,7 +133,6 @@ impl Objects {
         steps
     }
 
-    /// A step has succeeded.
     pub(super) fn done(&mut self, step: Step) {
         match step {
             Step::Write { name, content, .. } => {

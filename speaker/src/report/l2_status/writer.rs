@@ -42,7 +42,6 @@ const NOT_SERVED_PAUSE: Duration = Duration::from_secs(30);
 /// deletes is noticed at once.
 const RESYNC: Duration = Duration::from_secs(600);
 
-/// The task.
 pub(super) struct Writer {
     kind: ReportKind,
     client: Client,

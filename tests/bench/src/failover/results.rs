@@ -39,7 +39,6 @@ pub(crate) struct Results {
 }
 
 impl Results {
-    /// Adds one trial.
     pub(crate) fn add(&mut self, trial: &[(Measure, f64)]) {
         for (measure, value) in trial {
             self.values.entry(*measure).or_default().push(*value);

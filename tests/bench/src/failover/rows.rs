@@ -63,7 +63,6 @@ pub(crate) enum Fault {
 /// How the speakers are set up in a row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Setup {
-    /// As delivered.
     Default,
     /// As delivered, and a stranger floods the LAN with ARP.
     Flood,
@@ -136,7 +135,6 @@ impl Row {
         }
     }
 
-    /// The fault.
     pub(crate) fn fault(self) -> Fault {
         use ferrolb_lab::lab::FailureMode;
         match self {

@@ -14,7 +14,6 @@ use crate::keepalived::{self, Keepalived};
 use crate::testbed::{SYSTEM, Testbed};
 use crate::wire::stranger::{Flood, Kind, Stranger};
 
-/// The speakers' workload.
 const SPEAKERS: &str = "daemonset/ferrolb-speaker";
 /// The second NIC of a node.
 const SECOND: &str = "eth1";
@@ -26,11 +25,9 @@ pub(super) struct Prepared<'a> {
     pub(super) environment: Environment<'a>,
     /// Stopped when the row is over.
     keepalived: Option<Keepalived>,
-    /// The same.
     stranger: Option<Stranger>,
 }
 
-/// Sets up.
 pub(super) fn enter(testbed: &Testbed, row: Row) -> Result<Prepared<'_>> {
     let (mut keepalived, mut announcer) = (None, Announcer::Ferrolb);
     match row.setup() {

@@ -30,13 +30,11 @@ pub(super) type Values = Vec<(Measure, f64)>;
 
 /// The environment for the trials of a row.
 pub(super) struct Environment<'a> {
-    /// The lab.
     pub(super) testbed: &'a Testbed,
     /// The target of the client.
     pub(super) target: SocketAddr,
     /// Requests the same IP by ARP; none for IPv6.
     pub(super) watcher: Option<Watcher>,
-    /// What announces the IP.
     pub(super) announcer: Announcer,
 }
 

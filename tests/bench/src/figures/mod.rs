@@ -7,13 +7,11 @@ pub(crate) use table::Table;
 /// Count, middle and extremes of some measurements.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct Figures {
-    /// How many there are.
     pub(crate) count: usize,
     /// The middle one (the lower of two).
     pub(crate) median: f64,
     /// As many as 99 in 100 are at most this.
     pub(crate) p99: f64,
-    /// The largest.
     pub(crate) max: f64,
 }
 

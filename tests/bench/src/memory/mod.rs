@@ -21,7 +21,6 @@ use self::programs::{Measured, Programs};
 use crate::figures::Table;
 use crate::say;
 
-/// The namespace.
 const NETWORK: &str = "ferrolb-memory";
 
 /// How long the programs are left alone before they are measured.

@@ -13,9 +13,7 @@ use ferrolb_lab::wait;
 use super::NETWORK;
 use crate::scrape::Metrics;
 
-/// The speaker's metrics.
 const SPEAKER: &str = "127.0.0.1:9617";
-/// Those of the controller.
 const CONTROLLER: &str = "127.0.0.1:9616";
 
 /// How long all IPs may take to be announced.
@@ -27,7 +25,6 @@ pub(super) struct Programs {
     speaker: ChildGuard,
 }
 
-/// What both use.
 pub(super) struct Measured {
     pub(super) speaker: Memory,
     pub(super) controller: Memory,

@@ -21,7 +21,6 @@ const MARGIN: Duration = Duration::from_secs(3);
 /// UDP flows per address. A new owner chooses the pods anew, and sends only a share to the failed node.
 const FLOWS: usize = 12;
 
-/// What a trial measures.
 pub(super) struct Trial<'a> {
     pub(super) testbed: &'a Testbed,
     pub(super) row: Row,

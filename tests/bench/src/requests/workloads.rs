@@ -31,7 +31,6 @@ const METALLB_ADDRESSES: u8 = 32;
 
 /// A row's Service or Services.
 pub(super) struct Measured {
-    /// The first address.
     pub(super) ip: Ipv4Addr,
     pub(super) target: Target,
     /// kubectl's arguments that select the EndpointSlices.

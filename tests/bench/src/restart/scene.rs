@@ -35,7 +35,6 @@ pub(super) struct Scene {
 }
 
 impl Scene {
-    /// Brings it up.
     pub(super) fn up() -> Result<Self> {
         let testbed = Testbed::up_with(&Options {
             nodes: NODES,

@@ -21,7 +21,6 @@ const CONNECTS: Duration = Duration::from_millis(80);
 /// How long the first answers may take.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The running clients.
 pub(super) struct Traffic {
     /// Of the policies `Local` and `Cluster`.
     connections: [Vec<Connections>; 2],

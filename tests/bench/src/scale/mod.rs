@@ -28,7 +28,6 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 const REPEATED: Duration = Duration::from_secs(20);
 /// From the start of the deletion until a node fails.
 const LEAD: Duration = Duration::from_millis(300);
-/// Below the table.
 const NOTES: [&str; 4] = [
     "Before the time at rest and before a link is cut, less than a third of all processors is in \
      use, or two minutes have passed.",

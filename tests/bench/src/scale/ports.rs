@@ -5,7 +5,6 @@ use ferrolb_lab::lab::Lab;
 use ferrolb_lab::{netns, run};
 use serde_json::Value;
 
-/// Starts to count.
 pub(super) fn count(lab: &Lab) -> Result<()> {
     let ports: Vec<String> = (1..=lab.nodes()).map(|node| lab.node_port(node)).collect();
     let mut nft = netns::exec(&lab.lan_namespace(), ["nft", "-f", "-"]);

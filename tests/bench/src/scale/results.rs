@@ -7,7 +7,6 @@ use crate::figures::{Figures, Table};
 pub(super) struct Results(Vec<(&'static str, String)>);
 
 impl Results {
-    /// Adds a value.
     pub(super) fn add(&mut self, name: &'static str, value: impl Into<String>) {
         self.0.push((name, value.into()));
     }

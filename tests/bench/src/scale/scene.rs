@@ -19,7 +19,6 @@ use crate::scrape::Metrics;
 use crate::testbed::Testbed;
 use crate::workload::Workload;
 
-/// The testbed's own IPs.
 const OWN: usize = 2;
 /// How long the speakers' metrics may take while they are busy.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -37,7 +36,6 @@ pub(super) struct Scene {
 }
 
 impl Scene {
-    /// Brings it up.
     pub(super) fn up() -> Result<Self> {
         let testbed = Testbed::up(3)?;
         let lab = &testbed.lab;

@@ -27,7 +27,6 @@ const COLUMNS: [(&str, Value, f64); 3] = [
 pub(super) struct Course(Vec<[Held; 2]>);
 
 impl Course {
-    /// Adds this moment.
     pub(super) fn add(&mut self, rig: &Rig, members: &Members<'_>) -> Result<()> {
         let speakers = members.pids().into_iter().map(Held::of);
         let speakers = speakers.collect::<Result<Vec<_>>>()?;

@@ -10,7 +10,6 @@ const SHOWN: usize = 200;
 pub(super) struct Warnings(BTreeMap<String, usize>);
 
 impl Warnings {
-    /// Adds those of a log.
     pub(super) fn add(&mut self, log: &str) {
         let levels = [" WARN ", " ERROR "];
         for line in log.lines() {

@@ -5,12 +5,10 @@ use std::time::Instant;
 
 use ferrolb_core::mac::Mac;
 
-/// One answer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Answer {
     /// The number of the last request before it.
     pub(crate) request: u64,
-    /// When it arrived.
     pub(crate) at: Instant,
     /// The hardware address in it.
     pub(crate) mac: Mac,

@@ -46,7 +46,6 @@ impl Record {
         }
     }
 
-    /// A host answered.
     pub(super) fn answered(&mut self, ip: Ipv4Addr, mac: Mac) {
         if let Some(macs) = self.answers.get_mut(&ip) {
             macs.insert(mac);

@@ -75,7 +75,6 @@ impl Station {
         self.shared.quiet.store(quiet, Ordering::Relaxed);
     }
 
-    /// What it has heard.
     pub(crate) fn heard(&self) -> MutexGuard<'_, Record> {
         locked(&self.shared.record)
     }

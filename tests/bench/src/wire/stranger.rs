@@ -18,7 +18,6 @@ const BURSTS: u32 = 1000;
 /// The beginning of the hardware addresses that the stranger makes up.
 pub(super) const MADE_UP: [u8; 2] = [2, 9];
 
-/// What the stranger sends.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Flood {
     /// The form of the frames.
@@ -36,7 +35,6 @@ pub(crate) struct Flood {
 pub(crate) enum Kind {
     /// Claims on the IPs, in gratuitous replies.
     Claims,
-    /// Requests for them.
     Questions,
 }
 

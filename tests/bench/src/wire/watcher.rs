@@ -22,11 +22,8 @@ const RETENTION: Duration = Duration::from_secs(120);
 pub(crate) struct Watch {
     /// The namespace of the sender.
     pub(crate) namespace: String,
-    /// Its NIC.
     pub(crate) nic: String,
-    /// The NIC's IPv4 address.
     pub(crate) from: Ipv4Addr,
-    /// The requested IP.
     pub(crate) ip: Ipv4Addr,
     /// The time between two requests.
     pub(crate) every: Duration,
@@ -41,7 +38,6 @@ pub(crate) struct Watcher {
 }
 
 impl Watcher {
-    /// Starts the requests.
     pub(crate) fn start(watch: Watch) -> Result<Self> {
         let heard = Arc::new(Mutex::new(Vec::new()));
         let stop = Arc::new(AtomicBool::new(false));

@@ -52,7 +52,6 @@ pub enum CutError {
 /// What precedes the loss of power.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Notice {
-    /// Nothing.
     None,
     /// A plain `kubectl drain`.
     Drain,
@@ -76,7 +75,6 @@ pub struct Outcome {
     pub gone_after: Duration,
     /// The requests without an answer.
     pub lost: usize,
-    /// All requests.
     pub sent: usize,
 }
 

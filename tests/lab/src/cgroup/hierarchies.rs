@@ -20,13 +20,10 @@ pub(crate) enum Kind {
 /// A directory in which to create groups, one per hierarchy.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Hierarchy {
-    /// Its kind.
     pub(crate) kind: Kind,
-    /// The directory.
     pub(crate) dir: PathBuf,
 }
 
-/// The hierarchies of this process.
 pub(crate) fn of_this_process() -> Result<Vec<Hierarchy>, LabError> {
     let mounts = files::read(Path::new("/proc/self/mountinfo"))?;
     let own = files::read(Path::new("/proc/self/cgroup"))?;

@@ -38,7 +38,6 @@ pub struct Cell {
 }
 
 impl Faults {
-    /// Reads the list.
     pub fn read() -> Result<Self, LabError> {
         let list = run::output(&mut script(None, &["list"]))?;
         let faults: Option<Vec<Fault>> = list.lines().map(fault).collect();

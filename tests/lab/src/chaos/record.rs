@@ -20,7 +20,6 @@ pub(super) struct Record {
     overlap: Duration,
 }
 
-/// One IP.
 #[derive(Debug)]
 struct Watched {
     /// When the open question was sent, and which nodes have answered it.
@@ -78,7 +77,6 @@ impl Record {
         answers.all(|nodes| nodes == 1 || (is_split && nodes > 1))
     }
 
-    /// A node has answered.
     pub(super) fn answered(&mut self, ip: Ipv4Addr, node: u8) {
         if let Some(watched) = self.ips.get_mut(&ip) {
             watched.answered.insert(node);

@@ -35,7 +35,6 @@ const REPLY: u8 = 2;
 pub struct Watch(Arc<Mutex<Record>>);
 
 impl Watch {
-    /// Starts to ask.
     pub fn start(lab: &Lab, ips: Vec<Ipv4Addr>) -> Result<Self, LabError> {
         let (socket, mac) = open(&lab.lan_namespace(), Network::Lan.bridge())?;
         let record = Arc::<Mutex<Record>>::default();

@@ -20,7 +20,6 @@ impl<'a> Printer<'a> {
         }
     }
 
-    /// Begins the next step.
     pub(super) fn step(&mut self, title: &'static str) -> io::Result<()> {
         self.step += 1;
         self.title = title;

@@ -10,7 +10,6 @@ const POOL: &str = "pool.yaml";
 const WORKLOAD: &str = "echo.yaml";
 /// The Service of the demo, which has the default traffic policy.
 pub(super) const SERVICE: &str = "service-cluster.yaml";
-/// The samples' namespace.
 pub(super) const NAMESPACE: &str = "demo";
 /// The name of the Service.
 pub(super) const NAME: &str = "echo-cluster";
@@ -57,7 +56,6 @@ impl<'a> Samples<'a> {
         Ok(applied)
     }
 
-    /// Applies the Service.
     pub(super) fn apply_service(&self) -> Result<String, LabError> {
         self.lab.kubectl(["apply", "-f", &file(SERVICE)])
     }

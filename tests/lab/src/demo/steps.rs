@@ -220,7 +220,6 @@ fn link_up(
     Ok(out.text(&format!("{outcome}; {}", summary(&requests)))?)
 }
 
-/// What the client observed.
 pub(super) fn summary(requests: &Silence) -> String {
     let (lost, sent, seconds) = (requests.lost, requests.sent, requests.failing.as_secs_f64());
     match lost {

@@ -19,34 +19,26 @@ use crate::{exits, files, run, wait as waiting};
 /// The order for the node's init process.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct NodeOrder {
-    /// The node's host name.
     pub(crate) hostname: String,
     /// The directory that holds the node's disk: `var/lib` and `var/log`.
     pub(crate) disk: PathBuf,
-    /// Image archives to import.
     pub(crate) images: PathBuf,
     /// PATH of every process on the node.
     pub(crate) path: String,
     /// The container runtime, which must respond before the services start.
     pub(crate) containerd: Service,
-    /// The other services.
     pub(crate) services: Vec<Service>,
 }
 
 /// A program that runs as long as the node.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Service {
-    /// Its name.
     pub(crate) name: String,
-    /// Its executable.
     pub(crate) program: PathBuf,
-    /// Its arguments.
     pub(crate) args: Vec<String>,
-    /// Its log.
     pub(crate) log: PathBuf,
 }
 
-/// A running service.
 struct Running<'a> {
     service: &'a Service,
     pid: i32,

@@ -10,7 +10,6 @@ use serde::Serialize;
 /// The pod that answered a probe.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct Responder {
-    /// The pod's name.
     pub pod: String,
     /// The pod's node. With `externalTrafficPolicy: Local` this is also the node
     /// that received the probe.
@@ -35,19 +34,15 @@ impl fmt::Display for Responder {
     }
 }
 
-/// A valid answer.
 #[derive(Clone, Debug)]
 pub struct Answer {
-    /// When it arrived.
     pub at: Duration,
-    /// The responder.
     pub by: Arc<Responder>,
 }
 
 /// One probe and its answer.
 #[derive(Clone, Debug)]
 pub struct Sample {
-    /// When it was sent.
     pub sent: Duration,
     /// The first valid answer, if any.
     pub answer: Option<Answer>,
@@ -59,20 +54,17 @@ pub struct Silence {
     /// The longest time between two valid answers. The start and the end of the run
     /// count as bounds, so that without any answer it is the whole run.
     pub longest: Duration,
-    /// When it began.
     pub began: Duration,
     /// The last responder before it; `None` if it began with the run.
     pub before: Option<Responder>,
     /// The first responder after it; `None` if it lasted to the end.
     pub after: Option<Responder>,
-    /// Number of probes sent.
     pub sent: usize,
     /// Number of probes without an answer.
     pub lost: usize,
     /// The longest period in which probes kept failing: from one lost probe to a later one, with
     /// less than a second between losses. With policy Cluster, only a share fails in that period.
     pub failing: Duration,
-    /// Duration of the run.
     pub probed: Duration,
     /// The longest time between two probes: a stall of the prober itself, which
     /// explains an outage of the same length.

@@ -11,7 +11,6 @@ pub(crate) fn unpacked_file(program: &str) -> PathBuf {
     debian::place(&debian::root(&Tools::standard()), program)
 }
 
-/// A program on PATH.
 pub(crate) fn installed_file(program: &str) -> Result<PathBuf, LabError> {
     missing::on_path(program).ok_or_else(|| LabError::MissingPrograms(vec![program.to_owned()]))
 }

@@ -28,7 +28,6 @@ use crate::error::LabError;
 use crate::files;
 use crate::progress::Progress;
 
-/// Which programs are needed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Need {
     /// etcd, kube-apiserver and kubectl.
@@ -37,13 +36,11 @@ pub enum Need {
     Cluster,
     /// The same, with Kubernetes compiled from the version in `tests/control-plane`.
     CompiledCluster,
-    /// MetalLB's programs.
     MetalLb,
     /// Kubernetes' own network specs, and the programs that they need.
     Conformance,
     /// What the demo with two sites runs: ExternalDNS, a DNS server and a proxy.
     Ingress,
-    /// FRR and BIRD.
     Routers,
 }
 
@@ -63,7 +60,6 @@ impl Tools {
         }
     }
 
-    /// The directory itself.
     #[must_use]
     pub fn dir(&self) -> &Path {
         &self.dir

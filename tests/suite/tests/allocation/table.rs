@@ -13,7 +13,6 @@ use serde_json::{Value, json};
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Case {
-    /// The test of the case.
     pub(crate) test: String,
     /// The ConfigMap, as a value or as text; none without it.
     #[serde(default)]
@@ -42,7 +41,6 @@ enum Step {
     Configure(Value),
     /// Creates or changes `IPAddressPool`s; `null` deletes.
     Pools(BTreeMap<String, Value>),
-    /// Creates or changes Nodes.
     Nodes(BTreeMap<String, Vec<String>>),
     /// Creates or changes EndpointSlices.
     Endpoints(BTreeMap<String, Vec<String>>),
@@ -75,7 +73,6 @@ struct Object {
 #[serde(deny_unknown_fields)]
 struct Overwrite {
     name: String,
-    /// Its field manager.
     by: String,
     /// What is no IP address is written as host name.
     addresses: Vec<String>,
@@ -92,20 +89,16 @@ impl Overwrite {
     }
 }
 
-/// What a Service shows.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(untagged)]
 pub(crate) enum Expected {
     /// Exactly these addresses, and that it has what it requests.
     Has(Vec<String>),
-    /// More than that.
     Reports {
-        /// Exactly these addresses.
         #[serde(default)]
         has: Vec<String>,
         /// The reason of the condition.
         reason: String,
-        /// Parts of its message.
         #[serde(default)]
         message: Vec<String>,
         /// What its message must not contain.
@@ -117,7 +110,6 @@ pub(crate) enum Expected {
 /// The observed state of a Service.
 #[derive(Debug, Default)]
 pub(crate) struct Observed {
-    /// Addresses and host names.
     pub(crate) addresses: Vec<String>,
     /// Status, reason and message of our condition.
     pub(crate) condition: Option<(bool, String, String)>,

@@ -47,7 +47,6 @@ impl Cluster {
     }
 }
 
-/// The token of the controllers.
 pub(crate) async fn controller_token(admin: &Client) -> Result<String, Failed> {
     token(admin, CONTROLLER, json!({})).await
 }
@@ -67,7 +66,6 @@ pub(crate) async fn token(admin: &Client, account: &str, more: Value) -> Result<
     Ok(request.status.ok_or("there is no token")?.token)
 }
 
-/// The administrator's client.
 pub(crate) async fn administrator(kubeconfig: &Path) -> Result<Client, Failed> {
     client(kubeconfig, None).await
 }

@@ -114,7 +114,6 @@ impl Cluster {
         Api::namespaced(self.admin.clone(), SERVICES)
     }
 
-    /// Sets the configuration's text.
     pub(crate) async fn configure(&self, text: &str) -> Result<(), Failed> {
         let patch = json!({
             "apiVersion": "v1", "kind": "ConfigMap",
@@ -288,7 +287,6 @@ fn notes(events: &[Event]) -> Vec<String> {
     events.iter().map(text).collect()
 }
 
-/// The workspace's directory.
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
 }

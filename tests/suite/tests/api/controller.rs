@@ -56,7 +56,6 @@ impl Controller {
         drop(self);
     }
 
-    /// Shuts it down.
     pub(crate) async fn stop(mut self) -> Result<(), Failed> {
         self.cancel.cancel();
         (&mut self.task).await?.map_err(Failed::from)
@@ -90,7 +89,6 @@ impl Controller {
         .await
     }
 
-    /// What `/state` shows.
     pub(crate) async fn state(&self) -> Result<serde_json::Value, Failed> {
         let answer = self.get("/state").await?;
         let body = answer.split_once("\r\n\r\n").ok_or(answer.clone())?.1;

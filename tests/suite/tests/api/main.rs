@@ -75,7 +75,6 @@ fn main() -> Result<ExitCode, Box<dyn Error>> {
     Ok(conclusion.exit_code())
 }
 
-/// What all tests share.
 struct Bench {
     runtime: Runtime,
     cluster: tokio::sync::Mutex<Cluster>,

@@ -101,7 +101,6 @@ impl Speaker {
         self.task.abort();
     }
 
-    /// With everything removed.
     pub(crate) async fn leave(self) -> Outcome {
         self.set(L2StatusChanges {
             none_left: true,

@@ -26,9 +26,7 @@ const FOLDERS: [&str; 11] = [
 /// What the tests need to know of a document.
 #[derive(Debug, Default)]
 pub(crate) struct Document {
-    /// Targets of its links.
     links: Vec<String>,
-    /// Anchors of its headings.
     pub(crate) anchors: BTreeSet<String>,
     /// Its texts in the style of code, and the lines of its blocks of code.
     pub(crate) code: Vec<String>,
@@ -107,7 +105,6 @@ pub(crate) fn present() -> impl Iterator<Item = (PathBuf, Document)> {
     all.filter(|(path, _)| path != Path::new("CHANGELOG.md"))
 }
 
-/// A path without `..`.
 fn resolved(folder: &Path, link: &str) -> PathBuf {
     let mut path = folder.to_owned();
     for part in link.split('/').filter(|part| *part != ".") {

@@ -96,7 +96,6 @@ impl Fixture {
         })
     }
 
-    /// Applies an object.
     pub(crate) fn apply(&self, object: &Value) -> Result<(), Failure> {
         let folder = tempfile::tempdir()?;
         let file = folder.path().join("object.json");

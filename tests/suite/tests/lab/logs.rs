@@ -5,7 +5,6 @@ use crate::fixture::Fixture;
 
 /// Marks a permission that is missing in the manifests.
 const DENIAL: &str = "forbidden";
-/// Marks a panic.
 const PANIC: &str = "panicked at";
 /// Number of characters of a bad line that are shown.
 const SHOWN: usize = 300;

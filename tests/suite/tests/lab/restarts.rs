@@ -14,7 +14,6 @@ use crate::failure::{Failure, ensure};
 use crate::fixture::{Fixture, NAMESPACE, SYSTEM, note, service};
 use crate::reasons::pages;
 
-/// Connections for each policy.
 const CONNECTIONS: usize = 20;
 /// How often one speaker is killed. The kubelet starts it later each time.
 const KILLS: usize = 3;

@@ -53,14 +53,12 @@ pub(crate) struct Function {
     pub(crate) lines: usize,
 }
 
-/// A parsed file.
 #[derive(Debug)]
 pub(crate) struct Parsed {
     pub(crate) modules: Vec<Module>,
     pub(crate) functions: Vec<Function>,
 }
 
-/// Parses a file.
 pub(crate) fn parse(text: &str) -> Result<Parsed, syn::Error> {
     let file = syn::parse_file(text)?;
     let mut functions = Functions::default();

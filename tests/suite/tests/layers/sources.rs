@@ -17,7 +17,6 @@ pub(crate) struct Sources {
 }
 
 impl Sources {
-    /// The files on disk.
     pub(crate) fn of_this_workspace() -> Self {
         let packages = crate::packages::of(&metadata());
         let mut files = BTreeMap::new();
@@ -28,7 +27,6 @@ impl Sources {
     }
 }
 
-/// The workspace's root.
 pub(crate) fn root() -> PathBuf {
     let suite = Path::new(env!("CARGO_MANIFEST_DIR"));
     let root = suite.ancestors().nth(2);

@@ -20,7 +20,6 @@ pub(crate) struct Node {
     pub(crate) module: Module,
     pub(crate) parent: Option<usize>,
     pub(crate) children: BTreeMap<String, usize>,
-    /// The root of its crate.
     pub(crate) root: usize,
 }
 
@@ -48,7 +47,6 @@ pub(crate) enum Place {
 const MAX_ALIASES: usize = 12;
 
 impl Workspace {
-    /// Reads all crates.
     pub(crate) fn of(sources: Sources) -> Self {
         let mut workspace = Self {
             packages: sources.packages,

@@ -50,7 +50,6 @@ pub(crate) fn refusal(value: &str) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
-/// The container of a workload.
 fn container<'a>(objects: &'a Objects, workload: &str) -> &'a Value {
     &objects.get(workload)["spec"]["template"]["spec"]["containers"][0]
 }

@@ -43,7 +43,6 @@ impl Objects {
         Self(named.collect())
     }
 
-    /// Without those of a kind.
     pub(crate) fn without(mut self, kind: &str) -> Self {
         self.0.retain(|_, object| object["kind"] != kind);
         self
@@ -54,7 +53,6 @@ impl Objects {
         self.0.keys().map(String::as_str)
     }
 
-    /// One object.
     pub(crate) fn get(&self, name: &str) -> &Value {
         self.0
             .get(name)

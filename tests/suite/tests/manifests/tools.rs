@@ -27,7 +27,6 @@ pub(crate) fn tool<S: AsRef<OsStr>>(name: &str, args: impl IntoIterator<Item = S
     command
 }
 
-/// What a kustomization renders.
 pub(crate) fn kustomize(folder: &str) -> String {
     output(&mut tool("kustomize", ["build", folder]))
 }

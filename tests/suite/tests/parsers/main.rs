@@ -29,7 +29,6 @@ use ferrolb_speaker::gossip::is_message;
 use rand::{Rng, RngExt, SeedableRng};
 use rand_xorshift::XorShiftRng;
 
-/// Mutations of each seed.
 const MUTATIONS: usize = 3_000;
 /// Changes in one mutation at most.
 const CHANGES: usize = 4;

@@ -12,7 +12,6 @@ use ferrolb_lab::{files, interrupt, netns, observe, run, wait};
 use serde_json::json;
 use tempfile::TempDir;
 
-/// The registry's address.
 pub(crate) const HOST: &str = "127.0.0.1:5000";
 /// The registry's only account, for the script and for the registry.
 pub(crate) const LOGIN: &str = "REGISTRY_USER=test REGISTRY_PASSWORD=test";

@@ -108,7 +108,6 @@ impl Host {
         host
     }
 
-    /// The link of that name.
     pub(crate) fn link(&self, name: &str) -> Link {
         self.followed.suitable(name)
     }
@@ -138,7 +137,6 @@ impl Host {
         self.wire.set_owned(vec![(ip.into(), links.collect())]);
     }
 
-    /// Reports claims on `ip`.
     pub(crate) fn watch_for(&self, ip: impl Into<IpAddr>) {
         self.wire.set_watched(vec![(ip.into(), true)]);
     }

@@ -69,7 +69,6 @@ impl Lan {
         lan
     }
 
-    /// The bridge's namespace.
     pub(crate) fn bridge(&self) -> String {
         format!("{}-lan", self.prefix)
     }
@@ -173,7 +172,6 @@ fn raw_socket(nic: &str) -> OwnedFd {
 pub(crate) struct Tap(OwnedFd);
 
 impl Tap {
-    /// Begins to record.
     pub(crate) fn open(namespace: &str, nic: &str) -> Self {
         Self(netns::enter(namespace, || raw_socket(nic)).unwrap())
     }

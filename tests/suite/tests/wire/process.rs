@@ -190,7 +190,6 @@ impl Speaker {
         self.signal(Signal::SIGSTOP);
     }
 
-    /// Resumes it.
     pub(crate) fn thaw(&self) {
         self.signal(Signal::SIGCONT);
     }

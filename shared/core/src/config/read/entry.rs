@@ -19,7 +19,6 @@ pub(super) static NO_FIELDS: LazyLock<Value> =
 pub(super) struct Entry<'a> {
     pub(super) fields: Mapping<'a>,
     pub(super) name: String,
-    /// The path of the name.
     pub(super) name_path: String,
     pub(super) labels: Labels,
     origin: Origin,

@@ -25,7 +25,6 @@ pub(super) fn list(node: Option<Node<'_>>, found: &mut Findings) -> Vec<LabelSel
     unique::reject_duplicates(read, found)
 }
 
-/// One selector.
 pub(super) fn one(node: &Node<'_>, found: &mut Findings) -> Option<LabelSelector> {
     let mut fields = node.mapping(found)?;
     if node.legacy {

@@ -26,10 +26,12 @@ pub(super) struct EventKey {
 /// What to do with one Event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Correlation {
-    /// Write a new Event.
     New,
     /// Count it on the Event of this name.
-    Repeated { event: String, count: i32 },
+    Repeated {
+        event: String,
+        count: i32,
+    },
     /// Drop it: too many were written about the object just now.
     Withheld,
 }
@@ -59,7 +61,6 @@ struct Bucket {
 }
 
 impl Correlator {
-    /// Decides about one Event.
     pub(super) fn judge(&mut self, key: &EventKey, now: Instant) -> Correlation {
         self.sweep(now);
         let bucket = self.objects.entry(self.hasher.hash_one(&key.object));

@@ -22,7 +22,6 @@ pub use writer::EventWriter;
 /// Events waiting at most.
 const BACKLOG: usize = 16_384;
 
-/// What an Event reports.
 #[derive(Debug, Clone)]
 pub struct EventNote {
     /// The object it is about.
@@ -33,7 +32,6 @@ pub struct EventNote {
     pub reason: &'static str,
     /// What was done or attempted, one word.
     pub action: &'static str,
-    /// What happened, for people.
     pub note: String,
 }
 
@@ -49,7 +47,6 @@ pub enum Outcome {
 }
 
 impl Outcome {
-    /// Every outcome.
     pub const ALL: [Self; 3] = [Self::Done, Self::Failed, Self::Dropped];
 
     /// The outcome as a metric label.
@@ -66,12 +63,9 @@ impl Outcome {
 /// Counts the outcome of each Event.
 pub type Counter = Arc<dyn Fn(Outcome) + Send + Sync>;
 
-/// The reporting process.
 #[derive(Debug, Clone)]
 pub struct Reporter {
-    /// The program.
     pub controller: &'static str,
-    /// The process.
     pub instance: String,
 }
 

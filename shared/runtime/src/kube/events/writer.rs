@@ -69,7 +69,6 @@ impl EventWriter {
         self
     }
 
-    /// Writes Events until cancelled.
     pub async fn run(mut self, cancel: CancellationToken) {
         loop {
             let note = tokio::select! {

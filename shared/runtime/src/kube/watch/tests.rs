@@ -24,7 +24,6 @@ use crate::ready::Readiness;
 
 /// One answer of the API server.
 enum Answer {
-    /// The whole text.
     Complete(String),
     /// This much of the text, and then nothing more.
     Hangs(String),

@@ -25,7 +25,6 @@ const PROBE_BACKOFF: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 enum Phase {
-    /// Nothing is scheduled.
     #[default]
     Idle,
     /// We try again at `until`.

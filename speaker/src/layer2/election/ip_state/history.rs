@@ -187,7 +187,6 @@ impl History {
         since.map(|since| since + timing.stabilization_window)
     }
 
-    /// The history after this node withdrew.
     pub(super) fn after_withdrawal(&self, to: Option<NodeName>) -> Self {
         Self {
             previous: to,

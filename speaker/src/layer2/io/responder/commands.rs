@@ -11,7 +11,6 @@ use crate::host::interfaces::Link;
 use crate::layer2::io::socket::groups::Membership;
 use crate::layer2::io::socket::networks::Networks;
 
-/// Commands of the handle.
 #[derive(Debug, Default)]
 pub(super) struct Commands {
     /// Listen on these links only.
@@ -49,7 +48,6 @@ impl Inbox {
         change(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner));
     }
 
-    /// Takes all commands.
     pub(super) fn take(&self) -> Commands {
         take(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
     }

@@ -54,7 +54,6 @@ pub enum WireEvent {
     LinkFailed {
         /// Kernel index of the link.
         link: u32,
-        /// The error, with causes.
         error: String,
     },
     /// A link has working sockets.
@@ -69,7 +68,6 @@ pub enum WireEvent {
         link: u32,
         /// The first solicited-node group that could not be joined.
         group: Ipv6Addr,
-        /// The error, with causes.
         error: String,
     },
 }
@@ -94,7 +92,6 @@ pub struct WireEvents {
     dropped: Arc<AtomicU8>,
 }
 
-/// The sending side.
 #[derive(Debug, Clone)]
 pub(super) struct Reports {
     queue: Sender<WireEvent>,
@@ -105,7 +102,6 @@ pub(super) struct Reports {
     kept: Vec<WireEvent>,
 }
 
-/// New queues.
 pub(super) fn channel(counters: Arc<WireCounters>) -> (Reports, WireEvents) {
     let (sender, queue) = mpsc::channel(ROOM);
     let (answer_sender, answers) = mpsc::channel(ROOM);

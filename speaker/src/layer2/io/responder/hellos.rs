@@ -29,10 +29,8 @@ pub enum MakeHelloError {
     /// One of the names is not that of a Node.
     #[error(transparent)]
     Message(#[from] HelloError),
-    /// There is no nonce.
     #[error("cannot get random bytes for a nonce: {0}")]
     Random(String),
-    /// Sealing failed.
     #[error(transparent)]
     Seal(#[from] SealError),
 }
@@ -154,7 +152,6 @@ impl Identity {
     }
 }
 
-/// The thread's part.
 #[derive(Debug, Default)]
 pub(super) struct HelloReader {
     repeats: Repeats,

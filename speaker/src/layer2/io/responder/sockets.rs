@@ -33,7 +33,6 @@ impl LinkSockets {
     }
 }
 
-/// Open sockets by link.
 #[derive(Debug, Default, Clone)]
 pub(super) struct SocketTable(BTreeMap<u32, Arc<LinkSockets>>);
 
@@ -99,7 +98,6 @@ impl Sockets {
         self.retry_at = Some(now);
     }
 
-    /// When to retry.
     pub(super) const fn retry_at(&self) -> Option<Instant> {
         self.retry_at
     }

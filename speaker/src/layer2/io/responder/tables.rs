@@ -18,7 +18,6 @@ use crate::layer2::wire::frame::group_of;
 /// any answer takes, queues included.
 const ANSWERS: Duration = Duration::from_secs(1);
 
-/// Both tables.
 #[derive(Debug)]
 pub(super) struct Tables {
     /// Each with the links to answer on.
@@ -47,7 +46,6 @@ struct Questions {
 /// How a claim on a watched IP is taken.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Watched {
-    /// As news.
     Passively,
     /// As an answer to a question of this node.
     Asked,
@@ -181,7 +179,6 @@ impl Tables {
         (at > 0).then(|| (Mac(mac), self.start + Duration::from_micros(at)))
     }
 
-    /// Whether, and how, an IP is watched.
     pub(super) fn watched(&self, ip: IpAddr, now: Instant) -> Option<Watched> {
         let watched = self.watched.pin();
         let until = watched.get(&ip)?.open_until.load(Ordering::Relaxed);

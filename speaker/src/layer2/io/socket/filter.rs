@@ -35,7 +35,6 @@ const NEXT_ICMPV6: u32 = 58;
 const SOLICITATION: u32 = 135;
 const ADVERTISEMENT: u32 = 136;
 
-/// Drops everything.
 pub(super) const DROP_ALL: [SockFilter; 1] = [REJECT];
 
 /// Continues with frames that this link received itself. The kernel gives its sockets also what

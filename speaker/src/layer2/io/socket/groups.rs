@@ -43,7 +43,6 @@ impl Joined {
         memberships.map(|(membership, _)| *membership)
     }
 
-    /// Joins a group on a link.
     pub(in crate::layer2::io) fn join(&mut self, (link, group): Membership) -> io::Result<()> {
         let index = self.with_room()?;
         if let Some((socket, used)) = self.sockets.get_mut(index) {

@@ -29,7 +29,6 @@ impl Networks {
         })
     }
 
-    /// Those of a family.
     pub(super) fn of(&self, family: Family) -> &[IpNet] {
         match family {
             Family::V4 => &self.v4,

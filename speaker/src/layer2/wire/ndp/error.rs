@@ -14,10 +14,8 @@ pub enum NdpError {
     /// An 802.1Q or 802.1ad tag; see the same defect of ARP frames.
     #[error("frame carries a VLAN tag")]
     Tagged,
-    /// Another protocol.
     #[error("EtherType {0:#06x} is not IPv6")]
     NotIpv6(u16),
-    /// Another IP version.
     #[error("IP version {0} is not 6")]
     Version(u8),
     /// The IPv6 header is not followed by ICMPv6.

@@ -21,7 +21,6 @@ const SETTINGS: [(&str, &str); 6] = [
     ("kernel/keys/root_maxbytes", "25000000"),
 ];
 
-/// Sets up all mounts.
 pub(super) fn set_up(disk: &Path) -> Result<(), LabError> {
     // A copy of the host's mount would keep the namespace of another node alive.
     netns::detach_all()?;

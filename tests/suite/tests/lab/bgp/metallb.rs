@@ -14,7 +14,6 @@ use crate::fixture::{Fixture, note};
 const DOCUMENT: &str = "docs/migrate.md";
 const REQUEST: &str = "metallb.io/loadBalancerIPs";
 
-/// The router of the samples.
 const SAMPLE_ROUTER: &str = "configure\nno router bgp 64513\nrouter bgp 64512
 neighbor nodes peer-group\nneighbor nodes remote-as 64512\nneighbor nodes passive
 neighbor 10.77.0.11 peer-group nodes\nneighbor 10.77.0.12 peer-group nodes

@@ -105,7 +105,6 @@ const CAUGHT: [(&str, &str); 41] = [
     ),
 ];
 
-/// Code that is pure.
 const ALLOWED: [&str; 12] = [
     "use std::time::{Duration, Instant}; fn f(now: Instant) -> Instant { now + Duration::ZERO }",
     "use std::net::{IpAddr, SocketAddr};",

@@ -18,7 +18,6 @@ use crate::workspace::{Place, Workspace};
 /// Who points at whom among the children of one module, with one line as evidence.
 type Arrows = BTreeMap<(usize, usize), String>;
 
-/// No circles of imports.
 pub(crate) fn no_modules_import_each_other(workspace: &Workspace) -> Vec<Violation> {
     let mut levels: BTreeMap<usize, Arrows> = BTreeMap::new();
     for node in workspace.shipped() {

@@ -45,7 +45,6 @@ const ON_EACH_NODE: &[&str] = &[
 /// Crates that are listed for something else than their names, and what that is.
 const UNNAMED: [(&str, &str, &str); 0] = [];
 
-/// Dependencies point one way.
 pub(crate) fn dependencies_point_one_way(workspace: &Workspace) -> Vec<Violation> {
     let mut violations = Vec::new();
     for package in &workspace.packages {

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use super::Violation;
 use crate::workspace::Workspace;
 
-/// Every file is compiled.
 pub(crate) fn every_file_is_declared(workspace: &Workspace) -> Vec<Violation> {
     let declared: BTreeSet<&String> = workspace.nodes.iter().map(|node| &node.file).collect();
     let files = workspace.files.keys();
@@ -15,7 +14,6 @@ pub(crate) fn every_file_is_declared(workspace: &Workspace) -> Vec<Violation> {
         .collect()
 }
 
-/// Every file has a head.
 pub(crate) fn every_file_has_a_head(workspace: &Workspace) -> Vec<Violation> {
     let files = workspace.files.iter();
     let without = files.filter(|(_, text)| !text.starts_with("//! "));

@@ -130,7 +130,6 @@ pub(crate) fn is_pure(workspace: &Workspace, node: usize) -> bool {
         .unwrap_or(false)
 }
 
-/// Whether a head has these words, as words.
 fn has(head: &str, words: &str) -> bool {
     let head = head.replace('\n', " ");
     head.match_indices(words).any(|(at, _)| {

@@ -75,7 +75,6 @@ pub(crate) fn files_are_small(workspace: &Workspace) -> Vec<Violation> {
     large.collect()
 }
 
-/// No function is long.
 pub(crate) fn functions_are_short(workspace: &Workspace) -> Vec<Violation> {
     let functions = workspace.functions.iter();
     let long = functions.filter(|(_, function)| function.lines > MAX_FUNCTION_LINES);

@@ -23,7 +23,6 @@ const FIELDS: [&str; 9] = [
 /// The longest prefix lengths, which are also the defaults.
 pub(super) const LONGEST: [u8; 2] = [32, 128];
 
-/// The paths of its fields.
 pub(super) struct FieldPaths {
     /// Of both aggregation lengths, IPv4 first.
     pub(super) lengths: [String; 2],

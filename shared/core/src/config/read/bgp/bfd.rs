@@ -18,7 +18,6 @@ const FIELDS: [&str; 7] = [
 /// Bounds of every interval, in milliseconds.
 const INTERVAL: (i64, i64) = (10, 60_000);
 
-/// Reads one profile.
 pub(super) fn read(entry: &Entry<'_>, found: &mut Findings) -> BfdProfile {
     entry.check_fields(&FIELDS, found);
     let fields = &entry.fields;

@@ -47,7 +47,6 @@ const HOLD: Seconds = Seconds(90);
 /// The shortest hold time other than 0 (RFC 4271, section 4.2).
 const SHORTEST_HOLD: Seconds = Seconds(3);
 
-/// The paths of its fields.
 pub(super) struct FieldPaths {
     pub(super) whole: String,
     pub(super) bfd_profile: String,
