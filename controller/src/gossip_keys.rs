@@ -1,17 +1,16 @@
-//! When the key that seals gossip is replaced. Pure: the time and a new key are passed in.
+//! Decides when the gossip key is replaced. Pure: the time and a new key are passed in.
 //!
-//! The Secret holds the present key and, for an hour, the one before it. That is all: the
-//! speakers agree among themselves when to use a new one. So each step is one write that may
-//! come early, late or twice, and there is nothing to remember between two of them.
+//! The Secret holds the current key and, for an hour, the previous key. The speakers agree among
+//! themselves when to use a new key. So each step is one write that may come early, late or twice, and
+//! the controller keeps no state between steps.
 
 use std::time::Duration;
 
 /// How long the previous key stays in the Secret, in seconds.
 const OVERLAP: i64 = 3_600;
 
-/// How long a controller runs before it replaces a key because of its age. After a rollback the
-/// key is as old as before it, and speakers of release 0.1.0 read the Secret only when they start:
-/// first they have to be replaced.
+/// How long a controller runs before it replaces an old key. After a rollback the key keeps its age, and
+/// speakers of 0.1.0 read the Secret only at their start, so their rollout must finish first.
 const FIRST_DAY: Duration = Duration::from_secs(86_400);
 
 /// The age at which a controller that has run for `uptime` replaces a key, if it is to do so at
@@ -26,9 +25,8 @@ pub fn age_limit(max_age: Option<i64>, uptime: Duration) -> Option<i64> {
 pub struct GossipKeys {
     /// The present key.
     pub key: Vec<u8>,
-    /// The one before it.
     pub previous: Option<Vec<u8>>,
-    /// Since when the present one is there, in seconds since 1970.
+    /// When the current key was written, in seconds since 1970.
     pub since: Option<i64>,
 }
 
@@ -50,7 +48,7 @@ impl GossipKeys {
     pub fn next(&self, new: Vec<u8>, now: i64, max_age: Option<i64>) -> Option<Self> {
         let age = self.since.map(|since| now.saturating_sub(since));
         let Some(age) = age.filter(|age| *age >= 0) else {
-            // Somebody else made the Secret, or the clock was set back: the age counts from now.
+            // A user made the Secret, or the clock was set back, so the age counts from now.
             let since = Some(now);
             return Some(Self {
                 since,

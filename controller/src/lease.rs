@@ -226,7 +226,7 @@ impl Election {
         }
     }
 
-    /// A request failed, and it is unknown whether it took effect.
+    /// A request has failed, and may still have taken effect.
     pub fn failed(&mut self, now: Instant) {
         self.next = now + self.timing.retry_period();
         if let State::Free(_) = self.state {

@@ -20,7 +20,7 @@ pub enum WriteResult {
     Done,
     /// The object had changed meanwhile.
     Outdated,
-    /// It failed, or it is unknown whether it did.
+    /// The write failed, or its outcome is unknown.
     Failed,
 }
 
@@ -111,10 +111,8 @@ struct PoolMetrics {
 }
 
 impl ControllerMetrics {
-    /// Registers all of them.
-    ///
     /// # Errors
-    /// When a name is taken.
+    /// When a metric's name is taken.
     pub fn register(registry: &Metrics) -> Result<Self, MetricsError> {
         let refused = registry.gauges(
             "ferrolb_controller_services_refused",

@@ -20,7 +20,7 @@ use ferrolb_core::range::Family;
 pub use condition::{Condition, ConditionStatus, ObservedCondition};
 pub use labels::PackedLabels;
 
-/// The most bytes of labels and annotations that are kept of a Service.
+/// The most bytes of a Service's labels and annotations that we store.
 pub const MOST_TEXT: usize = 4 << 10;
 
 /// The approximate overhead of one string in memory, in bytes.
@@ -226,7 +226,7 @@ pub struct Terms {
 }
 
 impl Terms {
-    /// Whether the Service shares its address with those of another namespace.
+    /// Whether the Service shares its address with Services of this namespace.
     #[must_use]
     pub fn names(&self, namespace: &str) -> bool {
         self.namespaces.contains(&hash(namespace)) || self.namespaces.contains(&hash("*"))
@@ -294,7 +294,7 @@ pub struct Hint {
 /// What a [`Hint`] asks for.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Wish {
-    /// These addresses, one per family.
+    /// One address per family.
     Addresses(Vec<IpAddr>),
     /// The pool whose name has this hash.
     Pool(u64),

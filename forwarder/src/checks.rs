@@ -43,8 +43,8 @@ pub(crate) fn passing(
     Ok(None)
 }
 
-/// Starts a connection to each sample, and reads what netfilter saw of it. An eBPF proxy changes the
-/// destination in the socket already.
+/// Starts a connection to each sample, and reads what netfilter saw. An eBPF proxy has already changed
+/// the destination in the socket.
 pub(crate) fn proxy(nft: &mut Nft, samples: &[ServicePort]) -> io::Result<Option<ProbeResult>> {
     let is_sent = |sample: &&ServicePort| {
         // Netfilter drops a datagram with an error, and a SYN without one.

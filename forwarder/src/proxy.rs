@@ -19,7 +19,6 @@ pub(crate) enum ProbeResult {
     Translated,
 }
 
-/// The evidence so far.
 #[derive(Debug, Default)]
 pub(crate) struct Proxy {
     /// kube-proxy's rules stay while it restarts, but may lag behind the Services that we probe.

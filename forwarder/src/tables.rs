@@ -20,13 +20,11 @@ pub(crate) const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 /// Renewals within one lease. Each transaction makes a concurrent `nft` or `iptables` start over.
 pub(crate) const RENEWALS: u32 = 10;
 
-/// What the kernel has.
 #[derive(Debug, Default)]
 pub(crate) enum Tables {
     /// The tables of an earlier process, or none.
     #[default]
     Unknown,
-    /// The plan.
     Written(Written),
     /// None, since a problem at that time.
     Removed(Problem, Instant),
@@ -44,7 +42,7 @@ pub(crate) struct Written {
     problem: Option<Problem>,
 }
 
-/// Which rules apply on which links.
+/// The features that are active, and their links.
 #[derive(Debug)]
 struct Leased {
     features: BTreeSet<Feature>,

@@ -1,7 +1,7 @@
-//! Whatever tenants write into the annotations of a Service, and whoever has stolen a node
-//! into those of its reports, is read without a panic and gives short texts.
+//! Any annotations that a tenant writes into a Service, or a compromised node into its reports, are read
+//! without a panic and yield short texts.
 //!
-//! The input: a name without prefix and its value on each line, separated by `=`.
+//! Each line of the input has a name without prefix, `=` and a value.
 
 use ferrolb_controller::k8s::view;
 use ferrolb_controller::service::Request;

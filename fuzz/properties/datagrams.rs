@@ -1,7 +1,7 @@
-//! No datagram makes a speaker panic: not before it is opened, whoever sent it, nor after, when a
-//! member has sealed it. Hellos are sealed in the same way; `frames` reads what is in them.
+//! No datagram makes a speaker panic, neither a stranger's datagram nor the content of a member's sealed
+//! datagram. Hellos are sealed in the same way, and `frames` reads their content.
 //!
-//! The input: a datagram, and at the same time what is in one.
+//! The input serves both as a datagram and as a datagram's content.
 
 use ferrolb_speaker::gossip::{Keyring, Purpose, is_message};
 

@@ -106,7 +106,7 @@ pub(crate) async fn report_others(
     cancel.run_until_cancelled(watching).await;
 }
 
-/// The Event about it, on the own Node: that of the other is not known.
+/// The Event goes on our own Node, because the other speaker's Node is unknown.
 fn event(node: &str, speaker: IpAddr) -> EventNote {
     EventNote {
         // The kubelet names its Node by the name in place of the uid.

@@ -61,7 +61,7 @@ pub struct PeerMetrics {
     pub restarts: IntCounter,
 }
 
-/// What the engine counts when it takes an IP or gives it up.
+/// The metrics of takeovers and withdrawals.
 #[derive(Debug, Clone)]
 pub struct OwnershipMetrics {
     /// IPs taken over, by cause.
@@ -80,7 +80,7 @@ pub struct StallMetrics {
     pub count: IntCounter,
     /// Seconds for which it did not answer because of that, probing included.
     pub mute: Counter,
-    /// Seconds of a stall after which it stops answering, as the others know them.
+    /// The stall in seconds after which this speaker stops answering, as published to the peers.
     pub mute_after: Gauge,
 }
 
@@ -88,7 +88,7 @@ pub struct StallMetrics {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ProbeResult {
     Answered,
-    /// Nobody answered, and the IP was taken over.
+    /// No host answered, and the IP was taken over.
     Silent,
 }
 
@@ -159,8 +159,8 @@ impl SpeakerMetrics {
         })
     }
 
-    /// This node reports an IP that no node may announce for another reason than before;
-    /// none means that it does not report it.
+    /// Counts a change of the reason for which this node reports an unannounced IP. None means that this
+    /// node does not report the IP.
     pub fn unannounced_changed(
         &self,
         before: Option<UnannouncedReason>,

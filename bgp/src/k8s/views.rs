@@ -35,9 +35,9 @@ pub(super) fn service(
     Some((view, details))
 }
 
-/// Whether some node has announced an address, and no conflict is known. The controller of an earlier
-/// release records no tenure. The reason `AddressConflict` names no address, so it counts only against a
-/// Service's only address.
+/// Whether some node has announced an address, and no conflict is known. A controller before format 3
+/// records no tenure. The reason `AddressConflict` names no address, so that reason counts only against
+/// a Service's only address.
 fn is_proven(service: &Service, ip: IpAddr, is_only_address: bool) -> bool {
     let conditions = || {
         service

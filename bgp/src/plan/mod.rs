@@ -143,7 +143,7 @@ impl Plan {
             .collect()
     }
 
-    /// These health checks have passed.
+    /// Releases the routes that waited for these health checks.
     pub(crate) fn passed(&mut self, checks: &BTreeSet<SocketAddr>) {
         for decision in self.decisions.values_mut() {
             if matches!(&decision.offer, Offer::After(check) if checks.contains(check)) {

@@ -1,4 +1,4 @@
-//! Reads one Service and what belongs to it, without listing the other Services.
+//! Reads one Service and its related objects, without listing the other Services.
 
 use std::net::IpAddr;
 
@@ -155,8 +155,8 @@ pub(crate) async fn slices(reader: &Reader<'_>, service: &Service) -> Option<Vec
         .await
 }
 
-/// These only add hints, so a missing right leaves no gap. Without the right to list pods, the Service's
-/// selector stands for their labels.
+/// The policies only add hints, so a missing right leaves no gap. Without the right to list pods, the
+/// Service's selector stands for the pods' labels.
 pub(crate) async fn policies(reader: &Reader<'_>, service: &Service) -> Policies {
     let (namespace, selector) = (&service.metadata.namespace, &service.spec.selector);
     if selector.is_empty() {

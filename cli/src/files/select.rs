@@ -84,8 +84,8 @@ fn config_map(manifest: &Value) -> Option<Source> {
     }
 }
 
-/// The sources that the controller would read. If it would read none, those in other
-/// namespaces are returned, so that one run also shows the errors that would follow.
+/// The sources that the controller would read. If the controller would read none, returns the sources in
+/// other namespaces, so that one run also shows their errors.
 pub(super) fn select<'a>(
     all: &[Sourced<'a>],
     namespaces: Namespaces<'_>,

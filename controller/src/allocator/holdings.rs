@@ -1,5 +1,5 @@
-//! Which Services hold which addresses, looked up from either side and by sharing
-//! key. It does not know pools. Pure.
+//! The addresses that Services hold, indexed by address, by Service and by sharing key. Pools are
+//! unknown here. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -11,7 +11,6 @@ use crate::service::{Claimant, Terms};
 
 type Holders = BTreeMap<ObjectKey, Option<Arc<Terms>>>;
 
-/// Who holds what, on which terms.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Holdings {
     by_ip: BTreeMap<IpAddr, Holders>,

@@ -14,8 +14,8 @@ impl Intervals {
         Self(BTreeMap::from([(first, last)]))
     }
 
-    /// The lowest member that is not `excluded`. Excluded members below it leave the
-    /// set for good, so that no later call walks over them again.
+    /// The lowest member that is not `excluded`. Lower excluded members leave the set, so that no later
+    /// call visits them again.
     pub(super) fn lowest(&mut self, excluded: impl Fn(u128) -> bool) -> Option<u128> {
         loop {
             let lowest = *self.0.first_key_value()?.0;
@@ -52,7 +52,7 @@ impl Intervals {
         true
     }
 
-    /// Removes all numbers from `first` to `last`; those that were members, as intervals.
+    /// Removes all numbers from `first` to `last`, and returns the removed members as intervals.
     pub(super) fn remove_range(&mut self, first: u128, last: u128) -> Vec<(u128, u128)> {
         let overlapping = self.0.range(..=last).rev();
         let overlapping = overlapping.take_while(|(_, end)| **end >= first);

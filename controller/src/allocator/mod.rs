@@ -1,9 +1,8 @@
-//! Which Service holds which address, and which are free. Pure: the same calls in
-//! the same order always give the same results. Finding, taking and releasing an
-//! address is logarithmic in the number of addresses held, whatever the size of the
-//! pools.
+//! Tracks which Service holds which address, and which addresses are free. Pure: the same calls in the
+//! same order always give the same results. Finding, taking and releasing an address is logarithmic in
+//! the number of addresses held, whatever the size of the pools.
 //!
-//! It does not know why an address is needed; `decide` does.
+//! The module `decide` chooses what a Service needs.
 
 mod former;
 mod holdings;
@@ -158,11 +157,11 @@ impl Allocator {
         Ok(choice)
     }
 
-    /// Whether the quota of a Service's namespace allows this address of a pool; one
-    /// that the namespace holds already is not one more.
+    /// Checks an address against the quota of the Service's namespace. An address that the namespace
+    /// already holds does not count again.
     ///
     /// # Errors
-    /// When the namespace holds as many as it may.
+    /// When the namespace has used up its quota.
     pub fn within_quota(
         &self,
         key: &ObjectKey,

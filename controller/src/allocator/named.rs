@@ -1,7 +1,7 @@
-//! Addresses that users name in objects of their own: external IPs of Services, endpoints
-//! outside of the cluster, and what Services request from other load balancers. Anybody can
-//! name any address there, so a namespace withholds no more addresses of a pool by this than
-//! it might still be assigned. The others are assigned when no other is free. Pure.
+//! Addresses that users name in their own objects: external IPs of Services, endpoints outside of the
+//! cluster, and requests to other load balancers. Any tenant can name any address there, so a namespace
+//! can withhold only as many addresses as its quota has left. Addresses beyond that limit are assigned
+//! last. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -86,8 +86,8 @@ impl Named {
         self.naming(ip).next().is_some()
     }
 
-    /// The role for which an address is withheld; for a Service, one that it did not give the
-    /// address itself.
+    /// The role for which an address is withheld. A role that comes from the Service `key` itself does
+    /// not count.
     pub(super) fn role(&self, ip: IpAddr, key: Option<&ObjectKey>) -> Option<&Role> {
         let other = |role: &&Role| key.is_none_or(|key| !role.is_of(key));
         let naming = self.naming(ip);
@@ -113,7 +113,7 @@ impl Named {
 }
 
 impl Allocator {
-    /// Notes the labels of a namespace, by which pools admit it; `None` once it is gone.
+    /// Records a namespace's labels, which the pools' selectors match; `None` for a deleted namespace.
     pub fn label_namespace(&mut self, namespace: &str, labels: Option<&Labels>) {
         let all = &mut self.reserved.named.labels;
         match labels {
@@ -161,7 +161,7 @@ impl Allocator {
                 let ranges = pool.config.ranges.iter();
                 let ranges = ranges.filter(|range| range.family() == family);
                 let named = ranges.flat_map(|range| names.within(range));
-                // One that the namespace holds is not one more.
+                // An address that the namespace already holds does not count again.
                 let others = named.filter(|ip| !self.holdings.in_namespace(namespace, *ip));
                 let most = pool.room(namespace, family).unwrap_or(MOST);
                 withheld.extend(others.take(most as usize));
@@ -170,7 +170,7 @@ impl Allocator {
         withheld
     }
 
-    /// Does the same for all namespaces after the pools have changed.
+    /// Updates the named addresses of all namespaces after a change of the pools.
     pub(super) fn update_all_named(&mut self) {
         let named = &self.reserved.named;
         let namespaces: Vec<String> = named.by_namespace.keys().cloned().collect();

@@ -1,5 +1,5 @@
-//! One pool: which of its addresses are free. It does not know which Services hold
-//! the others, nor why some are withheld; the allocator does. Pure.
+//! The free addresses of one pool. The allocator knows the holders and the roles of the other addresses.
+//! Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -93,7 +93,7 @@ impl Skipped {
 }
 
 impl PoolState {
-    /// All its addresses are free but those that have another role.
+    /// Every address starts as free, unless the address has another role.
     pub(super) fn new(pool: &Pool, reserved: &Reserved) -> Self {
         let block = |range: &IpRange| Block::new(*range, pool.avoid_buggy_ips, reserved);
         Self {
@@ -266,8 +266,8 @@ impl Block {
         block
     }
 
-    /// Addresses that may be assigned or are withheld. Those that `avoidBuggyIPs`
-    /// excludes do not count as part of the pool.
+    /// The number of assignable and withheld addresses, without the addresses that `avoidBuggyIPs`
+    /// excludes.
     fn total(&self) -> u128 {
         match self.skipped {
             Skipped::Buggy => self.range.size() - self.skipped.count(&self.range),

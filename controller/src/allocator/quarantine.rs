@@ -12,8 +12,8 @@ use super::{Allocator, PoolRefusal, quota};
 use crate::service::Claimant;
 
 impl Allocator {
-    /// Stops assigning this address unless a Service requests it or would have none. Services that
-    /// hold it keep it and are returned.
+    /// Stops assigning this address, unless a Service requests the address or would get no other.
+    /// Returns the present holders, which keep the address.
     pub fn quarantine(&mut self, ip: IpAddr, host: ForeignHost) -> Vec<ObjectKey> {
         let holders: Vec<_> = self.holdings.of(ip).map(|(key, _)| key.clone()).collect();
         self.quarantine.insert(ip, host);

@@ -18,12 +18,12 @@ pub enum ClaimRefusal {
     /// No pool contains it.
     #[error("no pool contains {0}")]
     Uncovered(IpAddr),
-    /// Its pool has `avoidBuggyIPs` on and it ends in .0 or .255.
+    /// The pool has `avoidBuggyIPs`, and the address ends in .0 or .255.
     #[error("{ip} is excluded from pool {pool} (avoidBuggyIPs)")]
     Avoided { ip: IpAddr, pool: String },
     #[error("{ip} is {role}")]
     Reserved { ip: IpAddr, role: Role },
-    /// Another Service holds it, and the two may not share it.
+    /// Another Service holds the address, and the two Services may not share.
     #[error("{ip} is held by Service {holder}{conflict}")]
     Held {
         ip: IpAddr,
@@ -32,14 +32,14 @@ pub enum ClaimRefusal {
         /// Why it is not shared.
         conflict: Conflict,
     },
-    /// It is in another pool than the requested one.
+    /// The address is not in the requested pool.
     #[error("{ip} is in pool {pool}, not in the requested pool {requested}")]
     OtherPool {
         ip: IpAddr,
         pool: String,
         requested: String,
     },
-    /// Its pool does not serve this Service.
+    /// The address's pool does not serve this Service.
     #[error("{ip} is in pool {pool}: {why}")]
     Barred {
         ip: IpAddr,
@@ -52,7 +52,8 @@ pub enum ClaimRefusal {
 /// Why a pool has no address for a Service.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum PoolRefusal {
-    /// `autoAssign: false`, and the Service requests neither the pool nor an address of it.
+    /// The pool has `autoAssign: false`, and the Service requests neither the pool nor one of its
+    /// addresses.
     #[error("autoAssign is false")]
     NotAutoAssign,
     /// `serviceAllocation` does not select the Service's namespace.
@@ -61,7 +62,7 @@ pub enum PoolRefusal {
     /// `serviceAllocation` does not select the Service's labels.
     #[error("labels of the Service are not selected")]
     Labels,
-    /// A general pool, and a pinned pool allows no fallback to it.
+    /// The pool is a general pool, and a pinned pool forbids the fallback.
     #[error("not used, because pool {0} has fallback: false")]
     NoFallback(String),
     /// The namespace holds as many of its addresses as it may.
@@ -72,7 +73,7 @@ pub enum PoolRefusal {
         /// How many it may hold.
         most: u32,
     },
-    /// It has no range of a family the Service needs.
+    /// The pool has no range of a family that the Service needs.
     #[error("has no {0} addresses")]
     Without(Family),
     /// Every address of the family is held.
@@ -176,7 +177,7 @@ fn list(named: &[WithheldAddresses], count: u128) -> String {
     format!(": {}", named.chain(more).collect::<Vec<_>>().join(", "))
 }
 
-/// Something that has become available, for Services that wait for it.
+/// A change that can help a waiting Service.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Opening {
     /// A free address of the family in the pool.

@@ -75,7 +75,7 @@ pub(crate) struct Reserved {
     addresses: BTreeMap<IpAddr, BTreeSet<(Role, Source)>>,
     /// Addresses with roles that any user can give.
     pub(super) named: Named,
-    /// Those ranges that overlap a pool.
+    /// The reserved ranges that overlap a pool.
     ranges: Vec<Reservation>,
     /// The networks that are known.
     networks: BTreeSet<IpNet>,
@@ -85,8 +85,7 @@ pub(crate) struct Reserved {
 }
 
 impl Reserved {
-    /// The role of an address; for a Service, one that it did not give the address
-    /// itself.
+    /// The role of an address. A role that comes from the Service `key` itself does not count.
     pub(crate) fn role(&self, ip: IpAddr, key: Option<&ObjectKey>) -> Option<Role> {
         if let Some(special) = special_use(ip) {
             return Some(Role::Special(special));
@@ -157,8 +156,8 @@ impl Reserved {
         changed
     }
 
-    /// Whether a node has an address in this range. Then pods do not get theirs from it:
-    /// network plugins with their own ranges leave those of the Nodes unused.
+    /// Whether a node has an address in this range. Such a range has no pods: a network plugin with its
+    /// own ranges leaves the Nodes' ranges unused.
     fn has_node(&self, range: &IpRange) -> bool {
         self.addresses_in(range)
             .any(|(_, role)| matches!(role, Role::Node(_)))
@@ -296,7 +295,7 @@ impl Allocator {
         self.quarantine.contains_key(&ip) || self.has_role(ip)
     }
 
-    /// Whether an address has another role, so that no Service gets it that does not have it.
+    /// Whether an address has another role. Only a present holder may keep such an address.
     pub(super) fn has_role(&self, ip: IpAddr) -> bool {
         self.reserved.role(ip, None).is_some()
     }
@@ -335,8 +334,7 @@ impl Allocator {
             })
     }
 
-    /// Which addresses of a pool have another role and are not held, a few of them, in the
-    /// order of the pool.
+    /// The first few addresses of a pool that have another role and no holder.
     #[must_use]
     pub fn reserved_in(&self, pool: usize) -> Vec<WithheldAddresses> {
         let ranges = self.pools[pool].config.ranges.iter();

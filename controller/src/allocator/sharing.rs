@@ -12,13 +12,13 @@ use crate::service::{Claimant, Protocol, Terms};
 /// Why two Services may not hold one address.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Conflict {
-    /// One of them does not share.
+    /// One of the Services has no sharing key.
     Unshared,
     Key,
     Port(Protocol, u16),
     /// With `externalTrafficPolicy: Local` they select different pods.
     Pods,
-    /// They are in different namespaces, and not both list the other's.
+    /// The Services are in different namespaces, and do not both list the other namespace.
     Namespace,
 }
 

@@ -15,7 +15,7 @@ fn key(name: impl ToString) -> ObjectKey {
     tests::key(&name.to_string())
 }
 
-/// One that does not share.
+/// A claimant without a sharing key.
 fn alone(key: &ObjectKey) -> Claimant<'_> {
     Claimant { key, terms: None }
 }

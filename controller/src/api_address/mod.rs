@@ -16,7 +16,7 @@ use crate::reconcile::NodeView;
 
 /// A server that refuses connections loses its endpoint after this many rounds of probes.
 const DOWN_ROUNDS: u8 = 2;
-/// The same for a server that is not ready, or does not answer in time.
+/// The number of rounds after which a server counts as unready if `/readyz` fails or times out.
 const UNREADY_ROUNDS: u8 = 3;
 /// The servers recover from a slow etcd one after the other, so for this many rounds none counts as unready.
 const RECOVERY_ROUNDS: u8 = 10;
@@ -46,7 +46,7 @@ pub enum Health {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Server {
     pub node: NodeName,
-    /// Its address, in the family of the Service.
+    /// The server's address in the IP family of the Service.
     pub ip: IpAddr,
     /// Whether it is an endpoint of `default/kubernetes`.
     pub is_advertised: bool,

@@ -1,5 +1,5 @@
-//! The configuration in force and the ConfigMap that stores it: the content of
-//! the sources when they last were valid. Pure.
+//! The active configuration, which is the last valid content of the sources, and the ConfigMap that
+//! stores it. Pure.
 
 use ferrolb_core::config::{Config, Faults, write};
 use ferrolb_core::names::CONFIG_KEY;
@@ -12,7 +12,7 @@ const LONGEST: usize = 200_000;
 /// The annotation's text while the API server's address is the whole configuration.
 pub(super) const API_ADDRESS_ALONE: &str = "--api-address";
 
-/// The ConfigMap as it should be, valid only for the version it was decided on.
+/// The wanted ConfigMap. The write succeeds only on the resource version from which it was decided.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AcceptedWrite {
     /// The version to replace; none where the ConfigMap is to be created.

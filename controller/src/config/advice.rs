@@ -56,7 +56,7 @@ pub(super) fn deleted() -> String {
     )
 }
 
-/// These pools were deleted together with their CRD; `None` without pools.
+/// The advice for pools that were deleted together with their CRD; `None` without pools.
 pub(super) fn orphaned(pools: &[&str], namespace: &str) -> Option<String> {
     pools.first()?;
     let names = listed(pools, NAMED);
@@ -65,7 +65,7 @@ pub(super) fn orphaned(pools: &[&str], namespace: &str) -> Option<String> {
     ))
 }
 
-/// These BGP objects were deleted together with their CRD.
+/// The advice for BGP objects that were deleted together with their CRD.
 pub(super) fn lost_routes(objects: &[String], namespace: &str) -> String {
     let names = listed(objects, NAMED);
     format!(

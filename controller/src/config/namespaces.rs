@@ -7,7 +7,7 @@ use std::net::IpAddr;
 pub struct Namespaces {
     /// Of the ConfigMaps, and of everything else that is FerroLB's own.
     pub own: String,
-    /// Of MetalLB's resources: the same, unless its users left them where they were.
+    /// The namespace of MetalLB's resources; by default FerroLB's own namespace.
     pub metallb: String,
     /// Of MetalLB's old ConfigMap, which is read only in a namespace that the flag names.
     pub legacy: Option<String>,

@@ -118,7 +118,7 @@ impl Objects {
         self.known.is_empty()
     }
 
-    /// All of them, in the order of kinds and names.
+    /// All objects, ordered by kind and name.
     pub(super) fn iter(&self) -> impl Iterator<Item = &ConfigObject> {
         self.known.values()
     }

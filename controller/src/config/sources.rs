@@ -36,8 +36,7 @@ pub struct ConfigSources {
 }
 
 impl ConfigSources {
-    /// Nothing has been seen yet. Only one that leads stores what it accepts, and reports
-    /// on objects.
+    /// Only a `leading` replica stores the accepted configuration and reports on objects.
     #[must_use]
     pub fn new(namespaces: Namespaces, leading: bool) -> Self {
         Self {

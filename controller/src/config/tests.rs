@@ -22,7 +22,7 @@ mod legacy;
 mod orphans;
 mod retained;
 
-/// Of one that leads, with nothing accepted so far.
+/// The sources of a leader that has accepted nothing yet.
 fn sources() -> ConfigSources {
     sources_after(None)
 }
@@ -31,7 +31,7 @@ fn namespaces() -> Namespaces {
     Namespaces::new("ferrolb-system".to_owned(), None)
 }
 
-/// Of one that leads, after another that left this.
+/// The sources of a leader whose predecessor has stored `accepted`.
 fn sources_after(accepted: Option<&AcceptedWrite>) -> ConfigSources {
     let mut sources = ConfigSources::new(namespaces(), true);
     sources.apply(stored(accepted, "1"));

@@ -53,8 +53,8 @@ pub(super) fn admits(
     Ok(())
 }
 
-/// The pools for a Service that requests none: first those pinned to it, by
-/// priority, then the general ones, unless a pinned one allows no fallback.
+/// The pools for a Service that requests none: first the pinned pools by priority, then the general
+/// pools, unless a pinned pool forbids the fallback.
 pub(super) fn candidates(
     view: &ServiceView,
     allocator: &Allocator,

@@ -1,9 +1,8 @@
-//! Chooses addresses for a Service, given those it may keep. Pure.
+//! Chooses addresses for a Service. Pure.
 //!
-//! Order: requested addresses; the requested pool; those it has; one pool that
-//! has all families; for `PreferDualStack` one pool that has the primary
-//! family, else the other. Both addresses of a Service come from one pool
-//! unless the user requests otherwise.
+//! The order is: the requested addresses; the requested pool; the Service's present addresses; one pool
+//! with all families; for `PreferDualStack`, one pool with the primary family, or else with the other
+//! family. Both addresses of a Service come from one pool unless the user requests otherwise.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -107,8 +106,8 @@ struct Chooser<'a> {
 }
 
 impl Chooser<'_> {
-    /// Exactly what the user requests. If it is unavailable, the Service keeps what it
-    /// has, which is better than nothing and than any other address.
+    /// Chooses exactly the requested addresses. If they are unavailable, the Service keeps its present
+    /// addresses, which clients already know.
     fn requested(&mut self, ips: &[IpAddr], kept: Vec<IpAddr>) -> Choice {
         if !families_fit(self.view, ips) {
             let refusal = Refusal::RequestedFamilies {
@@ -165,8 +164,8 @@ impl Chooser<'_> {
         self.fill(ips)
     }
 
-    /// Whether the Service may have a certain address. One that it may keep stays,
-    /// even if the address has another role by now.
+    /// Whether the Service may have an address. A `kept` address stays even if the address has got
+    /// another role.
     fn check(&self, ip: IpAddr, kept: bool) -> Result<(), ClaimRefusal> {
         self.allocator.check(self.view.claimant(), ip)?;
         let role = self
@@ -270,7 +269,7 @@ impl Chooser<'_> {
         }
     }
 
-    /// Chooses all addresses of a Service again, while it keeps what it has.
+    /// Chooses all addresses of a Service anew. The Service holds its present addresses meanwhile.
     fn fresh(&mut self, kept: Vec<IpAddr>) -> Choice {
         let candidates = match self.pool {
             Some(pool) => {
@@ -287,7 +286,7 @@ impl Chooser<'_> {
         if self.view.policy == FamilyPolicy::PreferDual && families.len() > 1 {
             for family in families {
                 if let Ok(single) = self.try_pools(&candidates, &[*family]) {
-                    // Trying the other again gives the reason.
+                    // A second attempt with the other family yields the reason.
                     return self.fill(single);
                 }
             }

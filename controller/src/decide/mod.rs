@@ -49,9 +49,9 @@ pub struct Decision {
     pub condition: ConditionChange,
     /// What that condition says beyond its reason.
     pub caveats: Caveats,
-    /// What would improve it once it becomes available.
+    /// The changes that could improve this decision.
     pub waits: BTreeSet<Opening>,
-    /// Whether another provider serves it, so that its status stays as it is.
+    /// Another provider serves the Service, so the status stays untouched.
     pub is_foreign: bool,
 }
 
@@ -66,7 +66,6 @@ impl Decision {
 /// What to do with one of our conditions.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum ConditionChange {
-    /// Leave it as it is.
     #[default]
     Keep,
     Remove,
@@ -74,7 +73,7 @@ pub enum ConditionChange {
 }
 
 impl ConditionChange {
-    /// What makes a condition that is shown the one wanted.
+    /// The change from the `shown` condition to the `wanted` condition.
     #[must_use]
     pub fn to(wanted: Condition, shown: Option<&ObservedCondition>) -> Self {
         match shown.is_some_and(|shown| shown.matches(&wanted)) {
@@ -90,18 +89,16 @@ pub fn is_ours(view: &ServiceView, class: &Classes) -> bool {
     view.load_balancer && class.serve(view.class.as_deref())
 }
 
-/// Claims the addresses that the status of a Service shows, or may show by an
-/// unconfirmed write, before any address is chosen. [`decide`] releases those that
-/// it may not keep.
+/// Before any address is chosen, claims the addresses that a Service's status shows, or may show after
+/// an unconfirmed write. [`decide`] releases the addresses that the Service may not keep.
 pub fn replay(view: &ServiceView, unconfirmed: &[IpAddr], allocator: &mut Allocator) {
     for &ip in view.status.iter().chain(unconfirmed) {
         let _refused = allocator.claim(view.claimant(), ip);
     }
 }
 
-/// Decides about one Service. Addresses it gains are claimed; those it must release
-/// stay claimed until its status no longer shows them, see
-/// [`Allocator::retain`].
+/// Decides about one Service, and claims its new addresses. A released address stays claimed until the
+/// status no longer shows that address; see [`Allocator::retain`].
 pub fn decide(view: &ServiceView, context: &Context<'_>, allocator: &mut Allocator) -> Decision {
     replay(view, &[], allocator);
     if view.deleting {
@@ -142,8 +139,8 @@ pub fn decide(view: &ServiceView, context: &Context<'_>, allocator: &mut Allocat
     }
 }
 
-/// The other provider that wrote the status of a Service, if nothing in it is from our
-/// pools. After an assignment of ours the status is ours to clear, whoever wrote it last.
+/// The other provider that wrote a Service's status, if the status has no address of our pools. After
+/// our own assignment, we clear the status regardless of the last writer.
 fn other_provider<'a>(view: &'a ServiceView, allocator: &Allocator) -> Option<&'a str> {
     let shown = view.allocated.as_ref();
     let was_ours = shown.is_some_and(|shown| shown.status == ConditionStatus::True);
@@ -228,7 +225,8 @@ fn may_keep(
         other => ReleaseReason::Claim(other),
     })?;
     let pool = allocator.pool_of(ip).ok_or(ReleaseReason::Uncovered)?;
-    // One that clients know stays, whatever else it is: a node can name any address as its own.
+    // An address that clients know stays in spite of any role, because a node can report any address as
+    // its own.
     let role = allocator.reserved.role(ip, Some(&view.key));
     let stays_on_node = requests(view, ip) || context.moves >= MOVES_FOR_NODES;
     let role = role.filter(|role| !(role.is_answered() && stays_on_node));
@@ -269,7 +267,7 @@ fn stay_in_dispute(
     if !staying.is_empty() {
         let kept = [&choice.addresses[..], &staying].concat();
         let again = choose::choose(view, kept, allocator, context);
-        // It moves as soon as it can.
+        // The Service moves as soon as another address is free.
         let before = std::mem::replace(choice, again);
         choice.waits.extend(before.waits);
     }

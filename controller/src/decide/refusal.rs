@@ -231,9 +231,9 @@ pub struct Released {
 pub enum ReleaseReason {
     /// No pool contains it (any more).
     Uncovered,
-    /// Another Service holds it, or its pool excludes it.
+    /// Another Service holds the address, or the pool excludes the address.
     Claim(ClaimRefusal),
-    /// Its pool, by name, does not serve the Service (any more).
+    /// The named pool does not serve the Service, or no longer does.
     Barred(String, PoolRefusal),
     /// Another host uses or tests it on the LAN.
     ForeignHost(ForeignHost),
@@ -281,7 +281,7 @@ impl fmt::Display for Released {
 /// for the API server.
 const LISTED: usize = 20;
 
-/// A name as it is, or quoted if it cannot be one: a tenant may write 256 KiB there.
+/// A valid name unchanged, and any other text quoted and shortened: a tenant may write 256 KiB there.
 fn name(text: &str) -> String {
     match is_plain(text) {
         true => text.to_owned(),

@@ -10,7 +10,7 @@ use crate::reconcile::{ConfigState, StatusWrite, Written};
 const BATCH: usize = 256;
 
 impl Running {
-    /// Hands over an input, and those that have arrived behind it.
+    /// Passes an input to the reconciler, together with all inputs that are already queued.
     pub(super) fn inputs(&mut self, first: Input) {
         let mut next = Some(first);
         let mut room = BATCH;

@@ -10,7 +10,7 @@ use crate::reconcile::{Action, Notice, ServiceNotice};
 const RETRY_DELAY: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(30));
 
 impl Running {
-    /// Carries out all actions; those that can wait only while the writer has room.
+    /// Carries out all actions. Deferrable actions run only while the writer has capacity.
     pub(super) fn outputs(&mut self) {
         self.carry_out();
         while self.engine.writer.has_spare_capacity() && self.engine.reconciler.reconcile_deferred()

@@ -24,7 +24,7 @@ pub enum Choice {
     /// The scope decides.
     Unset,
     In,
-    /// Its pods are not marked, even if they are behind another Service too.
+    /// The Service's pods are not marked, even if another Service selects them too.
     Out,
 }
 
@@ -80,7 +80,7 @@ pub enum Priority {
 /// Whether all live nodes send new connections around the silent node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Detours {
-    /// They do, for the Services that FerroLB serves.
+    /// All nodes take detours for the Services that FerroLB serves.
     Everywhere,
     /// Some clients need the marks.
     Lacking,
@@ -89,7 +89,7 @@ pub enum Detours {
 /// A ready endpoint of a Service.
 #[derive(Debug, Clone)]
 pub struct Endpoint {
-    /// Its position in the slice.
+    /// The endpoint's position in the slice.
     pub index: usize,
     /// The uid of its pod.
     pub pod: Option<String>,

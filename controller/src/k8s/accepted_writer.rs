@@ -21,9 +21,8 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// Pause after a write that failed.
 const RETRY: Duration = Duration::from_secs(2);
 
-/// Carries out the latest write wanted, until aborted. One that was decided on
-/// a version that is not the newest is refused by the API server; the watch
-/// brings the next.
+/// Carries out the latest wanted write, until aborted. The API server refuses a write for an outdated
+/// version, and the watch then leads to a new write.
 pub(super) async fn run(
     maps: Api<ConfigMap>,
     leadership: watch::Receiver<Leadership>,

@@ -1,5 +1,5 @@
-//! Watches at which address clients reach the API server: the one in the ConfigMap that kubeadm
-//! publishes for new nodes. It is often virtual, so that no Node has it.
+//! Watches the address at which clients reach the API server, from the ConfigMap that kubeadm publishes
+//! for new nodes. That address is often virtual, so no Node reports it.
 
 use std::net::IpAddr;
 

@@ -26,7 +26,7 @@ const LIMIT: usize = 4;
 /// The longest wait for one.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// A write that ended, and whether it did what it was for.
+/// A finished write, and whether the write took effect.
 type Ended = (BackgroundWrite, Result<bool, Failure>);
 
 /// Background writes, queued and in flight.
@@ -92,7 +92,7 @@ async fn attempt(
     let done = while_leading(leadership, REQUEST_TIMEOUT, request).await;
     match done {
         Ok(Ok(())) => Ok(true),
-        // It has changed or gone meanwhile; the watch will show it.
+        // The object has changed or is gone; the watch will report that.
         Ok(Err(kube::Error::Api(status))) if matches!(status.code, 404 | 409) => Ok(false),
         Ok(Err(error)) => Err(error.into()),
         Err(NoAnswer::NotLeading) => Ok(false),

@@ -48,7 +48,7 @@ pub(super) struct Role {
     pub(super) peers: latest::Sender<Peers>,
 }
 
-/// Watches all sources until aborted. `events` are those that `sinks` sends.
+/// Watches all sources until aborted. `events` receives what `sinks` sends.
 pub(super) async fn run(
     client: Client,
     role: Role,
@@ -230,14 +230,14 @@ fn map(object: &ConfigMap) -> ConfigMapView {
     }
 }
 
-/// Only those in `namespace` count. While `leading`, the engine is interested in pools, too.
+/// Only objects in `namespace` count. While `leading`, the engine also gets the pools.
 async fn objects(client: Client, kind: Kind, namespace: String, leading: bool, sinks: Sinks) {
     let api: Api<DynamicObject> = Api::all_with(client.clone(), &resource(kind));
     let view = |one: DynamicObject| {
         let pool = status_objects::pool(&one);
         let mut read = object(kind, one);
         if read.namespace != namespace {
-            // Somebody else decides how large these are, and nobody reads them.
+            // Tenants decide the size of these fields, and we do not read them.
             (read.object.labels, read.object.spec) = (Labels::new(), Value::Null);
         }
         Some((read, pool))

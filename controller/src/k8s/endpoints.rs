@@ -1,5 +1,5 @@
-//! Watches the endpoints of Services that are no pods: hosts outside of the cluster, which
-//! somebody entered by hand, and the API servers.
+//! Watches the endpoints that are no pods: manually entered hosts outside of the cluster, and the API
+//! servers.
 
 use ferrolb_core::range::address;
 use ferrolb_runtime::kube::{Selection, object_key, watch};

@@ -16,7 +16,7 @@ const CAUSES: usize = 16;
 /// Why a write failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Failure {
-    /// The same for all writes that fail for one reason, whatever they are about.
+    /// Equal for all writes that fail for one reason, regardless of the object.
     pub(super) cause: String,
     pub(super) error: String,
 }
@@ -25,7 +25,7 @@ impl From<kube::Error> for Failure {
     fn from(error: kube::Error) -> Self {
         let text = Chain(&error).to_string();
         let cause = match error {
-            // Its text names the object.
+            // The error's message names the object, so only the code counts.
             kube::Error::Api(status) => status.code.to_string(),
             _ => text.clone(),
         };
@@ -42,9 +42,8 @@ impl From<&str> for Failure {
     }
 }
 
-/// Which failures are logged. Writes about different objects fail independently of each other: one
-/// that succeeds does not end the trouble of the rest, and causes can take turns. So only time
-/// makes room for more lines.
+/// Limits the log lines about failed writes. Writes to different objects fail independently, so one
+/// success does not end an outage, and causes can alternate. Only time allows more lines.
 #[derive(Debug, Default)]
 pub(super) struct FailureLog {
     /// Since when there have been failures with each cause, and how many.

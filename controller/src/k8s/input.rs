@@ -1,4 +1,4 @@
-//! What the watches report, and where they send it.
+//! The messages from the watches to the engine, and their channels.
 
 use ferrolb_api::report::ReportKind;
 use ferrolb_core::change::Change;

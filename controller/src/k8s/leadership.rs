@@ -18,9 +18,9 @@ pub struct Leadership {
 /// Why there is no answer to a write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum NoAnswer {
-    /// It was not sent: another process may lead.
+    /// The request was not sent, because another process may lead.
     NotLeading,
-    /// It was sent, and it is unknown whether it took effect.
+    /// The request was sent, and may have taken effect.
     TimedOut,
 }
 

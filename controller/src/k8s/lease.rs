@@ -139,7 +139,7 @@ impl Elector {
         self.claimed(answer, sent);
     }
 
-    /// Claims the lease as it was in `record`; refused if it has changed since.
+    /// Claims the Lease. The API server refuses the claim if the Lease has changed since `record`.
     async fn patch(&mut self, record: &Record, more: Value) {
         let mut spec = more;
         spec["holderIdentity"] = json!(self.election.identity());

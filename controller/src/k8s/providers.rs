@@ -11,8 +11,8 @@ use kube::{Api, Client};
 
 use super::events::EventSender;
 
-/// Reports those that run, and those in `written`, each with the number of Services whose
-/// addresses it wrote.
+/// Reports the running providers and the providers in `written`, each with the number of Services whose
+/// addresses that provider wrote.
 pub async fn report(client: Client, events: EventSender, written: BTreeMap<&'static str, usize>) {
     let mut running: BTreeMap<&'static str, bool> = BTreeMap::new();
     for sign in SIGNS {

@@ -1,5 +1,5 @@
-//! Keeps the Secret with the keys that seal the speakers' gossip: creates it, also after somebody
-//! has deleted it, and writes what `gossip_keys` decides.
+//! Maintains the Secret with the gossip keys: creates the Secret whenever it is missing, and writes what
+//! `gossip_keys` decides.
 
 use std::time::{Duration, Instant};
 

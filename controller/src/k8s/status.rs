@@ -83,7 +83,7 @@ impl StatusWriter {
         self.queue.abort();
     }
 
-    /// Starts no more writes, and waits for those in flight.
+    /// Starts no more writes, and waits for the writes in flight.
     pub async fn finish(&mut self) {
         self.queue.finish().await;
     }

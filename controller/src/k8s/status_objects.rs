@@ -40,7 +40,7 @@ pub(super) enum Report {
 }
 
 impl Report {
-    /// About the bytes that this program needs for it.
+    /// The approximate memory use in bytes.
     pub(super) fn size(&self) -> usize {
         let report = match self {
             Self::Service(report) => report,
@@ -58,8 +58,8 @@ impl Report {
     }
 }
 
-/// The key of a report with its node in place of the namespace, which is the same for all. Its
-/// name begins with the node (`config/rbac/admission.yaml`).
+/// The key of a report, with the node in place of the common namespace. A report's name begins with its
+/// node (`config/rbac/admission.yaml`).
 pub(super) fn by_node(key: ObjectKey) -> ObjectKey {
     let node = key.name.rsplit_once('-').map(|(node, _)| node);
     ObjectKey {
@@ -68,7 +68,7 @@ pub(super) fn by_node(key: ObjectKey) -> ObjectKey {
     }
 }
 
-/// The longest name that the label of a node has as it is; of longer ones it has a hash.
+/// The longest node name that fits into a label. A longer name is hashed.
 const LONGEST_LABEL: usize = 63;
 
 /// Reads a speaker's report. Ignores MetalLB's objects, and objects whose label and status name

@@ -35,7 +35,7 @@ pub(super) const POOL_ANNOTATION: &str = "metallb.io/ip-allocated-from-pool";
 /// The most other namespaces with which a Service shares its address.
 const MOST_NAMESPACES: usize = 100;
 
-/// The longest sharing key in bytes that is kept as it is.
+/// The longest sharing key that is stored verbatim, in bytes.
 const LONGEST_KEY: usize = 253;
 
 /// What decisions need of a Service.
@@ -123,8 +123,8 @@ fn policy(spec: &ServiceSpec) -> FamilyPolicy {
     }
 }
 
-/// The status' addresses, and whether it is written as we would write it. The
-/// server fills in `ipMode` VIP itself; a server too old to know it drops it.
+/// The addresses in the status, and whether the status has the form that we write. The API server adds
+/// `ipMode: VIP` itself, and an old server drops that field.
 fn status(object: &Service) -> (Vec<IpAddr>, bool) {
     let status = object
         .status

@@ -32,7 +32,7 @@ pub enum ConfigState {
 pub struct InvalidConfig {
     pub uid: String,
     pub faults: Faults,
-    /// The one accepted last, which stays active.
+    /// The last accepted configuration, which stays active.
     pub in_force: Option<Config>,
 }
 
@@ -44,8 +44,8 @@ pub enum Action {
     NotifyService(ServiceNotice),
     /// Report that the configuration was rejected, as an Event.
     NotifyConfig(InvalidConfig),
-    /// Report other providers of load balancers: those that run, and these, each with the number
-    /// of Services whose addresses it wrote last.
+    /// Report other load balancers: the running ones, and the named ones with the number of Services
+    /// whose addresses each wrote last.
     NotifyOtherProviders(BTreeMap<&'static str, usize>),
     /// Report how full a pool is, as an Event.
     NotifyPool(PoolNotice),
@@ -105,17 +105,17 @@ pub struct PoolNotice {
 pub struct StatusWrite {
     pub key: ObjectKey,
     pub uid: String,
-    /// Its `metadata.resourceVersion` when this was decided.
+    /// The `metadata.resourceVersion` from which this write was decided.
     pub version: String,
-    /// The addresses to show, an empty list to clear; `None` leaves what is there.
+    /// The addresses to show; an empty list clears them, and `None` leaves them unchanged.
     pub addresses: Option<Vec<IpAddr>>,
     /// The change of our condition `ferrolb.io/Allocated`.
     pub allocated: ConditionChange,
-    /// That condition as read: its time stays unless its status changes.
+    /// The condition as read. Its transition time stays unless its status changes.
     pub observed_allocated: Option<ObservedCondition>,
     /// The change of our condition `ferrolb.io/Announced`.
     pub announced: ConditionChange,
-    /// That condition as read.
+    /// The condition as read.
     pub observed_announced: Option<ObservedCondition>,
     /// The records that change; `None` removes the record of an address.
     pub tenures: BTreeMap<IpAddr, Option<Tenure>>,
@@ -126,7 +126,6 @@ pub struct StatusWrite {
 /// What to do with the annotation `metallb.io/ip-allocated-from-pool`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PoolAnnotation {
-    /// Leave it as it is.
     Keep,
     Remove,
     Set(String),
@@ -152,7 +151,7 @@ pub enum Written {
     Done(Box<ServiceView>),
     /// The Service has changed since that version; the watch will show it.
     Outdated,
-    /// It failed, or it is unknown whether it did.
+    /// The write failed, or its outcome is unknown.
     Failed,
 }
 
@@ -167,20 +166,20 @@ pub struct ServiceNotice {
 /// What happened to a Service.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Notice {
-    /// Its status shows addresses now; which, and from which pools.
+    /// The status now shows addresses; the text names the addresses and their pools.
     Assigned(String),
-    /// It does not get what it requests.
+    /// The Service does not get what it requests.
     Refused(Refusal),
     StillRefused(String),
-    /// It has addresses, but the user should change something.
+    /// The Service has addresses, but the user should change something.
     Caveat(String),
-    /// Its addresses are reachable without a speaker's announcement.
+    /// The Service's addresses are reachable without a speaker's announcement.
     Announced(String),
-    /// Its condition `Announced` is not true.
+    /// The condition `Announced` is not true.
     NotAnnounced(String),
     /// FerroLB served it, and serves another class now.
     Abandoned,
-    /// It must release an address.
+    /// The Service must release an address.
     Released(Released),
     /// Another host uses or tests the address that it requests.
     Conflict {
@@ -190,7 +189,7 @@ pub enum Notice {
     },
     /// Another controller writes its addresses, too; which, and what to do.
     OtherProvider(String),
-    /// It has another class than this controller serves, and no address.
+    /// The Service has no address, and a class that this controller does not serve.
     OtherClass {
         /// `spec.loadBalancerClass`
         requested: Option<String>,

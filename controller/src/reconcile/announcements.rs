@@ -216,7 +216,7 @@ impl Announcements {
                 },
             ),
         };
-        // After a rollback, earlier releases read the tenure from these words.
+        // After a rollback to format 1 or 2, the controller reads the tenure from these words.
         let text = match status_of(reason) != ConditionStatus::False {
             true => format!("{ip} {text}"),
             false if view.is_established(ip) => format!("{ip} is no longer announced: {text}"),

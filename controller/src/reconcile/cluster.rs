@@ -142,8 +142,8 @@ fn single(all: impl Iterator<Item = (IpAddr, Role)>) -> Vec<Reservation> {
     all.map(|(ip, role)| (IpRange::single(ip), role)).collect()
 }
 
-/// Its addresses; and until a speaker reports its network, the addresses that would be
-/// broadcasts in the most common one, a /24.
+/// A Node's addresses. Until a speaker reports the node's networks, also the broadcast addresses of a
+/// /24, the most common size.
 fn of_node(node: &NodeView) -> Reserved {
     let own = node.addresses.iter();
     let own = own.map(|ip| (*ip, Role::Node(node.name.clone())));
@@ -182,7 +182,7 @@ fn of_endpoints(slice: EndpointsView) -> Reserved {
     (Source::EndpointSlice(key), single(all))
 }
 
-/// The addresses that the fields of a Service give a role, and those that it requests
+/// The addresses to which a Service's fields give a role, and the addresses that the Service requests
 /// from another load balancer.
 pub(super) fn of_service(view: &ServiceView, class: &Classes) -> Reserved {
     let key = || view.key.clone();

@@ -1,4 +1,4 @@
-//! The active configuration, and the one that was rejected last. Pure.
+//! The active configuration, and the last rejected configuration. Pure.
 
 use std::net::IpAddr;
 
@@ -18,7 +18,7 @@ pub(super) struct Configuration {
     active: Option<Config>,
     /// Why there is none; empty before the first list.
     missing: String,
-    /// The invalid one that was reported last.
+    /// The invalid configuration that was reported last.
     reported: Option<InvalidConfig>,
     api: Option<ApiAddress>,
 }
@@ -69,8 +69,8 @@ impl Configuration {
         (!self.is_provided() && !is_api).then_some(&*self.missing)
     }
 
-    /// Stores a state. Only a leader reports; a follower remembers nothing, so that
-    /// it reports once it leads.
+    /// Stores a state. Only a leader reports. A follower records no report, and so reports when it
+    /// becomes the leader.
     pub(super) fn apply(&mut self, state: ConfigState, leads: bool) -> Applied {
         self.missing = match &state {
             ConfigState::Invalid(invalid) => {

@@ -26,7 +26,7 @@ const OVER: Duration = Duration::from_secs(1200);
 /// One Service that two controllers write.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Dispute {
-    /// The other one, as field manager of its write.
+    /// The field manager of the other controller's write.
     pub(super) writer: String,
     rounds: u32,
     last: Duration,

@@ -1,5 +1,5 @@
-//! Which Nodes are Ready. Only the cluster can report that a node is gone; that is
-//! not a proof, since a speaker may outlive its kubelet. Pure.
+//! Tracks which Nodes are Ready. Only the cluster can report that a node is gone, and even that is no
+//! proof, because a speaker may outlive its kubelet. Pure.
 
 use std::collections::BTreeSet;
 

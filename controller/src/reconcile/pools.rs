@@ -36,11 +36,11 @@ const REPEAT: Duration = Duration::from_secs(600);
 pub struct PoolObject {
     pub name: String,
     pub uid: String,
-    /// Its status, if it has one.
+    /// The status that the object shows.
     pub shown: Option<IPAddressPoolStatus>,
 }
 
-/// The pools as objects, and what was reported of them.
+/// The IPAddressPool objects, and what has been reported about each.
 #[derive(Debug, Default)]
 pub(super) struct Pools {
     /// Whether it is known which pools are objects.

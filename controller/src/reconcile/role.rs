@@ -46,7 +46,7 @@ impl Role {
         }
     }
 
-    /// Whether it may write: it leads and has every list.
+    /// Whether this replica may write: the replica leads and has every list.
     pub(super) fn is_ready(&self) -> bool {
         self.leads && self.is_listed()
     }

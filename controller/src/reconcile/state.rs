@@ -1,5 +1,5 @@
-//! The view of the controller's state that `/state` shows: pools, the Services
-//! that have addresses, and those that do not, with the reason. Pure.
+//! The controller's `/state`: the pools, the Services with addresses, and the waiting Services with
+//! their reasons. Pure.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;

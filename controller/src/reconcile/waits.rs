@@ -1,4 +1,4 @@
-//! Which Services wait for what, so that a change wakes only those that it may
+//! Tracks what each Service waits for, so that a change wakes only the Services that the change can
 //! help. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};

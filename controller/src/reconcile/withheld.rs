@@ -1,5 +1,5 @@
-//! Warnings about pools that contain addresses with another role, and about namespaces that
-//! name too many of them. Pure.
+//! Warnings about pools that contain addresses with another role, and about namespaces that name too
+//! many addresses. Pure.
 
 use std::collections::BTreeMap;
 

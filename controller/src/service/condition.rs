@@ -12,7 +12,7 @@ pub enum ConditionStatus {
 }
 
 impl ConditionStatus {
-    /// Its name in the API.
+    /// The value in the API.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {

@@ -8,7 +8,7 @@ use ferrolb_core::selector::Labels;
 pub struct PackedLabels(Box<str>);
 
 impl PackedLabels {
-    /// Their length in bytes.
+    /// The length in bytes.
     #[must_use]
     pub fn size(&self) -> usize {
         self.0.len()

@@ -1,5 +1,5 @@
-//! Reads the status of earlier releases, which kept the tenure of an address only in the words of
-//! their messages. No other code reads a message. Pure.
+//! Reads the status of formats 1 and 2, which have an address's tenure only in the words of their
+//! messages. No other code reads a message. Pure.
 
 use std::net::IpAddr;
 
@@ -8,8 +8,8 @@ use ferrolb_api::tenure::Tenure;
 
 use super::{ConditionStatus, ObservedCondition, ServiceView};
 
-/// Whether an earlier release wrote the status last. After a rollback, that release changes
-/// addresses and conditions, but not the record.
+/// Whether a controller of format 1 or 2 wrote the status last. After a rollback, such a controller
+/// changes addresses and conditions, but not the tenure's record.
 pub(super) fn applies(view: &ServiceView) -> bool {
     let announced = view.announced.as_ref();
     let is_announced = announced.is_some_and(|shown| shown.status == ConditionStatus::True);

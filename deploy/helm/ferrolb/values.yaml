@@ -1,4 +1,4 @@
-# One image has both programs.
+# One image has controller, speaker and forwarder.
 image:
   repository: ferrolb.local/ferrolb
   # The chart's appVersion by default.

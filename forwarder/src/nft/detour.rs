@@ -1,5 +1,5 @@
-//! The chains of the table `ferrolb-detour`. They come before kube-proxy's, and leave every packet to
-//! kube-proxy that they do not send to a live endpoint themselves. Pure.
+//! The chains of the table `ferrolb-detour`. These chains run before kube-proxy's, and leave to
+//! kube-proxy every packet that they do not send to a live endpoint. Pure.
 
 use std::net::SocketAddr;
 

@@ -201,7 +201,7 @@ struct Forward<'a> {
     key: &'a [Field],
     /// The fields that select the bucket.
     client: &'a [Field],
-    /// Those fields inside an ICMP error.
+    /// The same fields in the packet that an ICMP error quotes.
     quoted: &'a [Field],
 }
 

@@ -26,7 +26,6 @@ pub(super) const TRANSLATED: &str = "translated";
 /// Has an element for a moment after a probe has passed the firewall.
 pub(super) const PROBED: &str = "probed";
 const PROBED_MS: u64 = 1_500;
-/// Every address.
 pub(super) const ADDRESSES: &str = "addresses";
 /// The next hops of the addresses that are not spread.
 pub(super) const OWNERS: &str = "owners";
@@ -118,7 +117,7 @@ pub(super) fn map_of(group: u32) -> String {
     format!("{BUCKETS_MAP}_{group}")
 }
 
-/// The sets of the table `ferrolb`, without those of groups.
+/// The sets of the table `ferrolb`, without the groups' maps.
 pub(super) fn fixed(family: Family, copier: Copier) -> Vec<Declaration> {
     let addresses = || key(&[address(family)]);
     let recent = |key| {

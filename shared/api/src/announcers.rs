@@ -23,7 +23,6 @@ pub fn owner<'a, R>(
 /// What the cluster knows about the node that wrote a `BGPReport`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reporter {
-    /// The Node is Ready.
     Ready,
     /// The Node is not Ready, or does not exist.
     NotReady,

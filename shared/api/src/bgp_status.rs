@@ -128,7 +128,7 @@ pub struct BgpState {
     /// is not ready while there is any.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub awaited: BTreeSet<String>,
-    /// The effective settings; absent in earlier releases.
+    /// The effective settings; absent before format 3.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub settings: Option<Settings>,
 }
@@ -145,7 +145,7 @@ pub struct SessionState {
     pub bfd: Option<BfdState>,
     /// The number of exported prefixes.
     pub prefixes: usize,
-    /// The timers of an established session; absent in earlier releases.
+    /// The timers of an established session; absent before format 3.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub timers: Option<Timers>,
 }

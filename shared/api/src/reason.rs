@@ -11,7 +11,6 @@ macro_rules! reasons {
         }
 
         impl Reason {
-            /// Every reason.
             pub const ALL: &[Self] = &[$($(Self::$name,)+)+];
 
             /// The reason in conditions and in the labels of metrics.

@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 /// Annotation of the controller's Lease: [`Settings`] as JSON.
 pub const SETTINGS: &str = "ferrolb.io/settings";
 
-/// Annotation of the Lease: the holder that wrote [`SETTINGS`]. An earlier release takes the Lease
-/// without changing either annotation.
+/// Annotation of the Lease: the holder that wrote [`SETTINGS`]. A controller before format 3 takes the
+/// Lease without changing either annotation.
 pub const SETTINGS_OF: &str = "ferrolb.io/settings-of";
 
 /// The settings that other programs must know, by the names of their flags.

@@ -1,4 +1,4 @@
-//! What `/state` of the programs shows, as types for whoever reads it. Pure.
+//! The types of the programs' `/state` pages. Pure.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -32,7 +32,6 @@ pub struct ControllerState {
 #[serde(rename_all = "camelCase")]
 pub struct SilentNode {
     pub node: NodeName,
-    /// What the controller concludes.
     pub verdict: Verdict,
     /// The nodes whose speakers report it.
     pub reported_by: Vec<NodeName>,
@@ -65,11 +64,9 @@ pub struct PoolState {
     pub family: String,
     /// Addresses that may be allocated.
     pub total: String,
-    /// Addresses in use.
     pub used: String,
     /// Addresses that are free but in quarantine, see `quarantined`.
     pub withheld: String,
-    /// Addresses left.
     pub free: String,
 }
 
@@ -120,11 +117,9 @@ pub struct SpeakerState {
     /// Forwarding between nodes; absent while that option is off.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub forwarding: Option<ForwardingView>,
-    /// The other gossip members.
     pub members: Vec<MemberView>,
-    /// The node's links.
     pub links: Vec<LinkView>,
-    /// The IPs that this speaker announces, and those that no speaker announces.
+    /// The IPs that this speaker announces, and the IPs that no speaker announces.
     pub ips: Vec<IpView>,
     /// The number of IPs that each live node holds, including this node.
     #[serde(default)]
@@ -168,7 +163,6 @@ pub struct ForwardingView {
 pub struct DetourView {
     /// Namespace and name.
     pub service: String,
-    /// The address.
     pub ip: IpAddr,
     /// The nodes whose endpoints get no new connections.
     pub silent_nodes: Vec<NodeName>,
@@ -191,8 +185,8 @@ pub struct MemberView {
     pub node: NodeName,
     /// Whether the failure detector considers it alive.
     pub alive: bool,
-    /// Hellos to it do not come through, so that only ARP or neighbour discovery shows
-    /// whether it answers on the LAN, and its failure is noticed later.
+    /// Hellos do not reach this member. Only ARP or neighbour discovery shows whether the member answers
+    /// on the LAN, so its failure is noticed later.
     pub hellos_dropped: bool,
     /// The member's entry in the neighbour table; absent if this speaker does not probe the member.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -218,12 +212,11 @@ pub struct LanView {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct LinkView {
-    /// The interface.
     pub name: String,
     /// Whether it is a bridge on which the speaker can announce.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub bridge: bool,
-    /// Why nothing is announced on it; absent where it is used.
+    /// Why the speaker announces nothing on this link; absent for a link in use.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unsuitable: Option<String>,
 }
@@ -243,7 +236,7 @@ pub struct IpView {
     /// Why no node may announce it; absent where a node may.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<UnannouncedReason>,
-    /// Why each node that may not announce it may not. The others may.
+    /// The nodes that may not announce the IP, each with the reason.
     pub ineligible: BTreeMap<NodeName, Ineligible>,
     /// The nodes that can announce the IP, by descending preference and rank.
     #[serde(default)]
@@ -265,7 +258,6 @@ pub struct Candidate {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Ownership {
-    /// Seconds since the takeover.
     pub since_seconds: u64,
     /// `fresh`, `failover`, `hand_over`, `preferred`, `rebalance`, or `resumed` after a restart.
     pub cause: String,
@@ -281,9 +273,7 @@ pub struct Ownership {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct LastRequest {
-    /// Its age.
     pub seconds_ago: u64,
-    /// The sender's MAC address.
     pub mac: String,
     /// The node with that MAC address; absent for a client or a router.
     pub node: Option<NodeName>,

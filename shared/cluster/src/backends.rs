@@ -25,11 +25,10 @@ const PORT: usize = 64;
 /// What clients connect to: a Service of type LoadBalancer that is ours.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Frontend {
-    /// Its name.
     pub key: ObjectKey,
-    /// Its external addresses.
+    /// The external addresses.
     pub ips: Box<[IpAddr]>,
-    /// Its TCP and UDP ports.
+    /// The TCP and UDP ports.
     pub ports: Box<[Port]>,
     /// `loadBalancerSourceRanges`.
     pub source_ranges: Box<[SourceRange]>,
@@ -44,7 +43,8 @@ pub struct Frontend {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SourceRange {
     family: Family,
-    /// None if we cannot read the entry. It then admits no client, but kube-proxy may read it.
+    /// None if we cannot parse the entry. Such an entry admits no client here, although kube-proxy may
+    /// parse it.
     clients: Option<IpNet>,
 }
 
@@ -60,19 +60,17 @@ pub struct Port {
 /// An EndpointSlice of any Service.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Backends {
-    /// Its name.
     pub key: ObjectKey,
     pub service: ObjectKey,
-    /// Its TCP and UDP ports.
+    /// The TCP and UDP ports.
     pub ports: Box<[Port]>,
-    /// Its endpoints, ready or not.
+    /// All endpoints, ready or not.
     pub all: Box<[Backend]>,
 }
 
-/// One endpoint.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Backend {
-    /// Its first address, which is the one that kube-proxy uses.
+    /// The endpoint's first address, which kube-proxy uses.
     pub ip: IpAddr,
     /// The value of [`node`] for its node.
     pub node: Endpoint,
@@ -130,7 +128,7 @@ impl Frontend {
         Some(ranges.filter_map(|range| range.clients).collect())
     }
 
-    /// About the bytes that a speaker needs for it.
+    /// The approximate memory use in bytes.
     #[must_use]
     pub fn size(&self) -> usize {
         let ranges = size_of_val(&*self.source_ranges);
@@ -161,7 +159,7 @@ impl Backends {
         })
     }
 
-    /// About the bytes that a speaker needs for it.
+    /// The approximate memory use in bytes.
     #[must_use]
     pub fn size(&self) -> usize {
         let names = length(&self.key) + self.service.name.len();

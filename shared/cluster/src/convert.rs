@@ -84,8 +84,8 @@ pub fn slice(slice: &EndpointSlice) -> Option<SliceView> {
     })
 }
 
-/// An endpoint serves when it is ready (no word on it means ready), or is
-/// still serving while it terminates (`EndpointConditions`).
+/// An endpoint serves if it is ready, or is terminating and still serving. An absent condition means
+/// ready (`EndpointConditions`).
 fn serves(endpoint: &objects::Endpoint) -> bool {
     let conditions = endpoint.conditions;
     conditions.ready.unwrap_or(true) || conditions.serving == Some(true)

@@ -26,13 +26,12 @@ use crate::convert::{self, Accepted};
 /// type LoadBalancer always has one.
 const WITH_VIRTUAL_IP: &str = "kubernetes.io/service-name,!service.kubernetes.io/headless";
 
-/// The part of the memory that all objects of a kind may take if tenants write them. While
-/// they are listed again they take twice as much.
+/// The fraction of the memory that all objects of one kind may take if tenants write that kind. During a
+/// new list, the objects take twice as much.
 const SHARE: usize = 8;
 
 /// Starts watches whose changes become updates of type `U`.
 pub struct Watcher<'a, U> {
-    /// The API server.
     pub client: &'a Client,
     /// Receives the changes of all watches.
     pub updates: mpsc::Sender<U>,
@@ -42,11 +41,9 @@ pub struct Watcher<'a, U> {
     pub ignored: &'a IntGaugeVec,
     /// Waits for the first lists.
     pub readiness: &'a Readiness,
-    /// Ends the watches.
     pub cancel: &'a CancellationToken,
-    /// Supervises the watches.
     pub tasks: &'a mut Tasks,
-    /// Each watch that starts while this is set subscribes to it.
+    /// While this is set, each new watch subscribes to the relister.
     pub relister: Option<Relister>,
 }
 
@@ -56,14 +53,13 @@ pub struct Watched<K, V> {
     pub what: &'static str,
     /// The kind and the namespace.
     pub api: Api<K>,
-    /// Which objects of the kind.
     pub selection: Selection,
     /// The bytes that a view takes, if tenants decide how many objects there are.
     pub size: Option<fn(&V) -> usize>,
 }
 
 impl<K, V> Watched<K, V> {
-    /// The one object with this name.
+    /// Watches a single object by name.
     #[must_use]
     pub fn named(what: &'static str, api: Api<K>, name: &str) -> Self {
         Self {
@@ -86,7 +82,6 @@ impl<U: Send + 'static> Watcher<'_, U> {
         self.watch(self.load_balancers("services", size), view, wrap);
     }
 
-    /// Watches EndpointSlices.
     pub fn slices(&mut self, wrap: fn(Change<SliceView>) -> U) {
         let slices = self.endpoint_slices("endpointslices", SliceView::size);
         self.watch(slices, |object| convert::slice(&object), wrap);
@@ -128,7 +123,6 @@ impl<U: Send + 'static> Watcher<'_, U> {
         }
     }
 
-    /// Watches all Nodes.
     pub fn nodes<V: Send + 'static>(&mut self, view: fn(Node) -> V, wrap: fn(Change<V>) -> U) {
         let nodes = Watched {
             what: "nodes",
@@ -146,7 +140,6 @@ impl<U: Send + 'static> Watcher<'_, U> {
         self.watch(accepted, |map| Some(convert::config(&map)), wrap);
     }
 
-    /// Watches any kind.
     pub fn watch<K, V>(
         &mut self,
         watched: Watched<K, V>,

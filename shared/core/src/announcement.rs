@@ -1,7 +1,7 @@
 //! The labels, names and annotations of the speakers' reports. Pure.
 //!
 //! MetalLB's `ServiceL2Status` has no fields for our data, so that kind needs the annotations. A
-//! `SpeakerReport` has fields, and repeats them as annotations for earlier releases.
+//! `SpeakerReport` has fields, and repeats them as annotations for readers of format 2.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
@@ -84,9 +84,8 @@ pub fn read_silent_nodes(text: &str) -> BTreeSet<NodeName> {
 /// A host on the LAN that is not a speaker and keeps an IP from being announced.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct ForeignHost {
-    /// Its hardware address.
     pub mac: Mac,
-    /// It only tests whether the IP is free (RFC 5227), and may take it.
+    /// The host only probes whether the IP is free (RFC 5227), and may take the IP.
     #[serde(rename = "probing")]
     pub tests: bool,
 }
@@ -103,7 +102,7 @@ impl ForeignHost {
 }
 
 impl From<Mac> for ForeignHost {
-    /// One that uses the IP.
+    /// A host that uses the IP.
     fn from(mac: Mac) -> Self {
         Self { mac, tests: false }
     }

@@ -53,7 +53,6 @@ pub fn is_quotable(text: &str) -> bool {
 pub struct Group {
     /// What the node does about the addresses.
     pub outcome: Outcome,
-    /// Addresses of Services.
     pub addresses: BTreeSet<IpAddr>,
 }
 
@@ -86,10 +85,7 @@ pub enum Obstacle {
     /// The controller has found the node silent, or the Node is not Ready.
     Failed,
     /// The node or its endpoints are not eligible.
-    Node {
-        /// The cause.
-        why: Ineligible,
-    },
+    Node { why: Ineligible },
     /// No peer of the node takes the advertisement and the IP family.
     NoPeer,
     /// The Service's health check on the node does not pass yet.
@@ -117,10 +113,7 @@ pub enum Obstacle {
         peer: String,
     },
     /// BIRD does not run with the latest configuration.
-    Bird {
-        /// The cause.
-        error: String,
-    },
+    Bird { error: String },
     /// Another host on the node's subnet answers for the address.
     Conflict {
         /// The MAC address of that host.

@@ -10,7 +10,7 @@ pub enum Change<V, K = ObjectKey> {
     Apply(V),
     /// The object is gone, or no longer concerns the consumer.
     Delete(K),
-    /// These are all objects there are; forget any other.
+    /// The complete list of objects, which replaces all earlier objects.
     Reset(Vec<V>),
 }
 

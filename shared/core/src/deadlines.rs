@@ -47,7 +47,6 @@ impl<K: Ord + Clone, T: Ord + Copy> Deadlines<K, T> {
         self.by_key.iter().map(|(key, at)| (key, *at))
     }
 
-    /// The earliest deadline.
     #[must_use]
     pub fn next_timeout(&self) -> Option<T> {
         self.by_time.first().map(|(at, _)| *at)

@@ -1,6 +1,6 @@
-//! The order of epochs, which count the owners that an IP has had. Whoever holds the gossip key
-//! can claim an IP with any epoch, and the next owner needs a higher one. So they have no end:
-//! after the last comes the first again, and the shorter way round decides (RFC 1982).
+//! The order of epochs, which count the owners that an IP has had. A holder of the gossip key can claim
+//! an IP with any epoch, and the next owner needs a higher epoch. So epochs wrap around, and serial
+//! number arithmetic compares them (RFC 1982).
 
 use std::cmp::Ordering;
 
@@ -17,7 +17,6 @@ pub fn compare(one: u64, other: u64) -> Ordering {
     }
 }
 
-/// The higher one.
 #[must_use]
 pub fn highest(one: u64, other: u64) -> u64 {
     if compare(one, other).is_lt() {
@@ -27,7 +26,7 @@ pub fn highest(one: u64, other: u64) -> u64 {
     }
 }
 
-/// The one after this, which is higher.
+/// The next higher epoch.
 #[must_use]
 pub fn next(epoch: u64) -> u64 {
     epoch.wrapping_add(1).max(1)

@@ -33,7 +33,7 @@ pub struct Update {
     pub samples: Vec<ServicePort>,
     /// All detours, if they have changed.
     pub detours: Option<Vec<Detour>>,
-    /// Who may ping, if that has changed.
+    /// The sources that may ping, if they have changed.
     pub ping_sources: Option<PingSources>,
 }
 
@@ -63,25 +63,22 @@ pub enum Reply {
     SendAll,
 }
 
-/// A part of forwarding. A node can have each without the others.
+/// A part of forwarding. Each feature works without the other features.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Feature {
     /// Passing packets to other nodes, for keep and spread.
     #[serde(rename = "passing")]
     Forward,
-    /// Answering ping.
     Ping,
     /// Sending new connections around the endpoints on a silent node.
     Detour,
 }
 
 impl Feature {
-    /// Every feature.
     pub const ALL: [Self; 3] = [Self::Forward, Self::Ping, Self::Detour];
 }
 
-/// A transport protocol.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Protocol {
     Tcp,
@@ -136,9 +133,9 @@ pub struct Lan {
 /// Where a packet goes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Hop {
-    /// It stays on this node.
+    /// The packet stays on this node.
     Here,
-    /// It goes to the node with this address.
+    /// The packet goes to the node with this address.
     Via(IpAddr),
 }
 

@@ -23,46 +23,49 @@ pub const MAX_NAMES: usize = 3;
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(tag = "reason")]
 pub enum Ineligible {
-    /// Its speaker is a gossip member, but the API server has no such Node.
+    /// The speaker is a gossip member, but the API server has no such Node.
     NoNode,
     /// No L2 advertisement for the IP selects the node.
     NotSelected,
-    /// Its Node carries the well-known exclude label.
+    /// The Node has the well-known exclude label.
     Excluded,
-    /// Its Node's condition `NetworkUnavailable` is true, or the network plugin has tainted the Node.
+    /// The Node's condition `NetworkUnavailable` is true, or the network plugin has tainted the Node.
     NetworkUnavailable,
-    /// Its Node is not Ready.
     NotReady,
-    /// Its kube-proxy does not work.
+    /// The node's kube-proxy does not work.
     ProxyUnhealthy,
-    /// Its Node has this taint, with which it is being drained.
+    /// The Node has this taint of a drain.
     Draining {
-        /// The taint's key.
         taint: String,
     },
-    /// Its kubelet reports that the machine is about to shut down.
+    /// The kubelet reports that the machine is about to shut down.
     ShuttingDown,
     /// No endpoint serves traffic that arrives at this node.
     NoEndpoint,
     /// No live speaker runs on it.
     NoSpeaker,
-    /// It has no interface that is suitable and has carrier.
+    /// The node has no suitable interface with carrier.
     NoLink,
     /// The advertisements select none of its interfaces.
     InterfaceNotSelected,
-    /// Its interfaces in the IP's subnet have lost their carrier or are down.
+    /// The node's interfaces in the IP's subnet are down or have no carrier.
     LinkDown,
-    /// None of its selected interfaces is in the IP's subnet, while another
-    /// node has one that is.
+    /// None of the node's selected interfaces is in the IP's subnet, but another node's interface is.
     NotInSubnet,
-    /// Its reverse path filter drops the clients' packets on all links for the IP.
+    /// The node's reverse path filter drops the clients' packets on all links for the IP.
     ReversePathFilter,
     /// A node has the address itself, so no node may announce it.
-    NodeAddress { of: NodeName },
+    NodeAddress {
+        of: NodeName,
+    },
     /// Hosts on a network of the nodes take the address for a broadcast.
-    Broadcast { network: IpNet },
+    Broadcast {
+        network: IpNet,
+    },
     /// The standards reserve the address, so no node may announce it.
-    Special { what: SpecialUse },
+    Special {
+        what: SpecialUse,
+    },
     /// A newer version has a reason that this one does not know.
     #[serde(other)]
     Unknown,
@@ -163,7 +166,7 @@ pub enum UnannouncedReason {
     NoLink,
     /// The IP is the address of a node, a broadcast address, or one that the standards reserve.
     AddressInUse,
-    /// Nobody reports a reason, or one of a newer version.
+    /// No speaker reports a reason, or the reason is from a newer version.
     #[serde(other)]
     NotAnnounced,
 }
@@ -226,7 +229,7 @@ pub struct NodesByReason {
     pub reason: Ineligible,
     /// How many nodes have it.
     pub count: usize,
-    /// Up to [`MAX_NAMES`] of them, in order.
+    /// Up to [`MAX_NAMES`] node names, in order.
     pub nodes: Vec<NodeName>,
 }
 

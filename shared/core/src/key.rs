@@ -11,9 +11,7 @@ pub type NodeName = String;
 /// the texts, because the key of each of many thousand objects is in a dozen maps.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ObjectKey {
-    /// `metadata.namespace`
     pub namespace: Arc<str>,
-    /// `metadata.name`
     pub name: Arc<str>,
 }
 

@@ -1,8 +1,7 @@
-//! Types and rules shared by both programs: object keys, MAC addresses, address
-//! ranges, label selectors and the configuration.
+//! Types and rules that all programs share: object keys, MAC addresses, address ranges, label selectors
+//! and the configuration.
 //!
-//! Pure: values in, values out; no clock, sockets, files, async or Kubernetes
-//! client.
+//! Pure: values in, values out; no clock, sockets, files, async or Kubernetes client.
 
 pub mod announcement;
 pub mod bgp;

@@ -14,7 +14,6 @@ use crate::text::Quoted;
 pub struct Mac(pub [u8; 6]);
 
 impl Mac {
-    /// The broadcast address.
     pub const BROADCAST: Self = Self([0xff; 6]);
     /// All zeros: the target of an ARP request, or the address of a link that is not
     /// Ethernet.

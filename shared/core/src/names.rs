@@ -1,7 +1,6 @@
 //! Names of objects, keys, annotations and conditions that FerroLB uses in a
 //! cluster. Pure: constants only.
 
-/// Default namespace.
 pub const NAMESPACE: &str = "ferrolb-system";
 
 /// ConfigMap that holds the configuration.
@@ -92,7 +91,7 @@ pub const SPREAD: &str = "ferrolb.io/spread";
 /// other node can. `kubectl ferrolb drill` sets the label for a few seconds.
 pub const AVOID_NODE: &str = "ferrolb.io/avoid-node";
 
-/// Stands among the labels or annotations of an object for those that are too large to be read.
+/// Replaces an object's labels or annotations that are too large to read.
 pub const TOO_LARGE: &str = "ferrolb.io/too-large";
 
 /// Service condition: whether the requested addresses are assigned.

@@ -1,5 +1,5 @@
-//! Other providers of load balancers: what shows that they run, and which of them to warn about
-//! when the controller begins to choose addresses. Pure.
+//! Other load balancers: the signs that one is running, and the warning that the controller gives before
+//! it assigns addresses. Pure.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use serde_json::Value;
 /// cluster, so it is known only by what it wrote, and so is kube-vip in static pods.
 #[derive(Debug, Clone, Copy)]
 pub struct Sign {
-    /// The provider, under the name that `disputes` has for it.
+    /// The provider's name, as in `disputes`.
     pub provider: &'static str,
     /// Group, version, kind and plural of the objects.
     pub resource: [&'static str; 4],
@@ -27,7 +27,7 @@ const DAEMON_SETS: [&str; 4] = ["apps", "v1", "DaemonSet", "daemonsets"];
 /// in static pods that writes addresses, too.
 const KUBE_VIP: (&str, &str) = ("kube-vip (DaemonSet)", "svc_enable");
 
-/// Each kind of them. `config/rbac` permits to list Deployments with these names only.
+/// All known signs. `config/rbac` allows listing only the Deployments with these names.
 pub const SIGNS: [Sign; 7] = [
     Sign {
         provider: "MetalLB",
@@ -78,8 +78,8 @@ const fn cilium(version: &'static str) -> Sign {
     }
 }
 
-/// Whether a provider, according to an object of it without metadata, assigns addresses to Services
-/// without a class: it is neither stopped nor serves a class of its own.
+/// Whether a provider assigns addresses to Services without a class: its workload is not scaled to zero,
+/// and has no class of its own. `object` is the workload without metadata.
 #[must_use]
 pub fn assigns(provider: &str, object: &Value) -> bool {
     let spec = &object["spec"];
@@ -97,9 +97,9 @@ pub fn assigns(provider: &str, object: &Value) -> bool {
     !is_stopped && !arguments.any(|argument| argument.starts_with("--lb-class"))
 }
 
-/// Names the other providers, if there are any. `written` has those that wrote the addresses of
-/// Services, with the number of these; `running` whether each that was looked for assigns any now.
-/// What one wrote that is gone since is no reason for a warning.
+/// Names the other providers, if there are any. `written` counts the Services whose addresses each
+/// provider wrote. `running` says whether each provider that we looked for still assigns addresses. A
+/// provider that has been removed causes no warning.
 #[must_use]
 pub fn other_providers(
     mut written: BTreeMap<&'static str, usize>,

@@ -27,7 +27,6 @@ pub enum Family {
 }
 
 impl Family {
-    /// Both families.
     pub const ALL: [Self; 2] = [Self::V4, Self::V6];
 
     /// The family of an address.
@@ -80,7 +79,6 @@ pub struct IpRange {
 /// Why a text or a pair of addresses is not a range.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum RangeError {
-    /// Not an IP address.
     #[error("{} is not an IP address{}", Quoted(.0), spelling::hint(.0))]
     Address(String),
     /// A range in another notation, such as `10.0.0.1-10.0.0.9/24`, and its probable meaning.
@@ -168,13 +166,11 @@ impl IpRange {
         parts.into_iter().flatten()
     }
 
-    /// The lowest address.
     #[must_use]
     pub fn first(&self) -> IpAddr {
         self.first
     }
 
-    /// The highest address.
     #[must_use]
     pub fn last(&self) -> IpAddr {
         self.last

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
-/// Labels of an object.
 pub type Labels = BTreeMap<String, String>;
 
 /// A Kubernetes `LabelSelector`. All requirements must match; an empty selector
@@ -23,9 +22,7 @@ pub struct LabelSelector {
 /// One of `matchExpressions`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 pub struct Expression {
-    /// The label key.
     pub key: String,
-    /// The requirement.
     pub operator: Operator,
     /// Values for [`Operator::In`] and [`Operator::NotIn`], otherwise empty.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
@@ -39,7 +36,6 @@ pub enum Operator {
     In,
     /// The label is absent or has none of the values.
     NotIn,
-    /// The label exists.
     Exists,
     DoesNotExist,
 }

@@ -126,7 +126,7 @@ pub fn anycast_count(range: &IpRange) -> u128 {
     if range.family() == Family::V4 {
         return 0;
     }
-    // Of the numbers below `end`: all of each whole /64, and those of the last.
+    // Counts the reserved addresses below `end`: in each whole /64, and in the last partial /64.
     let below = |end: u128| {
         let (subnets, rest) = (end >> 64, end & u128::from(u64::MAX));
         let last = rest.saturating_sub(u128::from(ANYCAST)).min(128);

@@ -123,7 +123,7 @@ impl Eligibility {
         self.stale.ips.extend(&service.ips);
     }
 
-    /// These are all Services of ours.
+    /// Replaces all Services that FerroLB serves.
     pub fn reset_services(&mut self, services: Vec<ServiceView>) {
         self.services.clear();
         self.services_of.clear();
@@ -180,7 +180,7 @@ impl Eligibility {
 
     /// A Node exists and looks like this.
     pub fn apply_node(&mut self, node: NodeView) {
-        // A Node is written every few seconds; little of it matters here.
+        // A Node is written every few seconds, mostly in fields that do not matter here.
         if self.nodes.get(&node.name) != Some(&node) {
             self.nodes.insert(node.name.clone(), node);
             self.stale.everything = true;

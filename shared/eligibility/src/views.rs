@@ -1,6 +1,5 @@
-//! What matters of each Kubernetes object, and nothing else: a speaker holds
-//! one of these per object in memory. Those that tenants write have a size, by which
-//! their number is limited.
+//! The fields of Kubernetes objects that eligibility needs. A speaker holds one view per object in
+//! memory. Views of tenants' objects have a size, which counts against the memory budget.
 
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -27,7 +26,7 @@ pub struct ServiceView {
     pub uid: String,
     /// `metadata.labels`, by which advertisements select Services.
     pub labels: Labels,
-    /// `status.loadBalancer.ingress[].ip`, without those of `ipMode: Proxy`.
+    /// `status.loadBalancer.ingress[].ip`, without the entries with `ipMode: Proxy`.
     pub ips: Vec<IpAddr>,
     /// `spec.externalTrafficPolicy` is `Local`.
     pub local: bool,
@@ -38,7 +37,7 @@ pub struct ServiceView {
 }
 
 impl ServiceView {
-    /// About the bytes that a speaker needs for it, without those for its IPs.
+    /// The approximate memory use in bytes, without the state for the Service's IPs.
     #[must_use]
     pub fn size(&self) -> usize {
         let labels = self.labels.iter();
@@ -47,7 +46,7 @@ impl ServiceView {
     }
 }
 
-/// An EndpointSlice of a Service. In order, those of one Service come after each other.
+/// An EndpointSlice of a Service. The slices of one Service are adjacent in the sort order.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SliceView {
     /// The Service it belongs to (label `kubernetes.io/service-name`).
@@ -55,12 +54,12 @@ pub struct SliceView {
     pub key: ObjectKey,
     /// `addressType` is `IPv6`.
     pub ipv6: bool,
-    /// Its endpoints that serve: ready, or serving while terminating.
+    /// The endpoints that are ready, or terminating and still serving.
     pub serving: Vec<Endpoint>,
 }
 
 impl SliceView {
-    /// About the bytes that a speaker needs for it.
+    /// The approximate memory use in bytes.
     #[must_use]
     pub fn size(&self) -> usize {
         let names = COPIES * length(&self.key) + length(&self.service);
@@ -79,8 +78,8 @@ fn length(key: &ObjectKey) -> usize {
 pub struct Endpoint(u64);
 
 impl Endpoint {
-    /// An endpoint with this `nodeName`; one outside the cluster has none. One that is
-    /// `terminating` is no longer ready, and serves only until it has terminated.
+    /// An endpoint outside the cluster has no `node`. A `terminating` endpoint is no longer ready, but
+    /// still serves.
     #[must_use]
     pub fn new(node: Option<&str>, terminating: bool) -> Self {
         let mut hasher = DefaultHasher::new();
@@ -110,7 +109,7 @@ pub struct NodeView {
     pub taints: BTreeSet<String>,
     /// What its conditions say against it.
     pub trouble: Option<Trouble>,
-    /// Its kubelet reports that the machine is about to shut down.
+    /// The kubelet reports that the machine is about to shut down.
     pub shutting_down: bool,
 }
 

@@ -1,5 +1,4 @@
-//! Flags that both programs take. Each has an environment fallback, so that a
-//! manifest can set it either way.
+//! Flags that controller, speaker and `ferrolb-bgp` share. Each flag also has an environment variable.
 
 use std::net::SocketAddr;
 

@@ -10,8 +10,8 @@ use tokio::net::{TcpListener, TcpSocket};
 const BACKLOG: u32 = 1024;
 /// Kernel memory for what a client sends. A request is below 1 KiB.
 const RECEIVE_BUFFER: u32 = 8 << 10;
-/// Kernel memory for what a client does not read. The kernel doubles it, and
-/// would else let it grow to megabytes for each connection.
+/// The socket's send buffer. The kernel doubles this value. By default, a client that does not read
+/// could take megabytes for each connection.
 const SEND_BUFFER: u32 = 32 << 10;
 
 /// Opens a port.

@@ -137,9 +137,8 @@ impl Metrics {
         self.add("histogram", metric)
     }
 
-    /// Registers a counter that is kept elsewhere, such as in atomics of a thread
-    /// that must not be slowed down: `read` returns the value of each label when
-    /// the metrics are rendered.
+    /// Registers a counter whose value is stored elsewhere, such as in the atomics of a time-critical
+    /// thread. `read` returns the value for each label when the metrics are rendered.
     ///
     /// # Errors
     /// When the name is taken or malformed.
@@ -190,7 +189,7 @@ impl Metrics {
         for family in self.registry.gather() {
             match all.iter_mut().find(|metric| metric.name == family.name()) {
                 Some(metric) => metric.add_values(&family),
-                // Those of the process.
+                // The process collector's metrics.
                 None => all.push(Description::of(&family)),
             }
         }

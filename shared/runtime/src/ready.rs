@@ -1,11 +1,11 @@
-//! Readiness by named conditions: a program is ready when each was met, and those that can
-//! be lost again were confirmed lately. `/readyz` lists those missing.
+//! Readiness by named conditions. A program is ready when each condition has been met, and each
+//! condition that can lapse was confirmed recently. `/readyz` lists the missing conditions.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-/// How long a confirmation counts. It is measured by a clock that nobody sets.
+/// How long a confirmation counts, on the monotonic clock.
 const CONFIRMED: Duration = Duration::from_secs(120);
 
 /// What a program is waiting for.
@@ -15,7 +15,7 @@ pub struct Readiness(Arc<Mutex<Conditions>>);
 #[derive(Debug, Default)]
 struct Conditions {
     pending: BTreeSet<&'static str>,
-    /// When each of the others that can be lost was last confirmed.
+    /// When each condition that can lapse was last confirmed.
     confirmed: BTreeMap<&'static str, Instant>,
 }
 
@@ -58,8 +58,7 @@ impl Readiness {
     }
 
     fn conditions(&self) -> MutexGuard<'_, Conditions> {
-        // They are valid after every single operation, so a panic elsewhere
-        // while they were locked does not spoil them.
+        // The conditions are valid after every operation, so a poisoned lock is harmless.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

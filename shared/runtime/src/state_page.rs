@@ -1,5 +1,5 @@
-//! The page `/state`: a request goes to the task that owns the state, which
-//! answers with a view of it. Decides nothing.
+//! The page `/state`. Each request goes to the task that owns the state, and that task replies with a
+//! view.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;

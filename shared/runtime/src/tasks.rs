@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use ferrolb_core::text::Chain;
 
-/// How long tasks may take to end once nobody depends on them.
+/// How long the tasks may take to end after `done`.
 const ENDING: Duration = Duration::from_millis(800);
 
 /// A task ended that should have run until shutdown.
@@ -21,7 +21,7 @@ const ENDING: Duration = Duration::from_millis(800);
 pub enum TaskError {
     #[error("task {name} failed: {reason}")]
     Failed { name: &'static str, reason: String },
-    /// It returned without an error before shutdown.
+    /// The task returned without an error before shutdown.
     #[error("task {name} exited unexpectedly")]
     Ended { name: &'static str },
     #[error("a task panicked")]
@@ -32,7 +32,7 @@ pub enum TaskError {
 #[derive(Debug, Default)]
 pub struct Tasks {
     set: JoinSet<(&'static str, Result<(), String>)>,
-    /// Fires when nobody depends on them any more.
+    /// Fires when the program no longer needs the tasks.
     done: CancellationToken,
 }
 
@@ -79,8 +79,8 @@ impl Tasks {
         self.spawn_infallible(name, async { task.await.unwrap_or_default() });
     }
 
-    /// Once `done` fires, nobody depends on the tasks any more: what hangs then, such as a
-    /// request to an API server that is down, delays the end for a moment only.
+    /// After `done`, a hanging task delays the exit only briefly, for example with a request to an API
+    /// server that is down.
     pub fn abandon_after(&mut self, done: CancellationToken) {
         self.done = done;
     }

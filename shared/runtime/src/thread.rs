@@ -7,7 +7,7 @@ use std::thread;
 use tokio::runtime::{Builder, Handle};
 use tokio::sync::oneshot;
 
-/// The thread. When this is dropped it ends, and with it the tasks that still run.
+/// A thread with its own runtime. Dropping this value ends the thread and its tasks.
 #[derive(Debug)]
 pub struct OwnThread {
     handle: Handle,
@@ -25,7 +25,7 @@ impl OwnThread {
         let (sender, dropped) = oneshot::channel::<()>();
         let thread = thread::Builder::new().name(name.to_owned());
         thread.spawn(move || {
-            // Its only message is the end of the sender.
+            // The channel only signals that the sender was dropped.
             let _ = runtime.block_on(dropped);
         })?;
         Ok(Self {
@@ -44,11 +44,10 @@ impl OwnThread {
 /// How much less of a scarce processor a thread gets that gives way (nice(2)): a tenth.
 const GIVES_WAY: i32 = 10;
 
-/// Lets this thread, and those that it starts later, wait for the others of the process where the
-/// processor is scarce.
+/// Lowers the priority of this thread, and of the threads that it starts later.
 ///
 /// # Errors
-/// When the system refuses it.
+/// When the kernel refuses the change.
 pub fn give_way() -> io::Result<()> {
     // On Linux this concerns the thread, not the process.
     Ok(rustix::process::setpriority_process(None, GIVES_WAY)?)

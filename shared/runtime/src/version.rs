@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 /// The version of the workspace.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// The commit, if whoever built this told the compiler (`cargo xtask images` does).
+/// The commit, if the build has set the variable, as `cargo xtask images` does.
 pub const COMMIT: Option<&str> = option_env!("FERROLB_COMMIT");
 
 /// Both, as `--version` prints them.

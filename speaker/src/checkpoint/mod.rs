@@ -1,7 +1,6 @@
-//! What a speaker keeps for the next one in its pod, in storage that lives as long as the pod:
-//! which IPs are desired, where the others are, and its own claims. So a speaker that ends while
-//! the API server is away answers again when it is back, not when the API server is. Pure
-//! except `storage`, which writes and reads it.
+//! The checkpoint that a speaker leaves for the next speaker in its pod: the desired IPs, the peers'
+//! addresses, and its own claims. With a checkpoint, a restarted speaker answers again even while the
+//! API server is down. Pure except `storage`, which reads and writes the files.
 
 pub mod storage;
 
@@ -59,9 +58,9 @@ impl Schedule {
     }
 }
 
-/// Only the nodes that may announce an IP are of use. Most IPs have the same ones as many
-/// others, so these stand together. They also share their memory, and what is shared is read once:
-/// while anything changes, all of this is written every second.
+/// Writes only the nodes that may announce an IP, and groups the IPs that have the same nodes. Such IPs
+/// share one allocation, which is serialized once, because the checkpoint is written every second while
+/// anything changes.
 fn write_desired<S: Serializer>(desired: &DesiredIps, to: S) -> Result<S::Ok, S::Error> {
     let mut shared: BTreeMap<*const DesiredIp, (&DesiredIp, Vec<IpAddr>)> = BTreeMap::new();
     for (ip, desired) in desired {

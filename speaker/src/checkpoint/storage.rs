@@ -1,4 +1,4 @@
-//! The files in which the state is kept. Not pure.
+//! The checkpoint's files. Not pure.
 
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
@@ -16,7 +16,7 @@ use crate::gossip::KeyBytes;
 
 const STATE: &str = "state.json";
 const KEYS: &str = "gossip-keys";
-/// Only the speaker may read what is kept.
+/// Only the speaker may read the files.
 const MODE: u32 = 0o600;
 
 /// Why the state cannot be kept.
@@ -33,7 +33,7 @@ enum SaveError {
 pub struct Storage(PathBuf);
 
 impl Storage {
-    /// That directory; it has to exist.
+    /// The directory must exist.
     #[must_use]
     pub const fn new(directory: PathBuf) -> Self {
         Self(directory)
@@ -94,7 +94,7 @@ fn write(path: &Path, state: Option<&Checkpoint>) -> Result<(), SaveError> {
     replace(path, &text).map_err(SaveError::Write)
 }
 
-/// Replaces a file in one step, so that a reader never finds half of it.
+/// Replaces a file atomically.
 fn replace(path: &Path, content: &[u8]) -> io::Result<()> {
     let new = path.with_extension("new");
     let mut options = OpenOptions::new();

@@ -1,4 +1,4 @@
-//! How the engine uses what the speaker before it has kept, and keeps the same for the next one.
+//! The engine's use of the previous speaker's checkpoint, and the checkpoints for the next speaker.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -12,14 +12,13 @@ use crate::checkpoint::{Checkpoint, Schedule};
 use crate::layer2::agent::AgentState;
 use crate::layer2::policy::DesiredIp;
 
-/// The kept state on its way in and out.
 pub(super) struct Checkpointer {
     /// Until when the API server is waited for.
     patient_until: Instant,
     /// What the speaker before this one has kept, until the API server's lists are complete.
     former: Option<Checkpoint>,
     used: bool,
-    /// It came into force, and the API server has not answered since.
+    /// The checkpoint is in force, and the API server has not answered since.
     api_lost: bool,
     pub(super) schedule: Schedule,
     keep: watch::Sender<Option<Checkpoint>>,
@@ -39,8 +38,7 @@ impl Checkpointer {
         }
     }
 
-    /// What has changed about the desired IPs. Lists that are not complete are not considered
-    /// while there is a kept state.
+    /// The changes of the desired IPs. While there is a checkpoint, incomplete lists are ignored.
     fn changes(&mut self, cluster: &mut ClusterState, now: Instant) -> DesiredChanges {
         if !cluster.is_synced()
             && let Some(former) = &self.former
@@ -67,10 +65,9 @@ impl Checkpointer {
         changes
     }
 
-    /// What has changed about the desired IPs; and whether the API server answers, if that has
-    /// changed. It does not from when the kept state comes into force until a list arrives: the
-    /// outage is older than this start. One list is enough, because another may be of no use, as
-    /// a configuration that cannot be read.
+    /// Returns the changes of the desired IPs, and whether the API server answers if that has changed.
+    /// From the first use of the checkpoint until any list arrives, the API server counts as lost. One
+    /// list is enough, because another list may be unusable, such as an unreadable configuration.
     fn update(
         &mut self,
         cluster: &mut ClusterState,
@@ -82,12 +79,12 @@ impl Checkpointer {
         (changes, (is_lost != was_lost).then_some(was_lost))
     }
 
-    /// The kept state, as soon as it is used and until all lists are complete.
+    /// The checkpoint, from its first use until all lists are complete.
     fn in_force(&self) -> Option<&Checkpoint> {
         self.former.as_ref().filter(|_| self.used)
     }
 
-    /// How many seconds old the kept state is, while it is in force.
+    /// The age of the checkpoint in force, in seconds.
     pub(super) fn age(&self) -> Option<u64> {
         let state = self.in_force()?;
         Some(seconds().saturating_sub(state.written))
@@ -107,7 +104,7 @@ impl Checkpointer {
 }
 
 impl Engine {
-    /// Gives the agent what the API server shows, or what was kept.
+    /// Gives the agent what the API server shows, or the checkpoint.
     pub(super) fn sync_cluster(&mut self, now: Instant) {
         let was_in_force = self.checkpoint.in_force().is_some();
         let (changes, answers) = self.checkpoint.update(&mut self.cluster, now);

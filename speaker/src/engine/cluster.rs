@@ -77,7 +77,7 @@ impl ClusterState {
             .collect()
     }
 
-    /// The same of those that have ended, according to their kubelets.
+    /// The gossip addresses of the speakers that have ended, according to their kubelets.
     pub(super) fn ended_speakers(&self) -> BTreeSet<SocketAddr> {
         let running = self.pods.values().filter(|pod| !pod.has_ended);
         let running: BTreeSet<IpAddr> = running.map(|pod| pod.ip).collect();
@@ -86,8 +86,8 @@ impl ClusterState {
         ended
     }
 
-    /// The same of those that run and can be heard. The kubelet of a node that is down reports no
-    /// end.
+    /// The gossip addresses of the speakers that run and should be audible. The kubelet of a dead node
+    /// reports no end.
     pub(super) fn running_speakers(&self) -> BTreeSet<SocketAddr> {
         let is_up = |node: &NodeName| self.policy.eligibility.why_node_goes(node).is_none();
         let pods = self.pods.values().filter(|pod| !pod.has_ended);
@@ -138,7 +138,7 @@ impl ClusterState {
                 self.synced.nodes |= matches!(change, Change::Reset(_));
                 self.policy.eligibility.nodes_changed(change);
             }
-            // They concern the agent or forwarding alone.
+            // These updates concern only the agent or forwarding.
             Update::Access(_)
             | Update::Failing(_)
             | Update::Listed(_)

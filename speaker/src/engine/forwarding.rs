@@ -60,7 +60,7 @@ struct Enabled {
     pauses: Pauses,
     /// The pauses that have broken connections since the last report.
     costly_pauses: Vec<Pause>,
-    /// IPVS works with all rules but those of spread, and makes our probes of the proxy meaningless.
+    /// IPVS works with all rules except spread, and makes our probes of the proxy meaningless.
     uses_ipvs: bool,
 }
 

@@ -89,7 +89,7 @@ impl Engine {
                  with --exclude-interfaces"
             );
         }
-        // The others get what has changed.
+        // Publishes the changes to the peers.
         let keys = vec![
             gossip_keys::links_down(self.links.down()),
             gossip_keys::bond_macs(&self.links.bond_macs),

@@ -1,5 +1,4 @@
-//! The links of this node: those that may carry announcements, and why the others
-//! may not. Pure.
+//! This node's links: which links may carry announcements, and why the other links may not. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,8 +9,8 @@ use ipnet::IpNet;
 use crate::host::interfaces::{Link, Links, Patterns, Unsuitable, flapped, own_networks, suitable};
 use crate::layer2::links::LanLink;
 
-/// The most links that are used, and the most addresses that all of them together are known by:
-/// what the node publishes about them has to fit into one value of gossip.
+/// The most links in use, and the most addresses on all links together. The node's published links must
+/// fit into one gossip value.
 const LINKS: usize = 64;
 const ADDRESSES: usize = 384;
 
@@ -31,7 +30,7 @@ pub(super) struct LocalLinks {
 }
 
 impl LocalLinks {
-    /// None are known yet; those that `exclude` names never count.
+    /// Starts without links. Links that match `exclude` are never used.
     pub(super) const fn new(exclude: Patterns) -> Self {
         Self {
             exclude,
@@ -86,7 +85,7 @@ impl LocalLinks {
         flapped(&before, &self.suitable)
     }
 
-    /// Records why a link has no sockets, or that it has them. Returns true if that is news.
+    /// Records why a link has no sockets, or clears the error. Returns whether anything changed.
     pub(super) fn set_error(&mut self, index: u32, error: Option<&str>) -> bool {
         let is_known = self.suitable.iter().any(|link| link.index == index);
         match error {
@@ -111,7 +110,7 @@ impl LocalLinks {
         &self.down
     }
 
-    /// All links, with why nothing is announced on those that are not in `used`.
+    /// All links, each with the reason if the link is not in `used`.
     pub(super) fn views(&self, used: &[LanLink]) -> Vec<LinkView> {
         let view = |link: &LinkView| {
             let is_used = used.iter().any(|used| used.name == link.name);

@@ -1,6 +1,5 @@
-//! The one task that owns the speaker's state. Everything reaches it as a message;
-//! each message, or a deadline, leads to one turn. The agent, which is pure,
-//! decides what is done and in which order; here are the channels and the clock.
+//! The task that owns the speaker's state. Each message or deadline leads to one turn. The pure agent
+//! decides what to do and in which order; this module has the channels and the clock.
 
 mod checkpoint;
 mod cluster;
@@ -44,8 +43,8 @@ const BATCH: usize = 256;
 /// For how long reports wait at most for IPs that clients cannot reach yet.
 const REPORTS_WAIT: Duration = Duration::from_secs(3);
 
-/// A part that the engine needs stopped by itself. It is better to exit and be
-/// restarted than to answer for IPs without knowing the other owners.
+/// A task that the engine needs has stopped. The speaker then exits, because a restart is safer than
+/// answering for IPs without knowing the other owners.
 #[derive(Debug, Error)]
 pub enum EngineError {
     /// The interfaces are no longer watched.
@@ -58,8 +57,7 @@ pub enum EngineError {
     WireLost,
 }
 
-/// The engine: the agent, the parts that feed it, and those that carry out what
-/// it decides.
+/// The agent, with its inputs and the parts that carry out its decisions.
 pub struct Engine {
     agent: Agent,
     cluster: ClusterState,
@@ -142,8 +140,8 @@ impl Engine {
             .map_or(deadline, |probe| probe.min(deadline))
             .into();
         let leaving = self.agent.state().leaving;
-        // A mute node waits for hellos to be answered until it may answer again itself. Otherwise
-        // they can wait for the next turn.
+        // A mute node needs replies to its hellos before it may answer again. Otherwise the replies can
+        // wait for the next turn.
         let is_mute = self.renewed_until <= Instant::now();
         tokio::select! {
             () = leave.cancelled(), if !leaving => self.leave(),
@@ -170,7 +168,7 @@ impl Engine {
             Some(request) = inputs.state_requests.recv() => self.state_requested(request),
             () = tokio::time::sleep_until(deadline) => {}
         }
-        // Received answers are considered before anybody is judged by their absence.
+        // Reads all received answers before the agent judges a peer by a missing answer.
         while let Ok(answer) = inputs.port_answers.try_recv() {
             self.agent.port_answered(&answer);
         }

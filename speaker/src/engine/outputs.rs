@@ -105,7 +105,7 @@ impl Engine {
         let Some(node) = self.reporter.unheard.node_of(mac, now) else {
             return false;
         };
-        // Whoever has the address of a node that is down is not its speaker.
+        // Another host may have the address of a dead node.
         if self
             .cluster
             .policy
@@ -146,7 +146,7 @@ impl Engine {
         let event = unheard::event(self.reporter.node(), &expected, &heard);
         if let Some(event) = event {
             tracing::warn!(reason = event.reason, "{}", event.note);
-            // Whoever hears others is not the one whose port is closed.
+            // A speaker that hears several peers does not have a closed port itself.
             if heard.len() <= 1 {
                 self.reporter.event(event);
             }

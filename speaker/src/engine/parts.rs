@@ -45,7 +45,6 @@ pub struct Parts {
     pub exclude: Patterns,
     /// Which Nodes may not announce.
     pub node_filter: NodeFilter,
-    /// What is kept from one speaker to the next.
     pub checkpoint: Checkpoints,
     pub metrics: SpeakerMetrics,
     /// Writes Events and status objects.
@@ -53,19 +52,18 @@ pub struct Parts {
     pub guards: Guards,
 }
 
-/// What is kept from one speaker of this node to the next.
+/// The checkpoints that pass from one speaker of this node to the next.
 #[derive(Debug)]
 pub struct Checkpoints {
     /// Until when the API server is waited for.
     pub patient_until: Instant,
-    /// By the one before this.
+    /// The previous speaker's checkpoint.
     pub former: Option<Checkpoint>,
     pub keep: watch::Sender<Option<Checkpoint>>,
 }
 
-/// Conditions of readiness that the engine meets; each is cleared once. If speakers could lose
-/// them again, a fault of the network would make all unready, and a rollout replaces whatever is
-/// unready at once.
+/// The engine's conditions of readiness, which never lapse. Otherwise a network fault would make all
+/// speakers unready, and a rollout would replace them all at once.
 #[derive(Debug)]
 pub struct Guards {
     /// Until another speaker has been heard in gossip, if there is any.

@@ -36,7 +36,7 @@ impl LineLimit {
         allowed
     }
 
-    /// At the end of a second, how many were left out.
+    /// At the end of a second, returns the number of suppressed lines.
     fn end(&mut self, now: Instant) -> Option<u32> {
         self.since.filter(|since| now >= *since + SECOND)?;
         let ended = std::mem::take(self);
@@ -136,7 +136,7 @@ impl Recorder {
         }
     }
 
-    /// Transitions to and from `down` are rare and matter; a lossy LAN causes many of the others.
+    /// Transitions to and from `down` are rare and important. A lossy LAN causes many other transitions.
     fn transition(&self, transition: &Transition) {
         let (peer, cause) = (&transition.peer, transition.cause.label());
         let (from, to) = (transition.from.label(), transition.to.label());

@@ -258,7 +258,7 @@ impl Reporter {
     fn next_ips(&mut self, sources: &ReportSources<'_>, now: Instant) -> Vec<IpAddr> {
         let touched = &mut self.touched.ips;
         if std::mem::take(&mut self.touched.nodes) {
-            // Who reports an IP without candidates, and why there are none.
+            // Chooses the speaker that reports an IP without candidates, and finds the reasons.
             let reasons = sources.reasons(&self.node);
             self.unannounced_ips.members_changed(&reasons);
             touched.extend(self.unannounced_ips.known());
@@ -326,7 +326,7 @@ impl Reporter {
         }
     }
 
-    /// Every speaker notices and logs it; one of them writes the Events.
+    /// Every speaker logs the problem, but only one speaker writes the Events.
     fn report_no_common_node(&mut self, ips: &[IpAddr], sources: &ReportSources<'_>, now: Instant) {
         let cluster = sources.cluster;
         for ip in ips {

@@ -20,8 +20,8 @@ use crate::layer2::liveness::session::Session;
 use crate::layer2::policy::DesiredIp;
 use crate::report::unannounced::ReasonSources;
 
-/// How many IPs are added to the page in one turn: anybody who reaches the port can
-/// request it, and the engine does nothing else meanwhile.
+/// The number of IPs that one turn adds to the page. Any host can request the page, and the engine does
+/// nothing else meanwhile.
 const BATCH: usize = 256;
 
 /// A page that was requested, while it is made.
@@ -41,7 +41,7 @@ impl Engine {
         }
         let state = self.agent.state();
         let ips = state.answering.keys().chain(state.candidates.without());
-        // One that has just lost its endpoints is both.
+        // An IP that has just lost its endpoints is in both lists.
         let ips: BTreeSet<IpAddr> = ips.copied().collect();
         self.page = Some(StatePage {
             request,
@@ -50,7 +50,7 @@ impl Engine {
         });
     }
 
-    /// Adds some IPs to the page that was requested; sends it when it is complete.
+    /// Adds a batch of IPs to the requested page, and sends the page when it is complete.
     pub(super) fn continue_page(&mut self) {
         let Some(mut page) = self.page.take() else {
             return;

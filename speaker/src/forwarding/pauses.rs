@@ -22,7 +22,7 @@ pub(super) struct Observation<'a> {
     /// Identifies one start of the peer's speaker.
     generation: u64,
     is_live: bool,
-    /// It is dead in gossip, or has failed on the LAN.
+    /// The peer is dead in gossip, or has failed on the LAN.
     is_away: bool,
     owns_addresses: bool,
     detect_time: Duration,

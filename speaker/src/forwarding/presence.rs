@@ -15,14 +15,14 @@ pub(super) const SETTLING: Duration = Duration::from_secs(4);
 /// What gossip and the probes on the LAN say about a peer's speaker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Speaker {
-    /// It runs. `is_ready`: so does its forwarder.
+    /// The speaker runs. With `is_ready`, its forwarder runs too.
     Up {
         is_ready: bool,
     },
-    /// It is dead in gossip, but has not failed on the LAN.
+    /// The speaker is dead in gossip, but has not failed on the LAN.
     Unproven,
     Down,
-    /// It said that it stops.
+    /// The speaker has announced that it stops.
     Stopped,
 }
 
@@ -42,7 +42,8 @@ pub(super) enum Presence {
     Joining(Instant),
     /// The peer gets packets, and from this time on new connections too.
     Present(Instant),
-    /// Its speaker has been down since this time, but its kernel may still serve its connections.
+    /// The node's speaker has been down since this time, but the kernel may still serve the node's
+    /// connections.
     Suspect(Instant),
     /// The peer gets no packets. Until `grace_ends`, its own tables hold unknown connections too.
     Absent {

@@ -22,8 +22,8 @@ const HOUSEKEEPING: Duration = Duration::from_secs(5);
 /// chitchat's failure detector only decides whom chitchat forgets. It takes longer gaps for outages.
 const LONGEST_GAP: Duration = Duration::from_secs(10);
 const SAMPLES: usize = 100;
-/// How long dead members are remembered. After half of it digests no longer mention them,
-/// which keeps those short while all speakers are replaced.
+/// How long dead members are remembered. After half of this time, digests omit a dead member, so digests
+/// stay short during a rollout.
 const DEAD_FOR: Duration = Duration::from_secs(600);
 /// The grace period of tombstones. A peer that was cut off for longer gets the full state again.
 pub(super) const DELETED_FOR: Duration = Duration::from_secs(3600);
@@ -122,9 +122,9 @@ impl Cluster {
         async move { watcher.await.map_err(|error| format!("{error:#}")) }
     }
 
-    /// Ends the server and waits for it.
+    /// Stops the server and waits for its end.
     pub(super) async fn stop(&self) {
-        // A failure to request it means that it has ended already.
+        // An error means that the server has already ended.
         let _ = self.server.initiate_shutdown();
         let _ = self.ended().await;
     }

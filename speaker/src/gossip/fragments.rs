@@ -18,7 +18,7 @@ use super::session::HEADER_LEN;
 pub(super) const DATAGRAM_MAX: usize = 1_232;
 const PREFIX_LEN: usize = 6;
 const FRAGMENT_MAX: usize = DATAGRAM_MAX - OVERHEAD - HEADER_LEN - PREFIX_LEN;
-/// Incomplete messages are kept for this many senders at most.
+/// The most senders for which an incomplete message is buffered.
 const INCOMPLETE_MAX: usize = 64;
 
 /// Splits message number `number` into fragments that fit once they are sealed.

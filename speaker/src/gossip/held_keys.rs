@@ -23,7 +23,7 @@ const MOST: usize = 8;
 /// The keys in the Secret, the newest first.
 pub type SecretKeys = Vec<KeyBytes>;
 
-/// The keys of a speaker, the newest first, and those that are no longer in the Secret last.
+/// A speaker's keys, from newest to oldest. Keys that have left the Secret come last.
 #[derive(Default)]
 pub struct HeldKeys(Vec<HeldKey>);
 
@@ -35,8 +35,8 @@ struct HeldKey {
 }
 
 impl HeldKeys {
-    /// Takes the keys that are in the Secret, the newest first. If there are none, those that
-    /// were there stay in use.
+    /// Takes the Secret's keys, the newest first. If the Secret has no key, the earlier keys stay in
+    /// use.
     pub fn read(&mut self, secret: &[KeyBytes], now: Instant) {
         if secret.is_empty() {
             return;
@@ -115,7 +115,7 @@ impl HeldKeys {
     }
 }
 
-/// A speaker that has just started has not published its keys yet; it has those of the Secret.
+/// A speaker that has just started has not published its keys yet, but has the Secret's keys.
 pub(super) fn holds(member: &Member, key: &Key) -> bool {
     let ids = member.state.get(SEALING_KEYS);
     ids.is_none_or(|ids| ids.split(',').any(|id| id == key.id()))

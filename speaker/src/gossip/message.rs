@@ -18,8 +18,8 @@ const PART_MAX: usize = 1_130;
 /// The most parts per exchange, so that duplicates do not swamp a busy receiver.
 const PARTS_MAX: usize = 16;
 
-/// What speakers tell each other. A member opens an exchange with `Syn`; the other one
-/// answers with `SynAck`, and gets an `Ack`.
+/// The messages between speakers. A member opens an exchange with `Syn`; its partner replies with
+/// `SynAck`, and gets an `Ack`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Message {
     /// What the sender has.
@@ -73,9 +73,8 @@ pub(super) struct Change {
 }
 
 impl Message {
-    /// Splits its deltas into parts that fit into one datagram each, in the order in which
-    /// they must be applied. Only a digest or a value that is longer by itself does not
-    /// fit. What is beyond [`PARTS_MAX`] parts is left out.
+    /// Splits the deltas into parts of one datagram each, in the order in which they must be applied.
+    /// Only a single long digest or value exceeds a datagram. Parts beyond [`PARTS_MAX`] are dropped.
     pub(super) fn split(self) -> Vec<Self> {
         let (digest, deltas) = match self {
             Self::SynAck { digest, deltas } => (Some(digest), deltas),

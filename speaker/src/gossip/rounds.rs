@@ -28,8 +28,8 @@ pub struct Partners {
 }
 
 impl Partners {
-    /// Whether new heartbeats can wait for the next round: all nodes are alive, and so many that a look
-    /// at all of them after each message would be most of an idle speaker's work.
+    /// Whether new heartbeats can wait for the next round. That holds if all nodes are alive, and are so
+    /// many that a scan after each message would dominate an idle speaker's work.
     #[must_use]
     pub fn can_wait(&self) -> bool {
         self.members > MESH && self.live.len() + 1 >= self.nodes

@@ -239,10 +239,11 @@ impl Keyring {
         self.send.seal(purpose, plain, nonce)
     }
 
-    /// Opens a datagram and returns the message in it.
+    /// Opens a datagram and returns its message.
     ///
     /// # Errors
-    /// When it was not sealed, whole, with an accepted key for this purpose and cluster.
+    /// When the datagram is damaged, or was not sealed with an accepted key for this purpose and
+    /// cluster.
     pub fn open(&self, purpose: Purpose, datagram: &[u8]) -> Result<Vec<u8>, OpenError> {
         let length = datagram.len();
         if length < OVERHEAD {

@@ -293,7 +293,7 @@ async fn a_newcomer_gets_ten_thousand_claims_also_where_datagrams_are_lost() {
         let b = start_filtered(options("b", interval), Arc::default(), lossy).await;
         meet(&b, &[&a]);
         let view = until(&b, "a", |view| view.members.contains_key("a")).await;
-        // It is not seen before all of it is known.
+        // A member appears only when all its keys are known.
         let of_a = &view.members["a"].state;
         assert!(
             claims()

@@ -188,7 +188,7 @@ impl SealedSocket {
         Ok(false)
     }
 
-    /// Adds the message that a fragment completes, if any, to those that wait.
+    /// Queues the message that a fragment completes, if any.
     fn add(&mut self, from: SocketAddr, fragment: &[u8]) -> Result<(), DropReason> {
         let whole = self.reassembler.add(from, fragment);
         let Some(whole) = whole.map_err(|_| DropReason::Malformed)? else {

@@ -33,7 +33,7 @@ pub struct Link {
     pub loopback: bool,
     /// `IFF_NOARP`: tunnels and the like.
     pub noarp: bool,
-    /// It is a bond or a team, and keeps its carrier while it changes to another cable.
+    /// The link is a bond or a team, and keeps its carrier while it switches to another cable.
     pub bond: bool,
     /// The reverse path filter drops the packets of IPv4 clients on this link.
     pub drops_clients: bool,
@@ -58,7 +58,7 @@ pub enum Unsuitable {
     NoArp,
     #[error("it has no Ethernet address")]
     NotEthernet,
-    /// Frames for it arrive at its master.
+    /// The link is a port, so its frames arrive at its master.
     #[error("it is a port of link {0}")]
     Port(u32),
     #[error("it is down")]
@@ -182,9 +182,8 @@ pub fn active_bond<'a>(links: &'a Links, exclude: &Patterns) -> Option<&'a str> 
 /// Links on which proxies of Services put the IPs of the Services.
 const SERVICE_LINKS: [&str; 2] = ["kube-dummy-if", "kube-ipvs0"];
 
-/// The addresses that this node has itself, whatever the interface and its state, with their
-/// networks; and how many more there are than a node reports. Those that mean something else on
-/// each host do not count.
+/// The node's own addresses with their networks, on all interfaces and in any state, and the number of
+/// addresses beyond the report's limit. Addresses with only local meaning do not count.
 #[must_use]
 pub fn own_networks(links: &Links) -> (BTreeSet<IpNet>, usize) {
     let links = links.values();

@@ -62,8 +62,8 @@ pub enum LinksError {
     Closed,
 }
 
-/// Publishes all links of this node, at first and after each change, until
-/// cancelled. Those that are suitable, and not excluded, are also queried often.
+/// Publishes all links of this node at the start and after each change, until cancelled. Suitable links
+/// that are not excluded are also polled.
 ///
 /// # Errors
 /// When the kernel's events cannot be read; there is no retry here.
@@ -260,8 +260,8 @@ fn set_address(links: &mut Links, message: &AddressMessage, present: bool) {
     }
 }
 
-/// A link-local address may not be used before it is known to be unique (RFC 4862
-/// §5.4). The kernel sends another event when it is.
+/// A link-local address may not be used before duplicate address detection has passed (RFC 4862 §5.4).
+/// The kernel then sends another event.
 fn is_tentative(message: &AddressMessage) -> bool {
     let flags = message.header.flags;
     flags.intersects(AddressHeaderFlags::Tentative | AddressHeaderFlags::Dadfailed)

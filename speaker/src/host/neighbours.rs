@@ -35,7 +35,7 @@ async fn list() -> Option<Vec<(IpAddr, Mac)>> {
     Some(messages?.iter().filter_map(neighbour).collect())
 }
 
-/// A neighbour that does not answer has no hardware address; a group has that of a group.
+/// An unanswered neighbour entry has no hardware address, and a multicast entry has a group address.
 fn neighbour(message: &NeighbourMessage) -> Option<(IpAddr, Mac)> {
     let (mut ip, mut mac) = (None, Mac::ZERO);
     for attribute in &message.attributes {

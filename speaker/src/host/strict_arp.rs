@@ -1,8 +1,7 @@
-//! Whether the kernel's ARP settings suit kube-proxy. Pure.
+//! Checks whether the kernel's ARP settings suit kube-proxy. Pure.
 //!
-//! In IPVS mode kube-proxy puts every external IP on the interface `kube-ipvs0` of
-//! every node. Without strict ARP each of these kernels answers ARP for them, and
-//! every node is an owner.
+//! In IPVS mode, kube-proxy puts every external IP on the interface `kube-ipvs0` of every node. Without
+//! strict ARP, every node's kernel answers ARP for these IPs.
 
 use std::fmt;
 

@@ -1,6 +1,6 @@
-//! EndpointSlices of Services that are not ours. A Service may become ours after its
-//! slices were seen, so they are kept, but a cluster may have tens of thousands: each
-//! is a few short texts, and eight bytes for each node. Pure.
+//! The EndpointSlices of Services that FerroLB does not serve. Such a Service may become a LoadBalancer
+//! later, so we store its slices. A cluster may have tens of thousands, so each slice takes only a few
+//! short strings and eight bytes per node. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -13,11 +13,11 @@ use ferrolb_eligibility::{Endpoint, SliceView};
 pub(super) struct OtherSlices {
     /// By `namespace/slice`.
     slices: BTreeMap<Box<str>, OtherSlice>,
-    /// `namespace/service/slice`, to find those of a Service.
+    /// `namespace/service/slice`, to find the slices of a Service.
     of_services: BTreeSet<Box<str>>,
 }
 
-/// What is kept of one beside its name.
+/// What is stored of a slice besides its name.
 #[derive(Debug)]
 struct OtherSlice {
     service: Box<str>,

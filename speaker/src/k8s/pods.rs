@@ -9,10 +9,10 @@ const CONTAINER: &str = "speaker";
 
 #[derive(Debug, Clone)]
 pub struct SpeakerPod {
-    /// Its address, which is the Node's: it is on the host network.
+    /// The pod is on the host network, so this is the Node's address.
     pub ip: IpAddr,
     pub node: Option<NodeName>,
-    /// Its kubelet reports that the speaker's container does not run.
+    /// The kubelet reports that the speaker's container does not run.
     pub has_ended: bool,
 }
 

@@ -27,7 +27,7 @@ pub enum Update {
     Config(Change<Accepted>),
     /// Whether the API server answers. If it hangs, that shows after a while only.
     Access(bool),
-    /// Whether requests to it fail, which shows at once.
+    /// Whether requests to the API server fail. Unlike a hang, a failure shows at once.
     Failing(bool),
     /// The updates so far include every change of eligibility that the API server had at this time.
     Listed(Instant),

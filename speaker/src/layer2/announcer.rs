@@ -1,11 +1,11 @@
-//! When each owned IP is announced: at once after a takeover, and again with gaps of
-//! more than a second (Linux and many routers ignore a second change of a neighbour entry
-//! within one second). Then, slowly, one after the other in turn. Pure.
+//! Schedules the announcements of owned IPs: at once after a takeover, then with gaps of more than a
+//! second, and then slowly in rotation. Linux and many routers ignore a second change of a neighbour
+//! entry within one second. Pure.
 //!
-//! All announcements of a node share one ceiling, so that taking over a thousand IPs does
-//! not look like a broadcast storm to a switch. Each IP is announced once, in one form, before
-//! any is announced in the other form or again. Of those that wait, the IP that a client asked for
-//! last comes first: it is in use. Otherwise the one without an answer for longest does.
+//! All announcements of a node share one rate limit, so that a takeover of a thousand IPs does not look
+//! like a broadcast storm to a switch. Each IP gets one announcement before any IP gets its second form
+//! or a repeat. The most recently requested IP goes first, because clients use that IP. Otherwise the IP
+//! with the longest outage goes first.
 
 mod defences;
 
@@ -77,12 +77,12 @@ pub struct Announcer {
 /// The place of an IP in the queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Turn {
-    /// It has been announced since it was taken over.
+    /// The IP has been announced since the takeover.
     is_known: bool,
-    /// When a client last asked for it, until it is known.
+    /// When a client last requested the IP. Only requests before the first announcement count.
     requested: Reverse<Option<Instant>>,
     due: Instant,
-    /// Since when nobody has answered for it.
+    /// Since when no node has answered for the IP.
     silent_since: Instant,
     ip: IpAddr,
 }
@@ -123,13 +123,14 @@ impl Announcer {
         }
     }
 
-    /// Starts announcing an IP that was taken over; nobody has answered for it since a moment.
+    /// Starts announcing an IP that was taken over. No node has answered for the IP since
+    /// `silent_since`.
     pub fn start(&mut self, ip: IpAddr, silent_since: Instant, now: Instant) {
         self.begin(ip, false, silent_since, now);
     }
 
-    /// Announces an IP that this node has announced before as if it were new, but after those
-    /// that it takes over. One of these keeps its place until it has been announced.
+    /// Restarts the announcements of an IP that this node already owns, behind the IPs that are being
+    /// taken over. An IP that still waits for its first announcement keeps its place.
     pub fn start_again(&mut self, ip: IpAddr, now: Instant) {
         let plan = self.plans.get(&ip).and_then(Option::as_ref);
         if plan.is_none_or(|plan| plan.turn.is_known) {

@@ -1,5 +1,5 @@
-//! Which nodes can announce each desired IP, and on which of this node's links: policy
-//! combined with the links of all live nodes. Kept up to date IP by IP. Pure.
+//! Combines the policy with the links of all live nodes: which nodes can announce each desired IP, and
+//! on which links this node can. Updated one IP at a time. Pure.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::IpAddr;
@@ -71,7 +71,7 @@ struct Known {
     /// For each subnet of the LAN, whether the IP is on it.
     near: Vec<bool>,
     candidates: Arc<Candidates>,
-    /// The links of each of them on which it can announce, and those of this node.
+    /// The usable links of each candidate, including this node.
     links: BTreeMap<NodeName, Arc<[u32]>>,
     own_links: Option<Arc<[u32]>>,
     /// This node could announce them if there were an endpoint anywhere.
@@ -177,7 +177,7 @@ impl CandidateTable {
         &self.candidates
     }
 
-    /// The links on which this node can announce each of them; none is no entry.
+    /// The links on which this node can announce each IP. An IP without such a link has no entry.
     #[must_use]
     pub fn links(&self) -> &AnsweredOn {
         &self.links
@@ -293,7 +293,7 @@ fn candidates(desired: &DesiredIp, has_link: impl Fn(&NodeName) -> bool) -> Cand
     nodes.collect()
 }
 
-/// A node that is about to go is in reserve: while it is up, it is better than no owner.
+/// A node that is about to leave is in reserve: while that node is up, it is better than no owner.
 fn preference(node: &NodeEligibility) -> Option<Preference> {
     let by_policy = match node.ineligible {
         None if !node.reserve => node.score.into(),

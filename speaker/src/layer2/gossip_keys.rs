@@ -79,7 +79,7 @@ type Keys = BTreeMap<String, String>;
 /// What a member published beside what the election needs.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Peer {
-    /// Its suitable links with carrier.
+    /// The peer's suitable links with carrier.
     pub links: Vec<LanLink>,
     /// How soon it stops answering after a stall.
     pub mute_after: Duration,
@@ -87,33 +87,31 @@ pub struct Peer {
     pub revision: u64,
     /// The nodes that do not answer it on the LAN.
     pub failed: BTreeSet<NodeName>,
-    /// It answers for nodes whose speaker is being restarted.
+    /// The peer answers for nodes whose speaker is restarting.
     pub helps: bool,
     /// The state of its forwarder, if it forwards.
     pub forwarder: Option<Forwarder>,
-    /// It can send new connections around a silent node.
+    /// The peer can send new connections around a silent node.
     pub detours: bool,
-    /// The nodes whose speaker is being restarted according to it, each with the number of
-    /// changes of the claims that are to be kept.
+    /// The nodes that the peer reports as restarting, each with the revision of the claims to preserve.
     pub restarting: BTreeMap<NodeName, u64>,
 }
 
 /// Where a speaker is between its start and its end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stage {
-    /// It does not know yet what there is to own.
+    /// The speaker does not know the desired IPs yet.
     Starting,
-    /// It owns IPs, or can.
+    /// The speaker can own IPs.
     Running,
-    /// It is about to stop, and the next speaker on its node will go on.
+    /// The speaker is about to stop, and the next speaker on its node will continue.
     Restarting,
-    /// It hands its IPs over.
+    /// The speaker is handing its IPs over.
     Draining,
 }
 
-/// The keys about these IPs: for each block the claims and the forced takeovers, and for each IP
-/// a conflict with a foreign host; those that are to be absent have no value. When a node fails,
-/// thousands of IPs change at once.
+/// The keys for these IPs: the claims and forced takeovers of each block, and each IP's conflict with a
+/// foreign host. A key without a value is deleted. When a node fails, thousands of IPs change at once.
 #[must_use]
 pub fn about(ips: &BTreeSet<IpAddr>, election: &Election) -> Vec<KeyChange> {
     let of_block = |block: IpAddr| {
@@ -241,8 +239,8 @@ pub fn links(links: &[LanLink]) -> KeyChange {
     (LINKS.to_owned(), serde_json::to_string(links).ok())
 }
 
-/// This node's links that have addresses and would be suitable, but are down or
-/// without carrier: the others report them as the reason why it does not announce.
+/// This node's links that have addresses and would be suitable, but are down or without carrier. Peers
+/// report these links as the reason why this node does not announce.
 #[must_use]
 pub fn links_down(links: &[LanLink]) -> KeyChange {
     let value = (!links.is_empty()).then(|| serde_json::to_string(links).ok());

@@ -23,9 +23,9 @@ pub struct LanLink {
     /// The kernel's index, meaningful on its own node only.
     pub index: u32,
     pub name: String,
-    /// Its hardware address, by which the node is known on the LAN.
+    /// The hardware address by which the node is known on the LAN.
     pub mac: Mac,
-    /// Its addresses with their prefix lengths.
+    /// The link's addresses with their prefix lengths.
     pub subnets: Vec<IpNet>,
 }
 
@@ -40,7 +40,7 @@ impl LanLink {
         }
     }
 
-    /// Its own IPv4 address on the subnet of `ip`.
+    /// The link's own IPv4 address in the subnet of `ip`.
     #[must_use]
     pub fn address_near(&self, ip: IpAddr) -> Option<Ipv4Addr> {
         let near = self.subnets.iter().filter(|subnet| subnet.contains(&ip));
@@ -55,8 +55,7 @@ impl LanLink {
         self.subnets.iter().map(IpNet::trunc)
     }
 
-    /// Whether the other one is the same, except for its own addresses on the same networks, and how
-    /// many these are.
+    /// Whether two links are equal, apart from their host addresses within the same networks.
     #[must_use]
     pub fn is_like(&self, other: &Self) -> bool {
         let itself = |link: &Self| (link.index, link.mac);
@@ -86,7 +85,7 @@ pub type Lan = BTreeMap<NodeName, Vec<LanLink>>;
 /// Addresses that no node may announce, because of their role on the LAN.
 pub type Reserved = BTreeMap<IpAddr, Ineligible>;
 
-/// These addresses of nodes, and those that hosts on the same networks take for broadcasts.
+/// These addresses of nodes, and the broadcast addresses of their networks.
 #[must_use]
 pub fn reserved<'a>(addresses: impl IntoIterator<Item = (&'a NodeName, IpNet)>) -> Reserved {
     let mut reserved = Reserved::new();
@@ -133,8 +132,8 @@ pub fn links_for<'a>(
     chosen.collect()
 }
 
-/// Why a node whose speaker lives cannot announce `ip` on any of its links, given
-/// those with carrier and those without.
+/// Why a node with a live speaker cannot announce `ip` on any link, given its links with and without
+/// carrier.
 #[must_use]
 pub fn link_reason(
     ip: IpAddr,

@@ -1,5 +1,5 @@
-//! The other speakers, as gossip shows them: read where a view differs from the one
-//! before. A member whose speaker is being restarted counts as it was before. Pure.
+//! The other speakers as gossip shows them. Only the differences between two views are read. A member
+//! whose speaker is restarting keeps its former state. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -22,7 +22,7 @@ pub struct Peers {
     view: Arc<View>,
     /// The members as they were last read.
     read: BTreeMap<NodeName, Arc<Member>>,
-    /// Those whose speaker is being restarted.
+    /// The nodes whose speaker is restarting.
     restarting: BTreeSet<NodeName>,
     members: Members,
     peers: BTreeMap<NodeName, Peer>,
@@ -33,7 +33,7 @@ pub struct Peers {
 pub struct PeerChanges {
     /// The claims on these IPs, or conflicts about them.
     pub ips: BTreeSet<IpAddr>,
-    /// Which nodes can take IPs.
+    /// The set of nodes that can take IPs has changed.
     pub nodes: bool,
     /// The links of live nodes, or the addresses of any node.
     pub links: bool,
@@ -83,8 +83,8 @@ impl Peers {
         changes
     }
 
-    /// A speaker answers on this link that gossip has not shown: it counts as one that is dead
-    /// in gossip, with every link on which it was found.
+    /// A speaker that gossip has not shown answers on this link. That speaker counts as dead in gossip,
+    /// with every link on which it was found.
     pub fn found(&mut self, node: &NodeName, link: &LanLink) -> PeerChanges {
         let mut changes = PeerChanges::default();
         if self.read.contains_key(node) {
@@ -136,8 +136,8 @@ impl Peers {
         self.reporting().flat_map(|peer| peer.restarting.keys())
     }
 
-    /// The last start of a node's speaker that was ready, if it said that it was to be restarted,
-    /// and members reported that which have ended since.
+    /// A node's last ready speaker, if that speaker announced a restart and the members that reported
+    /// the restart have ended since.
     #[must_use]
     pub fn orphaned_restart(&self, node: &NodeName) -> Option<&Arc<Member>> {
         let mut last = self.view.members.get(node)?;
@@ -157,8 +157,8 @@ impl Peers {
         self.reporting().flat_map(|peer| &peer.failed)
     }
 
-    /// The members that report something about others, and speak for themselves: those that only
-    /// count as alive do not. Each turn of the agent looks, so the rest is passed over first.
+    /// The members that report about other nodes, without the members that only count as alive during a
+    /// restart. The agent calls this in every turn, so members without reports are filtered out first.
     fn reporting(&self) -> impl Iterator<Item = &Peer> {
         let speaks = |node: &NodeName| {
             let both = self.view.members.get(node).zip(self.read.get(node));
@@ -170,8 +170,8 @@ impl Peers {
         reporting.map(|(_, peer)| peer)
     }
 
-    /// The claims of the speaker before this one on the same node, if the others have kept
-    /// them for it; none if gossip has not brought all of them yet.
+    /// The claims of this node's previous speaker, if the peers have preserved them; none until gossip
+    /// has delivered all claims.
     #[must_use]
     pub fn kept_claims(&self) -> Option<BTreeMap<IpAddr, Epoch>> {
         let reports = self.reporting();
@@ -197,7 +197,7 @@ impl Peers {
         self.reported_restarts().any(|node| *node == self.me)
     }
 
-    /// The last start of a node's speaker before the present one that was ready.
+    /// A node's last ready speaker before its present speaker.
     #[must_use]
     pub fn former(&self, node: &str) -> Option<&Arc<Member>> {
         let earlier = self.view.former.iter().rev();
@@ -234,13 +234,13 @@ impl Peers {
         &self.view
     }
 
-    /// What the election needs of them.
+    /// What the election needs of the peers.
     #[must_use]
     pub fn members(&self) -> &Members {
         &self.members
     }
 
-    /// What else is known of them.
+    /// Every peer, with the state that the election does not need.
     pub fn iter(&self) -> impl Iterator<Item = (&NodeName, &Peer)> {
         self.peers.iter()
     }
@@ -275,7 +275,7 @@ impl Peers {
         alive.map(|member| member.addr).collect()
     }
 
-    /// The same, with those of members that have been silent for less than `time`.
+    /// Also includes the addresses of members that have been silent for less than `time`.
     #[must_use]
     pub fn addresses_heard(&self, time: Duration, now: Instant) -> BTreeSet<SocketAddr> {
         let lately = |since: Instant| now < since + time;
@@ -354,7 +354,7 @@ impl Peers {
         let promises = before.is_none_or(|before| before.mute_after != peer.mute_after);
         changes.owners |= reports || promises;
         changes.nodes |= before.is_some_and(|before| before.forwarder != peer.forwarder);
-        // Whoever has failed answers for nobody.
+        // A failed peer cannot answer for a restarting speaker.
         changes.nodes |= reports && !self.restarting.is_empty();
         self.members.set(node, state);
         self.peers.insert(node.clone(), peer);

@@ -75,20 +75,20 @@ impl Display for Example {
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Group {
     pub ips: usize,
-    /// The first few of them.
+    /// The first few IPs.
     pub examples: Vec<Example>,
 }
 
 /// The IPs that have not been logged yet.
 #[derive(Debug, Default)]
 pub struct IpWarnings {
-    /// When the first of them came.
+    /// When the first pending warning arrived.
     since: Option<Instant>,
     groups: BTreeMap<Cause, Group>,
 }
 
 impl IpWarnings {
-    /// Something is wrong with one more IP. `example` describes it, if it is to be named.
+    /// Adds a warning about one IP. `example` is called only if the Event will name that IP.
     pub fn add(&mut self, cause: Cause, example: impl FnOnce() -> Example, now: Instant) {
         self.since.get_or_insert(now);
         let group = self.groups.entry(cause).or_default();

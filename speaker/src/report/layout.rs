@@ -10,7 +10,7 @@ use crate::layer2::agent::AgentState;
 use crate::layer2::links::LanLink;
 use crate::layer2::liveness::targets::has_network;
 
-/// This node's links, and those of its peers.
+/// This node's links, and the links of its peers.
 #[derive(Debug)]
 pub struct Layout<'a> {
     pub node: &'a str,

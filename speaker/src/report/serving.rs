@@ -47,7 +47,7 @@ pub struct Serving {
     /// By the name of the status object.
     stages: BTreeMap<String, Box<[(IpAddr, Stage)]>>,
     due: VecDeque<(Instant, IpAddr)>,
-    /// Until the first complete report, the announcements are those of the previous speaker.
+    /// Until the first complete report, the previous speaker's announcements count.
     is_resuming: bool,
 }
 
@@ -64,7 +64,8 @@ impl Serving {
         }
     }
 
-    /// Removes the announcements that are too new, and replaces those with an obstacle by its reason.
+    /// Removes the announcements that are too new, and replaces each announcement that has an obstacle
+    /// by the obstacle's reason.
     pub fn hold_back(
         &mut self,
         changes: &mut L2StatusChanges,

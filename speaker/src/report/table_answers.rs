@@ -85,8 +85,8 @@ mod tests {
 
     const MOMENT: Duration = Duration::from_millis(1);
 
-    /// Whether answers from tables are noticed if node `b` answers a hello, then somebody
-    /// answers in its name, and it is found to have failed, so long after the hello.
+    /// Whether a switch's cached answers are noticed. Node `b` replies to a hello; after `answer`,
+    /// another host answers in the name of `b`; after `failure`, `b` counts as failed.
     fn noticed(answer: Duration, failure: Duration) -> bool {
         let (mut answers, start) = (TableAnswers::default(), Instant::now());
         let b = "b".to_owned();

@@ -12,7 +12,7 @@ use ferrolb_runtime::kube::events::EventNote;
 
 use super::events::node_warning;
 
-/// How long after its own start a speaker waits for the others: all may be starting.
+/// How long a speaker waits for its peers after its own start, since all speakers may be starting.
 const STARTUP_GRACE: Duration = Duration::from_secs(30);
 
 /// The most speakers that are named.

@@ -39,7 +39,7 @@ impl Drop for Busy {
     fn drop(&mut self) {
         self.stop.store(true, Ordering::Relaxed);
         for thread in self.threads.drain(..) {
-            // They cannot panic.
+            // The threads cannot panic.
             let _ = thread.join();
         }
     }

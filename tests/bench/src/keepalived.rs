@@ -88,7 +88,7 @@ impl Node {
 
     /// Lets keepalived take its IP away: killed, it would leave it behind.
     fn leave(&self) -> Result<(), LabError> {
-        // It cannot be greater: see pid_max in proc(5).
+        // A pid always fits: see pid_max in proc(5).
         let pid = Pid::from_raw(i32::try_from(self.keepalived.pid()).unwrap_or(i32::MAX));
         // Gone already is what is wanted.
         let _gone = kill(pid, Signal::SIGTERM);
@@ -125,8 +125,8 @@ fn redirect() -> String {
     )
 }
 
-/// The same on every node: equals that keep what they have. Less than a second
-/// between advertisements needs version 3 of the protocol.
+/// The configuration of every node: equal priorities, without preemption. Advertisements at less than a
+/// second need VRRP version 3.
 fn configuration(every: u32) -> String {
     let version = if every < 1000 { 3 } else { 2 };
     let seconds = f64::from(every) / 1000.0;

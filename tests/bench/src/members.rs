@@ -205,7 +205,7 @@ impl Members<'_> {
     }
 }
 
-/// The address of a member, after those of the lab's own nodes.
+/// A member's address. These addresses follow the addresses of the lab's own nodes.
 fn address(member: u8) -> Result<Ipv4Addr> {
     Ok(Network::Lan.v4(plan::node_host(member + 1)).parse()?)
 }

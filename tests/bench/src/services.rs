@@ -18,13 +18,13 @@ use serde_json::{Value, from_value, json};
 const CONNECTIONS: usize = 8;
 /// The namespace of the Services that are deleted together.
 const BULK: &str = "bulk";
-/// The namespace of those that stay.
+/// The namespace of the Services that are not deleted.
 const KEPT: &str = "kept";
 /// The label of all, with the number of the first Service of their burst.
 const LABEL: &str = "ferrolb-bench-scale";
 
-/// From this number on, Services are hidden from kube-proxy. Here those of all nodes share the
-/// processors, and the rules for thousands of Services keep them busy for minutes.
+/// From this number on, Services are hidden from kube-proxy. All nodes' proxies share the CPUs here, and
+/// would need minutes for thousands of Services.
 const HIDDEN: usize = 1_000;
 /// kube-proxy leaves objects with this label to another proxy.
 const OTHER_PROXY: &str = "service.kubernetes.io/service-proxy-name";

@@ -17,7 +17,7 @@ use crate::{components, ferrolb, run, tools, wait};
 
 /// The address of `config/samples/service-routed.yaml`.
 pub const IP: &str = "10.90.0.1";
-/// The same address, with its HTTP port.
+/// The routed address with its HTTP port.
 pub const HTTP: ([u8; 4], u16) = ([10, 90, 0, 1], 80);
 
 const WORKLOAD: &str = "daemonset/ferrolb-bgp";

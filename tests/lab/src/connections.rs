@@ -24,11 +24,11 @@ const IN_FLIGHT: u64 = 12 << 20;
 /// What a connection does while it is open.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Traffic {
-    /// It sends requests, with this time between them.
+    /// Sends requests with this time between them.
     Requests(Duration),
-    /// It sends nothing until the end.
+    /// Sends nothing until the end.
     Idle,
-    /// It reads a long response, and sends only acknowledgements.
+    /// Reads a long response, and sends only acknowledgements.
     Download,
 }
 
@@ -47,11 +47,11 @@ pub struct Connections {
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Outcome {
-    /// Those that still worked at the end.
+    /// The connections that still worked at the end.
     pub open: usize,
-    /// Those that were reset, or not answered any more.
+    /// The connections that were reset or got no more answers.
     pub broken: usize,
-    /// The longest time that any of those that still worked had waited for an answer.
+    /// The longest wait for an answer on any connection that survived.
     pub longest: Duration,
     /// When the last connection broke.
     pub last_break: Option<Instant>,
@@ -59,7 +59,7 @@ pub struct Outcome {
 
 #[derive(Debug)]
 enum Connection {
-    /// It works, and has waited this long at most.
+    /// The connection works, and this was its longest wait.
     Open(Duration),
     Broken(Instant),
 }
@@ -73,7 +73,7 @@ impl Connections {
         Self::open_with(namespace, to, count, Traffic::BUSY)
     }
 
-    /// The same with other traffic.
+    /// Like [`open`](Self::open), with other traffic.
     ///
     /// # Errors
     /// As [`open`](Self::open).

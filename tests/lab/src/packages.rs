@@ -12,8 +12,8 @@ pub(crate) struct Packages {
 }
 
 impl Packages {
-    /// Those of `go build -v`, which names each one that it compiles. Others were compiled before,
-    /// so this many are left at most.
+    /// Counts the packages that `go build -v` names as it compiles them. Cached packages are not named,
+    /// so `all` is an upper bound.
     pub(crate) fn named(all: usize) -> Self {
         Self {
             all: all.into(),

@@ -17,7 +17,7 @@ const SPEAKERS: [&str; 2] = ["ferrolb-speaker", "speaker"];
 pub enum Pause {
     /// The switch drops its frames, as when a NIC hangs.
     Frames,
-    /// It has no carrier, as while a link negotiates.
+    /// The node has no carrier, as while a link negotiates.
     Carrier,
     /// Its frames are dropped and its processes are frozen, as in a virtual machine's snapshot.
     Machine,

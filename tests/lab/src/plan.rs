@@ -18,7 +18,7 @@ pub const SERVICES_V4: &str = "10.96.0.0/16";
 pub const SERVICES_V6: &str = "fd96::/108";
 /// The API server's cluster address, the first of the range.
 pub const API_SERVICE: &str = "10.96.0.1";
-/// The same in a cluster without IPv4.
+/// The API server's cluster IP in a cluster without IPv4.
 pub const API_SERVICE_V6: &str = "fd96::1";
 pub const PODS_V4: &str = "10.78.0.0/16";
 pub const PODS_V6: &str = "fd78::/16";

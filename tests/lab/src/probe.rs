@@ -134,7 +134,7 @@ impl Probe {
         Self::start_with(namespace, target, Arc::new(http::get))
     }
 
-    /// The same with another exchange than HTTP on each TCP connection.
+    /// Starts a probe that runs `fetch` in place of HTTP on each TCP connection.
     pub fn start_with(namespace: &str, target: Target, fetch: Fetch) -> Result<Self, ProbeError> {
         let stop = Arc::new(AtomicBool::new(false));
         let (sender, responders) = mpsc::channel();

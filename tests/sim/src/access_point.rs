@@ -1,6 +1,6 @@
-//! An access point on the simulated LAN, of the kind that answers for its clients: it learns who
-//! has which address, and takes the sender of a probe, which names no address of its own, for the
-//! owner of the one that it asks for. Also a switch whose table is never corrected.
+//! An access point that answers ARP for its clients, on the simulated LAN. The access point learns
+//! addresses from frames, and mistakes the sender of a probe for the owner of the probed address. Also a
+//! switch whose table is never corrected.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -23,7 +23,7 @@ const STRANGER: Mac = Mac([6, 0, 0, 0, 0, 1]);
 pub(crate) struct AccessPoint {
     /// Where it believes each address to be.
     learned: BTreeMap<IpAddr, Mac>,
-    /// The addresses for which it answers, whoever has them.
+    /// The addresses for which the access point answers, regardless of their real owners.
     table: BTreeMap<IpAddr, Mac>,
 }
 

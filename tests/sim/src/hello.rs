@@ -12,7 +12,7 @@ use crate::world::{Event, World};
 pub(crate) struct Hello {
     pub(crate) form: HelloForm,
     pub(crate) nonce: u64,
-    /// That of the claims of the station that answers.
+    /// The revision of the answering station's claims.
     pub(crate) revision: Option<u64>,
 }
 

@@ -112,7 +112,7 @@ impl Host {
         self.process.as_mut().filter(|_| runs)
     }
 
-    /// The same, to read from.
+    /// The process, if it is awake.
     pub(crate) fn awake_ref(&self) -> Option<&Process> {
         let runs = self.on && self.freeze == Freeze::No;
         self.process.as_ref().filter(|_| runs)

@@ -24,7 +24,7 @@ fn begin(seed: u64, ips: usize) -> World {
     begin_with(seed, ips, false)
 }
 
-/// The same, whose speakers even out the spread or do not.
+/// Like `begin`, with or without rebalancing.
 fn begin_with(seed: u64, ips: usize, rebalance: bool) -> World {
     let stations = 3 + usize::try_from(seed % 8).unwrap_or(0);
     let size = Size {

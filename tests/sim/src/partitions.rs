@@ -236,7 +236,7 @@ fn a_node_that_was_cut_off_alone_leaves_each_ip_to_its_owner_when_it_is_back() {
     });
 }
 
-/// It announces what it has taken several times, also just when it is back.
+/// The node announces its takeovers several times, also just after its return.
 #[test]
 fn no_ip_moves_however_long_a_node_is_cut_off() {
     on_seeds(2, |seed| {

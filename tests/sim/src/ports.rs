@@ -126,9 +126,9 @@ fn set_port(world: &mut World, station: usize, works: bool) {
     world.apply(Fault::Rx(station, works));
 }
 
-/// The port of the first IP's owner is dead until a second successor would have acted, too; returns
-/// that station. Since it is back, each node asks those that show whether its link works at the same
-/// moment of each second, last half a second ago.
+/// Cuts the port of the first IP's owner until a second successor would have acted, and returns that
+/// station. After the port's return, all nodes probe their witnesses at the same point of each second,
+/// last half a second ago.
 fn owner_is_cut_off(world: &mut World) -> usize {
     let owner = world.owners(world.ips[0])[0];
     set_port(world, owner, false);
@@ -160,7 +160,7 @@ fn an_owner_is_replaced_as_soon_in_a_cluster_of_thirty_nodes_as_in_one_of_three(
 fn a_successor_whose_own_port_has_just_died_takes_nothing_also_when_it_works_again() {
     on_seeds(4, |seed| {
         let mut world = World::settled(10, 1, seed);
-        // Whoever has lost the IP comes first when it is lost again.
+        // The node that has lost the IP is the first successor in the next failure.
         let successor = owner_is_cut_off(&mut world);
         let (from, owner) = (world.now, world.owners(world.ips[0])[0]);
         set_port(&mut world, successor, false);

@@ -33,7 +33,7 @@ pub(crate) fn on_seeds(seeds: u64, run: impl Fn(u64) -> Result<(), String>) {
     }
 }
 
-/// The same on all processors. Each of them goes on until it finds a failure.
+/// Runs the seeds on all CPUs. Each thread continues until it finds a failure.
 pub(crate) fn on_many_seeds(seeds: u64, run: impl Fn(u64) -> Result<(), String> + Sync) {
     let threads = available_parallelism().map_or(1, usize::from);
     let threads = u64::try_from(threads).unwrap_or(1);

@@ -142,7 +142,8 @@ fn a_speaker_that_is_replaced_together_with_all_that_watch_it_keeps_its_ips() {
     });
 }
 
-/// The one that is left was started after the first had ended, and has only heard of that.
+/// The remaining speaker started after the first speaker had ended, and knows of that end only from
+/// gossip.
 #[test]
 fn a_speaker_that_returns_after_all_others_were_replaced_keeps_its_ips() {
     on_seeds(6, |seed| {
@@ -156,7 +157,7 @@ fn a_speaker_that_returns_after_all_others_were_replaced_keeps_its_ips() {
             (Duration::ZERO, Fault::Stop(first)),
             (pause, Fault::Stop(second)),
             (pause * 2, Fault::Start(second)),
-            // It waits two seconds for the first.
+            // The third speaker waits two seconds for the first.
             (pause * 10, Fault::Stop(third)),
             (pause * 12, Fault::Start(first)),
             (pause * 12, Fault::Start(third)),
@@ -268,7 +269,7 @@ fn what_a_speaker_reported_before_it_ended_protects_no_dead_machine() {
             its.is_subset(&taken),
             "an IP stays on a dead machine",
         )?;
-        // It may also have answered for its neighbour, whose next helper has to be told.
+        // The speaker may also have been its neighbour's helper, and gossip must reach the next helper.
         within(&world, GOSSIP, ONE + MISSED)
     });
 }
@@ -314,7 +315,7 @@ fn a_speaker_that_returns_while_it_is_replaced_leaves_one_owner() {
             world.each_has_owners(1),
             "an IP has no owner, or two",
         )?;
-        // It may be replaced at the very moment at which it returns.
+        // The speaker may be replaced at the very moment of its return.
         within(&world, ONE + RESTART_LIMIT, ONE)
     });
 }
@@ -347,7 +348,7 @@ fn a_machine_that_is_rebooted_within_seconds_is_replaced_and_takes_nothing_back(
     });
 }
 
-/// It cannot know whether it was cut off from them, so that its claims on their IPs yield.
+/// A rebooted node cannot know whether it was cut off from its peers, so its claims on their IPs yield.
 #[test]
 fn machines_that_are_rebooted_together_take_nothing_back_from_the_one_that_is_left() {
     on_seeds(6, |seed| {

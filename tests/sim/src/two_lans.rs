@@ -44,7 +44,7 @@ struct Site {
     nodes: Vec<Node>,
     /// Ports that pass nothing, and when they last changed.
     dead: (BTreeSet<Port>, Instant),
-    /// Those that drop plain hellos, and whether they drop those in ARP, too.
+    /// The ports that drop plain hellos, and whether they also drop hellos in ARP.
     without_hellos: BTreeSet<Port>,
     drop_arp_hellos: bool,
     /// How often a hello or its answer is lost.

@@ -186,7 +186,7 @@ impl World {
         Self::settled_as(Size::of(stations, ips), seed)
     }
 
-    /// The same with other settings.
+    /// A settled world with other settings.
     pub(crate) fn settled_as(size: Size, seed: u64) -> Self {
         let mut world = Self::new(size, seed);
         world.settle();

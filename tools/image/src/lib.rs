@@ -218,7 +218,7 @@ fn replace(out: &Path, bytes: &[u8]) -> io::Result<()> {
     std::fs::create_dir_all(folder)?;
     let mut file = tempfile::NamedTempFile::new_in(folder)?;
     file.write_all(bytes)?;
-    // Who builds an image is often root, and who uses it is not.
+    // Root often builds an image that another user loads.
     file.as_file()
         .set_permissions(Permissions::from_mode(0o644))?;
     file.persist(out)?;

@@ -1,5 +1,5 @@
-//! The programs of this workspace that go into images: their names, the images that have
-//! them, the cargo command that builds them, and where it puts them. Starts nothing.
+//! The programs that go into images: their names, their images, the cargo command that builds them, and
+//! their paths. Starts no process.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -82,7 +82,7 @@ pub enum Image {
 }
 
 impl Image {
-    /// Its name without the registry.
+    /// The name without the registry.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -111,7 +111,7 @@ impl Image {
         }
     }
 
-    /// Its name and tag, as in the manifests.
+    /// The name and tag, as in the manifests.
     #[must_use]
     pub fn reference(self) -> String {
         let version = env!("CARGO_PKG_VERSION");
@@ -178,8 +178,8 @@ pub fn build_command(products: &[Product], triple: &str, profile: Profile) -> Co
     command
 }
 
-/// The same for the programs that users install: with the commit in them, and without
-/// any path of this machine, so that the same sources give the same bytes everywhere.
+/// The command for the programs that users install. These programs contain the commit but no path of the
+/// build machine, so the same sources give the same bytes everywhere.
 #[must_use]
 pub fn dist_command(triple: &str, commit: Option<&str>, cargo_home: &Path) -> Command {
     let products = [Image::Ferrolb.products(), Image::Bgp.products()].concat();

@@ -101,8 +101,8 @@ fn assemble_bgp(architecture: Architecture, commit: Option<&str>) -> Result<Path
     Ok(archive)
 }
 
-/// Builds the image and that of the sample workload for this machine as quickly as the lab
-/// does; returns one path a line.
+/// Builds the product's image and the sample workload's image for this machine, as quickly as the lab
+/// does. Returns one path a line.
 pub(crate) fn build_quickly() -> Result<String> {
     let version = Command::new("rustc")
         .args(["--version", "--verbose"])

@@ -358,7 +358,7 @@ fn only_an_object_left_behind_is_deleted_after_a_while() {
     assert_eq!(deleted, ["n2-gone", "n2-web", "n3-web"]);
     world.pass(60);
     assert_eq!(world.background.len(), 3, "once while the deletion takes");
-    // One that could not be deleted is tried again, not at once.
+    // A failed deletion is retried after a pause.
     for write in std::mem::take(&mut world.background) {
         world.controller.background_ended(&write, false);
     }

@@ -167,7 +167,7 @@ fn hosts_that_claim_all_addresses_leave_no_service_without_one() {
     world.create("next");
     world.rest();
     assert_eq!(world.status("next"), ["10.0.0.1"]);
-    // Speakers test it, too, before they announce it.
+    // Speakers also probe the next address before they announce that address.
     conflict(&mut world, "next", "10.0.0.1");
     world.rest();
     assert_eq!(world.status("next"), ["10.0.0.1"]);

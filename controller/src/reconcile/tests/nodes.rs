@@ -1,5 +1,5 @@
-//! What Nodes that are not Ready mean for the condition `Announced`, and what those name as their
-//! own that somebody may have stolen.
+//! What Nodes that are not Ready mean for the condition `Announced`, and the addresses that a
+//! compromised Node reports as its own.
 
 use ferrolb_core::ineligible::{Ineligible, Unannounced};
 

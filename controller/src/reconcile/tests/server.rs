@@ -117,7 +117,7 @@ impl World {
         self.list_nodes();
     }
 
-    /// The Nodes are listed, those that are Ready.
+    /// Lists the Ready Nodes.
     pub(super) fn install_nodes(&mut self, ready: &[&str]) {
         self.ready = ready.iter().map(|name| (*name).to_owned()).collect();
         self.list_nodes();

@@ -135,7 +135,7 @@ fn check(world: &World) {
     }
 }
 
-/// The addresses of each namespace; one that is shared counts once.
+/// Checks the number of addresses of each namespace. A shared address counts once.
 fn check_quota(world: &World) {
     for namespace in ["x", "y", "z"] {
         let views = world.services.values();

@@ -8,7 +8,6 @@ use serde::{Serialize, Serializer};
 use super::PoolSelection;
 use crate::selector::LabelSelector;
 
-/// The BGP configuration.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Bgp {
     #[serde(rename = "bgpPeers", skip_serializing_if = "Vec::is_empty")]
@@ -141,7 +140,7 @@ pub enum Neighbour {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct SecretName {
     pub name: String,
-    /// Its namespace; none means FerroLB's own.
+    /// None means FerroLB's own namespace.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub namespace: Option<String>,
 }
@@ -165,7 +164,7 @@ pub struct BgpAdvertisement {
     pub name: String,
     /// `aggregationLength` (default 32): length of the IPv4 prefixes announced.
     pub aggregation_length: u8,
-    /// `aggregationLengthV6` (default 128): the same for IPv6.
+    /// `aggregationLengthV6` (default 128).
     pub aggregation_length_v6: u8,
     /// `localPref` (default 0).
     pub local_pref: u32,

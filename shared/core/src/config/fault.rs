@@ -48,12 +48,10 @@ pub(super) struct Findings {
 }
 
 impl Findings {
-    /// Adds a fault.
     pub(super) fn fault(&mut self, path: impl Into<String>, problem: impl Into<String>) {
         self.faults.add(path, problem);
     }
 
-    /// Adds a warning.
     pub(super) fn warn(&mut self, path: impl Into<String>, problem: impl Into<String>) {
         self.warnings.push(Warning::new(path, problem));
     }
@@ -80,13 +78,11 @@ impl Faults {
         self.0.iter()
     }
 
-    /// How many there are.
     #[must_use]
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// Whether there is none.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()

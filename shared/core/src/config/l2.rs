@@ -28,7 +28,7 @@ pub struct L2Advertisement {
     /// `serviceSelectors`: Services that are announced; empty means all.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub service_selectors: Vec<LabelSelector>,
-    /// `preferredNodeSelectors`: nodes preferred among those that may announce.
+    /// `preferredNodeSelectors`: preferences among the nodes that may announce.
     #[serde(
         rename = "preferredNodeSelectors",
         skip_serializing_if = "Vec::is_empty"

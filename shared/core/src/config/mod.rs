@@ -35,12 +35,11 @@ pub use write::write;
 
 use serde::Serialize;
 
-/// A valid configuration.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Config {
-    /// The pools: those of the text in their order there, then those of objects by
-    /// name. Earlier pools are tried first.
+    /// The pools of the text in their order, then the pools of objects by name. Earlier pools are tried
+    /// first.
     pub pools: Vec<Pool>,
     /// The layer 2 advertisements, in the same order. If the sources define no
     /// advertisement of any kind, there is one named [`IMPLIED_ADVERTISEMENT`]
@@ -78,9 +77,9 @@ impl Config {
         load(&sources).map(|loaded| loaded.config)
     }
 
-    /// Reads what a controller has accepted and [`write()`] has written. Both programs are
-    /// upgraded one after the other, so a field of a newer version is passed over, unless the text
-    /// says that it has a newer format.
+    /// Reads what a controller has accepted and [`write()`] has written. Controller and speakers are
+    /// upgraded one after the other, so a field of a newer version is ignored, unless the text declares
+    /// a newer format.
     ///
     /// # Errors
     /// All faults, not only the first.

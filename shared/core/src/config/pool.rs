@@ -16,8 +16,7 @@ use crate::selector::{LabelSelector, Labels, any_matches};
 pub struct Pool {
     /// `name`: unique, not empty.
     pub name: String,
-    /// `labels` (for an object: those of its metadata), matched by the selectors of
-    /// advertisements.
+    /// `labels` (of an object: `metadata.labels`), which the selectors of advertisements match.
     #[serde(skip_serializing_if = "Labels::is_empty")]
     pub labels: Labels,
     /// `addresses`: at least one; no overlap within or between pools; earlier
@@ -31,9 +30,8 @@ pub struct Pool {
     /// or .255 are skipped, for old equipment that treats them as broadcasts.
     #[serde(rename = "avoidBuggyIPs")]
     pub avoid_buggy_ips: bool,
-    /// `serviceAllocation`: which Services may use the pool. A pool with this
-    /// field is pinned: it is tried before the general pools and is not one of
-    /// them.
+    /// `serviceAllocation`: which Services may use the pool. This field makes the pool a pinned pool,
+    /// which is tried before the general pools.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub service_allocation: Option<ServiceAllocation>,
 }

@@ -19,9 +19,7 @@ pub struct Sources {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Object {
     pub kind: Kind,
-    /// `metadata.name`.
     pub name: String,
-    /// `metadata.labels`.
     pub labels: Labels,
     /// `spec` as received from the API server; null if absent.
     pub spec: Value,
@@ -30,16 +28,12 @@ pub struct Object {
 /// The kinds that make up a configuration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Kind {
-    /// Addresses to assign.
     IpAddressPool,
-    /// Announcement on the LAN.
     L2Advertisement,
-    /// Announcement by BGP.
     BgpAdvertisement,
     BgpPeer,
     /// Failure detection for BGP sessions.
     BfdProfile,
-    /// Names of BGP communities.
     Community,
 }
 

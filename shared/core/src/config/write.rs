@@ -9,8 +9,7 @@ const HEADER: &str =
 # overwritten: edit the ConfigMap or the objects that it was made from.
 ";
 
-/// Where the text has the number of its format. It is a comment, because the first release accepts no
-/// unknown field.
+/// Precedes the number of the text's format. This is a comment, because 0.1.0 accepts no unknown field.
 const FORMAT: &str = "# format: ";
 /// The present one. Readers pass over fields that they do not know; where that would be wrong, the
 /// next format begins.

@@ -1,8 +1,8 @@
-//! Who may read a page that names Services and addresses: whoever is on the same host, as
-//! `kubectl port-forward` is, and accounts that Kubernetes allows to `get` its path.
+//! Controls access to pages that name Services and addresses. Allowed are clients on the same host, such
+//! as `kubectl port-forward`, and accounts that Kubernetes allows to `get` the page's path.
 //!
-//! The port is not encrypted. So only tokens for the audience [`AUDIENCE`] count: who
-//! overhears one can read the page, and do nothing else with it.
+//! The port is not encrypted, so only tokens for the audience [`AUDIENCE`] count. An eavesdropper can
+//! use such a token only to read the page.
 
 use std::collections::VecDeque;
 use std::net::IpAddr;
@@ -24,7 +24,7 @@ pub const AUDIENCE: &str = "ferrolb";
 
 /// How long an answer of the API server counts.
 const LIFETIME: Duration = Duration::from_secs(10);
-/// The longest wait for it.
+/// The longest wait for the API server's review.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// How many answers are remembered.
 const REMEMBERED: usize = 16;
@@ -81,7 +81,7 @@ impl Access {
         }
     }
 
-    /// One question is put at a time; the others wait for it, and may know the answer then.
+    /// Only one review runs at a time. Other requests wait, and may then find their answer in the cache.
     async fn answer(&self, token: &str, path: &'static str) -> AccessDecision {
         let mut answers = self.answers.lock().await;
         answers

@@ -1,5 +1,5 @@
-//! A page rendered at most once in its lifetime, whoever requests it: what
-//! strangers request costs the engine the same as one client's requests.
+//! Caches a rendered page for a fixed time, so that many clients cost the engine no more than one
+//! client.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -29,8 +29,8 @@ impl Cached {
         }
     }
 
-    /// The text: the last one, or the one being rendered, or a new one. All
-    /// requests share its bytes.
+    /// Returns the cached text, waits for a rendering in progress, or starts a rendering. All requests
+    /// share the bytes.
     pub(super) async fn get(&self) -> Option<Bytes> {
         self.text().await
     }

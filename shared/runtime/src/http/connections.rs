@@ -43,8 +43,8 @@ impl Connections {
         }
     }
 
-    /// Serves a connection from this address. If too many are open, another one
-    /// is closed for it.
+    /// Serves a connection from this address. If too many connections are open, closes another
+    /// connection first.
     pub(super) fn add(
         &mut self,
         peer: IpAddr,
@@ -62,7 +62,7 @@ impl Connections {
         self.open.push((source(peer), self.tasks.spawn(serve)));
     }
 
-    /// Waits for those that are open, then closes what is left.
+    /// Waits for the open connections, and closes the remaining ones after `within`.
     pub(super) async fn finish(mut self, within: Duration) {
         let all = async { while self.tasks.join_next().await.is_some() {} };
         let _left = tokio::time::timeout(within, all).await;
@@ -79,9 +79,9 @@ fn source(peer: IpAddr) -> IpAddr {
     }
 }
 
-/// Which connection to close, given their sources from the oldest to the newest:
-/// the oldest of the source that has most. So a host that holds many cannot
-/// interrupt a slow download of another one.
+/// Chooses the connection to close: the oldest connection of the source that has the most. `sources` is
+/// ordered from oldest to newest. So a host with many connections cannot interrupt another host's slow
+/// download.
 fn to_drop(sources: impl Iterator<Item = IpAddr>) -> Option<usize> {
     let mut counts: BTreeMap<IpAddr, (usize, usize)> = BTreeMap::new();
     for (index, source) in sources.enumerate() {

@@ -1,19 +1,15 @@
-//! The HTTP listeners of both programs: one for everybody, one for the kubelet.
+//! The HTTP listeners of the programs: a public listener, and a listener for the kubelet.
 //!
-//! `/livez` returns 200 while the process and its runtime respond; `/readyz`
-//! returns 200 once every condition in [`Readiness`] is met, else 503 with those
-//! missing. `/metrics` and `/state` are rendered at most once per `cache`
-//! lifetime, however many request them. `/state` names Services of all tenants, so not
-//! everybody may read it (`access`).
+//! `/livez` returns 200 while the process and its runtime respond. `/readyz` returns 200 once every
+//! condition in [`Readiness`] is met, and otherwise 503 with the missing conditions. `/metrics` and
+//! `/state` are rendered at most once per `cache` lifetime. `/state` names Services of all tenants, so
+//! `access` restricts its readers.
 //!
-//! **Why two.** Every host that reaches the node can fill `--http-listen`. If the
-//! kubelet's probes went there, filling it would make the kubelet kill the
-//! program. So the probes have a listener of their own on loopback. The speaker
-//! is on the host network: the kubelet reaches that listener by an `httpGet` with
-//! `host: 127.0.0.1`, as it probes the control plane's static pods, which costs
-//! no process start on each node every second. The controller has a network
-//! namespace of its own, which the kubelet only enters by `exec`: there the
-//! program requests the page itself (`--probe`, [`probe`]).
+//! Every host that reaches the node can exhaust the connections of `--http-listen`. If the kubelet's
+//! probes used that listener, the kubelet would then kill the program. So the probes have their own
+//! listener on loopback. The speaker is on the host network, so the kubelet uses an `httpGet` with
+//! `host: 127.0.0.1`, which starts no process. The controller has its own network namespace, so the
+//! kubelet uses `exec`, and the program requests the page itself (`--probe`, [`probe`]).
 
 pub mod access;
 mod cache;
@@ -55,7 +51,7 @@ use server::{Peer, Server};
 /// Connections open at once to the public listener, which a few scrapers and
 /// people share.
 const PUBLIC_CONNECTIONS: usize = 64;
-/// The same for the listener of the probes.
+/// The most open connections of the probes' listener.
 const PROBE_CONNECTIONS: usize = 16;
 /// How old `/state` may be. The engine renders it, so not more often than this.
 const STATE_LIFETIME: Duration = Duration::from_secs(1);
@@ -111,7 +107,7 @@ pub fn start(
     Ok(())
 }
 
-/// The public server and that of the probes.
+/// The public server and the probes' server.
 fn servers(args: &CommonArgs, pages: Pages) -> Result<(Server, Server), HttpError> {
     let public = bind("--http-listen", args.http_listen)?;
     let probes = bind("--probe-listen", args.probe_listen)?;
@@ -189,7 +185,7 @@ struct Page {
     content_type: &'static str,
     text: Cached,
     excerpts: Option<Excerpts>,
-    /// Everybody may without it.
+    /// None for a public page.
     access: Option<Arc<Access>>,
 }
 

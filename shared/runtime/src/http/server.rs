@@ -33,8 +33,8 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(300);
 /// The least that hyper allows; longer headers are refused.
 const BUFFER: usize = 8 << 10;
-/// Connections accepted per [`PACE`]. Accepting is cheap, but a flood of it
-/// would take the processor that the engine needs.
+/// Connections accepted per [`PACE`]. A flood of connections would otherwise take the CPU from the
+/// engine.
 const BATCH: u32 = 8;
 const PACE: Duration = Duration::from_millis(1);
 /// The pause after the system refused to accept, for example for lack of

@@ -1,7 +1,5 @@
-//! Which objects of a watch are kept where tenants decide how many there are. All of them,
-//! up to a limit on the bytes that they take together; beyond it the namespace that takes
-//! most has to do without some of its own. So no tenant exhausts the memory, and none takes
-//! the room of others. Pure.
+//! The memory budget of a watch whose objects tenants create. Beyond the budget, objects of the largest
+//! namespace are evicted. So no tenant can exhaust the memory or displace another tenant. Pure.
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -9,12 +7,12 @@ use std::sync::Arc;
 
 use ferrolb_core::key::ObjectKey;
 
-/// The objects that are kept.
+/// The sizes of the admitted objects.
 #[derive(Debug, Default)]
 pub(super) struct MemoryBudget {
     namespaces: BTreeMap<Arc<str>, Share>,
     taken: usize,
-    /// The others: hashes of their names, and the bytes that each would take.
+    /// The hashes of the evicted objects' keys, and their sizes.
     evicted: BTreeMap<u64, usize>,
 }
 
@@ -26,7 +24,7 @@ struct Share {
 }
 
 impl MemoryBudget {
-    /// Keeps an object of this size; those that have to go for it, which may be itself.
+    /// Admits an object of this size. Returns the evicted objects, which may include the new object.
     pub(super) fn put(&mut self, key: &ObjectKey, size: usize, limit: usize) -> Vec<ObjectKey> {
         self.remove(key);
         let share = self.namespaces.entry(key.namespace.clone()).or_default();
@@ -52,7 +50,7 @@ impl MemoryBudget {
         }
     }
 
-    /// How many objects are left out.
+    /// The number of evicted objects.
     pub(super) fn evicted(&self) -> usize {
         self.evicted.len()
     }
@@ -64,16 +62,15 @@ impl MemoryBudget {
         largest.map(|(name, _)| &**name).unwrap_or_default()
     }
 
-    /// Whether there is room again for objects that are left out: for all and some more, or a
-    /// quarter of the limit. So nobody causes one list after the other by a few objects that
-    /// come and go.
+    /// Whether to list the evicted objects again: all of them fit with a margin, or a quarter of the
+    /// budget is free. The margin keeps a few short-lived objects from causing one list after another.
     pub(super) fn is_free_again(&self, limit: usize) -> bool {
         let all = self.taken + self.evicted.values().sum::<usize>();
         let is_free = all <= limit - limit / 16 || self.taken <= limit - limit / 4;
         is_free && !self.evicted.is_empty()
     }
 
-    /// The last by name of the largest namespace, so that all speakers do without the same.
+    /// Evicts the largest namespace's last object by name, so that all speakers evict the same objects.
     fn evict_one(&mut self, limit: usize) -> Option<ObjectKey> {
         if self.taken <= limit {
             return None;

@@ -22,7 +22,6 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
 /// Why there is no client.
 #[derive(Debug, Error)]
 pub enum ClientError {
-    /// Neither a kubeconfig nor a service account is there.
     #[error(
         "found neither a service account (is automountServiceAccountToken off?) nor a kubeconfig: {0}"
     )]

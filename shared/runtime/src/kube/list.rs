@@ -64,7 +64,7 @@ struct ListHead {
     metadata: ListMeta,
 }
 
-/// Lists the selected objects once, each cut down by `view`. Objects without a view are left out.
+/// Lists the selected objects once, and reduces each with `view`. Skips objects without a view.
 ///
 /// # Errors
 /// When a request fails; nothing is retried.

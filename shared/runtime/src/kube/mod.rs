@@ -1,6 +1,5 @@
-//! How both programs talk to the API server: a client, discovery, watches
-//! reduced to three verbs, and Events. An API server that refuses connections is
-//! waited for; it is never a reason to exit.
+//! How the programs talk to the API server: a client, discovery, watches reduced to three verbs, and
+//! Events. The programs wait for an unreachable API server, and never exit because of it.
 
 mod budget;
 mod client;

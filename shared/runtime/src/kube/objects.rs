@@ -130,12 +130,12 @@ pub struct EndpointSlice {
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Endpoint {
-    /// Its node; one outside of the cluster has none.
+    /// None for an endpoint outside of the cluster.
     pub node_name: Option<String>,
     /// Whether it can be used.
     #[serde(default)]
     pub conditions: EndpointConditions,
-    /// Its pod; an endpoint that was entered by hand may have none.
+    /// A manually entered endpoint may have no pod.
     pub target_ref: Option<TargetRef>,
 }
 
@@ -156,7 +156,7 @@ pub struct AddressSlice {
 pub struct AddressEndpoint {
     /// IP addresses, or names in a slice of type `FQDN`.
     pub addresses: Vec<String>,
-    /// Its node; one outside of the cluster has none.
+    /// None for an endpoint outside of the cluster.
     pub node_name: Option<String>,
     /// Whether it can be used.
     pub conditions: EndpointConditions,

@@ -27,22 +27,22 @@ impl Selection {
         Self::default()
     }
 
-    /// Only those with these labels.
+    /// Selects objects by label.
     #[must_use]
     pub fn labels(mut self, selector: &str) -> Self {
         self.labels = Some(selector.to_owned());
         self
     }
 
-    /// Only those with these fields.
+    /// Selects objects by field.
     #[must_use]
     pub fn fields(mut self, selector: &str) -> Self {
         self.fields = Some(selector.to_owned());
         self
     }
 
-    /// Only those with these fields where the API server can select by them. An
-    /// older one sends all objects, so the consumer has to look at the fields too.
+    /// Selects objects by field if the API server supports these fields. An older server sends all
+    /// objects, so the consumer must check the fields too.
     #[must_use]
     pub fn fields_if_supported(mut self, selector: &str) -> Self {
         self.narrower = Some(selector.to_owned());

@@ -1,6 +1,5 @@
-//! Metadata cut down while it is parsed. Tenants decide how large labels, annotations and
-//! managed fields are, so what nobody reads is skipped instead of allocated, and the rest has
-//! a limit. Pure.
+//! Trims metadata during parsing. Tenants decide the size of labels, annotations and managed fields, so
+//! the parser skips what we do not read, and limits the rest. Pure.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -28,9 +27,8 @@ const OTHER_PROVIDERS: [&str; 4] = [
     "purelb.io/",
 ];
 
-/// Reads `metadata` with what FerroLB needs of it: of the annotations only those
-/// for load balancers, of the managed fields only who wrote the addresses of a
-/// Service's status, and neither owners nor finalizers.
+/// Reads the parts of `metadata` that FerroLB needs: the annotations for load balancers, and the field
+/// manager of a Service's addresses. Skips owners and finalizers.
 ///
 /// # Errors
 /// When the text is not an object's metadata.

@@ -1,10 +1,8 @@
-//! A watch reduced to three verbs on plain values: apply, delete, and reset (after a
-//! list). Trouble with the API server is logged once per outage and retried with
-//! backoff; consumers only see objects.
+//! A watch reduced to three verbs on plain values: apply, delete, and reset (after a list). Errors are
+//! logged once per outage and retried with backoff; consumers see only objects.
 //!
-//! This is not the watcher of kube-runtime, because that one has a page of a list in
-//! memory three times, waits for it without a limit, and does not say when a quiet
-//! watch was last answered.
+//! kube-runtime's watcher does not fit: that watcher holds three copies of a list's page in memory,
+//! waits for a page without a timeout, and does not report when a quiet watch was last answered.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -54,22 +52,22 @@ pub fn object_key<K: Resource>(object: &K) -> ObjectKey {
     ObjectKey::new(object.namespace().unwrap_or_default(), object.name_any())
 }
 
-/// The most that a consumer keeps of objects that tenants write, or nodes that may be stolen.
-/// Beyond it, those of whoever takes most do not exist for the consumer.
+/// The memory budget for objects that tenants or compromised nodes can write. Beyond the budget, the
+/// consumer does not see some objects of the largest owner.
 #[derive(Debug, Clone)]
 pub struct Limit<V> {
-    /// The bytes that all of them may take.
+    /// The budget for all objects together.
     pub bytes: usize,
-    /// The bytes that one of them takes.
+    /// The size of one object.
     pub size: fn(&V) -> usize,
     /// Replaces the namespace in the key of an object, where that does not tell who wrote it.
     pub owner: fn(ObjectKey) -> ObjectKey,
-    /// Shows how many are left out.
+    /// The number of evicted objects.
     pub evicted: IntGauge,
 }
 
 impl<V> Limit<V> {
-    /// Keeps an object; those that have to go for it, which may be itself.
+    /// Returns the evicted objects, which may include the new object.
     fn admit(&self, budget: &mut MemoryBudget, key: &ObjectKey, view: &V) -> Vec<ObjectKey> {
         budget.put(key, (self.size)(view), self.bytes)
     }
@@ -235,7 +233,7 @@ where
         Ok((all.into_values().collect(), version))
     }
 
-    /// Shows how many objects are left out, and logs when that begins.
+    /// Updates the metric of evicted objects, and logs the first eviction.
     fn show_evicted(&mut self) {
         let Some(limit) = &self.limit else {
             return;

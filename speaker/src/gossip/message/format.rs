@@ -17,7 +17,7 @@ const UNPACKED_MAX: usize = 1 << 18;
 const BLOCK_MAX: usize = u16::MAX as usize;
 /// Versions and heartbeats grow by one, so a higher value is bogus and could overflow.
 const NUMBER_MAX: u64 = 1 << 48;
-/// What precedes a message that is compressed, and one that is not.
+/// The first byte of a compressed message, and of a plain message.
 const COMPRESSED: u8 = 1;
 const PLAIN: u8 = 0;
 /// zstd's quickest ordinary level.

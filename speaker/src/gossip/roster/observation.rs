@@ -31,6 +31,6 @@ pub struct Observation {
     pub scheduled_for_deletion: bool,
     /// A digest has shown a newer version of the member's keys.
     pub behind: bool,
-    /// Its keys; left out where the roster knows this version.
+    /// The member's keys; `None` if the roster has this version.
     pub state: Option<BTreeMap<String, String>>,
 }

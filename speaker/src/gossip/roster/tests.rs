@@ -133,7 +133,7 @@ fn a_member_that_was_cut_off_lives_again_once_its_new_keys_are_here() {
     (back.behind, back.version) = (false, (0, 2));
     let view = roster.update(vec![back.clone()], now).unwrap();
     assert_eq!(shown(&view, "b"), (1, true));
-    // One that lives publishes all the time.
+    // A live member publishes all the time.
     back.behind = true;
     assert!(roster.update(vec![back], now).is_none());
 }

@@ -56,7 +56,7 @@ async fn a_replayed_datagram_introduces_nobody_and_gets_no_answer() {
         }
     };
     timeout(DEADLINE, dropped).await.unwrap();
-    // Whoever sends it is not the speaker that made it.
+    // The sender of the copy is not the speaker that sealed the datagram.
     let answer = recorder.try_recv_from(&mut [0; 2_000]);
     assert_eq!(answer.unwrap_err().kind(), ErrorKind::WouldBlock);
     assert_eq!(living(&b.view().borrow()), ["b"]);
@@ -131,7 +131,7 @@ async fn keys_are_rotated_and_replaced_without_losing_a_member() {
             tokio::time::sleep(Duration::from_millis(300)).await;
         }
     }
-    // One that starts now has the last key alone.
+    // A speaker that starts now has only the last key.
     let (d, _secret) = follower("d", &[3]).await;
     meet(&d, &[&a]);
     until(&d, "all", |view| living(view) == ["a", "b", "c", "d"]).await;

@@ -96,7 +96,7 @@ fn a_service_that_becomes_ours_brings_its_slices() {
     let mut relay = listed();
     let update = || Update::Service(Apply(service("api")));
     assert_eq!(told(&mut relay, update()), ["slice api-1", "service api"]);
-    // And one that no longer is ours can come back.
+    // A Service that is no longer ours can come back.
     let gone = Update::Service(Delete(key("api")));
     assert_eq!(told(&mut relay, gone), ["no service api"]);
     let changed = Update::Slice(Apply(slice("api-1", "api", &["c"])));

@@ -47,7 +47,7 @@ impl Agent {
         }
     }
 
-    /// These are the suitable links with carrier.
+    /// Replaces the suitable links with carrier.
     pub fn links_changed(&mut self, links: Vec<LanLink>, now: Instant) {
         let live = self.peers.live_addresses();
         let heard = self.peers.addresses_heard(REPORTED_WITHIN, now);

@@ -20,9 +20,9 @@ const HELPER_LIMIT: Duration = Duration::from_millis(500);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Leaving {
-    /// Its IPs stay for the next speaker on this node.
+    /// The IPs stay for the next speaker on this node.
     ToRestart,
-    /// Its IPs are handed over.
+    /// The IPs are handed over.
     ForGood,
 }
 

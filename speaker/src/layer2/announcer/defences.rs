@@ -20,8 +20,8 @@ pub(super) struct Defences {
     ips: BTreeMap<IpAddr, Defence>,
 }
 
-/// What is left to be sent for an IP. It is kept for a gap after its last announcement, so that the
-/// next one waits for so long.
+/// The remaining defences of an IP. The entry stays for one gap after the last announcement, which
+/// delays the next defence by that gap.
 #[derive(Debug)]
 struct Defence {
     /// The forms that are left of this announcement.

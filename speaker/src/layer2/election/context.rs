@@ -76,7 +76,7 @@ pub(super) struct Rival {
     pub(super) outranks: bool,
     /// In our view of the API server, the peer may own the IP.
     pub(super) is_candidate: bool,
-    /// That view is at least this new.
+    /// The rival's view of the API server is at least this new.
     pub(super) listed_at: Option<Instant>,
     /// The peer itself reports that it is leaving or isolated, or outdated while we are not.
     pub(super) steps_down: bool,
@@ -101,7 +101,7 @@ pub(super) enum ClaimSource {
         node: NodeName,
         /// The peer is down on the LAN too, so another host uses its MAC address.
         failed: bool,
-        /// The peer is the one that has to withdraw.
+        /// The peer must withdraw, not this node.
         yields: bool,
         /// Gossip knows the peer, and may shortly settle who withdraws.
         may_return: bool,

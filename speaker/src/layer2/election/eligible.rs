@@ -10,7 +10,7 @@ use ferrolb_core::key::NodeName;
 use super::inputs::tier;
 use super::{Candidates, ElectionInput, Preference, Reachability};
 
-/// The most sets that are kept.
+/// The most cached sets.
 const SETS: usize = 1024;
 
 /// The nodes that may take an IP, each with its preference.

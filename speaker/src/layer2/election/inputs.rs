@@ -27,8 +27,7 @@ pub(super) fn tier(preference: Preference) -> Preference {
     preference.min(LAST)
 }
 
-/// The nodes that may announce an IP. Many IPs have the same ones, and share
-/// one map of them.
+/// The nodes that may announce an IP. IPs with the same candidates share one map.
 pub type Candidates = BTreeMap<NodeName, Preference>;
 
 /// Whether a peer replies on the LAN, in the terms of neighbour unreachability detection (RFC 4861
@@ -193,9 +192,9 @@ pub struct Timing {
     pub probes_at_once: usize,
     /// The shortest time between the starts of two probes.
     pub probe_gap: Duration,
-    /// A forced takeover within this time after the previous one is in quick succession.
-    /// After [`FLAP_LIMIT`] of them the IP stays where it is for `suppress_time`:
-    /// on a partitioned LAN with working gossip it would otherwise flap indefinitely.
+    /// A forced takeover within this time of the previous one counts as a flap. After [`FLAP_LIMIT`]
+    /// flaps, the IP stays with its owner for `suppress_time`. On a partitioned LAN with working gossip,
+    /// the IP would otherwise flap indefinitely.
     pub flap_window: Duration,
     /// How long flap damping keeps an IP in place.
     pub suppress_time: Duration,
@@ -203,8 +202,8 @@ pub struct Timing {
     pub stabilization_window: Duration,
     /// The gap between two preemptions.
     pub rebalance_interval: Duration,
-    /// Whether IPs are taken from nodes that hold more than others. Each move breaks
-    /// established connections, so it is off unless an administrator wants it.
+    /// Whether IPs are taken from nodes that hold more than their share. Without forwarding each move
+    /// breaks connections, so this is off by default.
     pub rebalance: bool,
 }
 

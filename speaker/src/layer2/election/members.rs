@@ -12,11 +12,10 @@ use super::rank::rank;
 /// Counts the owners an IP has had; the claim with the highest epoch wins.
 pub type Epoch = u64;
 
-/// The epoch of a claim that loses against that of any owner; the first owner of an IP has 1.
+/// The epoch of a claim that loses against any owner's claim. The first owner of an IP has epoch 1.
 pub(super) const YIELDING: Epoch = 0;
 
-/// What one member of the gossip cluster published about itself. Its claims are kept by
-/// IP, in [`Members`].
+/// What one gossip member has published about itself. [`Members`] stores the claims by IP.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct MemberState {
     /// Identifies one start of the peer's speaker.

@@ -73,8 +73,8 @@ impl Orphans {
         self.0.get(&ip)?.eligible.get(node).copied()
     }
 
-    /// Determines the position of node `me` for each IP; returns those for which it has
-    /// changed. Each IP adds to the load of its first successor.
+    /// Determines the position of node `me` for each IP, and returns the IPs whose position has changed.
+    /// Each IP adds to the load of its first successor.
     pub(super) fn arrange(&mut self, me: &str, mut loads: Loads) -> Vec<IpAddr> {
         let groups = self.groups(me, &mut loads);
         let mut held: Vec<usize> = loads.0.into_values().collect();

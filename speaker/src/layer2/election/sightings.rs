@@ -10,7 +10,8 @@ use super::context::ClaimSource;
 use super::{Action, Election, LanState, Members, Reachability, YIELDING, rank};
 
 impl Election {
-    /// Another host answered for an IP, announced it, or probes it while we do.
+    /// Another host has answered for an IP, has announced the IP, or probes the IP at the same time as
+    /// we do.
     pub fn claim_seen(
         &mut self,
         ip: IpAddr,

@@ -30,8 +30,7 @@ pub struct WireCounters {
     /// Neighbour discovery, for IPv6.
     pub ndp: FrameCounters,
     pub hello: HelloCounters,
-    /// Claims of other hosts that were not reported to the engine because there were
-    /// too many of them.
+    /// Foreign hosts' claims that were dropped by the rate limit before they reached the engine.
     pub claims_thinned: Counter,
     /// Reports that the engine had no room for.
     pub reports_dropped: Counter,

@@ -1,6 +1,5 @@
-//! The port by which the others learn that this speaker has ended although its node lives:
-//! the kernel refuses connections to it then. It accepts every connection and resets it at
-//! once; no data is exchanged.
+//! The TCP port that shows peers that this speaker has ended while its node lives: the kernel then
+//! refuses connections. The speaker accepts every connection and resets it at once, without any data.
 
 use std::io::{self, ErrorKind};
 use std::net::{Ipv6Addr, SocketAddr};
@@ -40,8 +39,8 @@ pub async fn serve(port: TcpListener, cancel: CancellationToken) {
         loop {
             let pause = match port.accept().await {
                 Ok((connection, _)) => {
-                    // Otherwise the kernel keeps it, at this program's expense, until the other
-                    // side confirms its end, and whoever wants to fill the memory does not.
+                    // After a normal close, the kernel would keep the socket at our expense until the
+                    // client confirms, which an attacker never does.
                     let _ = connection.set_zero_linger();
                     PACE
                 }
@@ -77,7 +76,7 @@ impl PortChecks {
             let state = match connected {
                 Ok(Ok(_)) => PortState::Listening,
                 Ok(Err(error)) => match error.kind() {
-                    // It was open already.
+                    // The connection was accepted before the reset.
                     ErrorKind::ConnectionReset => PortState::Listening,
                     ErrorKind::ConnectionRefused => PortState::Closed,
                     _ => return,
@@ -140,7 +139,7 @@ mod tests {
         let (begun, cancel) = (Instant::now(), CancellationToken::new());
         let serving = tokio::spawn(serve(port, cancel.clone()));
         for mut connection in connections {
-            // One that is closed in the usual way can be read to its end.
+            // After a normal close, the read would return the end of the stream.
             let error = connection.read(&mut [0]).await.unwrap_err();
             assert_eq!(error.kind(), ErrorKind::ConnectionReset);
         }

@@ -13,7 +13,7 @@ pub(super) enum Protocol {
 }
 
 impl Protocol {
-    /// Those of which every link has a socket.
+    /// Every link has a socket for each of these protocols.
     pub(super) const ALL: [Self; 4] = [
         Self::Discovery(Family::V4),
         Self::Discovery(Family::V6),
@@ -21,7 +21,7 @@ impl Protocol {
         Self::Hello(HelloForm::Arp),
     ];
 
-    /// Its EtherType (`linux/if_ether.h`).
+    /// The EtherType (`linux/if_ether.h`).
     pub(super) const fn ethertype(self) -> u16 {
         match self {
             Self::Discovery(Family::V4) => 0x0806,

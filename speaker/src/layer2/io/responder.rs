@@ -127,9 +127,9 @@ impl Wire {
         Arc::clone(&self.0.shared.counters)
     }
 
-    /// Sets all links to listen on: sockets of others are closed, and those of a
-    /// link whose hardware address changed are reopened. Returns at once;
-    /// `LinkOpened` or `LinkFailed` follows for each new one.
+    /// Sets the links to listen on. Closes the sockets of all other links, and reopens a link whose
+    /// hardware address has changed. Returns at once; `LinkOpened` or `LinkFailed` follows for each new
+    /// link.
     pub fn set_links(&self, links: Vec<Link>) {
         self.0.command(|commands| commands.links = Some(links));
     }
@@ -173,9 +173,8 @@ impl Wire {
         self.0.shared.tables.last_resolver(ip)
     }
 
-    /// Sets all networks of the pools. The kernel then drops frames to a group that
-    /// concern no address in them. Until they are known, or if there are none, it lets
-    /// all pass.
+    /// Sets the networks of the pools. The kernel then drops broadcast and multicast frames about other
+    /// addresses. Without known networks, the kernel passes all frames.
     pub fn set_networks(&self, networks: Vec<IpNet>) {
         let networks = Networks::new(networks);
         self.0
@@ -227,8 +226,8 @@ impl Wire {
         self.0.shared.send_hello(link, mac, request)
     }
 
-    /// Ends the thread and waits for it; no answers afterwards. Other clones
-    /// become useless.
+    /// Ends the thread and waits for its end. No request is answered afterwards, and other clones of the
+    /// handle have no effect.
     pub fn stop(self) {
         self.0.stop();
     }

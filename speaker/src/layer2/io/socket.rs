@@ -48,7 +48,7 @@ pub enum SocketError {
     /// The link went away before the socket was bound.
     #[error("link {name} (index {index}) no longer exists")]
     Gone {
-        /// Its name when it was last seen.
+        /// The link's last known name.
         name: String,
         index: u32,
     },
@@ -78,7 +78,7 @@ pub(super) struct LinkSocket {
     mac: Mac,
     protocol: Protocol,
     socket: Socket,
-    /// Frames lost so far because nobody read them in time, as the kernel counts.
+    /// The kernel's count of frames that were lost because the socket's buffer was full.
     overflowed: AtomicU32,
 }
 
@@ -90,7 +90,7 @@ pub(super) struct Received<'a> {
     pub(super) lost: u32,
 }
 
-/// Room to read one frame after the other.
+/// A reusable buffer for one frame.
 #[derive(Debug)]
 pub(super) struct Buffer {
     frame: [u8; FRAME_ROOM],
@@ -130,8 +130,8 @@ impl LinkSocket {
             socket: packet_socket(protocol)?,
             overflowed: AtomicU32::new(0),
         };
-        // Best effort: a smaller buffer only loses frames sooner in a burst, and
-        // without the count nobody knows.
+        // Best effort: a smaller buffer only loses frames sooner in a burst, and the count is only a
+        // diagnostic.
         let _ = this.socket.set_recv_buffer_size(RECEIVE_BUFFER);
         let _ = setsockopt(&this.socket, RxqOvfl, &1);
         this.socket

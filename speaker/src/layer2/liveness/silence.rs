@@ -30,7 +30,7 @@ pub enum KernelProbe {
     Request(Adjacency),
 }
 
-/// Which dead peers a node probes. It reports only those whose watcher it is.
+/// Which dead peers a node probes. A node reports only the peers that it watches.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Coverage {
     /// The peers whose watcher it is.

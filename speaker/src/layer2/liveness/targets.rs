@@ -143,7 +143,7 @@ pub fn choose_targets(me: &NodeName, peers: &Peers, own_links: &[LanLink], lan: 
     }
     targets.sort_by_cached_key(|(node, target)| {
         let owns_none = peers.members().held(node) == 0;
-        // A peer with a dead port has lost its IPs, but we must keep probing it to keep it down.
+        // A peer with a dead port has lost its IPs, but only further probes keep that peer down.
         let urgency = (target.role, !reported.contains(node), owns_none);
         (urgency, Reverse(pair_rank(node, me)))
     });

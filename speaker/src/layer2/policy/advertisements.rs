@@ -97,8 +97,8 @@ impl Advertisement {
         }
     }
 
-    /// Adds the nodes that it selects for a Service to those that others select:
-    /// interfaces are united, scores summed.
+    /// Adds the nodes that this advertisement selects for a Service to the nodes of other
+    /// advertisements. Interfaces are united, and scores are summed.
     fn add<'a>(
         &'a self,
         labels: &Labels,

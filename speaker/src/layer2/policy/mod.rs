@@ -78,7 +78,7 @@ impl Policy {
         ranges.flat_map(IpRange::networks).collect()
     }
 
-    /// Brings the desired IPs up to date, and returns those that have changed.
+    /// Updates the desired IPs, and returns the changed IPs.
     pub fn update(&mut self, now: Instant) -> Vec<(IpAddr, Option<Arc<DesiredIp>>)> {
         let stale = self.eligibility.take_stale();
         let mut ips = stale.ips;
@@ -115,7 +115,7 @@ impl Policy {
             self.desired.remove(&ip);
             return Some((ip, None));
         };
-        // Most IPs are like the one before, and share its memory.
+        // Most IPs have the same nodes as the previous IP, and share its allocation.
         if *self.last != after {
             self.last = Arc::new(after);
         }

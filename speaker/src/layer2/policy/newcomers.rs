@@ -23,9 +23,9 @@ pub(super) struct Newcomers {
 }
 
 impl Newcomers {
-    /// An IP was desired like `before`, and is now like `after`. Holds the newcomers in reserve
-    /// for the time `lag`. The nodes of a new Service are equal, and whoever has to serve
-    /// without the others is no newcomer any more, so that nothing moves when the time is up.
+    /// Holds an IP's new nodes in reserve for the time `lag`; the IP changes from `before` to `after`. A
+    /// new Service has no newcomers. A node that must serve alone stops being a newcomer, so that
+    /// nothing moves when the time is up.
     pub(super) fn hold(
         &mut self,
         ip: IpAddr,

@@ -12,13 +12,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::host::interfaces::Patterns;
 
-/// The interfaces on which a node may announce an IP: those that every one of
-/// the lists names; without a list all suitable ones.
+/// The interfaces on which a node may announce an IP. An interface must match every list; without a
+/// list, all suitable interfaces count.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Interfaces(Vec<Patterns>);
 
 impl Interfaces {
-    /// Those that the patterns match.
+    /// The interfaces that the patterns match.
     #[must_use]
     pub fn named(patterns: Patterns) -> Self {
         Self(vec![patterns])
@@ -35,7 +35,7 @@ impl Interfaces {
         self.0.iter().any(|list| list.contains(name))
     }
 
-    /// Those of both, for Services that share an IP.
+    /// The intersection, for Services that share an IP.
     fn and(mut self, other: &Self) -> Self {
         for list in &other.0 {
             if !self.0.contains(list) {
@@ -51,12 +51,12 @@ impl Interfaces {
 pub struct NodeEligibility {
     /// The interfaces on which it may announce.
     pub interfaces: Interfaces,
-    /// How much it is preferred: the sum of the weights that match it.
+    /// The sum of the weights of the preferences that match the node.
     pub score: u32,
     /// Why it may not announce the IP now.
     pub ineligible: Option<Ineligible>,
-    /// It announces the IP only while no other node can: its endpoints are about to end,
-    /// kube-proxy may not know them yet, or the Service avoids the node.
+    /// The node announces the IP only while no other node can: its endpoints are terminating, kube-proxy
+    /// may not know them yet, or the Service avoids the node.
     #[serde(skip)]
     pub reserve: bool,
     /// How far the node is trusted to forward traffic.
@@ -105,8 +105,8 @@ pub type DesiredIps = BTreeMap<IpAddr, Arc<DesiredIp>>;
 pub struct DesiredIp {
     /// The nodes that the advertisements select.
     pub nodes: EligibilityByNode,
-    /// No node is eligible for all Services that share the IP and have an eligible node.
-    /// Those may announce it that are eligible for the most of them.
+    /// No node is eligible for all the Services on the IP that have an eligible node. The nodes that are
+    /// eligible for the most Services may announce the IP.
     pub no_common_node: bool,
     /// How the nodes share new connections, if a Service asks for that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -114,8 +114,8 @@ pub struct DesiredIp {
 }
 
 impl DesiredIp {
-    /// Services that share an IP have one owner, which serves all of them if any node can.
-    /// What one Service lacks never takes the IP from the others.
+    /// Services that share an IP have one owner, which serves all these Services if any node can. A
+    /// Service without an eligible node never takes the IP from the other Services.
     pub(super) fn shared(services: Vec<EligibilityByNode>) -> Self {
         let (served, others): (Vec<_>, Vec<_>) = services.into_iter().partition(has_eligible);
         let (drained, unserved): (Vec<_>, Vec<_>) = others.into_iter().partition(has_serving);
@@ -142,7 +142,7 @@ impl DesiredIp {
         reason == Some(&Ineligible::NoEndpoint) && self.serving().next().is_none()
     }
 
-    /// The nodes that serve it, including those that are being drained.
+    /// The nodes that serve the IP, including draining nodes.
     pub(super) fn serving(&self) -> impl Iterator<Item = &NodeName> {
         let serving = self.nodes.iter().filter(|(_, node)| node.can_serve());
         serving.map(|(node, _)| node)
@@ -153,7 +153,7 @@ fn has_eligible(nodes: &EligibilityByNode) -> bool {
     nodes.values().any(|node| node.ineligible.is_none())
 }
 
-/// Whether any node serves it, be it one that is being drained.
+/// Whether any node serves the IP, even a draining node.
 fn has_serving(nodes: &EligibilityByNode) -> bool {
     nodes.values().any(NodeEligibility::can_serve)
 }

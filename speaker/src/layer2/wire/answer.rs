@@ -1,4 +1,4 @@
-//! Which request gets an answer, and which one. Pure.
+//! Decides which requests get an answer, and builds the answer. Pure.
 
 use std::net::IpAddr;
 
@@ -7,9 +7,9 @@ use super::frame::{Frame, is_for};
 use super::ndp::{Message, NdpFrame};
 use ferrolb_core::mac::Mac;
 
-/// The answer to `frame`, received on a link with the address `link_mac`, if it
-/// gets one. `mac_of` gives the hardware address at which an IP is on that link, if this
-/// node answers for it: usually `link_mac`, or that of an owner on whose behalf it does.
+/// The answer to `frame`, if any. The frame arrived on a link with the address `link_mac`. `mac_of`
+/// gives the hardware address with which this node answers for an IP on that link: usually `link_mac`,
+/// or the owner's address while this node is a helper.
 #[must_use]
 pub fn answer(
     frame: &Frame,
@@ -27,9 +27,8 @@ pub fn answer(
     }
 }
 
-/// Probes (RFC 5227 §1.1) are answered like any request, and so are claims of
-/// other hosts in request form: whoever tests an address must learn that it is
-/// in use.
+/// Probes (RFC 5227 §1.1) and other hosts' claims in request form are answered like any request. A host
+/// that probes an address must learn that the address is in use.
 fn arp(
     frame: &ArpFrame,
     link_mac: Mac,

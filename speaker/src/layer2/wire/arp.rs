@@ -20,7 +20,6 @@ const OPERATION_REPLY: u16 = 2;
 /// The `ar$op` field of RFC 826.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Operation {
-    /// Who has the target address?
     Request,
     /// The sender has the sender address.
     Reply,
@@ -40,7 +39,7 @@ pub struct ArpFrame {
     pub sender_ip: Ipv4Addr,
     /// Hardware address of the target; without meaning in a request.
     pub target_mac: Mac,
-    /// The requested IPv4 address; in a reply that of the receiver.
+    /// The requested IPv4 address; in a reply, the receiver's address.
     pub target_ip: Ipv4Addr,
 }
 

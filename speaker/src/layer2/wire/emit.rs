@@ -1,11 +1,9 @@
-//! The bytes of the frames that we send, put together with pnet's packet types.
-//! Pure. The only file that names pnet.
+//! Builds the frames that we send, with pnet's packet types. Pure. No other file uses pnet.
 //!
-//! pnet knows the layout of Ethernet, ARP, IPv6 and ICMPv6 headers and the
-//! ICMPv6 checksum, so fields are set by name and not by offset. It does not read
-//! what others send: its readers trust length fields (that of an NDP option
-//! overflows from 32 on), while our parsers in `arp` and `ndp` check every byte.
-//! Nor does it list interfaces: `host::links` has to follow their changes.
+//! pnet knows the layout of Ethernet, ARP, IPv6 and ICMPv6 headers and the ICMPv6 checksum, so fields
+//! are set by name and not by offset. We do not parse with pnet: its readers trust length fields, and an
+//! NDP option's length overflows from 32 on. Our parsers in `arp` and `ndp` check every byte. We do not
+//! list interfaces with pnet either, because `host::links` must watch their changes.
 
 use std::net::Ipv6Addr;
 

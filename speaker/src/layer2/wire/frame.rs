@@ -16,7 +16,7 @@ use ferrolb_core::mac::Mac;
 pub struct Sender {
     /// The link's hardware address.
     pub mac: Mac,
-    /// The link-local IPv6 address of the link, if it has one that is not tentative.
+    /// The link's link-local IPv6 address, unless that address is missing or tentative.
     pub link_local: Option<Ipv6Addr>,
 }
 
@@ -32,7 +32,7 @@ pub enum FrameKind {
     Gratuitous,
     /// A test whether the address is free: duplicate-address detection, IPv6.
     DadProbe,
-    /// The same for IPv4: an ARP probe. Some hosts ask for any address in this form.
+    /// An ARP probe. Some hosts request every address in this form.
     ArpProbe,
 }
 
@@ -227,7 +227,7 @@ impl Frame {
         }
     }
 
-    /// The address that its sender has, or wants to have, and what the frame is to it.
+    /// The address that the sender has or wants, and the kind of the frame.
     #[must_use]
     pub fn claim(&self) -> (IpAddr, FrameKind) {
         match self {
@@ -266,8 +266,8 @@ pub const fn group_of(ip: IpAddr) -> Option<Ipv6Addr> {
     }
 }
 
-/// Whether a frame to `eth_dst` is meant for the link `mac` as owner of `target`:
-/// sent to it, to all, or to the group of the target.
+/// Whether a frame to `eth_dst` is meant for the link `mac` as owner of `target`. The destination must
+/// be that link, the broadcast address, or the target's multicast group.
 pub(super) fn is_for(eth_dst: Mac, mac: Mac, target: IpAddr) -> bool {
     let group = group_of(target).map(group_mac);
     eth_dst == mac || eth_dst == Mac::BROADCAST || Some(eth_dst) == group

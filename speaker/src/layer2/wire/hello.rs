@@ -34,9 +34,9 @@ use super::bytes::{ETHERNET_LEN, at};
 pub const TYPE_HELLO: u16 = 0x88b5;
 /// The `ar$op` of a hello in ARP: `OP_EXP1`.
 pub const OPERATION_HELLO: u8 = 24;
-/// Its fields before the addresses: Ethernet, IPv4, their lengths, and the operation.
+/// The ARP header before the addresses: Ethernet, IPv4, their lengths, and the operation.
 const ARP_HEAD: [u8; 8] = [0, 1, 8, 0, 6, 4, 0, OPERATION_HELLO];
-/// In place of a name: whoever has the hardware address shall answer.
+/// Replaces a node's name to address any speaker that has the destination MAC address.
 pub const ANYONE: &str = "*";
 /// The longest name of a Node (RFC 1123 subdomain), in bytes.
 const NAME_MAX: usize = 253;
@@ -151,7 +151,6 @@ pub enum HelloError {
 /// The frame around a sealed message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct HelloFrame<'a> {
-    /// Which kind of frame it is.
     pub form: HelloForm,
     /// Source in the Ethernet header.
     pub eth_src: Mac,
@@ -233,7 +232,7 @@ impl Hello {
     /// The message to seal.
     ///
     /// # Errors
-    /// When one of the names is not that of a Node.
+    /// When a name is not a valid Node name.
     pub fn encode(&self) -> Result<Vec<u8>, HelloError> {
         let (kind, revision) = match self.kind {
             HelloKind::Request => (REQUEST, 0),

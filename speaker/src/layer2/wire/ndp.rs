@@ -48,7 +48,6 @@ pub const fn group_mac(group: Ipv6Addr) -> Mac {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Message {
-    /// Who has the target?
     Solicitation {
         /// Hardware address of the sender, if given.
         source_mac: Option<Mac>,
@@ -114,16 +113,15 @@ impl NdpFrame {
         Self::request(ip, mac, link_local, group_mac(solicited_node(ip)))
     }
 
-    /// A solicitation for `ip` that does not claim it.
+    /// A solicitation for `ip` that does not claim the address.
     ///
-    /// It is sent from our link-local address if there is one: the answer then
-    /// comes to us alone, and neighbours learn only our link-local address.
-    /// Without one it has the form of a duplicate-address probe (RFC 4862
-    /// §5.4.2): neighbours learn nothing, but the answer goes to all.
+    /// The source is our link-local address if we have one. The answer is then unicast, and neighbours
+    /// learn only our link-local address. Otherwise the solicitation has the form of a duplicate-address
+    /// probe (RFC 4862 §5.4.2): neighbours learn nothing, but the answer is multicast.
     ///
-    /// The IPv6 destination is the group even if the frame goes to one host (RFC
-    /// 6085): a node that forwards packets would pass on one that is addressed to
-    /// an external IP, since none of its interfaces has that IP.
+    /// The IPv6 destination is the group even if the frame goes to one host (RFC 6085). No interface has
+    /// an external IP, so a node that routes packets would forward a solicitation that is addressed to
+    /// that IP.
     #[must_use]
     pub const fn request(
         ip: Ipv6Addr,
@@ -183,8 +181,8 @@ impl NdpFrame {
         }
     }
 
-    /// The hardware address of the sender: the one in the option, if it is a unicast
-    /// address, else the source of the Ethernet header.
+    /// The sender's hardware address: from the option if that is a unicast address, and otherwise from
+    /// the Ethernet header.
     #[must_use]
     pub fn sender(&self) -> Mac {
         let (Message::Solicitation { source_mac: given }

@@ -11,13 +11,13 @@ pub struct Rate {
     pub burst: u32,
 }
 
-/// How much of a limit is used up. One instant suffices (generic cell rate algorithm,
-/// ITU-T I.371): when all of it is available again.
+/// The used part of a rate limit, stored as the time at which the whole limit is available again
+/// (generic cell rate algorithm, ITU-T I.371).
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Used(Option<Instant>);
 
 impl Used {
-    /// Whether one more is within the limit; counts it if it is.
+    /// Counts one event if the event is within the limit, and returns whether it was.
     pub fn take(&mut self, rate: Rate, now: Instant) -> bool {
         let used = self
             .0

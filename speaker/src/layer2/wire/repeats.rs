@@ -1,10 +1,8 @@
-//! Which hellos are new, and which somebody repeats: a hello that was recorded on the
-//! LAN opens like the first time. Pure.
+//! Tells new hellos from replayed hellos, which open just as well. Pure.
 //!
-//! The stamps of a node only grow, so a frame with an older one is a repeated one, or
-//! the node's clock was set back before it started again. Both get answers, but few,
-//! from an allowance of their own: whoever repeats frames cannot use up what the node
-//! itself needs.
+//! A node's stamps only grow. So an older stamp means a replay, or that the node's clock was set back
+//! before a restart. Such hellos get a few replies from a separate allowance, so that a replaying host
+//! cannot use up the node's own allowance.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};

@@ -1,13 +1,13 @@
-//! Claims of other hosts on IPs, thinned out so that a flood on the LAN keeps the
-//! engine no busier than a quiet one. Pure: time comes with each sighting.
+//! Thins out other hosts' claims on IPs, so that a flood on the LAN cannot overload the engine. Pure:
+//! each sighting carries its time.
 //!
-//! Within a short window the first sighting of each (link, IP, MAC) passes at once; of
-//! later ones only the last is kept and passes when the window ends. So an answer to a
-//! probe is delayed by one window at most, and never lost behind an older sighting.
+//! Within a short window, the first sighting of each (link, IP, MAC) passes at once. The last of the
+//! later sightings passes when the window ends. So an answer to a probe is delayed by one window at
+//! most, and never hidden by an older sighting.
 //!
-//! Claims on IPs that this node has just asked for always pass: without them it would
-//! take a silence for granted. All others are news of conflicts; of those each source
-//! may report some, and all sources together a few more, however many they pretend to be.
+//! Claims on IPs that this node has just probed always pass, because the node would otherwise take an IP
+//! that is in use. All other claims report conflicts. They have a limit for each source, and a total
+//! limit against spoofed sources.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -17,17 +17,17 @@ use super::frame::FrameKind;
 use super::rate::{Rate, Used};
 use ferrolb_core::mac::Mac;
 
-/// How long the first of several equal sightings stands for the others.
+/// The window in which equal sightings are merged.
 const WINDOW: Duration = Duration::from_millis(10);
 /// More claimants than this for one IP within one window add no information, and no more hosts that
 /// only test it.
 const CLAIMANTS: usize = 4;
-/// Claims of one hardware address on IPs that nobody asked for.
+/// The limit for one hardware address's claims on IPs that we have not probed.
 const PER_SOURCE: Rate = Rate {
     gap: Duration::from_millis(5),
     burst: 64,
 };
-/// The same of all hardware addresses.
+/// The limit for all hardware addresses together.
 const ALL: Rate = Rate {
     gap: Duration::from_millis(1),
     burst: 256,
@@ -68,9 +68,9 @@ pub const fn is_of_interest(
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Observed {
     Passes,
-    /// It is kept until the window ends, in place of an older one.
+    /// The sighting waits until the window ends, and replaces an older sighting.
     Kept,
-    /// It is beyond the limits.
+    /// The sighting exceeds the limits.
     Dropped,
 }
 

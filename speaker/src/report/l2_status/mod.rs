@@ -1,8 +1,7 @@
-//! The contents of this node's status objects: for each Service the IPs
-//! that the node announces, those that another host uses, and those that it
-//! reports because no node may announce them; one object about the node's own
-//! addresses; and one about silent nodes. Pure except `publisher` and `writer`, which write
-//! the objects, and `mailbox`, which brings them the changes.
+//! The contents of this node's status objects. A Service's object has the IPs that the node announces,
+//! the IPs in conflict, and the IPs that no node may announce. One more object has the node's own
+//! addresses, and another the silent nodes. Pure except `publisher` and `writer`, which write the
+//! objects, and `mailbox`, which delivers the changes.
 
 pub mod mailbox;
 mod object;
@@ -33,7 +32,7 @@ const LONGEST_LABEL: usize = 63;
 /// This node's objects that may have to be written, by name.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct L2StatusChanges {
-    /// Their contents; `None` where there is nothing to report any more.
+    /// The wanted contents; `None` deletes an object.
     pub own: BTreeMap<String, Option<Report>>,
     /// Deletes all earlier reports of this node, before `own` applies.
     pub none_left: bool,
@@ -92,8 +91,8 @@ pub struct Reported {
 }
 
 impl Reported {
-    /// The objects of `node` that follow from a change of these IPs. `status` tells
-    /// what there is to report about an IP.
+    /// The changes of `node`'s objects after these IPs have changed. `status` returns what to report
+    /// about an IP.
     pub fn update(
         &mut self,
         node: &str,

@@ -12,7 +12,7 @@ use serde_json::json;
 
 use crate::report::l2_status::{Report, label};
 
-/// Who writes the objects.
+/// The node and the pod that write the objects.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReportWriter {
     pub node: String,

@@ -12,7 +12,7 @@ use crate::report::l2_status::{L2StatusChanges, Report};
 /// be read.
 pub(super) type ObjectChange = Change<(String, Option<Report>), String>;
 
-/// The objects of this node, as they should be and as far as they are known.
+/// This node's objects: the wanted contents, and the known contents on the API server.
 #[derive(Debug, Default)]
 pub(super) struct Objects {
     desired: BTreeMap<String, Arc<Report>>,
@@ -50,7 +50,7 @@ impl Objects {
         }
     }
 
-    /// These are all objects of this node on the API server.
+    /// Replaces the known objects by a complete list from the API server.
     fn listed(&mut self, all: BTreeMap<String, Option<Report>>) {
         let desired = &self.desired;
         let all = all.into_iter().map(|(name, content)| {

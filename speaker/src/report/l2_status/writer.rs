@@ -38,8 +38,7 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(15);
 /// Pause while the API server does not serve the kind.
 const NOT_SERVED_PAUSE: Duration = Duration::from_secs(30);
 
-/// How often the objects are listed, in case somebody else edited them. One that somebody
-/// deletes is noticed at once.
+/// How often the objects are listed, in case a user has edited one. A deletion is noticed at once.
 const RESYNC: Duration = Duration::from_secs(600);
 
 pub(super) struct Writer {
@@ -115,7 +114,7 @@ impl Writer {
                 self.answers.of(self.kind.watch_name()),
                 read,
                 async |change| {
-                    // The other end is there as long as this is.
+                    // The receiver lives as long as this watch.
                     let _gone = seen.send(change.by_name()).await;
                 },
             );
@@ -198,7 +197,7 @@ impl Writer {
                 self.api.patch(name, &params, &Patch::Apply(report)).await
             };
             match apply(content).await {
-                // The CRD of an earlier release lacks the fields (500), or a list is too long (422).
+                // The CRD of format 2 lacks the fields (500), or a list is too long (422).
                 Err(kube::Error::Api(status)) if matches!(status.code, 422 | 500) => {
                     apply(&Report::default()).await?
                 }
@@ -208,7 +207,7 @@ impl Writer {
         }
         let whole = Patch::Apply(object::object(name, content, &self.author));
         let written = self.api.patch(name, &params, &whole).await?;
-        // Whoever deleted it meanwhile deleted its status too.
+        // If the object was deleted meanwhile, its status is gone too.
         if status || written.data.get("status").is_none() {
             let status = Patch::Apply(object::status(name, content, &self.author));
             self.api.patch_status(name, &params, &status).await?;
@@ -260,7 +259,7 @@ impl History {
         }
     }
 
-    /// The pause after a failed pass; `None` after one that succeeded.
+    /// Returns the pause after a failed pass, and `None` after a successful pass.
     fn record(&mut self, passed: Result<(), WriteError>) -> Option<Duration> {
         let Err(error) = passed else {
             self.pauses.reset();

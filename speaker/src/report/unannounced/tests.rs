@@ -222,7 +222,7 @@ fn a_link_in_the_subnet_that_is_down_is_the_reason() {
 fn an_ip_is_reported_after_a_delay_by_one_speaker_until_a_node_may_announce_it() {
     let start = Instant::now();
     let at = |seconds| start + Duration::from_secs(seconds);
-    // Alone, so that `a` is the one that reports.
+    // `a` is alone, so `a` reports.
     let mut scene = Scene::new(&[], member("b", false, &[], &[]));
     let mut ips = UnannouncedIps::default();
     assert_eq!(scene.reported(&mut ips, at(0)), None);

@@ -100,8 +100,8 @@ pub(super) fn leave(prepared: Prepared<'_>, row: Row) -> Result<Left> {
     Ok(Left::Restored)
 }
 
-/// What the stranger sends: the Service's IP and those that follow it, in requests, since claims
-/// would mislead the client; from as many hosts as a switch remembers.
+/// The stranger's flood: requests for the Service's IP and the following IPs, from as many hosts as a
+/// switch remembers. Claims would mislead the client.
 const fn flood(ip: Ipv4Addr) -> Flood {
     Flood {
         kind: Kind::Questions,

@@ -29,8 +29,8 @@ impl Figures {
     }
 }
 
-/// The smallest value that at least `percent` of all do not exceed (nearest
-/// rank): always one that was measured, so that a p99 of 50 is their maximum.
+/// The nearest-rank percentile. The result is always a measured value, so the p99 of 50 values is their
+/// maximum.
 fn rank(sorted: &[f64], percent: usize) -> Option<f64> {
     let rank = (sorted.len() * percent).div_ceil(100);
     sorted.get(rank.saturating_sub(1)).copied()

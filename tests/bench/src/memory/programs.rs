@@ -55,7 +55,7 @@ impl Programs {
                 .env("KUBECONFIG", server.kubeconfig());
             ChildGuard::start(&command, &dir.join(log))
         };
-        // The next one need not wait long for the lease of one that was killed.
+        // A short lease, so that the next controller need not wait long after a kill.
         let lease = ["--lease-seconds=3"];
         let node = [
             "--node-name=node-1",

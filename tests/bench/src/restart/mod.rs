@@ -40,7 +40,7 @@ pub(crate) fn run(args: &RestartArgs) -> Result<()> {
         [] => Row::value_variants().to_vec(),
         chosen => chosen.to_vec(),
     };
-    // Those that move IPs come last.
+    // The rows that move IPs come last.
     rows.sort();
     rows.dedup();
     let mut table = results::table();

@@ -29,9 +29,9 @@ pub(super) struct Traffic {
 }
 
 impl Traffic {
-    /// Starts them in a network namespace. Datagrams and new connections go to the IPs of
-    /// policy `Local` alone: those of `Cluster` also reach pods on nodes that have just
-    /// failed, which says nothing about the owner.
+    /// Starts the clients in a network namespace. Datagrams and new connections go only to the IPs with
+    /// policy `Local`. With `Cluster` they would also reach pods on the failed node, which says nothing
+    /// about the owner.
     pub(super) fn start(client: &str, [local, cluster]: &[Vec<Ipv4Addr>; 2]) -> Result<Self> {
         Ok(Self {
             connections: [connect(client, local)?, connect(client, cluster)?],

@@ -15,8 +15,8 @@ use crate::client::apply;
 use crate::manifests;
 use crate::pause::pause;
 
-/// Longer than `minReadySeconds` of the speakers. Kubernetes replaces those that became Ready later
-/// all at once, since they count as unavailable.
+/// Longer than the speakers' `minReadySeconds`. Younger pods count as unavailable, and Kubernetes would
+/// replace them all at once.
 const READY: Duration = Duration::from_secs(8);
 
 /// The release with this tag is replaced by this version.

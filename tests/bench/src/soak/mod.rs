@@ -160,7 +160,7 @@ fn counts(members: &Members<'_>) -> Result<Vec<Count>> {
     Ok(each.collect())
 }
 
-/// Those in the logs of the speakers and of the controller.
+/// The warnings in the logs of the speakers and the controller.
 fn warnings(lab: &Lab, members: u8) -> Result<Warnings> {
     let mut warnings = Warnings::default();
     let names = (1..=members).map(manifests::name);

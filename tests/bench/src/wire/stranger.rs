@@ -91,7 +91,7 @@ impl Stranger {
     /// Ends it; the number of frames that it sent.
     pub(crate) fn stop(self) -> u32 {
         self.stop.store(true, Ordering::Relaxed);
-        // It cannot panic.
+        // The thread cannot panic.
         let _ = self.thread.join();
         self.sent.load(Ordering::Relaxed)
     }

@@ -19,9 +19,9 @@ pub struct Faults(Vec<Fault>);
 #[derive(Debug, Clone)]
 pub(super) struct Fault {
     pub(super) name: String,
-    /// They may move to other nodes.
+    /// The IPs may move to other nodes.
     pub(super) moves: bool,
-    /// They have an owner on each side of the LAN.
+    /// The IPs have an owner on each side of the LAN.
     pub(super) splits: bool,
     /// The other nodes cannot reach the node, so its pods may be marked not ready.
     pub(super) cuts_off: bool,

@@ -140,7 +140,7 @@ impl Chaos {
         };
         let (mut result, mut begun) = (Ok(String::new()), 0);
         while let Some(place) = places.get(begun).filter(|_| result.is_ok()) {
-            // One that has begun only in part ends as well.
+            // A fault that has begun only in part must end as well.
             begun += 1;
             result = act("begin", place);
             pause(&place.0.name, 1000);

@@ -25,7 +25,7 @@ struct Watched {
     /// When the open question was sent, and which nodes have answered it.
     asked: Instant,
     answered: BTreeSet<u8>,
-    /// Those that answered the question before, and since when it has been these.
+    /// The nodes that answered the previous request, and since when exactly these nodes have answered.
     nodes: BTreeSet<u8>,
     since: Instant,
 }

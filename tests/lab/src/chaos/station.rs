@@ -57,7 +57,8 @@ impl Watch {
                         if let Some((ip, node)) = answer(received) {
                             locked(&heard).answered(ip, node);
                         }
-                        // Whoever takes an IP over announces it. Its turn may be a second away.
+                        // A new owner announces the IP at once, while our next request may be a second
+                        // away.
                         let new = announced(received);
                         if let Some(ip) = new.filter(|ip| locked(&heard).is_silent(*ip)) {
                             ask(ip);

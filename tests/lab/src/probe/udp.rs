@@ -79,8 +79,7 @@ impl Prober {
         }
     }
 
-    /// Sends the next probe. One that the kernel rejects (no route, no neighbour)
-    /// counts as lost.
+    /// Sends the next probe. A probe that the kernel rejects (no route, no neighbour) counts as lost.
     fn send(&mut self) {
         let number = self.log.sent();
         if number.is_multiple_of(FLOW) || self.sockets.is_empty() {

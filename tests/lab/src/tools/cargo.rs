@@ -59,8 +59,8 @@ fn build_for_tests(
     Ok(names.iter().map(|name| folder.join(name)).collect())
 }
 
-/// Builds the products of another checkout of this repository. Its `target` is a folder of its
-/// own: cargo would take the files of this checkout for those of the other one.
+/// Builds the products of another checkout of this repository. That build has its own `target`, because
+/// cargo would confuse the files of the two checkouts.
 pub(super) fn build_elsewhere(
     checkout: &Path,
     target: &Path,

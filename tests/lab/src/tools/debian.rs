@@ -34,7 +34,7 @@ pub(super) fn ensure(tools: &Tools, progress: &dyn Progress) -> Result<(), LabEr
     files::write(&stamp, PACKAGES)
 }
 
-/// Downloads the packages and those that they need, except for what is installed here.
+/// Downloads the packages and their dependencies, except for installed packages.
 fn download(archives: &Path) -> Result<(), LabError> {
     files::create_dir(&archives.join("partial"))?;
     let mut command =

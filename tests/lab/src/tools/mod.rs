@@ -32,9 +32,9 @@ use crate::progress::Progress;
 pub enum Need {
     /// etcd, kube-apiserver and kubectl.
     ApiServer,
-    /// Those, the other control plane programs, and all programs of a node.
+    /// The whole control plane, and all programs of a node.
     Cluster,
-    /// The same, with Kubernetes compiled from the version in `tests/control-plane`.
+    /// Like `Cluster`, with Kubernetes compiled from the version in `tests/control-plane`.
     CompiledCluster,
     MetalLb,
     /// Kubernetes' own network specs, and the programs that they need.

@@ -54,7 +54,7 @@ pub fn release(tag: &str, progress: &dyn Progress) -> Result<Release, LabError> 
     Ok(release)
 }
 
-/// The programs in a release's image. The first release has no forwarder.
+/// The programs in a release's image. 0.1.0 has no forwarder.
 fn products(commit: &str) -> Result<Vec<cargo::Product>, LabError> {
     let folders = run::output(&mut git(["ls-tree", "--name-only", commit]))?;
     let exists = |product: &&cargo::Product| {

@@ -23,7 +23,7 @@ pub(crate) struct Case {
     /// The addresses of each Node.
     #[serde(default)]
     nodes: BTreeMap<String, Vec<String>>,
-    /// The addresses in each EndpointSlice that somebody wrote by hand.
+    /// The addresses in each manually written EndpointSlice.
     #[serde(default)]
     endpoints: BTreeMap<String, Vec<String>>,
     #[serde(default)]

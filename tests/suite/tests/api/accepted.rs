@@ -47,7 +47,7 @@ async fn begin(cluster: &Cluster) -> Result<Controller, Failed> {
     cluster.controller().await
 }
 
-/// The same, with a Service that has the first address, and the text stored.
+/// Also creates a Service with the first address, and waits for the stored text.
 async fn begin_with_a_service(cluster: &Cluster) -> Result<Controller, Failed> {
     let controller = begin(cluster).await?;
     cluster.create("before", json!({})).await?;

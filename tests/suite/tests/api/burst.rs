@@ -58,7 +58,7 @@ pub(crate) async fn a_restart_with_three_hundred_services_moves_and_writes_nothi
     controller.stop().await?;
     let from = version(cluster).await?;
     let controller = cluster.controller().await?;
-    // One that comes later is served only when all others were replayed.
+    // A later Service is served only after all other Services were replayed.
     cluster.create("last", json!({})).await?;
     let mut after = cluster.all_assigned(COUNT + 1).await?;
     after.remove("last");

@@ -162,7 +162,7 @@ pub(crate) async fn the_gossip_key_is_made_once_and_never_overwritten(
     second.stop().await?;
     assert_eq!(key(cluster).await?, made);
 
-    // One that was created by others stays as it is, whatever its content.
+    // A Secret that a user has created stays unchanged, whatever its content.
     cluster.clean().await?;
     create_key(cluster, b"theirs").await?;
     let third = cluster.controller().await?;

@@ -172,7 +172,7 @@ pub(crate) async fn waits_for_the_api_server_without_using_the_processor(
     controller.stop().await
 }
 
-/// That of this process in hundredths of a second: `utime` and `stime` in proc(5).
+/// This process's CPU time in hundredths of a second: `utime` and `stime` in proc(5).
 fn processor_time() -> Result<u64, Failed> {
     let stat = std::fs::read_to_string("/proc/self/stat")?;
     let (_, fields) = stat.rsplit_once(") ").ok_or("it has no name")?;

@@ -85,7 +85,7 @@ fn right(event: &Value) -> Option<Right> {
     Some((account.to_owned(), group, resource, text(&event["verb"])))
 }
 
-/// The rights of both programs, each once.
+/// The rights of controller and speaker, each once.
 fn shipped(folder: &Path) -> Result<BTreeSet<Right>, Failed> {
     let mut rights = BTreeSet::new();
     for (account, file) in [

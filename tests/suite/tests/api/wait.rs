@@ -16,7 +16,7 @@ pub(crate) async fn until<T, E: Display>(
     within(DEADLINE, what, ask).await
 }
 
-/// The same with another deadline, for what is slow by design.
+/// Like [`until`], with a longer deadline for what is slow by design.
 pub(crate) async fn within<T, E: Display>(
     deadline: Duration,
     what: &str,

@@ -99,7 +99,7 @@ pub(crate) fn documents() -> BTreeMap<PathBuf, Document> {
     found
 }
 
-/// Those that describe the present: old entries of the changelog name what there was.
+/// The documents that describe the present. Old entries of the changelog may name things that are gone.
 pub(crate) fn present() -> impl Iterator<Item = (PathBuf, Document)> {
     let all = documents().into_iter();
     all.filter(|(path, _)| path != Path::new("CHANGELOG.md"))

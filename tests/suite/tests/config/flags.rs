@@ -1,5 +1,4 @@
-//! `docs/flags.md` is generated from the flags of both programs, and the chart's schema
-//! knows them all.
+//! `docs/flags.md` is generated from the programs' flags, and the chart's schema knows all flags.
 
 use std::collections::BTreeSet;
 use std::fmt::Write;

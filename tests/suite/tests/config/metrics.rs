@@ -1,5 +1,4 @@
-//! `docs/metrics.md` is generated from what both programs register. `make reference`
-//! writes it.
+//! `docs/metrics.md` is generated from what the programs register. `make reference` writes the page.
 
 use std::fmt::Write;
 use std::sync::Arc;

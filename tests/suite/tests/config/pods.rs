@@ -1,4 +1,4 @@
-//! What the pods of both programs may do on their nodes, and where they run. The suite `wire`
+//! What the pods of controller and speaker may do on their nodes, and where they run. The suite `wire`
 //! tries the speaker's capabilities.
 
 use serde_json::{Value, json};

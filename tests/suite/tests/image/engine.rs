@@ -59,7 +59,7 @@ impl Drop for Container {
 
 /// Everything in an image by its path: mode, owner and content.
 pub(crate) fn content(image: &str) -> BTreeMap<PathBuf, (u32, u64, Vec<u8>)> {
-    // It is never started, so the command does not matter.
+    // The container is never started, so the command does not matter.
     let id = docker(&["create", image, "/none"]);
     let container = Container(String::from_utf8_lossy(&id).trim().to_owned());
     let exported = docker(&["export", &container.0]);

@@ -32,7 +32,7 @@ fn loaded(architecture: &str) -> String {
         .lines()
         .filter_map(|line| line.split("Loaded image: ").nth(1));
     let name = names.next().expect("the name of the image");
-    // That of the other architecture has the same name.
+    // The image of the other architecture has the same name.
     let own = format!("loaded:{architecture}");
     docker(&["tag", name, &own]);
     own

@@ -61,7 +61,7 @@ fn with_bgp(
     installed(fixture, &routers, || check(routers[0]))
 }
 
-/// The same with the book's smallest setup and all three routers, which have no BFD.
+/// Sets BGP up with the book's smallest setup and all three routers, which have no BFD.
 fn with_plain_routers(
     fixture: &Fixture,
     check: impl FnOnce(&[Router<'_>]) -> Result<(), Failure>,

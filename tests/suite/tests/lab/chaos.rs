@@ -19,8 +19,8 @@ pub(crate) fn seeded_faults_break_no_promise(fixture: &Fixture) -> Result<(), Fa
     with_services(fixture, || play(fixture, &CELLS))
 }
 
-/// It is started again some seconds later. Without a hand-over the others would take its IPs, too,
-/// but after its network is down: an Event tells the difference.
+/// The node starts again some seconds later. Without a hand-over, the peers would also take its IPs, but
+/// only after its network is down. An Event shows the difference.
 pub(crate) fn a_node_that_shuts_down_hands_over_first(fixture: &Fixture) -> Result<(), Failure> {
     fixture.read_logs()?;
     with_services(fixture, || {

@@ -226,10 +226,9 @@ impl Fixture {
         Ok(())
     }
 
-    /// Ignores the denials since the last [`Fixture::read_logs`]: an API server that has
-    /// just started answers requests before it has loaded its roles, and denies them; and whoever
-    /// removes FerroLB removes its roles before its pods have ended.
-    /// Permissions that are really missing are found at all other times.
+    /// Ignores the denials since the last [`Fixture::read_logs`]. An API server that has just started
+    /// denies requests until it has loaded its roles, and an uninstall removes the roles before the pods
+    /// have ended. Missing permissions are found at all other times.
     pub(crate) fn ignore_denials_so_far(&self) -> Result<(), Failure> {
         let found = logs::bad_lines_found(self)?;
         let known = self.bad_lines_found();

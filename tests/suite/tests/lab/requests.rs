@@ -53,7 +53,7 @@ pub(crate) fn a_replaced_service_keeps_its_address(fixture: &Fixture) -> Result<
     ensure(after == before, || format!("{before} became {after}"))
 }
 
-/// Changes variables of both programs, and waits for their rollouts.
+/// Changes variables of controller and speaker, and waits for their rollouts.
 pub(crate) fn set_env(fixture: &Fixture, variables: &str) -> Result<(), Failure> {
     let workloads = format!("-n {SYSTEM} deployment/ferrolb-controller daemonset/ferrolb-speaker");
     let commands = format!(

@@ -38,7 +38,7 @@ pub(crate) fn controller_and_speakers_work(fixture: &Fixture) -> Result<(), Fail
     result
 }
 
-/// Restarts both programs with a seccomp profile.
+/// Restarts controller and speaker with a seccomp profile.
 fn confine(fixture: &Fixture, profile: &Value) -> Result<(), Failure> {
     fixture.read_logs()?;
     let security = json!({ "securityContext": { "seccompProfile": profile } });

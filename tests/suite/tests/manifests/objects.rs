@@ -1,4 +1,4 @@
-//! Kubernetes objects from manifests, comparable whoever rendered them.
+//! Kubernetes objects from manifests, in a form that does not depend on the tool that rendered them.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -65,7 +65,7 @@ fn each_overlay_changes_what_it_is_for_and_nothing_else() {
     }
 }
 
-/// Those that exist are left alone: to delete them would delete all pools.
+/// Existing CRDs are left alone, because deleting them would delete all pools.
 #[test]
 fn all_overlays_but_the_one_for_metallb_install_the_crds() {
     let crds = Objects::of(&kustomize("config/crd"));

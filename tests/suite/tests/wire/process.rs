@@ -166,7 +166,7 @@ impl Speaker {
         }
     }
 
-    /// How many requests it answered, and how many it dropped because it was mute.
+    /// The numbers of requests that the process answered, and that it dropped while mute.
     pub(crate) fn counts(&mut self) -> (u64, u64) {
         let numbers = self.numbers();
         (numbers[0], numbers[1])

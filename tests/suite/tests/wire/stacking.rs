@@ -103,7 +103,7 @@ pub(crate) fn answers_on_a_macvlan_that_was_gone_and_is_back() {
     answers_on_a_link_that_was_gone_and_is_back("macvlan mode bridge");
 }
 
-/// It is another link then, with another index.
+/// The new link has another index.
 fn answers_on_a_link_that_was_gone_and_is_back(kind: &str) {
     let lan = Lan::new();
     let add = |namespace: &str| {

@@ -1,4 +1,4 @@
-# Bind this to accounts that may read /state of both programs over the network, and /metrics if
+# Bind this to accounts that may read /state of controller and speakers over the network, and /metrics if
 # --restrict-metrics is set. Whoever may use `kubectl port-forward` needs no binding.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

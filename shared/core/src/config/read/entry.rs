@@ -74,7 +74,7 @@ impl<'a> Entry<'a> {
         })
     }
 
-    /// An item of MetalLB's legacy text under the name assigned to it.
+    /// An item of MetalLB's legacy text, with the name that we give the item.
     pub(super) fn legacy(
         node: &Node<'a>,
         legacy_names: &'static LegacyNames,
@@ -90,8 +90,8 @@ impl<'a> Entry<'a> {
         })
     }
 
-    /// Unknown fields are faults in the text, where they are misspelt, and
-    /// warnings in an object, where a later version may define them.
+    /// An unknown field is a fault in the text, where it is a typo, and a warning in an object, where a
+    /// later version may define the field.
     pub(super) fn check_fields(&self, known: &[&str], found: &mut Findings) {
         if self.origin == Origin::Object {
             for name in self.fields.unknown(known) {

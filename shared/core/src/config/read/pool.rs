@@ -54,7 +54,6 @@ pub(super) fn flag(fields: &Mapping<'_>, name: &str, default: bool, found: &mut 
     node.and_then(|node| node.boolean(found)).unwrap_or(default)
 }
 
-/// The field `addresses`.
 pub(super) fn ranges(
     fields: &Mapping<'_>,
     locations: &mut Vec<RangeLocation>,

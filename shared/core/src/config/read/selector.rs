@@ -40,7 +40,6 @@ pub(super) fn one(node: &Node<'_>, found: &mut Findings) -> Option<LabelSelector
     })
 }
 
-/// Labels with their values.
 pub(super) fn labels(node: &Node<'_>, found: &mut Findings) -> Labels {
     let mut read = Labels::new();
     let fields = node.mapping(found);

@@ -53,7 +53,6 @@ pub(super) fn reject_duplicates<T: Eq + Hash + Clone>(
     distinct
 }
 
-/// A non-empty string.
 pub(super) fn text(node: &Node<'_>, found: &mut Findings) -> Option<String> {
     let text = node.text(found)?;
     if text.trim().is_empty() {

@@ -91,7 +91,7 @@ const PEERS: &[(&str, &str)] = &[
     ),
 ];
 
-/// The same for fields in addition to the required ones.
+/// Faulty optional fields, and their faults.
 const MORE: &[(&str, &str)] = &[
     (
         "routerID: nine",

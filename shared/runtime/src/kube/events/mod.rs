@@ -1,9 +1,8 @@
-//! Kubernetes Events, written behind everything else: they may be late or, in
-//! a flood, counted together or dropped, but nothing ever waits for them.
+//! Writes Kubernetes Events at the lowest priority. An Event may be late and, in a flood, aggregated or
+//! dropped, but no other work waits for an Event.
 //!
-//! kube's `Recorder` is not enough: it has no queue and no rate limit, its
-//! `publish` is awaited, and it regards two Events of one reason about one object
-//! as the same whatever their notes say.
+//! kube's `Recorder` is not enough: the recorder has no queue and no rate limit, and merges Events with
+//! one reason and object even if their notes differ.
 
 mod correlator;
 mod quiet_period;
@@ -38,11 +37,11 @@ pub struct EventNote {
 /// What became of an Event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Outcome {
-    /// The API server has it, or has counted it.
+    /// The API server has stored or counted the Event.
     Done,
-    /// It failed, or it is unknown whether it did.
+    /// The write failed, or its outcome is unknown.
     Failed,
-    /// It was never sent, because there were too many.
+    /// The Event was not sent, because there were too many.
     Dropped,
 }
 

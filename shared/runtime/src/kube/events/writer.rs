@@ -31,7 +31,7 @@ const ATTEMPTS: usize = 150;
 /// The longest note the API server accepts, in bytes.
 const LONGEST_NOTE: usize = 1024;
 
-/// Where Events about objects that are in no namespace are kept.
+/// The namespace for Events about cluster-scoped objects.
 const DEFAULT_NAMESPACE: &str = "default";
 
 /// Writes Events, one after the other.
@@ -134,7 +134,7 @@ impl EventWriter {
                     tracing::debug!(error = %Chain(&error), "cannot write Event");
                     break;
                 }
-                // The API server cannot be reached; the others would fail as well.
+                // The API server is unreachable, so the other writes would fail as well.
                 Ok(Err(_)) | Err(_) => tokio::time::sleep(RETRY).await,
             }
         }

@@ -99,7 +99,8 @@ fn it_stays_deaf_until_what_it_has_published_meanwhile_is_here() {
     check(&[2], round, &[ALIVE, DEAF, ALIVE]);
 }
 
-/// It has missed a change of keys, and has taken IPs. They have two owners until it hears the others.
+/// The member has missed a change of keys, and has taken IPs. These IPs have two owners until the member
+/// hears its peers.
 #[test]
 fn after_a_silence_it_is_deaf_at_once_also_if_it_has_published_something() {
     let round = |number: u64| Round {

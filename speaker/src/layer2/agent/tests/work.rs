@@ -27,7 +27,7 @@ fn half_of(ips: u32, now: Instant) -> Agent {
     agent
 }
 
-/// `b` owns those of these IPs that have odd numbers.
+/// `b` owns the IPs with odd numbers.
 fn b_owning(ips: impl Iterator<Item = u32>) -> Member {
     let mut b = member_b();
     let odd = ips.filter(|number| number % 2 == 1);

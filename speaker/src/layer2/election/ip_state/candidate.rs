@@ -142,7 +142,8 @@ impl Candidate {
         since + hold_down + (ctx.timing.rank_backoff + queue).saturating_mul(rank)
     }
 
-    /// It is our turn. Returns a cause if no other host can have the IP; otherwise finds out.
+    /// Called when this node's turn has come. Returns a cause if no other host can have the IP;
+    /// otherwise starts a probe.
     fn attempt(
         &mut self,
         situation: &Situation,

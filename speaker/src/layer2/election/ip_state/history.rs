@@ -21,7 +21,7 @@ pub(in super::super) struct History {
     forced: Option<Box<Forced>>,
     /// The live peer that claims the IP, and since when.
     rival_since: Option<(NodeName, Instant)>,
-    /// That peer has been a candidate in our view at some time since its claim.
+    /// The rival has been a candidate in our view at some time since its claim.
     was_rival_candidate: bool,
     /// Since when we have owned the IP while a peer was alive.
     known_since: Option<Instant>,

@@ -1,5 +1,5 @@
-//! Tests of endpoints that move, under the policy `Local`: another node is the only
-//! candidate from then on, or the only one that is not in reserve. And about IPs without any.
+//! Tests of endpoints that move under the policy `Local`, so that another node becomes the only
+//! candidate or the only one not in reserve. Also tests of IPs without endpoints.
 
 use super::*;
 

@@ -114,7 +114,7 @@ fn ip_that_a_peer_behind_the_partition_took_over_is_left_to_it() {
 
 #[test]
 fn rank_backoff_starts_when_owner_goes_down() {
-    // It answers meanwhile, or has been given more time since it stalled.
+    // The owner answers meanwhile, or has a longer detect time since its stall.
     for meanwhile in [Reachability::Reachable, Reachability::Probing] {
         let (mut world, first) = (World::owned_by_b(), higher());
         world.desire(IP, nodes(["a", "b", &first]));

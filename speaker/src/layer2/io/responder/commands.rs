@@ -15,7 +15,7 @@ use crate::layer2::io::socket::networks::Networks;
 pub(super) struct Commands {
     /// Listen on these links only.
     pub(super) links: Option<Vec<Link>>,
-    /// These are the networks of the pools, if they are known.
+    /// The networks of the pools, if they are known.
     pub(super) networks: Option<Option<Networks>>,
     /// Sealed messages that can be opened begin like this.
     pub(super) heads: Option<Vec<[u8; 5]>>,

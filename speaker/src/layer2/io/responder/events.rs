@@ -1,12 +1,11 @@
-//! What the responder's thread reports to the engine: a queue with a bound, written
-//! without waiting.
+//! The bounded queue from the responder's thread to the engine. The responder never waits for the queue.
 //!
-//! The newest state of a link always arrives: while the queue is full it is kept, in
-//! place of an older one. Anything else is dropped then, and the engine is told that
-//! something was, because an answer that was dropped must not count as silence.
+//! The newest state of a link always arrives: while the queue is full, that state waits and replaces an
+//! older state. Other events are dropped, and the engine learns of the drop, because a dropped answer
+//! must not count as silence.
 //!
-//! Answers to hellos have a queue of their own, since most say only that all is well. They
-//! wake the engine only if it waits for them; otherwise it reads them with its next turn.
+//! Replies to hellos have their own queue, since most only confirm that a peer is up. A reply wakes the
+//! engine only if the engine waits for one; otherwise the engine reads the replies in its next turn.
 
 use std::net::Ipv6Addr;
 use std::sync::Arc;
@@ -36,9 +35,9 @@ const fn kind(hellos: bool) -> u8 {
 /// What the responder reports to the engine.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum WireEvent {
-    /// Another host claimed a watched IP, or tested whether it may have one that is owned
-    /// or asked for here. Repetitions are thinned out. On a link that came back, now and
-    /// then also a claim on any other address.
+    /// Another host has claimed a watched IP, or has probed an IP that this node owns or probes.
+    /// Repetitions are thinned out. On a link that has just come back, occasional claims on other
+    /// addresses are reported too.
     Seen(Sighting),
     /// Another speaker answered a hello of this node.
     Hello(HelloAnswer),
@@ -133,7 +132,7 @@ impl WireEvents {
                 event = self.queue.recv() => event?,
                 Some(answer) = self.answers.recv(), if also_answers => answer,
             };
-            // It only wakes the engine; the flag says whether it is news.
+            // This event only wakes the engine. The flag says whether frames were dropped.
             if !matches!(event, WireEvent::Dropped { .. }) {
                 return Some(event);
             }
@@ -204,7 +203,7 @@ impl Reports {
         });
     }
 
-    /// When to retry, if something is kept.
+    /// When to retry, if a link's state is waiting.
     pub(super) fn retry_at(&self, now: Instant) -> Option<Instant> {
         (!self.kept.is_empty()).then(|| now + RETRY)
     }

@@ -98,7 +98,7 @@ impl Groups {
         events
     }
 
-    /// The one after the last, so that a group that always fails does not keep others waiting.
+    /// Takes the groups in rotation, so that a group that always fails does not block the rest.
     fn next(&mut self) -> Option<Membership> {
         let after = self.last.map_or(Bound::Unbounded, Bound::Excluded);
         let following = self.due.range((after, Bound::Unbounded)).next();
@@ -112,8 +112,8 @@ impl Groups {
         self.links.contains(&membership.0) && self.needed.contains_key(&membership)
     }
 
-    /// A failure is reported once for each link. It usually concerns all groups there,
-    /// so the others wait too.
+    /// A failure is reported once for each link. A failure usually concerns all groups of the link, so
+    /// the other groups wait too.
     fn join(&mut self, membership: Membership, now: Instant) -> Option<WireEvent> {
         let (link, group) = membership;
         let Err(error) = self.joined.join(membership) else {

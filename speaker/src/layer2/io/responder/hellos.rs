@@ -26,7 +26,7 @@ pub enum MakeHelloError {
     /// [`Wire::set_keyring`](super::Wire::set_keyring) was not called yet.
     #[error("the gossip key is not known yet")]
     NoKey,
-    /// One of the names is not that of a Node.
+    /// A name is not a valid Node name.
     #[error(transparent)]
     Message(#[from] HelloError),
     #[error("cannot get random bytes for a nonce: {0}")]
@@ -136,7 +136,8 @@ fn seal(
 }
 
 impl Identity {
-    /// A hello of another node to this one, the frame around it, and the key that sealed it.
+    /// Opens another node's hello to this node. Also returns the frame and the key that sealed the
+    /// hello.
     fn open<'a>(&self, frame: &'a [u8]) -> Option<(HelloFrame<'a>, Hello, &Key)> {
         let frame = HelloFrame::parse(frame).ok()?;
         let message = self.keyring.open(Purpose::Hello, frame.sealed).ok()?;
@@ -183,7 +184,7 @@ impl HelloReader {
                 counters.repeated.increment();
             } else {
                 let answer = hello.answer(hellos.revision.load(Ordering::Acquire));
-                // With the key of the question, which whoever asks understands.
+                // The reply uses the request's key, which the sender certainly holds.
                 let answer = seal(key, form, [socket.mac(), mac], &answer).ok();
                 match answer.map(|answer| socket.send(&answer)) {
                     Some(Ok(())) => counters.answers_sent.increment(),

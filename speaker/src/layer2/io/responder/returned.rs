@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 /// The gap between two such reports about one link.
 const EVERY: Duration = Duration::from_secs(1);
 
-/// The links to listen on, and which of them came later.
+/// The links to listen on, and the links among them that came up after the start.
 #[derive(Debug, Default)]
 pub(super) struct Returned {
     links: BTreeSet<u32>,

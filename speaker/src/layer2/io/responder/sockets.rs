@@ -69,7 +69,7 @@ impl Sockets {
         Arc::clone(&self.open)
     }
 
-    /// Sets the links and opens those that are new.
+    /// Sets the links, and opens the sockets of new links.
     pub(super) fn want(&mut self, links: Vec<Link>, now: Instant) -> Vec<WireEvent> {
         self.wanted = links.into_iter().map(|link| (link.index, link)).collect();
         let wanted = &self.wanted;

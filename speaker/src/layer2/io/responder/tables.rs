@@ -14,8 +14,8 @@ use papaya::HashMap;
 use super::groups::GroupChange;
 use crate::layer2::wire::frame::group_of;
 
-/// How long claims on an IP count as answers after this node asked for it: longer than
-/// any answer takes, queues included.
+/// How long after this node's request a claim on the IP counts as an answer. This exceeds any real
+/// delay, including queues.
 const ANSWERS: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
@@ -105,8 +105,8 @@ impl Tables {
         groups
     }
 
-    /// The hardware address at which an IP is on a link, if this node answers for it; `own` is
-    /// that of the link.
+    /// The hardware address with which this node answers for an IP on a link, if any. `own` is the
+    /// link's address.
     pub(super) fn mac_of(&self, ip: IpAddr, link: u32, own: Mac) -> Option<Mac> {
         if self.owns(ip, link) {
             return Some(own);
@@ -159,7 +159,7 @@ impl Tables {
         (at > 0).then(|| self.start + Duration::from_micros(at))
     }
 
-    /// A host resolves an IP in order to send to it.
+    /// Records that a host has resolved an IP in order to send traffic.
     pub(super) fn resolved(&self, ip: IpAddr, Mac([a, b, c, d, e, f]): Mac, now: Instant) {
         if let Some(questions) = self.watched.pin().get(&ip) {
             let mac = u64::from_be_bytes([0, 0, a, b, c, d, e, f]);

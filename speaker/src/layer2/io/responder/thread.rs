@@ -151,8 +151,8 @@ impl Responder {
     }
 
     fn hello(&mut self, socket: &LinkSocket, bytes: &[u8]) {
-        // Also while this node is mute after a stall: it is alive, and others that stalled at
-        // the same time wait for it.
+        // A node that is mute after a stall still replies to hellos. Peers that stalled at the same time
+        // wait for that reply.
         let may_answer = self.shared.watchdog.runs();
         let (hellos, counters) = (&self.shared.hellos, &self.shared.counters.hello);
         let answer = self

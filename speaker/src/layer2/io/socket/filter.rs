@@ -37,8 +37,8 @@ const ADVERTISEMENT: u32 = 136;
 
 pub(super) const DROP_ALL: [SockFilter; 1] = [REJECT];
 
-/// Continues with frames that this link received itself. The kernel gives its sockets also what
-/// VLANs and other links on top of it receive, and removes the tag before.
+/// Passes only frames that this link received itself. The kernel also gives a link's sockets the frames
+/// of VLANs and other upper links, with the tag removed.
 pub(super) const fn received_by(link: u32) -> [SockFilter; 3] {
     [
         SockFilter::new(LOAD_WORD, 0, 0, LINK),
@@ -52,7 +52,7 @@ pub(super) const fn received_by(link: u32) -> [SockFilter; 3] {
 /// known, a frame to a group has to ask for an address in them, or come from one.
 pub(super) fn discovery(family: Family, mac: Mac, networks: Option<&Networks>) -> Vec<SockFilter> {
     let mut program = Vec::from(foreign(mac, Protocol::Discovery(family)));
-    // Where the frame has the address it asks for or announces, and that of its sender.
+    // The offsets of the frame's target address and sender address.
     let addresses = match family {
         Family::V4 => {
             program.extend(hello_in_arp(false));
@@ -109,7 +109,7 @@ pub(super) fn hello(form: HelloForm, heads: &[[u8; 5]]) -> Vec<SockFilter> {
     program
 }
 
-/// Continues with the ARP frames that are hellos if these are `wanted`, or else with the others.
+/// Passes only the hellos among ARP frames if `wanted`, and otherwise only the other ARP frames.
 fn hello_in_arp(wanted: bool) -> [SockFilter; 3] {
     let (if_so, if_not) = (u8::from(wanted), u8::from(!wanted));
     [
@@ -147,8 +147,8 @@ const NDP: [SockFilter; 6] = [
     REJECT,
 ];
 
-/// Accepts a frame to this host alone: perhaps an answer to a question about another
-/// address than those of the pools.
+/// Accepts a unicast frame to this host, which may answer our request for an address outside of the
+/// pools.
 const ACCEPT_UNICAST: [SockFilter; 3] = [
     SockFilter::new(LOAD_WORD, 0, 0, PACKET_TYPE),
     SockFilter::new(JUMP_EQUAL, 0, 1, THIS_HOST),

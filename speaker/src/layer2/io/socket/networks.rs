@@ -4,8 +4,8 @@
 use ferrolb_core::range::Family;
 use ipnet::IpNet;
 
-/// Prefixes of one family. While a filter is replaced, both programs count against
-/// `net.core.optmem_max`. Its default before Linux 6.8 has room for nine IPv6 prefixes in each.
+/// The most prefixes of one family. While a filter is replaced, the old and the new BPF program count
+/// against `net.core.optmem_max`. Its default before Linux 6.8 has room for nine IPv6 prefixes in each.
 const MOST: usize = 8;
 
 /// The networks of all pools.

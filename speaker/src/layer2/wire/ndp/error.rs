@@ -21,7 +21,7 @@ pub enum NdpError {
     /// The IPv6 header is not followed by ICMPv6.
     #[error("next header {0} is not ICMPv6")]
     NotIcmp(u8),
-    /// It came through a router, or was sent with a wrong hop limit.
+    /// The packet came through a router, or was sent with a wrong hop limit.
     #[error("hop limit {0} is not 255")]
     HopLimit(u8),
     /// The payload is shorter than a message, or longer than the frame.

@@ -7,8 +7,8 @@ use super::{Violation, is_below};
 use crate::packages::{Dependency, Package};
 use crate::workspace::Workspace;
 
-/// Which of our crates each crate may depend on; those that are not listed are tests
-/// and tools, which may depend on all.
+/// Which of our crates each crate may depend on. Unlisted crates are tests and tools, which may depend
+/// on all.
 const MAY_DEPEND: [(&str, &[&str]); 13] = [
     (
         "kubectl-ferrolb",

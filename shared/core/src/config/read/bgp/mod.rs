@@ -35,7 +35,6 @@ impl Locations {
     }
 }
 
-/// Reads one entry.
 pub(super) fn read(
     kind: Kind,
     entry: &Entry<'_>,

@@ -38,10 +38,8 @@ pub(in crate::config::read) const FIELDS: [&str; 21] = [
 /// Deprecated and without effect, but accepted.
 const DISABLE_MP: &str = "disableMP";
 
-/// The BGP port.
 const PORT: u16 = 179;
 
-/// The default hold time.
 const HOLD: Seconds = Seconds(90);
 
 /// The shortest hold time other than 0 (RFC 4271, section 4.2).

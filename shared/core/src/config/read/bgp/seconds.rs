@@ -11,7 +11,6 @@ use crate::config::node::Mapping;
 pub(super) enum Fraction {
     /// Dropped, as by MetalLB.
     Drop,
-    /// A fault.
     Reject,
 }
 

@@ -117,7 +117,6 @@ fn communities() -> impl Strategy<Value = Vec<Community>> {
     })
 }
 
-/// A valid BGP configuration.
 pub(super) fn bgp() -> impl Strategy<Value = Bgp> {
     let advertisements = btree_map(name(), advertisement(), 0..3);
     let profiles = btree_map(name(), profile(), 0..3);
