@@ -24,7 +24,7 @@ spec:
     metadata:
       labels: *labels
       annotations:
-        # Speakers of the previous release look for this on their peers during a rollout.
+        # Speakers of 0.2.0 look for this on their peers during a rollout.
         ferrolb.io/gossip-format: "2"
         kubectl.kubernetes.io/default-container: speaker
     spec:

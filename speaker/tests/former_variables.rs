@@ -1,4 +1,4 @@
-//! The speaker program reads variables by the names that earlier releases gave them.
+//! The speaker program reads variables by the names that they had in 0.1.0.
 
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 

@@ -1,4 +1,4 @@
-//! Earlier releases publish no settings, so their pod templates are the only evidence.
+//! Programs before format 3 publish no settings, so their pod templates are the only evidence.
 
 use ferrolb_api::settings::Settings;
 use ferrolb_core::class::Classes;

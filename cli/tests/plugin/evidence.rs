@@ -234,7 +234,7 @@ fn class_comes_from_the_holder_of_the_lease() {
     let settings = json!({"loadBalancerClass": "own"});
     publish(&mock, "controller_1", &settings);
     mock.expect("services", 4, &["NoEndpoint"]);
-    // An earlier release has taken the Lease.
+    // A controller of format 2 has taken the Lease.
     publish(&mock, "controller_0", &settings);
     mock.expect("services", 0, &["OtherLoadBalancerClass"]);
     let mut deployment = component("controller");

@@ -35,7 +35,7 @@ pub(super) const RING: &str = "ring";
 pub(super) const HOLD: &str = "hold";
 /// The chain of each spread address. A group's chain has this name with a number.
 pub(super) const SPREAD: &str = "spread";
-/// A group's map has this name with a number. Earlier releases had one such map for all addresses.
+/// A group's map has this name with a number. Format 2 has one such map for all addresses.
 pub(super) const BUCKETS_MAP: &str = "buckets";
 /// The chain of each port with a detour.
 pub(super) const PORTS: &str = "ports";

@@ -104,7 +104,7 @@ struct Address {
 }
 
 impl Plan {
-    /// Continues the trails that an earlier process left in the kernel. Earlier releases had buckets for
+    /// Continues the trails that an earlier process left in the kernel. Format 2 has buckets for
     /// each address.
     pub(crate) fn recover(elements: &[Element]) -> Self {
         let mut hops = BTreeMap::<Holder, BTreeMap<Option<u8>, Vec<(u8, IpAddr)>>>::new();

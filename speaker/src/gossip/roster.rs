@@ -150,7 +150,7 @@ impl Roster {
         let live = others
             .map(|(_, record)| &record.member)
             .filter(|member| member.alive);
-        let has_earlier_release = live
+        let has_version_0_2 = live
             .clone()
             .any(|member| !member.state.contains_key(PACE.0));
         let mut nodes = Vec::from_iter(self.records.keys().map(|id| &id.node));
@@ -159,7 +159,7 @@ impl Roster {
         live.dedup();
         Partners {
             interval: match self.interval {
-                Interval::BySize if has_earlier_release => Interval::Compatible,
+                Interval::BySize if has_version_0_2 => Interval::Compatible,
                 interval => interval,
             },
             members: self.members,

@@ -1,4 +1,4 @@
-//! The record decides whether an address stays, and earlier releases can read and write beside it.
+//! The record decides whether an address stays, and controllers of format 2 can read and write beside it.
 
 use ferrolb_api::tenure::Tenure::{Established, Inherited, Tentative};
 
@@ -35,7 +35,7 @@ fn after_conflict(mut world: World, change: impl FnOnce(&mut ServiceView)) -> Se
     world.services[&key("web")].clone()
 }
 
-/// After a rollback, an earlier release has only the messages.
+/// After a rollback, a controller of format 2 has only the messages.
 #[test]
 fn the_record_alone_and_the_messages_alone_give_the_same_tenure() {
     let changes: [fn(&mut ServiceView); 2] = [garble_messages, |view| view.tenures.clear()];

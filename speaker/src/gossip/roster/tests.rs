@@ -317,7 +317,7 @@ fn contacts_peers_and_dead_members_but_no_live_ones() {
 }
 
 #[test]
-fn a_live_speaker_of_an_earlier_release_sets_the_interval() {
+fn a_live_speaker_of_version_0_2_sets_the_interval() {
     let interval = |is_alive| {
         let mut roster = Roster::new(incarnation("a", 5), Interval::BySize);
         let mut current = observation("c", 1, 1, true);

@@ -70,7 +70,7 @@ fn at_rest_they_exchange_twice_a_second() {
 }
 
 #[test]
-fn beside_an_earlier_release_only_up_to_four_members_rest() {
+fn beside_version_0_2_only_up_to_four_members_rest() {
     assert_eq!(exchanges(Interval::Compatible, &[true; 4], None), (6, 6));
     assert!(exchanges(Interval::Compatible, &[true; 5], None).1 > 60);
 }

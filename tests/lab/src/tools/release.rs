@@ -10,7 +10,7 @@ use crate::error::LabError;
 use crate::progress::Progress;
 use crate::{files, run};
 
-/// The commit of the previous release.
+/// The last commit of 0.2.0, which stores format 3.
 pub const PREVIOUS_RELEASE: &str = "3f44ff1b3493815d7f17cdaa3971b846955b947e";
 
 /// A release that a lab can install.

@@ -1,5 +1,5 @@
-//! The status contract beside release 2109896. `fixtures/status-3.yaml` has objects that the programs
-//! of that release wrote in the lab, and `fixtures/speakerreports-3.yaml` is that release's CRD.
+//! The status contract beside format 2. `fixtures/status-2.yaml` has objects that the programs of that
+//! format wrote in the lab, and `fixtures/speakerreports-2.yaml` is their CRD.
 
 use ferrolb_api::report::Report;
 use ferrolb_api::settings::{SETTINGS, SETTINGS_OF, Settings};
@@ -21,17 +21,15 @@ use crate::cluster::Cluster;
 use crate::reporting::{Speaker, reported, reports};
 use crate::{Outcome, resources, wait};
 
-const OLD_CRD: &str = "tests/suite/tests/api/fixtures/speakerreports-3.yaml";
+const OLD_CRD: &str = "tests/suite/tests/api/fixtures/speakerreports-2.yaml";
 
 fn stored(kind: &str) -> Result<Vec<Value>, Failed> {
-    let mut all: Vec<Value> = serde_saphyr::from_str(include_str!("fixtures/status-3.yaml"))?;
+    let mut all: Vec<Value> = serde_saphyr::from_str(include_str!("fixtures/status-2.yaml"))?;
     all.retain(|object| object["kind"] == kind);
     Ok(all)
 }
 
-pub(crate) async fn services_of_the_third_release_keep_their_addresses(
-    cluster: &mut Cluster,
-) -> Outcome {
+pub(crate) async fn services_of_format_2_keep_their_addresses(cluster: &mut Cluster) -> Outcome {
     let pools = r#"pools: [{name: lan, addresses: [10.77.0.240-10.77.0.250, "fd77::f0/124"]}]"#;
     cluster.configure(pools).await?;
     let mut expected = Vec::new();

@@ -56,7 +56,7 @@ pub(crate) async fn our_crds_accept_what_metallbs_accept(cluster: &mut Cluster) 
     }
 }
 
-/// Earlier releases stored any field of a BGP advertisement, with any type.
+/// Format 2 stores any field of a BGP advertisement, with any type.
 pub(crate) async fn a_misspelt_field_is_refused_and_a_stored_one_opens(
     cluster: &mut Cluster,
 ) -> Outcome {

@@ -174,13 +174,13 @@ fn trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
     ]
 }
 
-/// The tests about what earlier releases served and stored.
+/// The tests of the released formats.
 fn release_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
     trials![
         bench,
         released::released_routes_still_answer,
-        released::objects_of_the_first_release_open_unchanged,
-        contract::services_of_the_third_release_keep_their_addresses,
+        released::objects_of_format_1_open_unchanged,
+        contract::services_of_format_2_keep_their_addresses,
         contract::reports_are_read_back_under_either_crd,
     ]
 }

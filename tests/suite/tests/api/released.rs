@@ -42,7 +42,7 @@ pub(crate) async fn released_routes_still_answer(cluster: &mut Cluster) -> Outco
     controller.stop().await
 }
 
-pub(crate) async fn objects_of_the_first_release_open_unchanged(cluster: &mut Cluster) -> Outcome {
+pub(crate) async fn objects_of_format_1_open_unchanged(cluster: &mut Cluster) -> Outcome {
     cluster
         .apply("-f", FIXTURES)
         .map_err(|error| error.to_string())?;

@@ -1,4 +1,4 @@
-//! The ways to turn forwarding off, and the ways of earlier releases to turn it on.
+//! The ways to turn forwarding off, and the ways of 0.2.0 to turn it on.
 
 use std::fs;
 

@@ -10,7 +10,7 @@ use super::{ALL, breaks_nothing, expose_both_policies};
 use crate::failure::{Failure, ensure};
 use crate::fixture::{Fixture, checkout};
 
-/// That release has forwarding off by default. With forwarding on, its forwarder must find our trails.
+/// 0.2.0 has forwarding off by default. With forwarding on, its forwarder must find our trails.
 pub(crate) fn both_ways(fixture: &Fixture) -> Result<(), Failure> {
     let lab = &fixture.lab;
     let release = tools::release(tools::PREVIOUS_RELEASE, &Stderr::new())?;
