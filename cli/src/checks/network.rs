@@ -131,12 +131,7 @@ pub(crate) fn gossip(snapshot: &Snapshot) -> Option<Outcome> {
     let mut deaf: Vec<(&String, Vec<&String>)> = speakers
         .iter()
         .map(|(node, state)| {
-            let hears = |other: &String| {
-                state
-                    .members
-                    .iter()
-                    .any(|member| member.node == *other && member.alive)
-            };
+            let hears = |other: &String| state.live_members().any(|member| member.node == *other);
             (
                 node,
                 speakers
@@ -171,12 +166,9 @@ pub(crate) fn gossip(snapshot: &Snapshot) -> Option<Outcome> {
         0 => format!("{members}, all connected"),
         count => format!("{members}, {count} cut off"),
     };
-    let filtered = speakers.values().filter(|speaker| {
-        speaker
-            .members
-            .iter()
-            .any(|member| member.alive && member.hellos_dropped)
-    });
+    let filtered = speakers
+        .values()
+        .filter(|speaker| speaker.live_members().any(|member| member.hellos_dropped));
     let filtered = names(filtered.map(|speaker| &speaker.node));
     if !filtered.is_empty() {
         let message = "The LAN drops the speakers' hellos, so a failed node is noticed later.";

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use clap::Args;
 use ferrolb_api::bgp_status::SessionState;
 use ferrolb_api::views::PoolState;
+use ferrolb_api::views::SpeakerState;
 use ferrolb_core::config::{BgpPeer, Config, Neighbour, PeerAsn, Pool};
 use ferrolb_core::range::Family;
 use serde_json::json;
@@ -207,27 +208,26 @@ fn node(snapshot: &Snapshot, node: &Node) -> [Cell; 8] {
                 .and_then(|speaker| speaker.held.get(name))
                 .map(|held| Cell::count(*held)),
         ),
-        reported(state.map(|speaker| {
-            Cell::count(1 + speaker.members.iter().filter(|member| member.alive).count())
-        })),
-        reported(state.map(|speaker| {
-            Cell::list(
-                speaker
-                    .links
-                    .iter()
-                    .filter(|link| link.unsuitable.is_none())
-                    .map(|link| &link.name),
-            )
-        })),
+        reported(state.map(|speaker| Cell::count(1 + speaker.live_members().count()))),
+        reported(state.map(suitable_links)),
         reported(pod.map(version_of).map(Cell::text)),
-        reported(state.map(|speaker| {
-            Cell::list(
-                speaker.links.iter().filter_map(|link| {
-                    Some(format!("{} ({})", link.name, link.unsuitable.as_ref()?))
-                }),
-            )
-        })),
+        reported(state.map(unsuitable_links)),
     ]
+}
+
+fn suitable_links(speaker: &SpeakerState) -> Cell {
+    let suitable = speaker
+        .links
+        .iter()
+        .filter(|link| link.unsuitable.is_none());
+    Cell::list(suitable.map(|link| &link.name))
+}
+
+fn unsuitable_links(speaker: &SpeakerState) -> Cell {
+    let links = speaker.links.iter();
+    Cell::list(
+        links.filter_map(|link| Some(format!("{} ({})", link.name, link.unsuitable.as_ref()?))),
+    )
 }
 
 pub(crate) fn peers(snapshot: &Snapshot) -> Report {

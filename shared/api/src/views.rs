@@ -132,6 +132,13 @@ pub struct SpeakerState {
     pub proxy: Option<ProxyHealth>,
 }
 
+impl SpeakerState {
+    /// The other speakers that are alive in gossip.
+    pub fn live_members(&self) -> impl Iterator<Item = &MemberView> {
+        self.members.iter().filter(|member| member.alive)
+    }
+}
+
 /// Whether a node passes packets to other nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ForwardingView {
