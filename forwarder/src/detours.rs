@@ -91,10 +91,12 @@ impl Detours {
         };
         if !std::mem::replace(&mut written.are_flows_freed, true) {
             match nft.delete_stuck_flows(&written.detours) {
-                Ok(flows) => tracing::info!(flows, "freed the flows to silent nodes"),
+                Ok(flows) => {
+                    tracing::info!(flows, "deleted conntrack entries of unreachable endpoints")
+                }
                 Err(error) => tracing::warn!(
                     %error,
-                    "cannot free the flows to silent nodes; the kernel needs the module nf_conntrack_netlink"
+                    "cannot delete conntrack entries of unreachable endpoints; the kernel needs the module nf_conntrack_netlink"
                 ),
             }
         }

@@ -191,7 +191,7 @@ impl ForwardingMetrics {
             )?,
             detours: metrics.gauge(
                 "ferrolb_speaker_detours",
-                "Addresses of Services whose new connections this node sends around a silent node",
+                "Addresses of Services whose new connections this node sends around an unreachable node",
             )?,
         })
     }
@@ -249,7 +249,7 @@ impl OwnershipMetrics {
             )?,
             probes: metrics.counters(
                 "ferrolb_speaker_probe_results_total",
-                "IPs probed before a takeover: answered by another host, or silent and taken over",
+                "IPs probed before a takeover: answered by another host, or unanswered and taken over",
                 "result",
                 &ProbeResult::ALL.map(ProbeResult::label),
             )?,

@@ -158,7 +158,7 @@ impl Recorder {
         match before {
             Some(before) if before < time => tracing::info!(
                 mute_after_ms,
-                "process was delayed; raising the detect time, so if this node fails, its IPs move later"
+                "process was delayed; raising the detect time, which slows a failover of this node"
             ),
             Some(_) => tracing::info!(
                 mute_after_ms,

@@ -66,10 +66,10 @@ impl SilentNodes {
             return;
         }
         for node in silent.difference(&self.reported) {
-            tracing::warn!(node, "node is silent on every path; reporting it");
+            tracing::warn!(node, "node is unreachable on every path; reporting it");
         }
         for node in self.reported.difference(&silent) {
-            tracing::info!(node, "no longer reporting node as silent");
+            tracing::info!(node, "no longer reporting node as unreachable");
         }
         reporter.silent_nodes(silent.clone(), grace);
         (self.reported, self.grace) = (silent, grace);

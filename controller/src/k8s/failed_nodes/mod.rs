@@ -160,7 +160,7 @@ fn event(failed: &SilentNode) -> EventNote {
         action: "Probe",
         note: format!(
             "The node does not reply to {witnesses} or to the controller. Check its power and its \
-             network. FerroLB marks its pods not ready if it stays silent (docs/failed-nodes.md)"
+             network. FerroLB marks its pods not ready if it stays unreachable (docs/failed-nodes.md)"
         ),
     }
 }
@@ -176,7 +176,7 @@ fn log_changes(before: &[SilentNode], now: &[SilentNode]) {
     for node in gained(before, now, Verdict::MajoritySilent) {
         tracing::warn!(
             node,
-            "not marking the pods of this node, because most nodes are silent; check the network"
+            "not marking the pods of this node, because most nodes are unreachable; check the network"
         );
     }
 }

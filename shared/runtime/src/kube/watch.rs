@@ -196,7 +196,7 @@ where
                 Err(ReadError::Request(kube::Error::ReadEvents(error))) if is_dead_host(&error) => {
                     tracing::debug!(
                         watch = self.answer.name(),
-                        "the API server's host is silent; reconnecting"
+                        "the API server's host is unreachable; reconnecting"
                     );
                 }
                 ended => ended?,

@@ -147,7 +147,7 @@ impl Forwarding {
                 tracing::warn!(service = %key, problem, "the Service gets no detour");
                 if let Some(service) = eligibility.service(key) {
                     let note =
-                        format!("The Service gets no detour around a silent node: {problem}");
+                        format!("The Service gets no detour around an unreachable node: {problem}");
                     reporter.event(events::service_warning(service, "NoDetour", note));
                 }
             }
