@@ -42,7 +42,7 @@ impl Digest {
         self.outputs += 1;
         (station, now - start).hash(hash);
         match output {
-            Output::Renew(until) => (*until - start).hash(hash),
+            Output::Renew(time) | Output::Relist(time) => (*time - start).hash(hash),
             Output::Hello { link, mac, request } => {
                 (link, mac.0, request.form as u8, &request.to, request.nonce).hash(hash);
             }
