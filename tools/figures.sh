@@ -17,6 +17,10 @@ machine() {
 }
 
 # The stored figures change only after a complete run.
-output=$(machine && "$bench" requests --baseline-trials 3 --rows link-owner,link-server,link-only-server)
+output=$(
+  machine &&
+    echo && "$bench" requests --baseline-trials 3 --rows link-server &&
+    echo && "$bench" pauses --rows machine-2,carrier-3
+)
 tee "$figures.txt" <<<"$output"
 tools/chart.sh <"$figures.txt" >"$figures.svg"
