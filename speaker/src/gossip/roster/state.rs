@@ -1,4 +1,4 @@
-//! The state machine of one gossip member. `docs/protocol.md` has the diagram. Pure.
+//! The state machine of one gossip member. Pure.
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum State {

@@ -1,6 +1,7 @@
 //! `cargo lab demo ingress`: the whole way of a request. A client asks its DNS server for two
 //! sites, reaches one proxy at the external IP of its Service, and keeps reaching both sites while
-//! the node that announces the IP is cut off. The manifests are those that the book explains.
+//! the node that announces the IP is cut off. The manifests are the
+//! shipped example.
 
 mod dns;
 
@@ -69,7 +70,7 @@ fn next(ip: Ipv4Addr, stays: bool) -> String {
             "make demo-ingress KEEP=1    # leaves the cluster and both sites running".to_owned()
         }
     };
-    format!("{commands}\nThe manifests are in {EXAMPLE}; docs/two-sites.md explains them.")
+    format!("{commands}\nThe manifests are in {EXAMPLE}, with a README.")
 }
 
 /// Creates the sites and their proxy without DNS, and returns the proxy's external IP.

@@ -22,6 +22,7 @@ const INTRODUCTION: &str = "# Metrics
 All programs export metrics in the Prometheus text format at `/metrics` on TCP port 9617, `ferrolb-bgp` on 9620. Series with the values listed
 here exist from the start; other labels take the names of objects, and their series are removed with the object. A
 follower of the controller counts no addresses: sum over all replicas, or select `ferrolb_controller_leader == 1`.
+Each program also exports Prometheus' standard series `process_*`.
 ";
 
 pub(crate) fn controller() -> Result<Vec<Description>, MetricsError> {
@@ -56,14 +57,12 @@ fn document(controller: &[Description], speaker: &[Description], bgp: &[Descript
         let own = all.iter().filter(|metric| metric.name.starts_with(prefix));
         own.cloned().collect()
     };
-    let mut both = of(speaker, "ferrolb_build_info");
-    both.extend(of(speaker, "process_"));
     let mut text = INTRODUCTION.to_owned();
     for (title, metrics) in [
         ("Controller", of(controller, "ferrolb_controller_")),
         ("Speaker", of(speaker, "ferrolb_speaker_")),
         ("BGP", of(bgp, "ferrolb_bgp_")),
-        ("All programs", both),
+        ("All programs", of(speaker, "ferrolb_build_info")),
     ] {
         let head = "| metric | type | labels | meaning |\n| --- | --- | --- | --- |\n";
         write!(text, "\n## {title}\n\n{head}").expect("a text grows");
