@@ -17,16 +17,13 @@ pub struct DaemonPod {
 
 /// The uids of the pods whose template differs from that of their DaemonSet's newest pod.
 pub fn outdated(pods: &[DaemonPod]) -> impl Iterator<Item = &str> {
-    let mut newest = BTreeMap::<&str, &DaemonPod>::new();
-    for pod in pods {
-        let known = newest.entry(&pod.daemon_set).or_insert(pod);
-        if pod.generation > known.generation {
-            *known = pod;
-        }
-    }
-    let is_outdated = move |pod: &&DaemonPod| {
-        (newest.get(&*pod.daemon_set)).is_some_and(|newest| newest.revision != pod.revision)
-    };
+    let mut oldest_first = Vec::from_iter(pods);
+    oldest_first.sort_by_key(|pod| pod.generation);
+    let revisions = oldest_first
+        .into_iter()
+        .map(|pod| (&pod.daemon_set, &pod.revision));
+    let newest = BTreeMap::from_iter(revisions);
+    let is_outdated = move |pod: &&DaemonPod| newest.get(&pod.daemon_set) != Some(&&pod.revision);
     pods.iter().filter(is_outdated).map(|pod| &*pod.uid)
 }
 
@@ -37,8 +34,8 @@ mod tests {
     #[test]
     fn only_a_pod_with_a_replaced_template_is_outdated() {
         let pods = [
-            ("old", "proxy", "a", 1),
             ("new", "proxy", "b", 2),
+            ("old", "proxy", "a", 1),
             ("before-rollback", "logs", "a", 1),
             ("after-rollback", "logs", "a", 3),
         ];
