@@ -1,8 +1,10 @@
 //! From objects to BIRD's file, and from BIRD's replies to the report. The suite `manifests` gives the
 //! golden files to BIRD.
 
+mod changes;
 mod lan;
 mod replies;
+mod sharing;
 mod successors;
 
 use std::net::{IpAddr, Ipv4Addr};
@@ -221,22 +223,52 @@ fn policy_local_needs_an_endpoint_and_the_health_check() {
     assert_eq!(world.routes_after(0), "");
     world.endpoint("a", false);
     assert_eq!(world.routes_after(0), "");
-    world.plan.passed(&[(NODE_IP, 30_000).into()].into());
+    let checks = world.plan.pending_checks();
+    assert!(checks.contains(&(NODE_IP, 30_000).into()), "{checks:?}");
+    world.plan.passed(&checks);
     assert_eq!(world.routes_after(0), ROUTE);
+    world.node("b", "another-label");
+    assert_eq!(
+        world.routes_after(0),
+        ROUTE,
+        "a route needs no second check"
+    );
     world.endpoint("a", true);
     assert_eq!(world.routes_after(0), LAST_RESORT);
 }
 
 #[test]
+fn a_service_without_endpoints_gets_no_route() {
+    let mut world = World::new(SMALLEST, None);
+    world.plan.apply(Update::Slice(Reset(Vec::new())));
+    assert_eq!(world.routes_after(0), "");
+}
+
+#[test]
+fn a_node_that_no_advertisement_selects_says_so() {
+    let mut world = World::new(
+        &SMALLEST.replace(
+            "name: all",
+            "name: all, nodeSelectors: [{matchLabels: {edge: ''}}]",
+        ),
+        None,
+    );
+    assert_eq!(world.obstacles(&[]), [Some(Obstacle::NotSelected)]);
+    world.node("a", "edge");
+    assert_eq!(world.routes_after(0), ROUTE);
+}
+
+#[test]
 fn the_first_route_waits_for_kube_proxy() {
-    for (health, later) in [(ProxyHealth::Unhealthy, ""), (ProxyHealth::Absent, ROUTE)] {
+    for (health, routes) in [
+        (ProxyHealth::Healthy, [ROUTE, ROUTE]),
+        (ProxyHealth::Unhealthy, ["", ""]),
+        (ProxyHealth::Absent, ["", ROUTE]),
+    ] {
         let mut world = World::new(SMALLEST, None);
         world.plan.proxy = Proxy::Unchecked;
         world.plan.proxy.checked(health, world.now);
-        assert_eq!(
-            [9, 1].map(|seconds| world.routes_after(seconds)),
-            ["", later]
-        );
+        assert_eq!([9, 1].map(|seconds| world.routes_after(seconds)), routes);
     }
 }
 

@@ -49,6 +49,7 @@ fn a_new_address_gets_a_route_only_when_no_host_answers() {
         (cache(Resolution::Pending), Obstacle::Conflict { mac: MAC }),
     ] {
         assert_eq!(world.plan.probed(&cache), [IP]);
+        assert!(world.plan.lan.is_probing());
         assert_eq!(world.routes_after(1), "");
         assert_eq!(world.obstacles(&[]), [Some(obstacle)]);
     }

@@ -134,3 +134,12 @@ fn the_exclude_label_needs_no_successor() {
     );
     assert!(!world.plan.node_state.needs_successors());
 }
+
+#[test]
+fn a_drain_adds_no_route() {
+    let mut world = World::new(SMALLEST, Some(30_000));
+    world.endpoint("a", false);
+    assert_eq!(world.routes_after(0), "", "the health check is pending");
+    world.node("a", "drain");
+    assert_eq!(world.routes_after(0), "");
+}
