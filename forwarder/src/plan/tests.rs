@@ -9,6 +9,7 @@ use proptest::test_runner::RngSeed;
 use super::*;
 
 mod absence;
+mod changes;
 
 const ALL: [u8; 6] = [0, 1, 2, 3, 4, 5];
 const SERVICE: u8 = 240;

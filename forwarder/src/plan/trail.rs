@@ -104,3 +104,25 @@ const fn mix(value: u64) -> u64 {
     let value = (value ^ value >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
     value ^ value >> 31
 }
+
+#[cfg(test)]
+mod tests {
+    use super::{Hop, Ranks, mix};
+
+    /// During a rollout, a node with other ranks would send a bucket's connections elsewhere.
+    #[test]
+    fn ranks_are_those_of_version_0_2() {
+        let names = [0, 1, 2, 3, 4, 5].map(|node| format!("node-{node}"));
+        let hop = |node: u8| Hop::Via([10, 0, 0, node].into());
+        let ranks = Ranks::new(names.iter().map(String::as_str).zip((0..).map(hop)));
+        for (bucket, order) in [
+            (0, [4, 1, 0, 5, 2, 3]),
+            (1, [3, 4, 0, 2, 1, 5]),
+            (7, [1, 0, 4, 5, 3, 2]),
+        ] {
+            assert_eq!(ranks.of(bucket), order.map(hop));
+        }
+        // The first output of the reference implementation of SplitMix64 with the seed 0.
+        assert_eq!(mix(0x9e37_79b9_7f4a_7c15), 0xe220_a839_7b1d_cdaf);
+    }
+}
