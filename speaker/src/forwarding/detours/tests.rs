@@ -100,9 +100,45 @@ fn a_detour_begins_and_ends_with_the_silence_and_is_sent_once() {
     assert_eq!(node.detours.views()[0].silent_nodes, ["b"]);
     assert!(node.detours.take(false).is_some());
     assert_eq!(node.after(REFRESH, "b"), AROUND_B);
+    assert!(!node.detours.has_changes());
     assert_eq!(node.detours.take(false), None);
     assert_eq!(node.after(Duration::ZERO, ""), NONE);
     assert!(node.detours.has_changes() && node.detours.views().is_empty());
+}
+
+#[test]
+fn a_detour_follows_the_endpoints_four_times_a_second() {
+    let mut node = Node::with_pods("abc");
+    node.after(Duration::ZERO, "b");
+    node.list(&[slice("web-1", "ab")]);
+    assert_eq!(node.after(Duration::from_millis(200), "b"), AROUND_B);
+    assert_eq!(
+        node.after(Duration::from_millis(50), "b"),
+        ["192.0.2.1:80 to [10.0.1.1:8080] not [10.0.2.1:8080]"]
+    );
+}
+
+#[test]
+fn a_service_without_a_pod_on_the_silent_node_stays_with_kube_proxy() {
+    let mut other = service("other");
+    other["status"]["loadBalancer"]["ingress"][0]["ip"] = json!("192.0.2.2");
+    let slices = [slice("other-1", "ac"), slice("web-1", "abc")];
+    let mut node = Node::new(&[other, service("web")], &slices);
+    assert_eq!(node.after(REFRESH, "b"), AROUND_B);
+}
+
+#[test]
+fn each_port_needs_a_rule_for_each_endpoint_and_for_each_source_range_of_each_address() {
+    let mut web = service("web");
+    web["spec"]["ports"] = json!([{"name": "http", "port": 80}, {"name": "tls", "port": 443}]);
+    web["spec"]["loadBalancerSourceRanges"] = json!(["10.1.0.0/16", "10.2.0.0/16", "fd00::/64"]);
+    web["status"]["loadBalancer"]["ingress"] = json!([{"ip": "192.0.2.1"}, {"ip": "2001:db8::1"}]);
+    for (pods, fits) in [(4_994, true), (4_995, false)] {
+        let pods = "a".repeat(pods - 1) + "b";
+        let mut node = Node::new(std::slice::from_ref(&web), &[slice("web-1", &pods)]);
+        node.after(REFRESH, "b");
+        assert_eq!(node.detours.is_complete(), fits);
+    }
 }
 
 #[test]
