@@ -267,7 +267,7 @@ impl Monitor {
                 continue;
             };
             session.paths.hello_sent(adjacency.link);
-            if session.target.role.expects_reply()
+            if session.target.tests_link()
                 && let Some(link) = self.links.get_mut(&adjacency.link)
             {
                 link.misses.probe_sent(now);
@@ -384,7 +384,8 @@ impl Monitor {
 
     /// The links on which a live peer is late. We probe the witnesses there to test the link.
     fn doubtful_links(&self, now: Instant) -> BTreeSet<u32> {
-        let late = self.live_sessions().filter(|session| session.is_late(now));
+        let sessions = self.table.sessions().map(|(_, session)| session);
+        let late = sessions.filter(|session| session.target.tests_link() && session.is_late(now));
         let adjacencies = late.flat_map(|session| &session.target.adjacencies);
         adjacencies.map(|adjacency| adjacency.link).collect()
     }

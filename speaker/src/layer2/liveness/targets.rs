@@ -92,6 +92,12 @@ impl Target {
             .any(|adjacency| adjacency.link == link)
     }
 
+    /// Whether the peer's silence casts doubt on our own link. A spare witness shares each of its
+    /// links with prime witnesses, which would be silent too.
+    pub(super) const fn tests_link(&self) -> bool {
+        self.role.expects_reply() && !self.is_spare
+    }
+
     /// Raises the detect times to at least `least`. A watcher's report has already waited that long.
     pub(super) fn raise_detect_time(&mut self, least: Duration) {
         self.detect_time = self.detect_time.max(least);

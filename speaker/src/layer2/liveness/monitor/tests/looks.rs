@@ -115,3 +115,23 @@ fn a_late_owner_causes_no_probe_to_a_spare_witness() {
     let has_replied = |node| monitor.table.session(node).unwrap().last_reply > Some(before);
     assert_eq!(["c", "d"].map(has_replied), [true, false]);
 }
+
+/// Where hellos are dropped, each urgent probe to a prime witness would be an ARP frame.
+#[test]
+fn a_late_spare_witness_casts_no_doubt_on_the_link() {
+    let (mut monitor, mut now) = (Monitor::new(0, REFRESH, DEFAULT_MUTE_AFTER), Instant::now());
+    let spare = Target {
+        is_spare: true,
+        ..target(4, Role::Witness)
+    };
+    let targets = Targets::from([
+        ("b".to_owned(), target(2, Role::Witness)),
+        ("d".to_owned(), spare),
+    ]);
+    monitor.set_targets(targets, |_| true);
+    for _ in 0..5 {
+        looks(&mut monitor, &mut now, "d");
+    }
+    assert!(monitor.table.session("d").unwrap().is_retrying());
+    assert!(monitor.doubtful_links(now).is_empty());
+}
