@@ -117,7 +117,7 @@ test: lab-host ## Lint and test, up to a real cluster; prints the time of each s
 .PHONY: test-full
 test-full: DISK := 40
 test-full: lab-host ## Run all other suites; installs Docker (root)
-	@tests/steps.sh $(FULL)
+	@tests/steps.sh --keep-going $(FULL)
 
 .PHONY: lint
 lint: $(TOOLS)/cargo-deny $(TOOLS)/shellcheck ## Check formatting, dependencies (deny.toml), scripts and clippy
