@@ -9,7 +9,7 @@
 - question: Ping fails
   cause: expose web; announced web; curl --retry 5 --retry-all-errors http://10.77.0.241/
   ask: kubectl ferrolb explain 10.77.0.241
-  answer: [demo/web, does not answer ping, "ARP from 02:fe:00:77:00:c8"]
+  answer: [demo/web, Ping reaches only the owner, "ARP from 02:fe:00:77:00:c8"]
   exit: 0
   book: [Start here, Clients cannot reach the address, Report a bug]
 - question: The hypervisor, the cloud or the Wi-Fi drops the traffic
