@@ -90,7 +90,7 @@ fn chart_pins_only_its_own_image(site: &Site, image: &str) {
         let flags = format!("--no-hooks --kube-version=1.36 --set image.{value}");
         let text = site.run(&format!("helm template {chart} {flags}"));
         let found = text.matches(&format!("image: {expected}\n")).count();
-        assert_eq!(found, 2, "{value}");
+        assert_eq!(found, 3, "{value}: controller, speaker and forwarder");
     }
     let values = site.run(&format!("helm show values {chart}"));
     let (_, digest) = image.split_once('@').expect("a digest");
