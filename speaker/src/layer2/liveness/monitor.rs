@@ -155,7 +155,7 @@ impl Monitor {
             }
             _ => {}
         }
-        if form == HelloForm::Plain || has_only_arp(session) {
+        if form == HelloForm::Plain || session.has_only_arp() {
             session.paths.hello_replied(link, now);
         }
         sent.is_some()
@@ -277,7 +277,7 @@ impl Monitor {
         }
         for (node, adjacency, probe) in self.rounds.due(&mut self.table, now) {
             if let PeerProbe::Hello(_, nonce) = probe
-                && self.table.session(&node).is_some_and(has_only_arp)
+                && self.table.session(&node).is_some_and(Session::has_only_arp)
             {
                 probes.push((
                     node.clone(),
@@ -389,12 +389,6 @@ impl Monitor {
         let adjacencies = late.flat_map(|session| &session.target.adjacencies);
         adjacencies.map(|adjacency| adjacency.link).collect()
     }
-}
-
-/// Whether neither gossip nor plain hellos reach a peer. Only then do we test its paths with hellos
-/// in ARP; doing that for all peers would send too much ARP.
-fn has_only_arp(session: &Session) -> bool {
-    session.target.role == Role::GossipDead && session.are_hellos_dropped()
 }
 
 #[cfg(test)]

@@ -113,6 +113,12 @@ impl Session {
         !self.fallback.uses_hellos() && self.last_reply.is_some()
     }
 
+    /// Whether neither gossip nor plain hellos reach the peer. Only then do we test its paths with
+    /// hellos in ARP; doing that for all peers would send too much ARP.
+    pub(super) fn has_only_arp(&self) -> bool {
+        self.target.role == Role::GossipDead && self.are_hellos_dropped()
+    }
+
     /// Whether we had to repeat the current probe.
     #[must_use]
     pub const fn is_retrying(&self) -> bool {
