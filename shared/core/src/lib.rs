@@ -12,6 +12,7 @@ pub mod deadlines;
 pub mod epoch;
 pub mod forwarding;
 pub mod ineligible;
+pub mod ingress;
 pub mod key;
 pub mod mac;
 pub mod names;

@@ -84,6 +84,12 @@ pub const ALLOW_SHARED_IP_NAMESPACES: &str = "ferrolb.io/allow-shared-ip-namespa
 /// Annotation of a Service, `true` or `false`: whether its pods on a failed node are marked not ready.
 pub const MARK_PODS: &str = "ferrolb.io/mark-pods";
 
+/// Annotation of a Service, `true` or `false`: whether its pods are a proxy, such as an Ingress controller.
+pub const PROXY: &str = "ferrolb.io/proxy";
+
+/// Traefik's annotation of a Service whose clients a cookie keeps on one pod.
+pub const STICKY_COOKIE: &str = "traefik.ingress.kubernetes.io/service.sticky.cookie";
+
 /// Annotation of a Service, `true` or `false`: whether all eligible nodes serve its addresses.
 pub const SPREAD: &str = "ferrolb.io/spread";
 

@@ -7,7 +7,7 @@ use std::net::IpAddr;
 
 use ferrolb_core::names::{
     ADDRESS_POOL, ALLOW_SHARED_IP, ALLOW_SHARED_IP_NAMESPACES, ANNOTATION_PREFIXES,
-    IP_ALLOCATED_FROM_POOL, LOAD_BALANCER_IPS, MARK_PODS, SPREAD,
+    IP_ALLOCATED_FROM_POOL, LOAD_BALANCER_IPS, MARK_PODS, PROXY, SPREAD,
 };
 use ferrolb_core::range::address;
 use ferrolb_core::switch;
@@ -129,10 +129,10 @@ fn unknown(object: &Service) -> Vec<String> {
         let mut prefixes = ANNOTATION_PREFIXES.iter();
         let suffix = prefixes.find_map(|prefix| name.strip_prefix(prefix));
         suffix.is_some_and(|suffix| !KNOWN.contains(&suffix))
-            && ![ALLOW_SHARED_IP_NAMESPACES, MARK_PODS, SPREAD].contains(&name.as_str())
+            && ![ALLOW_SHARED_IP_NAMESPACES, MARK_PODS, PROXY, SPREAD].contains(&name.as_str())
     };
     let names = object.annotations().keys().filter(is_unknown).cloned();
     let value = |name| object.annotations().get(name).map(String::as_str);
-    let invalid = [MARK_PODS, SPREAD].map(|name| switch::read(name, value(name)).err());
+    let invalid = [MARK_PODS, PROXY, SPREAD].map(|name| switch::read(name, value(name)).err());
     names.chain(invalid.into_iter().flatten()).collect()
 }

@@ -1,0 +1,118 @@
+//! Recognises the Service of an Ingress or Gateway proxy. Pure.
+//!
+//! A proxy that connects to a pod accepts any pod of the same Service. Other clients, such as Prometheus,
+//! mean exactly the pod that they call.
+
+use std::fmt;
+
+use crate::names::PROXY;
+use crate::selector::Labels;
+use crate::switch;
+
+/// The names of the usual proxies and of their charts. `envoy` and `gateway` are too common.
+const NAMES: [&str; 10] = [
+    "caddy-ingress-controller",
+    "contour",
+    "haproxy-ingress",
+    "ingress-nginx",
+    "kong",
+    "kubernetes-ingress",
+    "nginx-ingress",
+    "rke2-ingress-nginx",
+    "rke2-traefik",
+    "traefik",
+];
+
+/// Why a Service counts as a proxy, or why it does not.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ProxySign<'a> {
+    /// The annotation says yes or no.
+    Annotation(bool),
+    /// A label, with its value.
+    Label(&'a str, &'a str),
+    /// The value of `app` in the selector.
+    Selector(&'a str),
+}
+
+impl<'a> ProxySign<'a> {
+    /// Reads the annotation, which counts on a Service of any type.
+    #[must_use]
+    pub fn annotated(annotations: &Labels) -> Option<Self> {
+        let value = annotations.get(PROXY).map(String::as_str);
+        switch::read(PROXY, value).ok()?.map(Self::Annotation)
+    }
+
+    /// Looks for a known proxy. This applies to a served Service without the annotation.
+    #[must_use]
+    pub fn labelled(labels: &'a Labels, selector: &'a Labels) -> Option<Self> {
+        if let Some((key, value)) = labels.iter().find(|(key, value)| is_known(key, value)) {
+            return Some(Self::Label(key, value));
+        }
+        let app = selector.get("app")?.as_str();
+        NAMES.contains(&app).then_some(Self::Selector(app))
+    }
+
+    #[must_use]
+    pub fn is_proxy(self) -> bool {
+        self != Self::Annotation(false)
+    }
+}
+
+impl fmt::Display for ProxySign<'_> {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Annotation(value) => write!(out, "annotation {PROXY}={value}"),
+            Self::Label(key, value) => write!(out, "label {key}={value}"),
+            Self::Selector(app) => write!(out, "selector app={app}"),
+        }
+    }
+}
+
+fn is_known(key: &str, value: &str) -> bool {
+    match key {
+        "app.kubernetes.io/name" => NAMES.contains(&value),
+        "app.kubernetes.io/managed-by" => value == "envoy-gateway",
+        "gateway.networking.k8s.io/gateway-name" => true,
+        // `pilot` is Istio's control plane.
+        "istio" => value != "pilot",
+        // A chart's `nameOverride` leaves this label, `NAME-VERSION`, as it is.
+        "helm.sh/chart" => NAMES
+            .iter()
+            .filter_map(|name| value.strip_prefix(name)?.strip_prefix('-'))
+            .any(|version| version.starts_with(|first: char| first.is_ascii_digit())),
+        _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn labels(pair: &str) -> Labels {
+        let pairs = pair.split_once('=').into_iter();
+        pairs
+            .map(|(key, value)| (key.into(), value.into()))
+            .collect()
+    }
+
+    #[test]
+    fn the_usual_proxies_are_known_and_their_look_alikes_are_not() {
+        for (label, selector, is_proxy) in [
+            ("app.kubernetes.io/name=traefik", "", true),
+            ("helm.sh/chart=traefik-34.2.1_up34.2.0", "", true),
+            ("helm.sh/chart=ingress-nginx-4.12.0-beta.0", "", true),
+            ("app.kubernetes.io/managed-by=envoy-gateway", "", true),
+            ("gateway.networking.k8s.io/gateway-name=web", "", true),
+            ("istio=ingressgateway", "", true),
+            ("", "app=nginx-ingress", true),
+            ("helm.sh/chart=traefik-forward-auth-0.3.10", "", false),
+            ("app.kubernetes.io/name=envoy", "app=nginx", false),
+            ("app.kubernetes.io/managed-by=Helm", "", false),
+            ("istio=pilot", "", false),
+            ("team=traefik", "team=traefik", false),
+        ] {
+            let found = ProxySign::labelled(&labels(label), &labels(selector)).is_some();
+            assert_eq!(found, is_proxy, "{label} {selector}");
+        }
+    }
+}
