@@ -1,14 +1,15 @@
-//! Keeps the tables `ferrolb-detour` equal to the speaker's detours, and frees the flows that are stuck on
-//! a silent node. Without a detour, these tables do not exist.
+//! Keeps the tables of detours equal to the speaker's plans, and deletes the conntrack entries that contradict
+//! those plans. Without a detour, these tables do not exist.
 
 use std::collections::BTreeSet;
 use std::io;
 use std::time::{Duration, Instant};
 
-use ferrolb_core::forwarding::Detour;
+use ferrolb_core::forwarding::{DetourPlan, Scope, ServicePort, Update};
 use ferrolb_core::range::Family;
 
-use crate::nft::{Batch, Nft, Table};
+use crate::nft::{Batch, Clients, Nft, Table};
+use crate::stale_flows::StaleFlows;
 use crate::tables::RENEWALS;
 
 /// How long a detour outlives the last update: long enough for a restart of the pod. A detour bypasses
@@ -18,87 +19,150 @@ const LEASE: Duration = Duration::from_secs(20);
 /// The detours of this node.
 #[derive(Debug, Default)]
 pub(crate) struct Detours {
-    /// None until the speaker knows the endpoints. The tables of an earlier process stay until then.
-    wanted: Option<Vec<Detour>>,
-    written: Option<Written>,
-    /// When the tables of an earlier process need their next renewal.
-    inherited_due: Option<Instant>,
+    external: DetourTable,
+    pods: DetourTable,
+    /// The endpoints whose connections may lead to a substitute; none before the kernel was asked.
+    substituted: Option<BTreeSet<ServicePort>>,
+    /// Whether a plan has changed since conntrack was last searched.
+    has_changed: bool,
 }
 
-#[derive(Debug)]
-struct Written {
-    detours: Vec<Detour>,
-    renewed: Instant,
-    are_flows_freed: bool,
+#[derive(Debug, Default)]
+struct DetourTable {
+    /// None until the speaker knows the endpoints. The tables of an earlier process stay until then.
+    wanted: Option<DetourPlan>,
+    written: Option<(DetourPlan, Clients)>,
+    next_renewal: Option<Instant>,
 }
 
 impl Detours {
-    pub(crate) fn want(&mut self, changed: Option<Vec<Detour>>) {
-        self.wanted = changed.or(self.wanted.take());
+    /// Takes the plans out of an update.
+    pub(crate) fn want(&mut self, update: &mut Update) {
+        // A new speaker without the API server would not notice that a lost address has changed hands.
+        if let (Scope::All, Some(former)) = (update.scope, &mut self.pods.wanted) {
+            former.rules.substitutes.clear();
+        }
+        self.external.wanted = update.detours.take().or(self.external.wanted.take());
+        self.pods.wanted = update.pod_detours.take().or(self.pods.wanted.take());
     }
 
-    /// Writes the tables if the detours have changed or the tables are gone; otherwise renews their lease.
-    pub(crate) fn write(&mut self, nft: &mut Nft, is_able: bool, now: Instant) -> io::Result<()> {
-        let Some(wanted) = self.wanted.as_deref() else {
-            return self.renew_inherited(nft, now);
-        };
-        let wanted = if is_able { wanted } else { &[] };
-        let ips = wanted.iter().map(|detour| detour.port.address.ip());
-        let families: BTreeSet<Family> = ips.map(Family::of).collect();
-        let mut batch = Batch::new(Table::Detour, families.clone());
-        let exists = |family: &Family| nft.expect_table(Table::Detour, *family).is_ok();
-        let written = self.written.take();
-        let written = match written.filter(|written| written.detours == wanted) {
-            Some(mut written) if families.iter().all(exists) => {
-                if now >= written.renewed + LEASE / RENEWALS {
-                    batch.lease_detours(LEASE);
-                    written.renewed = now;
-                }
-                written
-            }
-            _ => {
-                tracing::info!(ports = wanted.len(), "writing the detours");
-                batch.delete_tables();
-                batch.create_detours(wanted);
-                batch.lease_detours(LEASE);
-                Written {
-                    detours: wanted.to_vec(),
-                    renewed: now,
-                    are_flows_freed: wanted.is_empty(),
-                }
-            }
-        };
-        nft.commit(batch)?;
-        self.written = Some(written);
+    pub(crate) fn write_external(
+        &mut self,
+        nft: &mut Nft,
+        is_able: bool,
+        now: Instant,
+    ) -> io::Result<()> {
+        self.has_changed |= self.external.write(nft, Clients::External, is_able, now)?;
         Ok(())
     }
 
-    /// Keeps the active detours of an earlier process, since a speaker without the API server cannot plan any.
-    fn renew_inherited(&mut self, nft: &mut Nft, now: Instant) -> io::Result<()> {
-        if self.inherited_due.is_some_and(|due| now < due) {
-            return Ok(());
+    pub(crate) fn write_for_pods(
+        &mut self,
+        nft: &mut Nft,
+        uplinks: BTreeSet<u32>,
+        is_able: bool,
+        now: Instant,
+    ) -> io::Result<()> {
+        if self.substituted.is_none() {
+            let inherited = nft.substituted()?;
+            let mut batch = Batch::new(Table::PodDetour, families(inherited.iter().copied()));
+            batch.end_substitutes();
+            nft.commit(batch)?;
+            self.substituted = Some(inherited);
+            self.has_changed = true;
         }
-        self.inherited_due = Some(now + LEASE / RENEWALS);
-        let mut batch = Batch::new(Table::Detour, nft.leased_families(Table::Detour)?);
-        batch.lease_detours(LEASE);
-        nft.commit(batch)
+        self.has_changed |= self
+            .pods
+            .write(nft, Clients::Pods { uplinks }, is_able, now)?;
+        Ok(())
     }
 
-    /// Deletes the conntrack entries that would keep a client on a lost endpoint, once after each change.
+    /// Deletes stale conntrack entries, once after each change.
     pub(crate) fn free_flows(&mut self, nft: &mut Nft) {
-        let Some(written) = &mut self.written else {
+        if !std::mem::take(&mut self.has_changed) {
             return;
-        };
-        if !std::mem::replace(&mut written.are_flows_freed, true) {
-            match nft.delete_stuck_flows(&written.detours) {
-                Ok(flows) => {
-                    tracing::info!(flows, "deleted conntrack entries of unreachable endpoints")
-                }
-                Err(error) => tracing::warn!(
-                    %error,
-                    "cannot delete conntrack entries of unreachable endpoints; the kernel needs the module nf_conntrack_netlink"
-                ),
+        }
+        let tables = self.external.written.iter().chain(&self.pods.written);
+        let plans = tables.map(|(plan, _)| plan);
+        let substitutes = plans.clone().flat_map(|plan| &plan.rules.substitutes);
+        let current: BTreeSet<ServicePort> = substitutes.map(|detour| detour.port).collect();
+        let substituted = self.substituted.get_or_insert_default();
+        substituted.extend(&current);
+        let stale = StaleFlows::new(plans, substituted);
+        if stale.is_empty() {
+            return;
+        }
+        match nft.delete_flows(|flow| stale.contains(flow)) {
+            Ok(flows) => {
+                tracing::info!(flows, "deleted conntrack entries of unreachable endpoints");
+                *substituted = current;
             }
+            Err(error) => tracing::warn!(
+                %error,
+                "cannot delete conntrack entries of unreachable endpoints; the kernel needs the module nf_conntrack_netlink"
+            ),
         }
     }
+}
+
+impl DetourTable {
+    /// Writes the tables if their rules have changed or the tables are gone; otherwise renews their lease.
+    /// Returns whether the plan in the kernel has changed.
+    fn write(
+        &mut self,
+        nft: &mut Nft,
+        clients: Clients,
+        is_able: bool,
+        now: Instant,
+    ) -> io::Result<bool> {
+        let table = clients.table();
+        let is_renewal_due = self.next_renewal.is_none_or(|due| now >= due);
+        if is_renewal_due {
+            self.next_renewal = Some(now + LEASE / RENEWALS);
+        }
+        let wanted = match &self.wanted {
+            Some(wanted) if is_able => wanted,
+            Some(_) => &DetourPlan::default(),
+            None if is_renewal_due => return renew_inherited(nft, table).map(|()| false),
+            None => return Ok(false),
+        };
+        let families = families(wanted.rules.all().map(|detour| detour.port));
+        let intact = self.written.as_ref().filter(|(plan, former_clients)| {
+            plan.rules == wanted.rules
+                && *former_clients == clients
+                && families
+                    .iter()
+                    .all(|family| nft.expect_table(table, *family).is_ok())
+        });
+        let has_changed = intact.is_none_or(|(plan, _)| plan.dead != wanted.dead);
+        let mut batch = Batch::new(table, families);
+        if intact.is_none() {
+            tracing::info!(
+                ?table,
+                ports = wanted.rules.all().count(),
+                "writing the detours"
+            );
+            batch.delete_tables();
+            batch.create_detours(&wanted.rules, &clients);
+        }
+        if has_changed || is_renewal_due {
+            batch.lease_detours(LEASE);
+        }
+        nft.commit(batch)?;
+        if has_changed {
+            self.written = Some((wanted.clone(), clients));
+        }
+        Ok(has_changed)
+    }
+}
+
+/// Keeps the active detours of an earlier process, since a speaker without the API server cannot plan any.
+fn renew_inherited(nft: &mut Nft, table: Table) -> io::Result<()> {
+    let mut batch = Batch::new(table, nft.leased_families(table)?);
+    batch.lease_detours(LEASE);
+    nft.commit(batch)
+}
+
+fn families(ports: impl Iterator<Item = ServicePort>) -> BTreeSet<Family> {
+    ports.map(|port| Family::of(port.address.ip())).collect()
 }

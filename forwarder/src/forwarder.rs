@@ -54,8 +54,9 @@ impl Forwarder {
         supported.retain(|feature| !self.kernel.refused.contains_key(feature));
 
         let may_detour = supported.contains(&Feature::Detour) && self.proxy.problem().is_none();
-        self.detours.want(update.detours.take());
-        let detoured = self.detours.write(nft, may_detour, now);
+        self.detours.want(&mut update);
+        let uplinks = update.lan.links.keys().copied().collect();
+        let detoured = self.detours.write_external(nft, may_detour, now);
 
         let mut samples = std::mem::take(&mut update.samples);
         samples.retain(|sample| families.contains(&Family::of(sample.address.ip())));
@@ -76,7 +77,8 @@ impl Forwarder {
             now,
         };
         self.tables = writer.reconcile(std::mem::take(&mut self.tables), changes);
-        // Last, because a busy node has many conntrack entries.
+        // Last, because a cluster can have thousands of ClusterIPs, and a busy node many conntrack entries.
+        let detoured = detoured.and(self.detours.write_for_pods(nft, uplinks, may_detour, now));
         self.detours.free_flows(nft);
         let refusal = |error: std::io::Error| Problem::Rules(Feature::Detour, error.to_string());
         self.reply(detoured.err().map(refusal))

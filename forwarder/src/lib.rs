@@ -12,6 +12,7 @@ mod plan;
 mod problem;
 mod proxy;
 mod server;
+mod stale_flows;
 mod tables;
 
 pub use forwarder::Forwarder;

@@ -28,6 +28,7 @@ const ELEMENTS_PER_MESSAGE: usize = 512;
 pub(crate) enum Table {
     Main,
     Detour,
+    PodDetour,
     /// Exists only within a transaction.
     Trial(Feature, Copier),
 }
@@ -37,6 +38,7 @@ impl Table {
         let name = match self {
             Self::Main => "ferrolb",
             Self::Detour => "ferrolb-detour",
+            Self::PodDetour => "ferrolb-detour-pods",
             Self::Trial(Feature::Forward, Copier::Dup) => "ferrolb-trial-passing",
             Self::Trial(Feature::Forward, Copier::Tee) => "ferrolb-trial-tee",
             Self::Trial(Feature::Ping, _) => "ferrolb-trial-ping",

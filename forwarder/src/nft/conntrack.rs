@@ -1,9 +1,8 @@
-//! Finds the conntrack entries that keep a client on a lost endpoint. Pure.
+//! Reads conntrack entries. Pure.
 
-use std::collections::BTreeSet;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 
-use ferrolb_core::forwarding::{Detour, Protocol, ServicePort};
+use ferrolb_core::forwarding::{Protocol, ServicePort};
 use netlink_packet_core::Nla;
 use netlink_packet_netfilter::conntrack::{
     self, ConntrackAttribute, IPTuple, ProtoTuple, Status, Tuple,
@@ -12,8 +11,24 @@ use netlink_packet_netfilter::conntrack::{
 const CTA_ID: u16 = 12;
 const CTA_ZONE: u16 = 18;
 
-/// The lost endpoints of each port.
-pub(super) struct Lost(BTreeSet<(ServicePort, SocketAddr)>);
+/// A TCP or UDP entry of conntrack.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Flow {
+    pub(crate) client: IpAddr,
+    /// The destination before NAT.
+    pub(crate) port: ServicePort,
+    /// The destination after NAT.
+    pub(crate) endpoint: SocketAddr,
+    pub(crate) replies: Replies,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Replies {
+    None,
+    Seen,
+    /// Linux assures a UDP flow that has had a reply, and is still in use after two seconds.
+    Assured,
+}
 
 /// One direction of a flow.
 struct Direction {
@@ -22,32 +37,33 @@ struct Direction {
     destination: SocketAddr,
 }
 
-impl Lost {
-    pub(super) fn of(detours: &[Detour]) -> Self {
-        let mut all = BTreeSet::new();
-        for detour in detours {
-            all.extend(detour.lost.iter().map(|endpoint| (detour.port, *endpoint)));
-        }
-        Self(all)
-    }
-
-    /// A TCP connection that has had a reply is not stuck: it survives if the node was only paused.
-    pub(super) fn is_stuck(&self, entry: &[ConntrackAttribute]) -> bool {
-        let (mut request, mut reply, mut is_answered) = (None, None, true);
+impl Flow {
+    pub(super) fn read(entry: &[ConntrackAttribute]) -> Option<Self> {
+        let mut request = None;
+        let mut reply = None;
+        let mut replies = Replies::None;
         for attribute in entry {
             match attribute {
                 ConntrackAttribute::CtaTupleOrig(tuple) => request = direction(tuple),
                 ConntrackAttribute::CtaTupleReply(tuple) => reply = direction(tuple),
-                ConntrackAttribute::CtaStatus(bits) => {
-                    is_answered = bits.contains(Status::SeenReply);
+                ConntrackAttribute::CtaStatus(bits) if bits.contains(Status::Assured) => {
+                    replies = Replies::Assured
+                }
+                ConntrackAttribute::CtaStatus(bits) if bits.contains(Status::SeenReply) => {
+                    replies = Replies::Seen
                 }
                 _ => {}
             }
         }
-        request.zip(reply).is_some_and(|(request, reply)| {
-            let (address, protocol) = (request.destination, request.protocol);
-            let port = ServicePort { address, protocol };
-            self.0.contains(&(port, reply.source)) && (protocol == Protocol::Udp || !is_answered)
+        let request = request?;
+        Some(Self {
+            client: request.source.ip(),
+            port: ServicePort {
+                address: request.destination,
+                protocol: request.protocol,
+            },
+            endpoint: reply?.source,
+            replies,
         })
     }
 }

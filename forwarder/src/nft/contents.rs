@@ -4,16 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
-use ferrolb_core::forwarding::{Detour, Feature, PingSources, Protocol, ServicePort, SpreadBy};
+use ferrolb_core::forwarding::{
+    Detour, DetourRules, Feature, PingSources, Protocol, ServicePort, SpreadBy,
+};
 use ferrolb_core::range::Family;
 
 use super::batch::{Batch, Table};
 use super::copier::{Copier, chain_of_node, tee};
-use super::expressions::goto;
+use super::detour::Clients;
 use super::family::octets;
-use super::rules::Chain;
-use super::sets::{self, Entry, HOLD, LEASE, PING_LEASE, PORTS, SAMPLES};
-use super::{detour, rules};
+use super::rules::{self, Chain};
+use super::sets::{self, Entry, HOLD, LEASE, PING_LEASE, SAMPLES};
 use crate::plan::{Changes, Element, Group};
 
 impl Batch {
@@ -21,7 +22,18 @@ impl Batch {
     pub(crate) fn trial(feature: Feature, copier: Copier, families: BTreeSet<Family>) -> Self {
         let mut batch = Self::new(Table::Trial(feature, copier), families);
         match feature {
-            Feature::Detour => batch.create_detours(&Family::ALL.map(example)),
+            Feature::Detour => {
+                let rules = DetourRules {
+                    services: Family::ALL.map(example).into(),
+                    ..DetourRules::default()
+                };
+                batch.create_detours(
+                    &rules,
+                    &Clients::Pods {
+                        uplinks: BTreeSet::new(),
+                    },
+                );
+            }
             Feature::Ping => {
                 batch.create_tables(&[feature].into(), copier);
                 batch.set_ping_sources(&PingSources::new());
@@ -115,29 +127,6 @@ impl Batch {
         for family in self.families() {
             let tcp = Entry::expiring(vec![Protocol::Tcp.number()], time);
             self.replace_entries(family, HOLD, [tcp].into_iter());
-        }
-    }
-
-    /// Creates the tables `ferrolb-detour`.
-    pub(crate) fn create_detours(&mut self, detours: &[Detour]) {
-        for family in self.families() {
-            let is_ours = |detour: &&Detour| Family::of(detour.port.address.ip()) == family;
-            let detours: Vec<&Detour> = detours.iter().filter(is_ours).collect();
-            let chains = detour::chains(family, &detours);
-            self.create_table(family, sets::of_detours(family), chains);
-            let ports = detours.iter().enumerate().map(|(number, detour)| {
-                Entry::mapping(detour::key(detour), goto(&detour::chain_of(number)))
-            });
-            self.add_entries(family, PORTS, &Vec::from_iter(ports));
-        }
-    }
-
-    /// Activates the detours for this long.
-    pub(crate) fn lease_detours(&mut self, time: Duration) {
-        for family in self.families() {
-            let protocols = [Protocol::Tcp, Protocol::Udp].into_iter();
-            let entries = protocols.map(|protocol| Entry::expiring(vec![protocol.number()], time));
-            self.replace_entries(family, LEASE, entries);
         }
     }
 

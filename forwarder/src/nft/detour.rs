@@ -1,57 +1,208 @@
-//! The chains of the table `ferrolb-detour`. These chains run before kube-proxy's, and leave to
+//! The tables `ferrolb-detour` and `ferrolb-detour-pods`. Their chains run before kube-proxy's, and leave to
 //! kube-proxy every packet that they do not send to a live endpoint. Pure.
 
-use std::net::SocketAddr;
+use std::collections::BTreeSet;
+use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
 
-use ferrolb_core::forwarding::{Detour, SpreadBy};
+use ferrolb_core::forwarding::{Detour, DetourRules, Protocol, ServicePort, SpreadBy};
 use ferrolb_core::range::Family;
 use ipnet::IpNet;
 use netlink_packet_netfilter::nftables::InetHookNumber::PreRouting;
+use netlink_packet_netfilter::nftables::MetaKey;
 
-use super::expressions::{Conntrack, Rule, concatenation};
-use super::family::octets;
+use super::batch::{Batch, Table};
+use super::expressions::{Conntrack, Rule, concatenation, goto};
+use super::family::{from_octets, octets};
 use super::field::{DESTINATION_PORT, Field, PROTOCOL, SOURCE_PORT, destination, source};
 use super::rules::Chain;
-use super::sets::{LEASE, PORTS, STRANDED};
+use super::sets::{self, Entry, HAIRPINS, LEASE, PORTS, PROXIES, STRANDED, SUBSTITUTES, UPLINKS};
 
 const BEFORE_KUBE_PROXY: i32 = -105;
 const AFTER_KUBE_PROXY: i32 = -90;
 /// kube-proxy masquerades the packets with this mark, and its forward chain accepts them.
 const MASQUERADE: u32 = 0x4000;
+/// `ARPHRD_ETHER`. A VPN's interface has another type.
+const ETHERNET: u16 = 1;
 
-/// The name of the first chain of a detour.
-pub(super) fn chain_of(number: usize) -> String {
-    format!("port_{number}")
+/// Who takes the detours of a table.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Clients {
+    /// Any client of an external address. Its connection is masqueraded, so that the replies return here.
+    External,
+    /// This node's pods. They keep their address, which applications and NetworkPolicies need.
+    Pods { uplinks: BTreeSet<u32> },
 }
 
-/// The key of a detour in the map `ports`.
-pub(super) fn key(detour: &Detour) -> Vec<u8> {
-    let (address, protocol) = (detour.port.address, detour.port.protocol.number());
-    let port = address.port().to_be_bytes();
-    concatenation(&[&octets(address.ip()), &[protocol], &port])
-}
-
-/// All chains; each comes before the chains that refer to it.
-pub(super) fn chains(family: Family, detours: &[&Detour]) -> Vec<Chain> {
-    let mut chains = Vec::new();
-    let mut strand = vec![Rule::default().conntrack(Conntrack::Confirmed).accept()];
-    for (number, detour) in detours.iter().enumerate() {
-        let endpoints = format!("endpoints_{number}");
-        let admission = admission(family, detour, &endpoints);
-        chains.push(Chain::regular(endpoints, choice(family, detour)));
-        chains.push(Chain::regular(chain_of(number), admission));
-        if detour.by == SpreadBy::Client {
-            let lost = detour.lost.iter();
-            strand.extend(lost.map(|endpoint| record_client(family, detour, *endpoint)));
+impl Clients {
+    pub(crate) const fn table(&self) -> Table {
+        match self {
+            Self::External => Table::Detour,
+            Self::Pods { .. } => Table::PodDetour,
         }
     }
+}
+
+impl Batch {
+    pub(crate) fn create_detours(&mut self, rules: &DetourRules, clients: &Clients) {
+        for family in self.families() {
+            NewTable {
+                batch: self,
+                family,
+                clients,
+            }
+            .create(rules);
+        }
+    }
+
+    /// Activates the detours for this long.
+    pub(crate) fn lease_detours(&mut self, time: Duration) {
+        for family in self.families() {
+            let protocols = [Protocol::Tcp, Protocol::Udp].into_iter();
+            let entries = protocols.map(|protocol| Entry::expiring(vec![protocol.number()], time));
+            self.replace_entries(family, LEASE, entries);
+        }
+    }
+
+    pub(crate) fn end_substitutes(&mut self) {
+        for family in self.families() {
+            self.replace_entries(family, SUBSTITUTES, std::iter::empty());
+        }
+    }
+}
+
+/// One family's table of detours, while a transaction creates it.
+struct NewTable<'a> {
+    batch: &'a mut Batch,
+    family: Family,
+    clients: &'a Clients,
+}
+
+impl NewTable<'_> {
+    fn create(&mut self, rules: &DetourRules) {
+        let Self {
+            family, clients, ..
+        } = *self;
+        let in_family = |ip: &IpAddr| Family::of(*ip) == family;
+        let sets = sets::of_detours(family, *clients != Clients::External);
+        self.batch.create_table(family, sets, Vec::new());
+        let mut numbers = 0..;
+        for (map, detours) in [(PORTS, &rules.services), (SUBSTITUTES, &rules.substitutes)] {
+            let detours = detours
+                .iter()
+                .filter(|detour| in_family(&detour.port.address.ip()));
+            let mut entries = Vec::new();
+            for (detour, number) in detours.zip(&mut numbers) {
+                let chain = self.create_chains(detour, number);
+                entries.push(Entry::mapping(key(detour.port), goto(&chain)));
+            }
+            self.batch.add_entries(family, map, &entries);
+        }
+        self.batch.create_chain(family, entry(family, clients));
+        self.batch
+            .create_chain(family, strand(family, rules, clients));
+        if let Clients::Pods { uplinks } = clients {
+            let live = rules
+                .all()
+                .flat_map(|detour| &detour.live)
+                .map(SocketAddr::ip);
+            let proxies = rules.proxies.iter().copied();
+            self.add_keys(
+                HAIRPINS,
+                live.filter(in_family).map(|ip| octets(ip).repeat(2)),
+            );
+            self.add_keys(PROXIES, proxies.filter(in_family).map(octets));
+            self.add_keys(
+                UPLINKS,
+                uplinks.iter().map(|link| link.to_ne_bytes().into()),
+            );
+        }
+    }
+
+    /// Returns the name of the detour's first chain.
+    fn create_chains(&mut self, detour: &Detour, number: usize) -> String {
+        let family = self.family;
+        let endpoints = format!("endpoints_{number}");
+        let rules = choice(family, detour, self.clients);
+        self.batch
+            .create_chain(family, Chain::regular(endpoints.clone(), rules));
+        if detour.by == SpreadBy::Flow && detour.source_ranges.is_none() {
+            return endpoints;
+        }
+        let first = format!("port_{number}");
+        let rules = admission(family, detour, &endpoints);
+        self.batch
+            .create_chain(family, Chain::regular(first.clone(), rules));
+        first
+    }
+
+    fn add_keys(&mut self, set: &str, keys: impl Iterator<Item = Vec<u8>>) {
+        let entries = BTreeSet::from_iter(keys).into_iter().map(Entry::key);
+        self.batch
+            .add_entries(self.family, set, &Vec::from_iter(entries));
+    }
+}
+
+/// The key of a port in the maps `ports` and `substitutes`.
+fn key(port: ServicePort) -> Vec<u8> {
+    let number = port.address.port().to_be_bytes();
+    concatenation(&[
+        &octets(port.address.ip()),
+        &[port.protocol.number()],
+        &number,
+    ])
+}
+
+pub(super) fn port_of_key(key: &[u8]) -> Option<ServicePort> {
+    let (ip, &[protocol, _, _, _, high, low, _, _]) = key.split_last_chunk()?;
+    Some(ServicePort {
+        address: SocketAddr::new(from_octets(ip)?, u16::from_be_bytes([high, low])),
+        protocol: [Protocol::Tcp, Protocol::Udp]
+            .into_iter()
+            .find(|known| known.number() == protocol)?,
+    })
+}
+
+/// A client outside the node that has a route to the ClusterIPs stays with kube-proxy, which masquerades it.
+fn entry(family: Family, clients: &Clients) -> Chain {
     let port = [destination(family), PROTOCOL, DESTINATION_PORT];
-    let entry = vec![leased().load_all(&port).verdict_from(PORTS)];
-    chains.extend([
-        Chain::base("entry", ("nat", PreRouting, BEFORE_KUBE_PROXY), entry),
-        Chain::base("strand", ("filter", PreRouting, AFTER_KUBE_PROXY), strand),
-    ]);
-    chains
+    let look_up = |rule: Rule, map| rule.load_all(&port).verdict_from(map);
+    let rules = match clients {
+        Clients::External => vec![look_up(leased(), PORTS)],
+        Clients::Pods { .. } => vec![
+            Rule::default()
+                .load(Field::Meta(MetaKey::Iif))
+                .member_of(UPLINKS)
+                .accept(),
+            look_up(
+                leased().load(source(family)).member_of(PROXIES),
+                SUBSTITUTES,
+            ),
+            look_up(
+                leased()
+                    .load(Field::Meta(MetaKey::Iftype))
+                    .is(&ETHERNET.to_ne_bytes()),
+                PORTS,
+            ),
+        ],
+    };
+    Chain::base("entry", ("nat", PreRouting, BEFORE_KUBE_PROXY), rules)
+}
+
+/// The rules for the first packet of a connection, after NAT has chosen its endpoint.
+fn strand(family: Family, detours: &DetourRules, clients: &Clients) -> Chain {
+    let mut rules = vec![Rule::default().conntrack(Conntrack::Confirmed).accept()];
+    if *clients != Clients::External {
+        let addresses = leased().load_all(&[source(family), destination(family)]);
+        rules.push(addresses.member_of(HAIRPINS).add_mark(MASQUERADE));
+    }
+    for detour in &detours.services {
+        if detour.by == SpreadBy::Client && Family::of(detour.port.address.ip()) == family {
+            let lost = detour.lost.iter();
+            rules.extend(lost.map(|endpoint| record_client(family, detour, *endpoint)));
+        }
+    }
+    Chain::base("strand", ("filter", PreRouting, AFTER_KUBE_PROXY), rules)
 }
 
 fn leased() -> Rule {
@@ -74,7 +225,7 @@ fn admission(family: Family, detour: &Detour, endpoints: &str) -> Vec<Rule> {
     ranges.iter().map(rule).collect()
 }
 
-fn choice(family: Family, detour: &Detour) -> Vec<Rule> {
+fn choice(family: Family, detour: &Detour, clients: &Clients) -> Vec<Rule> {
     let hashed = match detour.by {
         SpreadBy::Flow => &[source(family), SOURCE_PORT][..],
         SpreadBy::Client => &[source(family)],
@@ -83,7 +234,10 @@ fn choice(family: Family, detour: &Detour) -> Vec<Rule> {
     let rules = (0..).zip(&detour.live).map(|(index, endpoint)| {
         let rule = Rule::default().protocol(detour.port.protocol.number());
         let rule = rule.hashes_to(hashed, index, count);
-        rule.add_mark(MASQUERADE).dnat(*endpoint)
+        match clients {
+            Clients::External => rule.add_mark(MASQUERADE).dnat(*endpoint),
+            Clients::Pods { .. } => rule.dnat(*endpoint),
+        }
     });
     rules.collect()
 }

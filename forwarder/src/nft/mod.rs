@@ -1,5 +1,5 @@
 //! Our nftables tables and conntrack, over netlink. Each address family has a table `ferrolb`, and during a
-//! detour a table `ferrolb-detour`.
+//! detour the tables `ferrolb-detour` and `ferrolb-detour-pods`.
 //!
 //! Numbers without a name in the netlink crates are from `linux/netfilter/nf_tables.h`.
 
@@ -16,6 +16,8 @@ mod sets;
 mod socket;
 
 pub(crate) use batch::{Batch, Table};
+pub(crate) use conntrack::{Flow, Replies};
 pub(crate) use copier::Copier;
+pub(crate) use detour::Clients;
 pub(crate) use rules::{PROBE_PORT, PROBE_TTL, SAMPLE_TTL};
 pub(crate) use socket::Nft;

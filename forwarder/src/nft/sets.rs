@@ -41,6 +41,14 @@ pub(super) const BUCKETS_MAP: &str = "buckets";
 pub(super) const PORTS: &str = "ports";
 /// The clients whose session affinity leads to a silent node, each with the address of the Service.
 pub(super) const STRANDED: &str = "stranded";
+/// The chain of each lost endpoint that has substitutes.
+pub(super) const SUBSTITUTES: &str = "substitutes";
+/// This node's pods that are a proxy.
+pub(super) const PROXIES: &str = "proxies";
+/// The interfaces on the LAN. No pod is behind them.
+pub(super) const UPLINKS: &str = "uplinks";
+/// Each live endpoint's address twice, to match a pod that is sent to itself.
+pub(super) const HAIRPINS: &str = "hairpins";
 
 /// `NFT_DATA_VERDICT`
 const TYPE_VERDICT: u32 = 0xffff_ff00;
@@ -145,20 +153,29 @@ pub(super) fn fixed(family: Family, copier: Copier) -> Vec<Declaration> {
     ])
 }
 
-/// The sets of the table `ferrolb-detour`.
-pub(super) fn of_detours(family: Family) -> Vec<Declaration> {
+/// The sets of a table of detours.
+pub(super) fn of_detours(family: Family, is_for_pods: bool) -> Vec<Declaration> {
     let part = |kind, length| KeyPart {
         kind,
         length,
         typeof_: Vec::new(),
     };
     let port = [address(family), part(TYPE_PROTOCOL, 4), part(TYPE_PORT, 4)];
-    let client = [address(family), address(family)];
-    named([
+    let pair = [address(family), address(family)];
+    let mut sets = named([
         (LEASE, protocols()),
-        (STRANDED, with(key(&client), SetFlags::Eval)),
+        (STRANDED, with(key(&pair), SetFlags::Eval)),
         (PORTS, verdicts(&port)),
-    ])
+    ]);
+    if is_for_pods {
+        sets.extend(named([
+            (SUBSTITUTES, verdicts(&port)),
+            (PROXIES, key(&[address(family)])),
+            (UPLINKS, interfaces()),
+            (HAIRPINS, key(&pair)),
+        ]));
+    }
+    sets
 }
 
 fn named<const N: usize>(sets: [(&str, Vec<SetAttribute>); N]) -> Vec<Declaration> {

@@ -5,7 +5,7 @@ use std::io;
 use std::net::IpAddr;
 use std::os::fd::{AsRawFd, OwnedFd};
 
-use ferrolb_core::forwarding::Detour;
+use ferrolb_core::forwarding::ServicePort;
 use ferrolb_core::range::Family;
 use netlink_packet_core::{NLM_F_DUMP, NetlinkMessage, NetlinkPayload};
 use netlink_packet_netfilter::conntrack::ConntrackMessage;
@@ -20,9 +20,12 @@ use nix::sys::socket::{
 };
 
 use super::batch::{Batch, Table, request};
-use super::conntrack::{Lost, identity};
+use super::conntrack::{Flow, identity};
+use super::detour::port_of_key;
 use super::family::from_octets;
-use super::sets::{self, BUCKETS_MAP, LEASE, OWNERS, PROBED, SEEN, SPREAD, TRANSLATED};
+use super::sets::{
+    self, BUCKETS_MAP, LEASE, OWNERS, PROBED, SEEN, SPREAD, SUBSTITUTES, TRANSLATED,
+};
 use crate::plan::Element;
 
 /// A transaction is one datagram. This is a limit, and reserves no memory.
@@ -57,22 +60,27 @@ impl Nft {
     }
 
     pub(crate) fn seen_samples(&mut self) -> io::Result<BTreeSet<IpAddr>> {
-        self.addresses_in(SEEN)
+        self.keys(Table::Main, SEEN, from_octets)
     }
 
     pub(crate) fn translated_samples(&mut self) -> io::Result<BTreeSet<IpAddr>> {
-        self.addresses_in(TRANSLATED)
+        self.keys(Table::Main, TRANSLATED, from_octets)
+    }
+
+    /// The lost endpoints that have substitutes in the kernel.
+    pub(crate) fn substituted(&mut self) -> io::Result<BTreeSet<ServicePort>> {
+        self.keys(Table::PodDetour, SUBSTITUTES, port_of_key)
     }
 
     /// Returns the number of deleted conntrack entries.
-    pub(crate) fn delete_stuck_flows(&mut self, detours: &[Detour]) -> io::Result<usize> {
-        let (lost, mut deletions) = (Lost::of(detours), Vec::new());
+    pub(crate) fn delete_flows(&mut self, is_stale: impl Fn(Flow) -> bool) -> io::Result<usize> {
+        let mut deletions = Vec::new();
         // Each dump walks the whole hash table, so one dump covers both families.
         let all = ConntrackMessage::Get(Vec::new());
         let dump = request(NetfilterProtoFamily::Unspec, all, NLM_F_DUMP);
         self.exchange(&dump, |message| {
             if let NetfilterMessageInner::Conntrack(ConntrackMessage::New(entry)) = message.inner
-                && lost.is_stuck(&entry)
+                && Flow::read(&entry).is_some_and(&is_stale)
             {
                 let deletion = ConntrackMessage::Delete(identity(entry));
                 deletions.push(request(message.header.family, deletion, 0));
@@ -109,15 +117,18 @@ impl Nft {
         Ok(all)
     }
 
-    fn addresses_in(&mut self, set: &str) -> io::Result<BTreeSet<IpAddr>> {
+    fn keys<T: Ord>(
+        &mut self,
+        table: Table,
+        set: &str,
+        decode: fn(&[u8]) -> Option<T>,
+    ) -> io::Result<BTreeSet<T>> {
         let mut all = BTreeSet::new();
         for family in Family::ALL {
-            all.extend(
-                self.read(Table::Main, family, set, |element| match element {
-                    [SetElementAttribute::Key(DataAttribute::Value(key)), ..] => from_octets(key),
-                    _ => None,
-                })?,
-            );
+            all.extend(self.read(table, family, set, |element| match element {
+                [SetElementAttribute::Key(DataAttribute::Value(key)), ..] => decode(key),
+                _ => None,
+            })?);
         }
         Ok(all)
     }

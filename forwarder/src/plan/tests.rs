@@ -56,6 +56,7 @@ fn update(me: u8, live: &[u8], route: &Route) -> Update {
         routes: [(ip(SERVICE), Some(route.clone()))].into(),
         samples: Vec::new(),
         detours: None,
+        pod_detours: None,
         ping_sources: None,
     }
 }

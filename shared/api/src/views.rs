@@ -162,6 +162,25 @@ pub struct ForwardingView {
     /// The addresses whose new connections this node sends around silent nodes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub detours: Vec<DetourView>,
+    /// Present while this node's pods need a detour.
+    #[serde(
+        default,
+        rename = "podDetours",
+        skip_serializing_if = "Option::is_none"
+    )]
+    pub pod_detours: Option<PodDetoursView>,
+}
+
+/// The detours for the pods of one node.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct PodDetoursView {
+    /// The ports of ClusterIPs that have a detour.
+    pub cluster_ip_ports: usize,
+    /// The lost endpoints for which a proxy gets another endpoint.
+    pub substitutes: usize,
+    /// The Services that lack a detour because of the limit of rules.
+    pub services_over_limit: usize,
 }
 
 /// A detour for one address of a Service.

@@ -1,18 +1,20 @@
 //! The ports of Services and the addresses of their endpoints. Only a speaker with forwarding keeps them.
 //! Pure.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 
 use ferrolb_core::class::Classes;
-use ferrolb_core::forwarding::{Protocol, SpreadBy};
+use ferrolb_core::forwarding::{Protocol, ServicePort, SpreadBy};
+use ferrolb_core::ingress::ProxySign;
 use ferrolb_core::key::ObjectKey;
-use ferrolb_core::names::MARK_PODS;
+use ferrolb_core::names::{MARK_PODS, STICKY_COOKIE};
 use ferrolb_core::range::Family;
 use ferrolb_core::switch;
 use ferrolb_eligibility::Endpoint;
 use ferrolb_runtime::kube::object_key;
 use ferrolb_runtime::kube::objects::{AddressSlice, Service};
 use ipnet::IpNet;
+use k8s_openapi::api::core::v1::ServiceSpec;
 use kube::ResourceExt;
 
 use crate::convert::{self, SERVICE_LABEL};
@@ -22,21 +24,37 @@ const ENTRY: usize = 256;
 /// About the bytes of a port with its name.
 const PORT: usize = 64;
 
-/// What clients connect to: a Service of type LoadBalancer that is ours.
+/// kube-proxy ignores a Service with this label.
+const OTHER_PROXY: &str = "service.kubernetes.io/service-proxy-name";
+/// kube-proxy ignores a slice with this label.
+const HEADLESS: &str = "service.kubernetes.io/headless";
+const MANAGED_BY: &str = "endpointslice.kubernetes.io/managed-by";
+const SLICE_CONTROLLER: &str = "endpointslice-controller.k8s.io";
+
+/// What clients connect to: a Service that can have endpoints.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Frontend {
     pub key: ObjectKey,
-    /// The external addresses.
+    /// The external addresses, if the Service is ours.
     pub ips: Box<[IpAddr]>,
+    /// `externalTrafficPolicy` is `Local`.
+    pub is_local: bool,
+    /// The ClusterIPs, if kube-proxy sends their clients to the endpoints on all nodes.
+    pub cluster_ips: Box<[IpAddr]>,
     /// The TCP and UDP ports.
     pub ports: Box<[Port]>,
     /// `loadBalancerSourceRanges`.
     pub source_ranges: Box<[SourceRange]>,
     /// What selects an endpoint.
     pub by: SpreadBy,
-    /// Whether clients should avoid the endpoints on a silent node. They need not with policy `Local`, and
-    /// must not if the marks would leave those endpoints in the Service.
+    /// Whether a proxy is known to keep each client on one endpoint.
+    pub is_sticky: bool,
+    /// Whether clients should avoid the endpoints on a silent node. Clients must not if the marks would leave
+    /// those endpoints in the Service.
     pub avoids_silent_nodes: bool,
+    /// Whether the Service's pods are a proxy; none if nothing says yes or no.
+    pub is_proxy: Option<bool>,
+    has_selector: bool,
 }
 
 /// An entry of `loadBalancerSourceRanges`.
@@ -66,6 +84,9 @@ pub struct Backends {
     pub ports: Box<[Port]>,
     /// All endpoints, ready or not.
     pub all: Box<[Backend]>,
+    pub is_headless: bool,
+    /// Whether the slice has the label of Kubernetes' EndpointSlice controller.
+    is_managed: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -85,11 +106,20 @@ pub fn node(name: Option<&str>) -> Endpoint {
 }
 
 impl Frontend {
-    /// Reads a Service, if it is of type LoadBalancer and of our class.
+    /// Reads a Service, unless it is only a name in DNS.
     #[must_use]
     pub fn read(service: &Service, classes: &Classes) -> Option<Self> {
-        let (view, spec) = (convert::service(service, classes)?, service.spec.as_ref()?);
-        let marks = service.annotations().get(MARK_PODS).map(String::as_str);
+        let spec = service.spec.as_ref()?;
+        if spec.type_.as_deref() == Some("ExternalName") {
+            return None;
+        }
+        let served = convert::service(service, classes);
+        let switch = |name| switch::read(name, service.annotations().get(name).map(String::as_str));
+        let has_affinity = spec.session_affinity.as_deref() == Some("ClientIP");
+        let proxy_sign = ProxySign::annotated(service.annotations()).or_else(|| {
+            served.as_ref()?;
+            ProxySign::labelled(service.labels(), spec.selector.as_ref()?)
+        });
         let ports = spec.ports.iter().flatten().filter_map(|port| {
             Port::read(port.name.as_deref(), port.protocol.as_deref(), port.port)
         });
@@ -103,18 +133,30 @@ impl Frontend {
             clients: text.trim().parse().ok(),
         });
         Some(Self {
-            key: view.key,
-            ips: view.ips.into(),
+            key: object_key(service),
+            is_local: served.as_ref().is_some_and(|view| view.local),
+            ips: served.map(|view| view.ips.into()).unwrap_or_default(),
+            cluster_ips: cluster_ips(service, spec),
             ports: ports.collect(),
             source_ranges: ranges.collect(),
-            by: match view.affinity {
-                true => SpreadBy::Client,
-                false => SpreadBy::Flow,
+            by: if has_affinity {
+                SpreadBy::Client
+            } else {
+                SpreadBy::Flow
             },
-            avoids_silent_nodes: !view.local
-                && spec.publish_not_ready_addresses != Some(true)
-                && switch::read(MARK_PODS, marks) != Ok(Some(false)),
+            is_sticky: has_affinity || switch(STICKY_COOKIE) == Ok(Some(true)),
+            avoids_silent_nodes: spec.publish_not_ready_addresses != Some(true)
+                && switch(MARK_PODS) != Ok(Some(false)),
+            is_proxy: proxy_sign.map(ProxySign::is_proxy),
+            has_selector: spec.selector.is_some(),
         })
+    }
+
+    /// Whether Kubernetes keeps this slice of the Service equal to the selected pods. Any other slice can
+    /// name any address on any node.
+    #[must_use]
+    pub const fn selects(&self, slice: &Backends) -> bool {
+        self.has_selector && slice.is_managed
     }
 
     /// The only clients that may connect to `ip`. As in kube-proxy, a family without a range is open.
@@ -132,7 +174,8 @@ impl Frontend {
     #[must_use]
     pub fn size(&self) -> usize {
         let ranges = size_of_val(&*self.source_ranges);
-        ENTRY + length(&self.key) + size_of_val(&*self.ips) + PORT * self.ports.len() + ranges
+        let ips = size_of_val(&*self.ips) + size_of_val(&*self.cluster_ips);
+        ENTRY + length(&self.key) + ips + PORT * self.ports.len() + ranges
     }
 }
 
@@ -156,6 +199,11 @@ impl Backends {
             key,
             ports: ports.collect(),
             all: all.collect(),
+            is_headless: slice.labels().contains_key(HEADLESS),
+            is_managed: slice
+                .labels()
+                .get(MANAGED_BY)
+                .is_some_and(|manager| manager == SLICE_CONTROLLER),
         })
     }
 
@@ -168,6 +216,14 @@ impl Backends {
 }
 
 impl Port {
+    #[must_use]
+    pub const fn on(&self, ip: IpAddr) -> ServicePort {
+        ServicePort {
+            address: SocketAddr::new(ip, self.number),
+            protocol: self.protocol,
+        }
+    }
+
     fn read(name: Option<&str>, protocol: Option<&str>, number: i32) -> Option<Self> {
         Some(Self {
             name: name.unwrap_or_default().into(),
@@ -179,6 +235,16 @@ impl Port {
             number: number.try_into().ok()?,
         })
     }
+}
+
+fn cluster_ips(service: &Service, spec: &ServiceSpec) -> Box<[IpAddr]> {
+    if spec.internal_traffic_policy.as_deref() == Some("Local")
+        || service.labels().contains_key(OTHER_PROXY)
+    {
+        return Box::default();
+    }
+    let ips = spec.cluster_ips.iter().flatten();
+    ips.filter_map(|ip| ip.parse().ok()).collect()
 }
 
 fn length(key: &ObjectKey) -> usize {

@@ -79,15 +79,17 @@ impl<U: Send + 'static> Watcher<'_, U> {
         size: fn(&V) -> usize,
         wrap: fn(Change<V>) -> U,
     ) {
-        self.watch(self.load_balancers("services", size), view, wrap);
+        let selection = Selection::all().fields_if_supported("spec.type=LoadBalancer");
+        self.watch(self.of_tenants("services", selection, size), view, wrap);
     }
 
     pub fn slices(&mut self, wrap: fn(Change<SliceView>) -> U) {
-        let slices = self.endpoint_slices("endpointslices", SliceView::size);
+        let selection = Selection::all().labels(WITH_VIRTUAL_IP);
+        let slices = self.of_tenants("endpointslices", selection, SliceView::size);
         self.watch(slices, |object| convert::slice(&object), wrap);
     }
 
-    /// Watches Services and EndpointSlices once more, for their ports and addresses. These watches have
+    /// Watches all Services and their EndpointSlices, for their ports and addresses. These watches have
     /// memory budgets of their own, so that they never cost a Service its announcement.
     pub fn backends(
         &mut self,
@@ -95,30 +97,28 @@ impl<U: Send + 'static> Watcher<'_, U> {
         wrap_service: fn(Change<Frontend>) -> U,
         wrap_slice: fn(Change<Backends>) -> U,
     ) {
-        let services = self.load_balancers("service ports", Frontend::size);
+        let services = self.of_tenants("service ports", Selection::all(), Frontend::size);
         let read = move |object| Frontend::read(&object, &classes);
         self.watch(services, read, wrap_service);
-        let slices = self.endpoint_slices("endpoint addresses", Backends::size);
+        // An Ingress proxy also uses the slices of headless Services.
+        let selection = Selection::all().labels(convert::SERVICE_LABEL);
+        let slices = self.of_tenants("endpoint addresses", selection, Backends::size);
         self.watch(slices, |object| Backends::read(&object), wrap_slice);
     }
 
-    fn load_balancers<V>(&self, what: &'static str, size: fn(&V) -> usize) -> Watched<Service, V> {
-        Watched {
-            what,
-            api: Api::all(self.client.clone()),
-            selection: Selection::all().fields_if_supported("spec.type=LoadBalancer"),
-            size: Some(size),
-        }
-    }
-
-    fn endpoint_slices<K, V>(&self, what: &'static str, size: fn(&V) -> usize) -> Watched<K, V>
+    fn of_tenants<K, V>(
+        &self,
+        what: &'static str,
+        selection: Selection,
+        size: fn(&V) -> usize,
+    ) -> Watched<K, V>
     where
         K: Resource<DynamicType = ()>,
     {
         Watched {
             what,
             api: Api::all(self.client.clone()),
-            selection: Selection::all().labels(WITH_VIRTUAL_IP),
+            selection,
             size: Some(size),
         }
     }

@@ -31,8 +31,10 @@ pub struct Update {
     pub routes: BTreeMap<IpAddr, Option<Route>>,
     /// A few ports with ready endpoints. Probes to them show whether the Service proxy uses netfilter.
     pub samples: Vec<ServicePort>,
-    /// All detours, if they have changed.
-    pub detours: Option<Vec<Detour>>,
+    /// The detours of external addresses, if they have changed.
+    pub detours: Option<DetourPlan>,
+    /// The detours for this node's pods, if they have changed.
+    pub pod_detours: Option<DetourPlan>,
     /// The sources that may ping, if they have changed.
     pub ping_sources: Option<PingSources>,
 }
@@ -96,15 +98,40 @@ impl Protocol {
     }
 }
 
-/// One port on one address of a Service.
+/// One port on one address of a Service or of an endpoint.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct ServicePort {
     pub address: SocketAddr,
     pub protocol: Protocol,
 }
 
-/// A port whose new connections this node sends to live endpoints itself, because kube-proxy may still use
-/// the endpoints on a silent node.
+/// The detours for one kind of client.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DetourPlan {
+    pub rules: DetourRules,
+    /// The endpoints whose node has been silent for the whole grace time.
+    pub dead: BTreeSet<IpAddr>,
+}
+
+/// The contents of one table of detours.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DetourRules {
+    /// The detours whose port is on an address of a Service.
+    pub services: Vec<Detour>,
+    /// The detours whose port is a lost endpoint itself. Only `proxies` take these detours.
+    pub substitutes: Vec<Detour>,
+    /// This node's pods that are an Ingress or Gateway proxy.
+    pub proxies: BTreeSet<IpAddr>,
+}
+
+impl DetourRules {
+    pub fn all(&self) -> impl Iterator<Item = &Detour> {
+        self.services.iter().chain(&self.substitutes)
+    }
+}
+
+/// A port whose new connections this node sends to live endpoints itself, because kube-proxy or an Ingress
+/// proxy may still use the endpoints on a silent node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Detour {
     pub port: ServicePort,

@@ -11,7 +11,7 @@ use ferrolb_core::key::NodeName;
 use ipnet::IpNet;
 
 use crate::forwarding::Settings;
-use crate::forwarding::detours::{Detours, all_peers_detour};
+use crate::forwarding::detours::{Detours, all_peers_detour, unreachable};
 use crate::forwarding::endpoint_index::EndpointIndex;
 use crate::forwarding::exchange::Exchange;
 use crate::forwarding::health::{Health, Status};
@@ -66,7 +66,7 @@ struct Enabled {
 
 impl Enabled {
     fn can_detour(&self, now: Instant) -> bool {
-        self.health.can_detour(now) && self.detours.is_complete()
+        self.health.can_detour(now) && self.detours.external.is_complete()
     }
 }
 
@@ -78,7 +78,7 @@ impl Forwarding {
                 exchange: Exchange::new(settings.socket, now),
                 health: Health::new(restart_limit, now),
                 routes: Routes::new(node.clone(), settings.grace),
-                detours: Detours::default(),
+                detours: Detours::new(&node, settings.grace),
                 ping: Ping::default(),
                 pauses: Pauses::default(),
                 costly_pauses: Vec::new(),
@@ -120,17 +120,7 @@ impl Forwarding {
         silence: &SilenceWatch,
         now: Instant,
     ) {
-        for ip in &touched.ips {
-            match state
-                .candidates
-                .desired()
-                .get(ip)
-                .and_then(|desired| desired.spread)
-            {
-                Some(_) => self.annotated.insert(*ip),
-                None => self.annotated.remove(ip),
-            };
-        }
+        self.update_annotated(touched, state);
         let Some(Enabled {
             exchange,
             health,
@@ -147,8 +137,8 @@ impl Forwarding {
         };
         routes.touch(touched);
         let members = state.peers.members().iter().map(|(node, _)| node);
-        let silent = silence.unreachable().collect();
-        detours.update(members, &silent, &self.endpoint_index, now);
+        let silent = unreachable(silence, state.peers);
+        detours.update(members, silent, &self.endpoint_index, now);
         if let Some(reply) = exchange.take_reply(now) {
             health.replied(reply, now);
         }
@@ -165,9 +155,25 @@ impl Forwarding {
                 false => (&self.annotated, self.endpoint_index.samples()),
             };
             let mut update = routes.update((scope, health.lease), spread, state, silence, now);
-            (update.samples, update.detours) = (samples, detours.take(scope == Scope::All));
+            update.samples = samples;
+            update.detours = detours.external.take(scope == Scope::All);
+            update.pod_detours = detours.pods.take(scope == Scope::All);
             update.ping_sources = ping.take(&self.endpoint_index, scope == Scope::All);
             exchange.send(update);
+        }
+    }
+
+    fn update_annotated(&mut self, touched: &Touched, state: &AgentState<'_>) {
+        for ip in &touched.ips {
+            match state
+                .candidates
+                .desired()
+                .get(ip)
+                .and_then(|desired| desired.spread)
+            {
+                Some(_) => self.annotated.insert(*ip),
+                None => self.annotated.remove(ip),
+            };
         }
     }
 

@@ -14,10 +14,28 @@ const SAMPLES: usize = 3;
 /// The number of Services in which we look for samples.
 const SAMPLE_SEARCH: usize = 256;
 
+/// A Service with its slices.
+#[derive(Debug)]
+pub(super) struct Entry<'a> {
+    pub(super) service: &'a Frontend,
+    pub(super) slices: Vec<&'a Backends>,
+}
+
+pub(super) type Entries<'a> = BTreeMap<&'a ObjectKey, Entry<'a>>;
+
+impl Entry<'_> {
+    pub(super) fn backends(&self) -> impl Iterator<Item = &Backend> {
+        self.slices.iter().flat_map(|slice| &slice.all)
+    }
+}
+
 /// The Services and all EndpointSlices; each is none before its first list.
 #[derive(Debug, Default)]
 pub(crate) struct EndpointIndex {
+    /// Our Services that have an external address.
     services: Option<BTreeMap<ObjectKey, Frontend>>,
+    /// Kept apart, so that thousands of ClusterIP Services do not slow the work on external addresses.
+    other_services: BTreeMap<ObjectKey, Frontend>,
     /// Counts the changes of `services`.
     version: u64,
     slices: Option<BTreeMap<ObjectKey, Backends>>,
@@ -27,12 +45,47 @@ pub(crate) struct EndpointIndex {
 
 impl EndpointIndex {
     pub(crate) fn services_changed(&mut self, change: Change<Frontend>) {
-        apply(&mut self.services, change, |service| &service.key);
-        self.version += 1;
+        match change {
+            Change::Reset(all) => {
+                self.services = Some(BTreeMap::new());
+                self.other_services.clear();
+                self.version += 1;
+                all.into_iter().for_each(|service| self.insert(service));
+            }
+            Change::Apply(service) => {
+                self.remove(&service.key);
+                self.insert(service);
+            }
+            Change::Delete(key) => self.remove(&key),
+        }
+    }
+
+    fn insert(&mut self, service: Frontend) {
+        if service.ips.is_empty() {
+            self.other_services.insert(service.key.clone(), service);
+        } else if let Some(services) = &mut self.services {
+            services.insert(service.key.clone(), service);
+            self.version += 1;
+        }
+    }
+
+    fn remove(&mut self, key: &ObjectKey) {
+        self.other_services.remove(key);
+        if let Some(services) = &mut self.services
+            && services.remove(key).is_some()
+        {
+            self.version += 1;
+        }
     }
 
     pub(crate) fn slices_changed(&mut self, change: Change<Backends>) {
-        apply(&mut self.slices, change, |slice| &slice.key);
+        let entry = |slice: Backends| (slice.key.clone(), slice);
+        match (change, &mut self.slices) {
+            (Change::Reset(all), slices) => *slices = Some(all.into_iter().map(entry).collect()),
+            (Change::Apply(slice), Some(slices)) => slices.extend([entry(slice)]),
+            (Change::Delete(key), Some(slices)) => drop(slices.remove(&key)),
+            (_, None) => {}
+        }
     }
 
     pub(crate) fn pools_changed(&mut self, networks: Vec<IpNet>) {
@@ -43,7 +96,7 @@ impl EndpointIndex {
         self.services.is_some() && self.slices.is_some() && self.pools.is_some()
     }
 
-    /// Differs after each change of a Service; none before the first list.
+    /// Differs after each change of one of our Services; none before the first list.
     pub(super) fn services_version(&self) -> Option<u64> {
         self.services.as_ref().map(|_| self.version)
     }
@@ -52,10 +105,44 @@ impl EndpointIndex {
         self.services.iter().flat_map(BTreeMap::values)
     }
 
-    /// The slices of our Services, each with its Service.
-    pub(super) fn slices(&self) -> impl Iterator<Item = (&Frontend, &Backends)> {
-        let slices = self.slices.iter().flat_map(BTreeMap::values);
-        slices.filter_map(|slice| Some((self.services.as_ref()?.get(&slice.service)?, slice)))
+    pub(super) fn slice_count(&self) -> usize {
+        self.slices.as_ref().map_or(0, BTreeMap::len)
+    }
+
+    /// Our Services whose external clients can reach the endpoints on other nodes.
+    pub(super) fn external_entries(&self) -> Entries<'_> {
+        self.entries(|key| {
+            self.services
+                .as_ref()?
+                .get(key)
+                .filter(|service| !service.is_local)
+        })
+    }
+
+    pub(super) fn all_entries(&self) -> Entries<'_> {
+        self.entries(|key| {
+            self.other_services
+                .get(key)
+                .or_else(|| self.services.as_ref()?.get(key))
+        })
+    }
+
+    fn entries<'a>(&'a self, find: impl Fn(&ObjectKey) -> Option<&'a Frontend>) -> Entries<'a> {
+        let mut entries = Entries::new();
+        for slice in self.slices.iter().flat_map(BTreeMap::values) {
+            if let Some(service) = find(&slice.service) {
+                let empty = Entry {
+                    service,
+                    slices: Vec::new(),
+                };
+                entries
+                    .entry(&service.key)
+                    .or_insert(empty)
+                    .slices
+                    .push(slice);
+            }
+        }
+        entries
     }
 
     /// The ports of a Service on each of its addresses in our pools.
@@ -64,12 +151,7 @@ impl EndpointIndex {
         service: &'a Frontend,
     ) -> impl Iterator<Item = (ServicePort, &'a Port)> {
         let is_ours = |ip: &&IpAddr| self.pools.iter().flatten().any(|net| net.contains(*ip));
-        service.ips.iter().filter(is_ours).flat_map(|ip| {
-            service.ports.iter().map(|port| {
-                let (address, protocol) = (SocketAddr::new(*ip, port.number), port.protocol);
-                (ServicePort { address, protocol }, port)
-            })
-        })
+        ports_on(service, service.ips.iter().filter(is_ours))
     }
 
     /// A few ports that kube-proxy must translate for a client on this node.
@@ -79,7 +161,7 @@ impl EndpointIndex {
             .filter(|service| service.source_ranges.is_empty());
         let samples = open.take(SAMPLE_SEARCH).filter_map(|service| {
             let (sample, port) = self.ports(service).next()?;
-            let mut all = endpoints(self.named_after(&service.key), sample, port);
+            let mut all = endpoints(self.named_after(&service.key), sample, &port.name);
             all.any(|(_, backend)| backend.is_ready).then_some(sample)
         });
         samples.take(SAMPLES).collect()
@@ -100,9 +182,10 @@ impl EndpointIndex {
 pub(super) fn endpoints<'a>(
     slices: impl Iterator<Item = &'a Backends>,
     front: ServicePort,
-    port: &'a Port,
+    port_name: &'a str,
 ) -> impl Iterator<Item = (SocketAddr, &'a Backend)> {
-    let is_target = |target: &&Port| target.name == port.name && target.protocol == port.protocol;
+    let is_target =
+        move |target: &&Port| *target.name == *port_name && target.protocol == front.protocol;
     let targets =
         slices.filter_map(move |slice| Some((slice, slice.ports.iter().find(is_target)?)));
     let all = targets.flat_map(|(slice, target)| {
@@ -112,16 +195,10 @@ pub(super) fn endpoints<'a>(
     all.filter(move |(address, _)| address.is_ipv4() == front.address.is_ipv4())
 }
 
-fn apply<V>(
-    objects: &mut Option<BTreeMap<ObjectKey, V>>,
-    change: Change<V>,
-    key: fn(&V) -> &ObjectKey,
-) {
-    let entry = |object| (key(&object).clone(), object);
-    match (change, objects) {
-        (Change::Reset(all), objects) => *objects = Some(all.into_iter().map(entry).collect()),
-        (Change::Apply(object), Some(objects)) => objects.extend([entry(object)]),
-        (Change::Delete(key), Some(objects)) => drop(objects.remove(&key)),
-        (_, None) => {}
-    }
+/// The ports of a Service on each of these addresses.
+pub(super) fn ports_on<'a>(
+    service: &'a Frontend,
+    ips: impl Iterator<Item = &'a IpAddr>,
+) -> impl Iterator<Item = (ServicePort, &'a Port)> {
+    ips.flat_map(|ip| service.ports.iter().map(|port| (port.on(*ip), port)))
 }

@@ -82,6 +82,7 @@ impl Routes {
                 .collect(),
             samples: Vec::new(),
             detours: None,
+            pod_detours: None,
             ping_sources: None,
         }
     }

@@ -90,6 +90,23 @@ pub fn expect_detours(lab: &Lab, node: u8, count: usize) -> Result<(), LabError>
     })
 }
 
+/// Waits until a node has detours for its pods, or until it has none.
+pub fn expect_pod_detours(lab: &Lab, node: u8, wanted: bool) -> Result<(), LabError> {
+    wait::until(
+        &format!("the pods' detours on node {node}"),
+        TIMEOUT,
+        || {
+            let tables = lab
+                .node(node)
+                .exec(["nft", "list", "tables"])
+                .map_err(|error| error.sentence())?;
+            (tables.contains("ferrolb-detour-pods") == wanted)
+                .then_some(())
+                .ok_or(tables)
+        },
+    )
+}
+
 fn expect(lab: &Lab, ip: IpAddr, holds: impl Fn(u8, &Value) -> bool) -> Result<u8, LabError> {
     let owned_by = |node| {
         let state = state(lab, node).ok()?;

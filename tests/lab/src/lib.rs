@@ -42,6 +42,7 @@ mod packages;
 pub mod pauses;
 mod pki;
 pub mod plan;
+pub mod pod;
 pub mod probe;
 mod procs;
 pub mod progress;

@@ -22,6 +22,15 @@ impl UdpFlow {
     /// # Errors
     /// When no flow does.
     pub fn to_node(lab: &Lab, address: SocketAddr, node: u8) -> Result<Self, LabError> {
+        Self::from_namespace(&lab.client_namespace(), address, node)
+    }
+
+    /// Like [`to_node`](Self::to_node), from another network namespace.
+    pub fn from_namespace(
+        namespace: &str,
+        address: SocketAddr,
+        node: u8,
+    ) -> Result<Self, LabError> {
         let name = plan::node_name(node);
         let find = || {
             wait::until(&format!("a UDP flow to {name}"), TIMEOUT, || {
@@ -32,7 +41,7 @@ impl UdpFlow {
                 }
             })
         };
-        netns::enter(&lab.client_namespace(), find)?
+        netns::enter(namespace, find)?
     }
 
     /// Waits until another node than `node` answers, and returns for how long the flow was silent before.

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use ferrolb_core::names::{ANNOTATION_PREFIXES, TOO_LARGE};
+use ferrolb_core::names::{ANNOTATION_PREFIXES, STICKY_COOKIE, TOO_LARGE};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{
     FieldsV1, ManagedFieldsEntry, ObjectMeta, Time,
 };
@@ -113,7 +113,7 @@ impl<'de> Deserialize<'de> for Labels {
     }
 }
 
-/// The annotations under our prefixes.
+/// The annotations that FerroLB reads.
 struct OurAnnotations(BTreeMap<String, String>);
 
 impl<'de> Deserialize<'de> for OurAnnotations {
@@ -124,6 +124,7 @@ impl<'de> Deserialize<'de> for OurAnnotations {
                     .iter()
                     .chain(&OTHER_PROVIDERS)
                     .any(|prefix| name.starts_with(prefix))
+                    || name == STICKY_COOKIE
             },
         };
         deserializer.deserialize_map(ours).map(Self)

@@ -35,6 +35,9 @@ impl Forwarding {
             problem: self.problem().map(str::to_owned),
             inert: self.problem().is_some() && !self.is_needed(),
             detours: self.detours().to_vec(),
+            pod_detours: self
+                .able_to_detour()
+                .and_then(|enabled| enabled.detours.pods_view()),
         })
     }
 
@@ -155,13 +158,16 @@ impl Forwarding {
     }
 
     fn without_detour(&self) -> impl Iterator<Item = (Subject, String)> {
-        let over_limit = self
-            .able_to_detour()
-            .map_or(&[][..], |enabled| enabled.detours.over_limit());
-        over_limit.iter().take(MAX_WITHOUT_DETOUR).map(|key| {
+        let over_limit = self.able_to_detour().into_iter().flat_map(|enabled| {
+            let external = &enabled.detours.external.over_limit;
+            let of_pods = enabled.detours.pods.over_limit.difference(external);
+            let external = external.iter().map(|key| (key, "Requests"));
+            external.chain(of_pods.map(|key| (key, "Requests from inside the cluster")))
+        });
+        over_limit.take(MAX_WITHOUT_DETOUR).map(|(key, requests)| {
             let problem = format!(
                 "the detours of a node have at most {MAX_RULES} rules, one for each endpoint of each port. \
-                 Requests to that node's pods fail until the pods are not ready"
+                 {requests} to that node's pods fail until the pods are not ready"
             );
             (Subject::Service(key.clone()), problem)
         })

@@ -1,11 +1,16 @@
 //! The detours of node `a`, from objects as the API server sends them.
 
+mod pods;
+
+use ferrolb_cluster::backends::{Backends, Frontend};
 use ferrolb_core::change::Change;
 use ferrolb_core::class::Classes;
 use serde_json::{Value, json};
 
+use super::outage::PROXY_SYNC_GRACE;
 use super::*;
 
+const GRACE: Duration = Duration::from_secs(5);
 const AROUND_B: [&str; 1] = ["192.0.2.1:80 to [10.0.1.1:8080, 10.0.3.1:8080] not [10.0.2.1:8080]"];
 const NONE: [&str; 0] = [];
 
@@ -46,7 +51,7 @@ impl Node {
     fn new(services: &[Value], slices: &[Value]) -> Self {
         let mut node = Self {
             endpoint_index: EndpointIndex::default(),
-            detours: Detours::default(),
+            detours: Detours::new("a", GRACE),
             members: vec!["b".to_owned(), "c".to_owned()],
             now: Instant::now(),
         };
@@ -79,8 +84,15 @@ impl Node {
         self.now += time;
         let members = self.members.iter();
         let silent = members.clone().filter(|node| silent.contains(*node));
-        (self.detours).update(members, &silent.collect(), &self.endpoint_index, self.now);
-        let detours = self.detours.current.iter().flatten();
+        let address = |node: &NodeName| [172, 16, 0, node.as_bytes()[0] - b'a' + 1].into();
+        let silent = silent.map(|node| (node, vec![address(node)]));
+        (self.detours).update(members, silent.collect(), &self.endpoint_index, self.now);
+        let detours = self
+            .detours
+            .external
+            .current
+            .iter()
+            .flat_map(|plan| &plan.rules.services);
         let line = |detour: &Detour| {
             format!(
                 "{} to {:?} not {:?}",
@@ -95,13 +107,17 @@ impl Node {
 fn a_detour_begins_and_ends_with_the_silence_and_is_sent_once() {
     let mut node = Node::with_pods("abcD");
     assert_eq!(node.after(Duration::ZERO, ""), NONE);
-    assert_eq!(node.detours.take(false), Some(Vec::new()));
+    assert_eq!(
+        node.detours.external.take(false),
+        Some(DetourPlan::default())
+    );
+    assert_eq!(node.detours.pods.take(false), Some(DetourPlan::default()));
     assert_eq!(node.after(Duration::ZERO, "b"), AROUND_B);
     assert_eq!(node.detours.views()[0].silent_nodes, ["b"]);
-    assert!(node.detours.take(false).is_some());
+    assert!(node.detours.external.take(false).is_some());
     assert_eq!(node.after(REFRESH, "b"), AROUND_B);
     assert!(!node.detours.has_changes());
-    assert_eq!(node.detours.take(false), None);
+    assert_eq!(node.detours.external.take(false), None);
     assert_eq!(node.after(Duration::ZERO, ""), NONE);
     assert!(node.detours.has_changes() && node.detours.views().is_empty());
 }
@@ -137,7 +153,7 @@ fn each_port_needs_a_rule_for_each_endpoint_and_for_each_source_range_of_each_ad
         let pods = "a".repeat(pods - 1) + "b";
         let mut node = Node::new(std::slice::from_ref(&web), &[slice("web-1", &pods)]);
         node.after(REFRESH, "b");
-        assert_eq!(node.detours.is_complete(), fits);
+        assert_eq!(node.detours.external.is_complete(), fits);
     }
 }
 
@@ -246,7 +262,15 @@ fn source_ranges_restrict_only_their_own_family_even_if_they_cannot_be_read() {
         web["spec"]["loadBalancerSourceRanges"] = written.clone();
         let mut node = Node::new(&[web], &[slice("web-1", "abc")]);
         node.after(REFRESH, "b");
-        let ranges = node.detours.take(true).unwrap().remove(0).source_ranges;
+        let ranges = node
+            .detours
+            .external
+            .take(true)
+            .unwrap()
+            .rules
+            .services
+            .remove(0)
+            .source_ranges;
         assert_eq!(ranges.map(|ranges| ranges.len()), read, "{written}");
     }
 }
@@ -261,10 +285,13 @@ fn a_service_that_is_too_large_is_named_and_leaves_the_room_to_others() {
     ];
     let mut node = Node::new(&[large, service("web")], &slices);
     assert_eq!(node.after(REFRESH, "b"), AROUND_B);
-    assert_eq!(node.detours.over_limit(), [ObjectKey::new("demo", "large")]);
-    assert!(!node.detours.is_complete());
+    assert_eq!(
+        node.detours.external.over_limit,
+        [ObjectKey::new("demo", "large")].into()
+    );
+    assert!(!node.detours.external.is_complete());
     node.after(REFRESH, "");
-    assert!(node.detours.is_complete());
+    assert!(node.detours.external.is_complete());
 }
 
 #[test]
@@ -272,7 +299,7 @@ fn a_speaker_without_the_api_server_leaves_the_detours_of_its_predecessor() {
     let mut node = Node::with_pods("abc");
     node.endpoint_index = EndpointIndex::default();
     node.after(REFRESH, "b");
-    assert_eq!(node.detours.take(true), None);
+    assert_eq!(node.detours.external.take(true), None);
 }
 
 #[test]

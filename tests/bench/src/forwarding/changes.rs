@@ -59,6 +59,7 @@ pub(super) fn update(
         routes: routes.into_iter().collect(),
         samples: Vec::new(),
         detours: None,
+        pod_detours: None,
         ping_sources: None,
     })
 }

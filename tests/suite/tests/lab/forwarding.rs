@@ -5,6 +5,7 @@ mod documented;
 pub(crate) mod faults;
 pub(crate) mod keep;
 pub(crate) mod pauses;
+pub(crate) mod pods;
 pub(crate) mod released;
 pub(crate) mod spread;
 
@@ -36,6 +37,11 @@ pub(crate) const TESTS: &[Test] = &[
     in_own_lab("fails_safe", faults::all, Options::default),
     in_own_lab("detour", detour::all_kinds, Options::default),
     in_own_lab("detour_iptables", detour::all_kinds, iptables),
+    in_own_lab(
+        "pods_without_api_server",
+        pods::avoid_a_failed_server,
+        pods::one_server_with_iptables,
+    ),
     in_own_lab("detour_ends", detour::ends_by_itself, Options::default),
     in_own_lab(
         "without_passing",

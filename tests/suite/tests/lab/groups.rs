@@ -87,6 +87,11 @@ const SHORT: &[Test] = &[
         detour::of_the_only_server,
         servers::one_server,
     ),
+    in_own_lab(
+        "a_proxy_and_other_pods_avoid_a_failed_server",
+        forwarding::pods::avoid_a_failed_server,
+        servers::three_servers,
+    ),
 ];
 
 /// `make lab-long`.

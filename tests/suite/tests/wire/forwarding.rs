@@ -1,5 +1,7 @@
 //! The forwarder's tables in a real kernel. The namespace of the speaker is the node.
 
+pub(crate) mod flows;
+
 use std::collections::BTreeMap;
 use std::io::Write;
 use std::net::{IpAddr, SocketAddr};
@@ -7,7 +9,8 @@ use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
 use ferrolb_core::forwarding::{
-    self, Detour, Feature, Protocol, Reply, Route, Scope, ServicePort, Spread, SpreadBy, Update,
+    self, Detour, DetourPlan, Feature, Protocol, Reply, Route, Scope, ServicePort, Spread,
+    SpreadBy, Update,
 };
 use ferrolb_forwarder::Forwarder;
 use ferrolb_lab::{netns, run};
@@ -51,7 +54,8 @@ fn update() -> Update {
             .map(|(address, spread)| (ip(address), Some(route(spread))))
             .into(),
         samples: Vec::new(),
-        detours: Some(Vec::new()),
+        detours: Some(DetourPlan::default()),
+        pod_detours: Some(DetourPlan::default()),
         ping_sources: Some([].into()),
     }
 }
@@ -66,7 +70,7 @@ fn port(address: &str, protocol: Protocol) -> ServicePort {
 }
 
 /// Has every kind of rule.
-fn detours() -> Vec<Detour> {
+fn detours() -> DetourPlan {
     let both = [
         (SPREAD[0], ["10.0.1.1", "10.0.2.1"], "10.8.0.0/13"),
         (SPREAD[1], ["fd00::1", "fd00::2"], "2001:db8::/33"),
@@ -85,7 +89,9 @@ fn detours() -> Vec<Detour> {
             lost: pods[..1].into(),
         })
     });
-    detours.collect()
+    let mut plan = DetourPlan::default();
+    plan.rules.services.extend(detours);
+    plan
 }
 
 /// Lets a new forwarder apply an update in several rounds of checks, and returns what it lacks in the end.
@@ -142,9 +148,10 @@ pub(crate) fn an_upgrade_and_a_restart_keep_the_former_nodes() {
 pub(crate) fn nft_reads_what_it_prints_and_a_detour_leaves_no_table() {
     let (lan, mut detoured) = (Lan::new(), update());
     detoured.detours = Some(detours());
+    detoured.pod_detours = Some(detours());
     assert_eq!(apply(&lan, &detoured, 1), [].into());
     let listed = nft(&lan, "list ruleset\n");
-    assert_eq!(listed.matches(" dnat to ").count(), 8, "{listed}");
+    assert_eq!(listed.matches(" dnat to ").count(), 16, "{listed}");
     nft(&lan, &format!("flush ruleset\n{listed}"));
     assert_eq!(apply(&lan, &update(), 1), [].into());
     assert_eq!(

@@ -26,7 +26,7 @@ use libtest_mimic::{Arguments, Failed, Trial};
 /// A test; it panics if it does not hold.
 type Test = fn();
 
-const TESTS: [(&str, Test); 51] = [
+const TESTS: [(&str, Test); 52] = [
     (
         "answers_arping_only_for_owned_ips",
         answering::answers_arping_only_for_owned_ips,
@@ -227,6 +227,10 @@ const TESTS: [(&str, Test); 51] = [
     (
         "flushed_rules_are_written_again",
         forwarding::flushed_rules_are_written_again,
+    ),
+    (
+        "a_restart_ends_substitutes_and_keeps_the_detours_of_cluster_ips",
+        forwarding::flows::a_restart_ends_substitutes_and_keeps_the_detours_of_cluster_ips,
     ),
 ];
 

@@ -23,7 +23,7 @@ pub(super) fn rules_are_documented(
     table: &str,
     chains: &[&str],
 ) -> Result<(), Failure> {
-    let listed = fixture.on("node-1", &format!("nft --terse list table ip {table}"))?;
+    let listed = fixture.on("node-2", &format!("nft --terse list table ip {table}"))?;
     let page = files::read(checkout("docs/forwarding-rules.md").as_ref())?;
     let [kernel, book] = [&listed, &page].map(|text| {
         block(

@@ -1,0 +1,45 @@
+//! The conntrack entries that the forwarder deletes.
+
+use super::*;
+
+fn conntrack(lan: &Lan, words: &str) -> String {
+    let mut command = netns::exec(&lan.speaker(), ["conntrack"]);
+    run::output(command.args(words.split_whitespace())).unwrap()
+}
+
+/// After each restart, the speaker does not know the endpoints, as while the API server is down.
+pub(crate) fn a_restart_ends_substitutes_and_keeps_the_detours_of_cluster_ips() {
+    let mut plan = detours();
+    plan.rules.proxies.insert(ip("10.0.1.7"));
+    plan.rules.substitutes.push(Detour {
+        port: port("10.0.3.1", Protocol::Tcp),
+        by: SpreadBy::Flow,
+        source_ranges: None,
+        live: vec![SocketAddr::new(ip("10.0.2.1"), 80)],
+        lost: vec![SocketAddr::new(ip("10.0.3.1"), 80)],
+    });
+    for restarted in ["speaker", "forwarder"] {
+        let lan = Lan::new();
+        let apply = |forwarder: &mut Forwarder, pod_detours| {
+            let update = Update {
+                pod_detours,
+                ..update()
+            };
+            netns::enter(&lan.speaker(), || forwarder.apply(update, Instant::now())).unwrap();
+            let rules = nft(&lan, "list table ip ferrolb-detour-pods\n");
+            assert!(rules.contains("192.0.2.241 . tcp . 80"), "{rules}");
+            [rules, conntrack(&lan, "-L")].map(|text| text.contains("10.0.3.1"))
+        };
+        conntrack(
+            &lan,
+            "-I -p tcp -s 10.0.1.7 -d 10.0.3.1 --sport 999 --dport 80 -r 10.0.2.1 -q 10.0.1.7
+            --reply-port-src 80 --reply-port-dst 999 --state ESTABLISHED -u SEEN_REPLY -t 99",
+        );
+        let mut forwarder = Forwarder::default();
+        assert_eq!(apply(&mut forwarder, Some(plan.clone())), [true; 2]);
+        if restarted == "forwarder" {
+            forwarder = Forwarder::default();
+        }
+        assert_eq!(apply(&mut forwarder, None), [false; 2], "{restarted}");
+    }
+}
