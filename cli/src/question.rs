@@ -7,7 +7,7 @@ use crate::cluster::collect::{HEALTH, Part, snapshot};
 use crate::cluster::connect::Session;
 use crate::cluster::reader::{Query, Reader};
 use crate::cluster::subject::{self, Subject};
-use crate::cluster::{api_address, guards, pods, surroundings};
+use crate::cluster::{api_address, guards, pods, sites, surroundings};
 use crate::model::Snapshot;
 use crate::model::install::{Component, node_of};
 use crate::report::Report;
@@ -74,9 +74,10 @@ impl Question {
             Self::Check => {
                 let snapshot = snapshot(reader, &HEALTH, Some(services(None))).await?;
                 let mut around = surroundings::read(reader, &snapshot).await;
-                (around.api_address, around.guards) = tokio::join!(
+                (around.api_address, around.guards, around.site_services) = tokio::join!(
                     api_address::read(reader, &snapshot, &around),
-                    guards::read(reader, &snapshot.install)
+                    guards::read(reader, &snapshot.install),
+                    sites::read(reader, &snapshot)
                 );
                 status::check(&snapshot, &around)
             }

@@ -11,4 +11,5 @@ pub(crate) mod outcome;
 pub(crate) mod pods;
 pub(crate) mod policies;
 pub(crate) mod services;
+pub(crate) mod sites;
 pub(crate) mod surroundings;

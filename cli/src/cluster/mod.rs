@@ -7,5 +7,6 @@ pub(crate) mod guards;
 pub(crate) mod page_cache;
 pub(crate) mod pods;
 pub(crate) mod reader;
+pub(crate) mod sites;
 pub(crate) mod subject;
 pub(crate) mod surroundings;

@@ -145,13 +145,18 @@ async fn statuses(reader: &Reader<'_>, namespace: &str, service: &Service) -> Op
 }
 
 pub(crate) async fn slices(reader: &Reader<'_>, service: &Service) -> Option<Vec<Value>> {
+    let action = format!(
+        "list endpointslices in namespace {}",
+        service.metadata.namespace
+    );
+    reader.or_gap(&action, try_slices(reader, service).await)
+}
+
+pub(super) async fn try_slices(reader: &Reader<'_>, service: &Service) -> Result<Vec<Value>> {
     let label = format!("kubernetes.io/service-name={}", service.metadata.name);
+    let query = Query::new("discovery.k8s.io/v1", "endpointslices");
     reader
-        .list(
-            Query::new("discovery.k8s.io/v1", "endpointslices")
-                .within(&service.metadata.namespace)
-                .labels(&label),
-        )
+        .try_list(query.within(&service.metadata.namespace).labels(&label))
         .await
 }
 

@@ -42,6 +42,7 @@ pub(crate) async fn read(reader: &Reader<'_>, snapshot: &Snapshot) -> Surroundin
         metallb: None,
         api_address: None,
         guards: None,
+        site_services: None,
     }
 }
 

@@ -65,6 +65,20 @@ pub(crate) struct Surroundings {
     pub(crate) api_address: Option<ApiAddress>,
     /// The admission policies of the rights that are granted.
     pub(crate) guards: Option<Vec<Tested>>,
+    pub(crate) site_services: Option<Vec<SiteService>>,
+}
+
+/// A Service on which all web sites depend.
+pub(crate) struct SiteService {
+    pub(crate) key: String,
+    pub(crate) role: SiteRole,
+    pub(crate) slices: Vec<Value>,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) enum SiteRole {
+    Proxy,
+    Dns,
 }
 
 /// The API server's address.

@@ -4,6 +4,8 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use ferrolb_core::class::Classes;
+use ferrolb_core::ingress::ProxySign;
 use ferrolb_core::names::{ANNOTATION_PREFIXES, LOAD_BALANCER_IPS};
 use serde::Deserialize;
 
@@ -115,6 +117,17 @@ impl Service {
     pub(crate) fn requested_ips(&self) -> Option<&str> {
         self.annotation(LOAD_BALANCER_IPS)
             .or(self.spec.load_balancer_ip.as_deref())
+    }
+
+    /// Whether the speakers take the Service's pods for a proxy. `classes` is none if it is unknown.
+    pub(crate) fn proxy_sign(&self, classes: Option<&Classes>) -> Option<ProxySign<'_>> {
+        let class = self.spec.load_balancer_class.as_deref();
+        let is_served =
+            self.spec.kind == "LoadBalancer" && classes.is_none_or(|classes| classes.serve(class));
+        let labelled = ProxySign::labelled(&self.metadata.labels, &self.spec.selector);
+        ProxySign::annotated(&self.metadata.annotations)
+            .or(labelled.filter(|_| is_served))
+            .filter(|_| !self.spec.selector.is_empty())
     }
 
     pub(crate) fn is_local(&self) -> bool {

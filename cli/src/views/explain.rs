@@ -29,7 +29,10 @@ pub(crate) fn service(
     policies: &Policies,
 ) -> Report {
     let verdict = services::Judge::new(snapshot).verdict(service);
-    let mut sections = vec![Section::records("services", [summary(service, &verdict)])];
+    let mut sections = vec![Section::records(
+        "services",
+        [summary(snapshot, service, &verdict)],
+    )];
     if verdict.level != Note {
         sections.push(Section::records(
             "addresses",
@@ -145,7 +148,7 @@ pub(crate) fn unassigned(snapshot: &Snapshot, ip: IpAddr) -> Report {
     )
 }
 
-fn summary(service: &Service, verdict: &Finding) -> Record {
+fn summary(snapshot: &Snapshot, service: &Service, verdict: &Finding) -> Record {
     let any = format!("any {} address", service.spec.ip_families.join(" and "));
     let mut request = service.requested_ips().map_or(any, str::to_owned);
     request.extend(
@@ -186,9 +189,21 @@ fn summary(service: &Service, verdict: &Finding) -> Record {
             "sourceRanges",
             Cell::list(&service.spec.load_balancer_source_ranges),
         ),
+        ("proxy", proxy(snapshot, service)),
         ("allocation", message(ALLOCATED)),
         ("announcement", message(ANNOUNCED)),
     ]
+}
+
+fn proxy(snapshot: &Snapshot, service: &Service) -> Cell {
+    let Some(sign) = service.proxy_sign(snapshot.install.classes().as_ref()) else {
+        return Cell::default();
+    };
+    let answer = if sign.is_proxy() { "yes" } else { "no" };
+    Cell::new(
+        format!("{answer}, by the {sign}"),
+        json!({"isProxy": sign.is_proxy(), "because": sign.to_string()}),
+    )
 }
 
 fn address(snapshot: &Snapshot, service: &Service, ip: IpAddr) -> Record {

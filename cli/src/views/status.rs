@@ -2,7 +2,7 @@
 
 use crate::checks::outcome::Outcome;
 use crate::checks::{
-    api_address, bgp, config, metallb, network, pods, policies, services, surroundings,
+    api_address, bgp, config, metallb, network, pods, policies, services, sites, surroundings,
 };
 use crate::model::install::Component;
 use crate::model::{Snapshot, Surroundings};
@@ -14,7 +14,7 @@ type Checks = Vec<(&'static str, Option<Outcome>)>;
 
 /// The result stands without these checks. The first two need the right to port-forward, which the viewer
 /// role lacks; the others need rights that a role written for an earlier `check` may lack.
-const OPTIONAL: [&str; 4] = ["gossip", "pools", "finalizers", "policies"];
+const OPTIONAL: [&str; 5] = ["gossip", "pools", "finalizers", "policies", "sites"];
 
 pub(crate) fn status(snapshot: &Snapshot) -> Report {
     let mut checks = installation(snapshot);
@@ -32,6 +32,7 @@ pub(crate) fn check(snapshot: &Snapshot, around: &Surroundings) -> Report {
     if let Some(api) = &around.api_address {
         checks.push(("api-address", api_address::check(snapshot, api)));
     }
+    checks.push(("sites", sites::check(snapshot, around)));
     report("Check", checks)
 }
 

@@ -14,3 +14,4 @@ mod output;
 mod port_forward;
 mod released;
 mod scripts;
+mod sites;

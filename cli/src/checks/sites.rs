@@ -1,0 +1,87 @@
+//! Whether the web sites survive the death of any one node. All findings are notes.
+
+use std::collections::BTreeSet;
+
+use ferrolb_api::views::SpeakerState;
+use ferrolb_core::forwarding::Feature;
+
+use super::outcome::Outcome;
+use crate::book;
+use crate::model::objects::{items, text};
+use crate::model::{SiteRole, SiteService, Snapshot, Surroundings};
+use crate::report::cell::{names, plural};
+use crate::report::finding::Finding;
+use crate::report::finding::Level::Note;
+
+pub(crate) fn check(snapshot: &Snapshot, around: &Surroundings) -> Option<Outcome> {
+    if snapshot.nodes.as_ref()?.len() < 2 {
+        return Some(Outcome::new("the cluster has one node", []));
+    }
+    let services = around.site_services.as_ref()?;
+    let mut findings = Vec::from_iter(services.iter().filter_map(on_one_node));
+    let summary = format!(
+        "{} of proxies and DNS, {} on a single node",
+        plural(services.len(), "Service"),
+        findings.len()
+    );
+    findings.extend(without_detour(snapshot));
+    Some(Outcome::new(summary, findings))
+}
+
+fn on_one_node(service: &SiteService) -> Option<Finding> {
+    let nodes: BTreeSet<&str> = service
+        .slices
+        .iter()
+        .flat_map(|slice| items(slice, "/endpoints"))
+        .filter(|endpoint| endpoint["conditions"]["ready"] != false)
+        .map(|endpoint| text(endpoint, "/nodeName"))
+        .collect();
+    let node = nodes
+        .first()
+        .filter(|node| nodes.len() == 1 && !node.is_empty())?;
+    let (what, effect, cure) = match service.role {
+        SiteRole::Proxy => (
+            "this proxy",
+            "the proxy's sites are down",
+            "Run two replicas with topologySpreadConstraints, or a DaemonSet. On k3s, set that in the HelmChartConfig kube-system/traefik.",
+        ),
+        SiteRole::Dns => (
+            "the cluster's DNS",
+            "no pod resolves a name",
+            "Run two replicas: kubectl -n kube-system scale deployment coredns --replicas=2. If both share a node, delete one pod.",
+        ),
+    };
+    let message = format!(
+        "All ready pods of {what} are on {node}. If that node dies, {effect} until Kubernetes replaces the pods, by default after about six minutes."
+    );
+    Some(
+        Note.finding("SingleNode", &service.key, message)
+            .next(cure)
+            .see(book::REPLICAS),
+    )
+}
+
+fn without_detour(snapshot: &Snapshot) -> Option<Finding> {
+    let speakers = snapshot
+        .speakers
+        .values()
+        .filter(|speaker| speaker.settled && !detours_pods(speaker));
+    let nodes = names(speakers.map(|speaker| &speaker.node));
+    let message = "Pods on these nodes get no detour. Unless markPods is all, a proxy and the clients of ClusterIPs use a dead node's pods for about 50 s.";
+    let cure = "Set the Helm value markPods: all, or the controller's --mark-pods=all. The price: even a short pause of a node makes its pods not ready for some seconds.";
+    (!nodes.is_empty()).then(|| {
+        Note.finding("NoPodDetour", &nodes, message)
+            .next(cure)
+            .see(book::MARKS)
+    })
+}
+
+/// Cilium handles the pods' packets in eBPF, even beside kube-proxy.
+fn detours_pods(speaker: &SpeakerState) -> bool {
+    let has_cilium = speaker.links.iter().any(|link| link.name == "cilium_host");
+    !has_cilium
+        && speaker
+            .forwarding
+            .as_ref()
+            .is_some_and(|view| view.features.contains(&Feature::Detour))
+}

@@ -1,0 +1,96 @@
+//! What `check` and `explain` say about proxies and the cluster's DNS.
+
+use serde_json::{Value, json};
+
+use crate::evidence::{SPEAKER, state};
+use crate::mock::{Mock, Reply, component, service};
+
+fn traefik() -> Value {
+    let mut web = service("default", "192.0.2.1", "True", "");
+    web["metadata"]["labels"] = json!({"app.kubernetes.io/name": "traefik"});
+    web["spec"]["selector"] = json!({"app": "web"});
+    web
+}
+
+fn with_nodes(nodes: &[&str]) -> Mock {
+    let mock = Mock::start();
+    mock.list(
+        "nodes",
+        &Vec::from_iter(nodes.iter().copied().map(component)),
+    );
+    mock.list("services", &[traefik()]);
+    mock
+}
+
+#[test]
+fn check_names_a_proxy_and_a_dns_whose_ready_pods_share_a_node() {
+    for (nodes, is_second_ready, notes) in [
+        (&["a", "b"][..], false, 2),
+        (&["a", "b"], true, 0),
+        (&["a"], false, 0),
+    ] {
+        let mock = with_nodes(nodes);
+        let dns = json!({"metadata": {"name": "kube-dns", "namespace": "kube-system"}, "spec": {"ports": [{"port": 53}]}});
+        mock.list("kube-system/services", &[dns]);
+        let second = json!({"nodeName": "b", "conditions": {"ready": is_second_ready}});
+        mock.list(
+            "endpointslices",
+            &[json!({"endpoints": [{"nodeName": "a"}, {"nodeName": "a"}, second]})],
+        );
+        let parts = [
+            "default/web: note: SingleNode",
+            "kube-system/kube-dns: note: SingleNode",
+        ];
+        let text = mock.expect("check", 0, &parts[..notes]);
+        assert_eq!(text.matches("SingleNode").count(), notes, "{text}");
+    }
+}
+
+#[test]
+fn a_role_without_slices_leaves_no_gap() {
+    let mock = with_nodes(&["a", "b"]);
+    mock.set("endpointslices", Reply::Forbidden);
+    assert!(
+        !mock
+            .expect("check", 0, &["sites"])
+            .contains("endpointslices")
+    );
+}
+
+#[test]
+fn check_names_the_marks_where_pods_get_no_detour() {
+    let able = json!({"active": true, "abilities": ["detour"]});
+    for (forwarding, link, has_note) in [
+        (&able, "cni0", false),
+        (&able, "cilium_host", true),
+        (&json!({"active": false}), "cni0", true),
+        (&Value::Null, "cni0", true),
+    ] {
+        let mock = with_nodes(&["a", "b"]);
+        let mut own = state("a");
+        own["forwarding"] = forwarding.clone();
+        own["links"] = json!([{"name": link}]);
+        mock.set(SPEAKER, Reply::State(own));
+        let text = mock.expect("check", 0, &[]);
+        assert_eq!(text.contains("markPods: all"), has_note, "{text}");
+    }
+}
+
+#[test]
+fn explain_says_why_a_service_is_a_proxy() {
+    let mock = Mock::start();
+    let mut web = traefik();
+    mock.object("services/web", web.clone());
+    mock.expect(
+        "explain web",
+        0,
+        &["yes, by the label app.kubernetes.io/name=traefik"],
+    );
+    web["metadata"]["annotations"] = json!({"ferrolb.io/proxy": "false"});
+    mock.object("services/web", web);
+    mock.expect(
+        "explain web",
+        0,
+        &["no, by the annotation ferrolb.io/proxy=false"],
+    );
+}
