@@ -1,4 +1,4 @@
-# ExternalDNS, which writes the names of Services of type LoadBalancer to a DNS server by dynamic
+# ExternalDNS, which writes the host names of Ingresses to a DNS server by dynamic
 # updates (RFC 2136). Needs the namespace external-dns, and in it the Secret dns-key with the
 # secret of the key in zone.conf.
 apiVersion: v1
@@ -12,11 +12,8 @@ kind: ClusterRole
 metadata:
   name: external-dns
 rules:
-  - apiGroups: [""]
-    resources: [services, pods, nodes]
-    verbs: [get, list, watch]
-  - apiGroups: [discovery.k8s.io]
-    resources: [endpointslices]
+  - apiGroups: [networking.k8s.io]
+    resources: [ingresses]
     verbs: [get, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -56,8 +53,7 @@ spec:
           # Version 0.21, as the lab builds it. In your cluster: the image of the project.
           image: ferrolb.local/external-dns:1
           args:
-            - --source=service
-            - --service-type-filter=LoadBalancer
+            - --source=ingress
             # Publish a change at once, not at the next full minute.
             - --events
             - --provider=rfc2136
@@ -66,7 +62,7 @@ spec:
             - --rfc2136-zone=example.test
             - --rfc2136-tsig-keyname=external-dns
             - --rfc2136-tsig-secret-alg=hmac-sha256
-            # Read the zone, to delete the names of deleted Services.
+            # Read the zone, to delete the names of deleted Ingresses.
             - --rfc2136-tsig-axfr
             - --rfc2136-min-ttl=60s
             - --domain-filter=example.test

@@ -1,86 +1,97 @@
-# HAProxy on every node, which passes each request on by its host name, and the Service that gives
-# it an address on the LAN. Apply sites.yaml first: a pod learns the addresses of the Services that
-# exist when it starts.
+# Traefik on every node, and the Service that gives it an address on the LAN. Skip this file if your
+# cluster has an Ingress controller, as k3s does.
 apiVersion: v1
-kind: ConfigMap
+kind: ServiceAccount
 metadata:
-  name: proxy
+  name: traefik
   namespace: sites
-data:
-  haproxy.cfg: |
-    global
-        log stdout format raw local0
-        maxconn 1000
-    defaults
-        mode http
-        log global
-        option httplog
-        # Log only requests that failed.
-        option dontlog-normal
-        timeout client 30s
-        timeout server 30s
-        timeout connect 5s
-        retries 0
-    frontend sites
-        bind :8080
-        use_backend shop if { req.hdr(host),field(1,:) -i shop.example.test }
-        use_backend wiki if { req.hdr(host),field(1,:) -i wiki.example.test }
-    backend shop
-        server shop "${SHOP_SERVICE_HOST}:80"
-    backend wiki
-        server wiki "${WIKI_SERVICE_HOST}:80"
-    frontend ready
-        bind :8404
-        monitor-uri /ready
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: sites-traefik
+rules:
+  - apiGroups: [""]
+    resources: [nodes, secrets, services]
+    verbs: [get, list, watch]
+  - apiGroups: [discovery.k8s.io]
+    resources: [endpointslices]
+    verbs: [list, watch]
+  - apiGroups: [networking.k8s.io]
+    resources: [ingressclasses, ingresses]
+    verbs: [get, list, watch]
+  - apiGroups: [networking.k8s.io]
+    resources: [ingresses/status]
+    verbs: [update]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: sites-traefik
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: sites-traefik
+subjects:
+  - kind: ServiceAccount
+    name: traefik
+    namespace: sites
+---
+apiVersion: networking.k8s.io/v1
+kind: IngressClass
+metadata:
+  name: traefik
+spec:
+  controller: traefik.io/ingress-controller
 ---
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
-  name: proxy
+  name: traefik
   namespace: sites
 spec:
   selector:
-    matchLabels: {app: proxy}
+    matchLabels: {app.kubernetes.io/name: traefik}
   template:
     metadata:
-      labels: {app: proxy}
+      labels: {app.kubernetes.io/name: traefik}
     spec:
-      automountServiceAccountToken: false
+      serviceAccountName: traefik
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
         seccompProfile: {type: RuntimeDefault}
       containers:
-        - name: haproxy
-          # Debian's HAProxy, as the lab packs it. In your cluster: haproxy:3.2
-          image: ferrolb.local/haproxy:1
-          command: [haproxy, -f, /etc/haproxy/haproxy.cfg]
+        - name: traefik
+          # Traefik, as the lab packs it. In your cluster: traefik:v3.7
+          image: ferrolb.local/traefik:1
+          args:
+            - --entrypoints.web.address=:8000
+            - --providers.kubernetesingress.namespaces=sites
+            # Copies the Service's address to each Ingress, where ExternalDNS reads it.
+            - --providers.kubernetesingress.ingressendpoint.publishedservice=sites/traefik
+            - --ping
+            - --global.checknewversion=false
+          ports: [{name: http, containerPort: 8000}]
+          resources: {requests: {cpu: 100m}}
           readinessProbe:
-            httpGet: {path: /ready, port: 8404}
-            periodSeconds: 1
+            httpGet: {path: /ping, port: 8080}
+            periodSeconds: 2
           # Serve until all nodes know that this pod ends.
           lifecycle: {preStop: {sleep: {seconds: 3}}}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
-          volumeMounts:
-            - name: config
-              mountPath: /etc/haproxy
-      volumes:
-        - name: config
-          configMap: {name: proxy}
 ---
 apiVersion: v1
 kind: Service
 metadata:
-  name: proxy
+  name: traefik
   namespace: sites
-  annotations:
-    # ExternalDNS reads the first up to version 0.21, the second from 0.22 on.
-    external-dns.alpha.kubernetes.io/hostname: shop.example.test,wiki.example.test
-    external-dns.kubernetes.io/hostname: shop.example.test,wiki.example.test
+  # Traefik's chart sets this label too. FerroLB recognises the proxy by the label.
+  labels: {app.kubernetes.io/name: traefik}
 spec:
   type: LoadBalancer
-  selector: {app: proxy}
-  ports: [{port: 80, targetPort: 8080}]
+  selector: {app.kubernetes.io/name: traefik}
+  ports: [{port: 80, targetPort: http}]

@@ -1,5 +1,4 @@
-# Two web sites that answer with the names of their pod and node. Put your own in their place:
-# the proxy needs only the Services.
+# Two web sites that answer with the names of their pod and node. Put your own in their place.
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -39,6 +38,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: NODE_NAME
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
+          resources: {requests: {cpu: 100m}}
           readinessProbe:
             httpGet: {path: /healthz, port: 8080}
             periodSeconds: 1
@@ -81,6 +81,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: NODE_NAME
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
+          resources: {requests: {cpu: 100m}}
           readinessProbe:
             httpGet: {path: /healthz, port: 8080}
             periodSeconds: 1
@@ -88,3 +89,33 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
+---
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata:
+  name: shop
+  namespace: sites
+spec:
+  ingressClassName: traefik
+  rules:
+    - host: shop.example.test
+      http:
+        paths:
+          - path: /
+            pathType: Prefix
+            backend: {service: {name: shop, port: {number: 80}}}
+---
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata:
+  name: wiki
+  namespace: sites
+spec:
+  ingressClassName: traefik
+  rules:
+    - host: wiki.example.test
+      http:
+        paths:
+          - path: /
+            pathType: Prefix
+            backend: {service: {name: wiki, port: {number: 80}}}

@@ -1,4 +1,4 @@
-//! Observes and configures what FerroLB does about the pods of a failed node.
+//! Observes what FerroLB does about the pods of a failed node.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -8,19 +8,10 @@ use crate::lab::Lab;
 use crate::{plan, wait};
 
 const SYSTEM: &str = "--namespace=ferrolb-system";
-const CONTROLLER: &str = "deployment/ferrolb-controller";
 /// Kubernetes needs up to a minute to notice a failed node.
 const TIMEOUT: Duration = Duration::from_secs(120);
 /// Each kubectl takes CPU time from the cluster that is being measured.
 const POLL_PAUSE: Duration = Duration::from_millis(500);
-
-/// Sets the controller's `--mark-pods`, and waits for the rollout.
-pub fn set_scope(lab: &Lab, scope: &str) -> Result<(), LabError> {
-    let variable = format!("FERROLB_MARK_PODS={scope}");
-    lab.kubectl([SYSTEM, "set", "env", CONTROLLER, &variable])?;
-    lab.kubectl([SYSTEM, "rollout", "status", CONTROLLER, "--timeout=120s"])?;
-    Ok(())
-}
 
 /// The node of the controller that holds the Lease.
 pub fn active_controller(lab: &Lab) -> Result<u8, LabError> {

@@ -32,8 +32,6 @@ pub(super) enum Row {
     /// Node 1 loses its link, and has 100 pods.
     #[value(name = "link-100-pods")]
     Link100Pods,
-    /// The owner loses its link; requests pass a proxy without retries.
-    LinkIngress,
 }
 
 impl Row {
@@ -63,7 +61,7 @@ impl Row {
     pub(super) const fn has_baselines(self) -> bool {
         !matches!(
             self,
-            Self::LinkNamespaces | Self::Link30Pods | Self::Link100Pods | Self::LinkIngress
+            Self::LinkNamespaces | Self::Link30Pods | Self::Link100Pods
         )
     }
 }

@@ -117,11 +117,9 @@ impl Trial<'_> {
                 return Ok((victim, victim));
             }
             Row::LinkOnlyServer => return Ok((1, 1)),
-            Row::LinkOwner
-            | Row::PowerOwner
-            | Row::LinkThreeServices
-            | Row::LinkServicePerPod
-            | Row::LinkIngress => owner,
+            Row::LinkOwner | Row::PowerOwner | Row::LinkThreeServices | Row::LinkServicePerPod => {
+                owner
+            }
             Row::LinkOther | Row::PowerOther => {
                 let controller = active_controller(lab)?;
                 let others = (1..=lab.nodes()).filter(|node| *node != owner);

@@ -5,8 +5,6 @@ use std::net::Ipv4Addr;
 
 use anyhow::{Result, bail};
 use ferrolb_core::names::MARK_PODS;
-use ferrolb_lab::demo::ingress;
-use ferrolb_lab::failed_nodes::set_scope;
 use ferrolb_lab::lab::Lab;
 use ferrolb_lab::probe::Target;
 use ferrolb_lab::progress::Stderr;
@@ -46,29 +44,9 @@ pub(super) fn prepare(lab: &Lab, row: Row) -> Result<Measured> {
     kubectl(&format!(
         "-n {DEMO} delete service/echo service/echo6 --ignore-not-found"
     ))?;
-    set_scope(
-        lab,
-        if row == Row::LinkIngress {
-            "all"
-        } else {
-            "served"
-        },
-    )?;
     let sample = Sample::read(lab)?;
     let more = |pods| apply(lab, &sample.deployment(DEMO, 1, pods));
     match row {
-        Row::LinkIngress => {
-            let ip = ingress::deploy(lab, &Stderr::new())?;
-            let target = Target {
-                host: Some(ingress::SITES[0]),
-                ..Target::http((ip, 80))
-            };
-            return Ok(Measured {
-                ip,
-                target,
-                slices: format!("-n {}", ingress::NAMESPACE),
-            });
-        }
         Row::LinkNamespaces => return tenants(lab, &sample),
         Row::LinkThreeServices => drop(deploy_workload(lab)?),
         Row::LinkServicePerPod => service_per_pod(lab)?,
@@ -215,9 +193,20 @@ pub(crate) fn install_metallb(lab: &Lab) -> Result<()> {
 
 /// An address with this traffic policy that MetalLB announces from `node`.
 pub(crate) fn of_metallb(lab: &Lab, node: u8, policy: &str) -> Result<Ipv4Addr> {
-    for number in 0..METALLB_ADDRESSES {
+    announced_by_metallb(lab, node, |number| {
         let name = format!("metallb-{}-{number}", policy.to_lowercase());
-        let ip = expose(lab, &name, ("metallb", Some(METALLB_CLASS)), policy)?;
+        expose(lab, &name, ("metallb", Some(METALLB_CLASS)), policy)
+    })
+}
+
+/// Lets `expose` create numbered Services until MetalLB announces one from `node`.
+pub(crate) fn announced_by_metallb(
+    lab: &Lab,
+    node: u8,
+    expose: impl Fn(u8) -> Result<Ipv4Addr>,
+) -> Result<Ipv4Addr> {
+    for number in 0..METALLB_ADDRESSES {
+        let ip = expose(number)?;
         if observe::wait_for_one_owner(lab, ip, TIMEOUT)? == node {
             return Ok(ip);
         }

@@ -18,27 +18,25 @@ use super::steps::{disconnect, summary};
 use crate::error::LabError;
 use crate::lab::Lab;
 use crate::probe::{Probe, Responder, Silence, Target};
-use crate::progress::{Progress, Silent};
+use crate::progress::Progress;
 use crate::tools::{self, Need, Tools};
-use crate::{failed_nodes, ferrolb, observe, run, wait};
+use crate::{ferrolb, forwarding, observe, run, wait};
 
 /// The folder of the example.
 const EXAMPLE: &str = "deploy/examples/ingress";
 /// The namespace of the sites and their proxy.
 pub const NAMESPACE: &str = "sites";
 /// The proxy's workload and Service.
-const PROXY: &str = "proxy";
+const PROXY: &str = "traefik";
 /// The host names. The first part of each is the name of the site's workload.
 pub const SITES: [&str; 2] = ["shop.example.test", "wiki.example.test"];
-/// Images that the manifests name.
-const PROXY_IMAGE: &str = "ferrolb.local/haproxy:1";
-const EXTERNAL_DNS_IMAGE: &str = "ferrolb.local/external-dns:1";
 /// How long to wait for an answer before the demo fails.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Builds and downloads the programs, which takes minutes the first time.
 pub(super) fn prepare(progress: &dyn Progress) -> Result<(), LabError> {
-    Tools::standard().ensure(Need::Ingress, progress)
+    Tools::standard().ensure(Need::Traefik, progress)?;
+    Tools::standard().ensure(Need::ExternalDns, progress)
 }
 
 /// Runs all steps. Nothing is removed, for the case that the lab stays up.
@@ -73,40 +71,25 @@ fn next(ip: Ipv4Addr, stays: bool) -> String {
     format!("{commands}\nThe manifests are in {EXAMPLE}, with a README.")
 }
 
-/// Creates the sites and their proxy without DNS, and returns the proxy's external IP.
-pub fn deploy(lab: &Lab, progress: &dyn Progress) -> Result<Ipv4Addr, LabError> {
-    prepare(progress)?;
-    load_images(lab)?;
-    let apply = |file| lab.kubectl(["apply", "-f", &example(file).display().to_string()]);
-    // The proxy's pods learn the addresses of Services that exist already.
-    apply("sites.yaml")?;
-    apply("proxy.yaml")?;
+fn sites(lab: &Lab, out: &mut Printer<'_>) -> Result<Ipv4Addr, StepError> {
+    out.step("Create two sites with an Ingress each, and Traefik with an external IP")?;
+    load_image(lab, PROXY)?;
+    apply(lab, "sites.yaml", out)?;
+    apply(lab, "proxy.yaml", out)?;
     let mut workloads = SITES.into_iter().map(name).chain([PROXY]);
     workloads.try_for_each(|workload| wait_for(lab, workload))?;
-    observe::wait_for_ip(lab, NAMESPACE, PROXY)
-}
-
-fn sites(lab: &Lab, out: &mut Printer<'_>) -> Result<Ipv4Addr, StepError> {
-    out.step("Let FerroLB mark a failed node's pods in all Services, also behind a proxy")?;
-    out.command(
-        "kubectl -n ferrolb-system set env deployment/ferrolb-controller FERROLB_MARK_PODS=all",
-    )?;
-    failed_nodes::set_scope(lab, "all")?;
-    out.step("Create two sites, and one proxy with an external IP that routes by host name")?;
-    out.command(&format!(
-        "kubectl apply -f {EXAMPLE}/sites.yaml -f {EXAMPLE}/proxy.yaml"
-    ))?;
-    let ip = deploy(lab, &Silent)?;
+    let ip = observe::wait_for_ip(lab, NAMESPACE, PROXY)?;
     out.command(&format!("kubectl -n {NAMESPACE} get service {PROXY}"))?;
     out.text(&lab.kubectl(["-n", NAMESPACE, "get", "service", PROXY])?)?;
     Ok(ip)
 }
 
 fn names(lab: &Lab, ip: Ipv4Addr, out: &mut Printer<'_>) -> Result<(), StepError> {
-    out.step("Let ExternalDNS publish the Service's names on the DNS server of the LAN (BIND)")?;
+    out.step("Let ExternalDNS publish the sites' names on the DNS server of the LAN (BIND)")?;
     let zone = example("example.test.zone");
     let secret = dns::start(lab, &example("zone.conf"), &zone)?;
     share_key(lab, &secret)?;
+    load_image(lab, "external-dns")?;
     apply(lab, "external-dns.yaml", out)?;
     for site in SITES {
         let answer = dns::wait_for(lab, site, ip)?;
@@ -122,6 +105,7 @@ fn failure(lab: &Lab, ip: Ipv4Addr, out: &mut Printer<'_>) -> Result<Vec<Silence
         "Disconnect the node that announces the IP while the client keeps opening both sites",
     )?;
     let owner = observe::wait_for_one_owner(lab, ip, TIMEOUT)?;
+    forwarding::expect_ready_for_pauses(lab)?;
     let probes = SITES.into_iter().map(|site| probe(lab, ip, site));
     let probes = probes.collect::<Result<Vec<_>, _>>()?;
     let silences = disconnect(lab, (ip, NAMESPACE), owner, out).and_then(|_| {
@@ -178,20 +162,19 @@ fn name(site: &str) -> &str {
     site.split('.').next().unwrap_or(site)
 }
 
-/// Makes the images of the proxy and of ExternalDNS, and imports them into every node.
-fn load_images(lab: &Lab) -> Result<(), LabError> {
-    let mut files = vec![(
-        tools::unpacked_file("haproxy"),
-        "/usr/sbin/haproxy".to_owned(),
-    )];
-    files.extend(tools::libraries_of(&files)?);
-    let proxy = ImageSpec {
-        files,
-        ..ImageSpec::of_programs(PROXY_IMAGE, [])
-    };
-    let program = Tools::standard().program("external-dns");
-    let external_dns = ImageSpec::of_programs(EXTERNAL_DNS_IMAGE, [program]);
-    ferrolb::add_images(lab.dirs(), &lab.options()?, &[proxy, external_dns])
+/// The image of one of the lab's tools, as the manifests name it.
+fn image(program: &str) -> String {
+    format!("ferrolb.local/{program}:1")
+}
+
+/// Makes the image of one of the lab's tools, and imports it into every node.
+pub fn load_image(lab: &Lab, program: &str) -> Result<(), LabError> {
+    let mut spec = ImageSpec::of_programs(&image(program), [Tools::standard().program(program)]);
+    // A Go program needs at most the loader and the C library, as the shell does. ldd does not show that
+    // conda-forge's Traefik needs the loader.
+    let shell = (tools::installed_file("sh")?, String::new());
+    spec.files.extend(tools::libraries_of(&[shell])?);
+    ferrolb::add_images(lab.dirs(), &lab.options()?, &[spec])
 }
 
 /// Gives ExternalDNS the key of the DNS server.
@@ -233,7 +216,8 @@ fn wait_for(lab: &Lab, workload: &str) -> Result<(), LabError> {
 }
 
 /// A file of the example.
-fn example(name: &str) -> PathBuf {
+#[must_use]
+pub fn example(name: &str) -> PathBuf {
     tools::checkout().join(EXAMPLE).join(name)
 }
 
@@ -247,7 +231,7 @@ mod tests {
     #[test]
     fn the_lab_has_every_image_and_name_of_the_example() {
         let echo = Image::Echo.reference();
-        let images = [PROXY_IMAGE, EXTERNAL_DNS_IMAGE, &echo];
+        let images = [&*image(PROXY), &image("external-dns"), &echo];
         let mut all = String::new();
         for manifest in ["sites.yaml", "proxy.yaml", "external-dns.yaml"] {
             all += &files::read(&example(manifest)).unwrap();
@@ -260,10 +244,10 @@ mod tests {
             named.len() == 4 && named.iter().all(|image| images.contains(image)),
             "{named:?}"
         );
-        assert_eq!(
-            all.matches(&SITES.join(",")).count(),
-            2,
-            "one annotation a prefix"
+        assert!(
+            SITES
+                .iter()
+                .all(|site| all.contains(&format!("host: {site}\n")))
         );
         assert!(all.contains(&format!("--rfc2136-host={}\n", dns::ADDRESS)));
     }

@@ -1,4 +1,4 @@
-//! Kubernetes as conda-forge builds it, which takes seconds instead of the minutes that compiling
+//! Programs as conda-forge builds them, which takes seconds instead of the minutes that compiling
 //! takes. Used where `micromamba` is installed.
 
 use std::path::PathBuf;
@@ -8,26 +8,28 @@ use crate::error::LabError;
 use crate::progress::Progress;
 use crate::{files, run};
 
-const PACKAGES: &str = "kubernetes-server=1.34 kubernetes-client=1.34";
+pub(super) const KUBERNETES: &str = "kubernetes-server=1.34 kubernetes-client=1.34";
 
-/// Installs Kubernetes in a directory of its own, unless that was done before, and returns where
-/// its programs are. Nothing if that is not possible here, for example without a network.
-pub(super) fn kubernetes(
+/// Installs packages in the directory `name`, unless that was done before, and returns where
+/// their programs are. Nothing if that is not possible here, for example without a network.
+pub(super) fn install(
     tools: &Tools,
+    name: &str,
+    packages: &str,
     progress: &dyn Progress,
 ) -> Result<Option<PathBuf>, LabError> {
-    let (root, stamp) = (tools.dir().join("conda"), tools.stamps().join("conda"));
-    if files::read_if_there(&stamp)?.as_deref() == Some(PACKAGES) {
+    let (root, stamp) = (tools.dir().join(name), tools.stamps().join(name));
+    if files::read_if_there(&stamp)?.as_deref() == Some(packages) {
         return Ok(Some(root.join("bin")));
     }
     if missing::on_path("micromamba").is_none() {
         return Ok(None);
     }
-    progress.step(&format!("downloading {PACKAGES} from conda-forge"));
+    progress.step(&format!("downloading {packages} from conda-forge"));
     files::remove_dir(&root)?;
     let mut install = run::words("micromamba create --yes --channel conda-forge --prefix");
-    match run::output(install.arg(&root).args(PACKAGES.split(' '))) {
-        Ok(_) => files::write(&stamp, PACKAGES).map(|()| Some(root.join("bin"))),
+    match run::output(install.arg(&root).args(packages.split(' '))) {
+        Ok(_) => files::write(&stamp, packages).map(|()| Some(root.join("bin"))),
         Err(error) => {
             progress.step(&format!("this failed: {error}"));
             Ok(None)

@@ -8,8 +8,8 @@ use crate::error::LabError;
 use crate::progress::Progress;
 use crate::{files, run};
 
-/// A DNS server, a proxy, three routers, and jq for the routes of GoBGP.
-const PACKAGES: &str = "bind9 haproxy bird2 frr gobgpd jq";
+/// A DNS server, three routers, and jq for the routes of GoBGP.
+const PACKAGES: &str = "bind9 bird2 frr gobgpd jq";
 
 /// Downloads and unpacks the packages, unless that was done before.
 pub(super) fn ensure(tools: &Tools, progress: &dyn Progress) -> Result<(), LabError> {
@@ -65,7 +65,7 @@ pub(super) fn root(tools: &Tools) -> PathBuf {
     tools.dir().join("debian")
 }
 
-pub(super) fn place(root: &Path, program: &str) -> PathBuf {
+fn place(root: &Path, program: &str) -> PathBuf {
     root.join("usr/sbin").join(program)
 }
 

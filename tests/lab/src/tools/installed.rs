@@ -32,6 +32,16 @@ pub(super) const ETCD: Program = Program {
     version_args: &["--version"],
     suitable: &["Version: 3.6.", "Version: 3.5."],
 };
+pub(super) const TRAEFIK: Program = Program {
+    name: "traefik",
+    version_args: &["version"],
+    suitable: &[" 3.", " v3."],
+};
+pub(super) const COREDNS: Program = Program {
+    name: "coredns",
+    version_args: &[],
+    suitable: &[],
+};
 const KUBECTL: Program = Program {
     name: "kubectl",
     version_args: &["version", "--client"],

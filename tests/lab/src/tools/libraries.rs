@@ -2,14 +2,9 @@
 
 use std::path::PathBuf;
 
-use super::{Tools, debian, missing};
+use super::missing;
 use crate::error::LabError;
 use crate::run;
-
-/// A program that `debian` has unpacked.
-pub(crate) fn unpacked_file(program: &str) -> PathBuf {
-    debian::place(&debian::root(&Tools::standard()), program)
-}
 
 pub(crate) fn installed_file(program: &str) -> Result<PathBuf, LabError> {
     missing::on_path(program).ok_or_else(|| LabError::MissingPrograms(vec![program.to_owned()]))
@@ -19,10 +14,9 @@ pub(crate) fn installed_file(program: &str) -> Result<PathBuf, LabError> {
 pub(crate) fn libraries_of(
     programs: &[(PathBuf, String)],
 ) -> Result<Vec<(PathBuf, String)>, LabError> {
-    let unpacked = debian::library_path(&debian::root(&Tools::standard()));
     let mut files = Vec::new();
     for (program, _) in programs {
-        let listed = run::output(run::command("ldd", [program]).env("LD_LIBRARY_PATH", &unpacked))?;
+        let listed = run::output(&mut run::command("ldd", [program]))?;
         files.extend(libraries(&listed)?);
     }
     files.sort();
