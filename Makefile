@@ -80,7 +80,7 @@ demo: lab-program ## Show a failover on a real cluster: an address is assigned, 
 	@$(if $(KEEP),cargo lab up --kubernetes-timing default &&) cargo lab demo
 
 .PHONY: demo-ingress
-demo-ingress: lab-program ## Show two web sites behind one address, found by DNS, while a node fails; KEEP=1 as above (root)
+demo-ingress: lab-program ## Show two web sites behind Traefik, found by DNS, while a node fails; KEEP=1 as above (root)
 	@$(if $(KEEP),cargo lab up --kubernetes-timing default &&) cargo lab demo ingress
 
 .PHONY: demo-bgp
@@ -170,7 +170,7 @@ figures: packages ## Measure what the README claims, beside MetalLB, and draw it
 	cargo build --release --locked -p ferrolb-bench
 	tools/figures.sh target/release/ferrolb-bench
 
-BENCHES := $(addprefix bench-,api-address bgp busy-node cli failover forwarding help memory pauses requests rest restart scale server-restarts)
+BENCHES := $(addprefix bench-,api-address bgp busy-node cli cluster-ips failover forwarding help ingress memory pauses requests rest restart scale server-restarts)
 .PHONY: $(BENCHES) chaos soak
 bench-api-address bench-failover: PACKAGES += keepalived
 bench-memory: PROGRAMS := target/dist/ferrolb-controller target/dist/ferrolb-speaker

@@ -1,27 +1,21 @@
 #!/usr/bin/env bash
-# Draws the tables of `ferrolb-bench requests` and `ferrolb-bench pauses` as one bar chart, from stdin to stdout.
+# Draws the table of `ferrolb-bench ingress` as a bar chart, from stdin to stdout.
 set -euo pipefail
 
 awk -F '  +' '
 BEGIN {
-  split("link-server,machine-2,carrier-3", rows, ",")
-  split("The node dies,The node freezes for 2 s,The node loses its link for 3 s", faults, ",")
+  split("server,pause-2,pause-10", rows, ",")
+  split("The node dies,The node freezes for 2 s,The node freezes for 10 s", faults, ",")
   split("FerroLB,MetalLB", balancers, ",")
   split("#0969da,#8c959f", colours, ",")
 }
 
-$1 == rows[1] {
-  median[$1, $2] = $6
-  worst[$1, $2] = $7
-  note[$1, $2] = sprintf(" in %.1f s", $4)
-}
-
-# A cell of a pause is "MEDIAN (WORST)". Empty cells vanish, and only FerroLB has the last column.
-$1 == rows[2] || $1 == rows[3] {
-  split($($2 == "FerroLB" ? NF - 1 : NF), failed, /[ ()]+/)
+# A cell is "MEDIAN (WORST)".
+$2 == balancers[1] || $2 == balancers[2] {
+  split($4, failed, /[ ()]+/)
   median[$1, $2] = failed[1]
   worst[$1, $2] = failed[2]
-  note[$1, $2] = sprintf("; %d of 60 open connections broken", $3 + $4)
+  note[$1, $2] = sprintf(" in %.1f s", $5)
 }
 
 END {
@@ -34,7 +28,7 @@ END {
     if (worst[key] + 0 > most) most = worst[key] + 0
   }
   left = 100; scale = 500 / most; y = 60
-  title = "Failed requests to a default Service on three control-plane nodes"
+  title = "Failed requests to a site behind Traefik on three control-plane nodes"
   printf "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"740\" height=\"298\" viewBox=\"0 0 740 298\""
   printf " font-family=\"system-ui, sans-serif\" font-size=\"13\" fill=\"#1f2328\">\n<title>%s</title>\n", title
   print "<rect width=\"740\" height=\"298\" rx=\"8\" fill=\"#fff\" stroke=\"#d0d7de\"/>"

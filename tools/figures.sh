@@ -18,9 +18,7 @@ machine() {
 
 # The stored figures change only after a complete run.
 output=$(
-  machine &&
-    echo && "$bench" requests --baseline-trials 3 --rows link-server &&
-    echo && "$bench" pauses --rows machine-2,carrier-3
+  machine && echo && "$bench" ingress
 )
 tee "$figures.txt" <<<"$output"
 tools/chart.sh <"$figures.txt" >"$figures.svg"

@@ -8,10 +8,12 @@ mod busy_node;
 mod chaos;
 mod cli;
 mod client;
+mod cluster_ips;
 mod count;
 mod failover;
 mod figures;
 mod forwarding;
+mod ingress;
 mod keepalived;
 mod lab_lock;
 mod manifests;
@@ -53,6 +55,10 @@ enum What {
     Failover(failover::FailoverArgs),
     /// Failed requests to a default Service when a node fails.
     Requests(requests::RequestsArgs),
+    /// Failed requests to a site behind Traefik when a node dies or pauses, beside MetalLB.
+    Ingress(ingress::IngressArgs),
+    /// The detour of an external address and the pod's memory, by the number of ClusterIP Services.
+    ClusterIps(cluster_ips::ClusterIpsArgs),
     /// Broken connections and failed requests when a node is away for a moment, beside MetalLB.
     Pauses(pauses::PausesArgs),
     /// Failed requests and moves while three servers are drained and restarted in turn, beside MetalLB.
@@ -85,6 +91,8 @@ fn main() -> ExitCode {
     let result = match Cli::parse().what {
         What::Failover(args) => failover::run(&args),
         What::Requests(args) => requests::run(&args),
+        What::Ingress(args) => ingress::run(&args),
+        What::ClusterIps(args) => cluster_ips::run(&args),
         What::Pauses(args) => pauses::run(&args),
         What::ServerRestarts(args) => server_restarts::run(&args),
         What::ApiAddress(args) => api_address::run(&args),

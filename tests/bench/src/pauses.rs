@@ -143,7 +143,8 @@ pub(crate) fn run(args: &PausesArgs) -> Result<()> {
     measured
 }
 
-fn cell(values: impl Iterator<Item = Option<f64>>) -> String {
+/// The median, and in brackets the largest value.
+pub(crate) fn cell(values: impl Iterator<Item = Option<f64>>) -> String {
     let rounded = |value: f64| (value * 10.0).round() / 10.0;
     let figures = Figures::of(&Vec::from_iter(values.flatten()));
     figures.map_or_else(String::new, |figures| {

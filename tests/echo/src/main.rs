@@ -43,7 +43,8 @@ async fn run(log: &mut impl Write) -> io::Result<()> {
     for _ in 0..from_env("ECHO_BUSY_THREADS")? {
         std::thread::spawn(compute);
     }
-    let http = serve::http(serve::listen(HTTP_PORT).await?, &identity);
+    let upstream = std::env::var("ECHO_UPSTREAM").ok();
+    let http = serve::http(serve::listen(HTTP_PORT).await?, &identity, upstream);
     let tcp = serve::tcp(serve::listen(TCP_PORT).await?, &identity);
     let udp = serve::udp(serve::receive(UDP_PORT).await?, &identity);
     write!(log, "serving as {}", identity.line())?;

@@ -8,6 +8,7 @@ use std::time::Duration;
 use axum::Router;
 use axum::body::Bytes;
 use axum::extract::ConnectInfo;
+use axum::http::StatusCode;
 use axum::routing::get;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream, UdpSocket};
@@ -16,6 +17,8 @@ use crate::identity::Identity;
 
 /// Delay after a failed accept or receive, e.g. without free file descriptors.
 const RETRY_DELAY: Duration = Duration::from_millis(20);
+
+const UPSTREAM_TIMEOUT: Duration = Duration::from_secs(2);
 
 const LARGE: usize = 1 << 20;
 
@@ -36,13 +39,20 @@ pub(crate) async fn receive(port: u16) -> io::Result<UdpSocket> {
 }
 
 /// HTTP: `/` returns pod and node, `/healthz` the health, `/client` the client's address, and `/large`
-/// zeros.
-pub(crate) async fn http(listener: TcpListener, identity: &Identity) -> io::Result<()> {
+/// zeros. With an `upstream`, `HOST:PORT`, each request for `/` first resolves and calls that server.
+pub(crate) async fn http(
+    listener: TcpListener,
+    identity: &Identity,
+    upstream: Option<String>,
+) -> io::Result<()> {
     let line = identity.line().to_owned();
     // Pages that are only read take no memory.
     let large = Bytes::from(vec![0; LARGE]);
     let router = Router::new()
-        .route("/", get(|| async move { line }))
+        .route(
+            "/",
+            get(|| async move { call(upstream).await.map(|()| line) }),
+        )
         .route(
             "/client",
             get(|ConnectInfo(from): ConnectInfo<SocketAddr>| async move {
@@ -56,6 +66,21 @@ pub(crate) async fn http(listener: TcpListener, identity: &Identity) -> io::Resu
         router.into_make_service_with_connect_info::<SocketAddr>(),
     )
     .await
+}
+
+async fn call(upstream: Option<String>) -> Result<(), StatusCode> {
+    let Some(upstream) = upstream else {
+        return Ok(());
+    };
+    let request = async {
+        let mut stream = TcpStream::connect(upstream).await?;
+        stream.write_all(b"GET / HTTP/1.0\r\n\r\n").await?;
+        stream.read_to_end(&mut Vec::new()).await
+    };
+    match tokio::time::timeout(UPSTREAM_TIMEOUT, request).await {
+        Ok(Ok(1..)) => Ok(()),
+        _ => Err(StatusCode::BAD_GATEWAY),
+    }
 }
 
 /// TCP: sends pod and node, then waits until the client closes its side.
@@ -123,7 +148,7 @@ mod tests {
     async fn http_returns_pod_and_node() {
         let listener = listen(0).await.unwrap();
         let port = listener.local_addr().unwrap().port();
-        tokio::spawn(async move { http(listener, &identity()).await });
+        tokio::spawn(async move { http(listener, &identity(), None).await });
         let get =
             |path: &str| format!("GET {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
         let answer = converse(port, get("/").as_bytes()).await;
