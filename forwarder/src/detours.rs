@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use ferrolb_core::forwarding::{DetourPlan, Scope, ServicePort, Update};
 use ferrolb_core::range::Family;
 
-use crate::nft::{Batch, Clients, Nft, Table};
+use crate::nft::{Batch, Clients, Nft, Table, block_substitutes};
 use crate::stale_flows::StaleFlows;
 use crate::tables::RENEWALS;
 
@@ -25,6 +25,8 @@ pub(crate) struct Detours {
     substituted: Option<BTreeSet<ServicePort>>,
     /// Whether a plan has changed since conntrack was last searched.
     has_changed: bool,
+    /// Whether the tables `ferrolb-ending` exist.
+    is_blocking: bool,
 }
 
 #[derive(Debug, Default)]
@@ -44,6 +46,26 @@ impl Detours {
         }
         self.external.wanted = update.detours.take().or(self.external.wanted.take());
         self.pods.wanted = update.pod_detours.take().or(self.pods.wanted.take());
+    }
+
+    /// A search of conntrack takes half a second on a busy node. Until it is done, the proxy must not reach
+    /// the substitutes that have ended.
+    pub(crate) fn block_ended_substitutes(&mut self, nft: &mut Nft) -> io::Result<()> {
+        let written = substituted_in(self.pods.written.iter().map(|(plan, _)| plan));
+        let ended = &written - &substituted_in(self.pods.wanted.iter());
+        if ended.is_empty() {
+            return Ok(());
+        }
+        self.is_blocking = true;
+        nft.commit(block_substitutes(&ended, LEASE))
+    }
+
+    pub(crate) fn unblock(&mut self, nft: &mut Nft) -> io::Result<()> {
+        let mut batch = Batch::new(Table::Ending, BTreeSet::new());
+        if std::mem::take(&mut self.is_blocking) {
+            batch.delete_tables();
+        }
+        nft.commit(batch)
     }
 
     pub(crate) fn write_external(
@@ -84,8 +106,7 @@ impl Detours {
         }
         let tables = self.external.written.iter().chain(&self.pods.written);
         let plans = tables.map(|(plan, _)| plan);
-        let substitutes = plans.clone().flat_map(|plan| &plan.rules.substitutes);
-        let current: BTreeSet<ServicePort> = substitutes.map(|detour| detour.port).collect();
+        let current = substituted_in(plans.clone());
         let substituted = self.substituted.get_or_insert_default();
         substituted.extend(&current);
         let stale = StaleFlows::new(plans, substituted);
@@ -161,6 +182,11 @@ fn renew_inherited(nft: &mut Nft, table: Table) -> io::Result<()> {
     let mut batch = Batch::new(table, nft.leased_families(table)?);
     batch.lease_detours(LEASE);
     nft.commit(batch)
+}
+
+fn substituted_in<'a>(plans: impl Iterator<Item = &'a DetourPlan>) -> BTreeSet<ServicePort> {
+    let substitutes = plans.flat_map(|plan| &plan.rules.substitutes);
+    substitutes.map(|detour| detour.port).collect()
 }
 
 fn families(ports: impl Iterator<Item = ServicePort>) -> BTreeSet<Family> {

@@ -56,7 +56,8 @@ impl Forwarder {
         let may_detour = supported.contains(&Feature::Detour) && self.proxy.problem().is_none();
         self.detours.want(&mut update);
         let uplinks = update.lan.links.keys().copied().collect();
-        let detoured = self.detours.write_external(nft, may_detour, now);
+        let blocked = self.detours.block_ended_substitutes(nft);
+        let detoured = blocked.and(self.detours.write_external(nft, may_detour, now));
 
         let mut samples = std::mem::take(&mut update.samples);
         samples.retain(|sample| families.contains(&Family::of(sample.address.ip())));
@@ -80,6 +81,7 @@ impl Forwarder {
         // Last, because a cluster can have thousands of ClusterIPs, and a busy node many conntrack entries.
         let detoured = detoured.and(self.detours.write_for_pods(nft, uplinks, may_detour, now));
         self.detours.free_flows(nft);
+        let detoured = detoured.and(self.detours.unblock(nft));
         let refusal = |error: std::io::Error| Problem::Rules(Feature::Detour, error.to_string());
         self.reply(detoured.err().map(refusal))
     }

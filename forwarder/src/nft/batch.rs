@@ -29,6 +29,8 @@ pub(crate) enum Table {
     Main,
     Detour,
     PodDetour,
+    /// Exists while the connections to former substitutes are deleted.
+    Ending,
     /// Exists only within a transaction.
     Trial(Feature, Copier),
 }
@@ -38,6 +40,7 @@ impl Table {
         let name = match self {
             Self::Main => "ferrolb",
             Self::Detour => "ferrolb-detour",
+            Self::Ending => "ferrolb-ending",
             Self::PodDetour => "ferrolb-detour-pods",
             Self::Trial(Feature::Forward, Copier::Dup) => "ferrolb-trial-passing",
             Self::Trial(Feature::Forward, Copier::Tee) => "ferrolb-trial-tee",

@@ -71,6 +71,30 @@ impl Batch {
     }
 }
 
+/// Creates the tables `ferrolb-ending`, which drop the packets to these endpoints' former substitutes.
+pub(crate) fn block_substitutes(lost: &BTreeSet<ServicePort>, time: Duration) -> Batch {
+    let family_of = |port: &ServicePort| Family::of(port.address.ip());
+    let mut batch = Batch::new(Table::Ending, lost.iter().map(family_of).collect());
+    batch.delete_tables();
+    for family in batch.families() {
+        let rule = Rule::default()
+            .conntrack(Conntrack::Translated)
+            .load_all(&[destination(family), PROTOCOL, DESTINATION_PORT])
+            .member_of(PORTS)
+            .discard();
+        let chain = Chain::base(
+            "entry",
+            ("filter", PreRouting, BEFORE_KUBE_PROXY),
+            vec![rule],
+        );
+        batch.create_table(family, sets::ending(family), vec![chain]);
+        let ports = lost.iter().filter(|port| family_of(port) == family);
+        let entries = ports.map(|port| Entry::expiring(key(*port), time));
+        batch.add_entries(family, PORTS, &Vec::from_iter(entries));
+    }
+    batch
+}
+
 /// One family's table of detours, while a transaction creates it.
 struct NewTable<'a> {
     batch: &'a mut Batch,

@@ -18,6 +18,6 @@ mod socket;
 pub(crate) use batch::{Batch, Table};
 pub(crate) use conntrack::{Flow, Replies};
 pub(crate) use copier::Copier;
-pub(crate) use detour::Clients;
+pub(crate) use detour::{Clients, block_substitutes};
 pub(crate) use rules::{PROBE_PORT, PROBE_TTL, SAMPLE_TTL};
 pub(crate) use socket::Nft;

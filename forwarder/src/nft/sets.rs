@@ -155,12 +155,7 @@ pub(super) fn fixed(family: Family, copier: Copier) -> Vec<Declaration> {
 
 /// The sets of a table of detours.
 pub(super) fn of_detours(family: Family, is_for_pods: bool) -> Vec<Declaration> {
-    let part = |kind, length| KeyPart {
-        kind,
-        length,
-        typeof_: Vec::new(),
-    };
-    let port = [address(family), part(TYPE_PROTOCOL, 4), part(TYPE_PORT, 4)];
+    let port = port(family);
     let pair = [address(family), address(family)];
     let mut sets = named([
         (LEASE, protocols()),
@@ -176,6 +171,20 @@ pub(super) fn of_detours(family: Family, is_for_pods: bool) -> Vec<Declaration> 
         ]));
     }
     sets
+}
+
+/// The only set of the table `ferrolb-ending`.
+pub(super) fn ending(family: Family) -> Vec<Declaration> {
+    named([(PORTS, with(key(&port(family)), SetFlags::Timeout))])
+}
+
+fn port(family: Family) -> [KeyPart; 3] {
+    let part = |kind, length| KeyPart {
+        kind,
+        length,
+        typeof_: Vec::new(),
+    };
+    [address(family), part(TYPE_PROTOCOL, 4), part(TYPE_PORT, 4)]
 }
 
 fn named<const N: usize>(sets: [(&str, Vec<SetAttribute>); N]) -> Vec<Declaration> {

@@ -213,15 +213,14 @@ impl<'a> Site<'a> {
         self.fixture.lab.heal(FAILING)?;
         expect_pod_detours(&self.fixture.lab, HERE, false)?;
         for (_, mut stream) in substituted {
-            self.fixture.wait(
-                "the reset of a substituted connection",
-                || match connections::ask(&mut stream) {
-                    Err(error) if error.kind() == ErrorKind::ConnectionReset => Ok(()),
-                    other => Err(Failure::new(format!("{other:?}"))),
-                },
-            )?;
+            let answer = connections::ask(&mut stream).map_err(|error| error.kind());
+            ensure(answer == Err(ErrorKind::ConnectionReset), || {
+                format!("a substituted connection got {answer:?}")
+            })?;
         }
-        Ok(())
+        self.fixture.wait("the end of the tables", || {
+            self.fixture.on_nodes("! nft list tables | grep ferrolb-")
+        })
     }
 
     /// Connections to the failing node's pod and to the ClusterIPs.
