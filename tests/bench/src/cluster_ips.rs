@@ -1,9 +1,9 @@
-//! `make bench-cluster-ips`: a node fails that has an endpoint of every ClusterIP Service. The table shows
-//! how soon a live node has its detours, and the memory of its speaker's pod.
+//! `make bench-cluster-ips`: a node fails in a cluster with many ClusterIP Services. The table shows
+//! for how long an external address fails, and the stalls and the memory of its owner's speaker pod.
 
 use std::net::Ipv4Addr;
 use std::ops::Range;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, Result};
 use ferrolb_lab::failed_nodes::wait_for_pods;
@@ -27,6 +27,8 @@ use crate::testbed::{DEMO, Testbed};
 
 const OWNER: u8 = 1;
 const FAILING: u8 = 3;
+/// The Services with an endpoint on the failing node: two for each pod of a full node.
+const AFFECTED: u16 = 220;
 const TIMEOUT: Duration = Duration::from_secs(600);
 
 /// What to measure.
@@ -54,7 +56,7 @@ pub(crate) fn run(args: &ClusterIpsArgs) -> Result<()> {
         &[
             "Services",
             "external address fails, ms",
-            "pods' detours after, ms",
+            "stalls",
             "speaker, MiB",
             "forwarder, MiB",
         ],
@@ -65,16 +67,10 @@ pub(crate) fn run(args: &ClusterIpsArgs) -> Result<()> {
         tokio::runtime::Runtime::new()?.block_on(create(lab, created..count))?;
         created = count;
         let trials = (0..args.trials)
-            .map(|_| trial(lab, ip))
+            .map(|_| trial(&testbed, ip))
             .collect::<Result<Vec<_>>>()?;
         let mut row = vec![count.to_string()];
-        row.extend([0, 1].map(|column| {
-            cell(
-                trials
-                    .iter()
-                    .map(|times| Some(times[column].as_millis() as f64)),
-            )
-        }));
+        row.extend([0, 1].map(|column| cell(trials.iter().map(|figures| Some(figures[column])))));
         for program in ["ferrolb-speaker", "ferrolb-forwarder"] {
             let pid = bgp::pids(lab, OWNER, program)
                 .pop()
@@ -87,8 +83,14 @@ pub(crate) fn run(args: &ClusterIpsArgs) -> Result<()> {
     Ok(())
 }
 
-/// How long requests to `ip` fail, and when the owner has detours for its pods.
-fn trial(lab: &Lab, ip: Ipv4Addr) -> Result<[Duration; 2]> {
+/// The milliseconds for which requests to `ip` fail, and how often the owner's speaker stalls.
+fn trial(testbed: &Testbed, ip: Ipv4Addr) -> Result<[f64; 2]> {
+    let lab = &testbed.lab;
+    let stalls = || {
+        testbed
+            .metrics(OWNER)
+            .map(|metrics| metrics.sum("ferrolb_speaker_stalls_total", ""))
+    };
     let targets = [Target {
         every: Duration::from_millis(5),
         ..Target::http((ip, 80))
@@ -100,16 +102,14 @@ fn trial(lab: &Lab, ip: Ipv4Addr) -> Result<[Duration; 2]> {
     announce_from(lab, OWNER, &[ip])?;
     settle(lab, &targets)?;
     forwarding::expect_ready_for_pauses(lab)?;
+    let earlier_stalls = stalls()?;
     let probes = start_probes(lab, &targets)?;
     lab.fail(FAILING, FailureMode::Link)?;
-    let start = Instant::now();
-    forwarding::expect_pod_detours(lab, OWNER, true)?;
-    let for_pods = start.elapsed();
-    pause(Duration::from_secs(1))?;
+    pause(Duration::from_secs(2))?;
     let failing = finish(probes)?[0].failing;
     lab.heal(FAILING)?;
     wait_for_pods(lab, DEMO, FAILING, true)?;
-    Ok([failing, for_pods])
+    Ok([failing.as_millis() as f64, stalls()? - earlier_stalls])
 }
 
 fn load() -> Result<f64> {
@@ -118,14 +118,15 @@ fn load() -> Result<f64> {
     Ok(Processors::now()?.used_since(before))
 }
 
-/// Each Service has an endpoint on the owner and on the failing node, without pods.
+/// Each Service has two endpoints, without pods.
 async fn create(lab: &Lab, numbers: Range<u16>) -> Result<()> {
     let client = &client(&lab.dirs().file("admin.kubeconfig")).await?;
     let objects = numbers.flat_map(|number| {
         let name = format!("internal-{number}");
         let metadata = json!({"name": name, "labels": {"kubernetes.io/service-name": name}});
         let [high, low] = number.to_be_bytes();
-        let endpoints = [OWNER, FAILING].map(|node| json!({"addresses": [Ipv4Addr::new(10, node, high, low)], "nodeName": plan::node_name(node)}));
+        let second = if number < AFFECTED { FAILING } else { OWNER + 1 };
+let endpoints = [OWNER, second].map(|node| json!({"addresses": [Ipv4Addr::new(10, node, high, low)], "nodeName": plan::node_name(node)}));
         let ports = json!([{"port": 80}]);
         let slice = json!({"metadata": metadata, "addressType": "IPv4", "ports": ports, "endpoints": endpoints});
         [
