@@ -10,8 +10,8 @@ use crate::error::LabError;
 use crate::progress::Progress;
 use crate::{files, run};
 
-/// The last commit of 0.2.0, which stores format 3.
-pub const PREVIOUS_RELEASE: &str = "3f44ff1b3493815d7f17cdaa3971b846955b947e";
+/// The last commit of 0.3.0, which stores format 4.
+pub const PREVIOUS_RELEASE: &str = "25ffcbe5b72b2c1d095d5417507a48266325a0e4";
 
 /// A release that a lab can install.
 #[derive(Debug, Clone)]

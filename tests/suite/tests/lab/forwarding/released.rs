@@ -4,25 +4,22 @@ use std::net::IpAddr;
 
 use ferrolb_lab::forwarding::{self, exclude, expect_owner, expect_serving};
 use ferrolb_lab::progress::Stderr;
-use ferrolb_lab::{files, tools};
+use ferrolb_lab::tools;
 
 use super::{ALL, breaks_nothing, expose_both_policies};
 use crate::failure::{Failure, ensure};
 use crate::fixture::{Fixture, checkout};
 
-/// 0.2.0 has forwarding off by default. With forwarding on, its forwarder must find our trails.
+/// Each release's forwarder must find the trails of the other.
 pub(crate) fn both_ways(fixture: &Fixture) -> Result<(), Failure> {
     let lab = &fixture.lab;
     let release = tools::release(tools::PREVIOUS_RELEASE, &Stderr::new())?;
     lab.add_release(&release)?;
-    let with_forwarding = release.manifests.with_file_name("lab-forwarding");
-    let plain = files::read(&release.manifests.join("kustomization.yaml"))?;
-    let overlay = plain.replace("source/deploy", "source/deploy/overlays/forwarding");
-    files::write(&with_forwarding.join("kustomization.yaml"), overlay)?;
+    let manifests = release.manifests.to_string_lossy();
 
     let ips = expose_both_policies(fixture)?;
     breaks_nothing(fixture, "default settings", &ips, || {
-        there_and_back(fixture, &ips, &release.manifests.to_string_lossy())
+        there_and_back(fixture, &ips, &manifests)
     })?;
     fixture.kubectl("annotate service local ferrolb.io/spread=true")?;
     expect_serving(lab, ips[0], &ALL)?;
@@ -32,7 +29,7 @@ pub(crate) fn both_ways(fixture: &Fixture) -> Result<(), Failure> {
         for ip in &ips {
             expect_owner(lab, *ip, |node| node != owner)?;
         }
-        there_and_back(fixture, &ips, &with_forwarding.to_string_lossy())
+        there_and_back(fixture, &ips, &manifests)
     })?;
     fixture.unexpose()
 }
