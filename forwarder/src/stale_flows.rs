@@ -46,8 +46,12 @@ impl<'a> StaleFlows<'a> {
         if is_substituted {
             return !is_of_proxy || !detour.live.contains(&flow.endpoint);
         }
-        if (is_to_pod && !is_of_proxy) || !detour.lost.contains(&flow.endpoint) {
+        if is_to_pod && !is_of_proxy {
             return false;
+        }
+        if !detour.lost.contains(&flow.endpoint) {
+            // The lost pod may have been deleted, and its client may use the same port again.
+            return flow.replies == Replies::None && !detour.live.contains(&flow.endpoint);
         }
         let is_dead = plan.dead.contains(&flow.endpoint.ip());
         match (flow.port.protocol, flow.replies) {
@@ -159,6 +163,9 @@ mod tests {
             for (hosts, expected) in [
                 ([PROXY, LOST, LOST], [true, true, false]),
                 ([POD, CLUSTER_IP, LOST], [true, true, false]),
+                // The endpoint has left the Service.
+                ([POD, CLUSTER_IP, PROXY], [true, true, false]),
+                ([POD, CLUSTER_IP, LIVE], [false; 3]),
                 ([POD, LOST, LOST], [false; 3]),
             ] {
                 assert_eq!(fates(protocol, hosts, Replies::None), expected, "{hosts:?}");

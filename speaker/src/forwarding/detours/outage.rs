@@ -8,11 +8,15 @@ use ferrolb_cluster::backends::{self, Backend};
 use ferrolb_core::key::{NodeName, ObjectKey};
 use ferrolb_eligibility::Endpoint;
 
-use crate::forwarding::endpoint_index::Entries;
+use crate::forwarding::endpoint_index::{Entries, Entry};
 
 /// How long a detour lasts after the EndpointSlices have dropped a silent node's endpoints. kube-proxy
 /// needs up to 45 s to notice that its own API server has died.
 pub(super) const PROXY_SYNC_GRACE: Duration = Duration::from_secs(60);
+
+/// How long after a node's failure a Service without a live endpoint still gets a detour for its next pod.
+/// That detour deletes the unanswered flows to the former pod. Kubernetes replaces a pod after six minutes.
+const REPLACEMENT: Duration = Duration::from_secs(15 * 60);
 
 /// The nodes whose kernels do not reply, each with its own addresses.
 pub(crate) type Unreachable<'a> = BTreeMap<&'a NodeName, Vec<IpAddr>>;
@@ -141,8 +145,18 @@ impl Affected {
             }
         }
         self.0.retain(|node, services| {
-            services.retain(|_, until| now < *until);
-            !services.is_empty() && outage.nodes.contains_key(node)
+            let Some(node) = outage.nodes.get(node) else {
+                return false;
+            };
+            services.retain(|key, until| {
+                let is_unserved =
+                    |entry: &Entry<'_>| !entry.backends().any(|backend| outage.is_live(backend));
+                if now < node.since + REPLACEMENT && entries.get(key).is_some_and(is_unserved) {
+                    *until = now + PROXY_SYNC_GRACE;
+                }
+                now < *until
+            });
+            !services.is_empty()
         });
     }
 

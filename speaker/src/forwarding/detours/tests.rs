@@ -170,6 +170,20 @@ fn a_detour_outlasts_the_marks_by_the_time_for_which_kube_proxy_can_be_blind() {
 }
 
 #[test]
+fn the_late_replacement_of_a_single_pod_gets_a_detour_that_frees_its_flows() {
+    let mut node = Node::with_pods("b");
+    node.after(Duration::ZERO, "b");
+    node.list(&[slice("web-1", "")]);
+    assert_eq!(node.after(6 * PROXY_SYNC_GRACE, "b"), NONE);
+    node.list(&[slice("web-1", "c")]);
+    assert_eq!(
+        node.after(REFRESH, "b"),
+        ["192.0.2.1:80 to [10.0.3.1:8080] not []"]
+    );
+    assert_eq!(node.after(PROXY_SYNC_GRACE, "b"), NONE);
+}
+
+#[test]
 fn a_detour_outlasts_gossips_memory_until_the_node_is_back() {
     let mut node = Node::with_pods("abc");
     node.after(Duration::ZERO, "b");
