@@ -1,31 +1,37 @@
-//! Checks the node's settings, its firewall and its Service proxy. Our rules record and drop the probes,
-//! so that none leaves the node.
+//! Checks the node's settings, its firewall, its Service proxy and its network. Our rules record and drop the
+//! probes, so that only those for a source filter leave the node.
 
 use std::collections::BTreeSet;
 use std::io;
-use std::net::{IpAddr, SocketAddr};
-use std::os::fd::AsRawFd;
+use std::net::{IpAddr, SocketAddr, UdpSocket};
+use std::os::fd::{AsRawFd, OwnedFd};
 
-use ferrolb_core::forwarding::{Protocol, ServicePort};
+use ferrolb_core::forwarding::{Lan, Protocol, ServicePort};
 use ferrolb_core::range::Family;
 use nix::errno::Errno;
+use nix::net::if_::{if_indextoname, if_nametoindex};
 use nix::sys::socket::{
-    AddressFamily, MsgFlags, SockFlag, SockType, SockaddrStorage, connect, send, setsockopt,
+    AddressFamily, MsgFlags, SockFlag, SockType, SockaddrStorage, bind, connect, send, setsockopt,
     socket, sockopt,
 };
 
-use crate::nft::{Nft, PROBE_PORT, PROBE_TTL, SAMPLE_TTL};
+use crate::nft::{Nft, PEER_TTL, PROBE_PORT, PROBE_TTL, SAMPLE_TTL};
 use crate::problem::Problem;
 use crate::proxy::ProbeResult;
+use crate::source_filter::{Kind, Outgoing, foreign_source};
 
-const TCP_LOOSE: &str = "/proc/sys/net/netfilter/nf_conntrack_tcp_loose";
+const TCP_LOOSE: &str = "netfilter/nf_conntrack_tcp_loose";
+/// Every node of OVN-Kubernetes has this interface.
+const OVN_LINK: &str = "ovn-k8s-mp0";
+/// The copies of a question with a foreign source. A lost frame must not look like a filter.
+const FOREIGN_COPIES: usize = 3;
 
 /// Why this node must not pass packets on; `ips` has one Service address of each family.
 pub(crate) fn passing(
     nft: &mut Nft,
     ips: impl Iterator<Item = IpAddr>,
 ) -> io::Result<Option<Problem>> {
-    if std::fs::read_to_string(TCP_LOOSE).is_ok_and(|value| value.trim() == "0") {
+    if sysctl(TCP_LOOSE) == Some(0) {
         return Ok(Some(Problem::StrictConntrack));
     }
     for ip in ips {
@@ -43,9 +49,47 @@ pub(crate) fn passing(
     Ok(None)
 }
 
+/// A strict filter drops a client's packet that arrives on a link which does not lead back to the client.
+pub(crate) fn reverse_path(lan: &Lan) -> Option<Problem> {
+    const STRICT: u8 = 1;
+    let mode = |link: &str| sysctl(&format!("ipv4/conf/{link}/rp_filter"));
+    let links = lan
+        .links
+        .iter()
+        .filter(|(_, networks)| networks.iter().any(|net| net.addr().is_ipv4()));
+    let mut names = links.filter_map(|(index, _)| if_indextoname(*index).ok()?.into_string().ok());
+    let strict = names.find(|name| mode(name).max(mode("all")) == Some(STRICT));
+    strict.map(Problem::ReversePathFilter)
+}
+
+/// Sends a datagram to another forwarder. A question needs its twin, or the answer would report a filter.
+pub(crate) fn send_to_peer(datagram: Outgoing) -> io::Result<()> {
+    let payload = datagram.kind.payload();
+    let mut port = 0;
+    if datagram.kind == Kind::Question {
+        let twin = peer_socket(SocketAddr::new(
+            foreign_source(Family::of(datagram.from)),
+            0,
+        ))?;
+        port = twin.local_addr()?.port();
+        for _ in 0..FOREIGN_COPIES {
+            match twin.send_to(&payload, datagram.to) {
+                // This node's own firewall is a filter too.
+                Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {}
+                outcome => drop(outcome?),
+            }
+        }
+    }
+    let own = peer_socket(SocketAddr::new(datagram.from, port))?;
+    own.send_to(&payload, datagram.to).map(drop)
+}
+
 /// Starts a connection to each sample, and reads what netfilter saw. An eBPF proxy has already changed
 /// the destination in the socket.
 pub(crate) fn proxy(nft: &mut Nft, samples: &[ServicePort]) -> io::Result<Option<ProbeResult>> {
+    if if_nametoindex(OVN_LINK).is_ok() {
+        return Ok(Some(ProbeResult::OpenVSwitch));
+    }
     let is_sent = |sample: &&ServicePort| {
         // Netfilter drops a datagram with an error, and a SYN without one.
         let outcome = probe(**sample, SAMPLE_TTL);
@@ -54,33 +98,59 @@ pub(crate) fn proxy(nft: &mut Nft, samples: &[ServicePort]) -> io::Result<Option
     };
     let sent = samples.iter().filter(is_sent);
     let sent: BTreeSet<IpAddr> = sent.map(|sample| sample.address.ip()).collect();
-    Ok(if sent.is_empty() {
-        None
-    } else if !sent.is_subset(&nft.seen_samples()?) {
-        Some(ProbeResult::Intercepted)
-    } else if nft.translated_samples()?.is_empty() {
-        Some(ProbeResult::Untranslated)
-    } else {
-        Some(ProbeResult::Translated)
-    })
+    if sent.is_empty() {
+        return Ok(None);
+    }
+    if !sent.is_subset(&nft.seen_samples()?) {
+        return Ok(Some(ProbeResult::Intercepted));
+    }
+    let translated = nft.translated_samples()?;
+    Ok(Some(
+        if translated != sent && !nft.untracked_samples()?.is_empty() {
+            ProbeResult::Untracked
+        } else if translated.is_empty() {
+            ProbeResult::Untranslated(sent)
+        } else {
+            ProbeResult::Translated(translated)
+        },
+    ))
 }
 
 /// Sends one SYN, or one empty datagram.
 fn probe(port: ServicePort, ttl: u8) -> Result<(), Errno> {
-    let kind = match port.protocol {
+    let socket = open(port.protocol, Family::of(port.address.ip()), ttl)?;
+    connect(socket.as_raw_fd(), &SockaddrStorage::from(port.address))?;
+    send(socket.as_raw_fd(), &[], MsgFlags::empty()).map(drop)
+}
+
+/// `IP_TRANSPARENT` permits any source address, also in IPv6.
+fn peer_socket(source: SocketAddr) -> io::Result<UdpSocket> {
+    let socket = open(Protocol::Udp, Family::of(source.ip()), PEER_TTL)?;
+    setsockopt(&socket, sockopt::IpTransparent, &true)?;
+    bind(socket.as_raw_fd(), &SockaddrStorage::from(source))?;
+    Ok(socket.into())
+}
+
+fn open(protocol: Protocol, family: Family, ttl: u8) -> Result<OwnedFd, Errno> {
+    let kind = match protocol {
         Protocol::Tcp => SockType::Stream,
         Protocol::Udp => SockType::Datagram,
     };
-    let family = match port.address {
-        SocketAddr::V4(_) => AddressFamily::Inet,
-        SocketAddr::V6(_) => AddressFamily::Inet6,
+    let domain = match family {
+        Family::V4 => AddressFamily::Inet,
+        Family::V6 => AddressFamily::Inet6,
     };
     let flags = SockFlag::SOCK_CLOEXEC | SockFlag::SOCK_NONBLOCK;
-    let socket = socket(family, kind, flags, None)?;
-    match port.address {
-        SocketAddr::V4(_) => setsockopt(&socket, sockopt::Ipv4Ttl, &ttl.into())?,
-        SocketAddr::V6(_) => setsockopt(&socket, sockopt::Ipv6Ttl, &ttl.into())?,
+    let socket = socket(domain, kind, flags, None)?;
+    match family {
+        Family::V4 => setsockopt(&socket, sockopt::Ipv4Ttl, &ttl.into())?,
+        Family::V6 => setsockopt(&socket, sockopt::Ipv6Ttl, &ttl.into())?,
     }
-    connect(socket.as_raw_fd(), &SockaddrStorage::from(port.address))?;
-    send(socket.as_raw_fd(), &[], MsgFlags::empty()).map(drop)
+    Ok(socket)
+}
+
+/// A setting below `net`.
+fn sysctl(path: &str) -> Option<u8> {
+    let text = std::fs::read_to_string(format!("/proc/sys/net/{path}")).ok()?;
+    text.trim().parse().ok()
 }

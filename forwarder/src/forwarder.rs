@@ -3,14 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
-use ferrolb_core::forwarding::{Feature, Reply, Scope, Update};
+use ferrolb_core::forwarding::{Feature, ProxyRules, Reply, Scope, Update};
 use ferrolb_core::range::Family;
 
 use crate::detours::Detours;
-use crate::nft::{Batch, Copier, Nft};
+use crate::nft::{Batch, Copier, Flow, Nft, Replies};
+use crate::packets::Packets;
 use crate::plan::Plan;
 use crate::problem::Problem;
 use crate::proxy::Proxy;
+use crate::source_filter::SourceFilter;
 use crate::tables::{RETRY_INTERVAL, Tables, Writer};
 
 /// The forwarder of the calling thread's network namespace.
@@ -21,8 +23,10 @@ pub struct Forwarder {
     plan: Option<Plan>,
     kernel: Kernel,
     proxy: Proxy,
+    source_filter: SourceFilter,
     tables: Tables,
     detours: Detours,
+    packets: Packets,
     /// The problems in the last reply.
     missing: BTreeMap<Feature, Problem>,
 }
@@ -40,12 +44,32 @@ struct Kernel {
 
 impl Forwarder {
     /// Applies an update. The changes of its routes reach the kernel in one transaction.
-    pub fn apply(&mut self, mut update: Update, now: Instant) -> Reply {
+    pub fn apply(&mut self, update: Update, now: Instant) -> Reply {
         if self.plan.is_none() && update.scope == Scope::Changes {
             return Reply::SendAll;
         }
+        // New detours replace their table, and with it their counter.
+        let has_detours = update.detours.is_some() || update.pod_detours.is_some();
+        if has_detours {
+            self.count_packets(now);
+        }
+        let had_lost_rules = self.proxy.rules() == ProxyRules::Lost;
+        let detour_problem = self.write(update, now);
+        if had_lost_rules && self.proxy.rules() == ProxyRules::Seen {
+            self.free_untranslated_flows();
+        }
+        if has_detours || self.packets.is_due(now) {
+            self.count_packets(now);
+        }
+        self.reply(detour_problem)
+    }
+
+    /// Returns why the detours could not be written.
+    fn write(&mut self, mut update: Update, now: Instant) -> Option<Problem> {
         let nft = &mut self.nft;
-        let (lease, hold) = (update.lease, update.hold);
+        let lease = update.lease;
+        let hold = update.hold;
+        let probe_peers = std::mem::take(&mut update.probe_peers);
         // A family gets a table only if the node has a network in that family.
         let networks = update.lan.networks();
         let families: BTreeSet<Family> = networks.map(|net| Family::of(net.addr())).collect();
@@ -53,7 +77,8 @@ impl Forwarder {
         let mut supported = BTreeSet::from(Feature::ALL);
         supported.retain(|feature| !self.kernel.refused.contains_key(feature));
 
-        let may_detour = supported.contains(&Feature::Detour) && self.proxy.problem().is_none();
+        let may_detour =
+            supported.contains(&Feature::Detour) && self.proxy.problem(Feature::Detour).is_none();
         self.detours.want(&mut update);
         let uplinks = update.lan.links.keys().copied().collect();
         let blocked = self.detours.block_ended_substitutes(nft);
@@ -69,10 +94,12 @@ impl Forwarder {
             nft,
             plan,
             proxy: &mut self.proxy,
+            source_filter: &mut self.source_filter,
             families,
             supported,
             copier: self.kernel.copier,
             samples,
+            probe_peers,
             lease,
             hold,
             now,
@@ -83,7 +110,30 @@ impl Forwarder {
         self.detours.free_flows(nft);
         let detoured = detoured.and(self.detours.unblock(nft));
         let refusal = |error: std::io::Error| Problem::Rules(Feature::Detour, error.to_string());
-        self.reply(detoured.err().map(refusal))
+        detoured.err().map(refusal)
+    }
+
+    fn count_packets(&mut self, now: Instant) {
+        match self.nft.counters() {
+            Ok(reading) => self.packets.observe(reading, now),
+            Err(error) => tracing::debug!(%error, "cannot read the counters"),
+        }
+    }
+
+    /// The flows that began without kube-proxy's rules would stay without an endpoint, and block their
+    /// clients' ports.
+    fn free_untranslated_flows(&mut self) {
+        let Some(plan) = &self.plan else {
+            return;
+        };
+        let is_stale = |flow: Flow| {
+            flow.replies == Replies::None
+                && flow.endpoint == flow.port.address
+                && plan.has(flow.endpoint.ip())
+        };
+        if let Err(error) = self.nft.delete_flows(is_stale) {
+            tracing::warn!(%error, "cannot delete the conntrack entries without an endpoint");
+        }
     }
 
     fn reply(&mut self, detour_problem: Option<Problem>) -> Reply {
@@ -94,7 +144,7 @@ impl Forwarder {
                 Feature::Forward | Feature::Ping => self.tables.problem(feature),
             };
             let refused = self.kernel.refused.get(&feature).cloned();
-            let problem = self.proxy.problem().or(refused).or(own);
+            let problem = self.proxy.problem(feature).or(refused).or(own);
             match &problem {
                 _ if problem.as_ref() == self.missing.get(&feature) => {}
                 Some(problem) => {
@@ -109,7 +159,9 @@ impl Forwarder {
         let texts = texts.map(|(feature, problem)| (*feature, problem.to_string()));
         Reply::Applied {
             missing: texts.collect(),
-            has_seen_kube_proxy: self.proxy.has_translated(),
+            kube_proxy: self.proxy.rules(),
+            answers_probes: self.tables.hears_peers() && self.proxy.needs_probes(false),
+            packets: self.packets.take(),
         }
     }
 }

@@ -8,10 +8,12 @@ mod checks;
 mod detours;
 mod forwarder;
 mod nft;
+mod packets;
 mod plan;
 mod problem;
 mod proxy;
 mod server;
+mod source_filter;
 mod stale_flows;
 mod tables;
 

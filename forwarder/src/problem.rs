@@ -1,16 +1,20 @@
 //! Why this node lacks a feature. Pure.
 
 use ferrolb_core::forwarding::Feature;
+use ipnet::IpNet;
 use thiserror::Error;
+
+const LOAD: &str =
+    "Load missing modules on the node; SELinux can keep the forwarder from loading them";
 
 /// Each text continues "Node X does not forward: ".
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub(crate) enum Problem {
     #[error(
-        "the kernel refused the nftables tables: {0}. The forwarder needs NET_ADMIN and the module nft_ct"
+        "the kernel refused the nftables tables: {0}. The forwarder needs NET_ADMIN and the module nft_ct. {LOAD}"
     )]
     Tables(String),
-    #[error("the kernel refused the rules for {purpose}: {1}. They need NET_ADMIN and the modules {modules}", purpose = purpose(*.0), modules = modules(*.0))]
+    #[error("the kernel refused the rules for {purpose}: {1}. They need NET_ADMIN and the modules {modules}. {LOAD}", purpose = purpose(*.0), modules = modules(*.0))]
     Rules(Feature, String),
     #[error(
         "the node's firewall drops untracked packets. Accept `ct state untracked` in its output chain"
@@ -31,6 +35,30 @@ pub(crate) enum Problem {
         kube-proxy on this node"
     )]
     NoProxy,
+    #[error(
+        "kube-proxy's rules are gone, as after a firewall reload, so new connections to Services fail. \
+        Restart kube-proxy on this node"
+    )]
+    ProxyRulesLost,
+    #[error(
+        "OVN-Kubernetes takes the packets before netfilter sees them. Forwarding needs kube-proxy"
+    )]
+    OpenVSwitch,
+    #[error(
+        "the addresses of Services are exempt from conntrack, as with Antrea's proxyAll. Forwarding needs \
+        kube-proxy alone"
+    )]
+    Untracked,
+    #[error(
+        "the network {0} drops packets with a foreign source address, as port security and IP source guard \
+        do. To keep connections in a move or a pause, allow any source on the nodes' ports"
+    )]
+    SourceFilter(IpNet),
+    #[error(
+        "the strict reverse path filter of {0} may drop passed packets, because a pool is on none of the \
+        node's networks. Set net.ipv4.conf.{0}.rp_filter to 2"
+    )]
+    ReversePathFilter(String),
 }
 
 const fn purpose(feature: Feature) -> &'static str {
@@ -44,9 +72,9 @@ const fn purpose(feature: Feature) -> &'static str {
 const fn modules(feature: Feature) -> &'static str {
     match feature {
         Feature::Forward => {
-            "nft_hash and either nft_dup_ipv4 and nft_dup_ipv6, or nft_compat and xt_TEE"
+            "nft_hash, nft_objref, and either nft_dup_ipv4 and nft_dup_ipv6, or nft_compat and xt_TEE"
         }
-        Feature::Ping => "nft_chain_nat and nft_redir",
-        Feature::Detour => "nft_chain_nat, nft_nat and nft_hash",
+        Feature::Ping => "nft_chain_nat and nft_nat",
+        Feature::Detour => "nft_chain_nat, nft_nat, nft_hash and nft_objref",
     }
 }

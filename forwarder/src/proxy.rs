@@ -1,5 +1,11 @@
-//! Decides from probes whether this node's Service proxy uses netfilter. Any other proxy takes the
-//! packets before our rules see them. Pure.
+//! Decides from probes whether this node's Service proxy uses netfilter, and whether its rules are still
+//! there. Any other proxy takes the packets before our rules see them. Pure.
+
+use std::collections::BTreeSet;
+use std::mem::discriminant;
+use std::net::IpAddr;
+
+use ferrolb_core::forwarding::{Feature, ProxyRules};
 
 use crate::problem::Problem;
 
@@ -7,45 +13,61 @@ use crate::problem::Problem;
 const INTERCEPTIONS: u8 = 2;
 /// kube-proxy may still be writing its first rules.
 const MISSES: u8 = 5;
+/// kube-proxy may be replacing its rules, as after a change of its mode.
+const LOSSES: u8 = 2;
 
 /// What became of a round of probes to the ports of Services.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum ProbeResult {
+    /// The node has OVN-Kubernetes, which uses netfilter only for the node's own connections.
+    OpenVSwitch,
     /// A probe had another destination before it reached netfilter.
     Intercepted,
-    /// The probes left netfilter's NAT as they came.
-    Untranslated,
-    /// Netfilter sent a probe to an endpoint.
-    Translated,
+    /// Conntrack ignored a probe.
+    Untracked,
+    /// The probes to these addresses left netfilter's NAT as they came.
+    Untranslated(BTreeSet<IpAddr>),
+    /// Netfilter sent the probes to these addresses to an endpoint.
+    Translated(BTreeSet<IpAddr>),
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct Proxy {
-    /// kube-proxy's rules stay while it restarts, but may lag behind the Services that we probe.
-    has_translated: bool,
-    /// The latest fate, and in how many rounds in a row.
+    /// The addresses of the last round in which netfilter translated any. kube-proxy may lag behind a new
+    /// Service, so only these addresses can show that its rules are gone.
+    served: BTreeSet<IpAddr>,
+    /// The last probe result, and in how many rounds in a row it was of that kind.
     streak: Option<(ProbeResult, u8)>,
 }
 
 impl Proxy {
-    /// Takes a round; it has no fate if no Service could be probed.
+    /// Takes a round; it has no result if no Service could be probed.
     pub(crate) fn observe(&mut self, result: Option<ProbeResult>) {
-        self.streak = result.map(|result| match self.streak {
-            Some((last, rounds)) if last == result => (result, rounds.saturating_add(1)),
+        if let Some(ProbeResult::Translated(addresses)) = &result {
+            self.served.clone_from(addresses);
+        }
+        self.streak = result.map(|result| match &self.streak {
+            Some((last, rounds)) if discriminant(last) == discriminant(&result) => {
+                (result, rounds.saturating_add(1))
+            }
             _ => (result, 1),
         });
-        self.has_translated |= result == Some(ProbeResult::Translated);
     }
 
     /// Whether another round is due. An eBPF proxy sends each probe to a pod, so that verdict is
     /// tested again only while a Service `asks_for_spread`.
     pub(crate) fn needs_probes(&self, asks_for_spread: bool) -> bool {
-        asks_for_spread || self.problem() != Some(Problem::EbpfProxy)
+        asks_for_spread || self.verdict() != Some(Problem::EbpfProxy)
     }
 
-    /// Whether netfilter has sent a probe to an endpoint.
-    pub(crate) const fn has_translated(&self) -> bool {
-        self.has_translated
+    pub(crate) fn rules(&self) -> ProxyRules {
+        if self.verdict() == Some(Problem::ProxyRulesLost) {
+            ProxyRules::Lost
+        } else if self.served.is_empty() {
+            ProxyRules::Unseen
+        } else {
+            ProxyRules::Seen
+        }
     }
 
     /// Whether the last round was the first with an interception. Damaged rules would look the same.
@@ -53,11 +75,25 @@ impl Proxy {
         matches!(self.streak, Some((ProbeResult::Intercepted, 1)))
     }
 
-    pub(crate) const fn problem(&self) -> Option<Problem> {
-        match self.streak {
-            Some((ProbeResult::Intercepted, INTERCEPTIONS..)) => Some(Problem::EbpfProxy),
-            Some((ProbeResult::Untranslated, MISSES..)) if !self.has_translated => {
+    /// Why the proxy rules out a feature. Conntrack outlives kube-proxy's rules, so a node that has lost those
+    /// rules still serves its established connections, and needs the packets that its peers pass.
+    pub(crate) fn problem(&self, feature: Feature) -> Option<Problem> {
+        self.verdict()
+            .filter(|problem| (feature, problem) != (Feature::Forward, &Problem::ProxyRulesLost))
+    }
+
+    fn verdict(&self) -> Option<Problem> {
+        match self.streak.as_ref()? {
+            (ProbeResult::OpenVSwitch, _) => Some(Problem::OpenVSwitch),
+            (ProbeResult::Intercepted, INTERCEPTIONS..) => Some(Problem::EbpfProxy),
+            (ProbeResult::Untracked, _) => Some(Problem::Untracked),
+            (ProbeResult::Untranslated(_), MISSES..) if self.served.is_empty() => {
                 Some(Problem::NoProxy)
+            }
+            (ProbeResult::Untranslated(addresses), LOSSES..)
+                if !addresses.is_disjoint(&self.served) =>
+            {
+                Some(Problem::ProxyRulesLost)
             }
             _ => None,
         }
@@ -66,23 +102,28 @@ impl Proxy {
 
 #[cfg(test)]
 mod tests {
-    use super::ProbeResult::{Intercepted, Translated, Untranslated};
+    use super::ProbeResult::Intercepted;
     use super::*;
 
-    /// The numbers of the rounds after which the node does not forward.
-    fn refusals(rounds: &[ProbeResult]) -> Vec<usize> {
+    /// Each letter is a round: `i` is intercepted; `A` and `B` are translated Services, `a` and `b` untranslated
+    /// ones. Returns the numbers of the rounds after which the node has this problem.
+    fn rounds_with(problem: &Problem, rounds: &str) -> Vec<usize> {
         let mut proxy = Proxy::default();
-        let mut is_refused = |round: &usize| {
-            proxy.observe(Some(rounds[*round]));
-            proxy.problem().is_some()
+        let has_problem = |(round, letter): (usize, u8)| {
+            let addresses = [[10, 0, 0, letter.to_ascii_lowercase()].into()].into();
+            proxy.observe(Some(match letter {
+                b'i' => Intercepted,
+                b'A' | b'B' => ProbeResult::Translated(addresses),
+                _ => ProbeResult::Untranslated(addresses),
+            }));
+            (proxy.problem(Feature::Detour).as_ref() == Some(problem)).then_some(round)
         };
-        (0..rounds.len()).filter(&mut is_refused).collect()
+        rounds.bytes().enumerate().filter_map(has_problem).collect()
     }
 
     #[test]
     fn an_ebpf_proxy_stops_forwarding_even_beside_kube_proxy() {
-        let rounds = [Translated, Intercepted, Intercepted, Translated];
-        assert_eq!(refusals(&rounds), [2]);
+        assert_eq!(rounds_with(&Problem::EbpfProxy, "AiiA"), [2]);
     }
 
     #[test]
@@ -97,7 +138,13 @@ mod tests {
 
     #[test]
     fn a_missing_kube_proxy_stops_forwarding_but_a_lagging_one_does_not() {
-        let rounds = [&[Untranslated; 6][..], &[Translated], &[Untranslated; 9]];
-        assert_eq!(refusals(&rounds.concat()), [4, 5]);
+        assert_eq!(rounds_with(&Problem::NoProxy, "aaaaaaAbbbbbbbbb"), [4, 5]);
+    }
+
+    #[test]
+    fn only_a_service_that_was_served_shows_that_the_rules_are_lost() {
+        let lost = |rounds| rounds_with(&Problem::ProxyRulesLost, rounds);
+        assert_eq!(lost("AaAaaaA"), [4, 5]);
+        assert_eq!(lost("aaaaaaAbbbbbbB"), [0; 0]);
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::time::{Duration, Instant};
 
-use ferrolb_core::forwarding::{Feature, ServicePort};
+use ferrolb_core::forwarding::{Feature, ProbePeers, ServicePort};
 use ferrolb_core::range::Family;
 
 use crate::checks;
@@ -12,6 +12,7 @@ use crate::nft::{Batch, Copier, Nft, Table};
 use crate::plan::{Changes, Plan};
 use crate::problem::Problem;
 use crate::proxy::Proxy;
+use crate::source_filter::SourceFilter;
 
 /// How soon we notice a changed firewall or proxy, or a `flush ruleset`.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
@@ -51,6 +52,11 @@ struct Leased {
 }
 
 impl Tables {
+    /// Whether the tables record the datagrams of other forwarders.
+    pub(crate) fn hears_peers(&self) -> bool {
+        matches!(self, Self::Written(written) if written.supported.contains(&Feature::Forward))
+    }
+
     /// Why the rules for passing or for ping do not apply.
     pub(crate) fn problem(&self, feature: Feature) -> Option<Problem> {
         match self {
@@ -66,11 +72,13 @@ pub(crate) struct Writer<'a> {
     pub(crate) nft: &'a mut Nft,
     pub(crate) plan: &'a Plan,
     pub(crate) proxy: &'a mut Proxy,
+    pub(crate) source_filter: &'a mut SourceFilter,
     pub(crate) families: BTreeSet<Family>,
     /// The features whose rules the kernel accepts.
     pub(crate) supported: BTreeSet<Feature>,
     pub(crate) copier: Copier,
     pub(crate) samples: Vec<ServicePort>,
+    pub(crate) probe_peers: ProbePeers,
     pub(crate) lease: Duration,
     pub(crate) hold: Duration,
     pub(crate) now: Instant,
@@ -136,6 +144,7 @@ impl Writer<'_> {
         }
         if !self.supported.contains(&Feature::Ping) {
             changes.ping_sources = None;
+            changes.own_addresses = None;
         }
         batch.change(&changes, self.copier);
         // In the same transaction as the loss of a next hop, since one segment is enough for a reset.
@@ -149,16 +158,13 @@ impl Writer<'_> {
             for family in &self.families {
                 self.nft.expect_table(Table::Main, *family)?;
             }
-            let ips = self.plan.first_and_last();
-            let ips = ips.filter(|ip| self.families.contains(&Family::of(*ip)));
-            written.problem = checks::passing(self.nft, ips)?;
+            written.problem = self.check_passing()?;
             self.proxy.observe(checks::proxy(self.nft, &self.samples)?);
             written.next_check = self.now + CHECK_INTERVAL;
         }
         let mut features = self.supported.clone();
-        if self.proxy.problem().is_some() {
-            features.clear();
-        } else if written.problem.is_some() {
+        features.retain(|feature| self.proxy.problem(*feature).is_none());
+        if written.problem.is_some() {
             features.remove(&Feature::Forward);
         }
         let links = &self.links();
@@ -177,6 +183,40 @@ impl Writer<'_> {
             });
         }
         Ok(written)
+    }
+
+    /// Why the packets that this node passes, or that its peers pass to it, would not arrive.
+    fn check_passing(&mut self) -> io::Result<Option<Problem>> {
+        let lan = self.plan.lan();
+        if self.supported.contains(&Feature::Forward) {
+            self.probe_network()?;
+        }
+        let ips = self.plan.first_and_last();
+        let ips = ips.filter(|ip| self.families.contains(&Family::of(*ip)));
+        let reverse_path = || {
+            self.plan
+                .passes_across_links()
+                .then(|| checks::reverse_path(lan))?
+        };
+        Ok(checks::passing(self.nft, ips)?
+            .or_else(reverse_path)
+            .or_else(|| self.source_filter.filtered().map(Problem::SourceFilter)))
+    }
+
+    fn probe_network(&mut self) -> io::Result<()> {
+        let lan = self.plan.lan();
+        let filter = &mut *self.source_filter;
+        let mut datagrams = filter.receive(&self.nft.heard()?, lan, &self.probe_peers);
+        if filter.is_due(self.now) {
+            let networks = self.plan.networks_in_use();
+            datagrams.extend(filter.ask(&networks, lan, &self.probe_peers, self.now));
+        }
+        for datagram in datagrams {
+            if let Err(error) = checks::send_to_peer(datagram) {
+                tracing::debug!(%error, peer = %datagram.to, "cannot probe for a source filter");
+            }
+        }
+        Ok(())
     }
 
     fn remove(&mut self, error: &io::Error) -> Tables {

@@ -2,8 +2,9 @@
 
 mod observed;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use ferrolb_core::forwarding::{Action, Feature};
 use ferrolb_core::ineligible::UnannouncedReason;
 use ferrolb_runtime::kube::events::Outcome;
 use ferrolb_runtime::metrics::{Metrics, MetricsError};
@@ -48,6 +49,8 @@ pub struct ForwardingMetrics {
     active: IntGauge,
     serving: IntGaugeVec,
     detours: IntGauge,
+    abilities: IntGaugeVec,
+    packets: IntCounterVec,
 }
 
 /// What the neighbour table shows about the other speakers.
@@ -193,7 +196,33 @@ impl ForwardingMetrics {
                 "ferrolb_speaker_detours",
                 "Addresses of Services whose new connections this node sends around an unreachable node",
             )?,
+            abilities: metrics.gauges(
+                "ferrolb_speaker_forwarding_ability",
+                "1 for each part of forwarding that works on this node (passing, ping, detour), else 0",
+                &["ability"],
+            )?,
+            packets: metrics.counters(
+                "ferrolb_speaker_forwarding_packets_total",
+                "Packets passed to another node, dropped to wait for an absent node, or sent on a detour as the first of their connection",
+                "action",
+                &Action::ALL.map(Action::label),
+            )?,
         })
+    }
+
+    pub fn set_abilities(&self, working: &[Feature]) {
+        for feature in Feature::ALL {
+            let gauge = self.abilities.with_label_values(&[feature.label()]);
+            gauge.set(working.contains(&feature).into());
+        }
+    }
+
+    pub fn add_packets(&self, packets: &BTreeMap<Action, u64>) {
+        for (action, count) in packets {
+            self.packets
+                .with_label_values(&[action.label()])
+                .inc_by(*count);
+        }
     }
 
     /// Sets the number of addresses with a detour; a shared address counts for each of its Services.

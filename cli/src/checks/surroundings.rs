@@ -155,7 +155,7 @@ fn platform_of(node: &Node) -> Option<Finding> {
             .finding("CloudNetwork", platform, "This cloud ignores ARP, so layer 2 announcements have no effect.")
             .next("Use the cloud's load balancer."),
         "openstack" => Note
-            .finding("CloudNetwork", platform, "Port security drops packets for addresses that OpenStack has not assigned.")
+            .finding("CloudNetwork", platform, "Port security drops packets for addresses that OpenStack has not assigned. It also drops the packets that nodes pass to each other, so a move of an address resets its connections.")
             .next("Add the pool to allowed-address-pairs of every node's port."),
         _ => return None,
     };

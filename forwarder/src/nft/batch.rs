@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use ferrolb_core::forwarding::Feature;
 use ferrolb_core::range::Family;
 use netlink_packet_core::{NLM_F_APPEND, NLM_F_CREATE, NLM_F_DUMP, NLM_F_REQUEST, NetlinkMessage};
 use netlink_packet_netfilter::nftables::{
@@ -16,40 +15,17 @@ use netlink_packet_netfilter::{
     NetfilterSubsystem,
 };
 
-use super::copier::Copier;
+use super::chain::Chain;
+use super::counters;
+use super::elements::Entry;
 use super::family::Layout;
-use super::rules::Chain;
-use super::sets::{Declaration, Entry};
+use super::sets::Declaration;
+use super::table::Table;
 
 /// A netlink attribute holds 64 kB.
 const ELEMENTS_PER_MESSAGE: usize = 512;
 
-#[derive(Debug, Clone, Copy)]
-pub(crate) enum Table {
-    Main,
-    Detour,
-    PodDetour,
-    /// Exists while the connections to former substitutes are deleted.
-    Ending,
-    /// Exists only within a transaction.
-    Trial(Feature, Copier),
-}
-
 impl Table {
-    fn name(self) -> String {
-        let name = match self {
-            Self::Main => "ferrolb",
-            Self::Detour => "ferrolb-detour",
-            Self::Ending => "ferrolb-ending",
-            Self::PodDetour => "ferrolb-detour-pods",
-            Self::Trial(Feature::Forward, Copier::Dup) => "ferrolb-trial-passing",
-            Self::Trial(Feature::Forward, Copier::Tee) => "ferrolb-trial-tee",
-            Self::Trial(Feature::Ping, _) => "ferrolb-trial-ping",
-            Self::Trial(Feature::Detour, _) => "ferrolb-trial-detour",
-        };
-        name.to_owned()
-    }
-
     fn message(self) -> TableMessage {
         TableMessage {
             attributes: vec![TableAttribute::Name(self.name())],
@@ -127,6 +103,10 @@ impl Batch {
         chains: Vec<Chain>,
     ) {
         self.create(family, NfTablesMessage::NewTable(self.table.message()));
+        for action in self.table.actions() {
+            let counter = counters::declaration(self.table, *action);
+            self.create(family, NfTablesMessage::NewObject(counter));
+        }
         for set in sets {
             self.create_set(family, set);
         }

@@ -4,17 +4,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
-use ferrolb_core::forwarding::{
-    Detour, DetourRules, Feature, PingSources, Protocol, ServicePort, SpreadBy,
-};
+use ferrolb_core::forwarding::{Detour, DetourRules, Feature, Protocol, ServicePort, SpreadBy};
 use ferrolb_core::range::Family;
 
-use super::batch::{Batch, Table};
+use super::batch::Batch;
+use super::chain::Chain;
 use super::copier::{Copier, chain_of_node, tee};
 use super::detour::Clients;
-use super::family::octets;
-use super::rules::{self, Chain};
-use super::sets::{self, Entry, HOLD, LEASE, PING_LEASE, SAMPLES};
+use super::elements::{self, Entry};
+use super::family::{Layout, octets};
+use super::ping;
+use super::rules;
+use super::sets::{self, HOLD, ICMP_LEASE, LEASE, PING_LEASE, SAMPLES};
+use super::table::Table;
 use crate::plan::{Changes, Element, Group};
 
 impl Batch {
@@ -36,7 +38,11 @@ impl Batch {
             }
             Feature::Ping => {
                 batch.create_tables(&[feature].into(), copier);
-                batch.set_ping_sources(&PingSources::new());
+                let changes = Changes {
+                    own_addresses: Some(Family::ALL.map(example_address).into()),
+                    ..Changes::default()
+                };
+                batch.change(&changes, copier);
             }
             Feature::Forward => {
                 batch.create_tables(&[feature].into(), copier);
@@ -92,8 +98,13 @@ impl Batch {
         for &node in changes.left.iter().filter(has_chain) {
             self.delete_chain(Family::of(node), chain_of_node(node));
         }
-        if let Some(sources) = &changes.ping_sources {
-            self.set_ping_sources(sources);
+        for family in families {
+            if let Some(sources) = &changes.ping_sources {
+                self.replace_rules(family, ping::sources(family, sources));
+            }
+            if let Some(addresses) = &changes.own_addresses {
+                self.replace_rules(family, ping::answer(family, addresses));
+            }
         }
     }
 
@@ -119,6 +130,9 @@ impl Batch {
                 let entries = links.map(|link| Entry::expiring(link.to_ne_bytes().into(), time));
                 self.replace_entries(family, set, entries);
             }
+            let icmp = Entry::expiring(vec![Layout::of(family).icmp], time);
+            let icmp = features.contains(&Feature::Ping).then_some(icmp);
+            self.replace_entries(family, ICMP_LEASE, icmp.into_iter());
         }
     }
 
@@ -127,12 +141,6 @@ impl Batch {
         for family in self.families() {
             let tcp = Entry::expiring(vec![Protocol::Tcp.number()], time);
             self.replace_entries(family, HOLD, [tcp].into_iter());
-        }
-    }
-
-    fn set_ping_sources(&mut self, sources: &PingSources) {
-        for family in self.families() {
-            self.replace_rules(family, rules::ping_sources(family, sources));
         }
     }
 }
@@ -144,8 +152,8 @@ fn by_set(
 ) -> BTreeMap<(Family, String), Vec<Entry>> {
     let mut by_set = BTreeMap::<_, Vec<Entry>>::new();
     for element in elements {
-        let entries = by_set.entry(sets::place(element)).or_default();
-        entries.push(sets::encode(element, copier));
+        let entries = by_set.entry(elements::place(element)).or_default();
+        entries.push(elements::encode(element, copier));
     }
     by_set.retain(|(family, _), _| families.contains(family));
     by_set

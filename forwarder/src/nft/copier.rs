@@ -2,10 +2,11 @@
 
 use std::net::IpAddr;
 
+use ferrolb_core::forwarding::Action;
 use netlink_packet_core::DefaultNla;
 use netlink_packet_netfilter::nftables::DataAttribute;
 
-use super::expressions::{Rule, goto, number, value};
+use super::expressions::{Rule, goto, number, text, value};
 use super::family::octets;
 
 /// The size of `struct xt_tee_tginfo`, which begins with the gateway's address.
@@ -13,7 +14,7 @@ const TEE_INFO: usize = 40;
 const TEE_REVISION: u32 = 1;
 const VIA: &str = "via_";
 
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Copier {
     /// The statement `dup` of nftables.
     #[default]
@@ -27,7 +28,7 @@ impl Copier {
     /// Passes the packet to the node that `map` has for the loaded key. The packet stays if there is none.
     pub(super) fn pass(self, rule: Rule, map: &str) -> Rule {
         match self {
-            Self::Dup => rule.dup_by(map).discard(),
+            Self::Dup => rule.dup_by(map).count(Action::Passed).discard(),
             Self::Tee => rule.verdict_from(map),
         }
     }
@@ -57,9 +58,12 @@ pub(super) fn tee(node: IpAddr) -> Rule {
     info.resize(TEE_INFO, 0);
     // NFTA_TARGET_NAME, _REV, _INFO
     let target = [
-        DefaultNla::new(1, b"TEE\0".into()),
+        text(1, "TEE"),
         number(2, TEE_REVISION),
         DefaultNla::new(3, info),
     ];
-    Rule::default().other("target", target).discard()
+    Rule::default()
+        .other("target", target)
+        .count(Action::Passed)
+        .discard()
 }

@@ -5,18 +5,20 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use ferrolb_core::forwarding::{Detour, DetourRules, Protocol, ServicePort, SpreadBy};
+use ferrolb_core::forwarding::{Action, Detour, DetourRules, Protocol, ServicePort, SpreadBy};
 use ferrolb_core::range::Family;
 use ipnet::IpNet;
 use netlink_packet_netfilter::nftables::InetHookNumber::PreRouting;
 use netlink_packet_netfilter::nftables::MetaKey;
 
-use super::batch::{Batch, Table};
+use super::batch::Batch;
+use super::chain::Chain;
+use super::elements::Entry;
 use super::expressions::{Conntrack, Rule, concatenation, goto};
 use super::family::{from_octets, octets};
 use super::field::{DESTINATION_PORT, Field, PROTOCOL, SOURCE_PORT, destination, source};
-use super::rules::Chain;
-use super::sets::{self, Entry, HAIRPINS, LEASE, PORTS, PROXIES, STRANDED, SUBSTITUTES, UPLINKS};
+use super::sets::{self, HAIRPINS, LEASE, PORTS, PROXIES, STRANDED, SUBSTITUTES, UPLINKS};
+use super::table::Table;
 
 const BEFORE_KUBE_PROXY: i32 = -105;
 const AFTER_KUBE_PROXY: i32 = -90;
@@ -257,7 +259,7 @@ fn choice(family: Family, detour: &Detour, clients: &Clients) -> Vec<Rule> {
     let count = u32::try_from(detour.live.len()).unwrap_or(u32::MAX);
     let rules = (0..).zip(&detour.live).map(|(index, endpoint)| {
         let rule = Rule::default().protocol(detour.port.protocol.number());
-        let rule = rule.hashes_to(hashed, index, count);
+        let rule = rule.hashes_to(hashed, index, count).count(Action::Detoured);
         match clients {
             Clients::External => rule.add_mark(MASQUERADE).dnat(*endpoint),
             Clients::Pods { .. } => rule.dnat(*endpoint),

@@ -1,7 +1,8 @@
 //! Builds a rule from the expressions of the kernel's nftables machine. Pure.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 
+use ferrolb_core::forwarding::Action;
 use ferrolb_core::range::Family;
 use ipnet::IpNet;
 use netlink_packet_core::DefaultNla;
@@ -11,7 +12,7 @@ use netlink_packet_netfilter::nftables::{
 };
 
 use super::family::{Layout, octets};
-use super::field::{Field, PROTOCOL, source};
+use super::field::{Field, PROTOCOL, destination, source};
 
 /// The first 32-bit register. A value longer than four bytes fills the following registers too.
 const VALUE: u32 = 8;
@@ -23,6 +24,8 @@ const BUCKET_SEED: u32 = 1;
 const ENDPOINT_SEED: u32 = 2;
 pub(super) const BUCKETS: u32 = 256;
 
+/// `NFT_OBJECT_COUNTER`
+pub(super) const COUNTER: u32 = 1;
 const DROP: u32 = 0;
 const ACCEPT: u32 = 1;
 const NETWORK_HEADER: u32 = 1;
@@ -31,8 +34,10 @@ const TRANSPORT_HEADER: u32 = 2;
 /// What conntrack says about a packet.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Conntrack {
-    /// This node has the connection.
+    /// The packet is not the first of its flow on this node.
     Confirmed,
+    /// This node serves the connection: NAT has chosen an endpoint, or an endpoint has replied.
+    Served,
     New,
     Invalid,
     /// NAT has changed the connection's destination.
@@ -44,6 +49,14 @@ pub(super) enum Conntrack {
 pub(super) struct Rule(pub(super) Vec<Expressions>);
 
 impl Rule {
+    /// Matches a packet from a link in this lease, and loads its destination.
+    pub(super) fn arrives(family: Family, lease: &str) -> Self {
+        Self::default()
+            .load(Field::Meta(MetaKey::Iif))
+            .member_of(lease)
+            .load(destination(family))
+    }
+
     pub(super) fn load(self, field: Field) -> Self {
         self.load_all(&[field])
     }
@@ -93,26 +106,32 @@ impl Rule {
     pub(super) fn add_mark(self, bits: u32) -> Self {
         self.load(Field::Meta(MetaKey::Mark))
             .mask(&(!bits).to_ne_bytes(), &bits.to_ne_bytes())
-            .then(Expressions::Meta(vec![
-                Meta::Key(MetaKey::Mark),
-                Meta::SourceRegister(VALUE.into()),
-            ]))
+            .store_mark()
+    }
+
+    pub(super) fn set_mark(self, mark: u32) -> Self {
+        self.immediate(VALUE.into(), value(&mark.to_ne_bytes()))
+            .store_mark()
     }
 
     pub(super) fn dnat(self, to: SocketAddr) -> Self {
-        const DNAT: u32 = 1;
         const PORT: u32 = VALUE + 4;
-        let family = u8::from(Layout::of(Family::of(to.ip())).table).into();
-        // NFTA_NAT_TYPE, _FAMILY, _REG_ADDR_MIN, _REG_PROTO_MIN
-        let nat = [
-            number(1, DNAT),
-            number(2, family),
-            number(3, VALUE),
-            number(5, PORT),
-        ];
+        let [kind, family, address] = dnat_attributes(to.ip());
         self.immediate(VALUE.into(), value(&octets(to.ip())))
             .immediate(PORT.into(), value(&to.port().to_be_bytes()))
-            .other("nat", nat)
+            // NFTA_NAT_REG_PROTO_MIN
+            .other("nat", [kind, family, address, number(5, PORT)])
+    }
+
+    pub(super) fn dnat_address(self, to: IpAddr) -> Self {
+        self.immediate(VALUE.into(), value(&octets(to)))
+            .other("nat", dnat_attributes(to))
+    }
+
+    /// `counter name ACTION`
+    pub(super) fn count(self, action: Action) -> Self {
+        // NFTA_OBJREF_IMM_TYPE, _IMM_NAME
+        self.other("objref", [number(1, COUNTER), text(2, action.label())])
     }
 
     pub(super) fn conntrack(self, what: Conntrack) -> Self {
@@ -120,6 +139,7 @@ impl Rule {
         const STATUS: u32 = 2;
         let (key, bit): (u32, u32) = match what {
             Conntrack::Confirmed => (STATUS, 8),
+            Conntrack::Served => (STATUS, 32 | 2),
             Conntrack::New => (STATE, 8),
             Conntrack::Invalid => (STATE, 1),
             Conntrack::Translated => (STATUS, 32),
@@ -139,11 +159,7 @@ impl Rule {
         // NFTA_DYNSET_SET_NAME, _OP, _SREG_KEY
         self.other(
             "dynset",
-            [
-                DefaultNla::new(1, format!("{set}\0").into()),
-                number(3, UPDATE),
-                number(4, VALUE),
-            ],
+            [text(1, set), number(3, UPDATE), number(4, VALUE)],
         )
     }
 
@@ -205,6 +221,10 @@ impl Rule {
         self.immediate(Register::Verdict, goto(chain))
     }
 
+    pub(super) fn jump(self, chain: &str) -> Self {
+        self.immediate(Register::Verdict, to_chain(Verdict::Jump, chain))
+    }
+
     /// `vmap @MAP`
     pub(super) fn verdict_from(self, map: &str) -> Self {
         let mut verdict = lookup(map);
@@ -251,6 +271,13 @@ impl Rule {
         ]))
     }
 
+    fn store_mark(self) -> Self {
+        self.then(Expressions::Meta(vec![
+            Meta::Key(MetaKey::Mark),
+            Meta::SourceRegister(VALUE.into()),
+        ]))
+    }
+
     fn immediate(self, register: Register, data: DataAttribute) -> Self {
         self.then(Expressions::Immediate(vec![
             Immediate::DestinationRegister(register),
@@ -292,6 +319,13 @@ fn read(field: Field, register: u32) -> Expressions {
     }
 }
 
+fn dnat_attributes(to: IpAddr) -> [DefaultNla; 3] {
+    const DNAT: u32 = 1;
+    let family = u8::from(Layout::of(Family::of(to)).table).into();
+    // NFTA_NAT_TYPE, _FAMILY, _REG_ADDR_MIN
+    [number(1, DNAT), number(2, family), number(3, VALUE)]
+}
+
 fn other<const N: usize>(name: &str, attributes: [DefaultNla; N]) -> Expressions {
     Expressions::Other {
         expression_type: name.to_owned(),
@@ -330,8 +364,12 @@ fn verdict(code: u32) -> DataAttribute {
 }
 
 pub(super) fn goto(chain: &str) -> DataAttribute {
+    to_chain(Verdict::Goto, chain)
+}
+
+fn to_chain(code: Verdict, chain: &str) -> DataAttribute {
     DataAttribute::Verdict(vec![
-        VerdictAttribute::Code(Verdict::Goto),
+        VerdictAttribute::Code(code),
         VerdictAttribute::Chain(chain.to_owned()),
     ])
 }
@@ -342,4 +380,8 @@ pub(super) fn value(bytes: &[u8]) -> DataAttribute {
 
 pub(super) fn number(kind: u16, number: u32) -> DefaultNla {
     DefaultNla::new(kind, number.to_be_bytes().into())
+}
+
+pub(super) fn text(kind: u16, text: &str) -> DefaultNla {
+    DefaultNla::new(kind, format!("{text}\0").into())
 }

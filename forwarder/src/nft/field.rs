@@ -8,6 +8,7 @@ use super::family::Layout;
 pub(super) const PROTOCOL: Field = Field::Meta(MetaKey::L4Proto);
 pub(super) const SOURCE_PORT: Field = Field::transport(0, 2);
 pub(super) const DESTINATION_PORT: Field = Field::transport(2, 2);
+pub(super) const ICMP_TYPE: Field = Field::transport(0, 1);
 
 /// A value that belongs to a packet.
 #[derive(Debug, Clone, Copy)]

@@ -4,20 +4,28 @@
 //! Numbers without a name in the netlink crates are from `linux/netfilter/nf_tables.h`.
 
 mod batch;
+mod chain;
 mod conntrack;
 mod contents;
 mod copier;
+mod counters;
 mod detour;
+mod elements;
 mod expressions;
 mod family;
 mod field;
+mod ping;
+mod probes;
 mod rules;
 mod sets;
 mod socket;
+mod table;
 
-pub(crate) use batch::{Batch, Table};
+pub(crate) use batch::Batch;
 pub(crate) use conntrack::{Flow, Replies};
 pub(crate) use copier::Copier;
+pub(crate) use counters::Counter;
 pub(crate) use detour::{Clients, block_substitutes};
-pub(crate) use rules::{PROBE_PORT, PROBE_TTL, SAMPLE_TTL};
+pub(crate) use probes::{PEER_TTL, PROBE_PORT, PROBE_TTL, SAMPLE_TTL};
 pub(crate) use socket::Nft;
+pub(crate) use table::Table;

@@ -1,31 +1,37 @@
-//! The sets and maps of a table, and the bytes of their elements. Pure.
-
-use std::time::Duration;
+//! The sets and maps of a table. Pure.
 
 use ferrolb_core::range::Family;
-use netlink_packet_netfilter::nftables::{
-    DataAttribute, MetaKey, SetAttribute, SetElementAttribute, SetFlags, VerdictAttribute,
-};
+use netlink_packet_netfilter::nftables::{MetaKey, SetAttribute, SetDescription, SetFlags};
 
-use super::copier::{Copier, node_of_chain};
-use super::expressions::{BUCKETS, concatenation, goto};
-use super::family::{Layout, from_octets, octets};
-use crate::plan::{Element, Holder, NextHop};
+use super::copier::Copier;
+use super::expressions::BUCKETS;
+use super::family::Layout;
 
 /// The interfaces on which packets are passed on, or the protocols that take a detour. Its elements expire,
 /// which makes an abandoned table inert.
 pub(super) const LEASE: &str = "lease";
-/// The interfaces on which ping is answered.
+/// The interfaces on the LAN, while ping is answered.
 pub(super) const PING_LEASE: &str = "ping_lease";
+/// Has the protocol ICMP while ping is answered.
+pub(super) const ICMP_LEASE: &str = "icmp_lease";
 /// The addresses of the Services that we probe.
 pub(super) const SAMPLES: &str = "samples";
-/// Has such an address for a moment after a probe has reached netfilter.
+/// The probed addresses that netfilter has just seen.
 pub(super) const SEEN: &str = "seen";
-/// Has such an address for a moment after netfilter has sent a probe to an endpoint.
+/// The probed addresses that netfilter has just translated to an endpoint.
 pub(super) const TRANSLATED: &str = "translated";
-/// Has an element for a moment after a probe has passed the firewall.
+/// The probed addresses that conntrack has just ignored.
+pub(super) const UNTRACKED: &str = "untracked_samples";
+/// The interfaces through which a probe has just passed the firewall.
 pub(super) const PROBED: &str = "probed";
 const PROBED_MS: u64 = 1_500;
+/// The datagrams that peers have sent to find a source filter: source address, source port and kind.
+pub(super) const HEARD: &str = "heard";
+/// Longer than the time between two checks.
+const HEARD_MS: u64 = 6_000;
+const MAX_HEARD: u32 = 1_024;
+/// The addresses that have an owner.
+pub(super) const ANNOUNCED: &str = "announced";
 pub(super) const ADDRESSES: &str = "addresses";
 /// The next hops of the addresses that are not spread.
 pub(super) const OWNERS: &str = "owners";
@@ -66,7 +72,6 @@ const TYPE_MARK: u32 = 19;
 const TYPE_IFINDEX: u32 = 20;
 /// The type of a concatenation has this many bits for each part.
 const TYPE_BITS: u32 = 6;
-const EXPR_VERDICT: u32 = 1;
 const EXPR_PAYLOAD: u32 = 7;
 const EXPR_META: u32 = 9;
 const EXPR_CONCAT: u32 = 13;
@@ -84,29 +89,6 @@ const DATA_TYPEOF: u8 = 4;
 
 /// A set's name and attributes.
 pub(super) type Declaration = (String, Vec<SetAttribute>);
-
-/// An element of a set: its key, and then its value or its timeout.
-pub(super) struct Entry(pub(super) Vec<SetElementAttribute>);
-
-impl Entry {
-    pub(super) fn key(key: Vec<u8>) -> Self {
-        Self(vec![SetElementAttribute::Key(DataAttribute::Value(key))])
-    }
-
-    pub(super) fn mapping(key: Vec<u8>, data: DataAttribute) -> Self {
-        Self::key(key).with(SetElementAttribute::Data(data))
-    }
-
-    pub(super) fn expiring(key: Vec<u8>, time: Duration) -> Self {
-        let milliseconds = time.as_millis().try_into().unwrap_or(1).max(1);
-        Self::key(key).with(SetElementAttribute::Timeout(milliseconds))
-    }
-
-    fn with(mut self, attribute: SetElementAttribute) -> Self {
-        self.0.push(attribute);
-        self
-    }
-}
 
 /// A part of a map's key.
 struct KeyPart {
@@ -128,11 +110,12 @@ pub(super) fn map_of(group: u32) -> String {
 /// The sets of the table `ferrolb`, without the groups' maps.
 pub(super) fn fixed(family: Family, copier: Copier) -> Vec<Declaration> {
     let addresses = || key(&[address(family)]);
-    let recent = |key| {
-        let mut attributes = with(key, SetFlags::Timeout | SetFlags::Eval);
-        attributes.push(SetAttribute::Timeout(PROBED_MS));
-        attributes
-    };
+    let recent = |key| recorded(key, PROBED_MS);
+    let datagram = [address(family), plain(TYPE_PORT), plain(TYPE_MARK)];
+    let mut heard = recorded(key(&datagram), HEARD_MS);
+    heard.push(SetAttribute::Description(vec![SetDescription::Size(
+        MAX_HEARD,
+    )]));
     let link = KeyPart {
         kind: TYPE_IFINDEX,
         length: 4,
@@ -141,11 +124,15 @@ pub(super) fn fixed(family: Family, copier: Copier) -> Vec<Declaration> {
     named([
         (LEASE, with(interfaces(), SetFlags::Timeout)),
         (PING_LEASE, with(interfaces(), SetFlags::Timeout)),
+        (ICMP_LEASE, protocols()),
         (PROBED, recent(interfaces())),
         (SAMPLES, addresses()),
         (SEEN, recent(addresses())),
         (TRANSLATED, recent(addresses())),
+        (UNTRACKED, recent(addresses())),
+        (HEARD, heard),
         (ADDRESSES, addresses()),
+        (ANNOUNCED, addresses()),
         (OWNERS, next_hops(family, address(family), copier)),
         (RING, next_hops(family, link, copier)),
         (HOLD, protocols()),
@@ -179,12 +166,23 @@ pub(super) fn ending(family: Family) -> Vec<Declaration> {
 }
 
 fn port(family: Family) -> [KeyPart; 3] {
-    let part = |kind, length| KeyPart {
+    [address(family), plain(TYPE_PROTOCOL), plain(TYPE_PORT)]
+}
+
+/// A part that fills one register, and that `nft` can print without a `typeof`.
+const fn plain(kind: u32) -> KeyPart {
+    KeyPart {
         kind,
-        length,
+        length: 4,
         typeof_: Vec::new(),
-    };
-    [address(family), part(TYPE_PROTOCOL, 4), part(TYPE_PORT, 4)]
+    }
+}
+
+/// A set to which rules add elements that expire.
+fn recorded(key: Vec<SetAttribute>, milliseconds: u64) -> Vec<SetAttribute> {
+    let mut attributes = with(key, SetFlags::Timeout | SetFlags::Eval);
+    attributes.push(SetAttribute::Timeout(milliseconds));
+    attributes
 }
 
 fn named<const N: usize>(sets: [(&str, Vec<SetAttribute>); N]) -> Vec<Declaration> {
@@ -245,20 +243,23 @@ fn next_hops(family: Family, second: KeyPart, copier: Copier) -> Vec<SetAttribut
         typeof_: expression(EXPR_PAYLOAD, &numbers(&ttl_field)),
     };
     let key_typeof = expression(EXPR_CONCAT, &list([&ttl.typeof_, &second.typeof_]));
-    let (parts, node) = ([ttl, second], address(family));
-    let (mut attributes, data_typeof) = match copier {
+    let parts = [ttl, second];
+    let mut typeofs = tlv(KEY_TYPEOF, &key_typeof);
+    let mut attributes = match copier {
         Copier::Dup => {
+            let node = address(family);
+            typeofs.extend(tlv(DATA_TYPEOF, &node.typeof_));
             let mut attributes = with(key(&parts), SetFlags::Map);
             attributes.extend([
                 SetAttribute::DataType(node.kind),
                 SetAttribute::DataLen(node.length),
             ]);
-            (attributes, node.typeof_)
+            attributes
         }
-        Copier::Tee => (verdicts(&parts), expression(EXPR_VERDICT, &[])),
+        // A `typeof` for the verdict would crash every command of nft 0.9.8.
+        Copier::Tee => verdicts(&parts),
     };
-    let typeofs = [tlv(KEY_TYPEOF, &key_typeof), tlv(DATA_TYPEOF, &data_typeof)];
-    attributes.push(SetAttribute::UserData(typeofs.concat()));
+    attributes.push(SetAttribute::UserData(typeofs));
     attributes
 }
 
@@ -298,72 +299,17 @@ fn tlv(kind: u8, value: &[u8]) -> Vec<u8> {
     [&[kind, value.len() as u8], value].concat()
 }
 
-/// The table and the set of an element.
-pub(super) fn place(element: &Element) -> (Family, String) {
-    match *element {
-        Element::Address(ip) => (Family::of(ip), ADDRESSES.to_owned()),
-        Element::Spread(ip, _) => (Family::of(ip), SPREAD.to_owned()),
-        Element::Ring { via, .. } => (Family::of(via), RING.to_owned()),
-        Element::NextHop(NextHop { holder, via, .. }) => match holder {
-            Holder::Address(_) => (Family::of(via), OWNERS.to_owned()),
-            Holder::Group(group) => (Family::of(via), map_of(group)),
-        },
-    }
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-/// Each part of a key fills whole registers.
-pub(super) fn encode(element: &Element, copier: Copier) -> Entry {
-    match *element {
-        Element::Address(ip) => Entry::key(octets(ip)),
-        Element::Spread(ip, group) => Entry::mapping(octets(ip), goto(&chain_of(group))),
-        Element::Ring { link, ttl, via } => {
-            let key = concatenation(&[&[ttl], &link.to_ne_bytes()]);
-            Entry::mapping(key, copier.next_hop(via))
-        }
-        Element::NextHop(hop) => {
-            let mut key = vec![hop.ttl, 0, 0, 0];
-            if let Holder::Address(ip) = hop.holder {
-                key.extend(octets(ip));
-            }
-            let bucket = hop.bucket.map(|bucket| u32::from(bucket).to_ne_bytes());
-            key.extend(bucket.into_iter().flatten());
-            Entry::mapping(key, copier.next_hop(hop.via))
-        }
+    #[test]
+    fn a_map_of_verdicts_has_a_typeof_only_for_its_key() {
+        let (_, attributes) = buckets(Family::V4, 1, Copier::Tee);
+        let Some(SetAttribute::UserData(typeofs)) = attributes.last() else {
+            panic!("{attributes:?}");
+        };
+        assert_eq!(typeofs[0], KEY_TYPEOF);
+        assert_eq!(typeofs.len(), 2 + usize::from(typeofs[1]));
     }
-}
-
-/// Reads an element of a map. `group` is the group of that map, if it has one.
-pub(super) fn decode(group: Option<u32>, key: &[u8], data: &DataAttribute) -> Option<Element> {
-    let via = match data {
-        DataAttribute::Value(via) => from_octets(via)?,
-        DataAttribute::Verdict(verdict) => {
-            let chain = verdict.iter().find_map(|attribute| match attribute {
-                VerdictAttribute::Chain(chain) => Some(chain),
-                _ => None,
-            })?;
-            let Some(via) = node_of_chain(chain) else {
-                let group = chain.rsplit_once('_')?.1.parse().ok()?;
-                return Some(Element::Spread(from_octets(key)?, group));
-            };
-            via
-        }
-        _ => return None,
-    };
-    let (&[ttl, ..], rest) = key.split_first_chunk::<4>()?;
-    let (holder, bucket) = match group {
-        Some(group) => (Holder::Group(group), rest),
-        None => {
-            let (ip, bucket) = rest.split_at_checked(octets(via).len())?;
-            (Holder::Address(from_octets(ip)?), bucket)
-        }
-    };
-    let bucket = bucket
-        .first_chunk()
-        .and_then(|bytes| u32::from_ne_bytes(*bytes).try_into().ok());
-    Some(Element::NextHop(NextHop {
-        holder,
-        bucket,
-        ttl,
-        via,
-    }))
 }

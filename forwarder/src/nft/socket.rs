@@ -1,6 +1,6 @@
 //! The netlink socket: commits transactions, reads sets and deletes conntrack entries.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::IpAddr;
 use std::os::fd::{AsRawFd, OwnedFd};
@@ -19,14 +19,20 @@ use nix::sys::socket::{
     sockopt,
 };
 
-use super::batch::{Batch, Table, request};
+use super::batch::{Batch, request};
 use super::conntrack::{Flow, identity};
+use super::counters::{self, Counter};
 use super::detour::port_of_key;
+use super::elements;
 use super::family::from_octets;
+use super::probes::datagram_of_key;
 use super::sets::{
-    self, BUCKETS_MAP, LEASE, OWNERS, PROBED, SEEN, SPREAD, SUBSTITUTES, TRANSLATED,
+    self, BUCKETS_MAP, HEARD, LEASE, OWNERS, PROBED, SEEN, SPREAD, SUBSTITUTES, TRANSLATED,
+    UNTRACKED,
 };
+use super::table::Table;
 use crate::plan::Element;
+use crate::source_filter::Datagram;
 
 /// A transaction is one datagram. This is a limit, and reserves no memory.
 const SEND_BUFFER: usize = 64 << 20;
@@ -65,6 +71,30 @@ impl Nft {
 
     pub(crate) fn translated_samples(&mut self) -> io::Result<BTreeSet<IpAddr>> {
         self.keys(Table::Main, TRANSLATED, from_octets)
+    }
+
+    pub(crate) fn untracked_samples(&mut self) -> io::Result<BTreeSet<IpAddr>> {
+        self.keys(Table::Main, UNTRACKED, from_octets)
+    }
+
+    /// The datagrams that other forwarders have sent in the last seconds.
+    pub(crate) fn heard(&mut self) -> io::Result<BTreeSet<Datagram>> {
+        self.keys(Table::Main, HEARD, datagram_of_key)
+    }
+
+    /// The packets that each counter has counted since its table was written.
+    pub(crate) fn counters(&mut self) -> io::Result<BTreeMap<Counter, u64>> {
+        let mut all = BTreeMap::new();
+        let objects = NfTablesMessage::GetObject(counters::filter());
+        let dump = request(NetfilterProtoFamily::Unspec, objects, NLM_F_DUMP);
+        self.exchange(&dump, |message| {
+            if let NetfilterMessageInner::NfTables(NfTablesMessage::NewObject(object)) =
+                message.inner
+            {
+                all.extend(counters::read(message.header.family.into(), &object));
+            }
+        })?;
+        Ok(all)
     }
 
     /// The lost endpoints that have substitutes in the kernel.
@@ -136,7 +166,7 @@ impl Nft {
     fn map(&mut self, family: Family, map: &str, group: Option<u32>) -> io::Result<Vec<Element>> {
         use SetElementAttribute::{Data, Key};
         self.read(Table::Main, family, map, |element| match element {
-            [Key(DataAttribute::Value(key)), Data(data), ..] => sets::decode(group, key, data),
+            [Key(DataAttribute::Value(key)), Data(data), ..] => elements::decode(group, key, data),
             _ => None,
         })
     }

@@ -14,6 +14,7 @@ use std::net::IpAddr;
 
 use ferrolb_core::forwarding::{Hop, Lan, PingSources, Route, Scope, SpreadBy, Update};
 use ferrolb_core::range::Family;
+use ipnet::IpNet;
 
 pub(crate) use groups::Group;
 use groups::{Groups, Step, Trails};
@@ -26,6 +27,8 @@ pub(crate) use trail::{SEARCH_TTL, SPREAD_TTL};
 pub(crate) enum Element {
     /// The address of a Service.
     Address(IpAddr),
+    /// An address that has an owner.
+    Announced(IpAddr),
     /// An address with the number of its group.
     Spread(IpAddr, u32),
     NextHop(NextHop),
@@ -65,6 +68,8 @@ pub(crate) struct Changes {
     pub(crate) left: BTreeSet<IpAddr>,
     /// Replaces the rules for ping.
     pub(crate) ping_sources: Option<PingSources>,
+    /// Replaces this node's addresses, which answer ping.
+    pub(crate) own_addresses: Option<Vec<IpAddr>>,
 }
 
 impl Changes {
@@ -80,7 +85,8 @@ impl Changes {
         self.joined.clear();
         self.left.clear();
         for elements in [&mut self.removed, &mut self.added] {
-            elements.retain(|element| matches!(element, Element::Address(_)));
+            elements
+                .retain(|element| matches!(element, Element::Address(_) | Element::Announced(_)));
         }
     }
 }
@@ -111,7 +117,7 @@ impl Plan {
         let mut holders = BTreeMap::new();
         for element in elements {
             match *element {
-                Element::Address(_) | Element::Ring { .. } => {}
+                Element::Address(_) | Element::Announced(_) | Element::Ring { .. } => {}
                 Element::NextHop(hop) if hop.ttl == LAST_TTL => {}
                 Element::Spread(ip, number) => drop(holders.insert(ip, Holder::Group(number))),
                 Element::NextHop(hop) => {
@@ -166,6 +172,9 @@ impl Plan {
         let [old, new] = [&former_lan, &self.lan].map(next_hops);
         (changes.joined, changes.left) = (&new - &old, &old - &new);
         let live = new.into_iter().map(Hop::Via).chain([Hop::Here]).collect();
+        if former_lan.addresses != self.lan.addresses {
+            changes.own_addresses = Some(self.lan.addresses.clone());
+        }
         if update.ping_sources.is_some() {
             self.ping_sources.clone_from(&update.ping_sources);
             changes.ping_sources = update.ping_sources;
@@ -231,6 +240,10 @@ impl Plan {
         &self.lan
     }
 
+    pub(crate) fn has(&self, ip: IpAddr) -> bool {
+        self.addresses.contains_key(&ip)
+    }
+
     pub(crate) fn has_spread(&self) -> bool {
         !self.groups.is_empty()
     }
@@ -240,6 +253,7 @@ impl Plan {
         let mut changes = Changes {
             joined: next_hops(&self.lan),
             ping_sources: self.ping_sources.clone(),
+            own_addresses: Some(self.lan.addresses.clone()),
             ..Changes::default()
         };
         self.groups.create_all(&mut changes);
@@ -248,6 +262,18 @@ impl Plan {
             changes.added.extend(address.elements(*ip, &self.lan));
         }
         changes
+    }
+
+    /// The networks over which this node passes packets.
+    pub(crate) fn networks_in_use(&self) -> BTreeSet<IpNet> {
+        let first_network = |ip: &IpAddr| self.lan.networks_for(*ip).next().copied();
+        self.addresses.keys().filter_map(first_network).collect()
+    }
+
+    /// Whether IPv4 packets may be passed over another link than the one on which their clients are.
+    pub(crate) fn passes_across_links(&self) -> bool {
+        let is_routed = |ip: &IpAddr| ip.is_ipv4() && self.lan.is_routed(*ip);
+        self.lan.links.len() > 1 && self.addresses.keys().any(is_routed)
     }
 
     /// The lowest and the highest address, which cover each family in use.
@@ -270,6 +296,9 @@ impl Address {
             })
         };
         let mut elements = BTreeSet::from([Element::Address(ip)]);
+        if self.route.owner.is_some() {
+            elements.insert(Element::Announced(ip));
+        }
         match self.trails {
             Trails::Owners(trail) => {
                 let present = Trail::of(trail.hops().filter(|hop| !is_absent(lan, *hop)));

@@ -50,11 +50,13 @@ fn update(me: u8, live: &[u8], route: &Route) -> Update {
         lan: Lan {
             me: name(me),
             links: [(LINK, vec!["10.0.0.0/24".parse().unwrap()])].into(),
+            addresses: Vec::new(),
             absent: BTreeSet::new(),
             peers: peers.map(|node| (name(*node), vec![ip(*node)])).collect(),
         },
         routes: [(ip(SERVICE), Some(route.clone()))].into(),
         samples: Vec::new(),
+        probe_peers: BTreeMap::new(),
         detours: None,
         pod_detours: None,
         ping_sources: None,

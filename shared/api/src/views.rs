@@ -127,7 +127,7 @@ pub struct SpeakerState {
     /// Cause and fix, if kube-proxy makes the node's kernel answer ARP for all IPs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub loose_arp: Option<String>,
-    /// What the health port of kube-proxy shows; absent with `--proxy-health-port=0`.
+    /// What kube-proxy's health port and the forwarder's probes show; absent with `--proxy-health-port=0`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub proxy: Option<ProxyHealth>,
 }

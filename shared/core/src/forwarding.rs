@@ -31,6 +31,8 @@ pub struct Update {
     pub routes: BTreeMap<IpAddr, Option<Route>>,
     /// A few ports with ready endpoints. Probes to them show whether the Service proxy uses netfilter.
     pub samples: Vec<ServicePort>,
+    /// The gossip addresses of the peers that answer probes for a source filter.
+    pub probe_peers: ProbePeers,
     /// The detours of external addresses, if they have changed.
     pub detours: Option<DetourPlan>,
     /// The detours for this node's pods, if they have changed.
@@ -41,6 +43,9 @@ pub struct Update {
 
 /// The only clients that may ping each address. Any client may ping the other addresses.
 pub type PingSources = BTreeMap<IpAddr, Vec<IpNet>>;
+
+/// Each peer's addresses on this node's networks, with the gossip port, which firewalls leave open.
+pub type ProbePeers = BTreeMap<NodeName, Vec<SocketAddr>>;
 
 /// Which addresses an update names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -58,11 +63,49 @@ pub enum Reply {
     Applied {
         /// The features whose rules do not apply, each with the cause and the fix.
         missing: BTreeMap<Feature, String>,
-        /// Whether a probe has shown that the Service proxy uses netfilter. Until then we only assume it.
-        has_seen_kube_proxy: bool,
+        kube_proxy: ProxyRules,
+        /// Whether the forwarder answers its peers' probes for a source filter.
+        answers_probes: bool,
+        /// The packets that the rules have counted since the previous reply.
+        packets: BTreeMap<Action, u64>,
     },
     /// The forwarder has just started, and needs every address.
     SendAll,
+}
+
+/// What probes have shown about kube-proxy's rules in netfilter.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ProxyRules {
+    /// No probe has reached an endpoint yet, so we only assume that the proxy uses netfilter.
+    Unseen,
+    Seen,
+    /// The rules have worked, and are gone.
+    Lost,
+}
+
+/// What a rule does to a client's packet.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Action {
+    /// The packet goes to another node.
+    Passed,
+    /// The packet is dropped, so that its connection waits for an absent node.
+    Held,
+    /// The packet begins a connection, which avoids an unreachable node.
+    Detoured,
+}
+
+impl Action {
+    pub const ALL: [Self; 3] = [Self::Passed, Self::Held, Self::Detoured];
+
+    /// The name of the counter in nftables, and its label in the metrics.
+    #[must_use]
+    pub const fn label(self) -> &'static str {
+        match self {
+            Self::Passed => "passed",
+            Self::Held => "held",
+            Self::Detoured => "detoured",
+        }
+    }
 }
 
 /// A part of forwarding. Each feature works without the other features.
@@ -79,6 +122,16 @@ pub enum Feature {
 
 impl Feature {
     pub const ALL: [Self; 3] = [Self::Forward, Self::Ping, Self::Detour];
+
+    /// The name in `/state` and in the metrics.
+    #[must_use]
+    pub const fn label(self) -> &'static str {
+        match self {
+            Self::Forward => "passing",
+            Self::Ping => "ping",
+            Self::Detour => "detour",
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -151,6 +204,8 @@ pub struct Lan {
     pub me: NodeName,
     /// The links on which this node receives packets from clients, by the kernel's index, each with its networks.
     pub links: BTreeMap<u32, Vec<IpNet>>,
+    /// This node's addresses on those networks.
+    pub addresses: Vec<IpAddr>,
     /// The other nodes to which packets may be passed, each with its addresses.
     pub peers: BTreeMap<NodeName, Vec<IpAddr>>,
     /// The addresses of the nodes that get no packets now, but may return with their connections.
@@ -172,17 +227,29 @@ impl Lan {
         self.links.values().flatten()
     }
 
-    /// How packets for `ip` reach a node: over the network of `ip`. The address of a routed pool is
-    /// on no network, and uses the first network of its family that both nodes are on.
+    /// Whether `ip` is on none of this node's networks, like the addresses of a routed pool.
+    #[must_use]
+    pub fn is_routed(&self, ip: IpAddr) -> bool {
+        !self.networks().any(|net| net.contains(&ip))
+    }
+
+    /// The networks over which packets for `ip` may be passed: its own, or for a routed address those of its
+    /// family.
+    pub fn networks_for(&self, ip: IpAddr) -> impl Iterator<Item = &IpNet> {
+        let is_routed = self.is_routed(ip);
+        self.networks().filter(move |net| {
+            net.contains(&ip) || (is_routed && net.addr().is_ipv4() == ip.is_ipv4())
+        })
+    }
+
+    /// How packets for `ip` reach a node: over the first suitable network that both nodes are on.
     #[must_use]
     pub fn hop(&self, ip: IpAddr, node: &str) -> Option<Hop> {
         if node == self.me {
             return Some(Hop::Here);
         }
         let addresses = self.peers.get(node)?;
-        let is_routed = !self.networks().any(|net| net.contains(&ip));
-        self.networks()
-            .filter(|net| net.contains(&ip) || (is_routed && net.addr().is_ipv4() == ip.is_ipv4()))
+        self.networks_for(ip)
             .find_map(|net| addresses.iter().find(|address| net.contains(*address)))
             .map(|address| Hop::Via(*address))
     }

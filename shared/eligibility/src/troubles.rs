@@ -15,6 +15,9 @@ pub const PLUGIN_DOWN_TAINT: &str = "node.cilium.io/agent-not-ready";
 
 /// How long a node in trouble keeps its IPs.
 const PATIENCE: Duration = Duration::from_secs(60);
+/// The same for a node that has lost kube-proxy's rules, and so serves no new connection. The other nodes need
+/// this long to notice that the same has happened to them.
+const PATIENCE_WITHOUT_RULES: Duration = Duration::from_secs(5);
 
 impl From<Trouble> for Ineligible {
     fn from(trouble: Trouble) -> Self {
@@ -52,6 +55,8 @@ impl Fitness {
 #[derive(Debug, Default)]
 pub struct Troubles {
     failing_proxies: BTreeSet<NodeName>,
+    /// The nodes that have lost kube-proxy's rules, each with our patience.
+    lost_rules: BTreeMap<NodeName, Duration>,
     /// Each node's fitness, and the end of our patience with it.
     nodes: BTreeMap<NodeName, (Fitness, Option<Instant>)>,
     is_stale: bool,
@@ -62,6 +67,19 @@ impl Troubles {
     pub fn set_failing_proxies(&mut self, nodes: BTreeSet<NodeName>) {
         self.is_stale |= nodes != self.failing_proxies;
         self.failing_proxies = nodes;
+    }
+
+    /// These nodes, of so many `live` ones, have lost kube-proxy's rules. If no node is left, all nodes become
+    /// unfit in the same moment, so that no address moves.
+    pub fn set_lost_rules(&mut self, nodes: BTreeSet<NodeName>, live: usize) {
+        let patience = if nodes.len() < live {
+            PATIENCE_WITHOUT_RULES
+        } else {
+            Duration::ZERO
+        };
+        let lost_rules = nodes.into_iter().map(|node| (node, patience)).collect();
+        self.is_stale |= lost_rules != self.lost_rules;
+        self.lost_rules = lost_rules;
     }
 
     /// Whether [`update`](Self::update) is needed although no Node has changed.
@@ -81,8 +99,9 @@ impl Troubles {
                 .then_some(Trouble::ProxyUnhealthy);
             let trouble = proxy.or(node.trouble)?;
             let until = self.nodes.get(name).and_then(|(_, until)| *until);
-            let until =
-                (trouble != Trouble::KubeletSilent).then(|| until.unwrap_or(now + PATIENCE));
+            let latest = now + *self.lost_rules.get(name).unwrap_or(&PATIENCE);
+            let until = (trouble != Trouble::KubeletSilent)
+                .then(|| until.map_or(latest, |until| until.min(latest)));
             let fitness = match until {
                 Some(until) if now >= until => Fitness::Unfit(trouble),
                 _ => Fitness::Troubled(trouble),
@@ -98,5 +117,54 @@ impl Troubles {
         self.nodes
             .get(node)
             .map_or(Fitness::Fit, |(fitness, _)| *fitness)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Each step has its second, and the nodes that have lost their rules. Returns the unfit nodes after each
+    /// step.
+    fn unfit<const N: usize>(steps: [(u64, &str); N]) -> [String; N] {
+        let node = |name: char| NodeView {
+            name: name.into(),
+            labels: [].into(),
+            taints: [].into(),
+            trouble: None,
+            shutting_down: false,
+        };
+        let nodes = "abc"
+            .chars()
+            .map(|name| (name.into(), node(name)))
+            .collect();
+        let mut troubles = Troubles::default();
+        let start = Instant::now();
+        steps.map(|(second, lost)| {
+            let now = start + Duration::from_secs(second);
+            let lost: BTreeSet<NodeName> = lost.chars().map(String::from).collect();
+            troubles.set_failing_proxies(lost.clone());
+            troubles.set_lost_rules(lost, 3);
+            if troubles.is_due(now) {
+                troubles.update(&nodes, now);
+            }
+            let is_unfit =
+                |name: &char| matches!(troubles.fitness(&name.to_string()), Fitness::Unfit(_));
+            "abc".chars().filter(is_unfit).collect()
+        })
+    }
+
+    #[test]
+    fn a_node_without_rules_is_unfit_after_five_seconds() {
+        assert_eq!(
+            unfit([(0, "a"), (4, "a"), (5, "a"), (6, "")]),
+            ["", "", "a", ""]
+        );
+    }
+
+    #[test]
+    fn nodes_that_all_lose_their_rules_become_unfit_together() {
+        let steps = [(0, "a"), (1, "ab"), (2, "abc"), (3, "ab")];
+        assert_eq!(unfit(steps), ["", "", "abc", "ab"]);
     }
 }

@@ -2,12 +2,13 @@
 
 mod report;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-use ferrolb_core::forwarding::Scope;
+use ferrolb_core::forwarding::{Action, ProxyRules, Reply, Scope};
 use ferrolb_core::key::NodeName;
+use ferrolb_core::proxy::ProxyHealth;
 use ipnet::IpNet;
 
 use crate::forwarding::Settings;
@@ -23,8 +24,8 @@ use crate::host::interfaces::Links;
 use crate::host::strict_arp::uses_ipvs;
 use crate::layer2::agent::AgentState;
 use crate::layer2::election::Touched;
-use crate::layer2::forwarder_key::{self, Forwarder};
-use crate::layer2::gossip_keys::KeyChange;
+use crate::layer2::forwarder_key::{self, ANSWERS_PROBES, Forwarder, PROXY_RULES_LOST, flag};
+use crate::layer2::gossip_keys::{self, KeyChange};
 use crate::layer2::liveness::silence::SilenceWatch;
 use crate::layer2::peers::Peers;
 
@@ -48,6 +49,9 @@ pub(super) struct Forwarding {
 struct Published {
     forwarder: Option<Forwarder>,
     detours: bool,
+    answers_probes: bool,
+    proxy: Option<ProxyHealth>,
+    has_lost_rules: bool,
 }
 
 struct Enabled {
@@ -60,6 +64,8 @@ struct Enabled {
     pauses: Pauses,
     /// The pauses that have broken connections since the last report.
     costly_pauses: Vec<Pause>,
+    /// The packets that the forwarder has counted since the last report.
+    packets: BTreeMap<Action, u64>,
     /// IPVS works with all rules except spread, and makes our probes of the proxy meaningless.
     uses_ipvs: bool,
 }
@@ -82,6 +88,7 @@ impl Forwarding {
                 ping: Ping::default(),
                 pauses: Pauses::default(),
                 costly_pauses: Vec::new(),
+                packets: BTreeMap::new(),
                 grace: settings.grace,
                 uses_ipvs: false,
             }),
@@ -129,6 +136,7 @@ impl Forwarding {
             ping,
             pauses,
             costly_pauses,
+            packets,
             uses_ipvs,
             ..
         }) = &mut self.enabled
@@ -140,6 +148,14 @@ impl Forwarding {
         let silent = unreachable(silence, state.peers);
         detours.update(members, silent, &self.endpoint_index, now);
         if let Some(reply) = exchange.take_reply(now) {
+            if let Reply::Applied {
+                packets: counted, ..
+            } = &reply
+            {
+                for (action, count) in counted {
+                    *packets.entry(*action).or_default() += count;
+                }
+            }
             health.replied(reply, now);
         }
         if touched.nodes && health.is_refused() {
@@ -177,14 +193,43 @@ impl Forwarding {
         }
     }
 
-    /// Our gossip keys, if they have changed.
-    pub(super) fn take_keys(&mut self, now: Instant) -> Option<Vec<KeyChange>> {
+    /// Our gossip keys, if they have changed. `health_port` is what kube-proxy says about itself.
+    pub(super) fn take_keys(
+        &mut self,
+        health_port: Option<ProxyHealth>,
+        now: Instant,
+    ) -> Option<Vec<KeyChange>> {
+        let enabled = self.enabled.as_ref();
         let current = Published {
             forwarder: self.status().key(),
-            detours: (self.enabled.as_ref()).is_some_and(|enabled| enabled.can_detour(now)),
+            detours: enabled.is_some_and(|enabled| enabled.can_detour(now)),
+            answers_probes: enabled.is_some_and(|enabled| enabled.health.answers_probes(now)),
+            proxy: self.proxy_health(health_port),
+            has_lost_rules: health_port.is_some() && self.has_lost_rules(),
         };
-        let has_changed = std::mem::replace(&mut self.published, current) != current;
-        has_changed.then(|| forwarder_key::keys(current.forwarder, current.detours).into())
+        if std::mem::replace(&mut self.published, current) == current {
+            return None;
+        }
+        let mut keys = Vec::from(forwarder_key::keys(current.forwarder, current.detours));
+        keys.push(flag(ANSWERS_PROBES, current.answers_probes));
+        keys.push(flag(PROXY_RULES_LOST, current.has_lost_rules));
+        keys.extend(current.proxy.map(gossip_keys::proxy));
+        Some(keys)
+    }
+
+    /// kube-proxy does not notice that its rules are gone. None while the check of kube-proxy is off.
+    pub(super) fn proxy_health(&self, health_port: Option<ProxyHealth>) -> Option<ProxyHealth> {
+        let health = health_port?;
+        Some(if self.has_lost_rules() {
+            ProxyHealth::Unhealthy
+        } else {
+            health
+        })
+    }
+
+    fn has_lost_rules(&self) -> bool {
+        let enabled = self.enabled.as_ref();
+        enabled.is_some_and(|enabled| enabled.health.kube_proxy() == ProxyRules::Lost)
     }
 
     /// For how long the marks of the `silent` nodes' pods may wait, because no client needs them.

@@ -8,12 +8,13 @@ use crate::gossip::View;
 use crate::host::interfaces::Links;
 use crate::k8s::Update;
 use crate::layer2::election::Touched;
+use crate::layer2::forwarder_key::PROXY_RULES_LOST;
 use crate::layer2::gossip_keys;
 use crate::layer2::io::responder::WireEvent;
 use crate::layer2::wire::frame::FrameKind;
 use crate::layer2::wire::hello::HelloForm;
 use crate::report::events;
-use ferrolb_core::proxy::{self, ProxyHealth};
+use ferrolb_core::proxy;
 
 impl Engine {
     /// The API server reported a change.
@@ -57,20 +58,15 @@ impl Engine {
     }
 
     pub(super) fn view_changed(&mut self, view: Arc<View>) {
-        let live = view.members.values().filter(|member| member.alive);
-        let proxies =
-            live.filter_map(|member| Some((&member.node, gossip_keys::read_proxy(&member.state)?)));
-        self.cluster
-            .policy
-            .troubles
-            .set_failing_proxies(proxy::failing(&proxies.collect()));
+        let live = || view.members.values().filter(|member| member.alive);
+        let proxies = live()
+            .filter_map(|member| Some((&member.node, gossip_keys::read_proxy(&member.state)?)));
+        let without_rules = live().filter(|member| member.state.contains_key(PROXY_RULES_LOST));
+        let without_rules = without_rules.map(|member| member.node.clone()).collect();
+        let troubles = &mut self.cluster.policy.troubles;
+        troubles.set_failing_proxies(proxy::failing(&proxies.collect()));
+        troubles.set_lost_rules(without_rules, live().count());
         self.agent.view_changed(view);
-    }
-
-    /// The health of this node's kube-proxy changed. It takes effect with the next view.
-    pub(super) async fn proxy_changed(&mut self, health: ProxyHealth) {
-        self.proxy = Some(health);
-        self.gossip.publish(vec![gossip_keys::proxy(health)]).await;
     }
 
     /// The kernel reported other links.

@@ -72,7 +72,7 @@ pub struct Engine {
     reporter: Reporter,
     guards: Guards,
     checkpoint: Checkpointer,
-    /// The health of this node's kube-proxy, once it is known.
+    /// What the health port of this node's kube-proxy shows, once that is known.
     proxy: Option<ProxyHealth>,
     /// Until when the responder may answer, as far as this clock shows.
     renewed_until: Instant,
@@ -164,7 +164,7 @@ impl Engine {
                 more.take(BATCH).for_each(|update| self.updated(update));
             }
             Some(answer) = inputs.port_answers.recv() => self.agent.port_answered(&answer),
-            Some(health) = inputs.proxy.recv() => self.proxy_changed(health).await,
+            Some(health) = inputs.proxy.recv() => self.proxy = Some(health),
             Some(request) = inputs.state_requests.recv() => self.state_requested(request),
             () = tokio::time::sleep_until(deadline) => {}
         }
@@ -187,7 +187,7 @@ impl Engine {
     /// One turn of the agent; reports to the cluster last.
     async fn turn(&mut self, now: Instant) {
         // Before the agent can settle: peers must not see a restarted speaker without these keys.
-        if let Some(keys) = self.forwarding.take_keys(now) {
+        if let Some(keys) = self.forwarding.take_keys(self.proxy, now) {
             self.gossip.publish(keys).await;
         }
         self.sync_cluster(now);

@@ -109,7 +109,7 @@ impl Engine {
             ips,
             held: held.chain([own]).collect(),
             loose_arp: loose.map(|cause| cause.to_string()),
-            proxy: self.proxy,
+            proxy: self.forwarding.proxy_health(self.proxy),
         }
     }
 

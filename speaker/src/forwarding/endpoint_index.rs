@@ -154,17 +154,33 @@ impl EndpointIndex {
         ports_on(service, service.ips.iter().filter(is_ours))
     }
 
-    /// A few ports that kube-proxy must translate for a client on this node.
+    /// A few ports that kube-proxy must translate for a client on this node. The API server's ClusterIP is
+    /// never new or without endpoints, so it tells those cases from a loss of all rules.
     pub(crate) fn samples(&self) -> Vec<ServicePort> {
         let open = self
             .services()
             .filter(|service| service.source_ranges.is_empty());
-        let samples = open.take(SAMPLE_SEARCH).filter_map(|service| {
-            let (sample, port) = self.ports(service).next()?;
-            let mut all = endpoints(self.named_after(&service.key), sample, &port.name);
-            all.any(|(_, backend)| backend.is_ready).then_some(sample)
+        let external = open
+            .take(SAMPLE_SEARCH)
+            .filter_map(|service| self.first_if_ready(service, self.ports(service)));
+        let api_server = self
+            .other_services
+            .get(&ObjectKey::new("default", "kubernetes"));
+        let api_server = api_server.and_then(|service| {
+            self.first_if_ready(service, ports_on(service, service.cluster_ips.iter()))
         });
-        samples.take(SAMPLES).collect()
+        external.take(SAMPLES).chain(api_server).collect()
+    }
+
+    /// The first of a Service's ports, if that port has a ready endpoint.
+    fn first_if_ready<'a>(
+        &self,
+        service: &Frontend,
+        mut ports: impl Iterator<Item = (ServicePort, &'a Port)>,
+    ) -> Option<ServicePort> {
+        let (sample, port) = ports.next()?;
+        let mut all = endpoints(self.named_after(&service.key), sample, &port.name);
+        all.any(|(_, backend)| backend.is_ready).then_some(sample)
     }
 
     /// The slices of a Service whose names begin with its name, as the names from Kubernetes do.

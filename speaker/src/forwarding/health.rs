@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use ferrolb_core::forwarding::{Feature, Reply};
+use ferrolb_core::forwarding::{Feature, ProxyRules, Reply};
 
 use crate::layer2::forwarder_key::Forwarder;
 
@@ -10,6 +10,12 @@ use crate::layer2::forwarder_key::Forwarder;
 const SILENCE: Duration = Duration::from_secs(3);
 /// The lease when `--restart-limit-seconds` is shorter.
 const SHORTEST_LEASE: Duration = Duration::from_secs(15);
+
+/// For how long after the last update the rules are certainly active. The forwarder renews its lease only now
+/// and then.
+pub(super) fn sure_part(lease: Duration) -> Duration {
+    lease * 4 / 5
+}
 
 /// What this node does about forwarding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -78,7 +84,7 @@ impl Health {
             }
             Reply::Applied { .. } if self.is_responsive(now) => Status::Active,
             // The peers must stop using this node before its lease ends.
-            _ if now < self.replied + self.lease * 4 / 5 => Status::Waiting,
+            _ if now < self.replied + sure_part(self.lease) => Status::Waiting,
             _ => Status::Failed(NO_ANSWER),
         }
     }
@@ -96,14 +102,27 @@ impl Health {
 
     /// Whether a detour is known to take effect.
     pub(crate) fn can_detour(&self, now: Instant) -> bool {
-        let has_seen_kube_proxy = matches!(
-            self.reply,
-            Reply::Applied {
-                has_seen_kube_proxy: true,
-                ..
-            }
-        );
-        has_seen_kube_proxy && self.features(now).contains(&Feature::Detour)
+        self.kube_proxy() == ProxyRules::Seen && self.features(now).contains(&Feature::Detour)
+    }
+
+    /// What the forwarder last knew about kube-proxy's rules.
+    pub(crate) const fn kube_proxy(&self) -> ProxyRules {
+        match self.reply {
+            Reply::Applied { kube_proxy, .. } => kube_proxy,
+            Reply::SendAll => ProxyRules::Unseen,
+        }
+    }
+
+    /// Whether the peers may send their probes for a source filter to this node.
+    pub(crate) fn answers_probes(&self, now: Instant) -> bool {
+        self.is_responsive(now)
+            && matches!(
+                self.reply,
+                Reply::Applied {
+                    answers_probes: true,
+                    ..
+                }
+            )
     }
 
     /// Whether the forwarder replies, but the node's kernel, firewall or proxy keeps it from passing packets.
@@ -116,10 +135,10 @@ impl Health {
         now < self.replied + SILENCE
     }
 
-    /// The cause and the fix for the first feature that the forwarder lacks.
+    /// The cause and the fix for the last feature that the forwarder lacks.
     pub(crate) fn problem(&self) -> Option<&str> {
         match &self.reply {
-            Reply::Applied { missing, .. } => missing.values().next().map(String::as_str),
+            Reply::Applied { missing, .. } => missing.values().next_back().map(String::as_str),
             Reply::SendAll => None,
         }
     }

@@ -1,17 +1,18 @@
 //! The peers to which this node may pass packets. Pure.
 
 use std::collections::BTreeMap;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::time::{Duration, Instant};
 
-use ferrolb_core::forwarding::Lan;
+use ferrolb_core::forwarding::{Lan, ProbePeers};
 use ferrolb_core::key::NodeName;
 use ipnet::IpNet;
 
-use super::presence::{Evidence, Presence, Speaker};
+use super::health::sure_part;
+use super::presence::{Evidence, Limits, Presence, Speaker};
 use crate::layer2::agent::AgentState;
 use crate::layer2::election::Reachability;
-use crate::layer2::forwarder_key::Forwarder;
+use crate::layer2::forwarder_key::{ANSWERS_PROBES, Forwarder};
 use crate::layer2::gossip_keys::{self, Stage};
 use crate::layer2::links::LanLink;
 use crate::layer2::liveness::silence::SilenceWatch;
@@ -41,9 +42,22 @@ impl Members {
     }
 
     /// A link that is down keeps its rules, because the node needs them in the moment of its return.
-    pub(super) fn update(&mut self, state: &AgentState<'_>, silence: &SilenceWatch, now: Instant) {
-        let own_links = state.links.iter().chain(state.held_down.iter());
-        self.lan.links = own_links.map(|link| (link.index, networks(link))).collect();
+    pub(super) fn update(
+        &mut self,
+        state: &AgentState<'_>,
+        silence: &SilenceWatch,
+        lease: Duration,
+        now: Instant,
+    ) {
+        let own_links = || state.links.iter().chain(state.held_down.iter());
+        self.lan.links = own_links()
+            .map(|link| (link.index, networks(link)))
+            .collect();
+        self.lan.addresses = by_stability(own_links()).collect();
+        let limits = Limits {
+            grace: self.grace,
+            lease: sure_part(lease),
+        };
         let former = std::mem::take(&mut self.lan.peers);
         self.lan.absent.clear();
         let mut presences = BTreeMap::new();
@@ -51,7 +65,7 @@ impl Members {
             let Some(evidence) = evidence(state, silence, node) else {
                 continue;
             };
-            let presence = self.next_presence(node, evidence, now);
+            let presence = self.next_presence(node, evidence, limits, now);
             let addresses = addresses(state, &self.lan, node, &peer.links);
             let mut known = former.get(node).into_iter().flatten();
             // A peer that still gossips over another network can lose the carrier of one link.
@@ -70,6 +84,20 @@ impl Members {
             presences.extend(presence.map(|presence| (node.clone(), presence)));
         }
         self.presences = Some(presences);
+    }
+
+    /// The live peers that answer probes for a source filter, whether they pass packets or not.
+    pub(super) fn probe_peers(&self, state: &AgentState<'_>) -> ProbePeers {
+        let members = state.peers.view().members.iter();
+        let answering = members.filter(|(node, member)| {
+            member.state.contains_key(ANSWERS_PROBES) && is_live(state, node)
+        });
+        let peers = answering.filter_map(|(node, member)| {
+            let addresses = addresses(state, &self.lan, node, &state.peers.get(node)?.links);
+            let with_port = |ip| SocketAddr::new(ip, member.addr.port());
+            Some((node.clone(), addresses.into_iter().map(with_port).collect()))
+        });
+        peers.filter(|(node, _)| *node != self.lan.me).collect()
     }
 
     /// For how long unknown connections must still wait.
@@ -98,7 +126,13 @@ impl Members {
         self.presences.as_ref()?.get(node).copied()
     }
 
-    fn next_presence(&mut self, node: &str, evidence: Evidence, now: Instant) -> Option<Presence> {
+    fn next_presence(
+        &mut self,
+        node: &str,
+        evidence: Evidence,
+        limits: Limits,
+        now: Instant,
+    ) -> Option<Presence> {
         let Some(known) = self.presence(node) else {
             return match (&self.presences, evidence.speaker) {
                 // The previous speaker on this node has used the peer already.
@@ -106,7 +140,7 @@ impl Members {
                 _ => Presence::of_new(evidence, now),
             };
         };
-        let (next, hold) = known.next(evidence, self.grace, now);
+        let (next, hold) = known.next(evidence, limits, now);
         self.hold_ends = self.hold_ends.max(Some(now + hold));
         next
     }
@@ -150,19 +184,25 @@ pub(super) fn is_live(state: &AgentState<'_>, node: &str) -> bool {
     }
 }
 
-/// A peer's addresses on the links where it replies. Host addresses come last, since they often float
-/// between nodes.
+/// A peer's addresses on the links where it replies.
 fn addresses(state: &AgentState<'_>, lan: &Lan, node: &str, links: &[LanLink]) -> Vec<IpAddr> {
     let failed = state.lan.failed_on.get(node);
     let works = |link: &u32| failed.is_none_or(|failed| !failed.contains(link));
     let near = lan.links.iter().filter(|(link, _)| works(link));
     let near: Vec<&IpNet> = near.flat_map(|(_, networks)| networks).collect();
-    let mut all: Vec<&IpNet> = links.iter().flat_map(|link| &link.subnets).collect();
-    all.sort_by_key(|net| net.prefix_len());
-    all.into_iter()
-        .map(IpNet::addr)
+    by_stability(links.iter())
         .filter(|address| near.iter().any(|net| net.contains(address)))
         .collect()
+}
+
+/// The addresses of these links. Host addresses come last, since they often float between nodes.
+fn by_stability<'a>(links: impl Iterator<Item = &'a LanLink>) -> impl Iterator<Item = IpAddr> {
+    let mut all: Vec<IpNet> = links
+        .flat_map(|link| link.subnets.iter().copied())
+        .filter(is_network)
+        .collect();
+    all.sort_by_key(IpNet::prefix_len);
+    all.into_iter().map(|net| net.addr())
 }
 
 fn networks(link: &LanLink) -> Vec<IpNet> {

@@ -35,6 +35,15 @@ pub(super) struct Evidence {
     pub(super) kernel: KernelSign,
 }
 
+/// For how long a peer keeps its part.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Limits {
+    pub(super) grace: Duration,
+    /// For how long a node's rules are sure to outlive its speaker. After that, the node would reset the
+    /// connections whose packets it should pass on.
+    pub(super) lease: Duration,
+}
+
 /// A peer's part in forwarding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Presence {
@@ -65,7 +74,7 @@ impl Presence {
     pub(super) fn next(
         self,
         evidence: Evidence,
-        grace: Duration,
+        Limits { grace, lease }: Limits,
         now: Instant,
     ) -> (Option<Self>, Duration) {
         use Speaker::{Down, Stopped, Up};
@@ -87,6 +96,7 @@ impl Presence {
             (Self::Suspect(since), _) => match evidence.kernel {
                 KernelSign::Silent => (absent(since + grace), Duration::ZERO),
                 KernelSign::Unprobed if now >= since + grace => (absent(now), Duration::ZERO),
+                KernelSign::MayReply if now >= since + lease => (absent(now), Duration::ZERO),
                 KernelSign::Unprobed | KernelSign::MayReply => (self, Duration::ZERO),
             },
             // A rebooted node knows no connection, and would cut the trails that pass it.
@@ -115,6 +125,10 @@ mod tests {
     /// with the seconds for which that step holds unknown connections.
     fn states(grace: u64, steps: &[(u64, Speaker, u64, KernelSign)]) -> String {
         let start = Instant::now();
+        let limits = Limits {
+            grace: Duration::from_secs(grace),
+            lease: Duration::from_secs(240),
+        };
         let mut presence = Some(Presence::Present(start));
         let states = steps.iter().map(|&(second, speaker, generation, kernel)| {
             let now = start + Duration::from_secs(second);
@@ -125,7 +139,7 @@ mod tests {
             };
             let hold;
             (presence, hold) = match presence {
-                Some(known) => known.next(evidence, Duration::from_secs(grace), now),
+                Some(known) => known.next(evidence, limits, now),
                 None => (Presence::of_new(evidence, now), Duration::ZERO),
             };
             let name = presence.map_or("None".to_owned(), |state| format!("{state:?}"));
@@ -175,6 +189,18 @@ mod tests {
             (61, UP, 2, Unprobed),
         ];
         assert_eq!(states(5, &steps), "Suspect 5, Suspect 0, Present 4");
+    }
+
+    #[test]
+    fn a_node_without_a_speaker_gets_no_packets_once_its_rules_may_have_expired() {
+        for speaker in [Down, Stopped] {
+            let steps = [0, 239, 240, 600].map(|second| (second, speaker, 1, MayReply));
+            let states = states(5, &steps);
+            assert!(
+                states.ends_with("Suspect 0, Absent 0, Absent 0"),
+                "{states}"
+            );
+        }
     }
 
     #[test]

@@ -48,7 +48,7 @@ impl Routes {
         silence: &SilenceWatch,
         now: Instant,
     ) -> Update {
-        self.members.update(state, silence, now);
+        self.members.update(state, silence, lease, now);
         let mut ips = std::mem::take(&mut self.unsent).ips;
         if scope == Scope::All {
             ips.extend(state.candidates.desired().keys());
@@ -81,6 +81,7 @@ impl Routes {
                 .map(|ip| (ip, self.route(ip, state)))
                 .collect(),
             samples: Vec::new(),
+            probe_peers: self.members.probe_peers(state),
             detours: None,
             pod_detours: None,
             ping_sources: None,

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use clap::Parser;
-use ferrolb_core::forwarding::{Feature, Reply, Scope, SpreadBy, Update};
+use ferrolb_core::forwarding::{Feature, ProxyRules, Reply, Scope, SpreadBy, Update};
 use ferrolb_core::mac::Mac;
 
 use super::detours::all_peers_detour;
@@ -41,7 +41,9 @@ fn link(host: u8) -> LanLink {
 fn applied<const N: usize>(missing: [(Feature, String); N]) -> Reply {
     Reply::Applied {
         missing: missing.into(),
-        has_seen_kube_proxy: false,
+        kube_proxy: ProxyRules::Unseen,
+        answers_probes: true,
+        packets: [].into(),
     }
 }
 

@@ -7,14 +7,22 @@ pub const KEY: &str = "forwarder";
 /// The key that a node has while it can send new connections around a silent node.
 pub const DETOURS: &str = "detours";
 
-/// Both keys of this node; a key without a value is deleted.
+/// The key that a node has while it answers probes for a source filter.
+pub const ANSWERS_PROBES: &str = "answers-probes";
+/// The key that a node has while kube-proxy's rules are gone.
+pub const PROXY_RULES_LOST: &str = "proxy-rules-lost";
+
+/// A key that a node either has or lacks.
+#[must_use]
+pub fn flag(key: &str, is_set: bool) -> (String, Option<String>) {
+    (key.to_owned(), is_set.then(|| "1".to_owned()))
+}
+
+/// The keys `forwarder` and `detours`; a key without a value is deleted.
 #[must_use]
 pub fn keys(forwarder: Option<Forwarder>, detours: bool) -> [(String, Option<String>); 2] {
-    let values = [
-        (KEY, forwarder.map(Forwarder::label)),
-        (DETOURS, detours.then_some("1")),
-    ];
-    values.map(|(key, value)| (key.to_owned(), value.map(str::to_owned)))
+    let state = forwarder.map(|state| state.label().to_owned());
+    [(KEY.to_owned(), state), flag(DETOURS, detours)]
 }
 
 /// The state of a node's forwarder.

@@ -24,6 +24,8 @@
 //! | `proxy` | `healthy`, `unhealthy` or `absent`: its kube-proxy; no key if it does not check |
 //! | `forwarder` | `starting` or `ready`; no key if it does not forward (`forwarder_key.rs`) |
 //! | `detours` | `1` while it can send new connections around a silent node |
+//! | `answers-probes` | `1` while its forwarder answers probes for a source filter |
+//! | `proxy-rules-lost` | `1` while kube-proxy's rules are gone; `proxy` is then `unhealthy` |
 //! | `sealing-keys` | ids of the keys it may seal with, comma-separated (`gossip/held_keys.rs`) |
 
 use std::collections::{BTreeMap, BTreeSet};

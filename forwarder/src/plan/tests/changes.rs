@@ -36,7 +36,9 @@ fn a_kernel_that_cannot_pass_packets_gets_only_the_addresses() {
     assert_eq!(
         changes,
         Changes {
-            added: vec![Element::Address(ip(SERVICE))],
+            added: [Element::Address, Element::Announced]
+                .map(|element| element(ip(SERVICE)))
+                .into(),
             ..Changes::default()
         }
     );

@@ -1,7 +1,7 @@
 //! What users see of forwarding: `/state`, metrics and Events.
 //!
 //! Forwarding is a default, so a node that cannot forward is no fault. It becomes one when a Service asks for
-//! spread, or when the forwarder does not answer.
+//! spread, when the forwarder does not answer, or when kube-proxy's rules are gone.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -100,6 +100,10 @@ impl Forwarding {
         let metrics = &sources.metrics.forwarding;
         metrics.set(status == Status::Active, &self.serving, &serving);
         metrics.set_detours(self.detours().len());
+        if let Some(enabled) = &mut self.enabled {
+            metrics.set_abilities(&enabled.health.features(now));
+            metrics.add_packets(&std::mem::take(&mut enabled.packets));
+        }
         self.serving = serving;
         for (subject, problem) in self.warnings.update(problems, now) {
             self.warn(&subject, &problem, sources, reporter);
@@ -175,14 +179,22 @@ impl Forwarding {
 
     /// Why this node lacks any feature.
     fn problem(&self) -> Option<&str> {
-        let other = || self.enabled.as_ref()?.health.problem();
-        self.status().problem().or_else(other)
+        let other = self
+            .enabled
+            .as_ref()
+            .and_then(|enabled| enabled.health.problem());
+        if self.has_lost_rules() {
+            return other;
+        }
+        self.status().problem().or(other)
     }
 
     /// Whether the user should act on a problem.
     fn is_needed(&self) -> bool {
         let is_silent = |enabled: &Enabled| !enabled.health.is_responsive(Instant::now());
-        !self.annotated.is_empty() || self.enabled.as_ref().is_some_and(is_silent)
+        !self.annotated.is_empty()
+            || self.has_lost_rules()
+            || self.enabled.as_ref().is_some_and(is_silent)
     }
 
     /// The detours that the kernel has.

@@ -318,15 +318,20 @@ fn a_speaker_without_the_api_server_leaves_the_detours_of_its_predecessor() {
 
 #[test]
 fn a_sample_has_a_ready_endpoint_and_admits_this_node() {
-    let mut services = ["closed", "idle", "web"].map(service);
+    let mut services = ["closed", "idle", "web", "kubernetes"].map(service);
     services[0]["spec"]["loadBalancerSourceRanges"] = json!(["10.0.0.0/8"]);
     services[2]["spec"]["ports"][0]["port"] = json!(443);
-    let slices = [
+    services[3]["metadata"]["namespace"] = json!("default");
+    services[3]["spec"]["type"] = json!("ClusterIP");
+    services[3]["spec"]["clusterIPs"] = json!(["10.96.0.1"]);
+    let mut slices = [
         slice("closed-1", "a"),
         slice("idle-1", "A"),
         slice("web-1", "b"),
+        slice("kubernetes", "c"),
     ];
+    slices[3]["metadata"]["namespace"] = json!("default");
     let samples = Node::new(&services, &slices).endpoint_index.samples();
-    let ports = samples.iter().map(|sample| sample.address.port());
-    assert_eq!(Vec::from_iter(ports), [443]);
+    let addresses = samples.iter().map(|sample| sample.address.to_string());
+    assert_eq!(Vec::from_iter(addresses), ["192.0.2.1:443", "10.96.0.1:80"]);
 }

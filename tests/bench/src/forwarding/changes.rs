@@ -53,11 +53,13 @@ pub(super) fn update(
         lan: Lan {
             me: plan::node_name(1),
             links: [(1, vec!["10.0.0.0/8".parse()?])].into(),
+            addresses: vec![[10, 0, 0, 1].into()],
             peers: peers.collect(),
             absent: [].into(),
         },
         routes: routes.into_iter().collect(),
         samples: Vec::new(),
+        probe_peers: [].into(),
         detours: None,
         pod_detours: None,
         ping_sources: None,

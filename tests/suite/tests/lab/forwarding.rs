@@ -3,10 +3,13 @@
 pub(crate) mod detour;
 mod documented;
 pub(crate) mod faults;
+mod flows;
 pub(crate) mod keep;
 pub(crate) mod pauses;
 pub(crate) mod pods;
 pub(crate) mod released;
+mod reload;
+mod source_filter;
 pub(crate) mod spread;
 
 use std::io::Write;
@@ -35,6 +38,31 @@ pub(crate) const TESTS: &[Test] = &[
     in_own_lab("iptables", both_policies, iptables),
     in_own_lab("bridge", policy_local, layouts::bridged),
     in_own_lab("fails_safe", faults::all, Options::default),
+    in_own_lab(
+        "source_filter",
+        source_filter::resets_and_recovers,
+        pauses::nodes::<3>,
+    ),
+    in_own_lab(
+        "firewall_reload",
+        reload::moves_the_addresses,
+        pauses::nodes::<3>,
+    ),
+    in_own_lab(
+        "reused_port_replaced_pod",
+        flows::a_reused_port_reaches_a_replaced_pod,
+        pauses::nodes::<3>,
+    ),
+    in_own_lab(
+        "reused_port_move_back",
+        flows::a_reused_port_survives_a_move_back,
+        pauses::nodes::<3>,
+    ),
+    in_own_lab(
+        "udp_sessions",
+        flows::a_pause_moves_no_udp_session,
+        pauses::nodes::<3>,
+    ),
     in_own_lab("detour", detour::all_kinds, Options::default),
     in_own_lab("detour_iptables", detour::all_kinds, iptables),
     in_own_lab(

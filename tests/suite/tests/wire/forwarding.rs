@@ -1,5 +1,6 @@
 //! The forwarder's tables in a real kernel. The namespace of the speaker is the node.
 
+pub(crate) mod checks;
 pub(crate) mod flows;
 
 use std::collections::BTreeMap;
@@ -47,6 +48,7 @@ fn update() -> Update {
             me: "a".to_owned(),
             // The index of `eth0` depends on the kernel's tunnel devices.
             links: (1..9).map(|link| (link, networks.into())).collect(),
+            addresses: addresses(10).map(|text| ip(&text)).into(),
             absent: [].into(),
             peers: [peer("b", 20), peer("c", 30)].into(),
         },
@@ -54,6 +56,7 @@ fn update() -> Update {
             .map(|(address, spread)| (ip(address), Some(route(spread))))
             .into(),
         samples: Vec::new(),
+        probe_peers: [].into(),
         detours: Some(DetourPlan::default()),
         pod_detours: Some(DetourPlan::default()),
         ping_sources: Some([].into()),
@@ -236,40 +239,6 @@ pub(crate) fn ping_is_answered_only_within_the_source_ranges() {
     }
 }
 
-/// An eBPF proxy changes the destination in the socket; a rule before ours has the same effect.
-pub(crate) fn only_a_proxy_in_netfilter_lets_a_node_forward() {
-    for (sample, family, pod) in [
-        (port(SPREAD[0], Protocol::Tcp), "ip", "192.0.2.20"),
-        (port(SPREAD[1], Protocol::Udp), "ip6", "2001:db8::20"),
-    ] {
-        let chain = |name, kind, priority, action| {
-            format!(
-                "table {family} {name} {{ chain out {{ type {kind} hook output priority {priority}
-                {family} daddr {} {action} {pod}; }}; }}\n",
-                sample.address.ip()
-            )
-        };
-        let kube_proxy = chain("kube-proxy", "nat", -100, "dnat to".to_owned());
-        let ebpf = chain("ebpf", "filter", -400, format!("{family} daddr set"));
-        for (rules, cause) in [
-            (kube_proxy.clone(), None),
-            (kube_proxy + &ebpf, Some("an eBPF proxy")),
-            (String::new(), Some("no netfilter rule")),
-        ] {
-            let (lan, mut update) = (Lan::new(), update());
-            (update.samples, update.detours) = (vec![sample], Some(detours()));
-            nft(&lan, &rules);
-            let missing = apply(&lan, &update, 6);
-            let is_named = |text: &&String| cause.is_some_and(|cause| text.starts_with(cause));
-            let expected = cause.map_or(0, |_| Feature::ALL.len());
-            let named = missing.values().filter(is_named).count();
-            assert_eq!((named, missing.len()), (expected, expected), "{missing:?}");
-            let is_active = nft(&lan, "list ruleset\n").contains("timeout 5m");
-            assert_eq!(is_active, cause.is_none());
-        }
-    }
-}
-
 /// Without its rules the forwarder sees no probe, just as beside an eBPF proxy.
 pub(crate) fn flushed_rules_are_written_again() {
     let (lan, mut update) = (Lan::new(), update());
@@ -304,15 +273,15 @@ fn refuse_trials(lan: &Lan, trials: &[&str]) -> Child {
 pub(crate) fn each_feature_works_without_the_others() {
     for (feature, trials, statement) in [
         (Feature::Forward, &["passing", "tee"][..], " dup to "),
-        (Feature::Ping, &["ping"], "redirect"),
-        (Feature::Detour, &["detour"], " dnat to "),
+        (Feature::Ping, &["ping"], "echo-request"),
+        (Feature::Detour, &["detour"], "\"detoured\" meta mark"),
     ] {
         let (lan, mut update) = (Lan::new(), update());
         update.detours = Some(detours());
         let mut owner = refuse_trials(&lan, trials);
         assert!(apply(&lan, &update, 1).keys().eq([&feature]));
         let rules = nft(&lan, "list ruleset\n");
-        for other in [" dup to ", "redirect", " dnat to "] {
+        for other in [" dup to ", "echo-request", "\"detoured\" meta mark"] {
             assert_eq!(rules.contains(other), other != statement, "{rules}");
         }
         owner.wait().unwrap();

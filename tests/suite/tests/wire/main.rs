@@ -26,7 +26,7 @@ use libtest_mimic::{Arguments, Failed, Trial};
 /// A test; it panics if it does not hold.
 type Test = fn();
 
-const TESTS: [(&str, Test); 52] = [
+const TESTS: [(&str, Test); 57] = [
     (
         "answers_arping_only_for_owned_ips",
         answering::answers_arping_only_for_owned_ips,
@@ -206,7 +206,27 @@ const TESTS: [(&str, Test); 52] = [
     ),
     (
         "only_a_proxy_in_netfilter_lets_a_node_forward",
-        forwarding::only_a_proxy_in_netfilter_lets_a_node_forward,
+        forwarding::checks::only_a_proxy_in_netfilter_lets_a_node_forward,
+    ),
+    (
+        "lost_rules_are_reported_and_leave_no_flow_without_an_endpoint",
+        forwarding::checks::lost_rules_are_reported_and_leave_no_flow_without_an_endpoint,
+    ),
+    (
+        "a_source_filter_stops_only_the_node_behind_it",
+        forwarding::checks::a_source_filter_stops_only_the_node_behind_it,
+    ),
+    (
+        "a_strict_reverse_path_filter_stops_passing_across_links",
+        forwarding::checks::a_strict_reverse_path_filter_stops_passing_across_links,
+    ),
+    (
+        "ping_is_answered_on_a_link_without_an_address_and_on_the_node",
+        forwarding::checks::ping_is_answered_on_a_link_without_an_address_and_on_the_node,
+    ),
+    (
+        "a_flow_without_an_endpoint_is_passed_and_counted",
+        forwarding::checks::a_flow_without_an_endpoint_is_passed_and_counted,
     ),
     (
         "each_feature_works_without_the_others",

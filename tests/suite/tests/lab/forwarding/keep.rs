@@ -3,7 +3,8 @@
 use std::net::IpAddr;
 
 use ferrolb_lab::forwarding::{self, exclude, expect_owner};
-use ferrolb_lab::observe;
+use ferrolb_lab::pod::Pod;
+use ferrolb_lab::{netns, observe, run};
 use serde_json::{Value, json};
 
 use super::documented::rules_are_documented;
@@ -23,7 +24,19 @@ pub(crate) fn one_move(fixture: &Fixture) -> Result<(), Failure> {
         have_left(fixture, &ips, owner)
     })?;
     exclude(lab, owner, false)?;
+    ping_is_answered_on_all_nodes(fixture, ips[0])?;
     tables_can_be_read(fixture)
+}
+
+/// The owner and its pods get the same answer as the other nodes and their pods.
+fn ping_is_answered_on_all_nodes(fixture: &Fixture, ip: IpAddr) -> Result<(), Failure> {
+    let command = format!("ping -nc1 -W2 {ip}");
+    fixture.on_nodes(&command)?;
+    for node in ALL {
+        let pod = Pod::find(&fixture.lab, NAMESPACE, "app.kubernetes.io/name=echo", node)?;
+        run::output(&mut netns::exec(&pod.network, command.split(' ')))?;
+    }
+    Ok(())
 }
 
 /// `nft` can print the tables and restore them from its output, and the book has the same rules.
@@ -138,7 +151,7 @@ fn rolling_update(fixture: &Fixture) -> Result<(), Failure> {
 }
 
 /// Waits until other nodes own the addresses, and the client sends to those nodes.
-fn have_left(fixture: &Fixture, ips: &[IpAddr], former: u8) -> Result<(), Failure> {
+pub(super) fn have_left(fixture: &Fixture, ips: &[IpAddr], former: u8) -> Result<(), Failure> {
     let mac = ferrolb_lab::plan::Network::Lan.mac(ferrolb_lab::plan::node_host(former));
     for ip in ips {
         expect_owner(&fixture.lab, *ip, |node| node != former)?;

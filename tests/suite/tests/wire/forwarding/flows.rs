@@ -2,7 +2,7 @@
 
 use super::*;
 
-fn conntrack(lan: &Lan, words: &str) -> String {
+pub(super) fn conntrack(lan: &Lan, words: &str) -> String {
     let mut command = netns::exec(&lan.speaker(), ["conntrack"]);
     run::output(command.args(words.split_whitespace())).unwrap()
 }

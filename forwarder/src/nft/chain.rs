@@ -1,0 +1,26 @@
+//! A chain with its rules. Pure.
+
+use netlink_packet_netfilter::nftables::InetHookNumber;
+
+use super::expressions::Rule;
+
+/// The type, hook and priority of a base chain.
+type Hook = (&'static str, InetHookNumber, i32);
+
+pub(super) struct Chain {
+    pub(super) name: String,
+    pub(super) hook: Option<Hook>,
+    pub(super) rules: Vec<Rule>,
+}
+
+impl Chain {
+    pub(super) const fn regular(name: String, rules: Vec<Rule>) -> Self {
+        let hook = None;
+        Self { name, hook, rules }
+    }
+
+    pub(super) fn base(name: &str, hook: Hook, rules: Vec<Rule>) -> Self {
+        let (name, hook) = (name.to_owned(), Some(hook));
+        Self { name, hook, rules }
+    }
+}

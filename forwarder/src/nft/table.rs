@@ -1,0 +1,41 @@
+//! Our tables. Pure.
+
+use ferrolb_core::forwarding::{Action, Feature};
+
+use super::copier::Copier;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Table {
+    Main,
+    Detour,
+    PodDetour,
+    /// Exists while the connections to former substitutes are deleted.
+    Ending,
+    /// Exists only within a transaction.
+    Trial(Feature, Copier),
+}
+
+impl Table {
+    pub(super) fn name(self) -> String {
+        let name = match self {
+            Self::Main => "ferrolb",
+            Self::Detour => "ferrolb-detour",
+            Self::Ending => "ferrolb-ending",
+            Self::PodDetour => "ferrolb-detour-pods",
+            Self::Trial(Feature::Forward, Copier::Dup) => "ferrolb-trial-passing",
+            Self::Trial(Feature::Forward, Copier::Tee) => "ferrolb-trial-tee",
+            Self::Trial(Feature::Ping, _) => "ferrolb-trial-ping",
+            Self::Trial(Feature::Detour, _) => "ferrolb-trial-detour",
+        };
+        name.to_owned()
+    }
+
+    /// The table's counters.
+    pub(super) const fn actions(self) -> &'static [Action] {
+        match self {
+            Self::Main | Self::Trial(Feature::Forward, _) => &[Action::Passed, Action::Held],
+            Self::Detour | Self::PodDetour | Self::Trial(Feature::Detour, _) => &[Action::Detoured],
+            Self::Ending | Self::Trial(Feature::Ping, _) => &[],
+        }
+    }
+}

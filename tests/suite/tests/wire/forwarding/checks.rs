@@ -1,0 +1,247 @@
+//! What the forwarder finds out about its node and its network.
+
+use ferrolb_core::forwarding::{Action, ProxyRules};
+
+use super::*;
+use crate::lan::ip as configure;
+
+/// A forwarder that gets an update every two seconds of its own time.
+struct Node {
+    namespace: String,
+    forwarder: Forwarder,
+    update: Update,
+    now: Instant,
+}
+
+impl Node {
+    fn new(namespace: String) -> Self {
+        Self {
+            namespace,
+            forwarder: Forwarder::default(),
+            update: update(),
+            now: Instant::now(),
+        }
+    }
+
+    fn round(&mut self) -> Reply {
+        self.now += Duration::from_secs(2);
+        let apply = || self.forwarder.apply(self.update.clone(), self.now);
+        netns::enter(&self.namespace, apply).unwrap()
+    }
+}
+
+/// A table with one rule for the node's own packets to a sample.
+fn output_rule(sample: ServicePort, kind: &str, priority: i32, action: &str) -> String {
+    let family = if sample.address.is_ipv4() {
+        "ip"
+    } else {
+        "ip6"
+    };
+    format!(
+        "table {family} {kind} {{ chain out {{ type {kind} hook output priority {priority}
+        {family} daddr {} {action}; }}; }}\n",
+        sample.address.ip()
+    )
+}
+
+/// An eBPF proxy changes the destination in the socket; a rule before ours has the same effect.
+pub(crate) fn only_a_proxy_in_netfilter_lets_a_node_forward() {
+    for (sample, family, pod) in [
+        (port(SPREAD[0], Protocol::Tcp), "ip", "192.0.2.20"),
+        (port(SPREAD[1], Protocol::Udp), "ip6", "2001:db8::20"),
+    ] {
+        let kube_proxy = output_rule(sample, "nat", -100, &format!("dnat to {pod}"));
+        let ebpf = output_rule(sample, "filter", -400, &format!("{family} daddr set {pod}"));
+        let antrea = output_rule(sample, "filter", -300, "notrack");
+        for (rules, link, cause) in [
+            (kube_proxy.clone(), "cni0", None),
+            (kube_proxy.clone(), "ovn-k8s-mp0", Some("OVN-Kubernetes")),
+            (kube_proxy.clone() + &ebpf, "cni0", Some("an eBPF proxy")),
+            (
+                kube_proxy + &antrea,
+                "cni0",
+                Some("the addresses of Services are exempt"),
+            ),
+            (String::new(), "cni0", Some("no netfilter rule")),
+        ] {
+            let lan = Lan::new();
+            let mut update = update();
+            update.samples = vec![sample];
+            update.detours = Some(detours());
+            configure(&lan.speaker(), &format!("link add {link} type bridge"));
+            nft(&lan, &rules);
+            nft(
+                &lan,
+                &output_rule(sample, "route", 100, "th dport 80 counter"),
+            );
+            let missing = apply(&lan, &update, 6);
+            let is_named = |text: &&String| cause.is_some_and(|cause| text.starts_with(cause));
+            let expected = cause.map_or(0, |_| Feature::ALL.len());
+            let named = missing.values().filter(is_named).count();
+            assert_eq!((named, missing.len()), (expected, expected), "{missing:?}");
+            let is_active = nft(&lan, "list ruleset\n").contains("timeout 5m");
+            assert_eq!(is_active, cause.is_none());
+            let escaped = nft(&lan, &format!("list table {family} route\n"));
+            assert!(escaped.contains("packets 0 "), "{cause:?}: {escaped}");
+        }
+    }
+}
+
+pub(crate) fn lost_rules_are_reported_and_leave_no_flow_without_an_endpoint() {
+    let lan = Lan::new();
+    let mut node = Node::new(lan.speaker());
+    let sample = port(KEPT, Protocol::Tcp);
+    node.update.samples = vec![sample];
+    let kube_proxy = output_rule(sample, "nat", -100, "dnat to 192.0.2.20");
+    let mut rules_after = |commands: &str| {
+        nft(&lan, commands);
+        node.round();
+        let Reply::Applied {
+            kube_proxy,
+            missing,
+            ..
+        } = node.round()
+        else {
+            unreachable!("the update has all addresses");
+        };
+        (kube_proxy, Vec::from_iter(missing.into_keys()))
+    };
+    assert_eq!(rules_after(&kube_proxy), (ProxyRules::Seen, vec![]));
+    let lost = (ProxyRules::Lost, vec![Feature::Ping, Feature::Detour]);
+    assert_eq!(rules_after("flush ruleset\n"), lost);
+    let flow = format!("-p tcp -s 192.0.2.20 -d {KEPT} --sport 700 --dport 80");
+    flows::conntrack(&lan, &format!("-I {flow} --state SYN_SENT -t 99"));
+    assert_eq!(rules_after(&kube_proxy), (ProxyRules::Seen, vec![]));
+    assert_eq!(flows::conntrack(&lan, &format!("-L {flow}")), "");
+}
+
+pub(crate) fn a_source_filter_stops_only_the_node_behind_it() {
+    for (family, own) in [
+        ("ip", "192.0.2.10"),
+        ("ip6", "{ 2001:db8::10, fe80::/10, :: }"),
+    ] {
+        let lan = Lan::new();
+        let addresses =
+            |host| [format!("192.0.2.{host}"), format!("2001:db8::{host}")].map(|text| ip(&text));
+        let mut nodes =
+            [(lan.speaker(), 10, 20), (lan.peer(), 20, 10)].map(|(namespace, host, peer)| {
+                let mut node = Node::new(namespace);
+                node.update.lan.addresses = addresses(host).into();
+                let peer = addresses(peer).map(|ip| SocketAddr::new(ip, 9618));
+                node.update.probe_peers = [("peer".to_owned(), peer.into())].into();
+                node
+            });
+        let mut expect = |commands: &str, stopped: [bool; 2]| {
+            run::output(&mut netns::exec(&lan.bridge(), ["nft", commands])).unwrap();
+            until("the verdicts", || {
+                let causes = nodes
+                    .each_mut()
+                    .map(|node| missing(node.round()).into_values().collect::<String>());
+                (causes.map(|cause| cause.contains("foreign source")) == stopped).then_some(())
+            });
+        };
+        let hook = "type filter hook prerouting priority 0";
+        let rule = format!("iifname s0 {family} saddr != {own} drop");
+        expect(
+            &format!("table bridge guard {{ chain from {{ {hook}; {rule}; }}; }}"),
+            [true, false],
+        );
+        let lease = nft(&lan, "list set ip ferrolb lease\n");
+        assert!(!lease.contains("eth0"), "{lease}");
+        expect("delete table bridge guard", [false; 2]);
+    }
+}
+
+/// The second link has no address, like a VLAN for the clients of a routed pool.
+fn with_routed_pool(lan: &Lan, address: &str) -> Node {
+    lan.plug_in(&lan.speaker(), "eth1", "s1");
+    let mut node = Node::new(lan.speaker());
+    let index = |name| {
+        netns::enter(&lan.speaker(), || {
+            nix::net::if_::if_nametoindex(name).unwrap()
+        })
+        .unwrap()
+    };
+    let networks = node.update.lan.links[&1].clone();
+    node.update.lan.links = [(index("eth0"), networks), (index("eth1"), Vec::new())].into();
+    let route = Route {
+        owner: Some("a".to_owned()),
+        spread: None,
+    };
+    node.update.routes.insert(ip(address), Some(route));
+    node
+}
+
+pub(crate) fn a_strict_reverse_path_filter_stops_passing_across_links() {
+    for (address, mode, passes) in [
+        ("198.51.100.1", 1, false),
+        ("198.51.100.1", 2, true),
+        (KEPT, 1, true),
+    ] {
+        let lan = Lan::new();
+        let mut node = with_routed_pool(&lan, address);
+        let setting = format!("net.ipv4.conf.eth0.rp_filter={mode}");
+        run::output(&mut netns::exec(&lan.speaker(), ["sysctl", &setting])).unwrap();
+        let missing = missing(node.round());
+        assert_eq!(missing.is_empty(), passes, "{address} {mode}: {missing:?}");
+        assert!(
+            missing
+                .values()
+                .all(|cause| cause.contains("eth0.rp_filter to 2"))
+        );
+    }
+}
+
+pub(crate) fn ping_is_answered_on_a_link_without_an_address_and_on_the_node() {
+    let lan = Lan::new();
+    let address = "198.51.100.1";
+    let mut node = with_routed_pool(&lan, address);
+    node.round();
+    configure(&lan.speaker(), "link set lo up");
+    configure(&lan.speaker(), "link set eth1 address 02:00:00:00:00:01");
+    configure(&lan.speaker(), "route add default via 192.0.2.99");
+    configure(&lan.peer(), &format!("route add {address} dev eth0"));
+    configure(
+        &lan.peer(),
+        &format!("neighbour add {address} lladdr 02:00:00:00:00:01 dev eth0"),
+    );
+    let is_answered = |namespace: &str| {
+        run::output(&mut netns::exec(namespace, ["ping", "-c1", "-W1", address])).is_ok()
+    };
+    assert!(is_answered(&lan.peer()));
+    assert!(is_answered(&lan.speaker()));
+    node.update
+        .routes
+        .insert(ip(address), Some(Route::default()));
+    node.round();
+    assert!(
+        !is_answered(&lan.speaker()),
+        "no node announces the address"
+    );
+}
+
+/// While a firewall reload had removed our tables, conntrack has picked up the flow without an endpoint.
+pub(crate) fn a_flow_without_an_endpoint_is_passed_and_counted() {
+    let lan = Lan::new();
+    let mut node = Node::new(lan.speaker());
+    node.round();
+    let flow = format!(
+        "-p udp -s 192.0.2.20 -d {} --sport 700 --dport 80",
+        SPREAD[0]
+    );
+    flows::conntrack(&lan, &format!("-I {flow} -t 99"));
+    configure(
+        &lan.peer(),
+        &format!("route add {} via 192.0.2.10", SPREAD[0]),
+    );
+    let send = || std::net::UdpSocket::bind("192.0.2.20:700")?.send_to(&[], (SPREAD[0], 80));
+    netns::enter(&lan.peer(), send).unwrap().unwrap();
+    let passed = until("a counted packet", || match node.round() {
+        Reply::Applied { packets, .. } => packets
+            .get(&Action::Passed)
+            .copied()
+            .filter(|count| *count > 0),
+        Reply::SendAll => None,
+    });
+    assert_eq!(passed.0, 1);
+}
