@@ -304,6 +304,23 @@ tests:
               summary: "Addresses keep moving between nodes"
               runbook: docs/alerts.md#ferrolbownersflap
 
+  - name: FerrolbForwardingLost
+    interval: 1m
+    input_series:
+      # Node a loses the ability together with its pod; b has it only at its start; c keeps it.
+      - {series: 'ferrolb_speaker_forwarding_ability{node="a",pod="old",ability="passing"}', values: 1x20 stale}
+      - {series: 'ferrolb_speaker_forwarding_ability{node="a",pod="new",ability="passing"}', values: _x21 0x20}
+      - {series: 'ferrolb_speaker_forwarding_ability{node="b",ability="passing"}', values: 1 0x40}
+      - {series: 'ferrolb_speaker_forwarding_ability{node="c",ability="passing"}', values: 1x40}
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: FerrolbForwardingLost
+        exp_alerts:
+          - exp_labels: {severity: warning, node: a, ability: passing}
+            exp_annotations:
+              summary: "Forwarding on a has lost the ability passing"
+              runbook: docs/alerts.md#ferrolbforwardinglost
+
   - name: FerrolbWritesFail
     interval: 1m
     input_series:
