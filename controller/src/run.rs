@@ -11,7 +11,7 @@ use ferrolb_runtime::ready::Readiness;
 use ferrolb_runtime::state_page;
 use ferrolb_runtime::tasks::Tasks;
 use kube::Client;
-use tokio::sync::watch;
+use tokio::sync::{Mutex, watch};
 use tokio_util::sync::CancellationToken;
 
 use crate::args::Args;
@@ -131,6 +131,7 @@ fn spawn_failed_nodes(
             leadership: engine.leadership.clone(),
             pods_warning: Once::new(),
             slices_warning: Once::new(),
+            spared_turn: Mutex::default(),
         }),
         pod_name: args.pod_name.clone(),
         sources: engine.sources.clone(),

@@ -16,7 +16,7 @@ use futures::StreamExt;
 use futures::future::join_all;
 use futures::stream::FuturesUnordered;
 use kube::{Api, Client, ResourceExt};
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::{Mutex, Semaphore, watch};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::pods;
@@ -36,7 +36,7 @@ use crate::metrics::{ControllerMetrics, WriteResult};
 const PARALLEL: usize = 8;
 /// The time that the EndpointSlice controller gets to follow the marks.
 const SLICE_GRACE: Duration = Duration::from_millis(50);
-/// How often the EndpointSlices of a namespace are read while it has spared pods.
+/// The time between two lists of EndpointSlices for spared pods, over all namespaces and nodes.
 const SPARED_INTERVAL: Duration = Duration::from_secs(1);
 /// The Event about a mark waits this long, so that it does not compete with the other marks.
 const EVENT_DELAY: Duration = Duration::from_secs(3);
@@ -56,6 +56,8 @@ pub struct Marker {
     pub pods_warning: Once,
     /// The warning about a missing right to EndpointSlices.
     pub slices_warning: Once,
+    /// A fair queue in which the namespaces with spared pods wait for their next list.
+    pub spared_turn: Mutex<()>,
 }
 
 impl Marker {
@@ -163,7 +165,7 @@ impl Namespace<'_> {
                 Ok(Some(left)) => left,
                 Ok(None) => break,
                 Err(error) if !retries.pause_after(&error).await => break,
-                Err(error) if is_outdated(&error) => priority,
+                Err(error) if is_outdated(&error) || priority == Priority::Spared => priority,
                 // A pod that cannot be marked must not hold up the pods of a lower priority.
                 Err(_) if self.grace_ends.is_some_and(|end| end <= Instant::now()) => {
                     Priority::AfterGrace
@@ -176,7 +178,10 @@ impl Namespace<'_> {
     /// Waits until other pods are spared than in the latest pass. The passes then start over.
     async fn wait_for_survivor(&self) -> Result<Option<Priority>, ReadError> {
         loop {
+            let turn = self.marker.spared_turn.lock().await;
             sleep(SPARED_INTERVAL).await;
+            // A list that hangs must not hold up the other namespaces.
+            drop(turn);
             if spared(&self.markable(&self.slices().await?)) != self.spared {
                 return Ok(Some(Priority::Served));
             }

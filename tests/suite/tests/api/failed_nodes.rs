@@ -6,6 +6,7 @@ pub(crate) mod endpoints;
 pub(crate) mod evidence;
 pub(crate) mod pauses;
 pub(crate) mod replicas;
+pub(crate) mod spared;
 
 use std::net::{Ipv4Addr, TcpListener};
 use std::time::Duration;

@@ -213,7 +213,7 @@ fn metallb_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
 
 /// The tests about a failed node's pods.
 fn failed_node_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
-    use failed_nodes::{delays, endpoints, evidence, pauses, replicas};
+    use failed_nodes::{delays, endpoints, evidence, pauses, replicas, spared};
     trials![
         bench,
         failed_nodes::a_failed_nodes_pods_are_marked_once_and_without_the_lease,
@@ -225,6 +225,7 @@ fn failed_node_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
         endpoints::the_controller_may_only_set_endpoints_not_ready,
         pauses::marks_wait_for_the_grace_time_and_spare_a_daemon_sets_old_pod,
         evidence::a_spared_pod_is_marked_once_another_endpoint_is_ready,
+        spared::the_load_of_spared_pods_does_not_grow_with_their_namespaces,
         evidence::the_report_of_a_node_that_is_not_ready_is_no_witness,
         delays::no_namespace_waits_for_another,
         delays::a_delayed_write_marks_no_node_that_is_back,
