@@ -16,6 +16,7 @@ pub(crate) const FAILOVER: &str = "docs/troubleshoot.md#failover-is-slow";
 pub(crate) const FORWARDING: &str = "docs/forwarding.md#when-a-node-cannot-forward";
 pub(crate) const DETOUR: &str = "docs/forwarding.md#the-detour";
 pub(crate) const REPLICAS: &str = "docs/with-others.md#run-two-replicas";
+pub(crate) const GATEWAYS: &str = "docs/with-others.md#gateway-api";
 pub(crate) const MARKS: &str = "docs/failed-nodes.md#choose-the-pods";
 pub(crate) const API_ADDRESS: &str = "docs/api-address.md";
 pub(crate) const PREPARE: &str = "docs/before-you-install.md";

@@ -62,6 +62,8 @@ pub struct ServiceView {
     pub unknown_annotations: Vec<String>,
     pub cluster_ips: Vec<IpAddr>,
     pub external_ips: Vec<IpAddr>,
+    /// The families in which `spec.loadBalancerSourceRanges` excludes clients.
+    pub restricted: Vec<Family>,
     /// Our condition `ferrolb.io/Allocated` in its status.
     pub allocated: Option<ObservedCondition>,
     /// Our condition `ferrolb.io/Announced` in its status.
@@ -84,6 +86,12 @@ impl ServiceView {
             key: &self.key,
             terms: self.terms.as_ref(),
         }
+    }
+
+    /// Whether the address is an external IP to which kube-proxy would not apply the source ranges.
+    #[must_use]
+    pub fn bypasses_source_ranges(&self, ip: IpAddr) -> bool {
+        self.external_ips.contains(&ip) && self.restricted.contains(&Family::of(ip))
     }
 
     /// Whether the Service needs addresses, or may hold some.
@@ -300,8 +308,6 @@ pub enum Wish {
     Pool(u64),
     /// The Service's external IPs that are in a pool. Gateway controllers write a Gateway's addresses there.
     ExternalIps,
-    /// The same beside source ranges. kube-proxy would admit every client to an external IP.
-    UnfilteredExternalIps,
     /// Addresses that cannot be parsed.
     Unreadable,
 }

@@ -36,6 +36,7 @@ pub(crate) fn service(place: &str) -> ServiceView {
         unknown_annotations: Vec::new(),
         cluster_ips: Vec::new(),
         external_ips: Vec::new(),
+        restricted: Vec::new(),
         allocated: None,
         announced: None,
         tenures: Vec::new(),

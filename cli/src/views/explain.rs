@@ -10,7 +10,7 @@ use ferrolb_core::forwarding::Feature;
 use ferrolb_core::names::{ADDRESS_POOL, ALLOCATED, ALLOW_SHARED_IP, ANNOUNCED, AVOID_NODE};
 use serde_json::{Value, json};
 
-use super::{lists, node_roles};
+use super::{lists, node_roles, source_ranges};
 use crate::book;
 use crate::checks::{bgp, config, network, obstacles, services};
 use crate::model::service::Service;
@@ -69,6 +69,7 @@ pub(crate) fn service(
         )
     }));
     findings.extend(avoided_node(service));
+    findings.extend(source_ranges::bypassed(service));
     if is_announced {
         findings.extend(obstacles::find(snapshot, service, policies));
     }

@@ -6,4 +6,5 @@ pub(crate) mod events;
 pub(crate) mod explain;
 pub(crate) mod lists;
 mod node_roles;
+mod source_ranges;
 pub(crate) mod status;

@@ -1,5 +1,6 @@
 //! `status` and `check`: one row for each check, then the findings.
 
+use super::source_ranges;
 use crate::checks::outcome::Outcome;
 use crate::checks::{
     api_address, bgp, config, metallb, network, pods, policies, services, sites, surroundings,
@@ -18,7 +19,14 @@ const OPTIONAL: [&str; 5] = ["gossip", "pools", "finalizers", "policies", "sites
 
 pub(crate) fn status(snapshot: &Snapshot) -> Report {
     let mut checks = installation(snapshot);
-    checks.push(("services", services::services(snapshot)));
+    let mut services = services::services(snapshot);
+    if let Some(outcome) = &mut services {
+        let all = snapshot.services.iter().flatten();
+        outcome
+            .findings
+            .extend(all.filter_map(source_ranges::bypassed));
+    }
+    checks.push(("services", services));
     report("Status", checks)
 }
 

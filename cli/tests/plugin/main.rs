@@ -15,3 +15,4 @@ mod port_forward;
 mod released;
 mod scripts;
 mod sites;
+mod source_ranges;

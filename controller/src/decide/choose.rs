@@ -146,7 +146,7 @@ impl Chooser<'_> {
                 .fresh(Vec::new())
             }
             Wish::ExternalIps => self.external(),
-            Wish::Pool(_) | Wish::UnfilteredExternalIps | Wish::Unreadable => return None,
+            Wish::Pool(_) | Wish::Unreadable => return None,
         };
         choice.refusal.is_none().then_some(choice)
     }
@@ -154,7 +154,9 @@ impl Chooser<'_> {
     /// The first available external IP of each family, completed by what is missing.
     fn external(&mut self) -> Choice {
         let available = self.view.external_ips.iter().copied().filter(|ip| {
-            self.allocator.foreign_host(*ip).is_none() && self.check(*ip, false).is_ok()
+            !self.view.bypasses_source_ranges(*ip)
+                && self.allocator.foreign_host(*ip).is_none()
+                && self.check(*ip, false).is_ok()
         });
         let of_family = |family: &Family| available.clone().find(|ip| Family::of(*ip) == *family);
         let ips = Vec::from_iter(families(self.view).iter().filter_map(of_family));

@@ -4,6 +4,7 @@
 use std::net::IpAddr;
 
 use ferrolb_api::reason::Reason;
+use ferrolb_api::source_ranges::{BYPASS, CURE};
 use ferrolb_core::names::{ADDRESS_POOL, LOAD_BALANCER_IPS};
 
 use super::admit::{Context, pinned_to};
@@ -35,6 +36,7 @@ pub(super) fn of(
         choice.addresses.iter().filter_map(explained).unzip();
     let hint = unmet_hint(view, &choice.addresses, allocator);
     caveats.extend(hint.into_iter().chain([ignored(view)]));
+    caveats.extend(unprotected(view, &choice.addresses));
     let summary = Caveats {
         exceptions,
         needs_warning: !caveats.is_empty() || choice.missing.is_some(),
@@ -85,7 +87,7 @@ fn exception(view: &ServiceView, ip: IpAddr, allocator: &Allocator) -> Option<St
 fn unmet_hint(view: &ServiceView, addresses: &[IpAddr], allocator: &Allocator) -> Option<String> {
     let Hint { source, wish } = view.hint.as_deref()?;
     let pool = allocator.pool(allocator.pool_of(*addresses.first()?)?);
-    let unannounced = |cause: &str| {
+    let unannounced = || {
         let is_missed = |ip: &&IpAddr| {
             let role = allocator.reserved.role(**ip, Some(&view.key));
             !addresses.contains(ip)
@@ -93,15 +95,17 @@ fn unmet_hint(view: &ServiceView, addresses: &[IpAddr], allocator: &Allocator) -
                 && !role.is_some_and(|role| role.is_answered())
         };
         let ip = view.external_ips.iter().find(is_missed)?;
+        let cause = if view.bypasses_source_ranges(*ip) {
+            ", because loadBalancerSourceRanges would not protect it"
+        } else {
+            ""
+        };
         Some(format!(
             "; {ip} in {source} is not announced for this Service{cause}: request it with ferrolb.io/{LOAD_BALANCER_IPS} instead"
         ))
     };
     let (problem, ours) = match wish {
-        Wish::ExternalIps => return unannounced(""),
-        Wish::UnfilteredExternalIps => {
-            return unannounced(", because loadBalancerSourceRanges would not protect it");
-        }
+        Wish::ExternalIps => return unannounced(),
         Wish::Addresses(ips) if ips.iter().all(|ip| addresses.contains(ip)) => return None,
         Wish::Pool(name) if *name == hash(&pool.name) => return None,
         Wish::Addresses(ips) => (format!("asks for {}", list(ips)), LOAD_BALANCER_IPS),
@@ -114,6 +118,14 @@ fn unmet_hint(view: &ServiceView, addresses: &[IpAddr], allocator: &Allocator) -
     Some(format!(
         "; annotation {source} {problem} and has no effect: remove it, or use ferrolb.io/{ours}"
     ))
+}
+
+/// Names an address of the Service that its source ranges do not protect.
+fn unprotected(view: &ServiceView, addresses: &[IpAddr]) -> Option<String> {
+    let ip = addresses
+        .iter()
+        .find(|ip| view.bypasses_source_ranges(**ip))?;
+    Some(format!("; but {ip} {BYPASS}. {CURE}"))
 }
 
 /// Names annotations that have our prefix and mean nothing.

@@ -4,6 +4,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use ferrolb_api::reason::Reason;
+use ferrolb_api::source_ranges::restricted_families;
 use ferrolb_api::tenure::Tenure;
 use ferrolb_core::names::{
     ALLOCATED, ALLOW_SHARED_IP_NAMESPACES, ANNOUNCED, CONTROLLER, TOO_LARGE,
@@ -46,6 +47,7 @@ pub fn service(object: &Service) -> ServiceView {
     let created = object.metadata.creation_timestamp.as_ref();
     let (status, ingress_is_canonical) = status(object);
     let requests = Requests::read(object, spec);
+    let source_ranges = spec.load_balancer_source_ranges.as_deref();
     let mut view = ServiceView {
         key: object_key(object),
         uid: object.uid().unwrap_or_default(),
@@ -65,6 +67,7 @@ pub fn service(object: &Service) -> ServiceView {
         unknown_annotations: requests.unknown,
         cluster_ips: addresses(spec.cluster_ips.iter().flatten().chain(&spec.cluster_ip)),
         external_ips: addresses(spec.external_ips.iter().flatten().take(MOST_ADDRESSES)),
+        restricted: restricted_families(source_ranges.unwrap_or_default()),
         allocated: condition(object, ALLOCATED),
         announced: condition(object, ANNOUNCED),
         tenures: tenures(object),

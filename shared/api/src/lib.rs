@@ -15,5 +15,6 @@ pub mod reason;
 pub mod report;
 pub mod selector;
 pub mod settings;
+pub mod source_ranges;
 pub mod tenure;
 pub mod views;

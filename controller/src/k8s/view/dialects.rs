@@ -30,13 +30,8 @@ pub(super) fn hint(object: &Service) -> Option<Box<Hint>> {
 }
 
 fn external(object: &Service) -> Option<(&'static str, Wish)> {
-    let spec = object.spec.as_ref()?;
-    spec.external_ips.as_ref()?.first()?;
-    let wish = match spec.load_balancer_source_ranges.as_deref() {
-        None | Some([]) => Wish::ExternalIps,
-        Some(_) => Wish::UnfilteredExternalIps,
-    };
-    Some(("spec.externalIPs", wish))
+    object.spec.as_ref()?.external_ips.as_ref()?.first()?;
+    Some(("spec.externalIPs", Wish::ExternalIps))
 }
 
 /// The request for addresses, or else for a pool.

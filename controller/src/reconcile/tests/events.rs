@@ -56,6 +56,20 @@ fn a_misspelt_annotation_and_its_correction_are_events() {
 }
 
 #[test]
+fn source_ranges_that_an_external_ip_bypasses_have_a_warning() {
+    let mut world = with_web();
+    world.change("web", |view| {
+        view.external_ips = view.status.clone();
+        view.restricted = view.families.clone();
+    });
+    let notices = after(&mut world, 0);
+    assert!(
+        matches!(&notices[..], [Notice::Caveat(text)] if text.contains("loadBalancerSourceRanges")),
+        "{notices:?}"
+    );
+}
+
+#[test]
 fn conditions_of_another_class_are_removed_once() {
     let mut world = with_web();
     let condition = world.services[&key("web")].allocated.clone();

@@ -37,3 +37,31 @@
   steps:
     - create: {name: a, spec: {externalIPs: [10.9.0.5], loadBalancerSourceRanges: [192.0.2.0/24]}}
     - expect: {a: {has: [10.9.0.1], reason: Assigned, message: [10.9.0.5 in spec.externalIPs, loadBalancerSourceRanges]}}
+- test: source ranges that are added to a Gateway's Service get a warning, and its cure keeps the address
+  config: {pools: [{name: a, addresses: [10.9.0.1-10.9.0.9]}]}
+  steps:
+    - create: {name: a, spec: {externalIPs: [10.9.0.5]}}
+    - change: {name: a, spec: {loadBalancerSourceRanges: [192.0.2.0/24]}}
+    - expect: {a: {has: [10.9.0.5], reason: Assigned, message: [10.9.0.5 is also in spec.externalIPs, ferrolb.io/loadBalancerIPs, spec.addresses]}}
+    - change: {name: a, annotations: {ferrolb.io/loadBalancerIPs: 10.9.0.5}, spec: {externalIPs: null}}
+    - expect: {a: {has: [10.9.0.5], reason: Assigned, without: [externalIPs]}}
+- test: an external IP that bypasses source ranges is named, however the Service got the address
+  config: {pools: [{name: a, addresses: [10.9.0.1-10.9.0.9]}]}
+  steps:
+    - create: {name: a, spec: {loadBalancerSourceRanges: [192.0.2.0/24]}}
+    - change: {name: a, spec: {externalIPs: [10.9.0.1]}}
+    - create: {name: b, annotations: {ferrolb.io/loadBalancerIPs: 10.9.0.5}, spec: {externalIPs: [10.9.0.5], loadBalancerSourceRanges: [" 192.0.2.0/24"]}}
+    - create: {name: c, annotations: {lbipam.cilium.io/ips: 10.9.0.6}, spec: {externalIPs: [10.9.0.6], loadBalancerSourceRanges: [192.0.2.0/24]}}
+    - expect:
+        a: {has: [10.9.0.1], reason: Assigned, message: [10.9.0.1 is also in spec.externalIPs]}
+        b: {has: [10.9.0.5], reason: Assigned, message: [10.9.0.5 is also in spec.externalIPs]}
+        c: {has: [10.9.0.6], reason: Assigned, message: [10.9.0.6 is also in spec.externalIPs]}
+- test: source ranges count against an external IP only if they exclude clients of its family
+  config: {pools: [{name: a, addresses: [10.9.0.1-10.9.0.9, "fd09::1-fd09::9"]}]}
+  steps:
+    - create: {name: a, spec: {externalIPs: [10.9.0.5], loadBalancerSourceRanges: [192.0.2.0/24, 0.0.0.0/0]}}
+    - create: {name: b, spec: {ipFamilyPolicy: RequireDualStack, ipFamilies: [IPv4, IPv6], externalIPs: [10.9.0.6, "fd09::6"]}}
+    - change: {name: b, spec: {loadBalancerSourceRanges: ["2001:db8::/32"]}}
+    - expect:
+        a: {has: [10.9.0.5], reason: Assigned, without: [externalIPs]}
+        b: {has: [10.9.0.6, "fd09::6"], reason: Assigned, message: ["fd09::6 is also in spec.externalIPs"], without: [10.9.0.6 is also]}
