@@ -63,7 +63,7 @@ pub async fn run(
             answers,
             verdicts: verdicts.subscribe(),
         },
-        reconciler: Reconciler::new(args.common.classes(), args.api_address()),
+        reconciler: Reconciler::new(args.common.installation(), args.api_address()),
         leadership: leadership.clone(),
         writer: StatusWriter::new(client.clone(), leadership.clone(), args.status_writes.get()),
         background: BackgroundWriter::new(client.clone(), leadership, args.namespaces()),
@@ -125,7 +125,7 @@ fn spawn_failed_nodes(
         marker: Arc::new(Marker {
             client: engine.sources.client.clone(),
             scope: args.mark_pods,
-            class: args.common.classes(),
+            installation: args.common.installation(),
             events: engine.events.clone(),
             metrics: Arc::clone(&engine.metrics),
             leadership: engine.leadership.clone(),

@@ -240,7 +240,7 @@ fn spawn_watches(
         forwards: process.args.forwarder_socket.is_some(),
     };
     let args = process.args;
-    watches.spawn(tasks, &args.common.namespace, args.common.classes());
+    watches.spawn(tasks, &args.common.namespace, args.common.installation());
     Ok((updates, relist))
 }
 

@@ -23,12 +23,12 @@ pub(crate) fn watch(
     args: &Args,
     needs_successors: watch::Receiver<bool>,
 ) {
-    let (client, namespace, classes) = (
+    let (client, namespace, installation) = (
         watcher.client,
         &args.common.namespace,
-        args.common.classes(),
+        args.common.installation(),
     );
-    let service = move |object| views::service(&object, &classes);
+    let service = move |object| views::service(&object, &installation);
     watcher.services(service, |(view, _)| view.size(), Update::Service);
     watcher.slices(Update::Slice);
     watcher.nodes(views::node, Update::Node);

@@ -7,7 +7,7 @@ use ferrolb_api::reason::Reason;
 use ferrolb_api::tenure::Tenure;
 use ferrolb_cluster::convert;
 use ferrolb_core::bgp::Group;
-use ferrolb_core::class::Classes;
+use ferrolb_core::class::Installation;
 use ferrolb_core::key::NodeName;
 use ferrolb_core::names::ANNOUNCED;
 use ferrolb_eligibility::{NodeView, ServiceView};
@@ -19,9 +19,9 @@ use crate::plan::{NodeDetails, OwnReport, ServiceDetails};
 
 pub(super) fn service(
     object: &Service,
-    classes: &Classes,
+    installation: &Installation,
 ) -> Option<(ServiceView, ServiceDetails)> {
-    let view = convert::service(object, classes)?;
+    let view = convert::service(object, installation)?;
     let port = object.spec.as_ref()?.health_check_node_port;
     let details = ServiceDetails {
         health_port: port.and_then(|port| port.try_into().ok()),
@@ -90,7 +90,7 @@ pub(super) fn exports(report: DynamicObject) -> Option<(NodeName, Vec<Group>)> {
 mod tests {
     use serde_json::{Value, from_value, json};
 
-    use super::{ANNOUNCED, Classes, exports, service};
+    use super::{ANNOUNCED, Installation, exports, service};
 
     fn condition(kind: &str, status: &str, reason: &str) -> Value {
         json!({"type": kind, "status": status, "reason": reason, "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"})
@@ -103,7 +103,7 @@ mod tests {
             "spec": {"type": "LoadBalancer"},
             "status": {"conditions": conditions, "loadBalancer": {"ingress": ingress}},
         }));
-        let (_, details) = service(&object.unwrap(), &Classes::default()).unwrap();
+        let (_, details) = service(&object.unwrap(), &Installation::default()).unwrap();
         details.unproven.iter().map(ToString::to_string).collect()
     }
 

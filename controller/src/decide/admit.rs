@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
-use ferrolb_core::class::Classes;
+use ferrolb_core::class::Installation;
 use ferrolb_core::config::Pool;
 use ferrolb_core::selector::Labels;
 
@@ -17,8 +17,8 @@ pub type Namespaces = BTreeMap<String, Labels>;
 /// What a decision depends on besides the Service and the allocator.
 #[derive(Debug, Clone, Copy)]
 pub struct Context<'a> {
-    /// The classes that are served.
-    pub class: &'a Classes,
+    /// Which Services are served.
+    pub installation: &'a Installation,
     /// The labels of each namespace.
     pub namespaces: &'a Namespaces,
     /// The Services that are being deleted.

@@ -14,7 +14,7 @@ mod tests;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use ferrolb_core::class::Classes;
+use ferrolb_core::class::Installation;
 use ferrolb_core::range::Family;
 
 use crate::allocator::{Allocator, ClaimRefusal, Opening};
@@ -85,8 +85,8 @@ impl ConditionChange {
 
 /// Whether the Service is served by this controller.
 #[must_use]
-pub fn is_ours(view: &ServiceView, class: &Classes) -> bool {
-    view.load_balancer && class.serve(view.class.as_deref())
+pub fn is_ours(view: &ServiceView, installation: &Installation) -> bool {
+    view.load_balancer && installation.serves(&view.key, view.class.as_deref())
 }
 
 /// Before any address is chosen, claims the addresses that a Service's status shows, or may show after
@@ -107,7 +107,7 @@ pub fn decide(view: &ServiceView, context: &Context<'_>, allocator: &mut Allocat
     if !view.load_balancer {
         return clear_ours(view, allocator);
     }
-    if !is_ours(view, context.class) {
+    if !is_ours(view, context.installation) {
         return Decision::default();
     }
     let (kept, released) = keep(view, allocator, context);
@@ -152,8 +152,12 @@ fn other_provider<'a>(view: &'a ServiceView, allocator: &Allocator) -> Option<&'
 /// The decision while there is no configuration: a Service that waits for an address
 /// learns why, and nothing else changes.
 #[must_use]
-pub fn without_configuration(view: &ServiceView, class: &Classes, why: &str) -> Decision {
-    if view.deleting || !is_ours(view, class) || view.has_ingress() {
+pub fn without_configuration(
+    view: &ServiceView,
+    installation: &Installation,
+    why: &str,
+) -> Decision {
+    if view.deleting || !is_ours(view, installation) || view.has_ingress() {
         return Decision::default();
     }
     let refusal = Refusal::NoConfiguration(why.to_owned());

@@ -1,6 +1,6 @@
 //! What a Service gets, keeps and must release, and which reason is reported.
 
-use ferrolb_core::class::Classes;
+use ferrolb_core::class::{Classes, Installation};
 use ferrolb_core::range::Family::{V4, V6};
 
 use super::{ConditionChange, Context, Decision, Leaving, Namespaces, ReleaseReason};
@@ -38,9 +38,10 @@ fn decided(view: &ServiceView, allocator: &mut Allocator) -> Decision {
 
 fn decide(view: &ServiceView, class: Option<&str>, allocator: &mut Allocator) -> Decision {
     let namespaces = Namespaces::new();
+    let classes = Classes::new(class.unwrap_or_default(), false);
     let context = Context {
         moves: 0,
-        class: &class.map_or(Classes::Unset, |name| Classes::Only(name.to_owned())),
+        installation: &Installation::new("lb", classes),
         namespaces: &namespaces,
         leaving: &Leaving::new(),
     };

@@ -8,7 +8,7 @@ use std::time::Duration;
 use ferrolb_api::reason::Reason;
 use ferrolb_api::tenure::Tenure;
 use ferrolb_core::announcement::ForeignHost;
-use ferrolb_core::class::Classes;
+use ferrolb_core::class::Installation;
 use ferrolb_core::config::Protocols;
 
 use super::Announcements;
@@ -34,17 +34,17 @@ impl Announcements {
     pub(super) fn desired(
         &mut self,
         view: &ServiceView,
-        class: &Classes,
+        installation: &Installation,
         decision: Decision,
         unconfigured: Option<&str>,
         allocator: &Allocator,
         now: Duration,
     ) -> Desired {
         let addresses = decision.write.as_ref().unwrap_or(&view.status);
-        let is_other_class = view.load_balancer && !is_ours(view, class);
+        let is_other_class = view.load_balancer && !is_ours(view, installation);
         let (announced, tenures) = if let Some(why) = unconfigured {
             (
-                without_configuration(view, class, why),
+                without_configuration(view, installation, why),
                 view.tenures.clone(),
             )
         } else if view.deleting || is_other_class {
@@ -149,10 +149,14 @@ impl Announcements {
 
 /// The condition of a Service that has addresses while no configuration is active, as in a
 /// migration. Speakers that have announced the addresses go on with their last configuration.
-fn without_configuration(view: &ServiceView, class: &Classes, why: &str) -> ConditionChange {
+fn without_configuration(
+    view: &ServiceView,
+    installation: &Installation,
+    why: &str,
+) -> ConditionChange {
     let is_established = view.status.iter().any(|ip| view.is_established(*ip));
     let was_announced = is_established && view.announcement_of(&view.status).is_some();
-    if view.deleting || !is_ours(view, class) || view.status.is_empty() || was_announced {
+    if view.deleting || !is_ours(view, installation) || view.status.is_empty() || was_announced {
         return ConditionChange::Keep;
     }
     let message = format!("FerroLB does not announce {}: {why}", list(&view.status));

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
 
 use ferrolb_core::change::Change;
-use ferrolb_core::class::Classes;
+use ferrolb_core::class::Installation;
 use ferrolb_core::config::{Bgp, Config, Neighbour, Pool};
 use ferrolb_core::key::{NodeName, ObjectKey};
 use ferrolb_core::range::IpRange;
@@ -184,7 +184,7 @@ fn of_endpoints(slice: EndpointsView) -> Reserved {
 
 /// The addresses to which a Service's fields give a role, and the addresses that the Service requests
 /// from another load balancer.
-pub(super) fn of_service(view: &ServiceView, class: &Classes) -> Reserved {
+pub(super) fn of_service(view: &ServiceView, installation: &Installation) -> Reserved {
     let key = || view.key.clone();
     let cluster = view
         .cluster_ips
@@ -193,7 +193,7 @@ pub(super) fn of_service(view: &ServiceView, class: &Classes) -> Reserved {
     let external = view.external_ips.iter();
     let external = external.map(|ip| (*ip, Role::ExternalIp(key())));
     let requested = match &view.request {
-        Request::These(ips) if view.load_balancer && !is_ours(view, class) => &ips[..],
+        Request::These(ips) if view.load_balancer && !is_ours(view, installation) => &ips[..],
         _ => &[],
     };
     let requested = requested.iter().map(|ip| (*ip, Role::OtherClass(key())));
@@ -223,7 +223,9 @@ mod tests {
     use ferrolb_core::change::Change;
     use ferrolb_core::range::Family::V4;
 
-    use super::{Classes, ClusterChange, NodeView, of_networks, of_node, of_service, reserved};
+    use super::{
+        ClusterChange, Installation, NodeView, of_networks, of_node, of_service, reserved,
+    };
     use crate::service::{Claimant, Request, ServiceView};
     use crate::tests::{allocator, ip, ips, key, service};
 
@@ -322,10 +324,10 @@ mod tests {
             request: Request::These(vec![ip("10.0.0.2")]),
             ..service("web")
         };
-        assert_eq!(of_service(&view, &Classes::Unset).1.len(), 2);
+        assert_eq!(of_service(&view, &Installation::default()).1.len(), 2);
         view.class = Some("other".to_owned());
         assert_eq!(
-            texts(&of_service(&view, &Classes::Unset)),
+            texts(&of_service(&view, &Installation::default())),
             [
                 "10.96.0.1/32 is the cluster IP of Service default/web",
                 "10.0.0.1/32 is an external IP of Service default/web",

@@ -10,6 +10,7 @@ use ferrolb_core::announcement::ForeignHost;
 use super::action::{Action, Notice, PoolAnnotation, ServiceNotice, StatusWrite};
 use super::condition_events::Remarks;
 use super::waits::Place;
+use crate::allocator::Allocator;
 use crate::decide::{ConditionChange, Decision, Refusal, Released};
 use crate::service::{ConditionStatus, ServiceView};
 
@@ -173,10 +174,12 @@ impl Entry {
     }
 
     /// Removes FerroLB's conditions from a Service of a class that FerroLB does not serve.
-    pub(super) fn abandon(&mut self) -> Vec<Action> {
-        // Conditions that appear later belong to another installation.
+    pub(super) fn abandon(&mut self, allocator: &Allocator) -> Vec<Action> {
+        // Conditions belong to another installation if they appear later, or if no address is in our pools.
         self.untouched &= self.view.has_condition();
-        if !self.untouched {
+        let is_foreign = |ip: &IpAddr| allocator.pool_of(*ip).is_none();
+        let addresses = &self.view.status;
+        if !self.untouched || (!addresses.is_empty() && addresses.iter().all(is_foreign)) {
             return Vec::new();
         }
         let write = self.write(

@@ -73,8 +73,10 @@ impl Reconciler {
         }
         let replaced = known.is_some_and(|entry| entry.view.uid != view.uid);
         let overwritten = known.is_some_and(|entry| entry.is_overwritten_by(&view));
-        let class = self.scope.context().class;
-        let mut holders = self.allocator.reserve([cluster::of_service(&view, class)]);
+        let installation = self.scope.context().installation;
+        let mut holders = self
+            .allocator
+            .reserve([cluster::of_service(&view, installation)]);
         holders.remove(&key);
         let irrelevant = !view.is_relevant();
         if replaced || irrelevant {
@@ -92,13 +94,13 @@ impl Reconciler {
             self.allocator.announce_leaving(&key);
         }
         self.services
-            .see_class(&view, self.scope.context().class, self.now);
+            .see_class(&view, self.scope.context().installation, self.now);
         for heir in self.allocator.fellow_heirs(&key) {
             self.deferred.set(&heir, true);
         }
         let events = self
             .services
-            .condition_events(&view, self.scope.context().class);
+            .condition_events(&view, self.scope.context().installation);
         // Reported only now that the API server has what was written.
         if let Some(entry) = self.services.update(view) {
             let (view, context) = (&entry.view, self.scope.context());

@@ -39,7 +39,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ferrolb_api::reason::Reason;
-use ferrolb_core::class::Classes;
+use ferrolb_core::class::Installation;
 use ferrolb_core::key::ObjectKey;
 
 use crate::allocator::{Allocator, Usage};
@@ -98,12 +98,12 @@ pub struct Gauges<'a> {
 }
 
 impl Reconciler {
-    /// A follower that serves Services of these classes.
+    /// A follower that serves the Services of this installation.
     #[must_use]
-    pub fn new(class: Classes, api_address: Option<ApiAddress>) -> Self {
+    pub fn new(installation: Installation, api_address: Option<ApiAddress>) -> Self {
         Self {
             configuration: Configuration::new(api_address),
-            scope: Scope::new(class),
+            scope: Scope::new(installation),
             ..Self::default()
         }
     }
@@ -132,7 +132,9 @@ impl Reconciler {
         due.extend(self.services.disputes.take_due(now));
         due.extend(self.services.showing(&self.announcements.bgp.expire(now)));
         due.iter().for_each(|key| self.reconcile(key));
-        let unserved = self.services.take_unserved(now, self.scope.context().class);
+        let unserved = self
+            .services
+            .take_unserved(now, self.scope.context().installation);
         self.actions.extend(unserved);
         self.actions.extend(self.services.take_reminders(now));
         if self.role.is_active() {
@@ -222,7 +224,9 @@ impl Reconciler {
         );
         self.announcements.bgp.configure(config);
         self.reconcile_all();
-        let others = self.services.other_providers(self.scope.context().class);
+        let others = self
+            .services
+            .other_providers(self.scope.context().installation);
         self.actions.extend(others);
         let reported: Vec<_> = self.announcements.services().cloned().collect();
         let orphaned = reported
@@ -271,10 +275,11 @@ impl Reconciler {
                 moves: entry.moves,
                 ..self.scope.context()
             };
-            let is_other_class = entry.view.load_balancer && !is_ours(&entry.view, context.class);
+            let is_other_class =
+                entry.view.load_balancer && !is_ours(&entry.view, context.installation);
             let missing = self.configuration.missing(key);
             let mut decision = match missing {
-                Some(why) => without_configuration(&entry.view, context.class, why),
+                Some(why) => without_configuration(&entry.view, context.installation, why),
                 None => decide(&entry.view, &context, &mut self.allocator),
             };
             let gained = decision.write.as_deref().unwrap_or_default();
@@ -286,7 +291,7 @@ impl Reconciler {
             }
             let desired = self.announcements.desired(
                 &entry.view,
-                context.class,
+                context.installation,
                 decision,
                 missing,
                 &self.allocator,
@@ -296,11 +301,11 @@ impl Reconciler {
             let (actions, deferred) = entry.apply(desired, is_writer_idle);
             let now = entry.refused_for();
             if is_other_class {
-                self.actions.extend(entry.abandon());
+                self.actions.extend(entry.abandon(&self.allocator));
             }
             self.services.count_refusal(before, now);
             self.services
-                .schedule_reminder(key, context.class, self.now);
+                .schedule_reminder(key, context.installation, self.now);
             self.actions.extend(actions);
             self.deferred.set(key, deferred);
         }

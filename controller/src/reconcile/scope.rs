@@ -4,27 +4,27 @@
 use std::collections::BTreeSet;
 
 use ferrolb_core::change::Change;
-use ferrolb_core::class::Classes;
+use ferrolb_core::class::Installation;
 use ferrolb_core::key::ObjectKey;
 use ferrolb_core::selector::Labels;
 
 use crate::decide::{Context, Leaving, Namespaces};
 use crate::service::ServiceView;
 
-/// The class, the namespaces, and the Services that are being deleted.
+/// The installation, the namespaces, and the Services that are being deleted.
 #[derive(Debug, Default)]
 pub(super) struct Scope {
-    class: Classes,
+    installation: Installation,
     namespaces: Namespaces,
     /// Services that are being deleted.
     leaving: Leaving,
 }
 
 impl Scope {
-    /// Services of these classes; no namespace is known yet.
-    pub(super) fn new(class: Classes) -> Self {
+    /// The Services of this installation; no namespace is known yet.
+    pub(super) fn new(installation: Installation) -> Self {
         Self {
-            class,
+            installation,
             namespaces: Namespaces::new(),
             leaving: Leaving::new(),
         }
@@ -43,15 +43,15 @@ impl Scope {
         self.leaving.remove(key);
     }
 
-    /// An empty scope with the same classes.
+    /// An empty scope of the same installation.
     pub(super) fn take(&mut self) -> Self {
-        Self::new(std::mem::take(&mut self.class))
+        Self::new(std::mem::take(&mut self.installation))
     }
 
     /// The context of a decision.
     pub(super) fn context(&self) -> Context<'_> {
         Context {
-            class: &self.class,
+            installation: &self.installation,
             namespaces: &self.namespaces,
             leaving: &self.leaving,
             moves: 0,

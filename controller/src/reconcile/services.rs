@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use ferrolb_api::reason::Reason;
-use ferrolb_core::class::Classes;
+use ferrolb_core::class::Installation;
 use ferrolb_core::deadlines::Deadlines;
 use ferrolb_core::key::ObjectKey;
 
@@ -140,8 +140,13 @@ impl Services {
     }
 
     /// Notes whether a Service waits for a controller of another class.
-    pub(super) fn see_class(&mut self, view: &ServiceView, class: &Classes, now: Duration) {
-        let other = view.load_balancer && !is_ours(view, class);
+    pub(super) fn see_class(
+        &mut self,
+        view: &ServiceView,
+        installation: &Installation,
+        now: Duration,
+    ) {
+        let other = view.load_balancer && !is_ours(view, installation);
         if other && !view.has_ingress() && !view.deleting {
             self.unserved.is_over(&view.key, &[], now);
         } else {
@@ -151,21 +156,29 @@ impl Services {
 
     /// Events about Services that no controller serves, by a controller of
     /// this class.
-    pub(super) fn take_unserved(&mut self, now: Duration, class: &Classes) -> Vec<Action> {
+    pub(super) fn take_unserved(
+        &mut self,
+        now: Duration,
+        installation: &Installation,
+    ) -> Vec<Action> {
         let due = self.unserved.take_due(now).into_iter();
         let entries = due.filter_map(|key| self.entries.get(&key));
         let notice = |entry: &Entry| {
             entry.notice(Notice::OtherClass {
                 requested: entry.view.class.clone(),
-                served: class.name().map(str::to_owned),
+                served: installation.classes.name().map(str::to_owned),
             })
         };
         entries.map(notice).collect()
     }
 
     /// The Events for the conditions in a new version of a Service.
-    pub(super) fn condition_events(&self, view: &ServiceView, class: &Classes) -> Vec<Action> {
-        let Some(entry) = self.get(&view.key).filter(|_| is_ours(view, class)) else {
+    pub(super) fn condition_events(
+        &self,
+        view: &ServiceView,
+        installation: &Installation,
+    ) -> Vec<Action> {
+        let Some(entry) = self.get(&view.key).filter(|_| is_ours(view, installation)) else {
             return Vec::new();
         };
         let notices = condition_events::changed(&entry.view, view, entry.remarks).into_iter();
@@ -173,8 +186,15 @@ impl Services {
     }
 
     /// Starts or stops repeating the warnings about a Service.
-    pub(super) fn schedule_reminder(&mut self, key: &ObjectKey, class: &Classes, now: Duration) {
-        let entry = self.get(key).filter(|entry| is_ours(&entry.view, class));
+    pub(super) fn schedule_reminder(
+        &mut self,
+        key: &ObjectKey,
+        installation: &Installation,
+        now: Duration,
+    ) {
+        let entry = self
+            .get(key)
+            .filter(|entry| is_ours(&entry.view, installation));
         let warning = entry.and_then(|entry| warnings(&entry.view, entry.remarks).next());
         if warning.is_none() {
             self.reminders.remove(key);
@@ -212,9 +232,10 @@ impl Services {
 
     /// Warns of other load balancers, and counts the Services that each has written. An
     /// installation that serves only its own class needs no warning.
-    pub(super) fn other_providers(&self, class: &Classes) -> Option<Action> {
+    pub(super) fn other_providers(&self, installation: &Installation) -> Option<Action> {
         let mut counts: BTreeMap<&'static str, usize> = BTreeMap::new();
-        let is_concerned = |entry: &&Entry| entry.view.has_ingress() && is_ours(&entry.view, class);
+        let is_concerned =
+            |entry: &&Entry| entry.view.has_ingress() && is_ours(&entry.view, installation);
         for entry in self.iter().filter(is_concerned) {
             let writer = entry.view.status_writer.as_deref();
             if let Some(provider) = writer.and_then(known_provider) {
@@ -222,7 +243,7 @@ impl Services {
             }
         }
         let warning = Action::NotifyOtherProviders(counts);
-        class.serve(None).then_some(warning)
+        installation.classes.serve(None).then_some(warning)
     }
 
     /// Counts that a Service is refused for another reason than before.
@@ -244,10 +265,11 @@ impl Services {
 #[cfg(test)]
 mod tests {
     use super::Reason::{InvalidRequest, UnknownPool};
-    use super::{Classes, Services};
+    use super::{Installation, Services};
     use crate::reconcile::Action;
     use crate::service::ServiceView;
     use crate::tests::{key, service};
+    use ferrolb_core::class::Classes;
 
     fn services(names: &[&str]) -> Services {
         let mut services = Services::default();
@@ -283,9 +305,12 @@ mod tests {
             });
         }
         let expected = Action::NotifyOtherProviders([("K3s ServiceLB", 2)].into());
-        assert_eq!(services.other_providers(&Classes::Unset), Some(expected));
         assert_eq!(
-            services.other_providers(&Classes::Only("other".into())),
+            services.other_providers(&Installation::default()),
+            Some(expected)
+        );
+        assert_eq!(
+            services.other_providers(&Installation::new("lb", Classes::Only("other".into()))),
             None
         );
     }

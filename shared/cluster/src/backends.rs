@@ -3,7 +3,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use ferrolb_core::class::Classes;
+use ferrolb_core::class::Installation;
 use ferrolb_core::forwarding::{Protocol, ServicePort, SpreadBy};
 use ferrolb_core::ingress::ProxySign;
 use ferrolb_core::key::ObjectKey;
@@ -108,12 +108,12 @@ pub fn node(name: Option<&str>) -> Endpoint {
 impl Frontend {
     /// Reads a Service, unless it is only a name in DNS.
     #[must_use]
-    pub fn read(service: &Service, classes: &Classes) -> Option<Self> {
+    pub fn read(service: &Service, installation: &Installation) -> Option<Self> {
         let spec = service.spec.as_ref()?;
         if spec.type_.as_deref() == Some("ExternalName") {
             return None;
         }
-        let served = convert::service(service, classes);
+        let served = convert::service(service, installation);
         let switch = |name| switch::read(name, service.annotations().get(name).map(String::as_str));
         let has_affinity = spec.session_affinity.as_deref() == Some("ClientIP");
         let proxy_sign = ProxySign::annotated(service.annotations()).or_else(|| {

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use ferrolb_core::class::Classes;
+use ferrolb_core::class::Installation;
 use ferrolb_core::config::{Config, Faults};
 use ferrolb_core::key::ObjectKey;
 use ferrolb_core::names::{CONFIG_KEY, SPREAD};
@@ -24,14 +24,15 @@ const SHUTTING_DOWN: &str = "node is shutting down";
 /// What the controller's ConfigMap holds.
 pub type Accepted = Result<Box<Config>, Faults>;
 
-/// A Service, if it is of type LoadBalancer and of our class.
+/// A Service, if it is of type LoadBalancer and this installation serves it.
 #[must_use]
-pub fn service(service: &Service, classes: &Classes) -> Option<ServiceView> {
+pub fn service(service: &Service, installation: &Installation) -> Option<ServiceView> {
     let spec = service.spec.as_ref()?;
+    let key = object_key(service);
     let ours = spec.type_.as_deref() == Some("LoadBalancer")
-        && classes.serve(spec.load_balancer_class.as_deref());
+        && installation.serves(&key, spec.load_balancer_class.as_deref());
     ours.then(|| ServiceView {
-        key: object_key(service),
+        key,
         uid: service.uid().unwrap_or_default(),
         labels: service.labels().clone(),
         ips: ips(service),
@@ -138,9 +139,10 @@ pub fn config(map: &ConfigMap) -> Accepted {
 mod not_ready;
 #[cfg(test)]
 mod tests {
+    use ferrolb_core::class::{API_CLASS, Classes};
     use serde_json::{Value, json};
 
-    use super::{Classes, Endpoint, config, node, service, slice};
+    use super::{Endpoint, Installation, config, node, service, slice};
 
     fn parse<K: serde::de::DeserializeOwned>(value: Value) -> K {
         serde_json::from_value(value).unwrap()
@@ -160,22 +162,24 @@ mod tests {
 
     #[test]
     fn only_ips_that_kube_proxy_takes_from_the_wire_are_wanted() {
-        let view = service(&parse(load_balancer(None)), &Classes::Unset).unwrap();
+        let view = service(&parse(load_balancer(None)), &Installation::default()).unwrap();
         assert_eq!(view.ips, ["192.0.2.1".parse::<std::net::IpAddr>().unwrap()]);
         assert!(view.local);
     }
 
     #[test]
     fn services_of_another_class_are_not_ours() {
-        assert!(service(&parse(load_balancer(Some("other"))), &Classes::Unset).is_none());
-        assert!(service(&parse(load_balancer(None)), &Classes::Only("mine".into())).is_none());
         assert!(
             service(
-                &parse(load_balancer(Some("mine"))),
-                &Classes::Only("mine".into())
+                &parse(load_balancer(Some("other"))),
+                &Installation::default()
             )
-            .is_some()
+            .is_none()
         );
+        let mine = Installation::new("lb", Classes::Only("mine".into()));
+        assert!(service(&parse(load_balancer(None)), &mine).is_none());
+        assert!(service(&parse(load_balancer(Some(API_CLASS))), &mine).is_none());
+        assert!(service(&parse(load_balancer(Some("mine"))), &mine).is_some());
     }
 
     #[test]

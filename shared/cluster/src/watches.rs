@@ -5,7 +5,7 @@ use std::convert::identity;
 use std::fmt::Debug;
 
 use ferrolb_core::change::Change;
-use ferrolb_core::class::Classes;
+use ferrolb_core::class::Installation;
 use ferrolb_core::names::ACCEPTED_CONFIG_MAP;
 use ferrolb_eligibility::SliceView;
 use ferrolb_runtime::kube::objects::{Node, Service};
@@ -93,12 +93,12 @@ impl<U: Send + 'static> Watcher<'_, U> {
     /// memory budgets of their own, so that they never cost a Service its announcement.
     pub fn backends(
         &mut self,
-        classes: Classes,
+        installation: Installation,
         wrap_service: fn(Change<Frontend>) -> U,
         wrap_slice: fn(Change<Backends>) -> U,
     ) {
         let services = self.of_tenants("service ports", Selection::all(), Frontend::size);
-        let read = move |object| Frontend::read(&object, &classes);
+        let read = move |object| Frontend::read(&object, &installation);
         self.watch(services, read, wrap_service);
         // An Ingress proxy also uses the slices of headless Services.
         let selection = Selection::all().labels(convert::SERVICE_LABEL);

@@ -1,7 +1,9 @@
 //! Which Services an installation serves, by `spec.loadBalancerClass`. Pure.
 
-/// The class of the Service `ferrolb-api`, which every installation serves. The class keeps other load
-/// balancers away from the API server's port.
+use crate::key::ObjectKey;
+use crate::names::{API_SERVICE, NAMESPACE};
+
+/// The class of the Service `ferrolb-api`. It keeps other load balancers away from the API server's port.
 pub const API_CLASS: &str = "ferrolb.io/api-server";
 
 /// The classes that are served.
@@ -27,7 +29,8 @@ impl Classes {
         }
     }
 
-    /// Whether a Service with this `spec.loadBalancerClass` is served.
+    /// Whether any Service with this `spec.loadBalancerClass` is served. [`Installation::serves`]
+    /// decides about one Service.
     #[must_use]
     pub fn serve(&self, class: Option<&str>) -> bool {
         let is_default = class.is_none() && matches!(self, Self::AndUnset(_));
@@ -44,9 +47,67 @@ impl Classes {
     }
 }
 
+/// One of possibly several installations in a cluster.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Installation {
+    pub classes: Classes,
+    /// The installation's own Service `ferrolb-api`.
+    api_service: ObjectKey,
+}
+
+impl Installation {
+    #[must_use]
+    pub fn new(namespace: &str, classes: Classes) -> Self {
+        Self {
+            classes,
+            api_service: ObjectKey::new(namespace, API_SERVICE),
+        }
+    }
+
+    /// Whether the installation serves a Service with this `spec.loadBalancerClass`. All installations
+    /// share [`API_CLASS`], so each serves only its own Service of that class.
+    #[must_use]
+    pub fn serves(&self, service: &ObjectKey, class: Option<&str>) -> bool {
+        match class {
+            Some(API_CLASS) if class != self.classes.name() => *service == self.api_service,
+            _ => self.classes.serve(class),
+        }
+    }
+}
+
+impl Default for Installation {
+    fn default() -> Self {
+        Self::new(NAMESPACE, Classes::Unset)
+    }
+}
+
 #[cfg(test)]
 mod tests {
-    use super::Classes;
+    use super::{API_CLASS, Classes, Installation, ObjectKey};
+
+    #[test]
+    fn the_api_servers_class_is_served_only_for_the_own_service() {
+        let services = [
+            ("own", "ferrolb-api"),
+            ("other", "ferrolb-api"),
+            ("own", "web"),
+        ];
+        let services = services.map(|(namespace, name)| ObjectKey::new(namespace, name));
+        for (classes, expected) in [
+            (Classes::Unset, [true, false, false]),
+            (Classes::Only("ours".into()), [true, false, false]),
+            (Classes::AndUnset("ours".into()), [true, false, false]),
+            (Classes::Only(API_CLASS.into()), [true, true, true]),
+        ] {
+            let installation = Installation::new("own", classes);
+            let serves = |service| installation.serves(service, Some(API_CLASS));
+            assert_eq!(
+                services.each_ref().map(serves),
+                expected,
+                "{installation:?}"
+            );
+        }
+    }
 
     #[test]
     fn default_class_adds_services_without_a_class() {

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use clap::{Args, ValueEnum};
-use ferrolb_core::class::Classes;
+use ferrolb_core::class::{Classes, Installation};
 
 /// Flags common to the controller and the speaker.
 #[derive(Debug, Clone, Args)]
@@ -61,6 +61,12 @@ impl CommonArgs {
     pub fn classes(&self) -> Classes {
         let name = self.load_balancer_class.as_deref().unwrap_or_default();
         Classes::new(name, self.default_class)
+    }
+
+    /// The installation that the program belongs to.
+    #[must_use]
+    pub fn installation(&self) -> Installation {
+        Installation::new(&self.namespace, self.classes())
     }
 }
 

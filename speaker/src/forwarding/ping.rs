@@ -52,7 +52,7 @@ fn sources(endpoint_index: &EndpointIndex) -> PingSources {
 mod tests {
     use ferrolb_cluster::backends::Frontend;
     use ferrolb_core::change::Change;
-    use ferrolb_core::class::Classes;
+    use ferrolb_core::class::Installation;
     use serde_json::json;
 
     use super::*;
@@ -63,7 +63,11 @@ mod tests {
             "spec": {"type": "LoadBalancer", "loadBalancerSourceRanges": ranges},
             "status": {"loadBalancer": {"ingress": [{"ip": "192.0.2.1"}, {"ip": "2001:db8::1"}]}},
         });
-        Frontend::read(&serde_json::from_value(object).unwrap(), &Classes::Unset).unwrap()
+        Frontend::read(
+            &serde_json::from_value(object).unwrap(),
+            &Installation::default(),
+        )
+        .unwrap()
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use ferrolb_cluster::convert;
 use ferrolb_cluster::watches::{Watched, Watcher};
-use ferrolb_core::class::Classes;
+use ferrolb_core::class::Installation;
 use ferrolb_runtime::kube::objects::Pod;
 use ferrolb_runtime::kube::{LastAnswers, Relister, Selection, object_key};
 use ferrolb_runtime::metrics::IntGaugeVec;
@@ -44,7 +44,7 @@ pub struct Watches<'a> {
 }
 
 impl Watches<'_> {
-    pub fn spawn(self, tasks: &mut Tasks, namespace: &str, classes: Classes) {
+    pub fn spawn(self, tasks: &mut Tasks, namespace: &str, installation: Installation) {
         let (seen, relayed) = mpsc::channel(BACKLOG);
         tasks.spawn_infallible("relay", relay(relayed, self.updates.clone()));
         let (answers, updates) = (self.answers.clone(), self.updates.clone());
@@ -61,7 +61,7 @@ impl Watches<'_> {
             relister: None,
         };
         if self.forwards {
-            watcher.backends(classes.clone(), Update::Frontend, Update::Backends);
+            watcher.backends(installation.clone(), Update::Frontend, Update::Backends);
         }
         let speakers = Watched {
             what: "speaker pods",
@@ -74,7 +74,7 @@ impl Watches<'_> {
 
         // The remaining watches decide which nodes are eligible.
         watcher.relister = Some(Relister::default());
-        let service = move |object| convert::service(&object, &classes);
+        let service = move |object| convert::service(&object, &installation);
         watcher.services(service, ServiceView::size, Update::Service);
         watcher.slices(Update::Slice);
         watcher.nodes(|object| convert::node(&object), Update::Node);

@@ -8,7 +8,7 @@ use std::sync::{Arc, Once};
 use std::time::Duration;
 
 use ferrolb_api::views::{SilentNode, Verdict};
-use ferrolb_core::class::Classes;
+use ferrolb_core::class::Installation;
 use ferrolb_core::names::MARK_PODS;
 use ferrolb_runtime::kube::objects::Service;
 use ferrolb_runtime::kube::{ReadError, Selection, list};
@@ -46,8 +46,8 @@ pub struct Marker {
     pub client: Client,
     /// Whose pods are marked.
     pub scope: Scope,
-    /// The class of the Services that FerroLB serves.
-    pub class: Classes,
+    /// Which Services FerroLB serves.
+    pub installation: Installation,
     pub events: EventSender,
     pub metrics: Arc<ControllerMetrics>,
     /// Whether this replica holds the Lease. Marking does not wait for that.
@@ -121,7 +121,7 @@ impl Marker {
             .as_ref()
             .and_then(|spec| spec.publish_not_ready_addresses);
         marks::Service {
-            is_served: is_ours(&view::service(object), &self.class),
+            is_served: is_ours(&view::service(object), &self.installation),
             publishes_not_ready: publishes == Some(true),
             choice: choice.unwrap_or_else(ignored),
             name,

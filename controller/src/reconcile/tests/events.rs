@@ -1,8 +1,10 @@
 //! What users and tools see beside the addresses: Events for conditions, and the pool's annotation.
 
+use ferrolb_core::class::API_CLASS;
+
 use super::server::{World, report};
 use crate::reconcile::Notice;
-use crate::service::hash;
+use crate::service::{Request, hash};
 use crate::tests::key;
 
 const ONE: &str = "[{name: lan, addresses: [10.0.0.1/32]}]";
@@ -83,6 +85,26 @@ fn conditions_of_another_class_are_removed_once() {
     world.change("web", |view| view.allocated = condition);
     world.rest();
     assert!(world.services[&key("web")].has_condition());
+}
+
+#[test]
+fn the_services_of_another_installation_keep_their_status() {
+    let web = with_web().services[&key("web")].clone();
+    for (name, class) in [
+        ("first/ferrolb-api", API_CLASS),
+        ("web", "example.com/first"),
+    ] {
+        let mut world = World::new("[{name: second, addresses: [10.0.1.1/32]}]");
+        world.create_as(name, |view| {
+            view.class = Some(class.to_owned());
+            view.request = Request::These(web.status.clone());
+            view.status = web.status.clone();
+            view.allocated = web.allocated.clone();
+        });
+        world.restart();
+        assert_eq!(after(&mut world, 120), [], "{name}");
+        assert_eq!(world.written, 0, "{name}");
+    }
 }
 
 #[test]

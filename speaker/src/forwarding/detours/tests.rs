@@ -4,7 +4,7 @@ mod pods;
 
 use ferrolb_cluster::backends::{Backends, Frontend};
 use ferrolb_core::change::Change;
-use ferrolb_core::class::Classes;
+use ferrolb_core::class::Installation;
 use serde_json::{Value, json};
 
 use super::outage::PROXY_SYNC_GRACE;
@@ -60,7 +60,7 @@ impl Node {
         let services = services.iter().filter_map(|object| {
             Frontend::read(
                 &serde_json::from_value(object.clone()).unwrap(),
-                &Classes::Unset,
+                &Installation::default(),
             )
         });
         (node.endpoint_index).services_changed(Change::Reset(services.collect()));

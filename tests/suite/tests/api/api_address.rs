@@ -1,18 +1,21 @@
 //! Which Service gets the API server's address.
 
 use std::process::Command;
+use std::time::Duration;
 
 use ferrolb_lab::child::ChildGuard;
 use ferrolb_lab::progress::Silent;
 use ferrolb_lab::tools::{self, Product};
-use k8s_openapi::api::core::v1::Service;
+use k8s_openapi::api::core::v1::{ConfigMap, Namespace, Service};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
+use kube::Api;
 use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
 use libtest_mimic::Failed;
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, ips};
-use crate::failed_nodes::{SILENT, report, speakers};
+use crate::controller::Controller;
+use crate::failed_nodes::{SILENT, apply, report, speakers};
 use crate::reporting::Speaker;
 use crate::{Outcome, wait};
 
@@ -38,20 +41,31 @@ fn controller(cluster: &Cluster) -> Result<ChildGuard, Failed> {
     )?)
 }
 
-/// Creates the Service `ferrolb-api` as the chart does, waits for its address, and deletes it.
+/// The Service `ferrolb-api`, as the chart creates it.
+fn api_service(address: &str) -> serde_json::Result<Service> {
+    serde_json::from_value(json!({
+        "metadata": {"name": "ferrolb-api", "annotations": {"ferrolb.io/loadBalancerIPs": address}},
+        "spec": {"type": "LoadBalancer", "loadBalancerClass": "ferrolb.io/api-server", "ports": [{"port": 6443}]},
+    }))
+}
+
+/// Checks that the Service `ferrolb-api` has this address now.
+async fn shows(services: &Api<Service>, address: &str) -> Result<(), String> {
+    let service = services.get("ferrolb-api").await;
+    let service = service.map_err(|error| error.to_string())?;
+    (ips(&service) == [address])
+        .then_some(())
+        .ok_or(format!("{:?}", service.status))
+}
+
+/// Creates the Service `ferrolb-api`, waits for its address, and deletes it.
 async fn the_api_service_gets_the_address(cluster: &Cluster) -> Outcome {
     let services = cluster.in_system::<Service>();
-    let service = serde_json::from_value(json!({
-        "metadata": {"name": "ferrolb-api", "annotations": {"ferrolb.io/loadBalancerIPs": ADDRESS}},
-        "spec": {"type": "LoadBalancer", "loadBalancerClass": "ferrolb.io/api-server", "ports": [{"port": 6443}]},
-    }))?;
-    services.create(&PostParams::default(), &service).await?;
+    services
+        .create(&PostParams::default(), &api_service(ADDRESS)?)
+        .await?;
     let result = wait::until("the Service ferrolb-api to get its address", async || {
-        let service = services.get("ferrolb-api").await;
-        let service = service.map_err(|error| error.to_string())?;
-        (ips(&service) == [ADDRESS])
-            .then_some(())
-            .ok_or(format!("{:?}", service.status))
+        shows(&services, ADDRESS).await
     })
     .await;
     services
@@ -133,6 +147,47 @@ pub(crate) async fn no_refusal_names_the_pool_of_the_api_address(cluster: &mut C
         assert!(!format!("{note:?}").contains("ferrolb-api"), "{note:?}");
     }
     Ok(())
+}
+
+pub(crate) async fn each_installation_serves_only_its_own_api_service(
+    cluster: &mut Cluster,
+) -> Outcome {
+    let (mut controllers, mut installations) = (Vec::new(), Vec::new());
+    for (name, address) in [("first", ADDRESS), ("second", "10.77.0.231")] {
+        let admin = || cluster.admin.clone();
+        let namespace = json!({"metadata": {"name": name}});
+        apply::<Namespace>(&Api::all(admin()), namespace).await?;
+        let pools = format!("pools: [{{name: lan, addresses: [{address}/32]}}]");
+        let config = json!({"metadata": {"name": "ferrolb"}, "data": {"config.yaml": pools}});
+        apply::<ConfigMap>(&Api::namespaced(admin(), name), config).await?;
+        let services = Api::<Service>::namespaced(admin(), name);
+        services
+            .create(&PostParams::default(), &api_service(address)?)
+            .await?;
+        let namespace = format!("--namespace={name}");
+        let class = format!("--load-balancer-class=example.com/{name}");
+        controllers.push(Controller::with_flags(admin(), 6, &[&namespace, &class])?);
+        installations.push((services, address));
+    }
+    let outcome = async {
+        for (services, address) in &installations {
+            wait::until(address, async || shows(services, address).await).await?;
+        }
+        for _ in 0..100 {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+            for (services, address) in &installations {
+                shows(services, address).await?;
+            }
+        }
+        Ok(())
+    };
+    let outcome = outcome.await;
+    for (services, _) in installations {
+        services
+            .delete("ferrolb-api", &DeleteParams::default())
+            .await?;
+    }
+    outcome
 }
 
 /// The active replica has died with node c. Its Lease outlasts the test, so no replica probes the servers.

@@ -44,7 +44,7 @@ fn force() -> PatchParams {
 }
 
 /// Creates or changes the object that `value` names.
-async fn apply<K>(api: &Api<K>, mut value: Value) -> Result<K, Failed>
+pub(crate) async fn apply<K>(api: &Api<K>, mut value: Value) -> Result<K, Failed>
 where
     K: kube::Resource<DynamicType = ()> + Clone + serde::de::DeserializeOwned + std::fmt::Debug,
 {

@@ -192,6 +192,7 @@ fn api_address_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
         api_address::the_api_address_needs_no_pool_and_releases_no_other_address,
         api_address::the_api_address_in_a_pool_is_assigned_only_on_request,
         api_address::the_standby_takes_a_failed_api_server_out,
+        api_address::each_installation_serves_only_its_own_api_service,
         api_address::no_refusal_names_the_pool_of_the_api_address,
     ]
 }
