@@ -83,6 +83,18 @@ pub(crate) fn kube_proxy(snapshot: &Snapshot, around: &Surroundings) -> Option<O
             [],
         ));
     }
+    let speakers = snapshot.speakers.iter();
+    let unhealthy = speakers.filter(|(_, speaker)| speaker.proxy == Some(ProxyHealth::Unhealthy));
+    let unhealthy = names(unhealthy.map(|(node, _)| node));
+    if !unhealthy.is_empty() {
+        let summary = format!("does not work on {unhealthy}");
+        let finding = Warning.finding(
+            "ProxyUnhealthy",
+            "kube-proxy",
+            format!("kube-proxy {summary}."),
+        );
+        return Some(Outcome::new(summary, [finding.see(book::UNANNOUNCED)]));
+    }
     let files = around.proxy.as_ref()?["data"]
         .as_object()
         .into_iter()

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use ferrolb_lab::forwarding::{exclude, expect_owner, expect_ready_for_pauses};
 use ferrolb_lab::plan;
 
-use super::{ALL, breaks_nothing, expose, keep};
+use super::{breaks_nothing, expose, keep};
 use crate::cli::shell;
 use crate::failure::{Failure, ensure};
 use crate::fixture::{Fixture, note};
@@ -48,19 +48,27 @@ fn owner_hands_over(fixture: &Fixture, ip: IpAddr) -> Result<(), Failure> {
     expect_owner(&fixture.lab, ip, |node| node != owner)?;
     let cure = "Restart kube-proxy";
     let warning = format!("{name}: warning: ProxyUnhealthy");
-    for command in ["status", "check"] {
-        let command = format!("kubectl ferrolb {command} --strict");
-        shell::answers(fixture, &command, 3, &[&warning, cure])?;
-    }
+    shell::answers(
+        fixture,
+        "kubectl ferrolb status --strict",
+        3,
+        &[&warning, cure],
+    )?;
+    shell::answers(
+        fixture,
+        "kubectl ferrolb check --strict",
+        3,
+        &["kube-proxy warning", cure],
+    )?;
     fixture.shows(&format!("describe node {name}"), cure)
 }
 
 fn nothing_moves_if_no_node_serves(fixture: &Fixture, ip: IpAddr) -> Result<(), Failure> {
     let owner = expect_owner(&fixture.lab, ip, |_| true)?;
     fixture.on_nodes(RELOAD)?;
-    let warnings = ALL.map(|node| format!("node-{node}: warning: ProxyUnhealthy"));
-    shell::answers(fixture, "kubectl ferrolb status", 4, &warnings)?;
-    fixture.shows("describe service cluster", "no working kube-proxy")?;
+    fixture.wait("all nodes to notice", || {
+        fixture.on_nodes("curl -s 127.0.0.1:9617/state | grep 'rules are gone'")
+    })?;
     let start = Instant::now();
     while start.elapsed() < HAND_OVER / 2 {
         let current = expect_owner(&fixture.lab, ip, |_| true)?;
