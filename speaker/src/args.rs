@@ -236,6 +236,7 @@ impl Args {
             initial_probe: Duration::from_millis(self.initial_probe_ms),
             rebalance: self.rebalance,
             restart_limit: Duration::from_secs(self.restart_limit_seconds),
+            grace: self.forwarding().map(|forwarding| forwarding.grace),
             kept_claims: former
                 .map(|checkpoint| checkpoint.claims.clone())
                 .unwrap_or_default(),

@@ -26,6 +26,8 @@ pub struct Peers {
     restarting: BTreeSet<NodeName>,
     members: Members,
     peers: BTreeMap<NodeName, Peer>,
+    /// What this node has published itself.
+    pub own: Peer,
 }
 
 /// What differs between two views.
@@ -58,10 +60,14 @@ impl Peers {
         let now = others.map(|(node, member)| (node.clone(), self.as_it_counts(member)));
         let now: BTreeMap<NodeName, Arc<Member>> = now.collect();
         let before = std::mem::replace(&mut self.read, now.clone());
+        let own = self.view.members.get(&self.me);
+        let own = own.map(|own| gossip_keys::read(own).1).unwrap_or_default();
         let mut changes = PeerChanges {
             links: self.own_addresses(&former) != self.own_addresses(&self.view),
+            owners: own.forwarder != self.own.forwarder,
             ..PeerChanges::default()
         };
+        self.own = own;
         for (node, member) in &now {
             let known = before.get(node);
             if !known.is_some_and(|known| Arc::ptr_eq(known, member)) {

@@ -193,6 +193,7 @@ pub(crate) fn settings(station: usize) -> Settings {
         initial_probe: INITIAL_PROBE,
         rebalance: false,
         restart_limit: Duration::ZERO,
+        grace: None,
         kept_claims: BTreeMap::new(),
         ignored_hosts: BTreeSet::new(),
         nonce: u64::try_from(station).unwrap_or(0) << 32,

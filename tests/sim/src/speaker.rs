@@ -76,6 +76,7 @@ impl Speaker {
             initial_probe: INITIAL_PROBE,
             rebalance: size.rebalance,
             restart_limit: size.restart_limit,
+            grace: None,
             kept_claims: BTreeMap::new(),
             ignored_hosts: BTreeSet::new(),
             nonce: nonce << 32,

@@ -21,7 +21,7 @@ use crate::layer2::election::{Action, Cause, Election, ElectionInput, KeptClaims
 use crate::layer2::gossip_keys;
 use crate::layer2::links::reserved;
 use crate::layer2::liveness::monitor::Loss;
-use crate::layer2::liveness::targets::{Adjacency, choose_targets};
+use crate::layer2::liveness::targets::{Adjacency, choose_targets, false_alarm};
 use crate::layer2::peers::Peers;
 use crate::layer2::wire::frame::Frame;
 
@@ -69,7 +69,8 @@ impl Agent {
             let mut links = self.links.in_use().to_vec();
             links.retain(|link| used.is_empty() || used.contains(&link.index));
             let lan = &self.candidates.lan().links;
-            let targets = choose_targets(&self.node, &self.peers, &links, lan);
+            let false_alarm = false_alarm(&self.peers, self.monitoring.grace);
+            let targets = choose_targets(&self.node, &self.peers, &links, lan, false_alarm);
             self.monitoring.set(targets, &self.peers, &mut self.outputs);
             self.monitoring.used_links = used;
         }

@@ -75,6 +75,8 @@ pub struct Settings {
     pub rebalance: bool,
     /// How long a node keeps its IPs while its speaker restarts; zero hands them over at once.
     pub restart_limit: Duration,
+    /// How long the connections of an absent node wait; none if the pod has no forwarder.
+    pub grace: Option<Duration>,
     /// The claims that the previous speaker on this node stored.
     pub kept_claims: BTreeMap<IpAddr, Epoch>,
     /// Hosts on the LAN whose claims we ignore.
@@ -140,7 +142,8 @@ impl Agent {
     /// Acts on all changes. Call this after each message, and at
     /// [`next_timeout`](Self::next_timeout).
     pub fn poll(&mut self, now: Instant) {
-        match self.stall.poll(now, || false_alarm(&self.peers)) {
+        let grace = self.monitoring.grace;
+        match self.stall.poll(now, || false_alarm(&self.peers, grace)) {
             Gap::Short => {}
             Gap::Long => self.monitoring.monitor.discard_misses(Loss::Hellos),
             Gap::Stall { gap, mute } => {

@@ -46,6 +46,7 @@ pub(super) struct Monitoring {
     pub(super) ignored_hosts: BTreeSet<Mac>,
     pub(super) unheard: Unheard,
     pub(super) restarts: RestartReports,
+    pub(super) grace: Option<Duration>,
 }
 
 impl Monitoring {
@@ -65,6 +66,7 @@ impl Monitoring {
             ignored_hosts: settings.ignored_hosts.clone(),
             unheard: Unheard::new(!settings.nonce),
             restarts: RestartReports::new(settings.restart_limit),
+            grace: settings.grace,
         }
     }
 

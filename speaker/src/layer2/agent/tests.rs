@@ -40,6 +40,7 @@ fn settings() -> Settings {
         initial_probe: Duration::ZERO,
         rebalance: false,
         restart_limit: Duration::ZERO,
+        grace: None,
         kept_claims: BTreeMap::new(),
         ignored_hosts: BTreeSet::new(),
         nonce: 0,

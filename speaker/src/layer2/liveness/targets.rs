@@ -121,9 +121,14 @@ pub type Targets = BTreeMap<NodeName, Target>;
 
 /// Chooses the targets of node `me` on `own_links`; `lan` has the links of the live nodes.
 #[must_use]
-pub fn choose_targets(me: &NodeName, peers: &Peers, own_links: &[LanLink], lan: &Lan) -> Targets {
+pub fn choose_targets(
+    me: &NodeName,
+    peers: &Peers,
+    own_links: &[LanLink],
+    lan: &Lan,
+    false_alarm: FalseAlarm,
+) -> Targets {
     let reported: BTreeSet<&NodeName> = peers.reported_failures().collect();
-    let false_alarm = false_alarm(peers);
     let mut targets: Vec<(NodeName, Target)> = Vec::new();
     for (node, peer) in peers.iter() {
         let adjacencies = adjacencies(own_links, &peer.links);
@@ -175,17 +180,17 @@ fn mark_spare_witnesses(targets: &mut [(NodeName, Target)]) {
     }
 }
 
-/// A false alarm is cheap if every live peer forwards.
+/// A false alarm is cheap if this node and all live peers forward, and connections wait for a `grace` time.
 #[must_use]
-pub fn false_alarm(peers: &Peers) -> FalseAlarm {
-    let mut live = peers
-        .members()
-        .live()
-        .filter_map(|(node, _)| peers.get(node))
-        .peekable();
-    match live.peek().is_some() && live.all(|peer| peer.forwarder.is_some()) {
-        true => FalseAlarm::Cheap,
-        false => FalseAlarm::Costly,
+pub fn false_alarm(peers: &Peers, grace: Option<Duration>) -> FalseAlarm {
+    let live = peers.members().live();
+    let mut live = live.filter_map(|(node, _)| peers.get(node)).peekable();
+    let peers_forward = live.peek().is_some() && live.all(|peer| peer.forwarder.is_some());
+    let connections_wait = grace.is_some_and(|grace| !grace.is_zero());
+    if peers_forward && peers.own.forwarder.is_some() && connections_wait {
+        FalseAlarm::Cheap
+    } else {
+        FalseAlarm::Costly
     }
 }
 
