@@ -150,12 +150,8 @@ impl Members {
 fn evidence(state: &AgentState<'_>, silence: &SilenceWatch, node: &str) -> Option<Evidence> {
     let forwarder = state.peers.get(node)?.forwarder?;
     let member = state.peers.members().get(node)?;
-    let stage = state
-        .peers
-        .view()
-        .members
-        .get(node)
-        .map(|member| gossip_keys::stage(member));
+    let in_gossip = state.peers.view().members.get(node);
+    let stage = in_gossip.map(|member| gossip_keys::stage(member));
     let speaker = match (is_live(state, node), stage) {
         (true, _) if member.alive => Speaker::Up {
             is_ready: forwarder == Forwarder::Ready,
@@ -168,6 +164,7 @@ fn evidence(state: &AgentState<'_>, silence: &SilenceWatch, node: &str) -> Optio
         speaker,
         generation: member.generation,
         kernel: silence.sign(node),
+        silent_since: in_gossip.and_then(|member| member.silent_since),
     })
 }
 

@@ -33,6 +33,8 @@ pub(super) struct Evidence {
     /// Identifies one start of the speaker.
     pub(super) generation: u64,
     pub(super) kernel: KernelSign,
+    /// The speaker's last heartbeat, if it is dead in gossip. A restart can delay the verdict by minutes.
+    pub(super) silent_since: Option<Instant>,
 }
 
 /// For how long a peer keeps its part.
@@ -82,6 +84,9 @@ impl Presence {
             grace_ends,
             generation: evidence.generation,
         };
+        let has_expired = evidence
+            .silent_since
+            .is_some_and(|last| now >= last + lease);
         let settling = if grace.is_zero() { grace } else { SETTLING };
         let (next, hold) = match (self, evidence.speaker) {
             (Self::Joining(_), Down | Stopped) => return (None, Duration::ZERO),
@@ -96,7 +101,7 @@ impl Presence {
             (Self::Suspect(since), _) => match evidence.kernel {
                 KernelSign::Silent => (absent(since + grace), Duration::ZERO),
                 KernelSign::Unprobed if now >= since + grace => (absent(now), Duration::ZERO),
-                KernelSign::MayReply if now >= since + lease => (absent(now), Duration::ZERO),
+                KernelSign::MayReply if has_expired => (absent(now), Duration::ZERO),
                 KernelSign::Unprobed | KernelSign::MayReply => (self, Duration::ZERO),
             },
             // A rebooted node knows no connection, and would cut the trails that pass it.
@@ -136,6 +141,7 @@ mod tests {
                 speaker,
                 generation,
                 kernel,
+                silent_since: (speaker != UP).then_some(start),
             };
             let hold;
             (presence, hold) = match presence {
@@ -193,14 +199,11 @@ mod tests {
 
     #[test]
     fn a_node_without_a_speaker_gets_no_packets_once_its_rules_may_have_expired() {
-        for speaker in [Down, Stopped] {
-            let steps = [0, 239, 240, 600].map(|second| (second, speaker, 1, MayReply));
-            let states = states(5, &steps);
-            assert!(
-                states.ends_with("Suspect 0, Absent 0, Absent 0"),
-                "{states}"
-            );
-        }
+        let hang = [0, 239, 240].map(|second| (second, Down, 1, MayReply));
+        assert_eq!(states(5, &hang), "Suspect 5, Suspect 0, Absent 0");
+        let failed_restart = [(1, Unproven), (300, Stopped), (301, Stopped)]
+            .map(|(second, speaker)| (second, speaker, 1, MayReply));
+        assert_eq!(states(5, &failed_restart), "Present 0, Suspect 0, Absent 0");
     }
 
     #[test]
