@@ -129,6 +129,18 @@ spec:
           annotations:
             summary: Addresses keep moving between nodes
             runbook: docs/alerts.md#ferrolbownersflap
+        # A node that never had an ability, as beside Cilium, is no fault. A new speaker may claim one for
+        # some seconds, until its probes are done.
+        - alert: FerrolbForwardingLost
+          expr: >-
+            max by (cluster, node, ability) (ferrolb_speaker_forwarding_ability) == 0
+            and on (cluster, node, ability) sum by (cluster, node, ability)
+            (count_over_time((ferrolb_speaker_forwarding_ability == 1)[1d:1m])) >= 15
+          for: 5m
+          labels: {severity: warning}
+          annotations:
+            summary: "Forwarding on {{ $labels.node }} has lost the ability {{ $labels.ability }}"
+            runbook: docs/alerts.md#ferrolbforwardinglost
         - alert: FerrolbWritesFail
           expr: sum by (cluster) (rate(ferrolb_controller_status_writes_total{result="failed"}[5m])) > 0
           for: 10m
