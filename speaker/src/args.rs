@@ -16,7 +16,6 @@ use crate::gossip::Interval;
 use crate::layer2::agent::Settings;
 use crate::layer2::announcer::AnnounceOptions;
 use crate::layer2::arp_budget::ArpLimit;
-use crate::layer2::liveness::silence::{Coverage, SilenceWatch};
 use crate::layer2::liveness::timers;
 use crate::report::l2_status::publisher::ReportWriter;
 use ferrolb_core::key::ObjectKey;
@@ -183,12 +182,6 @@ impl Args {
         }
     }
 
-    /// The silence after which another node is reported; none if no node is.
-    #[must_use]
-    pub fn node_silence(&self) -> Option<Duration> {
-        (self.node_silence_ms > 0).then(|| Duration::from_millis(self.node_silence_ms))
-    }
-
     /// The settings of forwarding, if the pod has a forwarder.
     #[must_use]
     pub fn forwarding(&self) -> Option<forwarding::Settings> {
@@ -196,17 +189,6 @@ impl Args {
             socket: self.forwarder_socket.clone()?,
             grace: Duration::from_secs(self.grace_seconds),
         })
-    }
-
-    /// The watch for silent nodes. It covers all peers with forwarding, since a detour needs this node's own
-    /// evidence.
-    #[must_use]
-    pub fn silence_watch(&self) -> SilenceWatch {
-        let coverage = match self.forwarder_socket {
-            Some(_) => Coverage::All,
-            None => Coverage::Watched,
-        };
-        SilenceWatch::new(self.node_name.clone(), self.node_silence(), coverage)
     }
 
     /// The length of a stall that mutes this speaker. The detect time follows from it.
@@ -237,6 +219,8 @@ impl Args {
             rebalance: self.rebalance,
             restart_limit: Duration::from_secs(self.restart_limit_seconds),
             grace: self.forwarding().map(|forwarding| forwarding.grace),
+            node_silence: (self.node_silence_ms > 0)
+                .then(|| Duration::from_millis(self.node_silence_ms)),
             kept_claims: former
                 .map(|checkpoint| checkpoint.claims.clone())
                 .unwrap_or_default(),

@@ -25,7 +25,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::args::Args;
 use crate::checkpoint::storage::Storage;
-use crate::engine::{Checkpoints, Engine, Guards, Inputs, Parts, Reporter, SilentNodes};
+use crate::engine::{Checkpoints, Engine, Guards, Inputs, Parts, Reporter};
 use crate::error::Error;
 use crate::gossip::{Gossip, GossipCounters, GossipOptions, SecretKeys};
 use crate::host::interfaces::{Links, Patterns, active_bond};
@@ -140,7 +140,6 @@ async fn start(
     let patient_until = keys.patient_until;
     let gossip = join(process, keys, (&wire, events), engine_runtime, tasks).await?;
     let (port_checks, port_answers) = PortChecks::new(wire.counters());
-    let (kernel_checks, kernel_answers) = PortChecks::new(wire.counters());
     open_port(args.gossip_port, tasks, done);
     let proxy = watch_proxy(args.proxy_health_port, tasks, done);
     let has_bond = has_bond(links.clone(), &exclude).await;
@@ -151,7 +150,6 @@ async fn start(
         proxy,
         wire_events,
         port_answers,
-        kernel_answers,
         state_requests,
     };
     let checkpoint = kept_states(storage, patient_until, tasks, done);
@@ -164,7 +162,6 @@ async fn start(
         gossip,
         wire,
         port_checks,
-        silent_nodes: SilentNodes::new(args.silence_watch(), kernel_checks),
         exclude,
         node_filter: args.node_filter(),
         metrics: counters,

@@ -113,15 +113,11 @@ impl Engine {
         self.remember_answer(&event);
         match event {
             WireEvent::Seen(sighting) if self.links.bond_macs.contains(&sighting.mac) => {}
-            WireEvent::Seen(sighting) if self.silent_nodes.watch.take_reply(&sighting) => {}
             WireEvent::Seen(sighting) => {
                 self.agent.observe(&sighting);
                 self.carry_out(sighting.at).await;
             }
-            WireEvent::Hello(answer) => {
-                self.silent_nodes.watch.heard(&answer.node, answer.at);
-                self.agent.hello_answered(&answer);
-            }
+            WireEvent::Hello(answer) => self.agent.hello_answered(&answer),
             WireEvent::Dropped { hellos } => {
                 tracing::debug!(hellos, "frames or reports from the LAN were lost");
                 self.agent.events_dropped(hellos);

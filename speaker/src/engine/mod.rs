@@ -29,7 +29,7 @@ pub use self::parts::{Checkpoints, Guards, Inputs, Parts};
 use self::recorder::Recorder;
 use self::report::ReportSources;
 pub use self::report::Reporter;
-pub use self::silent_nodes::SilentNodes;
+use self::silent_nodes::SilentNodes;
 use self::state::StatePage;
 use crate::gossip::Gossip;
 use crate::layer2::agent::{Agent, Leaving};
@@ -97,7 +97,7 @@ impl Engine {
             gossip: parts.gossip,
             wire: parts.wire,
             port_checks: parts.port_checks,
-            silent_nodes: parts.silent_nodes,
+            silent_nodes: SilentNodes::default(),
             recorder: Recorder::new(parts.metrics),
             reporter: parts.reporter,
             guards: parts.guards,
@@ -132,13 +132,7 @@ impl Engine {
         inputs: &mut Inputs,
         leave: &CancellationToken,
     ) -> Result<(), EngineError> {
-        let (deadline, next_probe) = (
-            self.agent.next_timeout(),
-            self.silent_nodes.watch.next_timeout(),
-        );
-        let deadline = next_probe
-            .map_or(deadline, |probe| probe.min(deadline))
-            .into();
+        let deadline = self.agent.next_timeout().into();
         let leaving = self.agent.state().leaving;
         // A mute node needs replies to its hellos before it may answer again. Otherwise the replies can
         // wait for the next turn.
@@ -172,9 +166,6 @@ impl Engine {
         while let Ok(answer) = inputs.port_answers.try_recv() {
             self.agent.port_answered(&answer);
         }
-        while let Ok(answer) = inputs.kernel_answers.try_recv() {
-            self.silent_nodes.watch.heard(&answer.node, answer.at);
-        }
         for _ in 0..BATCH {
             let Some(event) = inputs.wire_events.try_recv() else {
                 break;
@@ -200,12 +191,8 @@ impl Engine {
         }
         self.agent.poll(now);
         self.carry_out(now).await;
-        (self.silent_nodes).poll(&mut self.agent, &self.wire, now);
         self.share_changes(now);
-        let (forwarding, peers) = (&self.forwarding, self.agent.state().peers);
-        (self.silent_nodes).report(&self.reporter, |silent| {
-            forwarding.grace_for_marks(peers, silent)
-        });
+        self.report_silent_nodes();
         let is_at_rest = self.agent.state().monitor.needs_no_gossip();
         self.gossip.set_at_rest(is_at_rest);
         self.guards.check_joined(&self.agent, &self.cluster);
@@ -218,7 +205,8 @@ impl Engine {
     /// Tells the other parts what the agent has changed. Only forwarding acts at once.
     fn share_changes(&mut self, now: Instant) {
         let touched = self.agent.take_touched();
-        let (state, silence) = (self.agent.state(), &self.silent_nodes.watch);
+        let state = self.agent.state();
+        let silence = self.agent.silence();
         self.forwarding.update(&touched, &state, silence, now);
         if touched.any() {
             self.checkpoint.schedule.changed();

@@ -12,7 +12,6 @@ use tokio::sync::{mpsc, watch};
 
 use super::cluster::ClusterState;
 use super::report::Reporter;
-use super::silent_nodes::SilentNodes;
 use crate::checkpoint::Checkpoint;
 use crate::gossip::{Gossip, View};
 use crate::host::interfaces::{Links, Patterns};
@@ -37,10 +36,8 @@ pub struct Parts {
     pub relist: watch::Sender<Instant>,
     pub gossip: Gossip,
     pub wire: Wire,
-    /// Checks whether the processes of other speakers live.
+    /// Checks whether other speakers and their kernels live.
     pub port_checks: PortChecks,
-    /// Finds and reports nodes whose kernel is silent.
-    pub silent_nodes: SilentNodes,
     /// Interfaces never to announce on.
     pub exclude: Patterns,
     /// Which Nodes may not announce.
@@ -97,8 +94,6 @@ pub struct Inputs {
     pub wire_events: WireEvents,
     /// The kernels of other nodes, about the ports of their speakers.
     pub port_answers: mpsc::Receiver<PortAnswer>,
-    /// The replies to the TCP probes of `silent_nodes`.
-    pub kernel_answers: mpsc::Receiver<PortAnswer>,
     pub state_requests: mpsc::Receiver<StateRequest<SpeakerState>>,
 }
 

@@ -194,6 +194,7 @@ pub(crate) fn settings(station: usize) -> Settings {
         rebalance: false,
         restart_limit: Duration::ZERO,
         grace: None,
+        node_silence: None,
         kept_claims: BTreeMap::new(),
         ignored_hosts: BTreeSet::new(),
         nonce: u64::try_from(station).unwrap_or(0) << 32,

@@ -4,7 +4,8 @@
 use ferrolb_core::key::NodeName;
 use ferrolb_speaker::layer2::liveness::restart::{PortAnswer, PortState};
 
-use crate::member::node_name;
+use crate::member::{gossip_address, node_name};
+use crate::scene;
 use crate::world::{Event, World};
 
 impl World {
@@ -35,8 +36,14 @@ impl World {
 
     pub(super) fn port_answer(&mut self, from: usize, to: usize, state: PortState) {
         let (node, at, carrier) = (node_name(from), self.now, self.hosts[to].carrier);
+        let address = (scene::addresses(from)[0], gossip_address(from).port()).into();
         if let Some(process) = self.hosts[to].awake().filter(|_| carrier) {
-            let answer = PortAnswer { node, state, at };
+            let answer = PortAnswer {
+                node,
+                address,
+                state,
+                at,
+            };
             process.speaker.agent.port_answered(&answer);
             self.poll(to);
         }

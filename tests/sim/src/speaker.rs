@@ -77,6 +77,7 @@ impl Speaker {
             rebalance: size.rebalance,
             restart_limit: size.restart_limit,
             grace: None,
+            node_silence: None,
             kept_claims: BTreeMap::new(),
             ignored_hosts: BTreeSet::new(),
             nonce: nonce << 32,

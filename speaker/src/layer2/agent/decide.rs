@@ -21,9 +21,9 @@ use crate::layer2::election::{Action, Cause, Election, ElectionInput, KeptClaims
 use crate::layer2::gossip_keys;
 use crate::layer2::links::reserved;
 use crate::layer2::liveness::monitor::Loss;
-use crate::layer2::liveness::targets::{Adjacency, choose_targets, false_alarm};
+use crate::layer2::liveness::silence::KernelProbe;
+use crate::layer2::liveness::targets::{choose_targets, false_alarm};
 use crate::layer2::peers::Peers;
-use crate::layer2::wire::frame::Frame;
 
 impl Agent {
     /// Ends the start-up phase if possible, and resumes the claims of this node's previous speaker.
@@ -216,13 +216,18 @@ impl Agent {
             frames.retain(|frame| !frame.is_arp() || self.transmissions.budget.take(share, now));
             self.outputs.extend(frames);
         }
-    }
-
-    /// The request that probes a node's kernel; none without an address or beyond the ARP budget.
-    pub fn kernel_request(&mut self, adjacency: Adjacency, now: Instant) -> Option<Frame> {
-        let frame = kernel_request(adjacency, self.links.in_use())?;
-        let is_free = matches!(frame, Frame::Ndp(_));
-        (is_free || self.transmissions.budget.take(Share::Kernels, now)).then_some(frame)
+        for probe in self.monitoring.silence.poll(&self.peers, links, now) {
+            let output = match probe {
+                KernelProbe::Connect(node, address) => Some(Output::CheckPort { node, address }),
+                KernelProbe::Request(to) => {
+                    kernel_request(to, links).map(|frame| Output::Send(to.link, frame))
+                }
+            };
+            let budget = &mut self.transmissions.budget;
+            self.outputs.extend(
+                output.filter(|output| !output.is_arp() || budget.take(Share::Kernels, now)),
+            );
+        }
     }
 }
 

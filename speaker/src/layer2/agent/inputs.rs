@@ -75,6 +75,9 @@ impl Agent {
     /// Another host claimed an IP on the LAN. Any such frame also shows that our switch port
     /// forwards.
     pub fn observe(&mut self, seen: &Sighting) {
+        if self.monitoring.silence.take_reply(seen) {
+            return;
+        }
         let (ip, mac, now) = (seen.ip, seen.mac, seen.at);
         self.links.received(seen.link, now);
         let is_watched = self.candidates.desired().contains_key(&ip) || self.monitoring.watches(ip);
@@ -147,6 +150,7 @@ impl Agent {
     /// A peer's kernel responded to a port check.
     pub fn port_answered(&mut self, answer: &PortAnswer) {
         self.monitoring.monitor.table.port_answered(answer);
+        self.monitoring.silence.heard(&answer.node, answer.at);
     }
 
     /// The API server's lists are complete, and contain these peers.

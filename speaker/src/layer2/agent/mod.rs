@@ -77,6 +77,8 @@ pub struct Settings {
     pub restart_limit: Duration,
     /// How long the connections of an absent node wait; none if the pod has no forwarder.
     pub grace: Option<Duration>,
+    /// The silence after which another node's kernel is unreachable; none if no kernel is probed.
+    pub node_silence: Option<Duration>,
     /// The claims that the previous speaker on this node stored.
     pub kept_claims: BTreeMap<IpAddr, Epoch>,
     /// Hosts on the LAN whose claims we ignore.

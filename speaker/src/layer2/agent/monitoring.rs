@@ -18,6 +18,7 @@ use crate::layer2::election::{FailedOn, LanState, Reachability};
 use crate::layer2::gossip_keys;
 use crate::layer2::links::LanLink;
 use crate::layer2::liveness::monitor::Monitor;
+use crate::layer2::liveness::silence::{Coverage, SilenceWatch};
 use crate::layer2::liveness::state::State;
 use crate::layer2::liveness::targets::{Role, Targets};
 use crate::layer2::peers::Peers;
@@ -32,6 +33,7 @@ const SHORT_STALL: Duration = Duration::from_secs(1);
 pub(super) struct Monitoring {
     node: NodeName,
     pub(super) monitor: Monitor,
+    pub(super) silence: SilenceWatch,
     /// The links that had IPs when the targets were chosen.
     pub(super) used_links: BTreeSet<u32>,
     /// The state of the LAN at the last update.
@@ -51,7 +53,13 @@ pub(super) struct Monitoring {
 
 impl Monitoring {
     pub(super) fn new(settings: &Settings) -> Self {
+        // A detour needs this node's own evidence.
+        let coverage = match settings.grace {
+            Some(_) => Coverage::All,
+            None => Coverage::Watched,
+        };
         Self {
+            silence: SilenceWatch::new(settings.node.clone(), settings.node_silence, coverage),
             node: settings.node.clone(),
             monitor: Monitor::new(
                 settings.nonce,
@@ -158,6 +166,7 @@ impl Monitoring {
     /// A peer replied to a hello.
     pub(super) fn hello_answered(&mut self, answer: &HelloAnswer, peers: &Peers) {
         let (node, hello) = (&answer.node, (answer.form, answer.nonce));
+        self.silence.heard(node, answer.at);
         if (self.monitor).hello_replied(node, answer.link, hello, answer.at) {
             self.saw(node, peers, answer.at);
             if let Some(confirmation) = &mut self.confirmation {
@@ -204,8 +213,12 @@ impl Monitoring {
 
     pub(super) fn next_timeout(&self) -> Option<Instant> {
         let confirmation = self.confirmation.as_ref().map(Confirmation::next_timeout);
-        let both = [self.monitor.next_timeout(), confirmation];
-        both.into_iter().flatten().min()
+        let all = [
+            self.monitor.next_timeout(),
+            self.silence.next_timeout(),
+            confirmation,
+        ];
+        all.into_iter().flatten().min()
     }
 
     /// Sends the probes and port checks that are due.

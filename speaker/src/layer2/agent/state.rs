@@ -11,6 +11,7 @@ use crate::layer2::candidates::{AnsweredOn, CandidateTable};
 use crate::layer2::election::{Election, LanState, Reachability};
 use crate::layer2::links::LanLink;
 use crate::layer2::liveness::monitor::Monitor;
+use crate::layer2::liveness::silence::SilenceWatch;
 use crate::layer2::peers::Peers;
 
 /// A read-only view of the agent.
@@ -67,6 +68,12 @@ impl AgentState<'_> {
 }
 
 impl Agent {
+    /// What the probes of other nodes' kernels show.
+    #[must_use]
+    pub const fn silence(&self) -> &SilenceWatch {
+        &self.monitoring.silence
+    }
+
     /// A read-only view of the agent.
     #[must_use]
     pub fn state(&self) -> AgentState<'_> {

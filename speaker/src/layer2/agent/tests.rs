@@ -41,6 +41,7 @@ fn settings() -> Settings {
         rebalance: false,
         restart_limit: Duration::ZERO,
         grace: None,
+        node_silence: None,
         kept_claims: BTreeMap::new(),
         ignored_hosts: BTreeSet::new(),
         nonce: 0,

@@ -83,9 +83,14 @@ impl PortChecks {
                 },
                 Err(_) => return,
             };
-            let at = Instant::now();
+            let answer = PortAnswer {
+                node,
+                address,
+                state,
+                at: Instant::now(),
+            };
             // If there is no room, the engine has newer answers to read first.
-            if answers.try_send(PortAnswer { node, state, at }).is_err() {
+            if answers.try_send(answer).is_err() {
                 counters.reports_dropped.increment();
             }
         });

@@ -37,6 +37,7 @@ pub enum PortState {
 pub struct PortAnswer {
     /// The node that was checked.
     pub node: NodeName,
+    pub address: SocketAddr,
     pub state: PortState,
     /// When the response arrived.
     pub at: Instant,
@@ -170,9 +171,13 @@ impl RestartWatch {
         true
     }
 
-    /// The peer's kernel responded to a port check.
-    pub(super) fn port_answered(&mut self, state: PortState) {
-        match (state, self.port.has_listened) {
+    /// The peer's kernel responded to a port check. A response at another address says nothing about the
+    /// LAN port, and a firewall may refuse connections there.
+    pub(super) fn port_answered(&mut self, answer: &PortAnswer) {
+        if answer.address != self.port.address {
+            return;
+        }
+        match (answer.state, self.port.has_listened) {
             // The speaker can exit at any moment, and the next check is far off.
             (PortState::Listening, false) => {
                 (self.port.has_listened, self.port.next_check) = (true, None);

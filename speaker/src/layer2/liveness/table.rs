@@ -191,7 +191,7 @@ impl Neighbours {
     /// A peer's kernel responded to a port check.
     pub fn port_answered(&mut self, answer: &PortAnswer) {
         if let Some(watch) = self.watch_mut(&answer.node) {
-            watch.port_answered(answer.state);
+            watch.port_answered(answer);
         }
     }
 

@@ -75,6 +75,7 @@ impl Watcher {
     fn answer(&mut self, state: PortState) {
         self.table.port_answered(&PortAnswer {
             node: "b".to_owned(),
+            address: ADDRESS,
             state,
             at: self.now,
         });

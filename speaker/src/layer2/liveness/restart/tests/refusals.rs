@@ -57,3 +57,15 @@ fn forged_refusals_delay_failover_only_once() {
     }
     assert_eq!(delay, UNCONFIRMED_RESTART);
 }
+
+#[test]
+fn refusal_at_another_address_of_the_node_is_no_restart() {
+    let mut watcher = Watcher::new();
+    watcher.table.port_answered(&PortAnswer {
+        node: "b".to_owned(),
+        address: ([192, 0, 2, 2], ADDRESS.port()).into(),
+        state: PortState::Closed,
+        at: watcher.now,
+    });
+    assert!(!watcher.is_restarting());
+}
