@@ -257,7 +257,7 @@ unit:
 	$(CARGO_TEST) --lib --bins --test parsers --test former_variables --test plugin
 
 # The simulations with the most speakers and IPs, which take as long as all others together.
-LARGE_SIMS := a_thousand_ips_of_a_dead_node a_node_at_rest_sends of_two_hundred_speakers
+LARGE_SIMS := a_thousand_ips_of_a_dead_node a_node_at_rest_sends of_two_hundred_speakers in_a_large_cluster a_new_filter_for_hellos
 
 sim:
 	$(CARGO_TEST) --test sim -- $(LARGE_SIMS:%=--skip %)

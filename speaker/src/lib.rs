@@ -19,4 +19,5 @@ pub mod metrics;
 pub mod report;
 mod run;
 
+pub use forwarding::detours::all_peers_detour;
 pub use run::run;

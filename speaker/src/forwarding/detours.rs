@@ -267,7 +267,8 @@ pub(crate) fn unreachable<'a>(silence: &'a SilenceWatch, peers: &Peers) -> Unrea
 
 /// Whether all other live nodes send new connections around the `silent` nodes. A node needs a shared link
 /// to find another node silent.
-pub(crate) fn all_peers_detour(peers: &Peers, silent: &BTreeSet<NodeName>) -> bool {
+#[must_use]
+pub fn all_peers_detour(peers: &Peers, silent: &BTreeSet<NodeName>) -> bool {
     let live = peers.members().live();
     live.filter_map(|(node, _)| peers.get(node)).all(|peer| {
         let mut silent = silent.iter().filter_map(|node| peers.get(node));

@@ -1,12 +1,49 @@
-//! A test of switches that shut a port which sends more than 15 ARP frames in a second.
+//! Tests of switches that shut a port which sends more than 15 ARP frames in a second.
 
+use std::collections::{BTreeMap, VecDeque};
 use std::net::IpAddr;
-use std::time::Duration;
+use std::time::{Duration, Instant};
+
+use ferrolb_speaker::layer2::agent::Output;
+use ferrolb_speaker::layer2::wire::frame::{Frame, Purpose};
 
 use crate::fault::Fault;
 use crate::replay::{ensure, on_seeds, picked};
 use crate::scene;
-use crate::world::{Size, World};
+use crate::silence::Verdict;
+use crate::size::Size;
+use crate::world::World;
+
+/// The ARP and NDP frames with which each station has probed its peers in the last second. Every run
+/// of every test fails at 15.
+#[derive(Debug, Default)]
+pub(crate) struct ProbeMeter {
+    sent: BTreeMap<usize, VecDeque<Instant>>,
+    peak: usize,
+}
+
+impl ProbeMeter {
+    pub(crate) fn add(&mut self, station: usize, output: &Output, now: Instant) {
+        let is_probe = match output {
+            // The election's probes of IPs go to all hosts.
+            Output::Send(_, frame) => {
+                let to = match frame {
+                    Frame::Arp(frame) => frame.eth_dst,
+                    Frame::Ndp(frame) => frame.eth_dst,
+                };
+                frame.purpose() == Purpose::Probe && to.is_unicast()
+            }
+            other => other.is_arp(),
+        };
+        if is_probe {
+            let sent = self.sent.entry(station).or_default();
+            sent.retain(|at| now < *at + Duration::from_secs(1));
+            sent.push_back(now);
+            self.peak = self.peak.max(sent.len());
+            assert!(self.peak < 15, "node-{station} sent 15 probes in a second");
+        }
+    }
+}
 
 /// Runs for some time, and returns the most frames that a station sent within a second.
 fn peak(world: &mut World, seconds: usize) -> usize {
@@ -48,6 +85,35 @@ fn only_with_the_limit_no_port_sends_over_15_frames_for_30_new_ips_and_a_failove
                 ensure(&world, are_owned, "an IP has no owner, or two")?;
             }
             Ok(())
+        });
+    }
+}
+
+/// Staying below the limit must not make a live peer seem dead.
+#[test]
+fn a_new_filter_for_hellos_causes_no_burst_of_probes_and_moves_nothing() {
+    let (plain, in_arp) = (Fault::HellosLost(true), Fault::ArpHellosLost(true));
+    let filters: [&[Fault]; 4] = [
+        &[plain],
+        &[plain, in_arp],
+        &[plain, Fault::GossipLost(true)],
+        &[Fault::Hellos(1, false)],
+    ];
+    for (stations, faults) in [3, 30]
+        .into_iter()
+        .flat_map(|stations| filters.map(|faults| (stations, faults)))
+    {
+        on_seeds(2, |seed| {
+            let mut world = World::settled(stations, stations, seed);
+            let from = world.now;
+            faults.iter().for_each(|fault| world.apply(*fault));
+            world.run(Duration::from_secs(12));
+            let case = format!("{stations} nodes, {:?}, {faults:?}", world.mode);
+            println!("{case}: at most {} probes a second", world.probes.peak);
+            let has_moved = world.taken_since(from).next().is_some();
+            ensure(&world, !has_moved, &format!("{case}: an IP moved"))?;
+            let detour = world.verdicts.of(Verdict::Detour).next();
+            ensure(&world, detour.is_none(), &format!("{case}: {detour:?}"))
         });
     }
 }

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use crate::fault::Fault;
 use crate::replay::{ensure, on_seeds};
-use crate::world::{Size, World};
+use crate::size::Size;
+use crate::world::World;
 
 /// Runs `check` for each detect time and cluster size, with station 0 alone or all stations bonded.
 fn on_clusters(check: impl Fn(&mut World, Duration) -> Result<(), String>) {

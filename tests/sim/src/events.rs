@@ -188,6 +188,7 @@ impl World {
             self.plan_round(station);
         }
         self.carry_out(station);
+        self.note_verdicts(station);
         if left {
             self.leave(station);
         } else {
@@ -237,6 +238,7 @@ impl World {
             Fault::HellosLost(lost) => self.lan.loses_hellos = lost,
             Fault::Hellos(station, pass) => set(&mut self.lan.without_hellos, station, !pass),
             Fault::ArpHellosLost(lost) => self.lan.loses_arp_hellos = lost,
+            Fault::PortsFiltered(filtered) => self.lan.filters_ports = filtered,
             Fault::Reordered(reorders) => {
                 (self.gossip.reorders, self.lan.reorders) = (reorders, reorders);
             }
@@ -318,13 +320,14 @@ impl World {
             return;
         }
         let (now, desired) = (self.now, self.shared_desired());
-        let start = self.hosts[station].start(self.size, desired, now);
+        let start = self.hosts[station].start(self.size, self.mode, desired, now);
         let phase = self.rng.random_range(0..50_000);
         let first = now + Duration::from_micros(phase);
         if let Some(process) = self.process(station) {
             process.round_at = Some(first);
         }
         self.schedule(first, Event::Round(station, start));
+        self.publish(station, &self.mode.keys(station));
         self.links_changed(station);
     }
 

@@ -32,6 +32,8 @@ pub(crate) enum Fault {
     /// Whether those from and to a station pass.
     Hellos(usize, bool),
     ArpHellosLost(bool),
+    /// Whether firewalls drop the TCP connections between speakers, on both networks.
+    PortsFiltered(bool),
     /// Whether many messages on both networks are overtaken by later ones.
     Reordered(bool),
     /// Freezes a process or a machine, or resumes it.

@@ -6,7 +6,8 @@ use std::time::Duration;
 use crate::fault::Fault;
 use crate::one_owner::ONE;
 use crate::replay::{ensure, on_seeds, picked, within};
-use crate::world::{Size, World};
+use crate::size::Size;
+use crate::world::World;
 
 /// The two filters, for all stations or for one.
 fn filters(world: &World, for_all: bool, seed: u64) -> [Fault; 2] {

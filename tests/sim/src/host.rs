@@ -10,10 +10,10 @@ use ferrolb_speaker::layer2::wire::answer::answer;
 use ferrolb_speaker::layer2::wire::frame::Frame;
 use ferrolb_speaker::layer2::wire::sightings::{Observed, Sighting, Sightings, is_of_interest};
 
-use crate::member::{Member, Message, gossip_address, node_name};
+use crate::member::{Member, Message};
 use crate::scene::{LINK, addresses, mac};
+use crate::size::{Mode, Size};
 use crate::speaker::{Desired, Owned, Speaker};
-use crate::world::Size;
 
 /// How long claims on an IP count as answers after it was asked for.
 const ANSWERS: Duration = Duration::from_secs(1);
@@ -80,20 +80,12 @@ impl Host {
     }
 
     /// Starts a speaker without any state.
-    pub(crate) fn start(&mut self, size: Size, desired: Desired, now: Instant) -> u64 {
+    pub(crate) fn start(&mut self, size: Size, mode: Mode, desired: Desired, now: Instant) -> u64 {
         self.starts += 1;
-        let peers = (0..size.stations).filter(|other| *other != self.station);
-        let peers = peers.map(gossip_address).collect();
         let who = (self.station, self.starts);
         self.process = Some(Process {
             start: self.starts,
-            speaker: Speaker::new(
-                node_name(self.station),
-                peers,
-                (desired, size),
-                self.starts,
-                now,
-            ),
+            speaker: Speaker::new(who, size, mode, desired, now),
             member: Member::new(who),
             sightings: Sightings::default(),
             round_at: None,
@@ -125,16 +117,19 @@ impl Host {
         self.carrier && until.is_some_and(|until| now < until)
     }
 
-    /// Whether its kernel runs, so that it forwards, and answers a connection.
+    pub(crate) fn kernel_runs(&self) -> bool {
+        self.on && self.freeze != Freeze::Machine
+    }
+
+    /// Whether its kernel forwards what it gets on the LAN.
     pub(crate) fn forwards(&self) -> bool {
-        self.on && self.carrier && self.freeze != Freeze::Machine
+        self.kernel_runs() && self.carrier
     }
 
     pub(crate) fn kernel(&self, frame: &Frame) -> Option<Frame> {
-        let runs = self.on && self.freeze != Freeze::Machine;
         let mac = self.mac();
         let answer = answer(frame, mac, |ip| owns(&self.own, ip).then_some(mac));
-        answer.filter(|_| runs)
+        answer.filter(|_| self.kernel_runs())
     }
 
     /// Queues a datagram for a frozen process.

@@ -273,3 +273,8 @@ fn station_at(address: SocketAddr) -> Option<usize> {
 pub(crate) fn node_name(station: usize) -> String {
     format!("node-{station}")
 }
+
+pub(crate) fn station_of(node: &str) -> usize {
+    let number = node.trim_start_matches("node-");
+    number.parse().expect("the name of a station")
+}

@@ -10,7 +10,8 @@ use ferrolb_speaker::layer2::election::{Cause, Timing};
 use crate::fault::Fault;
 use crate::one_owner::{GOSSIP, ONE};
 use crate::replay::{ensure, on_seeds, picked, within};
-use crate::world::{Size, World};
+use crate::size::Size;
+use crate::world::World;
 
 fn stabilization_window() -> Duration {
     Timing::default().stabilization_window

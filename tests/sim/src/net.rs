@@ -35,6 +35,8 @@ pub(crate) struct Net {
     pub(crate) without_hellos: BTreeSet<usize>,
     /// Whether every hello in ARP is lost.
     pub(crate) loses_arp_hellos: bool,
+    /// Whether every TCP connection is dropped.
+    pub(crate) filters_ports: bool,
     /// Whether half of the messages take the rare delay.
     pub(crate) reorders: bool,
 }
@@ -50,6 +52,7 @@ impl Net {
             loses_hellos: false,
             without_hellos: BTreeSet::new(),
             loses_arp_hellos: false,
+            filters_ports: false,
             reorders: false,
         }
     }

@@ -11,7 +11,8 @@ use crate::host::Freeze;
 use crate::net::RARE;
 use crate::replay::{Limits, check, ensure, on_seeds, picked, within};
 use crate::scene::{DETECTION, MUTE_AFTER, PROBE_TIME};
-use crate::world::{Size, World};
+use crate::size::Size;
+use crate::world::World;
 
 /// One exchange of gossip: digest, answer, delta.
 pub(crate) const GOSSIP: Duration = RARE.saturating_mul(3);

@@ -9,7 +9,8 @@ use crate::fault::Fault;
 use crate::host::Freeze;
 use crate::one_owner::{GOSSIP, ONE};
 use crate::replay::{Limits, check, ensure, on_seeds};
-use crate::world::{Size, World};
+use crate::size::Size;
+use crate::world::World;
 
 fn pair(seed: u64) -> World {
     let mut world = World::new(Size::of(2, 5), seed);

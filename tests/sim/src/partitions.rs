@@ -9,7 +9,8 @@ use crate::fault::Fault;
 use crate::host::Freeze;
 use crate::one_owner::ONE;
 use crate::replay::{ensure, on_seeds, picked, within};
-use crate::world::{Size, World};
+use crate::size::Size;
+use crate::world::World;
 
 fn begin(seed: u64) -> World {
     let stations = 4 + usize::try_from(seed % 3).unwrap_or(0);

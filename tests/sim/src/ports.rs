@@ -9,7 +9,8 @@ use ferrolb_speaker::layer2::wire::frame::{Frame, Sender};
 use crate::fault::Fault;
 use crate::one_owner::ONE;
 use crate::replay::{Limits, check, ensure, on_seeds, picked, within};
-use crate::world::{Size, World};
+use crate::size::Size;
+use crate::world::World;
 
 /// From the moment when the port of an owner dies until another node answers.
 const REPLACED: Duration = Duration::from_millis(200);

@@ -96,6 +96,7 @@ pub(crate) fn ensure(world: &World, holds: bool, expected: &str) -> Result<(), S
     let loads = world.loads();
     let story = world.story(world.now);
     Err(format!(
-        "{expected}; claims per station: {loads:?}\n{story}"
+        "{expected}; {:?}; claims per station: {loads:?}\n{story}",
+        world.mode
     ))
 }

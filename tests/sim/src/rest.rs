@@ -6,7 +6,8 @@ use ferrolb_speaker::layer2::election::Cause;
 
 use crate::fault::Fault;
 use crate::replay::{ensure, on_seeds};
-use crate::world::{Size, World};
+use crate::size::Size;
+use crate::world::World;
 
 #[test]
 fn ten_nodes_with_one_percent_loss_move_nothing_in_ten_minutes() {

@@ -14,7 +14,8 @@ use crate::net::RARE;
 use crate::one_owner::{GOSSIP, ONE};
 use crate::replay::{ensure, on_seeds, picked, within};
 use crate::scene::{MUTE_AFTER, RESTART_LIMIT};
-use crate::world::{Size, World};
+use crate::size::Size;
+use crate::world::World;
 
 /// Until a speaker that was killed is missed, and another node answers for its IPs.
 const MISSED: Duration = MUTE_AFTER.saturating_add(GOSSIP);

@@ -17,6 +17,10 @@ pub(crate) const DETECTION: Duration = Duration::from_millis(250);
 pub(crate) const MUTE_AFTER: Duration = Duration::from_millis(90);
 /// How long a restart may take before the others take the IPs over.
 pub(crate) const RESTART_LIMIT: Duration = Duration::from_secs(4);
+/// The default of `--grace-seconds`.
+pub(crate) const GRACE: Duration = Duration::from_secs(5);
+/// The default of `--node-silence-ms`.
+pub(crate) const NODE_SILENCE: Duration = Duration::from_millis(250);
 /// For how long a suspect's IP is probed before it is taken over.
 pub(crate) const PROBE_TIME: Duration = Duration::from_millis(60);
 /// For how long an IP is probed that no node announced before.

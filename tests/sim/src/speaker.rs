@@ -2,7 +2,7 @@
 //! carried out on them.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
-use std::net::{IpAddr, SocketAddr};
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -17,13 +17,13 @@ use ferrolb_speaker::layer2::policy::DesiredIps;
 use ferrolb_speaker::layer2::wire::frame::Purpose;
 
 use ferrolb_core::announcement::ForeignHost;
-use ferrolb_core::key::NodeName;
 use ferrolb_core::mac::Mac;
 
 use crate::hello::Hello;
-use crate::member::node_name;
+use crate::member::{Who, gossip_address, node_name};
 use crate::scene::{self, INITIAL_PROBE, MUTE_AFTER};
-use crate::world::{Size, World};
+use crate::size::{Mode, Size};
+use crate::world::World;
 
 pub(crate) type Desired = Arc<DesiredIps>;
 
@@ -53,37 +53,34 @@ pub(crate) struct Speaker {
 }
 
 impl Speaker {
-    /// A speaker that expects these peers, and whose lists are complete.
-    pub(crate) fn new(
-        node: NodeName,
-        peers: BTreeSet<SocketAddr>,
-        (desired, size): (Desired, Size),
-        nonce: u64,
-        now: Instant,
-    ) -> Self {
+    /// A speaker that expects all other stations, and whose lists are complete.
+    pub(crate) fn new(who: Who, size: Size, mode: Mode, desired: Desired, now: Instant) -> Self {
+        let (station, start) = who;
         let mut announce = AnnounceOptions::default();
         announce.refresh.take_if(|_| !size.refresh);
         announce.arp_limit = size.arp_limit.map(ArpLimit);
         let (bonded, detect_time) = size.bonded;
-        let mute_after = match (0..bonded).any(|station| node_name(station) == node) {
-            true => timers::mute_after(detect_time),
-            false => MUTE_AFTER,
+        let mute_after = if station < bonded {
+            timers::mute_after(detect_time)
+        } else {
+            MUTE_AFTER
         };
         let settings = Settings {
-            node,
+            node: node_name(station),
             mute_after,
             announce,
             initial_probe: INITIAL_PROBE,
             rebalance: size.rebalance,
             restart_limit: size.restart_limit,
-            grace: None,
-            node_silence: None,
+            grace: mode.grace(station),
+            node_silence: Some(scene::NODE_SILENCE),
             kept_claims: BTreeMap::new(),
             ignored_hosts: BTreeSet::new(),
-            nonce: nonce << 32,
+            nonce: start << 32,
         };
         let mut agent = Agent::new(settings, now);
-        agent.expect_peers(peers);
+        let peers = (0..size.stations).filter(|other| *other != station);
+        agent.expect_peers(peers.map(gossip_address).collect());
         let mut speaker = Self {
             agent,
             table: Table::default(),
@@ -183,6 +180,7 @@ impl World {
         };
         for output in process.speaker.agent.take_outputs() {
             self.digest.add(station, &output, self.now);
+            self.probes.add(station, &output, self.now);
             self.carry_out_one(station, output);
         }
     }
@@ -210,7 +208,7 @@ impl World {
                     None => table.on_behalf.remove(&ip),
                 };
             }),
-            Output::CheckPort { node, .. } => self.check_port(station, &node),
+            Output::CheckPort { node, address } => self.check_port(station, &node, address),
             Output::Watch(changes) => changes.into_iter().for_each(|(ip, watched)| {
                 match watched {
                     true => table.watched.insert(ip),

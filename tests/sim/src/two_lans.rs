@@ -18,10 +18,12 @@ use ferrolb_speaker::layer2::wire::sightings::Sighting;
 use rand::{RngExt, SeedableRng};
 use rand_xorshift::XorShiftRng;
 
+use crate::arp_inspection::ProbeMeter;
 use crate::crowd::{member, set_keys, settings};
 use crate::digest::Digest;
 use crate::member::gossip_address;
 use crate::scene::{self, DETECTION};
+use crate::size::Mode;
 
 const STEP: Duration = Duration::from_millis(4);
 const SECOND: Duration = Duration::from_secs(1);
@@ -53,6 +55,7 @@ struct Site {
     /// Sent in the last step.
     sent: Vec<(u8, Output)>,
     takeovers: usize,
+    probes: ProbeMeter,
     digest: Digest,
 }
 
@@ -78,11 +81,12 @@ impl Site {
 
     fn with_mute_time(stations: u8, dead: &[Port], mute_after: Duration) -> Self {
         let now = Instant::now();
+        let mode = Mode::of_seed(1);
         let node = |station: u8| {
             let mut agent = Agent::new(
                 Settings {
                     mute_after,
-                    ..settings(station.into())
+                    ..settings(station.into(), mode)
                 },
                 now,
             );
@@ -90,7 +94,7 @@ impl Site {
             agent.links_changed(LANS.map(|lan| link((station, lan))).into(), now);
             Node {
                 agent,
-                published: Arc::new(member(station.into())),
+                published: Arc::new(member(station.into(), mode)),
                 view: View::default(),
             }
         };
@@ -104,6 +108,7 @@ impl Site {
             rng: XorShiftRng::seed_from_u64(1),
             sent: Vec::new(),
             takeovers: 0,
+            probes: ProbeMeter::default(),
             digest: Digest::new(1, now),
         };
         for lan in LANS {
@@ -137,6 +142,7 @@ impl Site {
             self.now += STEP;
             for (station, output) in std::mem::take(&mut self.sent) {
                 self.digest.add(station.into(), &output, self.now);
+                self.probes.add(station.into(), &output, self.now);
                 self.carry_out(station, output);
             }
             for station in (0..).take(self.nodes.len()) {

@@ -3,7 +3,7 @@
 
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, BinaryHeap};
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -15,6 +15,7 @@ use rand::{RngExt, SeedableRng};
 use rand_xorshift::XorShiftRng;
 
 use crate::access_point::AccessPoint;
+use crate::arp_inspection::ProbeMeter;
 use crate::digest::Digest;
 use crate::fault::Fault;
 use crate::hello::Hello;
@@ -23,6 +24,8 @@ use crate::member::Message;
 use crate::net::Net;
 use crate::oracle::{Oracle, Scene};
 use crate::scene;
+use crate::silence::Verdicts;
+use crate::size::{Mode, Size};
 
 /// How often the oracle checks.
 const LOOK: Duration = Duration::from_millis(2);
@@ -34,9 +37,9 @@ pub(super) enum Event {
     Frame(usize, Frame),
     Hello(usize, usize, Hello),
     /// A connection to the port of a speaker arrives.
-    PortCheck(usize, usize),
+    PortCheck(usize, usize, SocketAddr),
     /// The answer of the kernel there arrives.
-    PortAnswer(usize, usize, PortState),
+    PortAnswer(usize, usize, SocketAddr, PortState),
     /// An agent is to be polled.
     Wake(usize, u64),
     /// A member's next round of gossip.
@@ -73,44 +76,6 @@ impl Ord for Scheduled {
     }
 }
 
-/// The size of the cluster, and its loss.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Size {
-    pub(crate) stations: usize,
-    pub(crate) ips: usize,
-    /// The share of messages lost on either network.
-    pub(crate) loss: f64,
-    /// Whether the speakers even out the spread.
-    pub(crate) rebalance: bool,
-    /// Whether owners go on announcing their IPs.
-    pub(crate) refresh: bool,
-    /// Whether firewalls drop all gossip from the start.
-    pub(crate) closed: bool,
-    /// How long a restart may take; zero for speakers that know nothing of restarts.
-    pub(crate) restart_limit: Duration,
-    /// This many first stations have this longer detect time.
-    pub(crate) bonded: (usize, Duration),
-    /// The value of `--arp-limit`.
-    pub(crate) arp_limit: Option<u16>,
-}
-
-impl Size {
-    /// Without loss, and with the usual settings.
-    pub(crate) fn of(stations: usize, ips: usize) -> Self {
-        Self {
-            stations,
-            ips,
-            loss: 0.0,
-            rebalance: false,
-            refresh: true,
-            closed: false,
-            restart_limit: scene::RESTART_LIMIT,
-            bonded: (0, Duration::ZERO),
-            arp_limit: None,
-        }
-    }
-}
-
 /// An IP taken by a station.
 #[derive(Debug, Clone)]
 pub(crate) struct Taken {
@@ -127,6 +92,7 @@ pub(crate) struct World {
     number: u64,
     pub(super) rng: XorShiftRng,
     pub(crate) size: Size,
+    pub(crate) mode: Mode,
     pub(crate) ips: Vec<IpAddr>,
     pub(super) hosts: Vec<Host>,
     pub(super) gossip: Net,
@@ -140,6 +106,8 @@ pub(crate) struct World {
     pub(super) frames: Vec<usize>,
     /// Every decision so far to announce an IP.
     pub(crate) announced: Vec<(Instant, usize, IpAddr)>,
+    pub(crate) verdicts: Verdicts,
+    pub(super) probes: ProbeMeter,
     log: Vec<(Instant, String)>,
     pub(super) digest: Digest,
 }
@@ -156,6 +124,7 @@ impl World {
             number: 0,
             rng: XorShiftRng::seed_from_u64(seed),
             size,
+            mode: size.mode.unwrap_or_else(|| Mode::of_seed(seed)),
             hosts: (0..size.stations).map(Host::new).collect(),
             gossip: Net::new(size.stations, size.loss),
             lan: Net::new(size.stations, size.loss),
@@ -166,6 +135,8 @@ impl World {
             taken: Vec::new(),
             frames: vec![0; size.stations],
             announced: Vec::new(),
+            verdicts: Verdicts::default(),
+            probes: ProbeMeter::default(),
             log: Vec::new(),
             digest: Digest::new(seed, now),
         };
@@ -238,8 +209,10 @@ impl World {
             Event::Datagram(from, to, message) => self.datagram(from, to, message),
             Event::Frame(to, frame) => self.frame(to, frame),
             Event::Hello(from, to, hello) => self.hello(from, to, hello),
-            Event::PortCheck(from, to) => self.port_check(from, to),
-            Event::PortAnswer(from, to, state) => self.port_answer(from, to, state),
+            Event::PortCheck(from, to, address) => self.port_check(from, to, address),
+            Event::PortAnswer(from, to, address, state) => {
+                self.port_answer(from, to, address, state)
+            }
             Event::Wake(station, start) => self.wake(station, start),
             Event::Round(station, start) => self.round(station, start),
             Event::Flush(station, start) => self.flush(station, start),
