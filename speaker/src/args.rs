@@ -72,8 +72,8 @@ pub struct Args {
     pub detect_time_ms: Option<u64>,
 
     /// Milliseconds for which another node's kernel must be silent before this speaker reports the
-    /// node to the controller and starts a detour, at most 60000. That node's detect time applies if it
-    /// is longer. 0 turns both off.
+    /// node to the controller and substitutes its pods, at most 60000. That node's detect time applies if
+    /// it is longer. 0 turns reports and all detours off.
     #[arg(long, env = "FERROLB_NODE_SILENCE_MS", default_value_t = 250, value_parser = value_parser!(u64).range(..=60_000))]
     pub node_silence_ms: u64,
 

@@ -16,11 +16,11 @@ use ferrolb_core::key::{NodeName, ObjectKey};
 use ferrolb_eligibility::Endpoint;
 use ipnet::IpNet;
 
-use self::outage::{Affected, Outage, Unreachable};
+use self::outage::{Affected, LostNode, Outage, Unreachable};
 use self::planner::Planner;
 use self::substitutes::{Substitutes, proxies};
 use super::endpoint_index::{EndpointIndex, Entries};
-use crate::layer2::liveness::silence::SilenceWatch;
+use crate::layer2::liveness::silence::{Silence, SilenceWatch};
 use crate::layer2::liveness::targets::adjacencies;
 use crate::layer2::peers::Peers;
 
@@ -252,7 +252,7 @@ fn one_per_port(detours: Vec<Detour>) -> Vec<Detour> {
 }
 
 pub(crate) fn unreachable<'a>(silence: &'a SilenceWatch, peers: &Peers) -> Unreachable<'a> {
-    let with_addresses = |node: &'a NodeName| {
+    let with_addresses = |(node, silence): (&'a NodeName, Silence)| {
         let links = peers.get(node).into_iter().flat_map(|peer| &peer.links);
         let on_links = links.flat_map(|link| &link.subnets).map(IpNet::addr);
         let of_gossip = peers
@@ -260,9 +260,10 @@ pub(crate) fn unreachable<'a>(silence: &'a SilenceWatch, peers: &Peers) -> Unrea
             .members
             .get(node)
             .map(|member| member.addr.ip());
-        (node, on_links.chain(of_gossip).collect())
+        let addresses = on_links.chain(of_gossip).collect();
+        (node, LostNode { addresses, silence })
     };
-    silence.unreachable().map(with_addresses).collect()
+    silence.lost().map(with_addresses).collect()
 }
 
 /// Whether all other live nodes send new connections around the `silent` nodes. A node needs a shared link

@@ -64,7 +64,7 @@ impl Peers {
         let own = own.map(|own| gossip_keys::read(own).1).unwrap_or_default();
         let mut changes = PeerChanges {
             links: self.own_addresses(&former) != self.own_addresses(&self.view),
-            owners: own.forwarder != self.own.forwarder,
+            owners: own.forwarder != self.own.forwarder || own.detours != self.own.detours,
             ..PeerChanges::default()
         };
         self.own = own;
@@ -358,7 +358,8 @@ impl Peers {
         changes.links |= !same_links || was_alive != state.alive;
         let reports = before.is_none_or(|before| before.failed != peer.failed);
         let promises = before.is_none_or(|before| before.mute_after != peer.mute_after);
-        changes.owners |= reports || promises;
+        let detours = before.is_some_and(|before| before.detours != peer.detours);
+        changes.owners |= reports || promises || detours;
         changes.nodes |= before.is_some_and(|before| before.forwarder != peer.forwarder);
         // A failed peer cannot answer for a restarting speaker.
         changes.nodes |= reports && !self.restarting.is_empty();

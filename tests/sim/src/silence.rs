@@ -45,8 +45,8 @@ impl Verdicts {
         if grace.is_some() {
             held.extend(
                 silence
-                    .unreachable()
-                    .map(|node| (station_of(node), Verdict::Detour)),
+                    .lost()
+                    .map(|(node, _)| (station_of(node), Verdict::Detour)),
             );
             held.extend(
                 silence

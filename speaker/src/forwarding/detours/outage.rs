@@ -9,6 +9,7 @@ use ferrolb_core::key::{NodeName, ObjectKey};
 use ferrolb_eligibility::Endpoint;
 
 use crate::forwarding::endpoint_index::{Entries, Entry};
+use crate::layer2::liveness::silence::Silence;
 
 /// How long a detour lasts after the EndpointSlices have dropped a silent node's endpoints. kube-proxy
 /// needs up to 45 s to notice that its own API server has died.
@@ -18,8 +19,15 @@ pub(super) const PROXY_SYNC_GRACE: Duration = Duration::from_secs(60);
 /// That detour deletes the unanswered flows to the former pod. Kubernetes replaces a pod after six minutes.
 const REPLACEMENT: Duration = Duration::from_secs(15 * 60);
 
-/// The nodes whose kernels do not reply, each with its own addresses.
-pub(crate) type Unreachable<'a> = BTreeMap<&'a NodeName, Vec<IpAddr>>;
+/// The nodes whose kernels do not reply.
+pub(crate) type Unreachable<'a> = BTreeMap<&'a NodeName, LostNode>;
+
+#[derive(Debug)]
+pub(crate) struct LostNode {
+    /// The node's own addresses.
+    pub(super) addresses: Vec<IpAddr>,
+    pub(super) silence: Silence,
+}
 
 #[derive(Debug)]
 pub(super) struct Outage {
@@ -36,6 +44,7 @@ struct SilentNode {
     name: NodeName,
     addresses: Vec<IpAddr>,
     since: Instant,
+    silence: Silence,
 }
 
 impl Outage {
@@ -70,16 +79,18 @@ impl Outage {
             unreachable.contains_key(&node.name)
                 || (!members.contains(&node.name) && has_endpoints(&node.name))
         });
-        let kept = self.nodes.len();
-        for (name, addresses) in unreachable {
-            let node = || SilentNode {
+        let mut has_changed = self.nodes.len() != before;
+        for (name, lost) in unreachable {
+            let key = backends::node(Some(name));
+            let known = self.nodes.get(&key);
+            has_changed |= known.is_none_or(|node| node.silence != lost.silence);
+            let node = SilentNode {
                 name: name.clone(),
-                addresses,
-                since: now,
+                addresses: lost.addresses,
+                since: known.map_or(now, |node| node.since),
+                silence: lost.silence,
             };
-            self.nodes
-                .entry(backends::node(Some(name)))
-                .or_insert_with(node);
+            self.nodes.insert(key, node);
         }
         // A node that was cut off hears its peers again one by one, and must not take the last peer for dead.
         if self.is_majority {
@@ -90,11 +101,17 @@ impl Outage {
             .values()
             .filter(|node| !members.contains(&node.name));
         self.is_majority = self.nodes.len() * 2 > 1 + members.len() + forgotten.count();
-        kept != before || kept != self.nodes.len()
+        has_changed
     }
 
     pub(super) fn is_lost(&self, backend: &Backend) -> bool {
         self.node_of(backend).is_some()
+    }
+
+    /// Whether the endpoint's node has been silent for long enough to take a client from its own pod.
+    pub(super) fn is_long_lost(&self, backend: &Backend) -> bool {
+        self.node_of(backend)
+            .is_some_and(|node| node.silence >= Silence::Long)
     }
 
     pub(super) fn is_live(&self, backend: &Backend) -> bool {
@@ -105,7 +122,7 @@ impl Outage {
     pub(super) fn dead(&self, entries: &Entries<'_>, now: Instant) -> BTreeSet<IpAddr> {
         let is_dead = |backend: &&Backend| {
             self.node_of(backend)
-                .is_some_and(|node| now >= node.since + self.grace)
+                .is_some_and(|node| node.silence >= Silence::Long && now >= node.since + self.grace)
         };
         let backends = entries.values().flat_map(|entry| entry.backends());
         backends.filter(is_dead).map(|backend| backend.ip).collect()
@@ -135,7 +152,9 @@ impl Affected {
             .filter(|(_, entry)| entry.service.avoids_silent_nodes)
         {
             for backend in entry.backends() {
-                let Some(node) = outage.node_of(backend) else {
+                let may_move =
+                    |node: &&SilentNode| node.silence >= Silence::Long || !entry.service.is_sticky;
+                let Some(node) = outage.node_of(backend).filter(may_move) else {
                     continue;
                 };
                 let until = if backend.is_ready { now } else { node.since } + PROXY_SYNC_GRACE;

@@ -68,7 +68,7 @@ impl Substitutes {
                 continue;
             }
             let outage = planner.outage;
-            let lost_pods = pods(entry).filter(|(_, pod)| outage.is_lost(pod));
+            let lost_pods = pods(entry).filter(|(_, pod)| outage.is_long_lost(pod));
             let lost =
                 lost_pods.flat_map(|(slice, pod)| slice.ports.iter().map(|port| port.on(pod.ip)));
             let rules = entry.backends().count();

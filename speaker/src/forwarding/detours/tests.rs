@@ -44,6 +44,7 @@ struct Node {
     endpoint_index: EndpointIndex,
     detours: Detours,
     members: Vec<NodeName>,
+    silence: Silence,
     now: Instant,
 }
 
@@ -53,6 +54,7 @@ impl Node {
             endpoint_index: EndpointIndex::default(),
             detours: Detours::new("a", GRACE),
             members: vec!["b".to_owned(), "c".to_owned()],
+            silence: Silence::Long,
             now: Instant::now(),
         };
         let pools = ["192.0.2.0/24", "2001:db8::/64"].map(|net| net.parse().unwrap());
@@ -85,7 +87,11 @@ impl Node {
         let members = self.members.iter();
         let silent = members.clone().filter(|node| silent.contains(*node));
         let address = |node: &NodeName| [172, 16, 0, node.as_bytes()[0] - b'a' + 1].into();
-        let silent = silent.map(|node| (node, vec![address(node)]));
+        let lost = |node| LostNode {
+            addresses: vec![address(node)],
+            silence: self.silence,
+        };
+        let silent = silent.map(|node| (node, lost(node)));
         (self.detours).update(members, silent.collect(), &self.endpoint_index, self.now);
         let detours = self
             .detours

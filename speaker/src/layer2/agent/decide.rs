@@ -216,7 +216,11 @@ impl Agent {
             frames.retain(|frame| !frame.is_arp() || self.transmissions.budget.take(share, now));
             self.outputs.extend(frames);
         }
-        for probe in self.monitoring.silence.poll(&self.peers, links, now) {
+        for probe in
+            self.monitoring
+                .silence
+                .poll(&self.peers, &self.monitoring.monitor.table, links, now)
+        {
             let output = match probe {
                 KernelProbe::Connect(node, address) => Some(Output::CheckPort { node, address }),
                 KernelProbe::Request(to) => {

@@ -13,7 +13,7 @@
 //! | `state` | the states of a peer and the transition function |
 //! | `paths`, `rounds` | detect a peer that fails on only one of several links |
 //! | `restart` | tells a speaker that has exited from a node that has failed |
-//! | `silence` | finds nodes whose kernel is silent on every path, for the controller |
+//! | `silence` | finds nodes whose kernel is silent on every path, for detours and marks |
 //! | `link_health` | tracks whether our own links work |
 //! | `monitor` | takes replies and time, returns probes and transitions |
 //! | `timers` | all intervals and thresholds |

@@ -1,9 +1,10 @@
 //! Finds nodes whose kernel is silent on every path. Pure.
 //!
-//! A peer is `down` as soon as its speaker stops replying, but its pods may still serve. The
-//! controller needs more than that before it marks pods not ready. So the watchers of a peer that is
-//! dead in gossip probe the peer's kernel, by TCP at each of its addresses and by ARP or NDP on each
-//! shared link. A kernel replies even if its speaker is frozen, has exited or is behind a firewall.
+//! A peer is `down` as soon as its speaker stops replying, but its pods may still serve. So we also
+//! probe the peer's kernel, by TCP at each of its addresses and by ARP or NDP on each shared link. A
+//! kernel replies even if its speaker is frozen, has exited or is behind a firewall.
+//!
+//! The more a false alarm costs, the more evidence we wait for: see [`Silence`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -11,10 +12,10 @@ use std::time::{Duration, Instant};
 
 use ferrolb_core::key::NodeName;
 
+use super::state::State;
+use super::table::Neighbours;
 use super::targets::{Adjacency, WATCHERS, adjacencies};
-use super::timers::{
-    Misses, SILENCE_DETECT_MULT, SILENCE_RETRY_INTERVAL, SLOW_INTERVAL, detect_time,
-};
+use super::timers::{Misses, RETRY_INTERVAL, SILENCE_DETECT_MULT, SLOW_INTERVAL, detect_time};
 use crate::layer2::election::pair_rank;
 use crate::layer2::links::LanLink;
 use crate::layer2::peers::Peers;
@@ -30,46 +31,58 @@ pub enum KernelProbe {
     Request(Adjacency),
 }
 
-/// Which dead peers a node probes. A node reports only the peers that it watches.
+/// Which kernels a node probes. A node reports only the peers that it watches.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Coverage {
-    /// The peers whose watcher it is.
+    /// The peers that it watches, once they are dead in gossip.
     Watched,
-    /// All peers that share a link with it.
+    /// All peers that share a link with it, as soon as they miss hellos or are dead in gossip.
     All,
 }
 
-/// Probes the kernels of the peers that are dead in gossip.
+/// The evidence against a kernel, from the weakest to the strongest.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Silence {
+    /// The peer is down on the LAN, and its kernel has missed the first probes. That is enough for the
+    /// detour of a Service's address, which ends without a trace.
+    Brief,
+    /// The kernel has been silent for the silence time. Substitutes for pods and sticky clients wait
+    /// for this.
+    Long,
+    /// The peer has also been dead in gossip for that time. The controller may mark its pods.
+    Confirmed,
+}
+
+/// Probes the kernels of the peers that may have failed.
 #[derive(Debug)]
 pub struct SilenceWatch {
     me: NodeName,
-    /// The least silence that is reported; none turns the watch off.
+    /// The least silence that is [`Silence::Long`]; none turns the watch off.
     silence_time: Option<Duration>,
     coverage: Coverage,
     kernels: BTreeMap<NodeName, Kernel>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Kernel {
-    state: KernelState,
-    next_probe: Instant,
+    /// None means at once.
+    next_probe: Option<Instant>,
+    misses: Misses,
     /// The requests to which we expect replies.
     requested: Vec<Adjacency>,
+    /// The kernel has outlived its speaker, so a few lost probes prove nothing.
+    has_replied: bool,
+    /// The verdict; only a reply weakens it.
+    silence: Option<Silence>,
+    /// Since when the peer has been dead in gossip.
+    dead_since: Option<Instant>,
     is_watched: bool,
-}
-
-#[derive(Debug, Clone, Copy)]
-enum KernelState {
-    Unprobed,
-    /// The kernel has missed these probes since its last reply.
-    Probing(Misses),
-    Silent,
 }
 
 /// What the watch knows about a node's kernel.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum KernelSign {
-    /// The watch does not probe the kernel.
+    /// The watch does not probe the kernel, or the speaker still gossips, perhaps over another network.
     Unprobed,
     /// The kernel has replied, or has not been silent for long enough.
     MayReply,
@@ -77,40 +90,42 @@ pub enum KernelSign {
     Silent,
 }
 
-/// Where a kernel is probed, and how long it may be silent.
+/// Where a kernel is probed.
 struct Paths {
     adjacencies: Vec<Adjacency>,
     ports: BTreeSet<SocketAddr>,
-    detect_time: Duration,
     /// Whether we are among the highest ranked live nodes that share a link with the kernel.
     is_watched: bool,
 }
 
 impl Kernel {
-    fn new(next_probe: Instant) -> Self {
-        Self {
-            state: KernelState::Unprobed,
-            next_probe,
-            requested: Vec::new(),
-            is_watched: false,
+    /// What the misses show now. `lan` is the peer's state in the neighbour table.
+    fn judge(&self, lan: State, silence_time: Duration, now: Instant) -> Option<Silence> {
+        let is_down = lan == State::Down;
+        if !self.misses.reached(SILENCE_DETECT_MULT, silence_time, now) {
+            let has_missed = self.misses.count >= SILENCE_DETECT_MULT && !self.has_replied;
+            return (is_down && has_missed).then_some(Silence::Brief);
+        }
+        match self.dead_since {
+            Some(since) if now >= since + silence_time => Some(Silence::Confirmed),
+            // Our own port may be dead.
+            None if !is_down => None,
+            _ => Some(Silence::Long),
         }
     }
 
     /// Counts a round of probes that is sent now. Returns whether the round includes requests. The
     /// first round does not, so a kernel that replies to TCP causes no ARP traffic.
     fn probe(&mut self, silence_time: Duration, now: Instant) -> bool {
-        if let KernelState::Unprobed = self.state {
-            self.state = KernelState::Probing(Misses::default());
-        }
-        if let KernelState::Probing(misses) = &mut self.state
-            && !misses.reached(SILENCE_DETECT_MULT, silence_time, now)
-        {
-            misses.probe_sent(now);
-            self.next_probe = now + SILENCE_RETRY_INTERVAL;
-            return misses.count > 1;
-        }
-        (self.state, self.next_probe) = (KernelState::Silent, now + SLOW_INTERVAL);
-        true
+        let is_timed = self.misses.reached(SILENCE_DETECT_MULT, silence_time, now);
+        let interval = if is_timed {
+            SLOW_INTERVAL
+        } else {
+            RETRY_INTERVAL
+        };
+        self.next_probe = Some(now + interval);
+        self.misses.probe_sent(now);
+        self.misses.count > 1
     }
 }
 
@@ -125,30 +140,40 @@ impl SilenceWatch {
         }
     }
 
-    /// Follows the peers, and returns the probes to send now on our `links`.
-    pub fn poll(&mut self, peers: &Peers, links: &[LanLink], now: Instant) -> Vec<KernelProbe> {
-        let Some(silence_time) = self.silence_time else {
+    /// Judges the kernels, and returns the probes to send now on our `links`.
+    pub fn poll(
+        &mut self,
+        peers: &Peers,
+        table: &Neighbours,
+        links: &[LanLink],
+        now: Instant,
+    ) -> Vec<KernelProbe> {
+        let Some(least) = self.silence_time else {
             return Vec::new();
         };
-        let members = peers.members();
-        (self.kernels).retain(|node, _| members.get(node).is_some_and(|member| !member.alive));
-        for (node, _) in members.iter().filter(|(_, member)| !member.alive) {
-            if !self.kernels.contains_key(node) {
-                self.kernels.insert(node.clone(), Kernel::new(now));
-            }
-        }
+        self.choose_kernels(peers, table, now);
         let mut probes = Vec::new();
         for (node, kernel) in &mut self.kernels {
-            if now < kernel.next_probe {
+            let silence_time = peers
+                .get(node)
+                .map_or(least, |peer| least.max(detect_time(peer.mute_after)));
+            let lan = table
+                .session(node)
+                .map_or(State::Init, |session| session.status.state);
+            kernel.silence = kernel.silence.max(kernel.judge(lan, silence_time, now));
+            if kernel.next_probe > Some(now) {
                 continue;
             }
             let is_covered = |paths: &Paths| paths.is_watched || self.coverage == Coverage::All;
             let Some(paths) = paths(&self.me, node, peers, links).filter(is_covered) else {
-                *kernel = Kernel::new(now + SLOW_INTERVAL);
+                *kernel = Kernel {
+                    next_probe: Some(now + SLOW_INTERVAL),
+                    ..Kernel::default()
+                };
                 continue;
             };
             kernel.is_watched = paths.is_watched;
-            if kernel.probe(silence_time.max(paths.detect_time), now) {
+            if kernel.probe(silence_time, now) {
                 kernel.requested = paths.adjacencies;
                 probes.extend(kernel.requested.iter().copied().map(KernelProbe::Request));
             }
@@ -158,11 +183,38 @@ impl SilenceWatch {
         probes
     }
 
+    /// A verdict lasts until the node replies or returns to gossip. Hellos alone would not sustain it:
+    /// our own stall discards their misses, and a watcher withdraws its report once gossip has lost the peer.
+    fn choose_kernels(&mut self, peers: &Peers, table: &Neighbours, now: Instant) {
+        let sessions = table.sessions().filter(|(_, session)| {
+            self.coverage == Coverage::All
+                && session.target.role.is_judged()
+                && matches!(session.status.state, State::Suspect | State::Down)
+        });
+        let suspects: BTreeSet<&NodeName> = sessions.map(|(node, _)| node).collect();
+        let members = peers.members();
+        self.kernels.retain(|node, kernel| {
+            let is_suspect = kernel.silence.is_some() || suspects.contains(node);
+            members
+                .get(node)
+                .is_some_and(|member| !member.alive || (is_suspect && kernel.dead_since.is_none()))
+        });
+        for node in suspects {
+            self.kernels.entry(node.clone()).or_default();
+        }
+        for (node, _) in members.iter().filter(|(_, member)| !member.alive) {
+            let kernel = self.kernels.entry(node.clone()).or_default();
+            kernel.dead_since.get_or_insert(now);
+        }
+    }
+
     /// A node replied to a TCP probe or to a hello.
     pub fn heard(&mut self, node: &str, at: Instant) {
         if let Some(kernel) = self.kernels.get_mut(node) {
-            kernel.state = KernelState::Probing(Misses::default());
-            kernel.next_probe = at + SLOW_INTERVAL;
+            kernel.misses.reset();
+            kernel.has_replied = true;
+            kernel.silence = None;
+            kernel.next_probe = Some(at + SLOW_INTERVAL);
         }
     }
 
@@ -182,36 +234,45 @@ impl SilenceWatch {
         node.inspect(|node| self.heard(node, seen.at)).is_some()
     }
 
-    pub fn silent(&self) -> impl Iterator<Item = &NodeName> {
-        let is_watched = |node: &&NodeName| {
-            self.kernels
-                .get(*node)
-                .is_some_and(|kernel| kernel.is_watched)
-        };
-        self.unreachable().filter(is_watched)
+    /// All nodes whose kernel does not reply to us, each with the evidence.
+    pub fn lost(&self) -> impl Iterator<Item = (&NodeName, Silence)> {
+        let kernels = self.kernels.iter();
+        kernels.filter_map(|(node, kernel)| Some((node, kernel.silence?)))
     }
 
-    /// All nodes whose kernel does not reply to us.
+    /// The nodes whose kernel has been silent for the silence time.
     pub fn unreachable(&self) -> impl Iterator<Item = &NodeName> {
-        let kernels = self.kernels.iter();
-        let silent = kernels.filter(|(_, kernel)| matches!(kernel.state, KernelState::Silent));
-        silent.map(|(node, _)| node)
+        let long = self.lost().filter(|(_, silence)| *silence >= Silence::Long);
+        long.map(|(node, _)| node)
+    }
+
+    /// The nodes to report to the controller.
+    pub fn silent(&self) -> impl Iterator<Item = &NodeName> {
+        let watched = self.kernels.iter().filter(|(_, kernel)| kernel.is_watched);
+        let confirmed = watched.filter(|(_, kernel)| kernel.silence == Some(Silence::Confirmed));
+        confirmed.map(|(node, _)| node)
     }
 
     /// What is known about the kernel of `node`.
     #[must_use]
     pub fn sign(&self, node: &str) -> KernelSign {
-        match self.kernels.get(node).map(|kernel| kernel.state) {
-            None | Some(KernelState::Unprobed) => KernelSign::Unprobed,
-            Some(KernelState::Probing(_)) => KernelSign::MayReply,
-            Some(KernelState::Silent) => KernelSign::Silent,
+        let is_probed = |kernel: &Kernel| kernel.has_replied || kernel.misses.count > 0;
+        match self.kernels.get(node) {
+            Some(kernel) if kernel.silence >= Some(Silence::Long) => KernelSign::Silent,
+            Some(kernel) if kernel.dead_since.is_some() && is_probed(kernel) => {
+                KernelSign::MayReply
+            }
+            _ => KernelSign::Unprobed,
         }
     }
 
     /// When to poll again at the latest.
     #[must_use]
     pub fn next_timeout(&self) -> Option<Instant> {
-        self.kernels.values().map(|kernel| kernel.next_probe).min()
+        self.kernels
+            .values()
+            .filter_map(|kernel| kernel.next_probe)
+            .min()
     }
 }
 
@@ -232,7 +293,6 @@ fn paths(me: &NodeName, node: &NodeName, peers: &Peers, links: &[LanLink]) -> Op
     Some(Paths {
         ports: ports.chain([gossip]).collect(),
         adjacencies: own,
-        detect_time: detect_time(peer.mute_after),
         is_watched: higher.nth(WATCHERS - 1).is_none(),
     })
 }

@@ -42,7 +42,7 @@ pub struct Adjacency {
 /// Why we probe a peer; in order of priority.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Role {
-    /// The peer owns IPs or forwards, and we are one of its watchers.
+    /// The peer owns IPs or forwards, or some node would detour around it; and we are one of its watchers.
     Watched,
     /// A watcher reports that the peer has failed.
     Reported,
@@ -129,13 +129,22 @@ pub fn choose_targets(
     false_alarm: FalseAlarm,
 ) -> Targets {
     let reported: BTreeSet<&NodeName> = peers.reported_failures().collect();
+    let live = peers
+        .members()
+        .live()
+        .filter_map(|(node, _)| peers.get(node));
+    let has_detours = live.chain([&peers.own]).any(|peer| peer.detours);
     let mut targets: Vec<(NodeName, Target)> = Vec::new();
     for (node, peer) in peers.iter() {
         let adjacencies = adjacencies(own_links, &peer.links);
         if adjacencies.is_empty() {
             continue;
         }
-        let role = role(me, node, peers, lan, &reported);
+        let is_needed = has_detours || peer.forwarder.is_some() || peers.members().held(node) > 0;
+        let role = match role(me, node, peers, lan, &reported) {
+            Role::Watched | Role::Reported if !is_needed => Role::Witness,
+            role => role,
+        };
         let detect_time = timers::detect_time(peer.mute_after);
         let first_detect_time = match role {
             Role::Watched | Role::Restarting | Role::Witness => detect_time,
@@ -207,10 +216,6 @@ fn role(
     }
     if peers.restarting().contains(node) {
         return Role::Restarting;
-    }
-    let forwards = peers.get(node).is_some_and(|peer| peer.forwarder.is_some());
-    if members.held(node) == 0 && !forwards {
-        return Role::Witness;
     }
     if is_watcher(me, node, peers, lan) {
         return Role::Watched;

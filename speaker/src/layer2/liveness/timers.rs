@@ -86,7 +86,7 @@ pub(super) const RECHECK_INTERVAL: Duration = ms(250);
 pub(super) const FAST_RETRY_INTERVAL: Duration = ms(8);
 pub(super) const FAST_RETRIES: u32 = 16;
 /// Further missed probes, up to `RETRIES` in all, are repeated after this interval. Path checks,
-/// port checks and probes to witnesses during a suspected failure use it too.
+/// port checks, kernel probes and probes to witnesses during a suspected failure use it too.
 pub(super) const RETRY_INTERVAL: Duration = ms(25);
 pub(super) const RETRIES: u32 = 60;
 /// Missed hellos after which we add a request, if the peer has replied to hellos.
@@ -161,11 +161,8 @@ pub(super) const KERNEL_DETECT_TIME: Duration = ms(100);
 /// a second, and restarts it at once the first time.
 pub(super) const UNCONFIRMED_RESTART: Duration = ms(5_000);
 
-// The kernel of a node whose speaker is dead in gossip.
+// The kernel of a node that may have failed.
 
-/// The interval between probes while the kernel's silence is being timed. Before and after that, it
-/// is `SLOW_INTERVAL`.
-pub(super) const SILENCE_RETRY_INTERVAL: Duration = ms(50);
 /// A silent kernel has missed at least this many probes, so our own stall proves nothing.
 pub(super) const SILENCE_DETECT_MULT: u32 = 3;
 

@@ -76,6 +76,23 @@ fn pods_avoid_the_silent_node_and_only_the_local_proxy_gets_substitutes() {
 }
 
 #[test]
+fn substitutes_and_sticky_clients_wait_for_a_long_silence() {
+    let mut sticky = app();
+    sticky["spec"]["sessionAffinity"] = json!("ClientIP");
+    let cases: [(Value, &[&str], &[&str]); 2] = [
+        (app(), &[CLUSTER_IP], &[CLUSTER_IP, SUBSTITUTE]),
+        (sticky, &NONE, &[CLUSTER_IP]),
+    ];
+    for (app, brief, long) in cases {
+        let mut node = site(app, &[]);
+        node.silence = Silence::Brief;
+        assert_eq!(node.for_pods(REFRESH, "b"), brief);
+        node.silence = Silence::Long;
+        assert_eq!(node.for_pods(Duration::ZERO, "b"), long);
+    }
+}
+
+#[test]
 fn labels_make_only_a_served_service_a_proxy_and_the_annotation_decides_for_any() {
     for (kind, annotation, is_proxy) in [
         ("LoadBalancer", "false", false),

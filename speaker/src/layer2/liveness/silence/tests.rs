@@ -70,7 +70,10 @@ impl Scene {
     ) -> (Option<Duration>, Vec<KernelProbe>) {
         let (start, mut sent) = (self.now, Vec::new());
         while self.now < start + time {
-            for probe in self.watch.poll(&self.peers, &self.links, self.now) {
+            for probe in self
+                .watch
+                .poll(&self.peers, &Neighbours::default(), &self.links, self.now)
+            {
                 match &probe {
                     _ if !replies(&probe) => {}
                     KernelProbe::Connect(node, _) => self.watch.heard(node, self.now),
