@@ -141,7 +141,8 @@ pub struct Args {
     pub announce_rate: u32,
 
     /// The switch's limit of ARP frames per second and port, 15 or more. The speaker
-    /// slows its probes and announcements to stay below it. Without the flag there is no limit.
+    /// slows its probes and announcements to stay below it. Without the flag, only the probes of other
+    /// nodes stay below 15.
     #[arg(long, env = "FERROLB_ARP_LIMIT", value_parser = value_parser!(u16).range(15..))]
     pub arp_limit: Option<u16>,
 

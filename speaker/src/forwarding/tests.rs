@@ -110,7 +110,7 @@ impl Node {
             (Scope::Changes, SECOND),
             &[IP].into(),
             &self.agent.state(),
-            &SilenceWatch::new("a".to_owned(), None, Coverage::All),
+            &SilenceWatch::new("a".to_owned(), None, Coverage::All, None),
             self.start + after,
         )
     }

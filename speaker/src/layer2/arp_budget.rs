@@ -1,9 +1,9 @@
-//! The budget for unasked ARP frames behind a switch with ARP inspection, which shuts a port that
-//! sends too many in a second. Pure.
+//! The budgets for unasked ARP frames. A switch with ARP inspection shuts a port that sends too many
+//! in a second, usually 15. Pure.
 //!
-//! Probes and announcements are paced to fit their share. A frame that still exceeds its share is
-//! dropped. A fifth of the limit is left for replies and for the kernel. The budget covers all links,
-//! because VLANs share a port.
+//! The probes of peers always stay below that number. With `--arp-limit`, the probes and announcements
+//! of IPs are paced to fit a share too, and a fifth of the limit is left for replies and for the kernel.
+//! A budget covers all links, because VLANs share a port.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -49,37 +49,35 @@ pub enum Share {
     Kernels,
 }
 
-/// The times of the frames within the window, by share.
-#[derive(Debug, Default)]
+/// The frames of one share within the window.
+#[derive(Debug)]
 pub struct ArpBudget {
-    limit: Option<ArpLimit>,
-    sent: [VecDeque<Instant>; 3],
+    most: usize,
+    sent: VecDeque<Instant>,
 }
 
 impl ArpBudget {
-    /// Without a limit, every frame passes.
     #[must_use]
-    pub fn new(limit: Option<ArpLimit>) -> Self {
+    pub fn new(share: Share, limit: Option<ArpLimit>) -> Self {
+        let (by_default, fifteenths) = match share {
+            Share::Ips => (usize::MAX, 9),
+            Share::Speakers => (9, 2),
+            Share::Kernels => (4, 1),
+        };
         Self {
-            limit,
-            ..Self::default()
+            most: limit.map_or(by_default, |limit| limit.fifteenths(fifteenths)),
+            sent: VecDeque::new(),
         }
     }
 
-    /// Whether one more ARP frame may be sent; counts the frame if so.
-    pub fn take(&mut self, share: Share, now: Instant) -> bool {
-        let Some(limit) = self.limit else {
-            return true;
-        };
-        let [ips, speakers, kernels] = &mut self.sent;
-        let (sent, most) = match share {
-            Share::Ips => (ips, limit.fifteenths(9)),
-            Share::Speakers => (speakers, limit.fifteenths(2)),
-            Share::Kernels => (kernels, limit.fifteenths(1)),
-        };
-        sent.drain(..sent.partition_point(|at| *at + WINDOW <= now));
-        let has_room = sent.len() < most;
-        sent.extend(has_room.then_some(now));
+    /// Whether all of these `frames` may be sent; counts them if so.
+    pub fn take(&mut self, frames: usize, now: Instant) -> bool {
+        let expired = self.sent.partition_point(|at| *at + WINDOW <= now);
+        self.sent.drain(..expired);
+        let has_room = self.sent.len() + frames <= self.most;
+        if has_room {
+            self.sent.extend(std::iter::repeat_n(now, frames));
+        }
         has_room
     }
 }

@@ -14,15 +14,20 @@ use crate::silence::Verdict;
 use crate::size::Size;
 use crate::world::World;
 
-/// The ARP and NDP frames with which each station has probed its peers in the last second. Every run
+/// The ARP and NDP frames with which each speaker has probed its peers in the last second. Every run
 /// of every test fails at 15.
 #[derive(Debug, Default)]
 pub(crate) struct ProbeMeter {
-    sent: BTreeMap<usize, VecDeque<Instant>>,
+    sent: BTreeMap<usize, VecDeque<(Instant, Output)>>,
     peak: usize,
 }
 
 impl ProbeMeter {
+    /// A new speaker does not know what the previous one has sent.
+    pub(crate) fn speaker_started(&mut self, station: usize) {
+        self.sent.remove(&station);
+    }
+
     pub(crate) fn add(&mut self, station: usize, output: &Output, now: Instant) {
         let is_probe = match output {
             // The election's probes of IPs go to all hosts.
@@ -37,10 +42,13 @@ impl ProbeMeter {
         };
         if is_probe {
             let sent = self.sent.entry(station).or_default();
-            sent.retain(|at| now < *at + Duration::from_secs(1));
-            sent.push_back(now);
+            sent.retain(|(at, _)| now < *at + Duration::from_secs(1));
+            sent.push_back((now, output.clone()));
             self.peak = self.peak.max(sent.len());
-            assert!(self.peak < 15, "node-{station} sent 15 probes in a second");
+            assert!(
+                self.peak < 15,
+                "node-{station} sent in one second: {sent:?}"
+            );
         }
     }
 }

@@ -8,6 +8,10 @@
     clippy::panic,
     reason = "every line here is a test"
 )]
+#![allow(
+    clippy::print_stdout,
+    reason = "`--nocapture` shows the figures of the book"
+)]
 
 mod access;
 mod access_point;

@@ -13,15 +13,12 @@ use super::helping::Helping;
 use super::links::OwnLinks;
 use super::monitoring::Monitoring;
 use super::output::{Note, Output, Outputs};
-use super::probe_frames::kernel_request;
 use super::transmissions::Routes;
-use crate::layer2::arp_budget::Share;
 use crate::layer2::candidates::LiveLan;
 use crate::layer2::election::{Action, Cause, Election, ElectionInput, KeptClaims, Members};
 use crate::layer2::gossip_keys;
 use crate::layer2::links::reserved;
 use crate::layer2::liveness::monitor::Loss;
-use crate::layer2::liveness::silence::KernelProbe;
 use crate::layer2::liveness::targets::{choose_targets, false_alarm};
 use crate::layer2::peers::Peers;
 
@@ -210,28 +207,11 @@ impl Agent {
             self.transmissions
                 .send_announcements(&routes, &self.published, now, outputs);
         }
-        let for_ips = outputs.take();
-        self.monitoring.send_due(&self.peers, links, now, outputs);
-        for (share, mut frames) in [(Share::Ips, for_ips), (Share::Speakers, outputs.take())] {
-            frames.retain(|frame| !frame.is_arp() || self.transmissions.budget.take(share, now));
-            self.outputs.extend(frames);
-        }
-        for probe in
-            self.monitoring
-                .silence
-                .poll(&self.peers, &self.monitoring.monitor.table, links, now)
-        {
-            let output = match probe {
-                KernelProbe::Connect(node, address) => Some(Output::CheckPort { node, address }),
-                KernelProbe::Request(to) => {
-                    kernel_request(to, links).map(|frame| Output::Send(to.link, frame))
-                }
-            };
-            let budget = &mut self.transmissions.budget;
-            self.outputs.extend(
-                output.filter(|output| !output.is_arp() || budget.take(Share::Kernels, now)),
-            );
-        }
+        let mut frames = outputs.take();
+        frames.retain(|frame| !frame.is_arp() || self.transmissions.budget.take(1, now));
+        self.outputs.extend(frames);
+        self.monitoring
+            .send_due(&self.peers, links, now, &mut self.outputs);
     }
 }
 

@@ -11,14 +11,14 @@ use ferrolb_core::mac::Mac;
 use super::Settings;
 use super::confirmation::{Confirmation, Confirmed};
 use super::output::{Note, Output, Outputs};
-use super::probe_frames::{self, is_reply, is_unsolicited};
+use super::probe_frames::{self, is_reply, is_unsolicited, kernel_request};
 use super::restart_reports::RestartReports;
 use super::unheard::Unheard;
 use crate::layer2::election::{FailedOn, LanState, Reachability};
 use crate::layer2::gossip_keys;
 use crate::layer2::links::LanLink;
 use crate::layer2::liveness::monitor::Monitor;
-use crate::layer2::liveness::silence::{Coverage, SilenceWatch};
+use crate::layer2::liveness::silence::{Coverage, KernelProbe, SilenceWatch};
 use crate::layer2::liveness::state::State;
 use crate::layer2::liveness::targets::{Role, Targets};
 use crate::layer2::peers::Peers;
@@ -59,12 +59,18 @@ impl Monitoring {
             None => Coverage::Watched,
         };
         Self {
-            silence: SilenceWatch::new(settings.node.clone(), settings.node_silence, coverage),
+            silence: SilenceWatch::new(
+                settings.node.clone(),
+                settings.node_silence,
+                coverage,
+                settings.announce.arp_limit,
+            ),
             node: settings.node.clone(),
             monitor: Monitor::new(
                 settings.nonce,
                 settings.announce.refresh,
                 settings.mute_after,
+                settings.announce.arp_limit,
             ),
             used_links: BTreeSet::new(),
             lan: LanState::default(),
@@ -235,6 +241,11 @@ impl Monitoring {
         );
         let checks = self.monitor.table.due_port_checks(now).into_iter();
         outputs.extend(checks.map(|(node, address)| Output::CheckPort { node, address }));
+        let probes = self.silence.poll(peers, &self.monitor.table, links, now);
+        outputs.extend(probes.into_iter().filter_map(|probe| match probe {
+            KernelProbe::Connect(node, address) => Some(Output::CheckPort { node, address }),
+            KernelProbe::Request(to) => Some(Output::Send(to.link, kernel_request(to, links)?)),
+        }));
     }
 
     /// Publishes which peers have failed although they are alive in gossip.

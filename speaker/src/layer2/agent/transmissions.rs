@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use super::output::{Output, Outputs};
 use super::published::{OnBehalf, Published};
 use crate::layer2::announcer::{AnnounceOptions, Announcer};
-use crate::layer2::arp_budget::ArpBudget;
+use crate::layer2::arp_budget::{ArpBudget, Share};
 use crate::layer2::candidates::AnsweredOn;
 use crate::layer2::election::{Action, Cause};
 use crate::layer2::links::LanLink;
@@ -39,7 +39,7 @@ impl Transmissions {
             prober: Prober::default(),
             announcer: Announcer::new(options),
             proxy_checked: None,
-            budget: ArpBudget::new(options.arp_limit),
+            budget: ArpBudget::new(Share::Ips, options.arp_limit),
             probes_once: options.arp_limit.is_some(),
         }
     }

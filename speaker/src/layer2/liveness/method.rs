@@ -6,13 +6,13 @@
 //! 3. An ARP or NDP **request** is the last resort. A switch's cache or any host can reply to it.
 //!
 //! We also send requests before we declare a peer down that is alive in gossip, so that a newly
-//! installed filter causes no failover.
+//! installed filter causes no failover. All probes but plain hellos come from one small budget.
 
 use std::time::{Duration, Instant};
 
 use super::timers::{
-    ARP_HELLO_CREDIT, ARP_HELLO_TRIES, FILTER_DETECT_TIME, REQUEST_INTERVAL,
-    WITNESS_REQUEST_INTERVAL,
+    ARP_HELLO_CREDIT, ARP_HELLO_TRIES, DETECT_MULT, FALLBACK_DETECT_MULT, FILTER_DETECT_TIME,
+    RECHECK_INTERVAL, REQUEST_INTERVAL, WITNESS_REQUEST_INTERVAL,
 };
 use crate::layer2::wire::hello::HelloForm;
 use crate::layer2::wire::rate::Used;
@@ -67,7 +67,7 @@ pub(super) struct Fallback {
     /// While alive in gossip, the peer replied to other probes but not to plain hellos.
     pub(super) is_filtered: bool,
     /// The next probe is to include a hello in ARP.
-    is_trial_due: bool,
+    pub(super) is_trial_due: bool,
     trials: Used,
 }
 
@@ -78,6 +78,15 @@ impl Fallback {
 
     pub(super) const fn uses_arp_hellos(&self) -> bool {
         matches!(self.method, Method::ArpHello { .. })
+    }
+
+    /// The missed probes that make the peer suspect.
+    pub(super) fn detect_mult(&self) -> u32 {
+        if self.uses_hellos() {
+            DETECT_MULT
+        } else {
+            FALLBACK_DETECT_MULT
+        }
     }
 
     /// What to remember while we do not probe the peer. A peer that is dead in gossip cannot prove
@@ -95,11 +104,6 @@ impl Fallback {
             self.is_trial_due = self.trials.take(ARP_HELLO_TRIES, now);
         }
         self.is_trial_due
-    }
-
-    /// Whether a hello in ARP was scheduled; clears the schedule.
-    pub(super) fn take_trial(&mut self) -> bool {
-        std::mem::take(&mut self.is_trial_due)
     }
 
     pub(super) const fn hello_replied(&mut self, now: Instant) {
@@ -138,20 +142,72 @@ impl Fallback {
     }
 }
 
+/// How many probes by ARP or NDP a silence includes, and how fast they follow each other.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct ArpPace {
+    /// A verdict rests on this many probes.
+    pub(super) burst: u32,
+    /// The interval within the burst.
+    pub(super) gap: Duration,
+    /// The interval after the burst.
+    pub(super) slow_gap: Duration,
+}
+
+/// The probes by ARP or NDP that were sent since the last reply.
+#[derive(Debug, Default, Clone, Copy)]
+pub(super) struct ArpProbes {
+    pub(super) count: u32,
+    last: Option<Instant>,
+}
+
+impl ArpProbes {
+    pub(super) const fn sent(&mut self, now: Instant) {
+        self.count = self.count.saturating_add(1);
+        self.last = Some(now);
+    }
+
+    /// When the next probe may follow; none means at once.
+    pub(super) fn next(&self, pace: ArpPace) -> Option<Instant> {
+        let gap = if self.count < pace.burst {
+            pace.gap
+        } else {
+            pace.slow_gap
+        };
+        self.last.map(|last| last + gap)
+    }
+
+    /// Whether the whole burst was sent, and its last probe has had time for a reply.
+    pub(super) fn is_burst_missed(&self, pace: ArpPace, now: Instant) -> bool {
+        let is_awaited = self.last.is_some_and(|last| now < last + pace.gap);
+        self.count - u32::from(is_awaited) >= pace.burst
+    }
+}
+
+/// The peers that take turns with each other.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Turn {
+    /// The peers that replied to hellos until recently.
+    Recheck,
+    Owner,
+    Witness,
+}
+
 /// Spreads requests over time, so that their rate does not grow with the number of peers. Each
 /// field holds the latest request that is scheduled for its group.
 #[derive(Debug, Default)]
 pub(super) struct RequestTurns {
+    rechecks: Option<Instant>,
     owners: Option<Instant>,
     witnesses: Option<Instant>,
 }
 
 impl RequestTurns {
     /// Books the next request to one of at most `peers` peers, and returns the time until then.
-    pub(super) fn book(&mut self, is_witness: bool, peers: usize, now: Instant) -> Duration {
-        let (last, interval) = match is_witness {
-            true => (&mut self.witnesses, WITNESS_REQUEST_INTERVAL),
-            false => (&mut self.owners, REQUEST_INTERVAL),
+    pub(super) fn book(&mut self, turn: Turn, peers: usize, now: Instant) -> Duration {
+        let (last, interval) = match turn {
+            Turn::Recheck => (&mut self.rechecks, RECHECK_INTERVAL),
+            Turn::Owner => (&mut self.owners, REQUEST_INTERVAL),
+            Turn::Witness => (&mut self.witnesses, WITNESS_REQUEST_INTERVAL),
         };
         // Peers that were probed out of turn must not push the schedule ever further out.
         let latest = now + interval * u32::try_from(peers).unwrap_or(1).max(1);

@@ -3,19 +3,22 @@
 //! One probe covers a peer and all of its IPs. A silent peer is down only if something shows that
 //! our own port works: a witness that replies on the same link, or gossip that has lost the peer too.
 
+mod probes;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use ferrolb_core::key::NodeName;
 
 use super::link_health::LinkHealth;
-use super::method::{PeerProbe, RequestTurns};
+use super::method::RequestTurns;
 use super::rounds::{self, Rounds};
 use super::session::Session;
 use super::state::{Corroboration, State, Transition};
 use super::table::Neighbours;
-use super::targets::{Adjacency, Role, Targets};
-use super::timers::{HELLO_INTERVAL, SLOW_INTERVAL, tolerated_outage};
+use super::targets::{Role, Targets};
+use super::timers::{SLOW_INTERVAL, tolerated_outage};
+use crate::layer2::arp_budget::{ArpBudget, ArpLimit, Share};
 use crate::layer2::election::FailedOn;
 use crate::layer2::wire::hello::HelloForm;
 
@@ -38,6 +41,9 @@ pub struct Monitor {
     links: BTreeMap<u32, LinkHealth>,
     rounds: Rounds,
     request_turns: RequestTurns,
+    /// When a witness that misses plain hellos may next be probed out of turn.
+    next_urgent_request: Option<Instant>,
+    budget: ArpBudget,
     /// How long we trust a peer that is dead in gossip and only replies to requests; none is for ever.
     cached_arp_limit: Option<Duration>,
     /// During an outage of our own port all peers seem dead, so we give each peer at least this long.
@@ -50,12 +56,19 @@ impl Monitor {
     /// Probes no peer yet. Owners repeat their announcements every `refresh`; `mute_after` is our
     /// own configured mute time.
     #[must_use]
-    pub fn new(nonce: u64, refresh: Option<Duration>, mute_after: Duration) -> Self {
+    pub fn new(
+        nonce: u64,
+        refresh: Option<Duration>,
+        mute_after: Duration,
+        arp_limit: Option<ArpLimit>,
+    ) -> Self {
         Self {
             table: Neighbours::default(),
             links: BTreeMap::new(),
             rounds: Rounds::default(),
             request_turns: RequestTurns::default(),
+            next_urgent_request: None,
+            budget: ArpBudget::new(Share::Speakers, arp_limit),
             // One announcement may be lost.
             cached_arp_limit: refresh.map(|refresh| refresh.saturating_mul(5) / 2),
             tolerated_outage: tolerated_outage(mute_after),
@@ -150,7 +163,7 @@ impl Monitor {
                 session.fallback.arp_hello_replied();
                 session.gossip_loss.replies_only_since = None;
                 if was_awaited {
-                    session.fallback_replied(|time| self.request_turns.book(time, peers, now), now);
+                    session.fallback_replied(|turn| self.request_turns.book(turn, peers, now), now);
                 }
             }
             _ => {}
@@ -188,7 +201,7 @@ impl Monitor {
             if !is_dead {
                 session.fallback.spend_credit();
             }
-            session.fallback_replied(|time| self.request_turns.book(time, peers, now), now);
+            session.fallback_replied(|turn| self.request_turns.book(turn, peers, now), now);
         }
     }
 
@@ -212,6 +225,10 @@ impl Monitor {
     /// Runs the state machine of every peer, and returns the transitions.
     pub fn poll(&mut self, now: Instant) -> Vec<Transition> {
         let (mut transitions, mut dead) = (Vec::new(), Vec::new());
+        let sessions = self.table.sessions();
+        let last_hello_reply = sessions
+            .filter_map(|(_, session)| session.fallback.last_hello_reply)
+            .max();
         for (node, session) in self.table.sessions_mut() {
             let is_dead = session.target.role == Role::GossipDead;
             let links = session.target.adjacencies.iter();
@@ -226,7 +243,7 @@ impl Monitor {
                 }
                 false => Corroboration::None,
             };
-            let evidence = session.evidence(corroboration, now);
+            let evidence = session.evidence(corroboration, last_hello_reply, now);
             if let Some(next) = session.status.next(evidence, now) {
                 transitions.push(Transition {
                     peer: node.clone(),
@@ -242,52 +259,6 @@ impl Monitor {
         dead.iter().for_each(|node| self.table.peer_died(node, now));
         self.table.expire(now);
         transitions
-    }
-
-    /// The probes to send now.
-    pub fn due(&mut self, now: Instant) -> Vec<(NodeName, Adjacency, PeerProbe)> {
-        let mut probes = Vec::new();
-        let doubtful = self.doubtful_links(now);
-        let is_any_due =
-            (self.table.sessions()).any(|(_, session)| session.schedule.is_due(false, now));
-        for (node, session) in self.table.sessions_mut() {
-            let target = &session.target;
-            let is_prime_witness = target.role == Role::Witness && !target.is_spare;
-            let is_urgent = is_prime_witness && doubtful.iter().any(|link| target.is_on(*link));
-            // Each moment of sending costs a wake-up, so probes that are due soon go out early.
-            let horizon = match is_any_due && session.misses.count == 0 {
-                true => now + target.hello_interval().min(HELLO_INTERVAL * 2) / 2,
-                false => now,
-            };
-            if !session.schedule.is_due(is_urgent, horizon) {
-                continue;
-            }
-            self.nonce = self.nonce.wrapping_add(1);
-            let Some((adjacency, frames)) = session.probe(self.nonce, now) else {
-                continue;
-            };
-            session.paths.hello_sent(adjacency.link);
-            if session.target.tests_link()
-                && let Some(link) = self.links.get_mut(&adjacency.link)
-            {
-                link.misses.probe_sent(now);
-            }
-            let frames = frames.into_iter().flatten();
-            probes.extend(frames.map(|frame| (node.clone(), adjacency, frame)));
-        }
-        for (node, adjacency, probe) in self.rounds.due(&mut self.table, now) {
-            if let PeerProbe::Hello(_, nonce) = probe
-                && self.table.session(&node).is_some_and(Session::has_only_arp)
-            {
-                probes.push((
-                    node.clone(),
-                    adjacency,
-                    PeerProbe::Hello(HelloForm::Arp, nonce),
-                ));
-            }
-            probes.push((node, adjacency, probe));
-        }
-        probes
     }
 
     /// When to poll and send probes again at the latest.
@@ -380,14 +351,6 @@ impl Monitor {
                 }
             }
         }
-    }
-
-    /// The links on which a live peer is late. We probe the witnesses there to test the link.
-    fn doubtful_links(&self, now: Instant) -> BTreeSet<u32> {
-        let sessions = self.table.sessions().map(|(_, session)| session);
-        let late = sessions.filter(|session| session.target.tests_link() && session.is_late(now));
-        let adjacencies = late.flat_map(|session| &session.target.adjacencies);
-        adjacencies.map(|adjacency| adjacency.link).collect()
     }
 }
 

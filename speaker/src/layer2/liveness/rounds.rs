@@ -11,6 +11,7 @@ use super::paths::Suspicion;
 use super::table::Neighbours;
 use super::targets::Adjacency;
 use super::timers::{RETRY_INTERVAL, SLOW_INTERVAL};
+use crate::layer2::arp_budget::ArpBudget;
 use crate::layer2::election::FailedOn;
 use crate::layer2::wire::hello::HelloForm;
 
@@ -48,6 +49,7 @@ impl Rounds {
     pub(super) fn due(
         &mut self,
         table: &mut Neighbours,
+        budget: &mut ArpBudget,
         now: Instant,
     ) -> Vec<(NodeName, Adjacency, PeerProbe)> {
         if suspects(table).next().is_none() {
@@ -64,7 +66,7 @@ impl Rounds {
         for (_, it) in table.sessions_mut() {
             it.paths.end_round(began, &working, it.target.role);
         }
-        probes(table)
+        probes(table, budget, now)
     }
 }
 
@@ -91,15 +93,35 @@ fn suspects(table: &Neighbours) -> impl Iterator<Item = (&NodeName, u32, &Suspic
 }
 
 /// The probes of one round.
-fn probes(table: &Neighbours) -> Vec<(NodeName, Adjacency, PeerProbe)> {
+fn probes(
+    table: &Neighbours,
+    budget: &mut ArpBudget,
+    now: Instant,
+) -> Vec<(NodeName, Adjacency, PeerProbe)> {
     let mut probes = Vec::new();
     let mut send = |node: &NodeName, link: Option<u32>, probe| {
-        let session = table.session(node);
-        let all = session
-            .into_iter()
-            .flat_map(|session| &session.target.adjacencies);
+        let Some(session) = table.session(node) else {
+            return;
+        };
+        let all = session.target.adjacencies.iter();
         let chosen = all.filter(|adjacency| link.is_none_or(|link| adjacency.link == link));
-        probes.extend(chosen.map(|adjacency| (node.clone(), *adjacency, probe)));
+        // ARP goes to all chosen links or to none, or a lack of budget would look like a dead path.
+        let mut has_room = || budget.take(chosen.clone().count(), now);
+        let frames: &[PeerProbe] = match probe {
+            HELLO if session.has_only_arp() && has_room() => {
+                &[PeerProbe::Hello(HelloForm::Arp, 0), HELLO]
+            }
+            HELLO => &[HELLO],
+            request if has_room() => &[request],
+            _ => &[],
+        };
+        for frame in frames {
+            probes.extend(
+                chosen
+                    .clone()
+                    .map(|adjacency| (node.clone(), *adjacency, *frame)),
+            );
+        }
     };
     let (peers, links): (BTreeSet<&NodeName>, BTreeSet<u32>) =
         suspects(table).map(|(node, link, _)| (node, link)).unzip();

@@ -1,18 +1,18 @@
 //! The probes to one peer: when to send the next, which were missed, and what that shows. Pure.
 
+mod probe;
+
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use super::method::{Fallback, Method, PeerProbe};
+use super::method::{ArpProbes, Fallback, Method, Turn};
 use super::paths::Paths;
 use super::state::{Corroboration, Evidence, Status};
-use super::targets::{Adjacency, Role, Target};
+use super::targets::{Role, Target};
 use super::timers::{
-    DETECT_MULT, FALLBACK_DETECT_MULT, FAST_RETRIES, FAST_RETRY_INTERVAL, FIRST_REQUEST_AFTER,
-    HELLO_INTERVAL, MAX_ADAPTED_DETECT_TIME, MAX_LOSS_GRACE, Misses, OPEN_PROBES, RECHECK_INTERVAL,
-    REQUEST_AFTER, REQUEST_EVERY, RETRIES, RETRY_INTERVAL, SLOW_INTERVAL, WITNESS_REQUEST_INTERVAL,
+    FAST_RETRY_INTERVAL, FIRST_REQUEST_AFTER, HELLO_INTERVAL, MAX_ADAPTED_DETECT_TIME,
+    MAX_LOSS_GRACE, Misses, RETRIES, RETRY_INTERVAL,
 };
-use crate::layer2::wire::hello::HelloForm;
 
 /// A peer that we probe.
 #[derive(Debug)]
@@ -25,6 +25,8 @@ pub struct Session {
     pub last_reply: Option<Instant>,
     pub(super) schedule: Schedule,
     pub(super) misses: Misses,
+    /// The missed probes that included ARP or NDP.
+    arp: ArpProbes,
     pub(super) fallback: Fallback,
     pub(super) paths: Paths,
     pub(super) gossip_loss: GossipLoss,
@@ -41,6 +43,8 @@ pub(super) struct Schedule {
     pub(super) next: Option<Instant>,
     /// The index of the adjacency for the next probe.
     turn: usize,
+    /// Where hellos are dropped: when the peer's next request as a witness is due.
+    witness_turn: Option<Instant>,
     /// The nonce and time of the latest probes, oldest first.
     sent: VecDeque<(u64, Instant)>,
 }
@@ -93,6 +97,7 @@ impl Session {
             last_reply: None,
             schedule: Schedule::default(),
             misses: Misses::default(),
+            arp: ArpProbes::default(),
             fallback,
             paths: Paths::default(),
             gossip_loss: GossipLoss::default(),
@@ -154,21 +159,26 @@ impl Session {
         self.schedule.next = Some(now.max(sent + interval));
     }
 
-    /// The peer replied to a hello in ARP or to a request. `book_turn` books the next request; its
-    /// argument says whether the peer is a witness.
+    /// The peer replied to a hello in ARP or to a request. `book_turn` books the next request.
     pub(super) fn fallback_replied(
         &mut self,
-        book_turn: impl FnOnce(bool) -> Duration,
+        book_turn: impl FnOnce(Turn) -> Duration,
         now: Instant,
     ) {
         let role = self.target.role;
         let had_hellos = self.fallback.fall_back(role.expects_reply(), now);
-        let interval = match role {
-            Role::Witness => book_turn(true),
-            _ if had_hellos => RECHECK_INTERVAL,
-            _ => book_turn(false),
+        let wait = match role {
+            Role::Witness => {
+                // A witness that was probed out of turn keeps its turn.
+                let booked = self.schedule.witness_turn.filter(|at| *at > now);
+                let turn = booked.unwrap_or_else(|| now + book_turn(Turn::Witness));
+                self.schedule.witness_turn = Some(turn);
+                turn - now
+            }
+            _ if had_hellos => book_turn(Turn::Recheck),
+            _ => book_turn(Turn::Owner),
         };
-        self.replied(interval, now);
+        self.replied(wait, now);
     }
 
     fn replied(&mut self, interval: Duration, now: Instant) {
@@ -256,33 +266,32 @@ impl Session {
     }
 
     /// The input of the state machine. `corroboration` gets the time of the first missed probe.
+    /// `last_hello_reply` is the latest reply of any peer to a plain hello.
     pub(super) fn evidence(
         &self,
         corroboration: impl FnOnce(Instant) -> Corroboration,
+        last_hello_reply: Option<Instant>,
         now: Instant,
     ) -> Evidence {
         let last_reply = self.last_reply;
         let since = self.misses.since;
         match (self.target.role, since) {
             (Role::Restarting, _) => Evidence::Restarting,
-            (role, Some(since)) if role.is_judged() && self.has_expired(now) => {
+            (role, Some(since))
+                if role.is_judged()
+                    && self.has_expired(now)
+                    && self.is_filter_ruled_out(last_hello_reply, now) =>
+            {
                 Evidence::Expired(corroboration(since))
             }
-            (_, Some(_)) if self.misses.count >= self.detect_mult() => Evidence::Missing,
+            (_, Some(_)) if self.misses.count >= self.fallback.detect_mult() => Evidence::Missing,
             _ => Evidence::Quiet { last_reply },
         }
     }
 
-    fn detect_mult(&self) -> u32 {
-        match self.fallback.uses_hellos() {
-            true => DETECT_MULT,
-            false => FALLBACK_DETECT_MULT,
-        }
-    }
-
     fn has_expired(&self, now: Instant) -> bool {
-        let (count, time) = (self.detect_mult(), self.detect_time(now));
-        self.misses.reached(count, time, now)
+        self.misses
+            .reached(self.fallback.detect_mult(), self.detect_time(now), now)
     }
 
     fn detect_time(&self, now: Instant) -> Duration {
@@ -298,78 +307,5 @@ impl Session {
             .longest_delay
             .filter(|delay| now < delay.1 + self.target.false_alarm.memory());
         recent.map(|(delay, _)| delay).unwrap_or_default()
-    }
-
-    /// Counts a probe that is sent now. Returns its adjacency and its frames.
-    pub(super) fn probe(
-        &mut self,
-        nonce: u64,
-        now: Instant,
-    ) -> Option<(Adjacency, [Option<PeerProbe>; 3])> {
-        let adjacencies = &self.target.adjacencies;
-        let turn = self.schedule.turn.checked_rem(adjacencies.len())?;
-        let adjacency = *adjacencies.get(turn)?;
-        self.schedule.turn = turn + 1;
-        self.schedule.sent.push_back((nonce, now));
-        if self.schedule.sent.len() > OPEN_PROBES {
-            self.schedule.sent.pop_front();
-        }
-        let needs_fallback = self.needs_fallback(now);
-        let (arp_hello, request) = self.fallback_frames(needs_fallback);
-        let is_judged = self.target.role.is_judged();
-        let interval = match self.misses.count {
-            _ if !is_judged && needs_fallback => WITNESS_REQUEST_INTERVAL,
-            _ if !is_judged => SLOW_INTERVAL,
-            0..FAST_RETRIES => FAST_RETRY_INTERVAL,
-            FAST_RETRIES..RETRIES => RETRY_INTERVAL,
-            _ => SLOW_INTERVAL,
-        };
-        // The verdict needs a poll, so a probe is due when the detect time expires. Until then we
-        // keep retrying, however long that time is.
-        let expiry = self.misses.probe_sent(now) + self.detect_time(now);
-        self.schedule.next = Some(match is_judged && now < expiry {
-            true => expiry.min(now + interval.min(RETRY_INTERVAL)),
-            false => now + interval,
-        });
-        // The responder drops a reply that follows the reply to a later hello, so the preferred
-        // plain hello goes second.
-        let frames = [
-            arp_hello.then_some(PeerProbe::Hello(HelloForm::Arp, nonce)),
-            Some(PeerProbe::Hello(HelloForm::Plain, nonce)),
-            request.then_some(PeerProbe::Request),
-        ];
-        Some((adjacency, frames))
-    }
-
-    /// Whether the next probe includes a hello in ARP, and whether it includes a request.
-    fn fallback_frames(&mut self, needs_fallback: bool) -> (bool, bool) {
-        let is_dead = self.target.role == Role::GossipDead;
-        if self.fallback.uses_arp_hellos() {
-            let suffices = is_dead || self.misses.count < REQUEST_AFTER;
-            return (needs_fallback && suffices, needs_fallback && !suffices);
-        }
-        // The detect time may expire before a reply to the request could trigger a trial.
-        let is_last_chance = is_dead && needs_fallback && self.misses.count == REQUEST_AFTER;
-        (self.fallback.take_trial() || is_last_chance, needs_fallback)
-    }
-
-    /// Whether the next probe needs more than a plain hello. Peers that are gone get few ARP frames,
-    /// also after our own stall, when we probe all of them afresh.
-    fn needs_fallback(&self, now: Instant) -> bool {
-        let (missed, uses_hellos) = (self.misses.count, self.fallback.uses_hellos());
-        let is_gone = match self.target.role {
-            // An owner that is alive in gossip may be back at any moment.
-            Role::Watched | Role::Reported => false,
-            // Only a hello can revive this peer. A single request reveals an ARP cache.
-            Role::GossipDead if uses_hellos && missed < RETRIES => return missed == REQUEST_AFTER,
-            Role::GossipDead => self.has_expired(now),
-            Role::Restarting | Role::Witness => missed >= RETRIES,
-        };
-        let first = match uses_hellos {
-            true => REQUEST_AFTER,
-            false if self.last_reply.is_some() || self.fallback.is_filtered => 0,
-            false => FIRST_REQUEST_AFTER,
-        };
-        missed >= first && (!is_gone || missed.is_multiple_of(REQUEST_EVERY))
     }
 }

@@ -12,10 +12,14 @@ use std::time::{Duration, Instant};
 
 use ferrolb_core::key::NodeName;
 
+use super::method::{ArpPace, ArpProbes};
 use super::state::State;
 use super::table::Neighbours;
 use super::targets::{Adjacency, WATCHERS, adjacencies};
-use super::timers::{Misses, RETRY_INTERVAL, SILENCE_DETECT_MULT, SLOW_INTERVAL, detect_time};
+use super::timers::{
+    GONE_REQUEST_INTERVAL, Misses, RETRY_INTERVAL, SILENCE_DETECT_MULT, SLOW_INTERVAL, detect_time,
+};
+use crate::layer2::arp_budget::{ArpBudget, ArpLimit, Share};
 use crate::layer2::election::pair_rank;
 use crate::layer2::links::LanLink;
 use crate::layer2::peers::Peers;
@@ -61,6 +65,7 @@ pub struct SilenceWatch {
     silence_time: Option<Duration>,
     coverage: Coverage,
     kernels: BTreeMap<NodeName, Kernel>,
+    budget: ArpBudget,
 }
 
 #[derive(Debug, Default)]
@@ -68,6 +73,9 @@ struct Kernel {
     /// None means at once.
     next_probe: Option<Instant>,
     misses: Misses,
+    /// The missed requests. They take turns on the links that we share with the kernel.
+    arp: ArpProbes,
+    shared_links: u32,
     /// The requests to which we expect replies.
     requested: Vec<Adjacency>,
     /// The kernel has outlived its speaker, so a few lost probes prove nothing.
@@ -107,6 +115,8 @@ impl Kernel {
             return (is_down && has_missed).then_some(Silence::Brief);
         }
         match self.dead_since {
+            // A firewall may drop TCP, and the budget has delayed the requests.
+            _ if !is_down && !self.arp.is_burst_missed(self.arp_pace(silence_time), now) => None,
             Some(since) if now >= since + silence_time => Some(Silence::Confirmed),
             // Our own port may be dead.
             None if !is_down => None,
@@ -114,7 +124,7 @@ impl Kernel {
         }
     }
 
-    /// Counts a round of probes that is sent now. Returns whether the round includes requests. The
+    /// Counts a round of probes that is sent now. Returns whether the round needs a request. The
     /// first round does not, so a kernel that replies to TCP causes no ARP traffic.
     fn probe(&mut self, silence_time: Duration, now: Instant) -> bool {
         let is_timed = self.misses.reached(SILENCE_DETECT_MULT, silence_time, now);
@@ -125,18 +135,45 @@ impl Kernel {
         };
         self.next_probe = Some(now + interval);
         self.misses.probe_sent(now);
-        self.misses.count > 1
+        self.misses.count > 1 && self.arp.next(self.arp_pace(silence_time)) <= Some(now)
+    }
+
+    /// Spreads the requests over the silence time, with at least one on each link.
+    fn arp_pace(&self, silence_time: Duration) -> ArpPace {
+        let burst = self.shared_links.max(SILENCE_DETECT_MULT);
+        ArpPace {
+            burst,
+            gap: silence_time / (burst + 2),
+            slow_gap: GONE_REQUEST_INTERVAL,
+        }
+    }
+
+    /// Counts a request that is sent now, and returns the adjacency whose turn it is.
+    fn request(&mut self, adjacencies: &[Adjacency], now: Instant) -> Option<Adjacency> {
+        let turn = usize::try_from(self.arp.count).ok()?;
+        let adjacency = *adjacencies.get(turn.checked_rem(adjacencies.len())?)?;
+        self.arp.sent(now);
+        if !self.requested.contains(&adjacency) {
+            self.requested.push(adjacency);
+        }
+        Some(adjacency)
     }
 }
 
 impl SilenceWatch {
     #[must_use]
-    pub const fn new(me: NodeName, silence_time: Option<Duration>, coverage: Coverage) -> Self {
+    pub fn new(
+        me: NodeName,
+        silence_time: Option<Duration>,
+        coverage: Coverage,
+        arp_limit: Option<ArpLimit>,
+    ) -> Self {
         Self {
             me,
             silence_time,
             coverage,
             kernels: BTreeMap::new(),
+            budget: ArpBudget::new(Share::Kernels, arp_limit),
         }
     }
 
@@ -173,9 +210,10 @@ impl SilenceWatch {
                 continue;
             };
             kernel.is_watched = paths.is_watched;
-            if kernel.probe(silence_time, now) {
-                kernel.requested = paths.adjacencies;
-                probes.extend(kernel.requested.iter().copied().map(KernelProbe::Request));
+            kernel.shared_links = u32::try_from(paths.adjacencies.len()).unwrap_or(u32::MAX);
+            if kernel.probe(silence_time, now) && self.budget.take(1, now) {
+                let adjacency = kernel.request(&paths.adjacencies, now);
+                probes.extend(adjacency.map(KernelProbe::Request));
             }
             let connect = |port| KernelProbe::Connect(node.clone(), port);
             probes.extend(paths.ports.into_iter().map(connect));
@@ -212,6 +250,7 @@ impl SilenceWatch {
     pub fn heard(&mut self, node: &str, at: Instant) {
         if let Some(kernel) = self.kernels.get_mut(node) {
             kernel.misses.reset();
+            kernel.arp = ArpProbes::default();
             kernel.has_replied = true;
             kernel.silence = None;
             kernel.next_probe = Some(at + SLOW_INTERVAL);

@@ -76,7 +76,7 @@ pub(super) const SPARE_INTERVAL: Duration = ms(10_000);
 pub(super) const REQUEST_INTERVAL: Duration = ms(2_000);
 /// Where hellos are dropped: the interval between requests to all witnesses together.
 pub(super) const WITNESS_REQUEST_INTERVAL: Duration = ms(10_000);
-/// The interval between requests to a peer that has just stopped replying to hellos. The peer may
+/// The interval between requests to all peers that have just stopped replying to hellos. Such a peer may
 /// be dead, with a switch replying from its ARP cache.
 pub(super) const RECHECK_INTERVAL: Duration = ms(250);
 
@@ -93,7 +93,17 @@ pub(super) const RETRIES: u32 = 60;
 pub(super) const REQUEST_AFTER: u32 = 2;
 /// Missed hellos after which we add a request, if the peer has never replied.
 pub(super) const FIRST_REQUEST_AFTER: u32 = 6;
-/// A peer or path that is down gets a request with only one in this many probes.
+/// A silence includes this many probes by ARP or NDP, if the peer does not reply to hellos. They are
+/// spread over the detect time. Other peers get fewer, at the same pace.
+pub(super) const ARP_PROBES: u32 = 6;
+/// After those, the interval between requests to a peer or kernel that is gone.
+pub(super) const GONE_REQUEST_INTERVAL: Duration = ms(10_000);
+/// Where hellos are dropped: after this long without a reply on a link, a witness gets a request.
+pub(super) const URGENT_REQUEST_DELAY: Duration = ms(100);
+/// The least interval between such requests. It is shorter than `LINK_OUTAGE`, or each reply would seem to
+/// end an outage of our own link.
+pub(super) const URGENT_REQUEST_INTERVAL: Duration = ms(170);
+/// A path that is down gets a request in only one of this many rounds.
 pub(super) const REQUEST_EVERY: u32 = 10;
 /// We accept a reply to any of this many latest probes.
 pub(super) const OPEN_PROBES: usize = 16;

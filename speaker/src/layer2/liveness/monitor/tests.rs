@@ -11,10 +11,11 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
 use std::time::{Duration, Instant};
 
-use super::{Adjacency, HelloForm, Loss, Monitor, PeerProbe, Role, Session, State, Targets};
+use super::{HelloForm, Loss, Monitor, Role, Session, State, Targets};
 use crate::layer2::election::Reachability;
+use crate::layer2::liveness::method::PeerProbe;
 use crate::layer2::liveness::state::Cause;
-use crate::layer2::liveness::targets::Target;
+use crate::layer2::liveness::targets::{Adjacency, Target};
 use crate::layer2::liveness::timers::DEFAULT_MUTE_AFTER;
 use ferrolb_core::key::NodeName;
 use ferrolb_core::mac::Mac;
@@ -66,7 +67,7 @@ impl Scene {
         let all = || ["b", "c"].map(str::to_owned).into();
         let now = Instant::now();
         let mut scene = Self {
-            monitor: Monitor::new(0, REFRESH, DEFAULT_MUTE_AFTER),
+            monitor: Monitor::new(0, REFRESH, DEFAULT_MUTE_AFTER, None),
             start: now,
             now,
             hellos: all(),
@@ -331,7 +332,7 @@ fn node_is_isolated_while_no_peer_replies() {
 
 #[test]
 fn node_without_live_peers_around_is_not_isolated() {
-    let mut monitor = Monitor::new(0, REFRESH, DEFAULT_MUTE_AFTER);
+    let mut monitor = Monitor::new(0, REFRESH, DEFAULT_MUTE_AFTER, None);
     assert!(!monitor.is_isolated(Instant::now()));
     assert_eq!(monitor.next_timeout(), None);
     let dead = [("b".to_owned(), target(2, Role::GossipDead))];

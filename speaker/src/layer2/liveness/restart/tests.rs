@@ -41,6 +41,8 @@ fn view(generation: u64, keys: Vec<KeyChange>) -> View {
 /// What one node knows of `b`.
 struct Watcher {
     table: Neighbours,
+    /// The address at which `b` answers port checks.
+    address: SocketAddr,
     now: Instant,
 }
 
@@ -49,8 +51,15 @@ impl Watcher {
     fn unproven() -> Self {
         let mut table = Neighbours::default();
         table.watch_ports(&[("b".to_owned(), ADDRESS)].into(), &view(1, Vec::new()));
-        let now = Instant::now();
-        Self { table, now }
+        Self::with(table)
+    }
+
+    fn with(table: Neighbours) -> Self {
+        Self {
+            table,
+            address: ADDRESS,
+            now: Instant::now(),
+        }
     }
 
     /// A watcher that started after `b` had published `keys` and exited.
@@ -61,8 +70,7 @@ impl Watcher {
         let b = b.clone();
         let mut table = Neighbours::default();
         table.watch_ports(&[("b".to_owned(), ADDRESS)].into(), &ended);
-        let now = Instant::now();
-        (Self { table, now }, b)
+        (Self::with(table), b)
     }
 
     fn new() -> Self {
@@ -75,7 +83,7 @@ impl Watcher {
     fn answer(&mut self, state: PortState) {
         self.table.port_answered(&PortAnswer {
             node: "b".to_owned(),
-            address: ADDRESS,
+            address: self.address,
             state,
             at: self.now,
         });
@@ -376,6 +384,7 @@ fn speaker_whose_node_has_another_address_is_checked_there() {
     watcher.table.watch_ports(&nodes, &view(1, Vec::new()));
     let due = watcher.table.due_port_checks(watcher.now);
     assert_eq!(due, [("b".to_owned(), address)]);
+    watcher.address = address;
     watcher.answer(PortState::Closed);
     assert!(!watcher.is_restarting(), "it was never open there");
     watcher.answer(PortState::Listening);

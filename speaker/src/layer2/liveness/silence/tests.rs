@@ -55,7 +55,7 @@ struct Scene {
 impl Scene {
     fn new(me: u8, count: u8) -> Self {
         Self {
-            watch: SilenceWatch::new(format!("n{me}"), Some(SILENCE), Coverage::Watched),
+            watch: SilenceWatch::new(format!("n{me}"), Some(SILENCE), Coverage::Watched, None),
             peers: peers(me, count, false),
             links: links(me),
             now: Instant::now(),
@@ -111,12 +111,15 @@ fn dead_kernel_is_silent_after_the_silence_time_until_it_replies() {
 #[test]
 fn kernel_that_replies_on_any_single_path_is_not_silent() {
     let (_, probes) = Scene::new(2, 3).run(SILENCE, |_| false);
-    let last_round = &probes[probes.len() - 5..];
-    assert_eq!(
-        last_round.iter().filter(|probe| is_request(probe)).count(),
-        2
-    );
-    for path in last_round {
+    let mut paths = Vec::new();
+    for probe in probes {
+        if !paths.contains(&probe) {
+            paths.push(probe);
+        }
+    }
+    assert_eq!(paths.len(), 5);
+    assert_eq!(paths.iter().filter(|probe| is_request(probe)).count(), 2);
+    for path in &paths {
         let (silent, _) = Scene::new(2, 3).run(SILENCE * 20, |probe| probe == path);
         assert_eq!(silent, None, "{path:?}");
     }
@@ -165,7 +168,7 @@ fn nothing_is_sent_at_rest_without_a_link_or_when_turned_off() {
     let mut scenes = [(); 3].map(|()| Scene::new(2, 3));
     scenes[0].peers = peers(2, 3, true);
     scenes[1].links.clear();
-    scenes[2].watch = SilenceWatch::new("n2".to_owned(), None, Coverage::All);
+    scenes[2].watch = SilenceWatch::new("n2".to_owned(), None, Coverage::All, None);
     for mut scene in scenes {
         assert_eq!(scene.run(SILENCE * 9, |_| false), (None, Vec::new()));
     }

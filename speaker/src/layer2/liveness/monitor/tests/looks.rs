@@ -35,7 +35,10 @@ fn looks(monitor: &mut Monitor, now: &mut Instant, silent: &str) -> usize {
 
 #[test]
 fn one_poll_for_each_hello_detects_failure_in_time() {
-    let (mut monitor, mut now) = (Monitor::new(0, REFRESH, DEFAULT_MUTE_AFTER), Instant::now());
+    let (mut monitor, mut now) = (
+        Monitor::new(0, REFRESH, DEFAULT_MUTE_AFTER, None),
+        Instant::now(),
+    );
     monitor.set_targets(
         Targets::from([
             ("b".to_owned(), target(2, Role::Watched)),
@@ -92,7 +95,10 @@ fn gossip_may_rest_while_two_peers_reply_to_hellos() {
 
 #[test]
 fn a_late_owner_causes_no_probe_to_a_spare_witness() {
-    let (mut monitor, mut now) = (Monitor::new(0, REFRESH, DEFAULT_MUTE_AFTER), Instant::now());
+    let (mut monitor, mut now) = (
+        Monitor::new(0, REFRESH, DEFAULT_MUTE_AFTER, None),
+        Instant::now(),
+    );
     let spare = Target {
         is_spare: true,
         ..target(4, Role::Witness)
@@ -119,7 +125,10 @@ fn a_late_owner_causes_no_probe_to_a_spare_witness() {
 /// Where hellos are dropped, each urgent probe to a prime witness would be an ARP frame.
 #[test]
 fn a_late_spare_witness_casts_no_doubt_on_the_link() {
-    let (mut monitor, mut now) = (Monitor::new(0, REFRESH, DEFAULT_MUTE_AFTER), Instant::now());
+    let (mut monitor, mut now) = (
+        Monitor::new(0, REFRESH, DEFAULT_MUTE_AFTER, None),
+        Instant::now(),
+    );
     let spare = Target {
         is_spare: true,
         ..target(4, Role::Witness)

@@ -32,7 +32,10 @@ fn without_hellos(watched: u8, references: u8) -> (Monitor, usize, Instant) {
         };
         (number.to_string(), target(number, role))
     });
-    let (mut monitor, mut now) = (Monitor::new(0, REFRESH, DEFAULT_MUTE_AFTER), Instant::now());
+    let (mut monitor, mut now) = (
+        Monitor::new(0, REFRESH, DEFAULT_MUTE_AFTER, None),
+        Instant::now(),
+    );
     monitor.set_targets(members.collect(), |_| true);
     pass(&mut monitor, &mut now, SECOND * 120, true);
     let requests = pass(&mut monitor, &mut now, SECOND * 60, true);
@@ -54,6 +57,19 @@ fn where_hellos_are_dropped_an_outage_of_the_lan_is_over_for_all_within_a_second
     assert!(monitor.is_isolated(now));
     pass(&mut monitor, &mut now, SECOND * 11 / 10, true);
     assert!(!monitor.is_isolated(now));
+}
+
+#[test]
+fn where_hellos_are_dropped_a_silent_owner_stays_down_and_does_not_isolate_us() {
+    let mut scene = Scene::new(Role::Watched);
+    scene.hellos.clear();
+    scene.pass(7_000);
+    scene.silence(&["b"]);
+    scene.pass(2_500);
+    for _ in 0..10_000 {
+        assert_eq!(scene.pass(1), Reachability::Failed);
+        assert!(!scene.monitor.is_isolated(scene.now));
+    }
 }
 
 #[test]
@@ -119,7 +135,10 @@ fn asked(detect_time: Duration) -> (usize, usize) {
             },
         )
     };
-    let (mut monitor, start) = (Monitor::new(0, REFRESH, DEFAULT_MUTE_AFTER), Instant::now());
+    let (mut monitor, start) = (
+        Monitor::new(0, REFRESH, DEFAULT_MUTE_AFTER, None),
+        Instant::now(),
+    );
     let (mut probes, mut moments) = (0, 0);
     for ms in 0..2_000 {
         match ms {

@@ -61,11 +61,7 @@ fn forged_refusals_delay_failover_only_once() {
 #[test]
 fn refusal_at_another_address_of_the_node_is_no_restart() {
     let mut watcher = Watcher::new();
-    watcher.table.port_answered(&PortAnswer {
-        node: "b".to_owned(),
-        address: ([192, 0, 2, 2], ADDRESS.port()).into(),
-        state: PortState::Closed,
-        at: watcher.now,
-    });
+    watcher.address.set_ip([192, 0, 2, 2].into());
+    watcher.answer(PortState::Closed);
     assert!(!watcher.is_restarting());
 }
