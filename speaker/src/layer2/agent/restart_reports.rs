@@ -7,10 +7,14 @@ use std::time::{Duration, Instant};
 use ferrolb_core::key::NodeName;
 
 use super::output::{Note, Outputs};
-use crate::layer2::gossip_keys;
+use crate::layer2::gossip_keys::{self, Stage};
 use crate::layer2::liveness::table::Neighbours;
 use crate::layer2::liveness::targets::{Role, Target, Targets};
 use crate::layer2::peers::Peers;
+
+/// A peer can withdraw its report before the news reaches us that the next speaker is ready. Until then
+/// that speaker has no claims, so the report counts for this much longer.
+const NEWS_DELAY: Duration = Duration::from_millis(250);
 
 /// The reports about restarts that we receive and publish.
 #[derive(Debug)]
@@ -21,6 +25,8 @@ pub(super) struct RestartReports {
     pub(super) exited: BTreeSet<SocketAddr>,
     /// The restarts that we have published, each with the revision of the peer's claims.
     published: BTreeMap<NodeName, u64>,
+    /// When other peers last reported each restart.
+    last_reported: BTreeMap<NodeName, Instant>,
 }
 
 impl RestartReports {
@@ -29,6 +35,7 @@ impl RestartReports {
             limit,
             exited: BTreeSet::new(),
             published: BTreeMap::new(),
+            last_reported: BTreeMap::new(),
         }
     }
 
@@ -67,7 +74,15 @@ impl RestartReports {
         };
         let own = table.poll_restarts(&reported, has_exited, self.limit, now);
         self.publish(&own, peers, outputs);
-        let reported = reported.into_iter();
+        self.last_reported.retain(|node, at| {
+            let member = peers.view().members.get(node);
+            let is_starting =
+                member.is_some_and(|member| gossip_keys::stage(member) == Stage::Starting);
+            is_starting && now < *at + NEWS_DELAY
+        });
+        self.last_reported
+            .extend(reported.into_iter().map(|node| (node.clone(), now)));
+        let reported = self.last_reported.keys();
         let reported = reported.filter(|node| !table.has_restart_failed(node));
         own.into_iter().chain(reported.cloned()).collect()
     }
