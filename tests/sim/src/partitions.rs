@@ -257,7 +257,7 @@ fn no_ip_moves_however_long_a_node_is_cut_off() {
 
 #[test]
 fn nodes_that_were_all_cut_off_from_each_other_keep_their_ips() {
-    on_seeds(8, |seed| {
+    on_seeds(24, |seed| {
         let mut world = World::settled(3, 8, seed);
         world.run(Duration::from_secs(3));
         let before = owners(&world);

@@ -83,7 +83,15 @@ impl Monitor {
         }
         let adjacencies = targets.values().flat_map(|target| &target.adjacencies);
         let links: BTreeSet<u32> = adjacencies.map(|adjacency| adjacency.link).collect();
+        let was_alone = self.live_sessions().next().is_none();
         self.table.set_targets(targets, links.len() > 1, is_member);
+        // The first peer that returns to gossip may end our own outage, so the others may be back too.
+        if was_alone && self.live_sessions().next().is_some() {
+            let sessions = self.table.sessions_mut().map(|(_, session)| session);
+            sessions
+                .filter(|session| session.misses.count > 0)
+                .for_each(Session::start_over);
+        }
         self.links.retain(|link, _| links.contains(link));
         for link in links {
             self.links.entry(link).or_default();
