@@ -11,8 +11,17 @@ pub(crate) struct Test {
     pub(crate) name: &'static str,
     pub(crate) check: Check,
     pub(crate) repeat: Repeat,
-    /// The options of a lab that no other test uses.
-    pub(crate) own_lab: Option<fn() -> Options>,
+    pub(crate) layout: fn() -> Options,
+    pub(crate) sharing: Sharing,
+}
+
+/// Whether other tests use the same lab.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Sharing {
+    /// Consecutive tests with the same layout share a lab.
+    Shared,
+    /// The test changes what a reset does not restore, or reads counters that a reset keeps.
+    Exclusive,
 }
 
 type Check = fn(&Fixture) -> Result<(), Failure>;
@@ -32,7 +41,8 @@ pub(crate) const fn once(name: &'static str, check: Check) -> Test {
         name,
         check,
         repeat: Repeat::Never,
-        own_lab: None,
+        layout: Options::default,
+        sharing: Sharing::Shared,
     }
 }
 
@@ -43,9 +53,16 @@ pub(crate) const fn unless_stalled(name: &'static str, check: Check) -> Test {
     }
 }
 
-pub(crate) const fn in_own_lab(name: &'static str, check: Check, options: fn() -> Options) -> Test {
+pub(crate) const fn in_layout(name: &'static str, check: Check, layout: fn() -> Options) -> Test {
     Test {
-        own_lab: Some(options),
+        layout,
         ..once(name, check)
+    }
+}
+
+pub(crate) const fn in_own_lab(name: &'static str, check: Check, layout: fn() -> Options) -> Test {
+    Test {
+        sharing: Sharing::Exclusive,
+        ..in_layout(name, check, layout)
     }
 }

@@ -23,7 +23,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::json;
 
-use crate::definition::{Test, in_own_lab};
+use crate::definition::{Test, in_layout, in_own_lab, once};
 use crate::failure::{Failure, ensure};
 use crate::fixture::{Fixture, NAMESPACE, note, service};
 use crate::{layouts, servers};
@@ -33,24 +33,25 @@ const SPEAKERS: &str = "-n ferrolb-system daemonset/ferrolb-speaker";
 
 /// `make lab-forwarding`.
 pub(crate) const TESTS: &[Test] = &[
-    in_own_lab("keep", keep::all_moves, Options::default),
-    in_own_lab("spread", spread::works, Options::default),
-    in_own_lab("iptables", both_policies, iptables),
-    in_own_lab("bridge", policy_local, layouts::bridged),
-    in_own_lab("fails_safe", faults::all, Options::default),
+    in_layout("pauses", pauses::all_kinds, pauses::nodes::<3>),
+    in_layout(
+        "reused_port_replaced_pod",
+        flows::a_reused_port_reaches_a_replaced_pod,
+        pauses::nodes::<3>,
+    ),
+    in_layout(
+        "udp_sessions",
+        flows::a_pause_moves_no_udp_session,
+        pauses::nodes::<3>,
+    ),
+    in_layout(
+        "long_absence",
+        pauses::after_the_grace_time,
+        pauses::nodes::<3>,
+    ),
     in_own_lab(
         "source_filter",
         source_filter::resets_and_recovers,
-        pauses::nodes::<3>,
-    ),
-    in_own_lab(
-        "firewall_reload",
-        reload::moves_the_addresses,
-        pauses::nodes::<3>,
-    ),
-    in_own_lab(
-        "reused_port_replaced_pod",
-        flows::a_reused_port_reaches_a_replaced_pod,
         pauses::nodes::<3>,
     ),
     in_own_lab(
@@ -59,32 +60,31 @@ pub(crate) const TESTS: &[Test] = &[
         pauses::nodes::<3>,
     ),
     in_own_lab(
-        "udp_sessions",
-        flows::a_pause_moves_no_udp_session,
+        "firewall_reload",
+        reload::moves_the_addresses,
         pauses::nodes::<3>,
     ),
+    in_own_lab("pauses_tee", pauses::with_tee, pauses::nodes::<3>),
+    in_own_lab("pauses_of_two", pauses::all_kinds, pauses::nodes::<2>),
+    in_own_lab("pauses_iptables", pauses::all_kinds, pauses::iptables),
+    in_own_lab("pauses_of_six", pauses::ten_in_a_row, pauses::nodes::<6>),
+    once("detour_ends", detour::ends_by_itself),
+    once("spread", spread::works),
+    in_own_lab("keep", keep::all_moves, Options::default),
+    in_own_lab("fails_safe", faults::all, Options::default),
     in_own_lab("detour", detour::all_kinds, Options::default),
     in_own_lab("detour_iptables", detour::all_kinds, iptables),
+    in_own_lab("iptables", both_policies, iptables),
+    in_own_lab("bridge", policy_local, layouts::bridged),
     in_own_lab(
         "pods_without_api_server",
         pods::avoid_a_failed_server,
         pods::one_server_with_iptables,
     ),
-    in_own_lab("detour_ends", detour::ends_by_itself, Options::default),
     in_own_lab(
         "without_passing",
         detour::without_passing,
         servers::one_server,
-    ),
-    in_own_lab("pauses", pauses::all_kinds, pauses::nodes::<3>),
-    in_own_lab("pauses_of_two", pauses::all_kinds, pauses::nodes::<2>),
-    in_own_lab("pauses_iptables", pauses::all_kinds, pauses::iptables),
-    in_own_lab("pauses_tee", pauses::with_tee, pauses::nodes::<3>),
-    in_own_lab("pauses_of_six", pauses::ten_in_a_row, pauses::nodes::<6>),
-    in_own_lab(
-        "long_absence",
-        pauses::after_the_grace_time,
-        pauses::nodes::<3>,
     ),
     in_own_lab("previous_release", released::both_ways, Options::default),
 ];

@@ -4,10 +4,10 @@
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
-use ferrolb_lab::lab::Lab;
+use ferrolb_lab::lab::{Lab, Options};
 use ferrolb_lab::{interrupt, progress};
 
-use crate::definition::{Repeat, Test};
+use crate::definition::{Repeat, Sharing, Test};
 use crate::failure::Failure;
 use crate::fixture::{Fixture, directory, note};
 use crate::{logs, speakers};
@@ -20,8 +20,8 @@ static STATE: Mutex<State> = Mutex::new(State::NotStarted);
 /// The suite's lab between two tests.
 enum State {
     NotStarted,
-    /// The last test passed, so a reset is enough.
-    Reusable(Fixture),
+    /// The last test passed, so a reset is enough for a test with this layout.
+    Reusable(Fixture, Options),
     /// The last test failed, or had a lab of its own; the next test gets a new lab.
     Spoiled,
     /// The remaining tests fail at once, for this reason.
@@ -42,8 +42,8 @@ pub(crate) fn check(test: Test) -> Result<(), Failure> {
         };
         match result {
             Ok(()) => {
-                if test.own_lab.is_none() {
-                    *state = State::Reusable(fixture);
+                if test.sharing == Sharing::Shared {
+                    *state = State::Reusable(fixture, (test.layout)());
                 }
                 note(&format!("{} s", start.elapsed().as_secs()));
                 return Ok(());
@@ -72,10 +72,14 @@ impl State {
     /// A lab for the next test. The state is `Spoiled` until that test has passed.
     fn take_fixture(&mut self, test: Test) -> Result<Fixture, Failure> {
         interrupt::check()?;
-        let options = test.own_lab.map(|options| options()).unwrap_or_default();
+        let options = (test.layout)();
         match std::mem::replace(self, Self::Spoiled) {
-            Self::Reusable(fixture) if test.own_lab.is_none() => fixture.reset().map(|()| fixture),
-            Self::Reusable(_) | Self::NotStarted | Self::Spoiled => Fixture::up(&options)
+            Self::Reusable(fixture, layout)
+                if test.sharing == Sharing::Shared && layout == options =>
+            {
+                fixture.reset().map(|()| fixture)
+            }
+            Self::Reusable(..) | Self::NotStarted | Self::Spoiled => Fixture::up(&options)
                 .inspect_err(|_| {
                     *self = Self::Unavailable("the lab did not start; see the first failure");
                 }),
