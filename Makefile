@@ -50,9 +50,12 @@ TOOLS := target/tools
 # BIRD as the image has it, for this machine.
 BIRD := target/bird/$(HOST_ARCH)
 
-# The steps of `make test` and of `make test-full`. Each is a target too.
-SHORT := lint unit layers config allocation sim wire api kubectl manifests lab
-FULL := docs sim-large api-cases lab-tool lab-long lab-hosts lab-bgp lab-forwarding lab-cli migration cilium-check conformance go-vet kind-check image-check publish-check install-check guest-check
+# The steps of `make check`, `make test`, `make test-full` and `make test-release`. Each is a target too.
+PURE := unit layers config allocation sim
+BESIDE_LAB := wire api kubectl manifests
+SHORT := lint $(PURE) $(BESIDE_LAB) lab
+FULL := docs sim-large api-cases lab-tool lab-long lab-hosts lab-bgp lab-forwarding lab-cli migration cilium-check
+RELEASE := conformance go-vet kind-check image-check publish-check install-check guest-check
 
 # Scripts that are older than shellcheck in `lint`, and have findings. Add none.
 UNCHECKED_SCRIPTS := tests/engine.sh tests/image/check.sh tests/install/check.sh tests/kind/check.sh \
@@ -71,7 +74,7 @@ endif
 .PHONY: help
 help:
 	@sed -nE 's/^##@ (.*)/\n\1/p; s/^([a-z-]+):.*## /  \1\t/p' $(MAKEFILE_LIST) | expand -t 17
-	@printf '\nSuites, which also run alone, as in `make sim`\n  of test        %s\n  of test-full   %s\n' "$(SHORT)" "$(FULL)"
+	@printf '\nSuites, which also run alone, as in `make sim`\n  of test          %s\n  of test-full     %s\n  of test-release  %s\n' "$(SHORT)" "$(FULL)" "$(RELEASE)"
 
 ##@ Try it
 
@@ -109,20 +112,34 @@ kind-down: ## Delete the kind cluster
 
 ##@ Test
 
+.PHONY: check
+check: ## Check the formatting, and run the unit tests and the simulation; needs only Rust
+	@tests/steps.sh format $(PURE)
+
+# The lab and the suites on an API server mostly wait, so they run side by side.
 .PHONY: test
 test: DISK := 16
 test: lab-host ## Lint and test, up to a real cluster; prints the time of each step (root)
-	@tests/steps.sh $(SHORT)
+	@tests/steps.sh lint $(PURE) suite-programs --beside "$(BESIDE_LAB)" lab
 
 .PHONY: test-full
 test-full: DISK := 40
-test-full: lab-host ## Run all other suites; installs Docker (root)
+test-full: lab-host ## Run the long tests of behaviour; installs Chromium (root)
 	@tests/steps.sh --keep-going $(FULL)
 
-.PHONY: lint
-lint: $(TOOLS)/cargo-deny $(TOOLS)/shellcheck ## Check formatting, dependencies (deny.toml), scripts and clippy
-	@{ cargo fmt --version && cargo clippy --version; } &>/dev/null || $(RUSTUP) component add clippy rustfmt
+.PHONY: test-release
+test-release: DISK := 40
+test-release: lab-host ## Test the images, the installation and other systems; installs Docker and QEMU (root)
+	@tests/steps.sh --keep-going $(RELEASE)
+
+.PHONY: format
+format:
+	@cargo fmt --version &>/dev/null || $(RUSTUP) component add rustfmt
 	cargo fmt --all --check
+
+.PHONY: lint
+lint: format $(TOOLS)/cargo-deny $(TOOLS)/shellcheck ## Check formatting, dependencies (deny.toml), scripts and clippy
+	@cargo clippy --version &>/dev/null || $(RUSTUP) component add clippy
 	! $(FILES) '*.go' | xargs -0 gofmt -l | grep .
 	$(FILES) '*.sh' .ci/run $(UNCHECKED_SCRIPTS:%=':!%') | xargs -0 $(TOOLS)/shellcheck --external-sources
 	$(TOOLS)/cargo-deny --locked check --hide-inclusion-graph bans licenses sources
@@ -244,7 +261,7 @@ publish: $(TOOLS)/crane $(TOOLS)/helm ## After `make release`: push image and ch
 
 # The suites. CONTRIBUTING.md says what each of them shows.
 
-.PHONY: $(SHORT) $(FULL)
+.PHONY: $(SHORT) $(FULL) $(RELEASE)
 
 layers config allocation wire kubectl manifests:
 	$(CARGO_TEST) --test $@
@@ -351,13 +368,19 @@ target/guest/%/disk: tests/guest/system.sh | packages
 	$(if $(filter amd64,$(HOST_ARCH)),,$(error the guest needs an amd64 machine))
 	tests/guest/system.sh $* $(@D)
 
+# Built in advance, so that no compiler runs beside a test of a failover.
+.PHONY: suite-programs
+suite-programs: $(TOOLS)/helm $(TOOLS)/kustomize $(TOOLS)/promtool $(BIRD)
+	$(CARGO_TEST) --no-run $(addprefix --test ,$(BESIDE_LAB) lab)
+	cargo lab tools
+
 # For CI, which builds once and then runs each long suite as a job.
 .PHONY: test-programs full-suites
 test-programs: packages $(TOOLS)/helm
 	$(CARGO_TEST) --no-run
 	cargo lab tools
 full-suites:
-	@echo $(FULL)
+	@echo $(FULL) $(RELEASE)
 
 # The agent compiles its BPF programs on each node, with clang.
 .PHONY: cilium-programs

@@ -1,6 +1,9 @@
 #!/usr/bin/env bash
-# Runs make targets one after another, and prints how long each took. The first failure ends the
-# run, unless the first argument is --keep-going.
+# Usage: tests/steps.sh [--keep-going] STEP... [--beside "STEP..." STEP...]
+#
+# Runs make targets one after another, and prints how long each took. The first failure ends the run,
+# unless --keep-going is given. The steps in the argument of --beside run in the background, beside the
+# steps that follow; their output comes last.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 
@@ -10,18 +13,40 @@ if [ "${1-}" = --keep-going ]; then
   shift
 fi
 
-report=$'\nstep            min:s\n'
-record() { report+=$(printf '%-15s %3d:%02d  %s' "$1" $(($2 / 60)) $(($2 % 60)) "$3")$'\n'; }
+scratch=$(mktemp -d) || exit
+trap 'rm -rf "$scratch"' EXIT
+touch "$scratch/report" "$scratch/beside"
+
+record() { printf '%-15s %3d:%02d  %s\n' "$1" $(($2 / 60)) $(($2 % 60)) "$3" >>"$scratch/report"; }
+
+run_step() {
+  local start=$SECONDS result=passed
+  if [ "$on_failure" = stop ] && [ -e "$scratch/failed" ]; then return; fi
+  printf '\n\e[1mmake %s\e[0m\n' "$1"
+  if ! make "$1"; then
+    result=FAILED
+    touch "$scratch/failed"
+  fi
+  record "$1" $((SECONDS - start)) "$result"
+}
+
+while (($#)); do
+  if [ "$1" = --beside ]; then
+    # A background job would ignore Ctrl-C; a process substitution does not.
+    exec 3< <(for step in $2; do run_step "$step"; done >"$scratch/beside" 2>&1 </dev/null)
+    background=$!
+    shift 2
+  else
+    run_step "$1"
+    shift
+  fi
+done
+if [ -n "${background-}" ]; then wait "$background"; fi
 
 total=passed
-for step in "$@"; do
-  printf '\n\e[1mmake %s\e[0m\n' "$step"
-  start=$SECONDS
-  result=passed
-  make "$step" || result=FAILED total=FAILED
-  record "$step" $((SECONDS - start)) "$result"
-  if [ "$result" = FAILED ] && [ "$on_failure" = stop ]; then break; fi
-done
+if [ -e "$scratch/failed" ]; then total=FAILED; fi
 record total "$SECONDS" "$total"
-printf %s "$report"
+cat "$scratch/beside"
+printf '\nstep            min:s\n'
+cat "$scratch/report"
 [ "$total" = passed ]

@@ -25,6 +25,15 @@ jobs:
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - uses: mamba-org/setup-micromamba@v2
       - run: make advisories
+  # Without root, as on a contributor's laptop.
+  check:
+    if: github.event_name != 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
+      - run: make check
   test:
     if: github.event_name != 'schedule'
     strategy:
@@ -63,7 +72,8 @@ jobs:
           target: test-programs
       - id: suites
         run: echo "list=$(make full-suites | jq --raw-input --compact-output 'split(" ")')" >>"$GITHUB_OUTPUT"
-  test-full:
+  # Each step of `make test-full` and of `make test-release`.
+  long-suites:
     needs: build
     strategy:
       fail-fast: false
@@ -102,7 +112,7 @@ jobs:
           path: target/plugin
   release:
     if: github.ref_type == 'tag' || github.event_name == 'workflow_dispatch'
-    needs: [advisories, plugin, test, test-full]
+    needs: [advisories, check, long-suites, plugin, test]
     runs-on: ubuntu-24.04
     permissions:
       contents: write

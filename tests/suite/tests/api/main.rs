@@ -44,6 +44,9 @@ use cluster::Cluster;
 /// The result of a test; an error describes what was not as expected.
 type Outcome = Result<(), Failed>;
 
+/// The suite `allocation` checks all cases of the table. A sample shows that an API server changes no result.
+const CASE_STEP: usize = 5;
+
 fn main() -> Result<ExitCode, Box<dyn Error>> {
     let log = EnvFilter::try_from_env("FERROLB_LOG").unwrap_or_default();
     tracing_subscriber::fmt()
@@ -64,6 +67,7 @@ fn main() -> Result<ExitCode, Box<dyn Error>> {
     trials.extend(
         cases::load()?
             .into_iter()
+            .step_by(CASE_STEP)
             .map(|case| table_case(&bench, case)),
     );
     let conclusion = libtest_mimic::run(&arguments, trials);
