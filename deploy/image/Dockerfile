@@ -14,5 +14,5 @@ USER 65532:65532
 LABEL org.opencontainers.image.title="FerroLB" \
       org.opencontainers.image.description="External IPs for Services of type LoadBalancer on bare-metal clusters" \
       org.opencontainers.image.licenses="Apache-2.0" \
-      org.opencontainers.image.version="0.3.0" \
+      org.opencontainers.image.version="0.4.0" \
       org.opencontainers.image.revision="${REVISION}"
