@@ -34,7 +34,9 @@ fn ended(seed: u64, how: fn(usize) -> Fault) -> (World, usize, BTreeSet<IpAddr>)
 }
 
 fn nothing_moved(world: &World, station: usize, its: &BTreeSet<IpAddr>) -> Result<(), String> {
-    ensure(world, world.taken.is_empty(), "an IP moved")?;
+    if let Some(taken) = world.taken.first() {
+        return Err(format!("an IP moved:\n{}", world.story(taken.at)));
+    }
     let same = world.claimed_by(station) == *its;
     ensure(world, same, "the next speaker does not have the IPs")
 }

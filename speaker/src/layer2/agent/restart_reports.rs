@@ -12,8 +12,8 @@ use crate::layer2::liveness::table::Neighbours;
 use crate::layer2::liveness::targets::{Role, Target, Targets};
 use crate::layer2::peers::Peers;
 
-/// A peer can withdraw its report before the news reaches us that the next speaker is ready. Until then
-/// that speaker has no claims, so the report counts for this much longer.
+/// A peer can withdraw its report before the news reaches us that the next speaker is ready. Until then we
+/// see a dead speaker, or a new one without claims, so the report counts for this much longer.
 const NEWS_DELAY: Duration = Duration::from_millis(250);
 
 /// The reports about restarts that we receive and publish.
@@ -76,9 +76,10 @@ impl RestartReports {
         self.publish(&own, peers, outputs);
         self.last_reported.retain(|node, at| {
             let member = peers.view().members.get(node);
-            let is_starting =
-                member.is_some_and(|member| gossip_keys::stage(member) == Stage::Starting);
-            is_starting && now < *at + NEWS_DELAY
+            let is_awaited = member.is_some_and(|member| {
+                !member.alive || gossip_keys::stage(member) == Stage::Starting
+            });
+            is_awaited && now < *at + NEWS_DELAY
         });
         self.last_reported
             .extend(reported.into_iter().map(|node| (node.clone(), now)));
