@@ -136,7 +136,7 @@ impl Engine {
         let mut all: Vec<_> = nodes
             .map(|(node, &preference)| Candidate {
                 node: node.clone(),
-                preference,
+                preference: preference.number(),
             })
             .collect();
         all.sort_by_cached_key(|candidate| {

@@ -9,7 +9,7 @@ use ferrolb_core::key::NodeName;
 
 use super::members::Members;
 use crate::layer2::agent::AgentState;
-use crate::layer2::election::{LAST, Touched};
+use crate::layer2::election::{Preference, Touched};
 use crate::layer2::liveness::silence::SilenceWatch;
 
 /// The source of the forwarder's updates.
@@ -158,6 +158,6 @@ fn fit_nodes<'a>(ip: IpAddr, state: &AgentState<'a>) -> impl Iterator<Item = &'a
         .into_iter()
         .flat_map(|all| all.iter());
     candidates
-        .filter(|(_, preference)| **preference > LAST)
+        .filter(|(_, preference)| **preference > Preference::Last)
         .map(|(node, _)| node)
 }

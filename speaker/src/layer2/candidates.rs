@@ -10,7 +10,7 @@ use ferrolb_core::special_use::{SpecialUse, special_use};
 use ferrolb_eligibility::Fitness;
 use ipnet::IpNet;
 
-use crate::layer2::election::{Candidates, LAST, Preference, RESERVE, Touched, UNFIT};
+use crate::layer2::election::{Candidates, Preference, Touched};
 use crate::layer2::links::{Lan, LanLink, Reserved, links_for};
 use crate::layer2::policy::{DesiredIp, Ineligible, NodeEligibility};
 
@@ -229,7 +229,9 @@ impl CandidateTable {
             true => drop(self.links.remove(&ip)),
             false => drop(self.links.insert(ip, links)),
         }
-        let prefers = candidates.values().any(|preference| *preference > 0);
+        let prefers = candidates
+            .values()
+            .any(|preference| *preference > Preference::NEUTRAL);
         put(&mut self.preferring, ip, prefers);
         put(&mut self.without, ip, candidates.is_empty());
         put(&mut self.unserved, ip, unserved);
@@ -296,14 +298,14 @@ fn candidates(desired: &DesiredIp, has_link: impl Fn(&NodeName) -> bool) -> Cand
 /// A node that is about to leave is in reserve: while that node is up, it is better than no owner.
 fn preference(node: &NodeEligibility) -> Option<Preference> {
     let by_policy = match node.ineligible {
-        None if !node.reserve => node.score.into(),
-        None | Some(Ineligible::Draining { .. } | Ineligible::ShuttingDown) => RESERVE,
+        None if !node.reserve => Preference::Score(node.score),
+        None | Some(Ineligible::Draining { .. } | Ineligible::ShuttingDown) => Preference::Reserve,
         Some(_) => return None,
     };
     Some(match node.fitness {
         Fitness::Fit => by_policy,
-        Fitness::Troubled(_) => LAST.min(by_policy),
-        Fitness::Unfit(_) => UNFIT,
+        Fitness::Troubled(_) => Preference::Last.min(by_policy),
+        Fitness::Unfit(_) => Preference::Unfit,
     })
 }
 

@@ -5,7 +5,8 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use super::{AnsweredOn, CandidateTable, LiveLan, candidates};
 use crate::host::interfaces::Patterns;
-use crate::layer2::election::{RESERVE, Touched};
+use crate::layer2::election::Preference::{Reserve, Score};
+use crate::layer2::election::Touched;
 use crate::layer2::links::LanLink;
 use crate::layer2::policy::{
     DesiredIp, EligibilityByNode, Ineligible, Interfaces, NodeEligibility,
@@ -71,7 +72,7 @@ fn on(interface: &str) -> NodeEligibility {
 #[test]
 fn a_candidate_is_eligible_and_has_a_link() {
     let table = after_answering(Some(on("eth2")), &[link(2), link(3)]);
-    let preferred = BTreeMap::from([("a".to_owned(), 5)]);
+    let preferred = BTreeMap::from([("a".to_owned(), Score(5))]);
     assert_eq!(*table.candidates()[&IP], preferred);
     assert_eq!(*table.links()[&IP], [2]);
     assert!(table.preferring().contains(&IP) && table.without().is_empty());
@@ -140,7 +141,12 @@ fn a_node_that_is_about_to_go_and_one_whose_endpoints_end_are_in_reserve() {
         ("d", shutting_down),
     ];
     let nodes = nodes.map(|(name, node)| (name.to_owned(), node));
-    let expected = [("a", RESERVE), ("b", RESERVE), ("c", 5), ("d", RESERVE)];
+    let expected = [
+        ("a", Reserve),
+        ("b", Reserve),
+        ("c", Score(5)),
+        ("d", Reserve),
+    ];
     let expected = expected.map(|(name, preference)| (name.to_owned(), preference));
     let found = candidates(&desired(nodes.into()), |_| true);
     assert_eq!(found, BTreeMap::from(expected));

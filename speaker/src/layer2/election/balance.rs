@@ -14,7 +14,7 @@ use ferrolb_core::key::NodeName;
 
 use super::eligible::Eligible;
 use super::rank::rank;
-use super::{Cause, Election, ElectionInput, LAST, Preference, Timing};
+use super::{Cause, Election, ElectionInput, Preference, Timing};
 
 /// An IP to take from its owner.
 #[derive(Debug, PartialEq, Eq)]
@@ -64,7 +64,7 @@ impl Balance {
 }
 
 /// Orders the IPs to take: by gain in preference, then by difference in load, then by our rank.
-type Merit = (Preference, usize, u64);
+type Merit = (i64, usize, u64);
 
 impl Election {
     /// The IP to take now, if any.
@@ -106,7 +106,7 @@ impl Election {
         let mine = *eligible.get(&self.me)?;
         let theirs = *eligible
             .get(holder)
-            .filter(|preference| **preference != LAST)?;
+            .filter(|preference| **preference != Preference::Last)?;
         let load = |node: &str| match node == self.me {
             true => self.index.held,
             false => input.members.held(node),
@@ -127,7 +127,7 @@ impl Election {
             self.needs_list_after = self.needs_list_after.max(claimed_at);
             return None;
         }
-        let merit = (mine - theirs, excess, rank(ip, &self.me));
+        let merit = (mine.number() - theirs.number(), excess, rank(ip, &self.me));
         let from = holder.clone();
         Some((merit, Preemption { ip, from, cause }))
     }

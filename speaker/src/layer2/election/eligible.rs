@@ -1,13 +1,13 @@
 //! The candidates that may take an IP now: alive, not down on the LAN, and neither starting nor
 //! leaving. IPs with the same candidates share one set.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
 use std::net::IpAddr;
 use std::sync::Arc;
 
 use ferrolb_core::key::NodeName;
 
-use super::inputs::tier;
 use super::{Candidates, ElectionInput, Preference, Reachability};
 
 /// The most cached sets.
@@ -48,21 +48,30 @@ impl EligibleSets {
     }
 }
 
+/// What speaks against a node, the gravest first. The least value is the best.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Defects {
+    is_isolated: bool,
+    tier: Reverse<Preference>,
+    is_outdated: bool,
+}
+
 /// Keeps only the best class of available nodes. From best to worst: healthy, outdated, in reserve,
 /// unfit, isolated.
 fn eligible(ip: IpAddr, candidates: &Candidates, me: &str, input: &ElectionInput<'_>) -> Eligible {
     let available = candidates.iter();
     let available = available.filter(|(node, _)| is_available(node, ip, me, input));
-    let defect = |node: &str, preference: Preference| {
-        let isolated = is_isolated(node, ip, me, input);
-        (isolated, -tier(preference), is_outdated(node, me, input))
+    let defects = |node: &str, preference: Preference| Defects {
+        is_isolated: is_isolated(node, ip, me, input),
+        tier: Reverse(preference.tier()),
+        is_outdated: is_outdated(node, me, input),
     };
     let available: Vec<_> = available
-        .map(|entry| (defect(entry.0, *entry.1), entry))
+        .map(|(node, preference)| (defects(node, *preference), (node, preference)))
         .collect();
-    let least = available.iter().map(|(defect, _)| *defect).min();
+    let least = available.iter().map(|(defects, _)| *defects).min();
     let best = available.into_iter();
-    let best = best.filter(|(defect, _)| Some(*defect) == least);
+    let best = best.filter(|(defects, _)| Some(*defects) == least);
     best.map(|(_, (node, preference))| (node.clone(), *preference))
         .collect()
 }

@@ -9,22 +9,39 @@ use super::members::Members;
 
 use ferrolb_core::key::NodeName;
 
-/// How much a node is preferred for an IP: the sum of the weights of the
-/// advertisements' `preferredNodeSelectors` that match it. The constants below are negative.
-pub type Preference = i64;
+/// How much a node is preferred for an IP, from worst to best.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Preference {
+    /// The node probably cannot forward, and is only better than no owner.
+    Unfit,
+    /// The node announces an IP only while no node of a higher tier can.
+    Reserve,
+    /// The node keeps its IPs, but is the last successor.
+    Last,
+    /// The sum of the weights of the advertisements' `preferredNodeSelectors` that match the node.
+    Score(u32),
+}
 
-/// The preference of a node that keeps its IPs, but is the last successor.
-pub const LAST: Preference = -1;
+impl Preference {
+    /// A healthy node that no advertisement prefers.
+    pub const NEUTRAL: Self = Self::Score(0);
 
-/// The preference of a node that announces an IP only while no node above it can.
-pub const RESERVE: Preference = -2;
+    /// An owner hands an IP over as soon as a node of a higher tier is available. `Last` and all
+    /// scores form the highest tier.
+    pub(super) fn tier(self) -> Self {
+        self.min(Self::Last)
+    }
 
-/// The preference of a node that probably cannot forward, and is only better than no owner.
-pub const UNFIT: Preference = -3;
-
-/// An owner hands an IP over as soon as a node of a higher tier is available.
-pub(super) fn tier(preference: Preference) -> Preference {
-    preference.min(LAST)
+    /// The number that `/state` shows. The numbers have the same order as the preferences.
+    #[must_use]
+    pub fn number(self) -> i64 {
+        match self {
+            Self::Unfit => -3,
+            Self::Reserve => -2,
+            Self::Last => -1,
+            Self::Score(score) => score.into(),
+        }
+    }
 }
 
 /// The nodes that may announce an IP. IPs with the same candidates share one map.
@@ -118,8 +135,7 @@ impl LanState {
 #[derive(Debug, Clone, Copy)]
 pub struct ElectionInput<'a> {
     pub members: &'a Members,
-    /// For each desired IP: all nodes that may announce it, dead or alive, with their preferences
-    /// (0 is none).
+    /// For each desired IP: all nodes that may announce it, dead or alive, with their preferences.
     pub candidates: &'a BTreeMap<IpAddr, Arc<Candidates>>,
     /// For each desired IP that we can announce: our links with carrier.
     pub links: &'a BTreeMap<IpAddr, Arc<[u32]>>,

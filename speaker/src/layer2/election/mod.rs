@@ -42,8 +42,8 @@ use ferrolb_core::announcement::ForeignHost;
 use ferrolb_core::key::NodeName;
 use index::{Before, Index};
 pub use inputs::{
-    Candidates, ElectionInput, FLAP_LIMIT, FailedOn, LAST, LanState, Preference, RESERVE,
-    Reachability, Timing, Touched, UNFIT,
+    Candidates, ElectionInput, FLAP_LIMIT, FailedOn, LanState, Preference, Reachability, Timing,
+    Touched,
 };
 use ip_state::IpState;
 pub use members::{Claims, Epoch, MemberState, Members};

@@ -85,7 +85,7 @@ impl Orphans {
             };
             let nodes = group.nodes.iter().zip(&orphan.ranks);
             let order = |((place, preference), rank): (&(usize, Preference), &u64)| {
-                succession_key(*preference, held[*place], group.share, *rank)
+                succession_key(preference.number(), held[*place], group.share, *rank)
             };
             let mine = group.me.and_then(|me| nodes.clone().nth(me)).map(order);
             let position =
@@ -164,14 +164,16 @@ mod tests {
     use std::net::{IpAddr, Ipv4Addr};
     use std::sync::Arc;
 
-    use super::{Eligible, Loads, Orphans};
+    use super::{Eligible, Loads, Orphans, Preference};
 
     fn ip(last: u8) -> IpAddr {
         IpAddr::V4(Ipv4Addr::new(192, 0, 2, last))
     }
 
     fn nodes(count: usize) -> Eligible {
-        (1..=count).map(|i| (format!("node-{i}"), 0)).collect()
+        (1..=count)
+            .map(|i| (format!("node-{i}"), Preference::NEUTRAL))
+            .collect()
     }
 
     /// The order of the successors of each IP, as the nodes themselves see it.
@@ -251,7 +253,7 @@ mod tests {
     #[test]
     fn preferred_node_goes_first_even_when_it_is_full() {
         let mut eligible = nodes(3);
-        eligible.insert("node-2".into(), 10);
+        eligible.insert("node-2".into(), Preference::Score(10));
         let loads = loads([0, 9, 0]);
         assert_eq!(orders(&loads, 1, &eligible)[0][0], "node-2");
     }

@@ -8,11 +8,13 @@ use ferrolb_core::key::NodeName;
 
 use super::context::{Others, OwnerState, Rival, Situation};
 use super::eligible::{Eligible, EligibleSets};
-use super::inputs::{LAST, LanOfIp, tier};
+use super::inputs::LanOfIp;
 use super::ip_state::IpState;
 use super::members::{Claims, beats};
 use super::orphans::Loads;
-use super::{Candidates, Election, ElectionInput, FLAP_LIMIT, MemberState, Reachability};
+use super::{
+    Candidates, Election, ElectionInput, FLAP_LIMIT, MemberState, Preference, Reachability,
+};
 
 /// The stored data of one IP. We look it up once, because a node change visits thousands of IPs.
 struct Known<'a> {
@@ -194,7 +196,8 @@ fn others(ip: IpAddr, input: &ElectionInput<'_>) -> Others {
 fn is_candidate(node: &str, known: &Known<'_>, eligible: &Eligible) -> bool {
     let preference = known.candidates.and_then(|all| all.get(node));
     preference.is_some_and(|preference| {
-        *preference >= LAST || eligible.values().all(|other| tier(*other) <= *preference)
+        *preference >= Preference::Last
+            || eligible.values().all(|other| other.tier() <= *preference)
     })
 }
 

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 
 use super::{
     Action, Candidates, Cause, Election, ElectionInput, Epoch, FLAP_LIMIT, LanState, MemberState,
-    Members, RESERVE, Reachability, Timing, Touched, rank,
+    Members, Preference, Reachability, Timing, Touched, rank,
 };
 use ferrolb_core::mac::Mac;
 
@@ -23,7 +23,11 @@ const FOREIGN_MAC: Mac = Mac([2, 0, 0, 0, 0, 99]);
 const MAC_OF_B: Mac = Mac([2, 0, 0, 0, 0, 2]);
 
 fn nodes<const N: usize>(names: [&str; N]) -> Arc<Candidates> {
-    Arc::new(names.map(|name| (name.to_owned(), 0)).into())
+    Arc::new(
+        names
+            .map(|name| (name.to_owned(), Preference::NEUTRAL))
+            .into(),
+    )
 }
 
 /// Node `a`, and node `b` as it sees it.
@@ -117,8 +121,11 @@ impl World {
 
     fn step_for(&mut self, touched: Touched) -> Vec<Action> {
         let preferring = self.candidates.iter();
-        let preferring =
-            preferring.filter(|(_, nodes)| nodes.values().any(|preference| *preference > 0));
+        let preferring = preferring.filter(|(_, nodes)| {
+            nodes
+                .values()
+                .any(|preference| *preference > Preference::NEUTRAL)
+        });
         let input = ElectionInput {
             members: &self.members,
             candidates: &self.candidates,
@@ -388,7 +395,9 @@ fn after_a_stall_an_ip_that_another_host_answers_for_is_withdrawn() {
 #[test]
 fn second_successor_acts_when_the_first_does_not() {
     let mut world = World::owned_by_b();
-    world.candidates().insert("c".to_owned(), 0);
+    world
+        .candidates()
+        .insert("c".to_owned(), Preference::NEUTRAL);
     world.member("c", |c| c.alive = true);
     world.b(|b| b.alive = false);
     let first = rank(IP, "a") > super::rank(IP, "c");

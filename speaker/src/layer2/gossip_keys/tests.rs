@@ -11,8 +11,8 @@ use super::{
 };
 use crate::gossip::Member;
 use crate::layer2::election::{
-    Candidates, Election, ElectionInput, LanState, MemberState, Members, Reachability, Timing,
-    Touched,
+    Candidates, Election, ElectionInput, LanState, MemberState, Members, Preference, Reachability,
+    Timing, Touched,
 };
 use crate::layer2::links::LanLink;
 use ferrolb_core::mac::Mac;
@@ -86,7 +86,9 @@ fn taken_by_force(ips: u32) -> (Election, BTreeSet<IpAddr>) {
     let (now, b) = (Instant::now(), "b".to_owned());
     let ips = (0..ips).map(|number| Ipv4Addr::from_bits(0x0a00_0000 + number).into());
     let ips: BTreeSet<IpAddr> = ips.collect();
-    let nodes = Arc::new(Candidates::from([("a".to_owned(), 0), (b.clone(), 0)]));
+    let nodes = Arc::new(Candidates::from(
+        ["a".to_owned(), b.clone()].map(|node| (node, Preference::NEUTRAL)),
+    ));
     let mut members = Members::default();
     let alive = MemberState {
         alive: true,

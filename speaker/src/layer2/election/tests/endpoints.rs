@@ -84,7 +84,9 @@ fn owner_without_endpoint_answers_until_successor_claims() {
 fn owner_in_reserve_yields_at_once_also_while_its_speaker_is_restarted() {
     for restarting in [None, Some("b".to_owned())] {
         let mut world = World::owned_by_b();
-        world.candidates().insert("b".to_owned(), RESERVE);
+        world
+            .candidates()
+            .insert("b".to_owned(), Preference::Reserve);
         let restarting = restarting.into_iter().collect();
         world.members.set_restarting(restarting);
         assert_eq!(world.step().len(), 1);
@@ -95,7 +97,9 @@ fn owner_in_reserve_yields_at_once_also_while_its_speaker_is_restarted() {
 #[test]
 fn owner_in_reserve_keeps_the_ip_while_no_other_node_can_take_it() {
     let mut world = World::owning();
-    world.candidates().insert("a".to_owned(), RESERVE);
+    world
+        .candidates()
+        .insert("a".to_owned(), Preference::Reserve);
     world.members.set_restarting(["b".to_owned()].into());
     assert_eq!(world.step(), []);
     assert!(world.owns());

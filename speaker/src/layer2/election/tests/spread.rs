@@ -7,7 +7,7 @@ fn no_failback_when_a_better_ranked_node_returns() {
     let mut world = World::owning();
     world
         .candidates()
-        .extend((0..50).map(|i| (format!("new-{i}"), 0)));
+        .extend((0..50).map(|i| (format!("new-{i}"), Preference::NEUTRAL)));
     for i in 0..50 {
         world.member(&format!("new-{i}"), |node| node.alive = true);
     }
@@ -19,7 +19,9 @@ fn no_failback_when_a_better_ranked_node_returns() {
 #[test]
 fn preferred_node_takes_its_ip_back_after_the_stabilization_window() {
     let mut world = World::owned_by_b();
-    world.candidates().insert("a".to_owned(), 10);
+    world
+        .candidates()
+        .insert("a".to_owned(), Preference::Score(10));
     world.step();
     assert_eq!(
         world.pass(Timing::default().stabilization_window - Duration::from_millis(1)),
