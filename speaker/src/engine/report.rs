@@ -262,7 +262,7 @@ impl Reporter {
             let reasons = sources.reasons(&self.node);
             self.unannounced_ips.members_changed(&reasons);
             touched.extend(self.unannounced_ips.known());
-            touched.extend(sources.agent.state().candidates.without());
+            touched.extend(sources.agent.state().candidates.without_candidate());
         }
         touched.extend(self.unannounced_ips.take_due(now));
         touched.extend(self.progress.serving.take_due(now));

@@ -40,7 +40,10 @@ impl Engine {
             return;
         }
         let state = self.agent.state();
-        let ips = state.answering.keys().chain(state.candidates.without());
+        let ips = state
+            .answering
+            .keys()
+            .chain(state.candidates.without_candidate());
         // An IP that has just lost its endpoints is in both lists.
         let ips: BTreeSet<IpAddr> = ips.copied().collect();
         self.page = Some(StatePage {

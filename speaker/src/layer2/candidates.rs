@@ -18,8 +18,8 @@ use crate::layer2::policy::{DesiredIp, Ineligible, NodeEligibility};
 /// their memory.
 pub type AnsweredOn = BTreeMap<IpAddr, Arc<[u32]>>;
 
-/// The size of the cache: most IPs have the same candidates.
-const RECENT: usize = 8;
+/// A few entries are enough, because most IPs have the same candidates.
+const CACHE_SIZE: usize = 8;
 
 /// The desired IPs and their candidates.
 #[derive(Debug, Default)]
@@ -29,13 +29,13 @@ pub struct CandidateTable {
     candidates: BTreeMap<IpAddr, Arc<Candidates>>,
     links: AnsweredOn,
     preferring: BTreeSet<IpAddr>,
-    without: BTreeSet<IpAddr>,
+    without_candidate: BTreeSet<IpAddr>,
     unserved: BTreeSet<IpAddr>,
     lan: LiveLan,
     /// The networks of all these links, each once.
     subnets: Vec<IpNet>,
-    /// The last used first.
-    recent: VecDeque<Known>,
+    /// The most recently used entry comes first.
+    cache: VecDeque<CacheEntry>,
 }
 
 /// The links of the live nodes.
@@ -66,15 +66,15 @@ impl LiveLan {
 
 /// The candidates that IPs on the same subnets with the same eligible nodes share.
 #[derive(Debug)]
-struct Known {
+struct CacheEntry {
     desired: Arc<DesiredIp>,
     /// For each subnet of the LAN, whether the IP is on it.
-    near: Vec<bool>,
+    on_subnet: Vec<bool>,
     candidates: Arc<Candidates>,
     /// The usable links of each candidate, including this node.
     links: BTreeMap<NodeName, Arc<[u32]>>,
     own_links: Option<Arc<[u32]>>,
-    /// This node could announce them if there were an endpoint anywhere.
+    /// This node could announce the IPs if there were an endpoint anywhere.
     unserved: bool,
 }
 
@@ -88,56 +88,55 @@ impl CandidateTable {
         }
     }
 
-    /// An IP is desired like this, or no longer. `answering` is what this node answers for.
+    /// Adds, changes or removes a desired IP. `answering` is what this node answers for.
     pub fn set(&mut self, ip: IpAddr, desired: Option<Arc<DesiredIp>>, answering: &AnsweredOn) {
         match desired {
             Some(desired) => {
                 self.desired.insert(ip, Arc::clone(&desired));
-                self.find(ip, &desired, answering);
+                self.update_ip(ip, &desired, answering);
             }
             None => {
                 self.desired.remove(&ip);
                 self.candidates.remove(&ip);
                 self.links.remove(&ip);
                 self.preferring.remove(&ip);
-                self.without.remove(&ip);
+                self.without_candidate.remove(&ip);
                 self.unserved.remove(&ip);
             }
         }
     }
 
-    /// The links of live nodes are now these. Returns what that concerns: all IPs, unless nodes have
-    /// only got other addresses on the same networks.
+    /// Stores the links of the live nodes. The change touches all IPs, unless the nodes have only got
+    /// other addresses on the same networks.
     pub fn set_lan(&mut self, lan: LiveLan, answering: &AnsweredOn) -> Touched {
         let before = std::mem::replace(&mut self.lan, lan);
-        let nodes = !self.lan.has_links_like(&before);
-        if !nodes {
+        if self.lan.has_links_like(&before) {
             let ips = self.with_other_role(&before.reserved);
             for ip in &ips {
                 if let Some(desired) = self.desired.get(ip).cloned() {
-                    self.find(*ip, &desired, answering);
+                    self.update_ip(*ip, &desired, answering);
                 }
             }
-            return Touched { ips, nodes };
+            return Touched { ips, nodes: false };
         }
         let links = self.lan.links.values().flatten();
         let subnets: BTreeSet<IpNet> = links.flat_map(LanLink::networks).collect();
         self.subnets = subnets.into_iter().collect();
-        self.recent.clear();
+        self.cache.clear();
         let all = self.desired.iter();
         let all: Vec<_> = all
             .map(|(ip, desired)| (*ip, Arc::clone(desired)))
             .collect();
         for (ip, desired) in all {
-            self.find(ip, &desired, answering);
+            self.update_ip(ip, &desired, answering);
         }
         Touched {
-            nodes,
+            nodes: true,
             ..Touched::default()
         }
     }
 
-    /// The desired IPs that were reserved for another reason `before`, or are now.
+    /// The desired IPs whose reservation differs from `before`.
     fn with_other_role(&self, before: &Reserved) -> BTreeSet<IpAddr> {
         let now = &self.lan.reserved;
         let all = before.keys().chain(now.keys());
@@ -187,7 +186,7 @@ impl CandidateTable {
     pub fn links_of(&mut self, node: &str, ip: IpAddr) -> Arc<[u32]> {
         let desired = self.desired.get(&ip).filter(|_| self.role(ip).is_none());
         let desired = desired.cloned();
-        let links = desired.and_then(|desired| self.known(ip, &desired).links.get(node).cloned());
+        let links = desired.and_then(|desired| self.cached(ip, &desired).links.get(node).cloned());
         links.unwrap_or_default()
     }
 
@@ -206,8 +205,8 @@ impl CandidateTable {
 
     /// The desired IPs that no node can announce.
     #[must_use]
-    pub fn without(&self) -> &BTreeSet<IpAddr> {
-        &self.without
+    pub fn without_candidate(&self) -> &BTreeSet<IpAddr> {
+        &self.without_candidate
     }
 
     /// The desired IPs that this node could announce if there were an endpoint anywhere.
@@ -216,13 +215,14 @@ impl CandidateTable {
         &self.unserved
     }
 
-    fn find(&mut self, ip: IpAddr, desired: &Arc<DesiredIp>, answering: &AnsweredOn) {
+    /// Finds the candidates and our links for one IP, and updates the indices.
+    fn update_ip(&mut self, ip: IpAddr, desired: &Arc<DesiredIp>, answering: &AnsweredOn) {
         let (candidates, links, unserved) = if self.role(ip).is_some() {
             (Arc::default(), Some(Arc::default()), false)
         } else {
-            let known = self.known(ip, desired);
-            let links = known.own_links.clone();
-            (Arc::clone(&known.candidates), links, known.unserved)
+            let entry = self.cached(ip, desired);
+            let links = entry.own_links.clone();
+            (Arc::clone(&entry.candidates), links, entry.unserved)
         };
         let links = links.unwrap_or_else(|| self.still_answered_on(ip, answering));
         match links.is_empty() {
@@ -232,27 +232,28 @@ impl CandidateTable {
         let prefers = candidates
             .values()
             .any(|preference| *preference > Preference::NEUTRAL);
-        put(&mut self.preferring, ip, prefers);
-        put(&mut self.without, ip, candidates.is_empty());
-        put(&mut self.unserved, ip, unserved);
+        set_membership(&mut self.preferring, ip, prefers);
+        set_membership(&mut self.without_candidate, ip, candidates.is_empty());
+        set_membership(&mut self.unserved, ip, unserved);
         self.candidates.insert(ip, candidates);
     }
 
-    fn known(&mut self, ip: IpAddr, desired: &Arc<DesiredIp>) -> &Known {
-        let near: Vec<bool> = self.subnets.iter().map(|net| net.contains(&ip)).collect();
-        let is_it = |known: &Known| {
-            let same = Arc::ptr_eq(&known.desired, desired) || known.desired.nodes == desired.nodes;
-            known.near == near && same
+    /// The cache entry for an IP, computed if it is missing. The entry moves to the front.
+    fn cached(&mut self, ip: IpAddr, desired: &Arc<DesiredIp>) -> &CacheEntry {
+        let on_subnet: Vec<bool> = self.subnets.iter().map(|net| net.contains(&ip)).collect();
+        let matches = |entry: &CacheEntry| {
+            let same = Arc::ptr_eq(&entry.desired, desired) || entry.desired.nodes == desired.nodes;
+            entry.on_subnet == on_subnet && same
         };
-        let place = self.recent.iter().position(is_it);
-        let known = place.and_then(|place| self.recent.remove(place));
-        let known = known.unwrap_or_else(|| self.compute(ip, desired, near));
-        self.recent.truncate(RECENT - 1);
-        self.recent.push_front(known);
-        &self.recent[0]
+        let place = self.cache.iter().position(matches);
+        let entry = place.and_then(|place| self.cache.remove(place));
+        let entry = entry.unwrap_or_else(|| self.compute(ip, desired, on_subnet));
+        self.cache.truncate(CACHE_SIZE - 1);
+        self.cache.push_front(entry);
+        &self.cache[0]
     }
 
-    fn compute(&self, ip: IpAddr, desired: &Arc<DesiredIp>, near: Vec<bool>) -> Known {
+    fn compute(&self, ip: IpAddr, desired: &Arc<DesiredIp>, on_subnet: Vec<bool>) -> CacheEntry {
         let mut links = links_for(ip, &desired.nodes, &self.lan.links);
         if let Some(own) = links.get_mut(&self.me) {
             own.retain(|index| !self.lan.held_down.contains(index));
@@ -265,8 +266,8 @@ impl CandidateTable {
             .map(|(node, indices)| (node.clone(), indices.into_iter().collect()))
             .collect();
         let own_links = links.get(&self.me).cloned();
-        Known {
-            near,
+        CacheEntry {
+            on_subnet,
             candidates: Arc::new(candidates(desired, |node| links.contains_key(node))),
             unserved: own_links.is_some() && desired.lacks_only_endpoints(&self.me),
             links,
@@ -309,7 +310,7 @@ fn preference(node: &NodeEligibility) -> Option<Preference> {
     })
 }
 
-fn put(ips: &mut BTreeSet<IpAddr>, ip: IpAddr, belongs: bool) {
+fn set_membership(ips: &mut BTreeSet<IpAddr>, ip: IpAddr, belongs: bool) {
     match belongs {
         true => ips.insert(ip),
         false => ips.remove(&ip),

@@ -63,7 +63,7 @@ impl<'a> ReasonSources<'a> {
     /// Whether there is no node that may announce an IP.
     #[must_use]
     pub fn has_no_candidate(&self, ip: IpAddr) -> bool {
-        self.candidates.without().contains(&ip)
+        self.candidates.without_candidate().contains(&ip)
     }
 
     /// The nodes that may not announce an IP, or only while no other can, because they are being

@@ -218,7 +218,7 @@ impl Agent {
 /// Whether no node is known to have announced an IP. We probe such an IP before use (RFC 5227).
 pub(super) fn is_new(ip: IpAddr, members: &Members, election: &Election) -> bool {
     let claims = members.claims_on(ip);
-    let known = claims.best.or(claims.last).is_some();
+    let known = claims.live.or(claims.dead).is_some();
     !known && election.epoch(ip).is_none()
 }
 

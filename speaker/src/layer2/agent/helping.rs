@@ -76,9 +76,11 @@ impl Helping<'_> {
 
     /// The links on which we answer for an IP, each with the owner's MAC address there.
     fn answer(&mut self, ip: IpAddr, owners: &BTreeSet<NodeName>) -> Vec<(u32, Mac)> {
-        let best = self.peers.members().claims_on(ip).best;
-        let owner = best.filter(|(_, node)| owners.contains(*node));
-        let Some((_, owner)) = owner.filter(|_| self.election.epoch(ip).is_none()) else {
+        let claim = self.peers.members().claims_on(ip).live;
+        let owner = claim
+            .map(|claim| claim.node)
+            .filter(|node| owners.contains(*node));
+        let Some(owner) = owner.filter(|_| self.election.epoch(ip).is_none()) else {
             return Vec::new();
         };
         let indices = self.candidates.links_of(owner, ip);

@@ -47,7 +47,7 @@ impl AgentState<'_> {
             return Some(me.clone());
         }
         let claims = self.peers.members().claims_on(ip);
-        claims.best.map(|(_, node)| node.clone())
+        claims.live.map(|claim| claim.node.clone())
     }
 
     /// Whether a failed node or link explains that we do not hear a speaker: we have no link, or we

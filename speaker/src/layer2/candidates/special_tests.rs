@@ -40,7 +40,11 @@ fn an_address_that_the_standards_reserve_has_no_candidate_and_its_role_is_named(
     ] {
         let address: IpAddr = ip.parse().unwrap();
         table.set(address, Some(Arc::clone(&desired)), &AnsweredOn::new());
-        assert_eq!(table.without().contains(&address), role.is_some(), "{ip}");
+        assert_eq!(
+            table.without_candidate().contains(&address),
+            role.is_some(),
+            "{ip}"
+        );
         assert_eq!(table.links().contains_key(&address), role.is_none(), "{ip}");
         let named = table.role(address).map(|role| role.to_string());
         let expected = role.map(|role| format!("{role}, refused by"));

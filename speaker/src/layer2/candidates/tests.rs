@@ -75,9 +75,9 @@ fn a_candidate_is_eligible_and_has_a_link() {
     let preferred = BTreeMap::from([("a".to_owned(), Score(5))]);
     assert_eq!(*table.candidates()[&IP], preferred);
     assert_eq!(*table.links()[&IP], [2]);
-    assert!(table.preferring().contains(&IP) && table.without().is_empty());
+    assert!(table.preferring().contains(&IP) && table.without_candidate().is_empty());
     let elsewhere = after_answering(Some(on("wan0")), &[link(2), link(3)]);
-    assert!(elsewhere.candidates()[&IP].is_empty() && elsewhere.without().contains(&IP));
+    assert!(elsewhere.candidates()[&IP].is_empty() && elsewhere.without_candidate().contains(&IP));
 }
 
 #[test]
@@ -170,7 +170,7 @@ fn an_address_with_another_role_has_no_candidate_and_is_not_answered_for_any_lon
     };
     assert_eq!(table.set_lan(taken, &answering), only(IP));
     assert!(table.candidates()[&IP].is_empty() && table.links().is_empty());
-    assert!(table.without().contains(&IP) && table.preferring().is_empty());
+    assert!(table.without_candidate().contains(&IP) && table.preferring().is_empty());
     // Nor does a helper while the speaker there is being restarted.
     assert!(table.links_of("a", IP).is_empty());
     table.set_lan(lan(&[link(2)], &[]), &answering);
@@ -211,9 +211,9 @@ fn an_ip_that_is_no_longer_desired_leaves_nothing_behind() {
         ..on("eth2")
     };
     let mut table = after_answering(Some(idle), &[link(2)]);
-    assert!(table.without().contains(&IP) && table.unserved().contains(&IP));
+    assert!(table.without_candidate().contains(&IP) && table.unserved().contains(&IP));
     table.set(IP, None, &AnsweredOn::new());
-    assert!(table.without().is_empty() && table.unserved().is_empty());
+    assert!(table.without_candidate().is_empty() && table.unserved().is_empty());
 }
 
 #[test]

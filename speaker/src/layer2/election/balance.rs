@@ -48,6 +48,7 @@ impl Balance {
         let live = || input.members.live().map(|(node, _)| node);
         let unchanged =
             live().count() == self.members.len() && live().all(|node| self.members.contains(node));
+        // The stabilization window starts again with each change of members.
         if !unchanged || (wanted && self.not_before.is_none()) {
             self.members = live().cloned().collect();
             self.not_before = Some(now + timing.stabilization_window);
@@ -55,7 +56,7 @@ impl Balance {
         if !wanted {
             self.not_before = None;
         }
-        let due = self.not_before.is_some_and(|gate| now >= gate);
+        let due = self.not_before.is_some_and(|not_before| now >= not_before);
         if due {
             self.not_before = Some(now + timing.rebalance_interval);
         }
@@ -73,11 +74,11 @@ impl Election {
         input: &ElectionInput<'_>,
         now: Instant,
     ) -> Option<Preemption> {
-        let most = input
+        let loads = input
             .members
             .live()
             .map(|(node, _)| input.members.held(node));
-        let uneven = self.timing.rebalance && most.max() >= Some(self.index.held + 2);
+        let uneven = self.timing.rebalance && loads.max() >= Some(self.index.held + 2);
         let wanted = uneven || !input.preferring.is_empty();
         if !self.balance.is_due(wanted, input, &self.timing, now) {
             return None;
@@ -93,6 +94,7 @@ impl Election {
         best.map(|(_, preemption)| preemption)
     }
 
+    /// Whether we may take this IP from its owner, and what that would gain.
     fn preemption_of(
         &mut self,
         ip: IpAddr,
@@ -101,17 +103,17 @@ impl Election {
         if self.epoch(ip).is_some() {
             return None;
         }
-        let (_, holder) = input.members.claims_on(ip).best?;
+        let owner = input.members.claims_on(ip).live?.node;
         let eligible = self.eligible(ip, input);
         let mine = *eligible.get(&self.me)?;
         let theirs = *eligible
-            .get(holder)
+            .get(owner)
             .filter(|preference| **preference != Preference::Last)?;
         let load = |node: &str| match node == self.me {
             true => self.index.held,
             false => input.members.held(node),
         };
-        let excess = load(holder).saturating_sub(self.index.held);
+        let excess = load(owner).saturating_sub(self.index.held);
         let cause = if mine > theirs {
             Cause::Preferred
         } else if self.timing.rebalance && mine == theirs && excess >= 2 {
@@ -119,23 +121,24 @@ impl Election {
         } else {
             return None;
         };
-        if taker(&eligible, load)? != &self.me {
+        if preemptor(&eligible, load)? != &self.me {
             return None;
         }
         let claimed_at = self.ips.get(&ip)?.history.claimed_at();
+        // The owner may know that we are no longer eligible, so our lists must be newer than its claim.
         if input.listed_at < claimed_at {
             self.needs_list_after = self.needs_list_after.max(claimed_at);
             return None;
         }
         let merit = (mine.number() - theirs.number(), excess, rank(ip, &self.me));
-        let from = holder.clone();
+        let from = owner.clone();
         Some((merit, Preemption { ip, from, cause }))
     }
 }
 
 /// The single eligible node that may preempt: the most preferred, then the least loaded, then the
 /// first by name. So two nodes never take an IP at once.
-fn taker(eligible: &Eligible, load: impl Fn(&str) -> usize) -> Option<&NodeName> {
+fn preemptor(eligible: &Eligible, load: impl Fn(&str) -> usize) -> Option<&NodeName> {
     let all = eligible.iter();
     let best = all.max_by_key(|(node, preference)| (**preference, Reverse((load(node), *node))));
     best.map(|(node, _)| node)

@@ -20,7 +20,7 @@ pub(super) struct Situation {
     /// since this time.
     pub(super) unserved: Option<Instant>,
     /// Whether we hear any peer.
-    pub(super) others: Others,
+    pub(super) peer_contact: PeerContact,
     /// The live peer with the highest claim.
     pub(super) rival: Option<Rival>,
     /// The dead peer that claimed the IP last.
@@ -34,12 +34,12 @@ pub(super) struct Situation {
     /// Our position in the order of successors; none while the owner is eligible.
     pub(super) position: Option<usize>,
     /// The highest known epoch of the IP.
-    pub(super) top_epoch: Epoch,
+    pub(super) highest_epoch: Epoch,
 }
 
 /// Whether we hear any peer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(super) enum Others {
+pub(super) enum PeerContact {
     /// At least one peer is alive in gossip.
     Alive,
     /// No peer is alive in gossip.
@@ -76,7 +76,7 @@ pub(super) struct Rival {
     pub(super) outranks: bool,
     /// In our view of the API server, the peer may own the IP.
     pub(super) is_candidate: bool,
-    /// The rival's view of the API server is at least this new.
+    /// Our own view of the API server is at least this new.
     pub(super) listed_at: Option<Instant>,
     /// The peer itself reports that it is leaving or isolated, or outdated while we are not.
     pub(super) steps_down: bool,

@@ -11,7 +11,7 @@ use ferrolb_core::key::NodeName;
 use super::{Candidates, ElectionInput, Preference, Reachability};
 
 /// The most cached sets.
-const SETS: usize = 1024;
+const MAX_SETS: usize = 1024;
 
 /// The nodes that may take an IP, each with its preference.
 pub(super) type Eligible = BTreeMap<NodeName, Preference>;
@@ -36,7 +36,7 @@ impl EligibleSets {
         me: &str,
         input: &ElectionInput<'_>,
     ) -> Arc<Eligible> {
-        if self.0.len() >= SETS {
+        if self.0.len() >= MAX_SETS {
             self.clear();
         }
         let key = Arc::as_ptr(candidates).addr();

@@ -27,13 +27,13 @@ pub(super) struct Index {
     pub(super) changed: BTreeSet<IpAddr>,
 }
 
-/// The state of one IP before a change.
-pub(super) struct Before {
+/// The part of an IP's state that the index counts.
+pub(super) struct Snapshot {
     is_probing: bool,
     published: Published,
 }
 
-impl Before {
+impl Snapshot {
     pub(super) fn of(state: &IpState) -> Self {
         Self {
             is_probing: state.is_probing() && !state.answers(),
@@ -47,12 +47,12 @@ impl Index {
     pub(super) fn update(
         &mut self,
         ip: IpAddr,
-        before: &Before,
+        before: &Snapshot,
         state: &IpState,
         timing: &Timing,
         now: Instant,
     ) {
-        let after = Before::of(state);
+        let after = Snapshot::of(state);
         match state.timeout(timing) {
             Some(at) => self.timeouts.set(ip, at),
             None => self.timeouts.remove(&ip),

@@ -64,7 +64,7 @@ pub enum Reachability {
 pub type FailedOn = BTreeMap<NodeName, BTreeSet<u32>>;
 
 /// How long gossip may take to show a returning peer and its claims.
-pub(super) const RETURN: Duration = Duration::from_millis(700);
+pub(super) const GOSSIP_RETURN_TIME: Duration = Duration::from_millis(700);
 
 /// What our own probes show about the LAN.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -126,7 +126,7 @@ impl LanState {
     /// recently was cut off from the LAN too.
     pub(super) fn may_return(&self, node: &str, now: Instant) -> bool {
         let returned = self.returned.get(node);
-        let is_back = returned.is_some_and(|at| now < *at + RETURN);
+        let is_back = returned.is_some_and(|at| now < *at + GOSSIP_RETURN_TIME);
         is_back || self.of(node) != Reachability::Reachable || self.failed_on.contains_key(node)
     }
 }

@@ -107,10 +107,12 @@ impl IpState {
     /// and, if that is us, that we can announce the IP and hear our peers.
     pub(super) fn is_at_rest(&self, claims: &Claims<'_>) -> bool {
         let is_settled = match &self.role {
-            Role::Candidate(it) => claims.best.is_some() && *it == Candidate::default(),
-            Role::Owner(owner) => claims.best.is_none() && owner.is_settled(),
+            Role::Candidate(candidate) => {
+                claims.live.is_some() && *candidate == Candidate::default()
+            }
+            Role::Owner(owner) => claims.live.is_none() && owner.is_settled(),
         };
-        is_settled && self.history.knows(claims, self.answers())
+        is_settled && self.history.is_unchanged_by(claims, self.answers())
     }
 
     /// When to step at the latest.
@@ -124,6 +126,7 @@ impl IpState {
         role.into_iter().chain(damping_ends).min()
     }
 
+    /// Advances the current role, which may end in a takeover or a withdrawal.
     pub(super) fn step(&mut self, situation: &Situation, ctx: &mut Context<'_>) {
         self.history
             .forget_forced(ctx.timing.suppress_time, ctx.now);
@@ -147,7 +150,7 @@ impl IpState {
         if let Role::Owner(owner) = &mut self.role
             && owner.answers()
         {
-            owner.epoch = self.history.weigh(owner.epoch, situation, ctx);
+            owner.epoch = self.history.update_epoch(owner.epoch, situation, ctx);
         }
     }
 

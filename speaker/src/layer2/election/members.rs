@@ -55,22 +55,29 @@ pub struct Members {
     restarting: BTreeSet<NodeName>,
 }
 
+/// One node's claim on an IP.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Claim<'a> {
+    pub epoch: Epoch,
+    pub node: &'a NodeName,
+}
+
 /// What the other members published about one IP.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Claims<'a> {
-    /// The live peer with the highest claim.
-    pub best: Option<(Epoch, &'a NodeName)>,
-    /// The dead peer with the highest claim.
-    pub last: Option<(Epoch, &'a NodeName)>,
+    /// The highest claim of a live peer.
+    pub live: Option<Claim<'a>>,
+    /// The highest claim of a dead peer.
+    pub dead: Option<Claim<'a>>,
     /// A live peer reports that a foreign host uses the IP.
-    pub reported: bool,
+    pub has_conflict: bool,
 }
 
 impl Claims<'_> {
     /// The highest epoch of any claim on the IP.
-    pub(super) fn top_epoch(&self) -> Epoch {
-        let both = [self.best, self.last].into_iter().flatten();
-        both.map(|(epoch, _)| epoch).fold(0, epoch::highest)
+    pub(super) fn highest_epoch(&self) -> Epoch {
+        let both = [self.live, self.dead].into_iter().flatten();
+        both.map(|claim| claim.epoch).fold(0, epoch::highest)
     }
 }
 
@@ -93,7 +100,7 @@ impl Members {
 
     /// What a member published about itself; its claims are set by [`claim`](Self::claim).
     pub fn set(&mut self, node: &NodeName, state: MemberState) {
-        self.node_of.retain(|_, of| of != node);
+        self.node_of.retain(|_, owner| owner != node);
         let macs = state.macs.iter();
         self.node_of.extend(macs.map(|mac| (*mac, node.clone())));
         match state.conflicts.is_empty() {
@@ -122,7 +129,7 @@ impl Members {
 
     /// Gossip has forgotten a member; its claims have been removed before.
     pub fn remove(&mut self, node: &str) {
-        self.node_of.retain(|_, of| of != node);
+        self.node_of.retain(|_, owner| owner != node);
         self.reporting.remove(node);
         self.states.remove(node);
     }
@@ -160,22 +167,27 @@ impl Members {
         !self.running().any(|(node, _)| node.as_str() < me)
     }
 
+    /// The highest claims on an IP, and whether a live peer reports a conflict.
     #[must_use]
     pub fn claims_on(&self, ip: IpAddr) -> Claims<'_> {
         let mut claims = Claims::default();
         let from_ip = self.claims.range((ip, NodeName::new())..);
         for ((_, node), epoch) in from_ip.take_while(|((claimed, _), _)| *claimed == ip) {
-            let claim = (*epoch, node);
-            let known = match self.get(node).is_some_and(|member| member.alive) {
-                true => &mut claims.best,
-                false => &mut claims.last,
+            let claim = Claim {
+                epoch: *epoch,
+                node,
             };
-            if known.is_none_or(|known| beats(ip, claim, known)) {
-                *known = Some(claim);
+            let highest = match self.get(node).is_some_and(|member| member.alive) {
+                true => &mut claims.live,
+                false => &mut claims.dead,
+            };
+            if highest.is_none_or(|highest| outranks(ip, claim, highest)) {
+                *highest = Some(claim);
             }
         }
         let mut reporting = self.reporting.iter().filter_map(|node| self.get(node));
-        claims.reported = reporting.any(|member| member.alive && member.conflicts.contains(&ip));
+        claims.has_conflict =
+            reporting.any(|member| member.alive && member.conflicts.contains(&ip));
         claims
     }
 }
@@ -203,7 +215,9 @@ impl DeadMembers {
 
 /// Whether one claim on an IP is higher than another: by epoch, then by rank. The rank costs a
 /// hash, so we compute it only for equal epochs.
-pub(super) fn beats(ip: IpAddr, one: (Epoch, &NodeName), other: (Epoch, &NodeName)) -> bool {
-    let by_rank = || rank(ip, one.1).cmp(&rank(ip, other.1));
-    epoch::compare(one.0, other.0).then_with(by_rank).is_gt()
+pub(super) fn outranks(ip: IpAddr, one: Claim<'_>, other: Claim<'_>) -> bool {
+    let by_rank = || rank(ip, one.node).cmp(&rank(ip, other.node));
+    epoch::compare(one.epoch, other.epoch)
+        .then_with(by_rank)
+        .is_gt()
 }

@@ -40,13 +40,13 @@ use context::Context;
 use eligible::EligibleSets;
 use ferrolb_core::announcement::ForeignHost;
 use ferrolb_core::key::NodeName;
-use index::{Before, Index};
+use index::{Index, Snapshot};
 pub use inputs::{
     Candidates, ElectionInput, FLAP_LIMIT, FailedOn, LanState, Preference, Reachability, Timing,
     Touched,
 };
 use ip_state::IpState;
-pub use members::{Claims, Epoch, MemberState, Members};
+pub use members::{Claim, Claims, Epoch, MemberState, Members};
 use members::{DeadMembers, YIELDING};
 use orphans::Orphans;
 pub use rank::{pair_rank, rank};
@@ -188,8 +188,10 @@ impl Election {
         touched: Touched,
         now: Instant,
     ) -> Vec<Action> {
-        let is_heard_again = touched.nodes && self.dead.update(input.members);
-        let is_met_again = self.returned.update(input.lan, now);
+        let is_back_in_gossip = touched.nodes && self.dead.update(input.members);
+        let is_back_on_lan = self.returned.update(input.lan, now);
+
+        // Collect the IPs to step, and update the orphans.
         let mut due = self.index.take_due(now);
         for ip in &touched.ips {
             if let Some(candidate) = self.ips.get_mut(ip).and_then(|state| state.candidate_mut()) {
@@ -204,25 +206,29 @@ impl Election {
             // The stable sort is fast on input that is partly sorted.
             all.sort();
             all.dedup();
-            due.extend(all.into_iter().filter(|ip| self.sort(*ip, input)));
+            due.extend(all.into_iter().filter(|ip| self.classify(*ip, input)));
         } else {
             for ip in &due {
-                self.sort(*ip, input);
+                self.classify(*ip, input);
             }
         }
+
+        // An orphan needs a step too if our position among its successors has changed.
         due.extend(
             self.orphans
                 .arrange(&self.me, loads(&self.me, self.index.held, input)),
         );
+
         let mut actions = Vec::new();
         for ip in due {
             self.index.decisions += 1;
             let situation = self.situation(ip, input);
             let change = |state: &mut IpState, ctx: &mut Context<'_>| state.step(&situation, ctx);
             self.change(ip, now, &mut actions, change);
-            self.forget(ip, situation.desired);
+            self.forget_if_unused(ip, situation.desired);
         }
-        if is_heard_again || is_met_again {
+
+        if is_back_in_gossip || is_back_on_lan {
             // An IP with a yielding claim may belong to a peer that is about to return.
             let firm = |ip: &IpAddr| self.epoch(*ip) != Some(YIELDING);
             announce_again(self.answering().filter(firm), &mut actions);
@@ -246,6 +252,7 @@ impl Election {
         for ip in ips {
             let before = actions.len();
             self.change(ip, now, &mut actions, |state, ctx| state.verify(from, ctx));
+            // Each claimed IP adds one probe. After a full batch, the next batch starts later.
             if actions.len() > before && actions.len().is_multiple_of(at_once) {
                 from += self.timing.probe_time.max(paced);
             }
@@ -282,18 +289,19 @@ impl Election {
         let may_probe =
             probing < timing.probes_at_once && self.next_probe.is_none_or(|at| at <= now);
         let state: &mut IpState = self.ips.entry(ip).or_default();
-        let before = Before::of(state);
+        let before = Snapshot::of(state);
         let mut ctx = Context::new(ip, now, timing, may_probe, actions);
         change(state, &mut ctx);
         self.needs_list_after = self.needs_list_after.max(ctx.needs_list_after);
         self.index.update(ip, &before, state, &timing, now);
+        // The change has started a probe, so the next probe must wait.
         if self.index.probing > probing && !timing.probe_gap.is_zero() {
             self.next_probe = Some(now + timing.probe_gap);
         }
     }
 
     /// Drops the state of an IP that is idle and no longer desired.
-    fn forget(&mut self, ip: IpAddr, desired: bool) {
+    fn forget_if_unused(&mut self, ip: IpAddr, desired: bool) {
         let state = self.ips.get(&ip);
         if !desired && state.is_some_and(|state| state.is_idle()) {
             self.ips.remove(&ip);

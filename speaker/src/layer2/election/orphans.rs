@@ -84,15 +84,16 @@ impl Orphans {
                 continue;
             };
             let nodes = group.nodes.iter().zip(&orphan.ranks);
-            let order = |((place, preference), rank): (&(usize, Preference), &u64)| {
-                succession_key(preference.number(), held[*place], group.share, *rank)
+            let order = |((index, preference), rank): (&(usize, Preference), &u64)| {
+                succession_key(preference.number(), held[*index], group.share, *rank)
             };
+            // Our position is the number of nodes that come before us.
             let mine = group.me.and_then(|me| nodes.clone().nth(me)).map(order);
             let position =
                 mine.map(|mine| nodes.clone().filter(|node| order(*node) < mine).count());
             let first = nodes.min_by_key(|node| order(*node));
-            if let Some(((place, _), _)) = first {
-                held[*place] += 1;
+            if let Some(((index, _), _)) = first {
+                held[*index] += 1;
             }
             if position != orphan.position {
                 orphan.position = position;
@@ -105,6 +106,7 @@ impl Orphans {
     /// The group of each set of eligible nodes, keyed by the set's memory address. Adds all of
     /// these nodes to `loads`.
     fn groups(&self, me: &str, loads: &mut Loads) -> BTreeMap<*const Eligible, Group> {
+        // Count the orphans of each set.
         let mut sets: BTreeMap<*const Eligible, (&Eligible, usize)> = BTreeMap::new();
         for orphan in self.0.values() {
             let set = sets.entry(Arc::as_ptr(&orphan.eligible));
@@ -118,11 +120,11 @@ impl Orphans {
         for node in ips.keys().flat_map(|eligible| eligible.keys()) {
             loads.0.entry(node.clone()).or_default();
         }
-        let places: BTreeMap<&str, usize> = loads.0.keys().map(String::as_str).zip(0..).collect();
+        let indices: BTreeMap<&str, usize> = loads.0.keys().map(String::as_str).zip(0..).collect();
         let group = |eligible: &Eligible| {
             let nodes = eligible.iter();
             let nodes =
-                nodes.filter_map(|(node, preference)| Some((*places.get(&**node)?, *preference)));
+                nodes.filter_map(|(node, preference)| Some((*indices.get(&**node)?, *preference)));
             Group {
                 nodes: nodes.collect(),
                 me: eligible.keys().position(|node| node == me),
@@ -138,7 +140,7 @@ impl Orphans {
 }
 
 impl Loads {
-    /// Starts from what each live node holds.
+    /// Starts from the number of IPs that each live node owns.
     pub(super) fn new(held: BTreeMap<NodeName, usize>) -> Self {
         Self(held)
     }
@@ -230,14 +232,14 @@ mod tests {
     #[test]
     fn node_that_has_taken_its_ips_comes_first_for_no_other() {
         let (eligible, held) = (Arc::new(nodes(3)), [7, 0, 2]);
-        for (place, me) in eligible.keys().enumerate() {
+        for (index, me) in eligible.keys().enumerate() {
             let mut orphans = Orphans::default();
             (0..40).for_each(|last| orphans.insert(ip(last), &eligible));
             orphans.arrange(me, loads(held));
             let is_first = |orphans: &Orphans, last: u8| orphans.position(ip(last)) == Some(0);
             let mine: Vec<u8> = (0..40).filter(|last| is_first(&orphans, *last)).collect();
             let mut held = held;
-            held[place] += mine.len();
+            held[index] += mine.len();
             mine.iter().for_each(|last| orphans.remove(ip(*last)));
             orphans.arrange(me, loads(held));
             assert!(!mine.is_empty() && !(0..40).any(|last| is_first(&orphans, last)));

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::Instant;
 
-use super::members::beats;
-use super::{Action, Election, ElectionInput, Epoch, YIELDING};
+use super::members::outranks;
+use super::{Action, Claim, Election, ElectionInput, Epoch, YIELDING};
 
 /// The claims of the previous speaker on this node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -31,14 +31,19 @@ impl Election {
         }
         for (ip, epoch) in &kept.claims {
             let candidates = input.candidates.get(ip);
-            let able = input.links.contains_key(ip)
+            let can_announce = input.links.contains_key(ip)
                 && (candidates.is_some_and(|candidates| candidates.contains_key(&self.me))
                     || input.unserved.contains(ip));
-            let best = input.members.claims_on(*ip).best;
-            let highest = best.is_none_or(|best| beats(*ip, (*epoch, &self.me), best));
+            let own = Claim {
+                epoch: *epoch,
+                node: &self.me,
+            };
+            let rival = input.members.claims_on(*ip).live;
+            let is_highest = rival.is_none_or(|rival| outranks(*ip, own, rival));
             // Without a helper, even a peer with a yielding claim has been serving the IP.
-            let replaced = !kept.is_certain && best.is_some_and(|(epoch, _)| epoch == YIELDING);
-            if able && highest && !replaced {
+            let is_replaced =
+                !kept.is_certain && rival.is_some_and(|rival| rival.epoch == YIELDING);
+            if can_announce && is_highest && !is_replaced {
                 self.change(*ip, now, &mut actions, |state, ctx| {
                     state.resume(*epoch, ctx)
                 });

@@ -3,16 +3,16 @@
 
 use std::time::Instant;
 
-use super::inputs::{LanState, RETURN};
+use super::inputs::{GOSSIP_RETURN_TIME, LanState};
 
-/// When the next such peer will have been back for `RETURN`.
+/// When the next returned peer will have been on the LAN for `GOSSIP_RETURN_TIME`.
 #[derive(Debug, Default)]
 pub(super) struct ReturnedMembers(Option<Instant>);
 
 impl ReturnedMembers {
     /// Returns true once for each peer that gossip does not show in time.
     pub(super) fn update(&mut self, lan: &LanState, now: Instant) -> bool {
-        let times = || lan.returned.values().map(|at| *at + RETURN);
+        let times = || lan.returned.values().map(|at| *at + GOSSIP_RETURN_TIME);
         let next = times().filter(|at| *at > now).min();
         let before = std::mem::replace(&mut self.0, next);
         // Gossip may have shown the awaited peer meanwhile, while another peer's timer has expired.
@@ -29,7 +29,7 @@ impl ReturnedMembers {
 mod tests {
     use std::time::{Duration, Instant};
 
-    use super::{LanState, RETURN, ReturnedMembers};
+    use super::{GOSSIP_RETURN_TIME, LanState, ReturnedMembers};
 
     #[test]
     fn returned_peer_times_out_once_although_another_is_back_in_gossip() {
@@ -41,7 +41,7 @@ mod tests {
         let mut returned = ReturnedMembers::default();
         assert!(!returned.update(&lan, start + moment));
         lan.returned.remove("b");
-        let over = start + moment + RETURN;
+        let over = start + moment + GOSSIP_RETURN_TIME;
         assert!(returned.update(&lan, over));
         assert!(!returned.update(&lan, over + moment));
     }

@@ -24,11 +24,15 @@ impl Election {
         let Some(state) = self.ips.get(&ip) else {
             return actions;
         };
+        // Identify the host by its MAC address.
         let node = members.with_mac(host.mac);
         let source = match node.and_then(|node| Some((node, members.get(node)?))) {
             None => ClaimSource::ForeignHost,
             Some((node, peer)) if peer.alive => {
-                match self.unclaimed.seen(ip, members.has_claimed(ip, node), now) {
+                match self
+                    .unclaimed
+                    .record_frame(ip, members.has_claimed(ip, node), now)
+                {
                     true => ClaimSource::ForeignHost,
                     false => ClaimSource::Member(node.clone()),
                 }
@@ -66,7 +70,7 @@ impl Election {
             self.change(ip, now, &mut Vec::new(), |state, ctx| {
                 gave_way = state
                     .candidate_mut()
-                    .is_some_and(|candidate| candidate.give_way(ctx));
+                    .is_some_and(|candidate| candidate.yield_new_ip(ctx));
             });
         }
         gave_way

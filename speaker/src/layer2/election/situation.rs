@@ -6,24 +6,24 @@ use std::sync::Arc;
 
 use ferrolb_core::key::NodeName;
 
-use super::context::{Others, OwnerState, Rival, Situation};
+use super::context::{OwnerState, PeerContact, Rival, Situation};
 use super::eligible::{Eligible, EligibleSets};
 use super::inputs::LanOfIp;
 use super::ip_state::IpState;
-use super::members::{Claims, beats};
+use super::members::{Claim, Claims, outranks};
 use super::orphans::Loads;
 use super::{
     Candidates, Election, ElectionInput, FLAP_LIMIT, MemberState, Preference, Reachability,
 };
 
 /// The stored data of one IP. We look it up once, because a node change visits thousands of IPs.
-struct Known<'a> {
+struct IpLookup<'a> {
     ip: IpAddr,
     candidates: Option<&'a Arc<Candidates>>,
     state: Option<&'a IpState>,
 }
 
-impl<'a> Known<'a> {
+impl<'a> IpLookup<'a> {
     fn of(ip: IpAddr, ips: &'a BTreeMap<IpAddr, Box<IpState>>, input: &ElectionInput<'a>) -> Self {
         Self {
             ip,
@@ -39,8 +39,8 @@ impl<'a> Known<'a> {
         me: &str,
         input: &ElectionInput<'_>,
     ) -> Arc<Eligible> {
-        let of = |desired| sets.of(self.ip, desired, me, input);
-        self.candidates.map(of).unwrap_or_default()
+        let eligible = |candidates| sets.of(self.ip, candidates, me, input);
+        self.candidates.map(eligible).unwrap_or_default()
     }
 }
 
@@ -60,45 +60,48 @@ struct Owner<'a> {
 impl Election {
     /// The nodes that may take an IP now.
     pub(super) fn eligible(&mut self, ip: IpAddr, input: &ElectionInput<'_>) -> Arc<Eligible> {
-        let known = Known::of(ip, &self.ips, input);
-        known.eligible(&mut self.eligible, &self.me, input)
+        let lookup = IpLookup::of(ip, &self.ips, input);
+        lookup.eligible(&mut self.eligible, &self.me, input)
     }
 
     /// Adds the IP to the orphans or removes it. Returns whether the IP needs a step.
-    pub(super) fn sort(&mut self, ip: IpAddr, input: &ElectionInput<'_>) -> bool {
-        let known = Known::of(ip, &self.ips, input);
-        let eligible = known.eligible(&mut self.eligible, &self.me, input);
-        let owner = self.owner(&known, &eligible, input);
+    pub(super) fn classify(&mut self, ip: IpAddr, input: &ElectionInput<'_>) -> bool {
+        let lookup = IpLookup::of(ip, &self.ips, input);
+        let eligible = lookup.eligible(&mut self.eligible, &self.me, input);
+        let owner = self.owner(&lookup, &eligible, input);
         if owner.is_eligible || eligible.is_empty() {
             self.orphans.remove(ip);
         } else {
             self.orphans.insert(ip, &eligible);
         }
-        let keeps_it = || input.links.contains_key(&ip) && others(ip, input) == Others::Alive;
-        let stays = owner.is_eligible && (!owner.is_me || keeps_it());
-        let state = known.state.filter(|_| stays);
+        // Skip the step only if the owner stays and the state machine has nothing to record.
+        let can_keep =
+            || input.links.contains_key(&ip) && peer_contact(ip, input) == PeerContact::Alive;
+        let stays = owner.is_eligible && (!owner.is_me || can_keep());
+        let state = lookup.state.filter(|_| stays);
         !state.is_some_and(|state| state.is_at_rest(&owner.claims))
     }
 
+    /// Gathers the input for one step of an IP's state machine.
     pub(super) fn situation(&mut self, ip: IpAddr, input: &ElectionInput<'_>) -> Situation {
-        let known = Known::of(ip, &self.ips, input);
-        let eligible = known.eligible(&mut self.eligible, &self.me, input);
-        let owner = self.owner(&known, &eligible, input);
-        let rival = owner.claims.best.map(|(_, node)| node);
-        let last_owner = owner.claims.last.map(|(_, node)| node);
-        let held_by = known
+        let lookup = IpLookup::of(ip, &self.ips, input);
+        let eligible = lookup.eligible(&mut self.eligible, &self.me, input);
+        let owner = self.owner(&lookup, &eligible, input);
+        let rival = owner.claims.live.map(|claim| claim.node);
+        let last_owner = owner.claims.dead.map(|claim| claim.node);
+        let held_by = lookup
             .state
             .and_then(|state| state.candidate()?.held_by.as_ref());
-        let foreign = known.state.and_then(|state| state.foreign_host());
-        let found = foreign.and_then(|host| input.members.with_mac(host.mac));
+        let foreign = lookup.state.and_then(|state| state.foreign_host());
+        let foreign_speaker = foreign.and_then(|host| input.members.with_mac(host.mac));
         let lan = input.lan_of(ip);
         Situation {
-            desired: known.candidates.is_some(),
+            desired: lookup.candidates.is_some(),
             reachable: input.links.contains_key(&ip),
             eligible: !eligible.is_empty(),
             unserved: (!input.draining && input.unserved.contains(&ip))
                 .then_some(input.informed_since),
-            others: others(ip, input),
+            peer_contact: peer_contact(ip, input),
             rival: rival.map(|node| Rival {
                 node: node.clone(),
                 outranks: !owner.is_me,
@@ -111,29 +114,34 @@ impl Election {
             }),
             last_owner: last_owner.cloned(),
             owner_state: owner_state(rival.or(held_by).or(last_owner), lan),
-            held_by_foreign_host: owner.claims.reported,
-            held_by_speaker: found.is_some() && !self.unclaimed.is_foreign(ip),
+            held_by_foreign_host: owner.claims.has_conflict,
+            held_by_speaker: foreign_speaker.is_some() && !self.unclaimed.is_foreign(ip),
             position: self.orphans.position(ip),
-            top_epoch: ferrolb_core::epoch::highest(
-                owner.claims.top_epoch(),
-                known.state.and_then(IpState::epoch).unwrap_or(0),
+            highest_epoch: ferrolb_core::epoch::highest(
+                owner.claims.highest_epoch(),
+                lookup.state.and_then(IpState::epoch).unwrap_or(0),
             ),
         }
     }
 
+    /// Finds the highest claim, and whether its node may keep the IP.
     fn owner<'a>(
         &self,
-        known: &Known<'_>,
+        lookup: &IpLookup<'_>,
         eligible: &Eligible,
         input: &ElectionInput<'a>,
     ) -> Owner<'a> {
-        let ip = known.ip;
+        let ip = lookup.ip;
         let claims = input.members.claims_on(ip);
-        let mine = known.state.and_then(IpState::epoch);
-        let mine = mine.map(|epoch| (epoch, &self.me));
-        let is_me = mine.is_some_and(|mine| claims.best.is_none_or(|best| beats(ip, mine, best)));
-        let rival = claims.best.map(|(_, node)| node);
-        let candidate = rival.filter(|node| is_candidate(node, known, eligible));
+        let mine = lookup.state.and_then(IpState::epoch);
+        let mine = mine.map(|epoch| Claim {
+            epoch,
+            node: &self.me,
+        });
+        let is_me =
+            mine.is_some_and(|mine| claims.live.is_none_or(|rival| outranks(ip, mine, rival)));
+        let rival = claims.live.map(|claim| claim.node);
+        let candidate = rival.filter(|node| is_candidate(node, lookup, eligible));
         let is_protected = candidate.is_some_and(|node| is_flap_protected(node, ip, input));
         let is_eligible = match rival {
             _ if is_me => eligible.contains_key(&self.me),
@@ -170,7 +178,8 @@ fn owner_state(owner: Option<&NodeName>, lan: LanOfIp<'_>) -> OwnerState {
         Some(Reachability::Probing) => return OwnerState::Undecided,
         Some(Reachability::Failed) => {}
     }
-    let any = |of| lan.all().any(|reachability| reachability == of);
+    // The owner is down. The verdict also depends on the other peers that gossip has lost.
+    let any = |wanted| lan.all().any(|reachability| reachability == wanted);
     if any(Reachability::Reachable) {
         OwnerState::Unknown
     } else if any(Reachability::Probing) {
@@ -182,19 +191,19 @@ fn owner_state(owner: Option<&NodeName>, lan: LanOfIp<'_>) -> OwnerState {
 
 /// If we reach none of several peers, we are more likely cut off than the last node alive. With a
 /// single peer we cannot tell.
-fn others(ip: IpAddr, input: &ElectionInput<'_>) -> Others {
+fn peer_contact(ip: IpAddr, input: &ElectionInput<'_>) -> PeerContact {
     let on_lan = || input.lan_of(ip).all();
     let all_failed = || on_lan().all(|reachability| reachability == Reachability::Failed);
     match input.members.live().next() {
-        Some(_) => Others::Alive,
-        None if on_lan().len() > 1 && all_failed() => Others::OutOfReach,
-        None => Others::Absent,
+        Some(_) => PeerContact::Alive,
+        None if on_lan().len() > 1 && all_failed() => PeerContact::OutOfReach,
+        None => PeerContact::Absent,
     }
 }
 
 /// Whether policy lets an owner keep an IP. No eligible node may be of a higher tier.
-fn is_candidate(node: &str, known: &Known<'_>, eligible: &Eligible) -> bool {
-    let preference = known.candidates.and_then(|all| all.get(node));
+fn is_candidate(node: &str, lookup: &IpLookup<'_>, eligible: &Eligible) -> bool {
+    let preference = lookup.candidates.and_then(|all| all.get(node));
     preference.is_some_and(|preference| {
         *preference >= Preference::Last
             || eligible.values().all(|other| other.tier() <= *preference)
@@ -223,6 +232,7 @@ fn forced_takeovers(node: &str, ip: IpAddr, input: &ElectionInput<'_>) -> u32 {
 /// Whether flap damping lets `node` keep an IP although the node is down on the LAN. A node that
 /// reports its own isolation is not protected.
 fn is_flap_protected(node: &str, ip: IpAddr, input: &ElectionInput<'_>) -> bool {
-    let is_well = |member: &MemberState| member.alive && !member.draining && !member.isolated;
-    forced_takeovers(node, ip, input) >= FLAP_LIMIT && input.members.get(node).is_some_and(is_well)
+    let is_healthy = |member: &MemberState| member.alive && !member.draining && !member.isolated;
+    forced_takeovers(node, ip, input) >= FLAP_LIMIT
+        && input.members.get(node).is_some_and(is_healthy)
 }

@@ -14,7 +14,8 @@ const FOREIGN_PAUSE: Duration = Duration::from_secs(15);
 /// This many episodes prove a foreign host too. Otherwise we would never defend an IP against a
 /// host that forges frames only occasionally.
 const MAX_EPISODES: u32 = 4;
-const MEMORY: Duration = Duration::from_secs(600);
+/// Earlier episodes are forgotten after this time without a frame.
+const FORGET_AFTER: Duration = Duration::from_secs(600);
 
 /// The sightings of each such IP.
 #[derive(Debug, Default)]
@@ -25,18 +26,19 @@ struct Episodes {
     /// The first and the latest frame of the current episode.
     since: Instant,
     last: Instant,
-    times: u32,
+    /// The number of episodes so far.
+    count: u32,
 }
 
 impl Unclaimed {
-    /// A frame claims an IP with a live peer's MAC address; `claims` says whether the peer claims
+    /// A frame claims an IP with a live peer's MAC address; `is_claimed` says whether the peer claims
     /// the IP in gossip too. Returns whether the frame counts as foreign.
-    pub(super) fn seen(&mut self, ip: IpAddr, claims: bool, now: Instant) -> bool {
+    pub(super) fn record_frame(&mut self, ip: IpAddr, is_claimed: bool, now: Instant) -> bool {
         let last = self.0.get(&ip).map(|seen| seen.last);
-        if claims || last.is_some_and(|last| now > last + MEMORY) {
+        if is_claimed || last.is_some_and(|last| now > last + FORGET_AFTER) {
             self.forget(ip);
         }
-        if claims {
+        if is_claimed {
             return false;
         }
         let pause = if self.is_foreign(ip) {
@@ -47,10 +49,10 @@ impl Unclaimed {
         let seen = self.0.entry(ip).or_insert(Episodes {
             since: now,
             last: now,
-            times: 1,
+            count: 1,
         });
         if now > seen.last + pause {
-            (seen.since, seen.times) = (now, seen.times.saturating_add(1));
+            (seen.since, seen.count) = (now, seen.count.saturating_add(1));
         }
         seen.last = now;
         self.is_foreign(ip)
@@ -59,7 +61,7 @@ impl Unclaimed {
     /// Whether the latest frame for the IP counted as foreign.
     pub(super) fn is_foreign(&self, ip: IpAddr) -> bool {
         let seen = self.0.get(&ip);
-        seen.is_some_and(|seen| seen.last >= seen.since + GOSSIP_LAG || seen.times >= MAX_EPISODES)
+        seen.is_some_and(|seen| seen.last >= seen.since + GOSSIP_LAG || seen.count >= MAX_EPISODES)
     }
 
     /// The IP is no longer of interest.
@@ -73,13 +75,14 @@ mod tests {
     use std::net::{IpAddr, Ipv4Addr};
     use std::time::{Duration, Instant};
 
-    use super::{FOREIGN_PAUSE, GOSSIP_LAG, MAX_EPISODES, MEMORY, Unclaimed};
+    use super::{FOREIGN_PAUSE, FORGET_AFTER, GOSSIP_LAG, MAX_EPISODES, Unclaimed};
 
     #[test]
     fn only_persistent_frames_without_claim_are_foreign() {
         let (ip, start) = (IpAddr::V4(Ipv4Addr::LOCALHOST), Instant::now());
         let mut unclaimed = Unclaimed::default();
-        let mut seen = |claims, after: Duration| unclaimed.seen(ip, claims, start + after);
+        let mut seen =
+            |is_claimed, after: Duration| unclaimed.record_frame(ip, is_claimed, start + after);
         assert!(!seen(false, Duration::ZERO));
         assert!(seen(false, GOSSIP_LAG));
         assert!(!seen(true, GOSSIP_LAG));
@@ -100,7 +103,7 @@ mod tests {
         let (ip, start) = (IpAddr::V4(Ipv4Addr::LOCALHOST), Instant::now());
         let mut unclaimed = Unclaimed::default();
         for after in [Duration::ZERO, FOREIGN_PAUSE / 2, FOREIGN_PAUSE] {
-            assert!(!unclaimed.seen(ip, false, start + after));
+            assert!(!unclaimed.record_frame(ip, false, start + after));
         }
     }
 
@@ -109,12 +112,12 @@ mod tests {
         let (ip, start) = (IpAddr::V4(Ipv4Addr::LOCALHOST), Instant::now());
         for (gap, is_found) in [
             (GOSSIP_LAG + Duration::from_millis(100), true),
-            (MEMORY, true),
-            (MEMORY + GOSSIP_LAG, false),
+            (FORGET_AFTER, true),
+            (FORGET_AFTER + GOSSIP_LAG, false),
         ] {
             let mut unclaimed = Unclaimed::default();
-            let seen =
-                (0..MAX_EPISODES * 2).map(|time| unclaimed.seen(ip, false, start + gap * time));
+            let seen = (0..MAX_EPISODES * 2)
+                .map(|time| unclaimed.record_frame(ip, false, start + gap * time));
             let first = seen.collect::<Vec<_>>().iter().position(|seen| *seen);
             assert_eq!(
                 first,

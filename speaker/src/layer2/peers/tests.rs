@@ -57,7 +57,7 @@ fn a_member_that_gossip_has_forgotten_leaves_nothing_behind() {
     let changes = peers.update(Arc::default());
     assert!(changes.nodes && changes.links && changes.ips.len() == 2);
     assert_eq!(peers.members().held("b"), 0);
-    assert!(peers.members().claims_on(IP).last.is_none());
+    assert!(peers.members().claims_on(IP).dead.is_none());
     assert!(peers.get("b").is_none() && peers.members().iter().next().is_none());
 }
 
@@ -71,7 +71,7 @@ fn a_members_death_changes_who_can_take_ips_but_none_of_its_claims() {
     };
     let changes = peers.update(view(&Arc::new(dead)));
     assert!(changes.nodes && changes.links && changes.ips.is_empty());
-    assert!(peers.members().claims_on(IP).last.is_some());
+    assert!(peers.members().claims_on(IP).dead.is_some());
 }
 
 #[test]

@@ -79,6 +79,7 @@ impl Candidate {
         history: &History,
         ctx: &mut Context<'_>,
     ) -> Option<Cause> {
+        // Without a position, the IP has an eligible owner or we are no successor.
         let Some(position) = situation.position else {
             if !situation.desired || situation.rival.is_some() {
                 *self = Self::default();
@@ -86,13 +87,14 @@ impl Candidate {
             (self.phase, self.orphan_since) = (Phase::Idle, None);
             return None;
         };
-        let defers = situation.held_by_foreign_host && position > 0;
-        if situation.held_by_speaker || defers {
+        let leaves_conflict_to_first = situation.held_by_foreign_host && position > 0;
+        if situation.held_by_speaker || leaves_conflict_to_first {
             // The host is a speaker, or the first successor watches the host.
             self.foreign = None;
         }
         let is_fresh = history.is_fresh();
         let turn = self.turn(situation, position, is_fresh, ctx);
+        // Our view may be stale, so we take nothing from this owner before we have listed again.
         if let Some(claimed_at) = history.unexplained_claim(situation) {
             self.phase = await_list(claimed_at, turn, ctx);
             return None;
@@ -103,8 +105,9 @@ impl Candidate {
         {
             return (ctx.now >= until).then_some(cause);
         }
+        // Wait for our turn, and for the retry delay after another host's reply.
         let timing = ctx.timing;
-        let retry = match (defers, self.foreign) {
+        let retry = match (leaves_conflict_to_first, self.foreign) {
             (true, _) => Some(ctx.now + timing.conflict_retry_delay),
             (false, Some(_)) => self.replied_at.map(|at| at + timing.conflict_retry_delay),
             (false, None) => self.replied_at.map(|at| at + timing.retry_delay),
@@ -133,13 +136,14 @@ impl Candidate {
         }
         let since = *self.orphan_since.get_or_insert(ctx.now);
         let rival = situation.rival.as_ref();
-        let hold_down = match rival.is_some_and(|rival| rival.isolated && !rival.failed) {
+        let isolation_delay = match rival.is_some_and(|rival| rival.isolated && !rival.failed) {
             true => ctx.timing.isolation,
             false => Duration::ZERO,
         };
-        let rank = u32::try_from(position).unwrap_or(u32::MAX);
-        let queue = ctx.timing.probe_gap * if is_fresh { PROBE_QUEUE } else { 0 };
-        since + hold_down + (ctx.timing.rank_backoff + queue).saturating_mul(rank)
+        // Each earlier successor gets time to claim, and for a new IP also time to probe.
+        let earlier = u32::try_from(position).unwrap_or(u32::MAX);
+        let probe_queue = ctx.timing.probe_gap * if is_fresh { PROBE_QUEUE } else { 0 };
+        since + isolation_delay + (ctx.timing.rank_backoff + probe_queue).saturating_mul(earlier)
     }
 
     /// Called when this node's turn has come. Returns a cause if no other host can have the IP;
@@ -193,7 +197,7 @@ impl Candidate {
 
     /// Leaves a new IP to a peer that probes it too. Returns false unless we were probing a new IP.
     /// We probe again unless the peer takes the IP or reports a foreign host.
-    pub(in super::super) fn give_way(&mut self, ctx: &Context<'_>) -> bool {
+    pub(in super::super) fn yield_new_ip(&mut self, ctx: &Context<'_>) -> bool {
         let is_new = matches!(self.phase, Phase::Probing { cause, .. } if cause == Cause::Fresh);
         if is_new {
             self.back_off(None, ctx);

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use super::super::Action;
 use super::super::context::Context;
-use super::super::inputs::RETURN;
+use super::super::inputs::GOSSIP_RETURN_TIME;
 
 /// A dispute that began this long ago is over; another frame starts a new dispute.
 const DISPUTE_TIME: Duration = Duration::from_secs(1);
@@ -49,6 +49,7 @@ impl Dispute {
             probe(ctx.now, ctx);
             return false;
         };
+        // A frame that follows so soon may predate our probe too.
         if ctx.now < begun + ctx.timing.probe_time / 4 {
             return false;
         }
@@ -56,9 +57,9 @@ impl Dispute {
             self.defend(ctx);
             return false;
         }
-        let waits = may_return && ctx.now < begun + RETURN;
+        let waits = may_return && ctx.now < begun + GOSSIP_RETURN_TIME;
         if waits {
-            probe(begun + RETURN, ctx);
+            probe(begun + GOSSIP_RETURN_TIME, ctx);
         }
         !waits
     }

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use super::super::context::{Context, Others, Rival, Situation};
+use super::super::context::{Context, PeerContact, Rival, Situation};
 use super::super::{Claims, Epoch, Timing, YIELDING};
 use ferrolb_core::key::NodeName;
 
@@ -46,8 +46,9 @@ impl History {
         }
     }
 
+    /// Remembers the epoch, the owner and the rival that a step has seen.
     pub(super) fn record(&mut self, situation: &Situation, now: Instant) {
-        self.highest = ferrolb_core::epoch::highest(self.highest, situation.top_epoch);
+        self.highest = ferrolb_core::epoch::highest(self.highest, situation.highest_epoch);
         let rival = situation.rival.as_ref().map(|rival| &rival.node);
         if let Some(owner) = rival.or(situation.last_owner.as_ref()) {
             self.previous = Some(owner.clone());
@@ -65,12 +66,12 @@ impl History {
     }
 
     /// Whether these claims would change nothing in [`record`](Self::record) or, for an owned IP,
-    /// in [`weigh`](Self::weigh).
-    pub(super) fn knows(&self, claims: &Claims<'_>, is_owned: bool) -> bool {
-        let rival = claims.best.map(|(_, node)| node);
-        let owner = rival.or(claims.last.map(|(_, node)| node));
-        let top = ferrolb_core::epoch::highest(self.highest, claims.top_epoch());
-        top == self.highest
+    /// in [`update_epoch`](Self::update_epoch).
+    pub(super) fn is_unchanged_by(&self, claims: &Claims<'_>, is_owned: bool) -> bool {
+        let rival = claims.live.map(|claim| claim.node);
+        let owner = rival.or(claims.dead.map(|claim| claim.node));
+        let highest = ferrolb_core::epoch::highest(self.highest, claims.highest_epoch());
+        highest == self.highest
             && owner.is_none_or(|owner| self.previous.as_ref() == Some(owner))
             && self.rival_since.as_ref().map(|(node, _)| node) == rival
             && (rival.is_none() || self.was_rival_candidate)
@@ -91,9 +92,12 @@ impl History {
             .filter(|at| !is_explained && rival.listed_at < Some(*at))
     }
 
-    /// Forgets that the IP was taken by force, if that was at least `memory` ago.
-    pub(super) fn forget_forced(&mut self, memory: Duration, now: Instant) {
-        self.forced = self.forced.take().filter(|forced| now < forced.at + memory);
+    /// Forgets that the IP was taken by force, if that was at least `suppress_time` ago.
+    pub(super) fn forget_forced(&mut self, suppress_time: Duration, now: Instant) {
+        self.forced = self
+            .forced
+            .take()
+            .filter(|forced| now < forced.at + suppress_time);
     }
 
     /// The time of the last forced takeover, and the count in quick succession.
@@ -124,10 +128,10 @@ impl History {
         now: Instant,
     ) -> Option<Forced> {
         let rival = rival.filter(|rival| rival.failed)?;
-        let quick = self
+        let is_flap = self
             .claimed_at()
             .is_some_and(|since| now < since + flap_window);
-        let before = if quick { rival.forced_takeovers } else { 0 };
+        let before = if is_flap { rival.forced_takeovers } else { 0 };
         Some(Forced {
             from: rival.node.clone(),
             at: now,
@@ -158,31 +162,33 @@ impl History {
     /// The new epoch of our claim. While we are cut off, the peers may have an owner whose
     /// connections must survive our return. So a claim that the peers cannot know yields, until we
     /// have been back for a while.
-    pub(super) fn weigh(
+    pub(super) fn update_epoch(
         &mut self,
         epoch: Epoch,
         situation: &Situation,
         ctx: &Context<'_>,
     ) -> Epoch {
         let is_known = epoch != YIELDING && self.is_known(ctx.now);
-        if situation.others == Others::Alive {
+        if situation.peer_contact == PeerContact::Alive {
             self.known_since.get_or_insert(ctx.now);
         } else if !is_known {
             self.known_since = None;
         }
-        if situation.others == Others::OutOfReach && !is_known {
+        // We are cut off with a claim that no peer knows.
+        if situation.peer_contact == PeerContact::OutOfReach && !is_known {
             return YIELDING;
         }
-        let firm_at = self.firm_at(epoch, &ctx.timing);
-        if firm_at.is_none_or(|at| ctx.now < at) {
+        let becomes_firm_at = self.becomes_firm_at(epoch, &ctx.timing);
+        if becomes_firm_at.is_none_or(|at| ctx.now < at) {
             return epoch;
         }
+        // We have been back for long enough: the yielding claim becomes firm.
         self.highest = ferrolb_core::epoch::next(self.highest);
         self.highest
     }
 
     /// When a yielding claim becomes a firm one.
-    pub(super) fn firm_at(&self, epoch: Epoch, timing: &Timing) -> Option<Instant> {
+    pub(super) fn becomes_firm_at(&self, epoch: Epoch, timing: &Timing) -> Option<Instant> {
         let since = self.known_since.filter(|_| epoch == YIELDING);
         since.map(|since| since + timing.stabilization_window)
     }

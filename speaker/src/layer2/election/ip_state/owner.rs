@@ -64,7 +64,7 @@ impl Owner {
 
     pub(super) fn timeout(&self, history: &History, timing: &Timing) -> Option<Instant> {
         let phase = match self.phase {
-            Phase::Answering => history.firm_at(self.epoch, timing),
+            Phase::Answering => history.becomes_firm_at(self.epoch, timing),
             Phase::Verifying { until } => Some(until),
         };
         phase.into_iter().chain(self.unserved.until()).min()
@@ -79,11 +79,12 @@ impl Owner {
         if let Some(rival) = rival.filter(|rival| rival.outranks) {
             return Some(Withdrawal::Yield(Some(rival.node.clone())));
         }
-        let is_able = situation.desired && situation.reachable;
-        if !is_able || !self.unserved.keeps(situation, ctx.now) {
+        let can_announce = situation.desired && situation.reachable;
+        if !can_announce || !self.unserved.keeps_answering(situation, ctx.now) {
             return Some(Withdrawal::Yield(None));
         }
         let was_contested = std::mem::replace(&mut self.is_contested, rival.is_some());
+        // Announce when a rival's claim comes or goes, and when a verification has found no other owner.
         let announces = match self.phase {
             Phase::Answering => was_contested != self.is_contested,
             Phase::Verifying { until } => ctx.now >= until,
