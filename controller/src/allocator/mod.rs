@@ -4,8 +4,8 @@
 //!
 //! The module `decide` chooses what a Service needs.
 
+mod assignments;
 mod former;
-mod holdings;
 mod index;
 mod intervals;
 mod named;
@@ -28,8 +28,8 @@ use ferrolb_core::key::ObjectKey;
 use ferrolb_core::range::Family;
 
 use crate::service::Claimant;
+use assignments::Holdings;
 use former::Former;
-use holdings::Holdings;
 use index::Index;
 use pool::PoolState;
 use reserved::{Availability, Reserved};

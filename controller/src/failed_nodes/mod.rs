@@ -4,7 +4,7 @@
 //! Every replica does this, with or without the Lease: the active replica may be on the failed node.
 
 pub mod anti_affinity;
+pub mod kubelet_probe;
 pub mod marks;
 pub mod rollouts;
 pub mod verdicts;
-pub mod witness;

@@ -11,7 +11,7 @@ use ferrolb_api::views::{SilentNode, Verdict};
 use ferrolb_core::change::Change;
 use ferrolb_core::key::NodeName;
 
-use super::witness::KubeletReply;
+use super::kubelet_probe::KubeletReply;
 
 /// The number of speakers that must report a node, if the cluster has that many other nodes.
 const WITNESSES: usize = 2;

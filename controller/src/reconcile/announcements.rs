@@ -16,7 +16,7 @@ use ferrolb_core::key::ObjectKey;
 
 use super::action::BackgroundWrite;
 use super::bgp::{BgpReports, BgpState};
-use super::grace::GracePeriods;
+use super::debounce::GracePeriods;
 use super::nodes::Nodes;
 use super::orphans::Orphans;
 use crate::allocator::{Allocator, Role};

@@ -12,9 +12,9 @@ use ferrolb_core::key::ObjectKey;
 
 use super::action::{Action, Notice};
 use super::condition_events::{self, REMINDER, warnings};
+use super::debounce::GracePeriods;
 use super::disputes::{Disputes, known_provider};
 use super::entry::Entry;
-use super::grace::GracePeriods;
 use crate::decide::{is_ours, list};
 use crate::service::ServiceView;
 

@@ -9,8 +9,8 @@ use ferrolb_core::range::Family;
 
 use super::batch::Batch;
 use super::chain::Chain;
-use super::copier::{Copier, chain_of_node, tee};
 use super::detour::Clients;
+use super::dup_method::{Copier, chain_of_node, tee};
 use super::elements::{self, Entry};
 use super::family::{Layout, octets};
 use super::ping;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use ferrolb_core::range::Family;
 use netlink_packet_netfilter::nftables::{DataAttribute, SetElementAttribute, VerdictAttribute};
 
-use super::copier::{Copier, node_of_chain};
+use super::dup_method::{Copier, node_of_chain};
 use super::expressions::{concatenation, goto};
 use super::family::{from_octets, octets};
 use super::sets::{ADDRESSES, ANNOUNCED, OWNERS, RING, SPREAD, chain_of, map_of};

@@ -11,7 +11,7 @@ use netlink_packet_netfilter::nftables::InetHookNumber::PreRouting;
 use netlink_packet_netfilter::nftables::{MetaKey, Operator};
 
 use super::chain::Chain;
-use super::copier::Copier;
+use super::dup_method::Copier;
 use super::expressions::{Conntrack, Rule};
 use super::family::Layout;
 use super::field::{Field, ICMP_TYPE, PROTOCOL, SOURCE_PORT, destination, source, ttl};

@@ -3,7 +3,7 @@
 use ferrolb_core::range::Family;
 use netlink_packet_netfilter::nftables::{MetaKey, SetAttribute, SetDescription, SetFlags};
 
-use super::copier::Copier;
+use super::dup_method::Copier;
 use super::expressions::BUCKETS;
 use super::family::Layout;
 

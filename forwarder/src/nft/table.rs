@@ -2,7 +2,7 @@
 
 use ferrolb_core::forwarding::{Action, Feature};
 
-use super::copier::Copier;
+use super::dup_method::Copier;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Table {

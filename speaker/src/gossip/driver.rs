@@ -12,9 +12,9 @@ use tokio_util::sync::CancellationToken;
 use tracing::error;
 
 use super::cluster::{Cluster, DELETED_FOR};
+use super::heartbeats::Pulses;
 use super::interval::Interval;
 use super::link::Link;
-use super::pulses::Pulses;
 use super::roster::Roster;
 use super::signals::Signals;
 use super::view::View;

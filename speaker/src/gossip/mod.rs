@@ -6,7 +6,7 @@
 //!   ones are accepted (pure);
 //! - `admission`, `inbox` and `interval` limit what chitchat learns and how often it speaks
 //!   (pure);
-//! - `held_keys` decides which key seals (pure), `sync_keys` follows the Secret;
+//! - `key_store` decides which key seals (pure), `sync_keys` follows the Secret;
 //! - `udp` makes the socket and `link` sends and receives on it;
 //! - `transport` and `cluster` adapt chitchat, and are the only files that name it;
 //! - `roster` turns what chitchat holds into a [`View`] (pure);
@@ -23,12 +23,12 @@ mod driver;
 mod echo;
 mod fragments;
 mod handle;
-mod held_keys;
+mod heartbeats;
 mod inbox;
 mod interval;
+mod key_store;
 mod link;
 mod message;
-mod pulses;
 mod roster;
 mod rounds;
 mod seal;
@@ -44,10 +44,10 @@ mod tests;
 
 pub use counters::{DropReason, GossipCounters};
 pub use handle::{Gossip, GossipError, GossipOptions, Publisher};
-pub use held_keys::{HeldKeys, SecretKeys};
+pub use heartbeats::Pulses;
 pub use interval::Interval;
+pub use key_store::{HeldKeys, SecretKeys};
 pub use link::Filter;
-pub use pulses::Pulses;
 pub use roster::{Incarnation, LEAST_SILENCE, Observation, PACE, Roster, Version};
 pub use rounds::{Partners, Rounds};
 pub use seal::{Key, KeyBytes, KeyError, Keyring, OVERHEAD as SEAL_OVERHEAD, OpenError};

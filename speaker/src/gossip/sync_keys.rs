@@ -9,7 +9,7 @@ use tokio::time::sleep;
 use tracing::info;
 
 use super::handle::Publisher;
-use super::held_keys::{HeldKeys, SEALING_KEYS, SecretKeys};
+use super::key_store::{HeldKeys, SEALING_KEYS, SecretKeys};
 use super::seal::Keyring;
 
 /// How often the speaker checks which keys its peers hold.

@@ -15,7 +15,7 @@ use tokio::net::TcpStream;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use crate::failed_nodes::witness::{KubeletReply, Reply};
+use crate::failed_nodes::kubelet_probe::{KubeletReply, Reply};
 use crate::k8s::nodes::Nodes;
 
 const KUBELET_PORT: u16 = 10250;

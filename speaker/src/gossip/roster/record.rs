@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use super::observation::{Incarnation, Observation, Version};
 use super::state::{Heartbeats, Keys, Path, State};
 use crate::gossip::echo::Hearing;
-use crate::gossip::held_keys::holds;
+use crate::gossip::key_store::holds;
 use crate::gossip::seal::Key;
 use crate::gossip::view::Member;
 

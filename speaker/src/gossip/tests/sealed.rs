@@ -3,7 +3,7 @@
 use tokio::sync::watch;
 
 use super::*;
-use crate::gossip::held_keys::SEALING_KEYS;
+use crate::gossip::key_store::SEALING_KEYS;
 use crate::gossip::seal::Key;
 use crate::gossip::{HeldKeys, SecretKeys, sync_keys};
 

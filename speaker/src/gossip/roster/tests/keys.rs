@@ -1,7 +1,7 @@
 //! Tests of a member that does not hear this speaker, and the gossip keys that both hold.
 
 use super::*;
-use crate::gossip::held_keys::SEALING_KEYS;
+use crate::gossip::key_store::SEALING_KEYS;
 use crate::gossip::seal::Key;
 
 /// Whether a member is alive, and whether it is deaf.
