@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::checkpoint::storage::Storage;
 use crate::error::Error;
-use crate::gossip::{HeldKeys, Keyring, Publisher, SecretKeys, View, sync_keys, watch_other_keys};
+use crate::gossip::{KeyStore, Keyring, Publisher, SecretKeys, View, sync_keys, watch_other_keys};
 use crate::layer2::io::responder::Wire;
 
 /// How long the API server is waited for before what was kept is used, unless a request fails: then
@@ -25,7 +25,7 @@ pub(crate) struct StartKeys {
     pub(crate) keyring: Keyring,
     /// Until when the API server is waited for.
     pub(crate) patient_until: Instant,
-    held: HeldKeys,
+    store: KeyStore,
     secret: watch::Receiver<SecretKeys>,
     storage: Option<Storage>,
 }
@@ -54,17 +54,17 @@ impl StartKeys {
             _ = secret.wait_for(|found| !found.is_empty()) => false,
             () = away => true,
         };
-        let (mut held, now) = (HeldKeys::default(), Instant::now());
+        let (mut store, now) = (KeyStore::default(), Instant::now());
         if is_late {
             tracing::warn!("no answer from the API server; using the saved gossip keys");
-            held.read(&saved, now);
+            store.read(&saved, now);
         }
-        held.read(&secret.borrow(), now);
-        let keyring = held.keyring(node, &View::default(), now);
+        store.read(&secret.borrow(), now);
+        let keyring = store.keyring(node, &View::default(), now);
         Ok(Self {
             keyring: keyring.ok_or(Error::NoKey)?,
             patient_until: if is_late { now } else { patient_until },
-            held,
+            store,
             secret,
             storage,
         })
@@ -79,13 +79,13 @@ impl StartKeys {
         cancel: CancellationToken,
     ) -> Result<(), Infallible> {
         let storage = self.storage;
-        let changed = move |held: &HeldKeys, keyring: Keyring| {
+        let changed = move |store: &KeyStore, keyring: Keyring| {
             wire.set_keyring(node.clone(), keyring);
             if let Some(storage) = &storage {
-                storage.keep_gossip_keys(&held.bytes());
+                storage.keep_gossip_keys(&store.bytes());
             }
         };
-        let task = sync_keys(gossip, self.held, self.secret, changed);
+        let task = sync_keys(gossip, self.store, self.secret, changed);
         cancel.run_until_cancelled(task).await;
         Ok(())
     }

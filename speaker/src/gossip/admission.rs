@@ -30,7 +30,7 @@ pub(super) struct Admission {
     /// The incarnations in chitchat, with their key counts.
     known: BTreeMap<Incarnation, usize>,
     /// The memory usage of each peer.
-    held: BTreeMap<Incarnation, Usage>,
+    usage: BTreeMap<Incarnation, Usage>,
 }
 
 /// The keys of one incarnation, including tombstones. A key counts with its longest value since the
@@ -39,8 +39,8 @@ pub(super) struct Admission {
 struct Usage {
     keys: BTreeMap<String, usize>,
     bytes: usize,
-    /// The entry has survived one update, so chitchat knows the incarnation by now.
-    is_settled: bool,
+    /// A new entry survives one update, because chitchat may not have stored the incarnation yet.
+    has_seen_update: bool,
 }
 
 impl Admission {
@@ -49,31 +49,31 @@ impl Admission {
         Self {
             own,
             known,
-            held: BTreeMap::new(),
+            usage: BTreeMap::new(),
         }
     }
 
     /// Records chitchat's current incarnations.
     pub(super) fn update(&mut self, known: BTreeMap<Incarnation, usize>) {
-        self.held.retain(|id, held| {
-            let was_settled = std::mem::replace(&mut held.is_settled, true);
-            known.contains_key(id) || !was_settled
+        self.usage.retain(|id, usage| {
+            let had_seen_update = std::mem::replace(&mut usage.has_seen_update, true);
+            known.contains_key(id) || !had_seen_update
         });
         self.known = known;
     }
 
-    /// Recounts the usage from the current keys. If this runs once per tombstone grace period,
-    /// chitchat holds at most twice the budget.
-    pub(super) fn count<'a>(
+    /// Recounts the usage from the current keys. If this runs once per tombstone lifetime,
+    /// chitchat stores at most twice the budget.
+    pub(super) fn recount<'a>(
         &mut self,
         incarnations: impl IntoIterator<Item = (&'a Incarnation, &'a Keys)>,
     ) {
         for (id, keys) in incarnations {
-            if let Some(held) = self.held.get_mut(id) {
+            if let Some(usage) = self.usage.get_mut(id) {
                 let keys = keys.iter();
                 let costs = keys.map(|(key, value)| (key.clone(), cost(key, value)));
-                held.keys = costs.collect();
-                held.bytes = held.keys.values().sum();
+                usage.keys = costs.collect();
+                usage.bytes = usage.keys.values().sum();
             }
         }
     }
@@ -119,13 +119,17 @@ impl Admission {
     /// Charges a delta to the budgets, if the delta fits.
     fn charge(&mut self, delta: &NodeDelta) -> bool {
         let keys = self.known.get(&delta.id).copied().unwrap_or_default();
-        let all: usize = self.held.values().map(|held| held.bytes).sum();
-        let held = self.held.entry(delta.id.clone()).or_default();
-        let growth: usize = delta.changes.iter().map(|change| held.growth(change)).sum();
+        let all: usize = self.usage.values().map(|usage| usage.bytes).sum();
+        let usage = self.usage.entry(delta.id.clone()).or_default();
+        let growth: usize = delta
+            .changes
+            .iter()
+            .map(|change| usage.growth(change))
+            .sum();
         let fits =
-            keys <= KEYS_MAX && held.bytes + growth <= INCARNATION_MAX && all + growth <= ALL_MAX;
+            keys <= KEYS_MAX && usage.bytes + growth <= INCARNATION_MAX && all + growth <= ALL_MAX;
         if fits {
-            delta.changes.iter().for_each(|change| held.add(change));
+            delta.changes.iter().for_each(|change| usage.add(change));
         }
         fits
     }
@@ -232,7 +236,7 @@ mod tests {
     }
 
     /// How many of so many keys of a speaker get in, each with a value of `length` bytes.
-    fn held(admission: &mut Admission, speaker: u32, keys: u64, length: usize) -> usize {
+    fn admitted_keys(admission: &mut Admission, speaker: u32, keys: u64, length: usize) -> usize {
         let delta = |version: u64| NodeDelta {
             id: id(speaker),
             last_gc_version: 0,
@@ -245,49 +249,52 @@ mod tests {
             }],
             max_version: None,
         };
-        let mut is_held = |version: u64| {
+        let mut is_admitted = |version: u64| {
             let deltas = vec![delta(version)];
             !admission.restrict(&mut Message::Ack { deltas })
         };
-        (1..=keys).filter(|version| is_held(*version)).count()
+        (1..=keys).filter(|version| is_admitted(*version)).count()
     }
 
     #[test]
     fn ten_thousand_claims_of_a_speaker_have_room_but_not_as_many_long_values() {
         let mut admission = Admission::new(id(0));
         let claim = "12=8000000000000000".len();
-        assert_eq!(held(&mut admission, 1, 10_000, claim), 10_000);
-        let long = held(&mut admission, 2, 1_000, VALUE_MAX);
+        assert_eq!(admitted_keys(&mut admission, 1, 10_000, claim), 10_000);
+        let long = admitted_keys(&mut admission, 2, 1_000, VALUE_MAX);
         assert!((100..INCARNATION_MAX / VALUE_MAX).contains(&long), "{long}");
         // Existing keys can still change.
-        assert_eq!(held(&mut admission, 2, 50, VALUE_MAX), 50);
+        assert_eq!(admitted_keys(&mut admission, 2, 50, VALUE_MAX), 50);
     }
 
     #[test]
     fn all_speakers_together_take_a_bounded_amount_until_some_are_forgotten() {
         let mut admission = Admission::new(id(0));
-        let each = (1..=8).map(|speaker| held(&mut admission, speaker, 200, VALUE_MAX));
+        let each = (1..=8).map(|speaker| admitted_keys(&mut admission, speaker, 200, VALUE_MAX));
         let all: usize = each.sum();
         assert!((400..ALL_MAX / VALUE_MAX).contains(&all), "{all}");
         // chitchat may not have seen them yet.
         admission.update(BTreeMap::new());
-        assert_eq!(held(&mut admission, 9, 1, VALUE_MAX), 0);
+        assert_eq!(admitted_keys(&mut admission, 9, 1, VALUE_MAX), 0);
         admission.update(BTreeMap::new());
-        assert_eq!(held(&mut admission, 9, 1, VALUE_MAX), 1);
+        assert_eq!(admitted_keys(&mut admission, 9, 1, VALUE_MAX), 1);
     }
 
     #[test]
     fn deleted_keys_take_no_room_after_the_next_count() {
         let mut admission = Admission::new(id(0));
-        let keys = held(&mut admission, 1, 200, VALUE_MAX);
+        let keys = admitted_keys(&mut admission, 1, 200, VALUE_MAX);
         let state = |keys: usize| -> Keys {
             let key = |number: usize| format!("claims/2001:db8:78::{number:x}");
             let keys = (1..=keys).map(|number| (key(number), "x".repeat(VALUE_MAX)));
             keys.collect()
         };
-        admission.count([(&id(1), &state(keys))]);
-        assert_eq!(held(&mut admission, 1, 200, VALUE_MAX), 0);
-        admission.count([(&id(1), &state(keys / 2))]);
-        assert_eq!(held(&mut admission, 1, 200, VALUE_MAX), keys - keys / 2);
+        admission.recount([(&id(1), &state(keys))]);
+        assert_eq!(admitted_keys(&mut admission, 1, 200, VALUE_MAX), 0);
+        admission.recount([(&id(1), &state(keys / 2))]);
+        assert_eq!(
+            admitted_keys(&mut admission, 1, 200, VALUE_MAX),
+            keys - keys / 2
+        );
     }
 }

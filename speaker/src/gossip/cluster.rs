@@ -12,7 +12,7 @@ use chitchat::{
 
 use super::admission::KEYS_MAX;
 use super::message::{Change, KEY_MAX, Message, NodeDelta, VALUE_MAX};
-use super::roster::{Incarnation, Observation, PACE, Version};
+use super::roster::{Incarnation, Observation, PACE_BY_SIZE, PACE_KEY, Version};
 use super::seal::CLUSTER;
 use super::transport::SealedTransport;
 
@@ -24,14 +24,15 @@ const LONGEST_GAP: Duration = Duration::from_secs(10);
 const SAMPLES: usize = 100;
 /// How long dead members are remembered. After half of this time, digests omit a dead member, so digests
 /// stay short during a rollout.
-const DEAD_FOR: Duration = Duration::from_secs(600);
-/// The grace period of tombstones. A peer that was cut off for longer gets the full state again.
-pub(super) const DELETED_FOR: Duration = Duration::from_secs(3600);
+const DEAD_MEMBER_LIFETIME: Duration = Duration::from_secs(600);
+/// How long tombstones are kept. A peer that was cut off for longer gets the full state again.
+pub(super) const TOMBSTONE_LIFETIME: Duration = Duration::from_secs(3600);
 /// The last key of each change. Keys arrive in version order, so this key marks a complete state.
 const COMPLETE: &str = "complete";
 /// The first key, with the newest format that a speaker understands. Without it, older speakers
 /// would not wait for [`COMPLETE`].
-const FORMAT: (&str, &str) = ("format", "2");
+const FORMAT_KEY: &str = "format";
+const FORMAT: &str = "2";
 
 /// The result of changing this speaker's keys.
 #[derive(Default)]
@@ -83,9 +84,10 @@ impl Cluster {
         let mut chitchat = chitchat.lock().await;
         let state = chitchat.self_node_state();
         let before = state.max_version();
+        // The first change also publishes the keys that describe this speaker.
         if before == 0 {
-            state.set(FORMAT.0, FORMAT.1);
-            state.set(PACE.0, PACE.1);
+            state.set(FORMAT_KEY, FORMAT);
+            state.set(PACE_KEY, PACE_BY_SIZE);
         }
         let refused = apply(state, changes);
         if state.max_version() == before {
@@ -140,10 +142,10 @@ fn configuration(own: &Incarnation) -> ChitchatConfig {
         failure_detector_config: FailureDetectorConfig {
             sampling_window_size: SAMPLES,
             max_interval: LONGEST_GAP,
-            dead_node_grace_period: DEAD_FOR,
+            dead_node_grace_period: DEAD_MEMBER_LIFETIME,
             ..FailureDetectorConfig::default()
         },
-        marked_for_deletion_grace_period: DELETED_FOR,
+        marked_for_deletion_grace_period: TOMBSTONE_LIFETIME,
         catchup_callback: None,
         // We do not use chitchat's stream of live members. Without this predicate, chitchat would
         // copy all keys into that stream at each change.
@@ -159,7 +161,7 @@ fn incarnation(chitchat_id: &ChitchatId) -> Incarnation {
     }
 }
 
-/// The driver fills in `beats` and `behind`.
+/// The driver fills in `is_regular` and `behind`.
 fn observation(
     chitchat_id: &ChitchatId,
     state: &NodeState,
@@ -169,14 +171,14 @@ fn observation(
     let version = state.monotonic_property();
     let keys = || {
         let keys = state.key_values();
-        let keys = keys.filter(|(key, _)| ![COMPLETE, FORMAT.0].contains(key));
+        let keys = keys.filter(|(key, _)| ![COMPLETE, FORMAT_KEY].contains(key));
         keys.map(|(key, value)| (key.to_owned(), value.to_owned()))
             .collect()
     };
     Observation {
         heartbeat: state.heartbeat().into(),
         version,
-        beats: false,
+        is_regular: false,
         scheduled_for_deletion: false,
         behind: false,
         complete: state.contains_key(COMPLETE),

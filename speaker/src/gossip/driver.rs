@@ -11,8 +11,8 @@ use tokio::time::sleep_until;
 use tokio_util::sync::CancellationToken;
 use tracing::error;
 
-use super::cluster::{Cluster, DELETED_FOR};
-use super::heartbeats::Pulses;
+use super::cluster::{Cluster, TOMBSTONE_LIFETIME};
+use super::heartbeats::HeartbeatHistory;
 use super::interval::Interval;
 use super::link::Link;
 use super::roster::Roster;
@@ -23,7 +23,7 @@ pub(super) struct Driver {
     pub(super) cluster: Arc<Cluster>,
     pub(super) link: Arc<Link>,
     pub(super) signals: Arc<Signals>,
-    pub(super) pulses: Pulses,
+    pub(super) heartbeats: HeartbeatHistory,
     pub(super) roster: Roster,
     pub(super) view: watch::Sender<Arc<View>>,
     pub(super) peers: watch::Receiver<BTreeSet<SocketAddr>>,
@@ -36,7 +36,7 @@ impl Driver {
     pub(super) async fn run(mut self, cancel: CancellationToken) {
         let ended = self.cluster.ended();
         tokio::pin!(ended);
-        let (mut counted, mut round) = (Instant::now(), 0);
+        let (mut recounted_at, mut round) = (Instant::now(), 0);
         let mut partners = self.roster.partners();
         loop {
             let next = self.signals.next_round(&partners);
@@ -44,28 +44,30 @@ impl Driver {
                 () = cancel.cancelled() => return,
                 result = &mut ended => return log_end(result),
                 () = sleep_until(next.into()) => {}
-                () = self.signals.settled.notified() => {}
+                () = self.signals.wake_driver.notified() => {}
                 changed = self.peers.changed() => match changed {
                     Ok(()) => self.contact_silent(round),
                     Err(_) => return,
                 },
             }
+            // Update the view at once for new keys; heartbeats alone may wait for the round.
             let is_due = self.signals.next_round(&partners) <= Instant::now();
-            if self.signals.take_news() || is_due || !partners.can_wait() {
+            if self.signals.take_new_keys() || is_due || !partners.heartbeats_can_wait() {
                 self.refresh().await;
                 partners = self.roster.partners();
             }
             if is_due {
-                self.signals.known(self.roster.known());
-                if counted.elapsed() >= DELETED_FOR {
-                    counted = Instant::now();
-                    self.signals.count(&self.roster);
+                self.signals.set_incarnations(self.roster.key_counts());
+                if recounted_at.elapsed() >= TOMBSTONE_LIFETIME {
+                    recounted_at = Instant::now();
+                    self.signals.recount_usage(&self.roster);
                 }
                 let live;
                 (round, live) = self.signals.begin_round(&partners);
                 live.into_iter().for_each(|member| self.contact(member));
                 self.contact_silent(round);
             }
+            // A greeting means that the peer has refused our last exchange, so repeat it.
             for member in self.signals.take_greeted() {
                 self.contact(member);
             }
@@ -73,7 +75,7 @@ impl Driver {
     }
 
     fn contact_silent(&self, round: usize) {
-        let silent = self.roster.to_contact(&self.peers.borrow(), round);
+        let silent = self.roster.silent_peers(&self.peers.borrow(), round);
         silent.into_iter().for_each(|peer| self.contact(peer));
     }
 
@@ -82,14 +84,16 @@ impl Driver {
         self.cluster.contact(addr);
     }
 
+    /// Feeds chitchat's state and the echoes to the roster, and publishes the view if it has changed.
     async fn refresh(&mut self) {
         let known = |id: &_| self.roster.version(id);
         let mut observations = self.cluster.observations(known).await;
         let now = Instant::now();
-        self.signals.compare(&mut observations);
-        self.pulses.judge(&mut observations, self.interval, now);
+        self.signals.mark_behind(&mut observations);
+        self.heartbeats
+            .update(&mut observations, self.interval, now);
         for (from, heartbeat) in self.signals.take_echoes() {
-            self.roster.echoed(from, heartbeat);
+            self.roster.record_echo(from, heartbeat);
         }
         self.roster.is_at_rest = self.signals.is_at_rest();
         self.roster.seals_with = Some(self.link.seals_with());

@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use super::interval::Interval;
 
-/// An echo is stale if it has not advanced for both this time and this many intervals.
-const UNHEARD: (Duration, u32) = (Duration::from_secs(1), 10);
+/// An echo is stale if it has not advanced for this time, nor for [`STALE_INTERVALS`].
+const STALE_AFTER: Duration = Duration::from_secs(1);
+const STALE_INTERVALS: u32 = 10;
 
 /// Whether one peer hears us. Only a digest with a stale echo counts as evidence, because two members
 /// of a large cluster rarely exchange digests.
@@ -22,9 +23,9 @@ impl Hearing {
     pub(super) fn record(&mut self, heartbeat: u64, interval: Interval, members: usize) {
         self.echo.record(heartbeat);
         // An isolated peer contacts four members per interval; allow two full cycles.
-        let turns = interval.of(members) * u32::try_from(members / 2).unwrap_or(1);
+        let two_cycles = interval.of(members) * u32::try_from(members / 2).unwrap_or(1);
         self.deaf_for = match self.echo.is_stale(interval, members) {
-            true => turns.max(UNHEARD.0),
+            true => two_cycles.max(STALE_AFTER),
             false => Duration::ZERO,
         };
     }
@@ -61,7 +62,7 @@ impl Echo {
 
     /// Whether a newer echo is overdue.
     pub(super) fn is_stale(&self, interval: Interval, members: usize) -> bool {
-        let limit = UNHEARD.0.max(interval.of(members) * UNHEARD.1);
+        let limit = STALE_AFTER.max(interval.of(members) * STALE_INTERVALS);
         self.0.is_some_and(|(_, age)| age >= limit)
     }
 }

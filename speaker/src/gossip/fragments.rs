@@ -49,6 +49,7 @@ pub(super) struct MalformedFragment;
 #[derive(Debug, Default)]
 pub(super) struct Reassembler {
     incomplete: BTreeMap<SocketAddr, Incomplete>,
+    /// Counts the buffered fragments, to order the messages by age.
     begun: u64,
 }
 
@@ -93,6 +94,7 @@ impl Reassembler {
         (index, count): (u8, u8),
         chunk: &[u8],
     ) -> Option<Vec<u8>> {
+        // Evict the oldest message if a new sender finds the buffer full.
         if self.incomplete.len() >= INCOMPLETE_MAX && !self.incomplete.contains_key(&from) {
             let oldest = self
                 .incomplete

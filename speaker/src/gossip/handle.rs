@@ -14,7 +14,7 @@ use tracing::error;
 use super::cluster::Cluster;
 use super::counters::{DropReason, GossipCounters};
 use super::driver::Driver;
-use super::heartbeats::Pulses;
+use super::heartbeats::HeartbeatHistory;
 use super::interval::Interval;
 use super::link::{Filter, Link};
 use super::roster::{Incarnation, Roster};
@@ -128,16 +128,16 @@ impl Gossip {
             reason: format!("{error:#}"),
         })?;
         let cluster = Arc::new(cluster);
-        let (show, view) = watch::channel(Arc::new(View::default()));
+        let (view_sender, view) = watch::channel(Arc::new(View::default()));
         let (peers, peers_changed) = watch::channel(BTreeSet::new());
         let cancel = CancellationToken::new();
         let driver = Driver {
             cluster: Arc::clone(&cluster),
             link: Arc::clone(&transport.link),
             signals: Arc::clone(&transport.signals),
-            pulses: Pulses::default(),
+            heartbeats: HeartbeatHistory::default(),
             roster: Roster::new(own.clone(), options.interval),
-            view: show,
+            view: view_sender,
             peers: peers_changed.clone(),
             interval: options.interval,
         };
@@ -197,7 +197,7 @@ impl Gossip {
         self.publisher.signals.set_at_rest(is_at_rest);
     }
 
-    /// Whether, since the last call, a peer has sealed with a key that this process has never held.
+    /// Whether, since the last call, a peer has sealed with a key that this process has never had.
     /// The evidence is unauthenticated: a forged source address can fake it.
     #[must_use]
     pub fn take_newer_keys(&self) -> bool {

@@ -1,4 +1,4 @@
-//! Tells a member that beats from one whose last heartbeat is only relayed late. Pure.
+//! Tells a member with regular heartbeats from a member whose last heartbeat is only relayed late. Pure.
 //!
 //! A digest also names dead members, and after a partition with a heartbeat that is new to us. So a
 //! member counts as alive only after a second heartbeat that follows soon.
@@ -9,49 +9,52 @@ use std::time::{Duration, Instant};
 use super::interval::{AT_REST, Interval};
 use super::roster::{Incarnation, Observation};
 
-/// Two heartbeats belong together within this many intervals, and within this time in any case.
-const SOON: (u32, Duration) = (5, AT_REST.saturating_mul(2));
+/// A heartbeat is regular if it follows the previous one within this many intervals.
+const REGULAR_INTERVALS: u32 = 5;
+/// A gap below this time is regular at any interval.
+const REGULAR_GAP: Duration = AT_REST.saturating_mul(2);
 
 /// The last heartbeat of each incarnation.
 #[derive(Debug, Default)]
-pub struct Pulses(BTreeMap<Incarnation, Pulse>);
+pub struct HeartbeatHistory(BTreeMap<Incarnation, LastHeartbeat>);
 
 #[derive(Debug)]
-struct Pulse {
+struct LastHeartbeat {
     heartbeat: u64,
     at: Instant,
-    followed_soon: bool,
+    is_regular: bool,
 }
 
-impl Pulses {
-    /// Sets [`Observation::beats`] of each observation.
-    pub fn judge(&mut self, observations: &mut [Observation], interval: Interval, now: Instant) {
+impl HeartbeatHistory {
+    /// Sets [`Observation::is_regular`] of each observation.
+    pub fn update(&mut self, observations: &mut [Observation], interval: Interval, now: Instant) {
+        // Forget the incarnations that chitchat has deleted.
         if self.0.len() > observations.len() {
             self.0
                 .retain(|id, _| observations.iter().any(|seen| seen.id == *id));
         }
-        let soon = SOON.1.max(interval.of(observations.len()) * SOON.0);
+        let longest_gap = REGULAR_GAP.max(interval.of(observations.len()) * REGULAR_INTERVALS);
         for seen in observations {
             let heartbeat = seen.heartbeat;
             let Some(last) = self.0.get_mut(&seen.id) else {
                 self.0.insert(
                     seen.id.clone(),
-                    Pulse {
+                    LastHeartbeat {
                         heartbeat,
                         at: now,
-                        followed_soon: false,
+                        is_regular: false,
                     },
                 );
                 continue;
             };
             if last.heartbeat != heartbeat {
-                *last = Pulse {
+                *last = LastHeartbeat {
                     heartbeat,
                     at: now,
-                    followed_soon: now < last.at + soon,
+                    is_regular: now < last.at + longest_gap,
                 };
             }
-            seen.beats = last.followed_soon;
+            seen.is_regular = last.is_regular;
         }
     }
 }
@@ -62,7 +65,7 @@ mod tests {
 
     #[test]
     fn only_a_second_heartbeat_that_follows_soon_shows_a_live_member() {
-        let (mut pulses, start) = (Pulses::default(), Instant::now());
+        let (mut heartbeats, start) = (HeartbeatHistory::default(), Instant::now());
         let id = Incarnation {
             node: "b".to_owned(),
             generation: 1,
@@ -82,18 +85,18 @@ mod tests {
                 id: id.clone(),
                 heartbeat,
                 version: (0, 1),
-                beats: false,
+                is_regular: false,
                 complete: true,
                 scheduled_for_deletion: false,
                 behind: false,
                 state: None,
             }];
-            pulses.judge(
+            heartbeats.update(
                 &mut seen,
                 Interval::BySize,
                 start + Duration::from_millis(millis),
             );
-            seen[0].beats
+            seen[0].is_regular
         });
         assert_eq!(verdicts, [false, false, true, true, false, false, true]);
     }

@@ -1,7 +1,7 @@
 //! A speaker's gossip keys, and the choice of the sealing key. Pure: time is passed in.
 //!
 //! Each speaker publishes its key ids under `sealing-keys`, and seals with the newest key that all
-//! peers hold. The Secret can therefore change at any time, even if some speakers read it late. A key
+//! peers have. The Secret can therefore change at any time, even if some speakers read it late. A key
 //! that is removed from the Secret stays valid for a few minutes.
 
 use std::time::{Duration, Instant};
@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use super::seal::{Key, KeyBytes, Keyring};
 use super::view::{Member, View};
 
-/// The key in gossip with the ids of the keys that a speaker holds, separated by commas.
+/// The key in gossip with the ids of the keys that a speaker has, separated by commas.
 pub(super) const SEALING_KEYS: &str = "sealing-keys";
 
 /// How long a removed key may still seal. By then, every speaker has read the next key, or has
@@ -17,24 +17,24 @@ pub(super) const SEALING_KEYS: &str = "sealing-keys";
 const SEALS_FOR: Duration = Duration::from_secs(300);
 /// How much longer the key opens datagrams, so that all peers can stop using it.
 const OPENS_FOR: Duration = Duration::from_secs(60);
-/// The most keys that are held.
-const MOST: usize = 8;
+/// The most keys that are stored.
+const KEYS_MAX: usize = 8;
 
 /// The keys in the Secret, the newest first.
 pub type SecretKeys = Vec<KeyBytes>;
 
 /// A speaker's keys, from newest to oldest. Keys that have left the Secret come last.
 #[derive(Default)]
-pub struct HeldKeys(Vec<HeldKey>);
+pub struct KeyStore(Vec<StoredKey>);
 
-struct HeldKey {
+struct StoredKey {
     bytes: KeyBytes,
     key: Key,
     /// When the key was removed from the Secret.
-    gone: Option<Instant>,
+    removed_at: Option<Instant>,
 }
 
-impl HeldKeys {
+impl KeyStore {
     /// Takes the Secret's keys, the newest first. If the Secret has no key, the earlier keys stay in
     /// use.
     pub fn read(&mut self, secret: &[KeyBytes], now: Instant) {
@@ -43,80 +43,89 @@ impl HeldKeys {
         }
         let former = std::mem::take(&mut self.0);
         for bytes in secret {
-            self.add(HeldKey {
+            self.add(StoredKey {
                 bytes: *bytes,
                 key: Key::new(*bytes),
-                gone: None,
+                removed_at: None,
             });
         }
-        for held in former {
-            self.add(HeldKey {
-                gone: held.gone.or(Some(now)),
-                ..held
+        for stored in former {
+            self.add(StoredKey {
+                removed_at: stored.removed_at.or(Some(now)),
+                ..stored
             });
         }
-        self.0.truncate(MOST);
+        self.0.truncate(KEYS_MAX);
     }
 
-    fn add(&mut self, key: HeldKey) {
-        if self.0.iter().all(|held| held.bytes != key.bytes) {
+    fn add(&mut self, key: StoredKey) {
+        if self.0.iter().all(|stored| stored.bytes != key.bytes) {
             self.0.push(key);
         }
     }
 
     /// The current keyring of `node`; `None` without a key.
     pub fn keyring(&mut self, node: &str, view: &View, now: Instant) -> Option<Keyring> {
-        let opens = |held: &HeldKey| held.gone.is_none_or(|at| now < at + SEALS_FOR + OPENS_FOR);
+        let opens = |stored: &StoredKey| {
+            stored
+                .removed_at
+                .is_none_or(|at| now < at + SEALS_FOR + OPENS_FOR)
+        };
         self.0.retain(opens);
         let members = view.members.values().map(|member| &**member);
         let others: Vec<&Member> = members.filter(|member| member.node != node).collect();
         Some(Keyring {
-            send: self.sending(&others, now)?.clone(),
-            accept: self.0.iter().map(|held| held.key.clone()).collect(),
+            send: self.sealing_key(&others, now)?.clone(),
+            accept: self.0.iter().map(|stored| stored.key.clone()).collect(),
         })
     }
 
-    fn sending(&self, others: &[&Member], now: Instant) -> Option<&Key> {
-        let in_secret = self.0.iter().filter(|held| held.gone.is_none());
-        let mut in_secret = in_secret.map(|held| &held.key);
+    /// The newest key that all members have, else the newest that all live members have, else the
+    /// Secret's newest.
+    fn sealing_key(&self, others: &[&Member], now: Instant) -> Option<&Key> {
+        let in_secret = self.0.iter().filter(|stored| stored.removed_at.is_none());
+        let mut in_secret = in_secret.map(|stored| &stored.key);
         if others.is_empty() {
             // Undiscovered peers may not have read the newest key yet.
             return in_secret.next_back();
         }
-        let have = |key: &Key, live: bool| {
+        let all_have = |key: &Key, only_live: bool| {
             // A deaf peer may merely lack our sealing key.
             let mut members = others
                 .iter()
-                .filter(|member| member.alive || member.deaf || !live);
-            members.all(|member| holds(member, key))
+                .filter(|member| member.alive || member.deaf || !only_live);
+            members.all(|member| has_key(member, key))
         };
         let newest = in_secret.clone().next();
         // A member that gossip has lost may still be heard on the LAN.
-        let of_all = in_secret.find(|key| have(key, false));
-        let of_live = || self.counting(now).find(|key| have(key, true));
-        of_all.or_else(of_live).or(newest)
+        let shared_by_all = in_secret.find(|key| all_have(key, false));
+        let shared_by_live = || self.sealing_candidates(now).find(|key| all_have(key, true));
+        shared_by_all.or_else(shared_by_live).or(newest)
     }
 
-    fn counting(&self, now: Instant) -> impl Iterator<Item = &Key> {
-        let counts = move |held: &&HeldKey| held.gone.is_none_or(|at| now < at + SEALS_FOR);
-        self.0.iter().filter(counts).map(|held| &held.key)
+    /// The keys that may still seal, the newest first.
+    fn sealing_candidates(&self, now: Instant) -> impl Iterator<Item = &Key> {
+        let may_seal =
+            move |stored: &&StoredKey| stored.removed_at.is_none_or(|at| now < at + SEALS_FOR);
+        self.0.iter().filter(may_seal).map(|stored| &stored.key)
     }
 
     /// What is published under [`SEALING_KEYS`].
     pub(super) fn ids(&self, now: Instant) -> String {
-        let ids: Vec<String> = self.counting(now).map(Key::id).collect();
+        let ids: Vec<String> = self.sealing_candidates(now).map(Key::id).collect();
         ids.join(",")
     }
 
     /// The keys themselves, to be kept for the next speaker of this node.
     #[must_use]
     pub fn bytes(&self) -> Vec<KeyBytes> {
-        self.0.iter().map(|held| held.bytes).collect()
+        self.0.iter().map(|stored| stored.bytes).collect()
     }
 }
 
-/// A speaker that has just started has not published its keys yet, but has the Secret's keys.
-pub(super) fn holds(member: &Member, key: &Key) -> bool {
+/// Whether a member has a key. A speaker that has just started has not published its key ids yet,
+/// but has the Secret's keys.
+pub(super) fn has_key(member: &Member, key: &Key) -> bool {
     let ids = member.state.get(SEALING_KEYS);
     ids.is_none_or(|ids| ids.split(',').any(|id| id == key.id()))
 }

@@ -76,7 +76,7 @@ struct State {
     /// Senders whose key has never been on the keyring.
     newer_keys: BTreeSet<IpAddr>,
     /// The datagram prefixes of earlier keys.
-    former_heads: BTreeSet<[u8; 5]>,
+    former_prefixes: BTreeSet<[u8; 5]>,
     logged: Option<Instant>,
 }
 
@@ -105,7 +105,7 @@ impl Link {
                 messages: 0,
                 other_keys: BTreeSet::new(),
                 newer_keys: BTreeSet::new(),
-                former_heads: BTreeSet::new(),
+                former_prefixes: BTreeSet::new(),
                 logged: None,
             }),
         })
@@ -123,7 +123,7 @@ impl Link {
     /// Seals and opens with other keys from now on.
     pub(super) fn set_keyring(&self, keyring: Keyring) {
         let former = self.keyring.load_full();
-        self.state().former_heads.extend(former.heads());
+        self.state().former_prefixes.extend(former.heads());
         self.keyring.store(Arc::new(keyring));
     }
 
@@ -205,7 +205,7 @@ impl Link {
         let opened = self.open(datagram);
         Ok(opened.unwrap_or_else(|reason| {
             if reason == DropReason::UnknownKey {
-                self.state().note_other_key(from, datagram);
+                self.state().record_unknown_key(from, datagram);
             }
             self.reject(from, reason);
             Received::Dropped
@@ -263,7 +263,7 @@ impl Link {
         std::mem::take(&mut self.state().other_keys)
     }
 
-    /// Takes the senders whose keys this process has never held.
+    /// Takes the senders whose keys this process has never had.
     pub(super) fn take_newer_keys(&self) -> BTreeSet<IpAddr> {
         std::mem::take(&mut self.state().newer_keys)
     }
@@ -294,12 +294,12 @@ impl Link {
 
 impl State {
     /// Records a sender whose key is not on the keyring.
-    fn note_other_key(&mut self, from: SocketAddr, datagram: &[u8]) {
+    fn record_unknown_key(&mut self, from: SocketAddr, datagram: &[u8]) {
         let from = from.ip();
         if self.other_keys.len() < OTHER_KEYS_MAX {
             self.other_keys.insert(from);
         }
-        let mut former = self.former_heads.iter();
+        let mut former = self.former_prefixes.iter();
         let is_former = former.any(|head| datagram.starts_with(head));
         if !is_former && self.newer_keys.len() < OTHER_KEYS_MAX {
             self.newer_keys.insert(from);

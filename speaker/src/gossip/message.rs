@@ -86,7 +86,7 @@ impl Message {
             .flatten()
             .map(|entry| entry.id.digest_length())
             .sum();
-        let mut parts = in_parts(deltas, used).into_iter();
+        let mut parts = split_into_parts(deltas, used).into_iter();
         let first = digest.and_then(|digest| {
             let deltas = parts.next()?;
             Some(Self::SynAck { digest, deltas })
@@ -98,7 +98,7 @@ impl Message {
 
 impl NodeDelta {
     /// The receiver's version after this delta.
-    fn reached(&self) -> u64 {
+    fn final_version(&self) -> u64 {
         let last = self.changes.last().map(|change| change.version);
         last.or(self.max_version).unwrap_or_default()
     }
@@ -127,7 +127,8 @@ impl NodeDelta {
         changes.into_iter().map(single).collect()
     }
 
-    /// Bytes without the changes.
+    /// Bytes without the changes: the incarnation, a tag with two versions, and a tag with the
+    /// maximum version.
     fn head_length(&self) -> usize {
         self.id.length() + 17 + 9
     }
@@ -139,22 +140,27 @@ impl NodeDelta {
 }
 
 /// Distributes deltas over parts. The digest takes `used` bytes of the first part.
-fn in_parts(deltas: Vec<NodeDelta>, mut used: usize) -> Vec<Vec<NodeDelta>> {
+fn split_into_parts(deltas: Vec<NodeDelta>, mut used: usize) -> Vec<Vec<NodeDelta>> {
     let mut parts = Vec::new();
     let mut part: Vec<NodeDelta> = Vec::new();
     for mut single in deltas.into_iter().flat_map(NodeDelta::split_by_change) {
-        let mut follows = part.last().is_some_and(|last| last.id == single.id);
-        let added = |follows: bool| {
-            let head = if follows { single.head_length() } else { 0 };
+        // A change that continues the previous delta needs no head of its own.
+        let mut continues_delta = part.last().is_some_and(|last| last.id == single.id);
+        let added = |continues_delta: bool| {
+            let head = if continues_delta {
+                single.head_length()
+            } else {
+                0
+            };
             single.length() - head
         };
-        if used > 0 && used + added(follows) > PART_MAX {
+        if used > 0 && used + added(continues_delta) > PART_MAX {
             parts.push(std::mem::take(&mut part));
-            (used, follows) = (0, false);
+            (used, continues_delta) = (0, false);
         }
-        used += added(follows);
+        used += added(continues_delta);
         match part.last_mut() {
-            Some(last) if follows => last.changes.append(&mut single.changes),
+            Some(last) if continues_delta => last.changes.append(&mut single.changes),
             _ => part.push(single),
         }
     }
@@ -163,12 +169,14 @@ fn in_parts(deltas: Vec<NodeDelta>, mut used: usize) -> Vec<Vec<NodeDelta>> {
 }
 
 impl Change {
+    /// Bytes of the tag, the key and the value with their lengths, the version and the deletion flag.
     fn length(&self) -> usize {
         1 + 2 + self.key.len() + 2 + self.value.len() + 8 + 1
     }
 }
 
 impl Incarnation {
+    /// Bytes of the name with its length, the generation, the IP version, the address and the port.
     fn length(&self) -> usize {
         let ip = if self.addr.is_ipv4() { 4 } else { 16 };
         2 + self.node.len() + 8 + 1 + ip + 2

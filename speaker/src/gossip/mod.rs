@@ -2,14 +2,15 @@
 //! Membership and state come from chitchat over UDP, each datagram sealed.
 //!
 //! Modules:
-//! - `seal`, `session`, `fragments` and `message` define what a datagram holds and which
+//! - `seal`, `session`, `fragments` and `message` define what a datagram contains and which
 //!   ones are accepted (pure);
 //! - `admission`, `inbox` and `interval` limit what chitchat learns and how often it speaks
 //!   (pure);
 //! - `key_store` decides which key seals (pure), `sync_keys` follows the Secret;
 //! - `udp` makes the socket and `link` sends and receives on it;
 //! - `transport` and `cluster` adapt chitchat, and are the only files that name it;
-//! - `roster` turns what chitchat holds into a [`View`] (pure);
+//! - `roster` turns chitchat's node states into a [`View`] (pure);
+//! - `heartbeats` and `echo` supply the roster's evidence, and `rounds` schedules exchanges (pure);
 //! - `driver` is the task that owns the roster and keeps the members in touch;
 //! - [`Gossip`] is the handle for the rest of the speaker.
 //!
@@ -44,11 +45,13 @@ mod tests;
 
 pub use counters::{DropReason, GossipCounters};
 pub use handle::{Gossip, GossipError, GossipOptions, Publisher};
-pub use heartbeats::Pulses;
+pub use heartbeats::HeartbeatHistory;
 pub use interval::Interval;
-pub use key_store::{HeldKeys, SecretKeys};
+pub use key_store::{KeyStore, SecretKeys};
 pub use link::Filter;
-pub use roster::{Incarnation, LEAST_SILENCE, Observation, PACE, Roster, Version};
+pub use roster::{
+    Incarnation, LEAST_SILENCE, Observation, PACE_BY_SIZE, PACE_KEY, Roster, Version,
+};
 pub use rounds::{Partners, Rounds};
 pub use seal::{Key, KeyBytes, KeyError, Keyring, OVERHEAD as SEAL_OVERHEAD, OpenError};
 pub use seal::{Purpose, SealError, cluster_key};

@@ -33,10 +33,11 @@ pub const LEAST_SILENCE: Duration = Duration::from_millis(150);
 /// Updates come at least once per round, so a longer gap means that this process has stalled.
 const STALL: Duration = Duration::from_millis(100);
 
-/// The key by which a speaker says that it accepts [`Interval::BySize`].
-pub const PACE: (&str, &str) = ("pace", "by-size");
+/// A speaker that accepts [`Interval::BySize`] publishes this key, with the value [`PACE_BY_SIZE`].
+pub const PACE_KEY: &str = "pace";
+pub const PACE_BY_SIZE: &str = "by-size";
 /// The most silent peers that a round contacts.
-const CONTACTS: usize = 4;
+const MAX_SILENT_CONTACTS: usize = 4;
 
 /// What is known about every incarnation. Owned by the driver.
 #[derive(Debug)]
@@ -78,7 +79,7 @@ impl Roster {
     }
 
     /// Records which of our heartbeats the peer at `from` has echoed.
-    pub fn echoed(&mut self, from: SocketAddr, heartbeat: Option<u64>) {
+    pub fn record_echo(&mut self, from: SocketAddr, heartbeat: Option<u64>) {
         // A bogus high value must not hide later echoes.
         let own = self.records.get(&self.own).map_or(0, |own| own.heartbeat);
         let heartbeat = heartbeat.map(|heartbeat| heartbeat.min(own));
@@ -92,9 +93,10 @@ impl Roster {
         }
     }
 
-    /// Takes everything that chitchat holds at `now`. Returns the new view if it
+    /// Takes all of chitchat's node states at `now`. Returns the new view if it
     /// differs from the one before.
     pub fn update(&mut self, observations: Vec<Observation>, now: Instant) -> Option<View> {
+        // Forget the incarnations that chitchat has deleted.
         let present: BTreeSet<&Incarnation> = observations.iter().map(|seen| &seen.id).collect();
         let before = self.records.len();
         self.records.retain(|id, _| present.contains(id));
@@ -104,6 +106,8 @@ impl Roster {
             .filter(|seen| !seen.scheduled_for_deletion)
             .count();
         self.members = members;
+
+        // Advance the timers, without the time in which this process was stalled.
         let gap = now - self.updated.replace(now).unwrap_or(now);
         let stalled = self.stalled(gap);
         self.echo.advance(gap - stalled);
@@ -124,6 +128,8 @@ impl Roster {
         for record in self.records.values_mut() {
             record.advance(&tick);
         }
+
+        // Run each incarnation's state machine.
         for seen in observations {
             let record = self.records.entry(seen.id.clone());
             let record = record.or_insert_with(|| Record::new(&seen, now));
@@ -140,7 +146,7 @@ impl Roster {
         gap.map(|gap| gap - round).unwrap_or_default()
     }
 
-    /// With whom this speaker gossips, and how often.
+    /// The live peers, and the interval that all of them accept.
     #[must_use]
     pub fn partners(&self) -> Partners {
         let others = self
@@ -152,7 +158,7 @@ impl Roster {
             .filter(|member| member.alive);
         let has_version_0_2 = live
             .clone()
-            .any(|member| !member.state.contains_key(PACE.0));
+            .any(|member| !member.state.contains_key(PACE_KEY));
         let mut nodes = Vec::from_iter(self.records.keys().map(|id| &id.node));
         nodes.dedup();
         let mut live = Vec::from_iter(live.map(|member| member.addr));
@@ -169,7 +175,7 @@ impl Roster {
     }
 
     /// Each incarnation with its key count.
-    pub(super) fn known(&self) -> BTreeMap<Incarnation, usize> {
+    pub(super) fn key_counts(&self) -> BTreeMap<Incarnation, usize> {
         let records = self.records.iter();
         records
             .map(|(id, record)| (id.clone(), record.member.state.len()))
@@ -190,7 +196,7 @@ impl Roster {
             let member = Arc::clone(&record.member);
             match current.get(&*id.node) {
                 Some(current) if *current == id => {
-                    drop(view.members.insert(id.node.clone(), member))
+                    view.members.insert(id.node.clone(), member);
                 }
                 Some(_) => view.former.push(member),
                 None => {}
@@ -199,14 +205,16 @@ impl Roster {
         view
     }
 
+    /// The incarnation that stands for each node: our own, else a live one, else the newest.
     fn current(&self) -> BTreeMap<&str, &Incarnation> {
         let mut best: BTreeMap<&str, ((bool, bool, u64), &Incarnation)> = BTreeMap::new();
         let listed = self.records.iter().filter(|(_, record)| record.is_listed);
         for (id, record) in listed {
             let merit = (id == &self.own, record.member.alive, id.generation);
-            let held = best.entry(&id.node).or_insert((merit, id));
-            if merit > held.0 {
-                *held = (merit, id);
+            let (best_merit, best_id) = best.entry(&id.node).or_insert((merit, id));
+            if merit > *best_merit {
+                *best_merit = merit;
+                *best_id = id;
             }
         }
         best.into_iter().map(|(node, (_, id))| (node, id)).collect()
@@ -215,7 +223,7 @@ impl Roster {
     /// Some addresses of `peers` and of dead members that have no live member. Successive
     /// rounds cycle through all such addresses.
     #[must_use]
-    pub fn to_contact(&self, peers: &BTreeSet<SocketAddr>, round: usize) -> Vec<SocketAddr> {
+    pub fn silent_peers(&self, peers: &BTreeSet<SocketAddr>, round: usize) -> Vec<SocketAddr> {
         let live: BTreeSet<SocketAddr> = self
             .records
             .iter()
@@ -226,9 +234,14 @@ impl Roster {
         let known = self.records.keys().map(|id| id.addr);
         let wanted: BTreeSet<SocketAddr> = known.chain(peers.iter().copied()).collect();
         let silent: Vec<SocketAddr> = wanted.difference(&live).copied().collect();
-        let start = round.wrapping_mul(CONTACTS).checked_rem(silent.len());
+        let start = round
+            .wrapping_mul(MAX_SILENT_CONTACTS)
+            .checked_rem(silent.len());
         let round = silent.iter().cycle().skip(start.unwrap_or_default());
-        round.take(CONTACTS.min(silent.len())).copied().collect()
+        round
+            .take(MAX_SILENT_CONTACTS.min(silent.len()))
+            .copied()
+            .collect()
     }
 }
 

@@ -14,7 +14,7 @@ use super::interval::{AT_REST, FANOUT, Interval, MESH};
 /// Longer than the time between two exchanges at rest, also if these are a round late.
 const DIRECT_WINDOW: Duration = AT_REST.saturating_add(Duration::from_millis(200));
 
-/// The cluster as the rounds need to know it.
+/// The cluster's size and live members, from which the rounds are scheduled.
 #[derive(Debug, Clone)]
 pub struct Partners {
     /// The interval that all live members accept.
@@ -28,10 +28,10 @@ pub struct Partners {
 }
 
 impl Partners {
-    /// Whether new heartbeats can wait for the next round. That holds if all nodes are alive, and are so
+    /// Whether new heartbeats can wait for the next round. They can if all nodes are alive, and are so
     /// many that a scan after each message would dominate an idle speaker's work.
     #[must_use]
-    pub fn can_wait(&self) -> bool {
+    pub fn heartbeats_can_wait(&self) -> bool {
         self.members > MESH && self.live.len() + 1 >= self.nodes
     }
 }
@@ -69,15 +69,15 @@ impl Rounds {
 
     /// Records that this speaker has answered a peer without a delta. Such a short reply is rarely
     /// lost.
-    pub fn answered(&mut self, member: SocketAddr, now: Instant) {
+    pub fn reply_sent(&mut self, member: SocketAddr, now: Instant) {
         self.exchanged.retain(|_, at| now < *at + DIRECT_WINDOW);
         self.exchanged.insert(member, now);
     }
 
     /// Records a reply from a peer that is up to date. Only a speaker at rest skips a round for that.
-    pub fn was_answered(&mut self, member: SocketAddr, now: Instant) {
+    pub fn reply_received(&mut self, member: SocketAddr, now: Instant) {
         if self.is_at_rest {
-            self.answered(member, now);
+            self.reply_sent(member, now);
         }
     }
 
@@ -93,7 +93,7 @@ impl Rounds {
         let Some(last) = self.last else { return now };
         let round = partners.interval.of(partners.members);
         let mut next = last + round;
-        while self.rests(partners, next)
+        while self.may_rest(partners, next)
             && partners
                 .live
                 .iter()
@@ -111,6 +111,7 @@ impl Rounds {
         if partners.interval.is_full_mesh(partners.members) {
             chosen.retain(|peer| !self.is_redundant(*peer, partners, now));
         } else {
+            // A pseudo-random choice that differs by speaker and round.
             let hasher = BuildHasherDefault::<DefaultHasher>::default();
             chosen.sort_by_cached_key(|peer| hasher.hash_one((self.own, self.count, peer)));
             chosen.truncate(FANOUT);
@@ -118,8 +119,9 @@ impl Rounds {
         chosen
     }
 
-    /// Only if all peers reply directly: a relayed heartbeat would be delayed twice.
-    fn rests(&self, partners: &Partners, now: Instant) -> bool {
+    /// Whether this speaker may skip rounds. All peers must reply directly, because a relayed
+    /// heartbeat would be delayed twice.
+    fn may_rest(&self, partners: &Partners, now: Instant) -> bool {
         let direct = self
             .exchanged
             .values()
@@ -138,10 +140,10 @@ impl Rounds {
         } = *partners;
         // More than half a round, so that exactly one member of each pair keeps initiating.
         let duplicate = interval.of(members) * 3 / 4;
-        let lasts = duplicate + interval.rest(members) * u32::from(self.rests(partners, now));
+        let skip_for = duplicate + interval.rest(members) * u32::from(self.may_rest(partners, now));
         self.exchanged
             .get(&peer)
-            .is_some_and(|at| now < *at + lasts)
+            .is_some_and(|at| now < *at + skip_for)
     }
 }
 

@@ -27,8 +27,10 @@ const SECOND: Duration = Duration::from_secs(1);
 /// The most sessions that are tracked.
 const SESSIONS_MAX: usize = 4_096;
 
+/// The sessions and the sequence number of one datagram.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Stamp {
+    /// The sender's session.
     pub(super) by: SessionId,
     /// The sequence number within that session.
     pub(super) number: u64,
@@ -53,9 +55,11 @@ pub(super) struct Sessions {
     own: [u8; 16],
     next: u64,
     /// The last session seen at each address.
-    at: BTreeMap<SocketAddr, SessionId>,
-    heard: BTreeMap<SessionId, Window>,
-    greetings: (Option<Instant>, u32),
+    by_address: BTreeMap<SocketAddr, SessionId>,
+    windows: BTreeMap<SessionId, Window>,
+    /// The start of the current second, and the greetings that were due in it.
+    greetings_since: Option<Instant>,
+    greetings: u32,
 }
 
 impl Sessions {
@@ -64,23 +68,24 @@ impl Sessions {
         Self {
             own,
             next: 1,
-            at: BTreeMap::new(),
-            heard: BTreeMap::new(),
-            greetings: (None, 0),
+            by_address: BTreeMap::new(),
+            windows: BTreeMap::new(),
+            greetings_since: None,
+            greetings: 0,
         }
     }
 
     /// Whether the table is full, so that the speaker must begin a new session. Evicting a window
     /// would allow replays.
     pub(super) fn are_full(&self) -> bool {
-        self.heard.len() > SESSIONS_MAX || self.at.len() > SESSIONS_MAX
+        self.windows.len() > SESSIONS_MAX || self.by_address.len() > SESSIONS_MAX
     }
 
     /// The next stamp for `receiver`. The session defaults to the last one seen at that address.
     pub(super) fn stamp(&mut self, receiver: SocketAddr, session: Option<SessionId>) -> Stamp {
         let number = self.next;
         self.next += 1;
-        let to = session.or_else(|| self.at.get(&receiver).copied());
+        let to = session.or_else(|| self.by_address.get(&receiver).copied());
         Stamp {
             by: self.session(),
             number,
@@ -103,23 +108,24 @@ impl Sessions {
         sender: SocketAddr,
         now: Instant,
     ) -> ReplayCheck {
+        // One of our own datagrams, reflected.
         if stamp.by == self.session() {
             return ReplayCheck::Refuse;
         }
         if stamp.to != self.session() {
             // A fresh datagram has a higher number than all earlier ones of its session.
-            let heard = self.heard.get(&stamp.by);
-            let is_stale = heard.is_some_and(|window| window.latest >= stamp.number);
+            let window = self.windows.get(&stamp.by);
+            let is_stale = window.is_some_and(|window| window.latest >= stamp.number);
             return if is_stale || !self.may_greet(now) {
                 ReplayCheck::Refuse
             } else {
                 ReplayCheck::Greet
             };
         }
-        if !self.heard.entry(stamp.by).or_default().add(stamp.number) {
+        if !self.windows.entry(stamp.by).or_default().add(stamp.number) {
             return ReplayCheck::Refuse;
         }
-        self.at.insert(sender, stamp.by);
+        self.by_address.insert(sender, stamp.by);
         ReplayCheck::Accept
     }
 
@@ -129,12 +135,13 @@ impl Sessions {
     }
 
     fn may_greet(&mut self, now: Instant) -> bool {
-        let (since, count) = &mut self.greetings;
+        let since = self.greetings_since;
         if since.is_none_or(|since| now.saturating_duration_since(since) >= SECOND) {
-            (*since, *count) = (Some(now), 0);
+            self.greetings_since = Some(now);
+            self.greetings = 0;
         }
-        *count += 1;
-        *count <= GREETINGS_MAX
+        self.greetings += 1;
+        self.greetings <= GREETINGS_MAX
     }
 }
 
@@ -149,12 +156,14 @@ struct Window {
 impl Window {
     /// Adds a number. Returns whether it is new.
     fn add(&mut self, number: u64) -> bool {
+        // A higher number slides the window forward.
         if let Some(ahead) = number.checked_sub(self.latest).filter(|ahead| *ahead > 0) {
             let shift = u32::try_from(ahead).unwrap_or(u32::MAX);
             self.seen = self.seen.checked_shl(shift).unwrap_or_default() | 1;
             self.latest = number;
             return true;
         }
+        // A number that is older than the window has no bit, and is refused.
         let shift = u32::try_from(self.latest - number).unwrap_or(u32::MAX);
         let bit = 1_u64.checked_shl(shift).unwrap_or_default();
         let is_new = bit != 0 && self.seen & bit == 0;

@@ -1,4 +1,4 @@
-//! What the transport and the driver tell each other.
+//! The state that the transport and the driver share.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -19,11 +19,11 @@ pub(super) enum Content {
     Keys,
 }
 
-/// State that the transport and the driver share.
+/// Carries events from the transport to the driver, and the driver's requests back.
 #[derive(Debug)]
 pub(super) struct Signals {
     /// Notified when chitchat has handled a peer's message, or the next round may be due sooner.
-    pub(super) settled: Notify,
+    pub(super) wake_driver: Notify,
     own: Incarnation,
     state: Mutex<State>,
 }
@@ -41,7 +41,7 @@ struct State {
     /// Peers that have sent a greeting, and wait for a new exchange.
     greeted: BTreeSet<SocketAddr>,
     /// Keys have arrived or were published since the driver last looked.
-    has_news: bool,
+    has_new_keys: bool,
 }
 
 impl Signals {
@@ -53,10 +53,10 @@ impl Signals {
             echoes: BTreeMap::new(),
             contacts: BTreeSet::new(),
             greeted: BTreeSet::new(),
-            has_news: false,
+            has_new_keys: false,
         };
         Self {
-            settled: Notify::new(),
+            wake_driver: Notify::new(),
             own,
             state: Mutex::new(state),
         }
@@ -84,30 +84,30 @@ impl Signals {
     }
 
     /// Records a reply to a peer that is up to date.
-    pub(super) fn answered(&self, member: SocketAddr) {
+    pub(super) fn reply_sent(&self, member: SocketAddr) {
         let now = Instant::now();
-        self.state().rounds.answered(member, now);
+        self.state().rounds.reply_sent(member, now);
     }
 
     /// Records a reply from a peer that is up to date.
-    pub(super) fn was_answered(&self, member: SocketAddr) {
+    pub(super) fn reply_received(&self, member: SocketAddr) {
         let now = Instant::now();
-        self.state().rounds.was_answered(member, now);
+        self.state().rounds.reply_received(member, now);
     }
 
     /// Own keys have changed, and were sent to the live members.
     pub(super) fn published(&self) {
         let mut state = self.state();
         state.rounds.published();
-        state.has_news = true;
-        self.settled.notify_one();
+        state.has_new_keys = true;
+        self.wake_driver.notify_one();
     }
 
-    /// Whether this speaker is at rest from now on.
+    /// Leaving the state of rest wakes the driver, because the next round is then due sooner.
     pub(super) fn set_at_rest(&self, is_at_rest: bool) {
         let was_at_rest = std::mem::replace(&mut self.state().rounds.is_at_rest, is_at_rest);
         if was_at_rest && !is_at_rest {
-            self.settled.notify_one();
+            self.wake_driver.notify_one();
         }
     }
 
@@ -134,13 +134,13 @@ impl Signals {
 
     /// chitchat has handled a peer's message.
     pub(super) fn handled(&self, content: Content) {
-        self.state().has_news |= content == Content::Keys;
-        self.settled.notify_one();
+        self.state().has_new_keys |= content == Content::Keys;
+        self.wake_driver.notify_one();
     }
 
     /// Whether keys have arrived or were published since the last call.
-    pub(super) fn take_news(&self) -> bool {
-        std::mem::take(&mut self.state().has_news)
+    pub(super) fn take_new_keys(&self) -> bool {
+        std::mem::take(&mut self.state().has_new_keys)
     }
 
     /// Takes our latest heartbeat that each peer has echoed.
@@ -149,7 +149,7 @@ impl Signals {
     }
 
     /// Marks the observations for which a digest has shown a newer version.
-    pub(super) fn compare(&self, observations: &mut [Observation]) {
+    pub(super) fn mark_behind(&self, observations: &mut [Observation]) {
         let state = self.state();
         for seen in observations {
             let max_version = state.max_version.get(&seen.id);
@@ -158,24 +158,26 @@ impl Signals {
     }
 
     /// Records chitchat's incarnations and their key counts.
-    pub(super) fn known(&self, known: BTreeMap<Incarnation, usize>) {
+    pub(super) fn set_incarnations(&self, incarnations: BTreeMap<Incarnation, usize>) {
         let mut state = self.state();
-        state.max_version.retain(|id, _| known.contains_key(id));
-        state.admission.update(known);
+        state
+            .max_version
+            .retain(|id, _| incarnations.contains_key(id));
+        state.admission.update(incarnations);
     }
 
     /// Recounts the memory usage without deleted keys.
-    pub(super) fn count(&self, roster: &Roster) {
-        self.state().admission.count(roster.states());
+    pub(super) fn recount_usage(&self, roster: &Roster) {
+        self.state().admission.recount(roster.states());
     }
 
-    /// A member can be contacted again.
+    /// Records a greeting: the member waits for a new exchange.
     pub(super) fn greeted(&self, member: SocketAddr) {
         self.state().greeted.insert(member);
-        self.settled.notify_one();
+        self.wake_driver.notify_one();
     }
 
-    /// Takes out the members that can be contacted again.
+    /// Takes the members that have sent a greeting.
     pub(super) fn take_greeted(&self) -> BTreeSet<SocketAddr> {
         std::mem::take(&mut self.state().greeted)
     }

@@ -9,41 +9,41 @@ use tokio::time::sleep;
 use tracing::info;
 
 use super::handle::Publisher;
-use super::key_store::{HeldKeys, SEALING_KEYS, SecretKeys};
+use super::key_store::{KeyStore, SEALING_KEYS, SecretKeys};
 use super::seal::Keyring;
 
-/// How often the speaker checks which keys its peers hold.
+/// How often the speaker checks which keys its peers have.
 const INTERVAL: Duration = Duration::from_secs(1);
 /// How long a peer may use an unknown key before the peer is reported.
-const UNKNOWN_KEY_GRACE: Duration = Duration::from_secs(60);
+const UNKNOWN_KEY_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Follows the Secret, and seals with a key that all speakers hold. Calls `changed` with each new
+/// Follows the Secret, and seals with a key that all speakers have. Calls `changed` with each new
 /// keyring.
 pub async fn sync_keys(
     gossip: Publisher,
-    mut held: HeldKeys,
+    mut store: KeyStore,
     mut secret: watch::Receiver<SecretKeys>,
-    changed: impl Fn(&HeldKeys, Keyring),
+    changed: impl Fn(&KeyStore, Keyring),
 ) {
     let node = &gossip.own.node;
     let mut current: Option<Keyring> = None;
     loop {
         let now = Instant::now();
-        held.read(&secret.borrow_and_update(), now);
+        store.read(&secret.borrow_and_update(), now);
         let view = gossip.view.borrow().clone();
-        let ring = held.keyring(node, &view, now);
+        let ring = store.keyring(node, &view, now);
         if let Some(ring) = ring.filter(|ring| current.as_ref() != Some(ring)) {
             info!(
                 seals_with = ring.send.id(),
-                holds = held.ids(now),
+                holds = store.ids(now),
                 "using gossip keys"
             );
             gossip.link.set_keyring(ring.clone());
-            changed(&held, ring.clone());
+            changed(&store, ring.clone());
             current = Some(ring);
         }
         // Publish key ids only after the keys are in use, and after this speaker has joined.
-        let ids = held.ids(now);
+        let ids = store.ids(now);
         let own = view.members.get(node).map(|member| &member.state);
         if own.is_some_and(|own| !own.is_empty() && own.get(SEALING_KEYS) != Some(&ids)) {
             let change = (SEALING_KEYS.to_owned(), Some(ids));
@@ -60,10 +60,11 @@ pub async fn sync_keys(
 pub async fn watch_other_keys(gossip: Publisher, report: impl Fn(IpAddr)) {
     let mut before = BTreeSet::new();
     loop {
-        sleep(UNKNOWN_KEY_GRACE).await;
+        sleep(UNKNOWN_KEY_TIMEOUT).await;
         let peers: BTreeSet<IpAddr> = gossip.peers.borrow().iter().map(|peer| peer.ip()).collect();
         let senders = gossip.link.take_other_keys();
         let senders: BTreeSet<IpAddr> = senders.intersection(&peers).copied().collect();
+        // Report only a peer that has used an unknown key in two periods in a row.
         senders.intersection(&before).copied().for_each(&report);
         before = senders;
     }

@@ -29,7 +29,7 @@ const RECEIVE_PAUSE: Duration = Duration::from_millis(5);
 /// The length of an empty delta in chitchat's encoding.
 const EMPTY_DELTA_LEN: usize = 1;
 
-/// Handed to chitchat, which asks it for a socket.
+/// The transport from which chitchat opens its socket.
 #[derive(Clone)]
 pub(super) struct SealedTransport {
     pub(super) link: Arc<Link>,
@@ -40,12 +40,12 @@ pub(super) struct SealedTransport {
 impl Transport for SealedTransport {
     async fn open(&self, _: SocketAddr) -> anyhow::Result<Box<dyn Socket>> {
         Ok(Box::new(SealedSocket {
-            parts: self.clone(),
+            transport: self.clone(),
             reassembler: Reassembler::default(),
             inbox: Inbox::default(),
             buffer: vec![0; DATAGRAM_MAX].into_boxed_slice(),
             delivered: None,
-            owes_heartbeat: false,
+            needs_heartbeat: false,
         }))
     }
 }
@@ -92,27 +92,29 @@ fn from_chitchat(message: &ChitchatMessage) -> Option<Message> {
 }
 
 struct SealedSocket {
-    parts: SealedTransport,
+    transport: SealedTransport,
     reassembler: Reassembler,
     inbox: Inbox,
     buffer: Box<[u8]>,
     /// The peer's message that chitchat is handling.
     delivered: Option<Content>,
-    /// chitchat has begun an exchange since its heartbeat last advanced for that.
-    owes_heartbeat: bool,
+    /// chitchat has sent a `Syn`, so the next `recv` must advance its heartbeat.
+    needs_heartbeat: bool,
 }
 
 #[async_trait]
 impl Socket for SealedSocket {
     async fn send(&mut self, to: SocketAddr, message: ChitchatMessage) -> anyhow::Result<()> {
-        let SealedTransport { link, signals } = &self.parts;
+        let SealedTransport { link, signals } = &self.transport;
         match from_chitchat(&message) {
-            Some(Message::Ack { deltas }) if deltas.is_empty() => signals.was_answered(to),
+            // The peer has replied and lacks nothing, so the exchange needs no Ack.
+            Some(Message::Ack { deltas }) if deltas.is_empty() => signals.reply_received(to),
+            // Drop the Syns of chitchat's own rounds: only the driver begins exchanges.
             Some(Message::Syn { .. }) if !signals.take_contact(to) => {}
             Some(message) => {
                 match &message {
-                    Message::SynAck { deltas, .. } if deltas.is_empty() => signals.answered(to),
-                    Message::Syn { .. } => self.owes_heartbeat = true,
+                    Message::SynAck { deltas, .. } if deltas.is_empty() => signals.reply_sent(to),
+                    Message::Syn { .. } => self.needs_heartbeat = true,
                     _ => {}
                 }
                 link.send([to], message);
@@ -124,14 +126,14 @@ impl Socket for SealedSocket {
 
     /// chitchat may drop this future at any await without losing anything.
     async fn recv(&mut self) -> anyhow::Result<(SocketAddr, ChitchatMessage)> {
-        // chitchat waits here again each time it has finished something.
+        // chitchat calls `recv` again only after it has handled the previous message.
         if let Some(content) = self.delivered.take() {
-            self.parts.signals.handled(content);
+            self.transport.signals.handled(content);
         }
-        // Any message advances chitchat's heartbeat, which must also happen if no peer replies.
-        if std::mem::take(&mut self.owes_heartbeat) {
+        // Feed chitchat an empty Ack, so that its heartbeat advances even if no peer replies.
+        if std::mem::take(&mut self.needs_heartbeat) {
             let delta = Default::default();
-            return Ok((self.parts.link.own(), ChitchatMessage::Ack { delta }));
+            return Ok((self.transport.link.own(), ChitchatMessage::Ack { delta }));
         }
         loop {
             match self.read_all() {
@@ -140,7 +142,7 @@ impl Socket for SealedSocket {
                 // starve during a flood.
                 Ok(false) => yield_now().await,
                 Err(error) => {
-                    self.parts.link.receive_failed(&error);
+                    self.transport.link.receive_failed(&error);
                     sleep(RECEIVE_PAUSE).await;
                 }
             }
@@ -158,10 +160,10 @@ impl Socket for SealedSocket {
                         self.delivered = Some(content);
                         return Ok((from, message));
                     }
-                    Err(_) => self.parts.link.reject(from, DropReason::Malformed),
+                    Err(_) => self.transport.link.reject(from, DropReason::Malformed),
                 }
-            } else if let Err(error) = self.parts.link.readable().await {
-                self.parts.link.receive_failed(&error);
+            } else if let Err(error) = self.transport.link.readable().await {
+                self.transport.link.receive_failed(&error);
                 sleep(RECEIVE_PAUSE).await;
             }
         }
@@ -172,15 +174,15 @@ impl SealedSocket {
     /// Reads what has arrived, at most [`READ_MAX`] datagrams. Returns whether that was all.
     fn read_all(&mut self) -> io::Result<bool> {
         for _ in 0..READ_MAX {
-            match self.parts.link.receive(&mut self.buffer)? {
+            match self.transport.link.receive(&mut self.buffer)? {
                 Received::Nothing => return Ok(true),
                 Received::Dropped => {}
                 Received::Part { from, fragment } if fragment.is_empty() => {
-                    self.parts.signals.greeted(from);
+                    self.transport.signals.greeted(from);
                 }
                 Received::Part { from, fragment } => {
                     if let Err(reason) = self.add(from, &fragment) {
-                        self.parts.link.reject(from, reason);
+                        self.transport.link.reject(from, reason);
                     }
                 }
             }
@@ -195,7 +197,7 @@ impl SealedSocket {
             return Ok(());
         };
         let mut message = Message::unpack(&whole).map_err(|_| DropReason::Malformed)?;
-        let excessive = self.parts.signals.restrict(from, &mut message);
+        let excessive = self.transport.signals.restrict(from, &mut message);
         if self.inbox.add(from, message) || excessive {
             return Err(DropReason::Excessive);
         }

@@ -9,7 +9,7 @@ use socket2::{Domain, Socket, Type};
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
-/// Room for datagrams that the kernel holds back while it resolves the MAC of a
+/// Room for datagrams that the kernel queues while it resolves the MAC of a
 /// dead member.
 const BUFFER: usize = 1 << 20;
 

@@ -9,7 +9,8 @@ use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use ferrolb_speaker::gossip::{
-    Incarnation, Interval, Observation, PACE, Pulses, Roster, Rounds, View,
+    HeartbeatHistory, Incarnation, Interval, Observation, PACE_BY_SIZE, PACE_KEY, Roster, Rounds,
+    View,
 };
 use ferrolb_speaker::layer2::gossip_keys::KeyChange;
 
@@ -55,7 +56,7 @@ pub(crate) struct Member {
     own: Who,
     heartbeat: u64,
     state: Rc<State>,
-    pulses: Pulses,
+    heartbeats: HeartbeatHistory,
     peers: BTreeMap<Who, Peer>,
     rounds: Rounds,
     roster: Roster,
@@ -67,7 +68,7 @@ impl Member {
             own,
             heartbeat: 0,
             state: Rc::default(),
-            pulses: Pulses::default(),
+            heartbeats: HeartbeatHistory::default(),
             peers: BTreeMap::new(),
             rounds: Rounds::new(gossip_address(own.0)),
             roster: Roster::new(incarnation(own), Interval::BySize),
@@ -77,7 +78,7 @@ impl Member {
     /// Sets and deletes own keys; returns the members to inform at once.
     pub(crate) fn publish(&mut self, changes: &[KeyChange]) -> BTreeSet<usize> {
         let mut keys = self.state.keys.clone();
-        keys.insert(PACE.0.to_owned(), PACE.1.to_owned());
+        keys.insert(PACE_KEY.to_owned(), PACE_BY_SIZE.to_owned());
         for (key, value) in changes {
             match value {
                 Some(value) => keys.insert(key.clone(), value.clone()),
@@ -114,7 +115,7 @@ impl Member {
         self.peers
             .retain(|_, peer| !peer.is_dead_for(DEAD_FOR, now));
         let peers = (0..stations).map(gossip_address).collect();
-        let silent = self.roster.to_contact(&peers, self.rounds.count());
+        let silent = self.roster.silent_peers(&peers, self.rounds.count());
         let live = self.rounds.begin(&self.roster.partners(), now);
         live.into_iter()
             .chain(silent)
@@ -135,7 +136,7 @@ impl Member {
                 self.note_heartbeats(from, digest, now);
                 let delta = self.delta(digest);
                 if delta.is_empty() {
-                    self.rounds.answered(gossip_address(from), now);
+                    self.rounds.reply_sent(gossip_address(from), now);
                 }
                 Some(Message::SynAck(Rc::new(self.digest(now)), Rc::new(delta)))
             }
@@ -144,7 +145,7 @@ impl Member {
                 self.apply(delta);
                 let delta = self.delta(digest);
                 if delta.is_empty() {
-                    self.rounds.was_answered(gossip_address(from), now);
+                    self.rounds.reply_received(gossip_address(from), now);
                 }
                 Some(Message::Ack(Rc::new(delta)))
             }
@@ -175,7 +176,7 @@ impl Member {
             Observation {
                 heartbeat,
                 version,
-                beats: false,
+                is_regular: false,
                 scheduled_for_deletion: faded,
                 behind: newest > state.version,
                 complete: state.version > 0,
@@ -184,7 +185,8 @@ impl Member {
             }
         });
         let mut observations: Vec<_> = observations.collect();
-        self.pulses.judge(&mut observations, Interval::BySize, now);
+        self.heartbeats
+            .update(&mut observations, Interval::BySize, now);
         self.roster.update(observations, now)
     }
 
@@ -213,7 +215,7 @@ impl Member {
         let own = self.own;
         let named = digest.iter().find(|(who, _, _)| *who == own);
         let beat = named.map(|(_, beat, _)| *beat);
-        self.roster.echoed(gossip_address(from), beat);
+        self.roster.record_echo(gossip_address(from), beat);
         for (who, heartbeat, version) in digest.iter().filter(|(who, _, _)| *who != own) {
             let peer = self.peer(*who, now);
             peer.newest = peer.newest.max(*version);

@@ -26,7 +26,7 @@ fn member(node: &str, ids: String) -> Member {
 }
 
 struct Speaker {
-    held: HeldKeys,
+    store: KeyStore,
     ring: Keyring,
     alive: bool,
 }
@@ -47,16 +47,16 @@ impl World {
     }
 
     fn start(&mut self, node: &'static str, secret: &[u8]) {
-        let mut held = HeldKeys::default();
-        held.read(&keys(secret), self.now);
-        let ring = held.keyring(node, &View::default(), self.now).unwrap();
+        let mut store = KeyStore::default();
+        store.read(&keys(secret), self.now);
+        let ring = store.keyring(node, &View::default(), self.now).unwrap();
         let alive = true;
-        self.speakers.insert(node, Speaker { held, ring, alive });
+        self.speakers.insert(node, Speaker { store, ring, alive });
     }
 
     fn read(&mut self, node: &str, secret: &[u8]) {
         let speaker = self.speakers.get_mut(node).unwrap();
-        speaker.held.read(&keys(secret), self.now);
+        speaker.store.read(&keys(secret), self.now);
     }
 
     /// Each speaker considers what the others published ten seconds ago.
@@ -64,7 +64,7 @@ impl World {
         let member = |(node, speaker): (&&str, &Speaker)| {
             let member = Member {
                 alive: speaker.alive,
-                ..member(node, speaker.held.ids(self.now))
+                ..member(node, speaker.store.ids(self.now))
             };
             (member.node.clone(), Arc::new(member))
         };
@@ -73,7 +73,7 @@ impl World {
         let view = View { members, former };
         self.now += STEP;
         for (node, speaker) in &mut self.speakers {
-            speaker.ring = speaker.held.keyring(node, &view, self.now).unwrap();
+            speaker.ring = speaker.store.keyring(node, &view, self.now).unwrap();
         }
     }
 
@@ -147,17 +147,17 @@ fn a_key_that_was_replaced_is_not_kept_in_use_by_the_dead() {
 
 #[test]
 fn a_replaced_key_stays_in_use_for_a_deaf_member_but_not_for_a_silent_one() {
-    let (mut held, now) = (HeldKeys::default(), Instant::now());
-    held.read(&keys(&[1]), now);
-    let ids = held.ids(now);
-    held.read(&keys(&[2]), now);
+    let (mut store, now) = (KeyStore::default(), Instant::now());
+    store.read(&keys(&[1]), now);
+    let ids = store.ids(now);
+    store.read(&keys(&[2]), now);
     for (deaf, number) in [(true, 1), (false, 2)] {
         let member = Member {
             alive: false,
             deaf,
             ..member("b", ids.clone())
         };
-        let sending = held.sending(&[&member], now);
+        let sending = store.sealing_key(&[&member], now);
         assert!(sending == Some(&Key::new([number; 32])), "deaf: {deaf}");
     }
 }

@@ -1,7 +1,7 @@
 //! The bytes of chitchat's messages: the format of chitchat 0.11, little endian. Pure.
 //!
-//! A message is the [`PREAMBLE`], its kind, a digest (kinds 0 and 1), the cluster's name
-//! (kind 0) and deltas (kinds 1 and 2). Deltas are operations in blocks of up to 64 kB, which
+//! A message is the [`PREAMBLE`], its kind, a digest (`Syn`, `SynAck`), the cluster's name
+//! (`Syn`) and deltas (`SynAck`, `Ack`). Deltas are operations in blocks of up to 64 kB, which
 //! may be compressed. Between speakers a message is preceded by a byte that says whether it
 //! is compressed as a whole.
 
@@ -25,6 +25,20 @@ const LEVEL: i32 = 1;
 /// A message up to this length is not compressed: to do so costs more than the bytes that it
 /// saves. Where there are few speakers, these are almost all messages.
 const SHORT: usize = 256;
+
+// The kinds of messages.
+const SYN: u8 = 0;
+const SYN_ACK: u8 = 1;
+const ACK: u8 = 2;
+const BAD_CLUSTER: u8 = 3;
+// The operations in a delta.
+const OP_NODE: u8 = 0;
+const OP_CHANGE: u8 = 1;
+const OP_MAX_VERSION: u8 = 2;
+// The kinds of blocks.
+const BLOCK_END: u8 = 0;
+const BLOCK_COMPRESSED: u8 = 1;
+const BLOCK_PLAIN: u8 = 2;
 
 /// The message is invalid or exceeds a limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -51,7 +65,7 @@ impl Message {
         Ok(Self::SynAck { digest, deltas })
     }
 
-    /// Writes the digest of an answer without deltas; nothing of any other message.
+    /// The encoded digest of a `SynAck` without deltas; `None` for any other message.
     pub(in crate::gossip) fn write_digest_alone(&self) -> Option<Vec<u8>> {
         let Self::SynAck { digest, deltas } = self else {
             return None;
@@ -69,18 +83,18 @@ impl Message {
         }
         let [kind] = reader.array()?;
         let message = match kind {
-            0 => Self::Syn {
+            SYN => Self::Syn {
                 digest: reader.digest()?,
                 cluster: reader.text(KEY_MAX)?,
             },
-            1 => Self::SynAck {
+            SYN_ACK => Self::SynAck {
                 digest: reader.digest()?,
                 deltas: reader.deltas(unpacked_max)?,
             },
-            2 => Self::Ack {
+            ACK => Self::Ack {
                 deltas: reader.deltas(unpacked_max)?,
             },
-            3 => Self::BadCluster,
+            BAD_CLUSTER => Self::BadCluster,
             _ => return Err(MalformedMessage),
         };
         let is_whole = reader.0.is_empty();
@@ -91,20 +105,20 @@ impl Message {
         let mut out = PREAMBLE.to_vec();
         match self {
             Self::Syn { digest, cluster } => {
-                out.push(0);
+                out.push(SYN);
                 write_digest(&mut out, digest);
                 write_text(&mut out, cluster);
             }
             Self::SynAck { digest, deltas } => {
-                out.push(1);
+                out.push(SYN_ACK);
                 write_digest(&mut out, digest);
                 write_deltas(&mut out, deltas);
             }
             Self::Ack { deltas } => {
-                out.push(2);
+                out.push(ACK);
                 write_deltas(&mut out, deltas);
             }
-            Self::BadCluster => out.push(3),
+            Self::BadCluster => out.push(BAD_CLUSTER),
         }
         out
     }
@@ -155,7 +169,7 @@ impl<'a> Reader<'a> {
         Ok(*taken)
     }
 
-    fn short(&mut self) -> Read<usize> {
+    fn length(&mut self) -> Read<usize> {
         Ok(u16::from_le_bytes(self.array()?).into())
     }
 
@@ -167,9 +181,9 @@ impl<'a> Reader<'a> {
             .ok_or(MalformedMessage)
     }
 
-    fn text(&mut self, most: usize) -> Read<String> {
-        let length = self.short()?;
-        if length > most {
+    fn text(&mut self, limit: usize) -> Read<String> {
+        let length = self.length()?;
+        if length > limit {
             return Err(MalformedMessage);
         }
         let text = str::from_utf8(self.take(length)?).map_err(|_| MalformedMessage)?;
@@ -194,7 +208,7 @@ impl<'a> Reader<'a> {
     }
 
     fn digest(&mut self) -> Read<Vec<DigestEntry>> {
-        (0..self.short()?)
+        (0..self.length()?)
             .map(|_| {
                 Ok(DigestEntry {
                     id: self.incarnation()?,
@@ -212,21 +226,23 @@ impl<'a> Reader<'a> {
         let mut all: Vec<NodeDelta> = Vec::new();
         while !reader.0.is_empty() {
             match (reader.array()?, all.last_mut()) {
-                ([0], _) => all.push(NodeDelta {
+                ([OP_NODE], _) => all.push(NodeDelta {
                     id: reader.incarnation()?,
                     last_gc_version: reader.number()?,
                     from_version: reader.number()?,
                     changes: Vec::new(),
                     max_version: None,
                 }),
-                ([1], Some(delta)) if delta.max_version.is_none() => {
+                ([OP_CHANGE], Some(delta)) if delta.max_version.is_none() => {
                     let change = reader.change()?;
-                    if change.version <= delta.reached() {
+                    if change.version <= delta.final_version() {
                         return Err(MalformedMessage);
                     }
                     delta.changes.push(change);
                 }
-                ([2], Some(delta)) if delta.changes.is_empty() && delta.max_version.is_none() => {
+                ([OP_MAX_VERSION], Some(delta))
+                    if delta.changes.is_empty() && delta.max_version.is_none() =>
+                {
                     delta.max_version = Some(reader.number()?);
                 }
                 _ => return Err(MalformedMessage),
@@ -249,33 +265,33 @@ impl<'a> Reader<'a> {
     }
 
     /// The operations in all blocks.
-    fn unpack(&mut self, most: usize) -> Read<Vec<u8>> {
+    fn unpack(&mut self, limit: usize) -> Read<Vec<u8>> {
         let mut unpacked = Vec::new();
         loop {
             let [kind] = self.array()?;
-            if kind == 0 {
+            if kind == BLOCK_END {
                 return Ok(unpacked);
             }
-            let length = self.short()?;
+            let length = self.length()?;
             let block = self.take(length)?;
             match kind {
-                1 => unpacked.extend(decompress(block, BLOCK_MAX)?),
-                2 => unpacked.extend(block),
+                BLOCK_COMPRESSED => unpacked.extend(decompress(block, BLOCK_MAX)?),
+                BLOCK_PLAIN => unpacked.extend(block),
                 _ => return Err(MalformedMessage),
             }
-            if unpacked.len() > most {
+            if unpacked.len() > limit {
                 return Err(MalformedMessage);
             }
         }
     }
 }
 
-/// Decompresses to at most `most` bytes. Allocates no more than the result needs, if its length is
+/// Decompresses to at most `limit` bytes. Allocates no more than the result needs, if its length is
 /// given.
-fn decompress(bytes: &[u8], most: usize) -> Read<Vec<u8>> {
+fn decompress(bytes: &[u8], limit: usize) -> Read<Vec<u8>> {
     let length = zstd::zstd_safe::get_frame_content_size(bytes).unwrap_or_default();
     let length = length.and_then(|length| usize::try_from(length).ok());
-    let room = length.map_or(most, |length| length.min(most));
+    let room = length.map_or(limit, |length| length.min(limit));
     zstd::bulk::decompress(bytes, room).map_err(|_| MalformedMessage)
 }
 
@@ -315,29 +331,29 @@ fn write_digest(out: &mut Vec<u8>, digest: &[DigestEntry]) {
 
 fn write_deltas(out: &mut Vec<u8>, deltas: &[NodeDelta]) {
     let mut operations = Vec::new();
-    for each in deltas {
-        operations.push(0);
-        write_incarnation(&mut operations, &each.id);
-        operations.extend(each.last_gc_version.to_le_bytes());
-        operations.extend(each.from_version.to_le_bytes());
-        for change in &each.changes {
-            operations.push(1);
+    for delta in deltas {
+        operations.push(OP_NODE);
+        write_incarnation(&mut operations, &delta.id);
+        operations.extend(delta.last_gc_version.to_le_bytes());
+        operations.extend(delta.from_version.to_le_bytes());
+        for change in &delta.changes {
+            operations.push(OP_CHANGE);
             write_text(&mut operations, &change.key);
             write_text(&mut operations, &change.value);
             operations.extend(change.version.to_le_bytes());
             operations.push(change.deleted.into());
         }
-        if let Some(max_version) = each.max_version {
-            operations.push(2);
+        if let Some(max_version) = delta.max_version {
+            operations.push(OP_MAX_VERSION);
             operations.extend(max_version.to_le_bytes());
         }
     }
     for block in operations.chunks(BLOCK_MAX) {
-        out.push(2);
+        out.push(BLOCK_PLAIN);
         out.extend(u16::try_from(block.len()).unwrap_or(u16::MAX).to_le_bytes());
         out.extend(block);
     }
-    out.push(0);
+    out.push(BLOCK_END);
 }
 
 #[cfg(test)]

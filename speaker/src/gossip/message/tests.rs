@@ -92,16 +92,16 @@ fn each_part_fits_into_one_datagram_and_follows_on_the_one_before() {
     let deltas = all.to_vec();
     let parts = Message::SynAck { digest, deltas }.split();
     assert!((5..=8).contains(&parts.len()), "{} parts", parts.len());
-    let mut reached = [0, 0];
+    let mut final_version = [0, 0];
     for part in &parts {
         assert_eq!(fragments::split(&part.pack(), 1).unwrap().len(), 1);
         for deltas in deltas_of(part) {
             let speaker = usize::from(deltas.id == id(2));
-            assert_eq!(deltas.from_version, reached[speaker]);
-            reached[speaker] = deltas.reached();
+            assert_eq!(deltas.from_version, final_version[speaker]);
+            final_version[speaker] = deltas.final_version();
         }
     }
-    assert_eq!(reached, [12, 3]);
+    assert_eq!(final_version, [12, 3]);
 }
 
 #[test]

@@ -16,15 +16,15 @@ pub struct Incarnation {
 /// chitchat's `last_gc_version` and `max_version`. Changes whenever a key is set or deleted.
 pub type Version = (u64, u64);
 
-/// What chitchat holds about one incarnation at one moment.
+/// What chitchat knows about one incarnation at one moment.
 #[derive(Debug, Clone)]
 pub struct Observation {
     pub id: Incarnation,
     pub heartbeat: u64,
     /// The version of its keys.
     pub version: Version,
-    /// Whether its last two heartbeats were close together; see [`Pulses`](crate::gossip::Pulses).
-    pub beats: bool,
+    /// Whether the member's last two heartbeats were close together; see [`HeartbeatHistory`](crate::gossip::HeartbeatHistory).
+    pub is_regular: bool,
     /// Whether a complete version of the member's keys has arrived.
     pub complete: bool,
     /// The member has been dead for so long that digests omit it.

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use super::observation::{Incarnation, Observation, Version};
 use super::state::{Heartbeats, Keys, Path, State};
 use crate::gossip::echo::Hearing;
-use crate::gossip::key_store::holds;
+use crate::gossip::key_store::has_key;
 use crate::gossip::seal::Key;
 use crate::gossip::view::Member;
 
@@ -73,6 +73,7 @@ impl Record {
         }
     }
 
+    /// Accounts for the time since the last update.
     pub(super) fn advance(&mut self, tick: &Tick<'_>) {
         self.stalled += tick.stalled;
         self.rested += tick
@@ -102,10 +103,12 @@ impl Record {
             self.is_listed = seen.complete && (was_listed || keys == Keys::Usable);
             self.state.next(self.heartbeats(&seen, tick), path, keys)
         };
+        // Both calls must run, so `|` and not `||`.
         let has_changed = self.enter(next) | self.store_keys(seen);
         was_listed != self.is_listed || (self.is_listed && has_changed)
     }
 
+    /// The time since the last heartbeat, without our own stalls and skipped rounds.
     fn silence(&self, tick: &Tick<'_>) -> Duration {
         tick.now
             .saturating_duration_since(self.heartbeat_at + self.stalled + self.rested)
@@ -113,7 +116,7 @@ impl Record {
 
     fn heartbeats(&self, seen: &Observation, tick: &Tick<'_>) -> Heartbeats {
         let silence = self.silence(tick);
-        let is_trusted = seen.beats && silence < tick.dead_after;
+        let is_trusted = seen.is_regular && silence < tick.dead_after;
         match (silence < tick.fresh_for, is_trusted) {
             (true, true) => Heartbeats::Arriving,
             (false, false) => Heartbeats::Stopped,
@@ -129,12 +132,12 @@ impl Record {
         };
         match (path, self.state, tick.sealing_key) {
             // The member merely lacks our sealing key, so the network is not at fault.
-            (Path::OneWay, State::Alive, Some(key)) if !holds(&self.member, key) => Path::TwoWay,
+            (Path::OneWay, State::Alive, Some(key)) if !has_key(&self.member, key) => Path::TwoWay,
             _ => path,
         }
     }
 
-    /// For a listed member, the timeout runs only while the keys can arrive.
+    /// Times the wait for newer keys. For a listed member, the timeout runs only while the keys can arrive.
     fn await_keys(&mut self, seen: &Observation, path: Path, tick: &Tick<'_>) -> Keys {
         let is_reachable = path == Path::TwoWay && self.silence(tick) < tick.fresh_for;
         let are_missing = seen.behind && (is_reachable || !self.is_listed);

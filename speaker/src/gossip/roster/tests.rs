@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::record::KEYS_TIMEOUT;
-use super::{Incarnation, Observation, PACE, Roster};
+use super::{Incarnation, Observation, PACE_BY_SIZE, PACE_KEY, Roster};
 use crate::gossip::interval::Interval;
 use crate::gossip::view::View;
 
@@ -30,7 +30,7 @@ fn observation(node: &str, generation: u64, heartbeat: u64, alive: bool) -> Obse
         id: incarnation(node, generation),
         heartbeat,
         version: (0, 1),
-        beats: alive,
+        is_regular: alive,
         scheduled_for_deletion: false,
         behind: false,
         complete: true,
@@ -312,7 +312,7 @@ fn contacts_peers_and_dead_members_but_no_live_ones() {
     ];
     roster.update(observed, Instant::now());
     let peers = ["a", "c", "d"].map(|node| incarnation(node, 0).addr);
-    let contacted = roster.to_contact(&BTreeSet::from(peers), 0);
+    let contacted = roster.silent_peers(&BTreeSet::from(peers), 0);
     assert_eq!(contacted, ["b", "d"].map(|node| incarnation(node, 0).addr));
 }
 
@@ -321,7 +321,7 @@ fn a_live_speaker_of_version_0_2_sets_the_interval() {
     let interval = |is_alive| {
         let mut roster = Roster::new(incarnation("a", 5), Interval::BySize);
         let mut current = observation("c", 1, 1, true);
-        current.state = Some([(PACE.0.to_owned(), PACE.1.to_owned())].into());
+        current.state = Some([(PACE_KEY.to_owned(), PACE_BY_SIZE.to_owned())].into());
         roster.update(
             vec![observation("b", 1, 1, is_alive), current],
             Instant::now(),
@@ -341,12 +341,12 @@ fn contacts_all_in_turn_when_there_are_many() {
         .collect();
     let mut contacted = BTreeSet::new();
     for round in 0..3 {
-        let turn = roster().to_contact(&peers, round);
+        let turn = roster().silent_peers(&peers, round);
         assert_eq!(turn.len(), 4);
         contacted.extend(turn);
     }
     assert_eq!(contacted, peers);
-    assert_eq!(roster().to_contact(&BTreeSet::new(), 3), []);
+    assert_eq!(roster().silent_peers(&BTreeSet::new(), 3), []);
 }
 
 /// The rounds in which `b` dies or returns. `named` tells what the digests of `b` and `c` name in each
@@ -356,7 +356,7 @@ fn changes(named: impl Fn(u64) -> [Option<Option<u64>>; 2]) -> Vec<u64> {
     let rounds = (0..100).filter(|round| {
         for (node, digest) in ["b", "c"].into_iter().zip(named(*round)) {
             if let Some(heartbeat) = digest {
-                roster.echoed(incarnation(node, 1).addr, heartbeat);
+                roster.record_echo(incarnation(node, 1).addr, heartbeat);
             }
         }
         now += QUIET / 3;

@@ -45,8 +45,8 @@ fn exchanges(interval: Interval, are_at_rest: &[bool], cut: Option<[usize; 2]>) 
             }
             for other in rounds[one].begin(&all[one], now).into_iter().map(number) {
                 if cut != Some([one.min(other), one.max(other)]) {
-                    rounds[other].answered(address(one), now);
-                    rounds[one].was_answered(address(other), now);
+                    rounds[other].reply_sent(address(one), now);
+                    rounds[one].reply_received(address(other), now);
                 }
                 count += usize::from(one + other == 1 && at >= 1_000);
             }
@@ -99,7 +99,7 @@ fn a_speaker_sleeps_through_its_rest_and_has_a_round_due_when_the_rest_ends() {
         ..Rounds::new(address(0))
     };
     for peer in rounds.begin(&partners, now) {
-        rounds.was_answered(peer, now);
+        rounds.reply_received(peer, now);
     }
     assert_eq!(rounds.next(&partners, now), now + AT_REST);
     rounds.is_at_rest = false;

@@ -113,7 +113,7 @@ fn no_more_than_a_bounded_number_of_starts_is_remembered() {
         let stamp = Stamp { by, number: 1, to };
         assert_eq!(b.receive(&stamp, at(1), now), ReplayCheck::Accept);
     }
-    assert_eq!(b.heard.len(), SESSIONS_MAX + 1);
+    assert_eq!(b.windows.len(), SESSIONS_MAX + 1);
 }
 
 #[test]

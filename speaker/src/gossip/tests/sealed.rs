@@ -5,7 +5,7 @@ use tokio::sync::watch;
 use super::*;
 use crate::gossip::key_store::SEALING_KEYS;
 use crate::gossip::seal::Key;
-use crate::gossip::{HeldKeys, SecretKeys, sync_keys};
+use crate::gossip::{KeyStore, SecretKeys, sync_keys};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_member_with_another_key_is_never_seen() {
@@ -94,7 +94,7 @@ async fn filtered_follower(
     filter: Filter,
 ) -> (Gossip, watch::Sender<SecretKeys>) {
     let (secret, changes) = watch::channel(bytes(keys));
-    let mut held = HeldKeys::default();
+    let mut held = KeyStore::default();
     held.read(&changes.borrow(), Instant::now());
     let keyring = held.keyring(&options.node, &View::default(), Instant::now());
     options.keyring = keyring.unwrap();

@@ -48,8 +48,8 @@ fn check(keys: &[u8], round: impl Fn(u64) -> Round, expected: &[State]) {
             let round = round(number);
             roster.seals_with = Some(key(round.key));
             let named = Some(number).filter(|number| !(30..90).contains(number));
-            roster.echoed(incarnation("b", 1).addr, named.or(Some(9)));
-            roster.echoed(incarnation("c", 1).addr, has_third.then_some(number));
+            roster.record_echo(incarnation("b", 1).addr, named.or(Some(9)));
+            roster.record_echo(incarnation("c", 1).addr, has_third.then_some(number));
             let a = holding(&[2, 1], observation("a", 5, number, true));
             let mut b = holding(keys, observation("b", 1, round.heartbeat, true));
             b.behind = round.behind;
