@@ -4,7 +4,7 @@ use super::Running;
 use crate::config_log;
 use crate::k8s::input::Input;
 use crate::metrics::WriteResult;
-use crate::reconcile::{ConfigState, StatusWrite, Written};
+use crate::reconcile::{ConfigState, StatusWrite, WriteOutcome};
 
 /// The most changes handed over before waiting Services are reconciled.
 const BATCH: usize = 256;
@@ -58,11 +58,11 @@ impl Running {
         metrics.config_loaded.set(i64::from(configured));
     }
 
-    pub(super) fn written(&mut self, write: &StatusWrite, outcome: Written) {
+    pub(super) fn written(&mut self, write: &StatusWrite, outcome: WriteOutcome) {
         self.engine.metrics.write_ended(match outcome {
-            Written::Done(_) => WriteResult::Done,
-            Written::Outdated => WriteResult::Outdated,
-            Written::Failed => WriteResult::Failed,
+            WriteOutcome::Done(_) => WriteResult::Done,
+            WriteOutcome::Outdated => WriteResult::Outdated,
+            WriteOutcome::Failed => WriteResult::Failed,
         });
         self.engine.reconciler.written(write, outcome);
     }

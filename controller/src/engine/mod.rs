@@ -23,7 +23,7 @@ use crate::k8s::leadership::Leadership;
 use crate::k8s::status::StatusWriter;
 use crate::k8s::watches::{Sources, WatchEnded, Watches};
 use crate::metrics::ControllerMetrics;
-use crate::reconcile::{BackgroundWrite, ConfigState, Reconciler, StatusWrite, Written};
+use crate::reconcile::{BackgroundWrite, ConfigState, Reconciler, StatusWrite, WriteOutcome};
 
 /// How long status writes in flight may take at shutdown.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
@@ -96,7 +96,7 @@ enum Wakeup {
     Cancelled,
     Election,
     Input(Input),
-    Written(StatusWrite, Written),
+    WriteOutcome(StatusWrite, WriteOutcome),
     BackgroundEnded(BackgroundWrite, bool),
     StateRequest(StateRequest<ControllerState>),
     Retry(ObjectKey),
@@ -113,7 +113,7 @@ impl Running {
                 Wakeup::Cancelled => return Ok(()),
                 Wakeup::Election => self.leadership_changed(),
                 Wakeup::Input(input) => self.inputs(input),
-                Wakeup::Written(write, outcome) => self.written(&write, outcome),
+                Wakeup::WriteOutcome(write, outcome) => self.written(&write, outcome),
                 Wakeup::BackgroundEnded(write, done) => reconciler.background_ended(&write, done),
                 Wakeup::StateRequest(StateRequest { only, reply }) => {
                     let state = ControllerState {
@@ -144,7 +144,7 @@ impl Running {
             () = cancel.cancelled() => Wakeup::Cancelled,
             Ok(()) = self.engine.leadership.changed() => Wakeup::Election,
             input = self.watches.next() => Wakeup::Input(input?),
-            (write, outcome) = self.engine.writer.next() => Wakeup::Written(write, outcome),
+            (write, outcome) = self.engine.writer.next() => Wakeup::WriteOutcome(write, outcome),
             (write, done) = self.engine.background.next() => Wakeup::BackgroundEnded(write, done),
             Some(reply) = self.engine.state_requests.recv() => Wakeup::StateRequest(reply),
             key = self.retries.next() => Wakeup::Retry(key),

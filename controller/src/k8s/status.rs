@@ -22,13 +22,13 @@ use super::leadership::{Leadership, NoAnswer, while_leading};
 use super::queue::Queue;
 use super::view::{self, POOL_ANNOTATION};
 use crate::decide::ConditionChange;
-use crate::reconcile::{PoolAnnotation, StatusWrite, Written};
+use crate::reconcile::{PoolAnnotation, StatusWrite, WriteOutcome};
 use crate::service::{Condition, ObservedCondition};
 
 /// The longest wait for a single write.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
-type Ended = (StatusWrite, Result<Written, Failure>);
+type Ended = (StatusWrite, Result<WriteOutcome, Failure>);
 
 /// Status writes, queued and in flight.
 pub struct StatusWriter {
@@ -65,7 +65,7 @@ impl StatusWriter {
     }
 
     /// The next write that ended; pending while none is in flight.
-    pub async fn next(&mut self) -> (StatusWrite, Written) {
+    pub async fn next(&mut self) -> (StatusWrite, WriteOutcome) {
         let (write, result) = self.queue.next().await;
         let written = match result {
             Ok(written) => written,
@@ -73,7 +73,7 @@ impl StatusWriter {
                 if self.failures.allows(&cause, Instant::now()) {
                     tracing::warn!(service = %write.key, error, "status write failed; retrying");
                 }
-                Written::Failed
+                WriteOutcome::Failed
             }
         };
         (write, written)
@@ -97,7 +97,7 @@ async fn send(
     let request = patch(client, &write);
     let written = match while_leading(&leadership, REQUEST_TIMEOUT, request).await {
         Ok(result) => judge(&write, result),
-        Err(NoAnswer::NotLeading) => Ok(Written::Failed),
+        Err(NoAnswer::NotLeading) => Ok(WriteOutcome::Failed),
         Err(NoAnswer::TimedOut) => Err("no answer in time".into()),
     };
     (write, written)
@@ -194,12 +194,12 @@ fn record(ip: IpAddr, tenure: Option<Tenure>, now: Timestamp) -> Value {
     })
 }
 
-fn judge(write: &StatusWrite, result: kube::Result<Service>) -> Result<Written, Failure> {
+fn judge(write: &StatusWrite, result: kube::Result<Service>) -> Result<WriteOutcome, Failure> {
     match result {
-        Ok(service) => Ok(Written::Done(Box::new(view::service(&service)))),
+        Ok(service) => Ok(WriteOutcome::Done(Box::new(view::service(&service)))),
         Err(kube::Error::Api(status)) if matches!(status.code, 404 | 409) => {
             tracing::debug!(service = %write.key, reason = status.message, "status write refused: the Service has changed");
-            Ok(Written::Outdated)
+            Ok(WriteOutcome::Outdated)
         }
         Err(error) => Err(error.into()),
     }

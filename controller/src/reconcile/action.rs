@@ -36,7 +36,7 @@ pub struct InvalidConfig {
     pub in_force: Option<Config>,
 }
 
-/// Something to be done outside.
+/// A request to the engine, which does the I/O.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Action {
     Write(StatusWrite),
@@ -147,7 +147,7 @@ impl PoolAnnotation {
 
 /// How a status write ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Written {
+pub enum WriteOutcome {
     Done(Box<ServiceView>),
     /// The Service has changed since that version; the watch will show it.
     Outdated,
@@ -177,7 +177,7 @@ pub enum Notice {
     Announced(String),
     /// The condition `Announced` is not true.
     NotAnnounced(String),
-    /// FerroLB served it, and serves another class now.
+    /// FerroLB has served the Service, and serves another class now.
     Abandoned,
     /// The Service must release an address.
     Released(Released),
@@ -187,7 +187,7 @@ pub enum Notice {
         ip: IpAddr,
         host: ForeignHost,
     },
-    /// Another controller writes its addresses, too; which, and what to do.
+    /// Another controller writes the Service's addresses too. The text names that controller and the fix.
     OtherProvider(String),
     /// The Service has no address, and a class that this controller does not serve.
     OtherClass {
@@ -201,8 +201,8 @@ impl fmt::Display for Notice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Abandoned => f.write_str("FerroLB no longer serves this Service or announces its addresses. Check --load-balancer-class; --default-class also serves Services without a class"),
-Self::Announced(text) => write!(f, "Announced {text}"),
-Self::Assigned(text) | Self::StillRefused(text) | Self::Caveat(text) | Self::NotAnnounced(text) => f.write_str(text),
+            Self::Announced(text) => write!(f, "Announced {text}"),
+            Self::Assigned(text) | Self::StillRefused(text) | Self::Caveat(text) | Self::NotAnnounced(text) => f.write_str(text),
             Self::Refused(refusal) => write!(f, "{refusal}{}", refusal.next_step()),
             Self::Released(released) => released.fmt(f),
             Self::Conflict { ip, host } => write!(

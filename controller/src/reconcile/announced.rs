@@ -22,14 +22,14 @@ use crate::service::{Condition, ServiceView};
 
 /// How long an announced address may lack a report. While a speaker's pod is replaced, the node
 /// keeps its addresses for up to five minutes.
-const REPLACEMENT: Duration = Duration::from_secs(310);
+const POD_REPLACEMENT: Duration = Duration::from_secs(310);
 
 /// How long a routed address may lack a route. When an endpoint moves, the reports of two nodes arrive
 /// up to this far apart.
 const REPORT_SKEW: Duration = Duration::from_secs(1);
 
 impl Announcements {
-    /// Completes the decision about a Service's addresses to the whole status. `unconfigured` says
+    /// Adds the rest of the status to the decision about a Service's addresses. `unconfigured` says
     /// why no configuration is active.
     pub(super) fn desired(
         &mut self,
@@ -48,13 +48,14 @@ impl Announcements {
                 view.tenures.clone(),
             )
         } else if view.deleting || is_other_class {
-            self.grace.end(&view.key);
+            self.debounce.end(&view.key);
             (ConditionChange::Keep, view.tenures.clone())
         } else if !view.load_balancer || addresses.is_empty() || decision.is_foreign {
-            self.grace.end(&view.key);
-            (removal(view), Vec::new())
+            self.debounce.end(&view.key);
+            (remove_announced(view), Vec::new())
         } else {
             let (change, served) = self.condition(view, addresses, allocator, now);
+            // A tentative address becomes established once it is served, or assigned as an exception.
             let is_known = |ip| served.contains(ip) || decision.caveats.exceptions.contains(ip);
             let in_pools = addresses
                 .iter()
@@ -74,7 +75,7 @@ impl Announcements {
                 true => PoolAnnotation::Keep,
                 false => PoolAnnotation::of(view, &decision, allocator),
             },
-            conflicts: self.conflicts(view, true),
+            conflicts: self.conflicts(view, |ip| must_keep(view, ip)),
             decision,
         }
     }
@@ -87,6 +88,7 @@ impl Announcements {
         allocator: &Allocator,
         now: Duration,
     ) -> (ConditionChange, Vec<IpAddr>) {
+        // The first of the worst addresses gives the condition its reason.
         let each = addresses
             .iter()
             .map(|ip| self.state_of(view, *ip, allocator));
@@ -105,20 +107,21 @@ impl Announcements {
                 && status_of(*reason) == False
                 && *reason != Reason::NoBGPSpeaker
         });
+        // `False` is written only after a delay that depends on the cause; a conflict shows at once.
         let is_due = if !self.listed || status != False || reason == Reason::AddressConflict {
-            self.grace.end(&view.key);
+            self.debounce.end(&view.key);
             self.listed
         } else if was_announced && lacks_route {
-            self.grace
+            self.debounce
                 .has_lasted(REPORT_SKEW, &view.key, addresses, now)
         } else if reason == Reason::NotAnnounced && was_announced && !self.lacks_speakers {
-            self.grace
-                .has_lasted(REPLACEMENT, &view.key, addresses, now)
+            self.debounce
+                .has_lasted(POD_REPLACEMENT, &view.key, addresses, now)
         } else {
-            self.grace.is_over(&view.key, addresses, now)
+            self.debounce.has_expired(&view.key, addresses, now)
         };
         if !is_due {
-            let change = shown.map_or_else(|| removal(view), |_| ConditionChange::Keep);
+            let change = shown.map_or_else(|| remove_announced(view), |_| ConditionChange::Keep);
             return (change, Vec::new());
         }
         let message = texts.join(if status == False { ". " } else { ", " });
@@ -129,22 +132,30 @@ impl Announcements {
         (change, served.collect())
     }
 
-    /// The addresses that another host uses or is probing. `staying` selects either the requested
-    /// and established addresses, or the addresses that may be replaced.
-    pub(super) fn conflicts(
+    /// The addresses that another host uses or is probing, and that the Service may give up.
+    pub(super) fn movable_conflicts(&self, view: &ServiceView) -> BTreeMap<IpAddr, ForeignHost> {
+        self.conflicts(view, |ip| !must_keep(view, ip))
+    }
+
+    /// The selected addresses that another host uses or is probing.
+    fn conflicts(
         &self,
         view: &ServiceView,
-        staying: bool,
+        is_selected: impl Fn(IpAddr) -> bool,
     ) -> BTreeMap<IpAddr, ForeignHost> {
-        let stays = |ip: IpAddr| requests(view, ip) || view.is_established(ip);
         let addresses = view.status.iter();
-        let addresses = addresses.filter(|ip| stays(**ip) == staying);
+        let addresses = addresses.filter(|ip| is_selected(**ip));
         let conflicts = addresses.filter_map(|ip| {
             let (host, _) = self.foreign_host(view, *ip)?;
             Some((*ip, host))
         });
         conflicts.collect()
     }
+}
+
+/// Whether a Service keeps an address in a conflict, because it requests the address or clients know it.
+fn must_keep(view: &ServiceView, ip: IpAddr) -> bool {
+    requests(view, ip) || view.is_established(ip)
 }
 
 /// The condition of a Service that has addresses while no configuration is active, as in a
@@ -166,7 +177,7 @@ fn without_configuration(
     )
 }
 
-fn removal(view: &ServiceView) -> ConditionChange {
+fn remove_announced(view: &ServiceView) -> ConditionChange {
     match view.announced {
         Some(_) => ConditionChange::Remove,
         None => ConditionChange::Keep,

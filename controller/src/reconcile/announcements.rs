@@ -16,7 +16,7 @@ use ferrolb_core::key::ObjectKey;
 
 use super::action::BackgroundWrite;
 use super::bgp::{BgpReports, BgpState};
-use super::debounce::GracePeriods;
+use super::debounce::Debounce;
 use super::nodes::Nodes;
 use super::orphans::Orphans;
 use crate::allocator::{Allocator, Role};
@@ -42,9 +42,9 @@ pub struct Announcement {
     pub service: ObjectKey,
     /// The node; `None` while the object has no status yet.
     pub node: Option<String>,
-    /// The interfaces it answers on; empty means all.
+    /// The interfaces on which the node answers; empty means all.
     pub interfaces: Vec<String>,
-    /// The IPs it answers for, and the epoch of its claim on each.
+    /// The IPs for which the node answers, and the epoch of its claim on each.
     pub announces: BTreeMap<IpAddr, u64>,
     /// The IPs that another host uses or tests, and that host.
     pub conflicts: BTreeMap<IpAddr, ForeignHost>,
@@ -53,7 +53,8 @@ pub struct Announcement {
 }
 
 impl Announcement {
-    fn place(&self) -> String {
+    /// The node and its interfaces, for a message.
+    fn location(&self) -> String {
         let node = self.node.as_deref().unwrap_or_default();
         match &self.interfaces[..] {
             [] => node.to_owned(),
@@ -73,7 +74,7 @@ pub(super) struct Announcements {
     by_service: BTreeMap<ObjectKey, BTreeSet<Arc<str>>>,
     pub(super) orphans: Orphans,
     nodes: Nodes,
-    pub(super) grace: GracePeriods,
+    pub(super) debounce: Debounce,
     pub(super) bgp: BgpReports,
 }
 
@@ -89,8 +90,9 @@ impl Announcements {
             ..report
         };
         match change.map(with_id) {
-            Change::Apply(announcement) => self.put(announcement),
+            Change::Apply(announcement) => self.insert(announcement),
             Change::Delete(name) => self.remove(&kind.id(&name)).into_iter().collect(),
+            // A list replaces only the reports of its own kind.
             Change::Reset(all) => {
                 let names: BTreeSet<&str> = all.iter().map(|report| &*report.name).collect();
                 let known = self.by_name.keys().filter(|name| !names.contains(&***name));
@@ -99,13 +101,13 @@ impl Announcements {
                 let mut keys: BTreeSet<_> =
                     gone.iter().filter_map(|name| self.remove(name)).collect();
                 self.listed |= kind == ReportKind::L2Status;
-                keys.extend(all.into_iter().flat_map(|report| self.put(report)));
+                keys.extend(all.into_iter().flat_map(|report| self.insert(report)));
                 keys
             }
         }
     }
 
-    fn put(&mut self, announcement: Announcement) -> BTreeSet<ObjectKey> {
+    fn insert(&mut self, announcement: Announcement) -> BTreeSet<ObjectKey> {
         let mut keys: BTreeSet<_> = self.remove(&announcement.name).into_iter().collect();
         let (name, service) = (announcement.name.clone(), announcement.service.clone());
         keys.insert(service.clone());
@@ -137,12 +139,19 @@ impl Announcements {
             return Default::default();
         }
         let all = self.by_name.values();
-        let theirs = all.filter(|report| report.node.as_ref().is_some_and(|n| nodes.contains(n)));
-        let services = theirs.map(|report| report.service.clone()).collect();
+        let on_these_nodes = all.filter(|report| {
+            report
+                .node
+                .as_ref()
+                .is_some_and(|node| nodes.contains(node))
+        });
+        let services = on_these_nodes
+            .map(|report| report.service.clone())
+            .collect();
         (services, self.bgp.addresses_of(&nodes))
     }
 
-    /// The Services that any object is about.
+    /// The Services that have a report.
     pub(super) fn services(&self) -> impl Iterator<Item = &ObjectKey> {
         self.by_service.keys()
     }
@@ -163,14 +172,16 @@ impl Announcements {
         if self.owner(key, ip).is_some() {
             return None;
         }
-        let mut all = self.complete(key).filter(|report| self.is_ready(report));
+        let mut all = self
+            .reports_with_status(key)
+            .filter(|report| self.is_ready(report));
         all.find_map(|report| Some((*report.conflicts.get(&ip)?, report.node.as_deref()?)))
     }
 
     /// Why no node announces an address. The report of a Ready node wins, because another reporter
     /// may be dead.
     fn unannounced(&self, key: &ObjectKey, ip: IpAddr) -> Option<&Unannounced> {
-        let reports = self.complete(key);
+        let reports = self.reports_with_status(key);
         let reports = reports.filter_map(|report| Some((report, report.unannounced.get(&ip)?)));
         let best = reports.max_by_key(|(report, _)| (self.is_ready(report), &report.node));
         best.map(|(_, why)| why)
@@ -240,7 +251,7 @@ impl Announcements {
             ),
         };
         if let Some(owner) = self.owner(&view.key, ip) {
-            return by(Reason::Announced, owner.place(), self.is_ready(owner));
+            return by(Reason::Announced, owner.location(), self.is_ready(owner));
         }
         if let Some(node) = self.answering_node(view, ip, allocator) {
             let place = format!("the kernel of {node}");
@@ -264,7 +275,7 @@ impl Announcements {
         }
     }
 
-    /// Notes which objects about a Service with these addresses are outdated.
+    /// Starts the timer of each report about a Service that applies to none of its addresses `ips`.
     pub(super) fn update_orphan_timer(&mut self, key: &ObjectKey, ips: &[IpAddr], now: Duration) {
         for name in self.by_service.get(key).into_iter().flatten() {
             let report = self.by_name.get(name);
@@ -308,7 +319,7 @@ impl Announcements {
     pub(super) fn next_timeout(&self) -> Option<Duration> {
         let timeouts = [
             self.orphans.next_timeout(),
-            self.grace.next_timeout(),
+            self.debounce.next_timeout(),
             self.bgp.next_timeout(),
         ];
         timeouts.into_iter().flatten().min()
@@ -316,7 +327,7 @@ impl Announcements {
 
     /// The report of the node that announces an address.
     fn owner(&self, key: &ObjectKey, ip: IpAddr) -> Option<&Announcement> {
-        let claims = self.complete(key).filter_map(|report| {
+        let claims = self.reports_with_status(key).filter_map(|report| {
             Some((report.node.as_deref()?, *report.announces.get(&ip)?, report))
         });
         announcers::owner(claims, |node| self.nodes.is_ready(node))
@@ -327,8 +338,8 @@ impl Announcements {
         node.is_some_and(|node| self.nodes.is_ready(node))
     }
 
-    /// The objects about a Service that have a status.
-    fn complete(&self, key: &ObjectKey) -> impl Iterator<Item = &Announcement> {
+    /// The reports about a Service that have a status.
+    fn reports_with_status(&self, key: &ObjectKey) -> impl Iterator<Item = &Announcement> {
         let names = self.by_service.get(key).into_iter().flatten();
         let all = names.filter_map(|name| self.by_name.get(name));
         all.filter(|report| report.node.is_some())

@@ -48,6 +48,7 @@ impl BgpReport {
         group.map(|group| &group.outcome)
     }
 
+    /// Each address with all that the report says about it, to compare two reports.
     fn entries(&self) -> BTreeSet<(IpAddr, bool, &Outcome)> {
         let groups = self.groups.iter();
         groups
@@ -129,6 +130,7 @@ impl BgpReports {
         changed
     }
 
+    /// Whether a warning has had its Event.
     /// All nodes find the same mistake in a pool, and one Event is enough.
     fn is_known(&self, node: &str, warning: &BgpWarning) -> bool {
         let is_about_pool = matches!(warning, BgpWarning::PoolInSubnet { .. });
@@ -178,40 +180,41 @@ impl BgpReports {
     /// Joins the outcomes of all nodes.
     pub(super) fn state_of(&self, ip: IpAddr, nodes: &Nodes) -> BgpState {
         let mut exporters: BTreeMap<&BTreeSet<Export>, Vec<&str>> = BTreeMap::new();
-        let mut hindered: BTreeMap<&Obstacle, Vec<&str>> = BTreeMap::new();
+        let mut obstacles: BTreeMap<&Obstacle, Vec<&str>> = BTreeMap::new();
         for (node, report) in &self.by_node {
             let Some(outcome) = report.outcome(ip) else {
                 continue;
             };
             let reporter = Reporter::new(report.is_failed, nodes.is_ready(node));
             if !reporter.vouches_for(outcome) {
-                hindered.entry(&Obstacle::Failed).or_default().push(node);
+                obstacles.entry(&Obstacle::Failed).or_default().push(node);
                 continue;
             }
             if !outcome.exports.is_empty() {
                 exporters.entry(&outcome.exports).or_default().push(node);
             }
             if let Some(obstacle) = &outcome.obstacle {
-                hindered.entry(obstacle).or_default().push(node);
+                obstacles.entry(obstacle).or_default().push(node);
             }
         }
-        let causes = hindered
+        // The message names the exporting nodes, then the obstacles of the other nodes.
+        let causes = obstacles
             .iter()
             .rev()
-            .map(|(why, nodes)| format!("{} {}", plain(&why.to_string()), names(nodes)));
+            .map(|(why, nodes)| format!("{} {}", one_line(&why.to_string()), names(nodes)));
         if exporters.is_empty() {
-            let Some((closest, _)) = hindered.last_key_value() else {
+            let Some((last_obstacle, _)) = obstacles.last_key_value() else {
                 return unreported();
             };
-            let (reason, step) = advice(closest);
-            return BgpState::Missing(reason, format!("{}. {step}", few(causes, "; ")));
+            let (reason, step) = advice(last_obstacle);
+            return BgpState::Missing(reason, format!("{}. {step}", join_first(causes, "; ")));
         }
         let routes = exporters
             .iter()
             .map(|(exports, nodes)| format!("from {} to {}", names(nodes), peers(ip, exports)));
-        let mut text = format!("by BGP {}", few(routes, ", "));
-        if !hindered.is_empty() {
-            text += &format!("; {}", few(causes, "; "));
+        let mut text = format!("by BGP {}", join_first(routes, ", "));
+        if !obstacles.is_empty() {
+            text += &format!("; {}", join_first(causes, "; "));
         }
         BgpState::Exported(text)
     }
@@ -264,19 +267,19 @@ fn peers(ip: IpAddr, exports: &BTreeSet<Export>) -> String {
         .iter()
         .map(|export| match IpNet::new(ip, export.length) {
             Ok(net) if net != IpNet::from(ip) => {
-                format!("{} as {}", plain(&export.peer), net.trunc())
+                format!("{} as {}", one_line(&export.peer), net.trunc())
             }
-            _ => plain(&export.peer),
+            _ => one_line(&export.peer),
         });
-    few(peers, " and ")
+    join_first(peers, " and ")
 }
 
 fn names(nodes: &[&str]) -> String {
-    few(nodes.iter().map(ToString::to_string), ", ")
+    join_first(nodes.iter().map(ToString::to_string), ", ")
 }
 
 /// The first few texts, and the number of the others.
-fn few(mut texts: impl ExactSizeIterator<Item = String>, separator: &str) -> String {
+fn join_first(mut texts: impl ExactSizeIterator<Item = String>, separator: &str) -> String {
     let first = texts
         .by_ref()
         .take(MAX_NAMES)
@@ -288,7 +291,7 @@ fn few(mut texts: impl ExactSizeIterator<Item = String>, separator: &str) -> Str
     }
 }
 
-/// A node's text, fit for one line of a message.
-fn plain(text: &str) -> String {
+/// Shortens a node's text to one line of a message.
+fn one_line(text: &str) -> String {
     shortened(text.replace(char::is_control, " "), LONGEST_TEXT)
 }

@@ -62,13 +62,13 @@ pub enum ClusterChange {
     Networks(Vec<(NodeName, Vec<IpNet>)>),
 }
 
-/// What is reserved differently after a change.
+/// The new reservations of each source that a change affects.
 pub(super) fn reserved(change: ClusterChange, allocator: &Allocator) -> Vec<Reserved> {
     match change {
         ClusterChange::Nodes(Change::Apply(node)) => vec![of_node(&node)],
         ClusterChange::Nodes(Change::Delete(name)) => {
             let sources = [Source::Node(name.clone()), Source::Networks(name)];
-            sources.map(nothing).into()
+            sources.map(no_reservation).into()
         }
         ClusterChange::Nodes(Change::Reset(all)) => {
             let names: BTreeSet<&str> = all.iter().map(|node| &*node.name).collect();
@@ -76,34 +76,36 @@ pub(super) fn reserved(change: ClusterChange, allocator: &Allocator) -> Vec<Rese
                 Source::Node(name) | Source::Networks(name) => !names.contains(&**name),
                 _ => false,
             });
-            let gone = gone.into_iter().map(nothing);
+            let gone = gone.into_iter().map(no_reservation);
             gone.chain(all.iter().map(of_node)).collect()
         }
         ClusterChange::ServiceCidrs(Change::Apply(cidr)) => vec![of_service_cidr(cidr)],
         ClusterChange::ServiceCidrs(Change::Delete(name)) => {
-            vec![nothing(Source::ServiceCidr(name))]
+            vec![no_reservation(Source::ServiceCidr(name))]
         }
         ClusterChange::ServiceCidrs(Change::Reset(all)) => {
             let gone = allocator.reserved.sources_where(|source| match source {
                 Source::ServiceCidr(name) => all.iter().all(|cidr| cidr.name != *name),
                 _ => false,
             });
-            let gone = gone.into_iter().map(nothing);
+            let gone = gone.into_iter().map(no_reservation);
             gone.chain(all.into_iter().map(of_service_cidr)).collect()
         }
         ClusterChange::Endpoints(Change::Apply(slice)) => vec![of_endpoints(slice)],
-        ClusterChange::Endpoints(Change::Delete(key)) => vec![nothing(Source::EndpointSlice(key))],
+        ClusterChange::Endpoints(Change::Delete(key)) => {
+            vec![no_reservation(Source::EndpointSlice(key))]
+        }
         ClusterChange::Endpoints(Change::Reset(all)) => {
             let keys: BTreeSet<&ObjectKey> = all.iter().map(|slice| &slice.key).collect();
             let gone = allocator.reserved.sources_where(
                 |source| matches!(source, Source::EndpointSlice(key) if !keys.contains(key)),
             );
-            let gone = gone.into_iter().map(nothing);
+            let gone = gone.into_iter().map(no_reservation);
             gone.chain(all.into_iter().map(of_endpoints)).collect()
         }
         ClusterChange::ApiServer(object, ips) => {
             let all = ips.into_iter().map(|ip| (ip, Role::ApiServer));
-            vec![(Source::ApiServer(object), single(all))]
+            vec![(Source::ApiServer(object), single_addresses(all))]
         }
         ClusterChange::Networks(nodes) => {
             let nodes = nodes.iter();
@@ -118,7 +120,7 @@ pub(super) fn reserved(change: ClusterChange, allocator: &Allocator) -> Vec<Rese
 pub(super) fn configure(allocator: &mut Allocator, config: &Config, api_address: Option<IpAddr>) {
     let in_users_pool =
         api_address.filter(|ip| !config.pool_of(*ip).is_some_and(Pool::is_for_api_address));
-    let api = single(in_users_pool.into_iter().map(|ip| (ip, Role::ApiAddress)));
+    let api = single_addresses(in_users_pool.into_iter().map(|ip| (ip, Role::ApiAddress)));
     allocator.reserve([
         of_peers(&config.bgp),
         (Source::ApiServer("--api-address"), api),
@@ -131,14 +133,15 @@ fn of_peers(bgp: &Bgp) -> Reserved {
         Neighbour::Address(ip) => Some((ip, Role::BgpPeer(peer.name.clone()))),
         Neighbour::Interface(_) => None,
     });
-    (Source::BgpPeers, single(peers))
+    (Source::BgpPeers, single_addresses(peers))
 }
 
-pub(super) fn nothing(source: Source) -> Reserved {
+/// Ends all reservations of a source.
+pub(super) fn no_reservation(source: Source) -> Reserved {
     (source, Vec::new())
 }
 
-fn single(all: impl Iterator<Item = (IpAddr, Role)>) -> Vec<Reservation> {
+fn single_addresses(all: impl Iterator<Item = (IpAddr, Role)>) -> Vec<Reservation> {
     all.map(|(ip, role)| (IpRange::single(ip), role)).collect()
 }
 
@@ -147,21 +150,23 @@ fn single(all: impl Iterator<Item = (IpAddr, Role)>) -> Vec<Reservation> {
 fn of_node(node: &NodeView) -> Reserved {
     let own = node.addresses.iter();
     let own = own.map(|ip| (*ip, Role::Node(node.name.clone())));
-    let edges = node.addresses.iter().flat_map(|ip| match ip {
+    let broadcast_addresses = node.addresses.iter().flat_map(|ip| match ip {
         IpAddr::V4(v4) => {
             let [a, b, c, _] = v4.octets();
-            let edge = |last| Ipv4Addr::new(a, b, c, last).into();
+            let in_subnet = |last| Ipv4Addr::new(a, b, c, last).into();
             vec![0, 255]
                 .into_iter()
-                .map(edge)
-                .map(|edge| (edge, Role::AssumedBroadcast(*ip)))
+                .map(in_subnet)
+                .map(|broadcast| (broadcast, Role::AssumedBroadcast(*ip)))
                 .collect()
         }
         IpAddr::V6(_) => Vec::new(),
     });
     let pods = node.pod_ranges.iter();
     let pods = pods.map(|range| (*range, Role::PodRange(node.name.clone())));
-    let reserved = single(own.chain(edges)).into_iter().chain(pods);
+    let reserved = single_addresses(own.chain(broadcast_addresses))
+        .into_iter()
+        .chain(pods);
     (Source::Node(node.name.clone()), reserved.collect())
 }
 
@@ -179,7 +184,7 @@ fn of_endpoints(slice: EndpointsView) -> Reserved {
         false => Role::Endpoint(key.clone()),
     };
     let all = addresses.into_iter().map(|ip| (ip, role.clone()));
-    (Source::EndpointSlice(key), single(all))
+    (Source::EndpointSlice(key), single_addresses(all))
 }
 
 /// The addresses to which a Service's fields give a role, and the addresses that the Service requests
@@ -198,14 +203,14 @@ pub(super) fn of_service(view: &ServiceView, installation: &Installation) -> Res
     };
     let requested = requested.iter().map(|ip| (*ip, Role::OtherClass(key())));
     let all = cluster.chain(external).chain(requested);
-    (Source::Service(key()), single(all))
+    (Source::Service(key()), single_addresses(all))
 }
 
 /// The addresses and networks of a node's interfaces, as its speaker reports them.
 fn of_networks(node: &str, interfaces: &[IpNet]) -> Reserved {
     let own = interfaces.iter();
     let own = own.map(|net| (net.addr(), Role::Node(node.to_owned())));
-    let edges = interfaces.iter().flat_map(|net| match net {
+    let broadcast_addresses = interfaces.iter().flat_map(|net| match net {
         IpNet::V4(_) => {
             let ends = broadcasts(*net).into_iter().flatten();
             let ends = ends.map(|end| (end, Role::Broadcast(net.trunc())));
@@ -213,7 +218,10 @@ fn of_networks(node: &str, interfaces: &[IpNet]) -> Reserved {
         }
         IpNet::V6(_) => vec![(net.network(), Role::Special(SpecialUse::SubnetRouter))],
     });
-    (Source::Networks(node.to_owned()), single(own.chain(edges)))
+    (
+        Source::Networks(node.to_owned()),
+        single_addresses(own.chain(broadcast_addresses)),
+    )
 }
 
 #[cfg(test)]

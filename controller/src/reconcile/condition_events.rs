@@ -12,28 +12,35 @@ use crate::service::{ObservedCondition, ServiceView};
 /// How often a lasting warning is repeated. The API server deletes an Event after an hour.
 pub(super) const REMINDER: Duration = Duration::from_secs(1800);
 
-/// What the last decision about a Service has put into the conditions, beyond their reasons.
+/// Facts from the last decision that choose a Service's Events, and that its conditions do not show.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Remarks {
+pub(super) struct EventFlags {
+    /// `Allocated` is true, but its message asks the user to change something.
     pub(super) has_caveat: bool,
+    /// A BGP advertisement selects an address.
     pub(super) is_routed: bool,
 }
 
 /// The Events for conditions that have changed. Refusals, conflicts, new addresses and the speakers'
 /// announcements have Events of their own.
-pub(super) fn changed(before: &ServiceView, now: &ServiceView, remarks: Remarks) -> Vec<Notice> {
+pub(super) fn changed(
+    before: &ServiceView,
+    now: &ServiceView,
+    event_flags: EventFlags,
+) -> Vec<Notice> {
     let mut notices = Vec::new();
     if let Some(shown) = &now.allocated
         && shown.status == True
         && now.allocated != before.allocated
     {
+        // The condition has changed while the addresses stay, so no Event about new addresses follows.
         let is_corrected = before.allocated.is_some() && before.status == now.status;
         let correction = is_corrected.then(|| Notice::Assigned(shown.message.clone()));
-        notices.extend(allocation_warning(shown, remarks).or(correction));
+        notices.extend(allocation_warning(shown, event_flags).or(correction));
     }
     if let Some(shown) = &now.announced
         && now.announced != before.announced
-        && (remarks.is_routed || !matches!(shown.reason, Some(Announced | AddressConflict)))
+        && (event_flags.is_routed || !matches!(shown.reason, Some(Announced | AddressConflict)))
     {
         let announced = || Notice::Announced(shown.message.clone());
         notices.push(announcement_warning(shown).unwrap_or_else(announced));
@@ -42,16 +49,19 @@ pub(super) fn changed(before: &ServiceView, now: &ServiceView, remarks: Remarks)
 }
 
 /// The Events for all conditions that report a problem.
-pub(super) fn warnings(view: &ServiceView, remarks: Remarks) -> impl Iterator<Item = Notice> {
+pub(super) fn warnings(
+    view: &ServiceView,
+    event_flags: EventFlags,
+) -> impl Iterator<Item = Notice> {
     let allocated = view.allocated.iter();
-    let allocated = allocated.filter_map(move |shown| allocation_warning(shown, remarks));
+    let allocated = allocated.filter_map(move |shown| allocation_warning(shown, event_flags));
     allocated.chain(view.announced.iter().filter_map(announcement_warning))
 }
 
-fn allocation_warning(condition: &ObservedCondition, remarks: Remarks) -> Option<Notice> {
+fn allocation_warning(condition: &ObservedCondition, event_flags: EventFlags) -> Option<Notice> {
     let text = || condition.message.clone();
     match condition.status {
-        True => remarks.has_caveat.then(|| Notice::Caveat(text())),
+        True => event_flags.has_caveat.then(|| Notice::Caveat(text())),
         _ => Some(Notice::StillRefused(text())),
     }
 }

@@ -9,14 +9,14 @@ use ferrolb_core::names::{CONFIG_MAP, CONTROLLER};
 use super::action::{ConfigState, InvalidConfig};
 
 /// The most faults that a Service without an address names.
-const FAULTS: usize = 3;
+const MAX_FAULTS: usize = 3;
 
 /// The configuration of this process.
 #[derive(Debug, Default)]
 pub(super) struct Configuration {
     /// The last valid one; stays active while a later one is invalid.
     active: Option<Config>,
-    /// Why there is none; empty before the first list.
+    /// Why no configuration is active; empty before the first list.
     missing: String,
     /// The invalid configuration that was reported last.
     reported: Option<InvalidConfig>,
@@ -74,7 +74,11 @@ impl Configuration {
     pub(super) fn apply(&mut self, state: ConfigState, leads: bool) -> Applied {
         self.missing = match &state {
             ConfigState::Invalid(invalid) => {
-                let faults = invalid.faults.iter().take(FAULTS).map(ToString::to_string);
+                let faults = invalid
+                    .faults
+                    .iter()
+                    .take(MAX_FAULTS)
+                    .map(ToString::to_string);
                 let faults = faults.collect::<Vec<_>>().join("; ");
                 format!("the configuration is invalid; correct it: {faults}")
             }
@@ -95,6 +99,7 @@ impl Configuration {
         if is_new {
             self.active = config;
         }
+        // Report each invalid configuration once.
         let invalid = invalid.filter(|_| leads);
         let rejected = invalid.clone().filter(|_| self.reported != invalid);
         self.reported = invalid;

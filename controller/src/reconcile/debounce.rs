@@ -1,4 +1,4 @@
-//! How long the addresses of each Service have been unannounced. Pure.
+//! Delays a report about a Service until the fault has lasted for a while. Pure.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -10,18 +10,18 @@ use ferrolb_core::key::ObjectKey;
 /// How long an address must be unannounced before the condition reports it: a
 /// fresh one is not announced yet, and a new owner may report a moment after the
 /// last one stopped.
-pub(super) const GRACE: Duration = Duration::from_secs(10);
+pub(super) const DEBOUNCE_TIME: Duration = Duration::from_secs(10);
 
-/// The Services with an address that is not announced.
+/// One period for each Service with a fault, such as an address that is not announced.
 #[derive(Debug)]
-pub(super) struct GracePeriods {
+pub(super) struct Debounce {
     length: Duration,
     periods: BTreeMap<ObjectKey, Period>,
-    /// When the grace of each ends that has not ended yet.
+    /// The deadlines of running periods.
     due: Deadlines<ObjectKey, Duration>,
 }
 
-/// The grace of one Service.
+/// The period of one Service.
 #[derive(Debug)]
 struct Period {
     ips: Vec<IpAddr>,
@@ -29,13 +29,13 @@ struct Period {
     length: Duration,
 }
 
-impl Default for GracePeriods {
+impl Default for Debounce {
     fn default() -> Self {
-        Self::new(GRACE)
+        Self::new(DEBOUNCE_TIME)
     }
 }
 
-impl GracePeriods {
+impl Debounce {
     /// `length` is the default length of a period.
     pub(super) fn new(length: Duration) -> Self {
         Self {
@@ -45,13 +45,13 @@ impl GracePeriods {
         }
     }
 
-    /// Starts or continues the grace period, and returns whether the period is over. A change of
+    /// Starts or continues the period, and returns whether the period is over. A change of
     /// addresses restarts the period.
-    pub(super) fn is_over(&mut self, key: &ObjectKey, ips: &[IpAddr], now: Duration) -> bool {
+    pub(super) fn has_expired(&mut self, key: &ObjectKey, ips: &[IpAddr], now: Duration) -> bool {
         self.has_lasted(self.length, key, ips, now)
     }
 
-    /// Like [`Self::is_over`], with another length. A running period keeps its start.
+    /// Like [`Self::has_expired`], with another length. A running period keeps its start.
     pub(super) fn has_lasted(
         &mut self,
         length: Duration,
@@ -73,13 +73,13 @@ impl GracePeriods {
         since + length <= now
     }
 
-    /// Cancels the Service's grace period.
+    /// Cancels the Service's period.
     pub(super) fn end(&mut self, key: &ObjectKey) {
         self.periods.remove(key);
         self.due.remove(key);
     }
 
-    /// The Services whose grace has ended, each once.
+    /// The Services whose period has ended, each once.
     pub(super) fn take_due(&mut self, now: Duration) -> Vec<ObjectKey> {
         self.due.take_due(now)
     }
@@ -93,42 +93,42 @@ impl GracePeriods {
 mod tests {
     use std::time::Duration;
 
-    use super::{GRACE, GracePeriods};
+    use super::{DEBOUNCE_TIME, Debounce};
     use crate::tests::{ips, key};
 
     #[test]
     fn each_end_is_named_once_and_stays() {
-        let mut grace = GracePeriods::default();
+        let mut debounce = Debounce::default();
         let (web, lan) = (key("web"), ips(&["10.0.0.1"]));
-        assert!(!grace.is_over(&web, &lan, Duration::ZERO));
-        assert!(!grace.is_over(&web, &lan, GRACE / 2));
-        assert_eq!(grace.next_timeout(), Some(GRACE));
-        assert_eq!(grace.take_due(GRACE), [key("web")]);
-        assert_eq!(grace.take_due(GRACE), []);
-        assert!(grace.is_over(&web, &lan, GRACE));
+        assert!(!debounce.has_expired(&web, &lan, Duration::ZERO));
+        assert!(!debounce.has_expired(&web, &lan, DEBOUNCE_TIME / 2));
+        assert_eq!(debounce.next_timeout(), Some(DEBOUNCE_TIME));
+        assert_eq!(debounce.take_due(DEBOUNCE_TIME), [key("web")]);
+        assert_eq!(debounce.take_due(DEBOUNCE_TIME), []);
+        assert!(debounce.has_expired(&web, &lan, DEBOUNCE_TIME));
     }
 
     #[test]
-    fn other_addresses_or_an_announcement_begin_a_new_grace() {
-        let mut grace = GracePeriods::default();
+    fn other_addresses_or_an_announcement_begin_a_new_period() {
+        let mut debounce = Debounce::default();
         let (web, lan) = (key("web"), ips(&["10.0.0.1"]));
-        grace.is_over(&web, &lan, Duration::ZERO);
-        assert!(!grace.is_over(&web, &ips(&["10.0.0.2"]), GRACE));
-        assert_eq!(grace.next_timeout(), Some(GRACE * 2));
-        grace.end(&web);
-        assert_eq!(grace.next_timeout(), None);
+        debounce.has_expired(&web, &lan, Duration::ZERO);
+        assert!(!debounce.has_expired(&web, &ips(&["10.0.0.2"]), DEBOUNCE_TIME));
+        assert_eq!(debounce.next_timeout(), Some(DEBOUNCE_TIME * 2));
+        debounce.end(&web);
+        assert_eq!(debounce.next_timeout(), None);
     }
 
     #[test]
-    fn a_grace_that_changes_its_length_still_counts_from_its_beginning() {
-        let mut grace = GracePeriods::default();
+    fn a_period_that_changes_its_length_still_counts_from_its_beginning() {
+        let mut debounce = Debounce::default();
         let (web, lan) = (key("web"), ips(&["10.0.0.1"]));
-        assert!(!grace.has_lasted(GRACE * 30, &web, &lan, Duration::ZERO));
-        assert_eq!(grace.next_timeout(), Some(GRACE * 30));
-        assert!(!grace.is_over(&web, &lan, GRACE / 2));
-        assert_eq!(grace.next_timeout(), Some(GRACE));
-        assert!(!grace.has_lasted(GRACE * 30, &web, &lan, GRACE / 2));
-        assert!(grace.is_over(&web, &lan, GRACE * 2));
-        assert_eq!(grace.next_timeout(), None, "it has ended");
+        assert!(!debounce.has_lasted(DEBOUNCE_TIME * 30, &web, &lan, Duration::ZERO));
+        assert_eq!(debounce.next_timeout(), Some(DEBOUNCE_TIME * 30));
+        assert!(!debounce.has_expired(&web, &lan, DEBOUNCE_TIME / 2));
+        assert_eq!(debounce.next_timeout(), Some(DEBOUNCE_TIME));
+        assert!(!debounce.has_lasted(DEBOUNCE_TIME * 30, &web, &lan, DEBOUNCE_TIME / 2));
+        assert!(debounce.has_expired(&web, &lan, DEBOUNCE_TIME * 2));
+        assert_eq!(debounce.next_timeout(), None, "it has ended");
     }
 }

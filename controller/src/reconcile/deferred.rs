@@ -1,5 +1,5 @@
-//! Services of which only the text of a condition is to be written, once the
-//! writer is idle. Pure.
+//! Services whose status write is not urgent, and waits until the writer is idle.
+//! Pure.
 
 use std::collections::BTreeSet;
 use std::ops::Bound;

@@ -13,7 +13,7 @@ use crate::decide::{ConditionChange, Decision, list};
 use crate::service::{Condition, ConditionStatus, ServiceView};
 
 /// How often a write of the other controller is answered at once.
-const AT_ONCE: u32 = 3;
+const ROUNDS_WITHOUT_PAUSE: u32 = 3;
 
 /// The first pause; each is twice as long as the one before.
 const FIRST_PAUSE: Duration = Duration::from_secs(10);
@@ -21,16 +21,17 @@ const FIRST_PAUSE: Duration = Duration::from_secs(10);
 const LONGEST_PAUSE: Duration = Duration::from_secs(600);
 
 /// A dispute is over when the other controller has been silent for this long.
-const OVER: Duration = Duration::from_secs(1200);
+const DISPUTE_TIMEOUT: Duration = Duration::from_secs(1200);
 
 /// One Service that two controllers write.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Dispute {
     /// The field manager of the other controller's write.
     pub(super) writer: String,
+    /// How often the other controller has replaced our addresses, and when it last did.
     rounds: u32,
     last: Duration,
-    /// Until when its write stays.
+    /// The end of the pause, during which the other controller's addresses stay.
     until: Duration,
 }
 
@@ -52,9 +53,9 @@ impl Disputes {
         let writer = writer.unwrap_or("unknown");
         let known = self.by_service.remove(key);
         self.due.remove(key);
-        let known = known.filter(|known| known.last + OVER > now);
+        let known = known.filter(|known| known.last + DISPUTE_TIMEOUT > now);
         let rounds = known.map_or(0, |known| known.rounds).saturating_add(1);
-        let pause = match rounds.checked_sub(AT_ONCE + 1) {
+        let pause = match rounds.checked_sub(ROUNDS_WITHOUT_PAUSE + 1) {
             None => Duration::ZERO,
             Some(pauses) => {
                 let factor = 1_u32.checked_shl(pauses).unwrap_or(u32::MAX);
@@ -71,7 +72,7 @@ impl Disputes {
             last: now,
             until,
         });
-        (rounds == AT_ONCE + 1).then_some(dispute)
+        (rounds == ROUNDS_WITHOUT_PAUSE + 1).then_some(dispute)
     }
 
     /// The dispute about a Service whose status is left as it is for now.
@@ -112,7 +113,7 @@ impl Dispute {
         }
     }
 
-    /// What happened and what to do.
+    /// The message of the condition and of the Event.
     pub(super) fn text(&self, ours: &str, theirs: &str) -> String {
         let or_nothing = |list: &str| match list.is_empty() {
             true => "nothing".to_owned(),
@@ -158,7 +159,7 @@ fn provider(writer: &str) -> String {
 mod tests {
     use std::time::Duration;
 
-    use super::{AT_ONCE, Disputes, FIRST_PAUSE, LONGEST_PAUSE, OVER};
+    use super::{DISPUTE_TIMEOUT, Disputes, FIRST_PAUSE, LONGEST_PAUSE, ROUNDS_WITHOUT_PAUSE};
     use crate::tests::key;
 
     #[test]
@@ -166,7 +167,7 @@ mod tests {
         let mut disputes = Disputes::default();
         let (web, mut now) = (key("web"), Duration::ZERO);
         let mut pauses = Vec::new();
-        for _ in 0..AT_ONCE + 9 {
+        for _ in 0..ROUNDS_WITHOUT_PAUSE + 9 {
             disputes.overwritten(&web, Some("k3s"), now);
             let next = disputes.next_timeout().unwrap_or(now);
             pauses.push((next - now).as_secs());
@@ -175,7 +176,7 @@ mod tests {
             assert_eq!(disputes.paused(&web, now), None);
         }
         assert_eq!(pauses, [0, 0, 0, 10, 20, 40, 80, 160, 320, 600, 600, 600]);
-        assert!(FIRST_PAUSE < LONGEST_PAUSE && LONGEST_PAUSE < OVER);
+        assert!(FIRST_PAUSE < LONGEST_PAUSE && LONGEST_PAUSE < DISPUTE_TIMEOUT);
     }
 
     #[test]
@@ -185,8 +186,8 @@ mod tests {
         let mut round = |now| disputes.overwritten(&web, Some("k3s"), now).is_some();
         let reported: Vec<_> = (0..6).map(|_| round(Duration::ZERO)).collect();
         assert_eq!(reported, [false, false, false, true, false, false]);
-        assert!(!round(OVER));
-        assert_eq!(disputes.paused(&web, OVER), None);
+        assert!(!round(DISPUTE_TIMEOUT));
+        assert_eq!(disputes.paused(&web, DISPUTE_TIMEOUT), None);
         disputes.end(&web);
         assert_eq!(disputes.next_timeout(), None);
     }

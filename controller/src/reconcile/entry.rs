@@ -8,8 +8,8 @@ use ferrolb_api::tenure::Tenure;
 use ferrolb_core::announcement::ForeignHost;
 
 use super::action::{Action, Notice, PoolAnnotation, ServiceNotice, StatusWrite};
-use super::condition_events::Remarks;
-use super::waits::Place;
+use super::condition_events::EventFlags;
+use super::waits::Seniority;
 use crate::allocator::Allocator;
 use crate::decide::{ConditionChange, Decision, Refusal, Released};
 use crate::service::{ConditionStatus, ServiceView};
@@ -34,12 +34,12 @@ pub(super) struct Entry {
     pub(super) moves: u8,
     /// Whether no write of this leader has succeeded yet. What an earlier controller left is corrected
     /// only then, so that two controllers never answer each other without end.
-    untouched: bool,
+    is_unwritten: bool,
     /// The causes in the latest Events, to avoid repeats.
     refused: Option<Refusal>,
     released: Vec<Released>,
     conflicts: BTreeMap<IpAddr, ForeignHost>,
-    pub(super) remarks: Remarks,
+    pub(super) event_flags: EventFlags,
 }
 
 /// What the status of a Service should be, and what to report.
@@ -65,11 +65,11 @@ impl Entry {
             written: None,
             failures: 0,
             moves: 0,
-            untouched: true,
+            is_unwritten: true,
             refused: None,
             released: Vec::new(),
             conflicts: BTreeMap::new(),
-            remarks: Remarks::default(),
+            event_flags: EventFlags::default(),
         }
     }
 
@@ -97,7 +97,7 @@ impl Entry {
     }
 
     /// The key that orders Services by age.
-    pub(super) fn place(&self) -> Place {
+    pub(super) fn seniority(&self) -> Seniority {
         (self.view.created, self.view.key.clone())
     }
 
@@ -106,12 +106,12 @@ impl Entry {
         !self.writing
     }
 
-    /// The addresses that its status shows or may show.
+    /// The addresses that the status shows or may show.
     pub(super) fn addresses(&self) -> Vec<IpAddr> {
         [&self.view.status[..], &self.unconfirmed].concat()
     }
 
-    /// Addresses that its status may show by a write of unknown outcome.
+    /// Addresses that the status may show after a write with an unknown outcome.
     pub(super) fn unconfirmed(&self) -> &[IpAddr] {
         &self.unconfirmed
     }
@@ -122,13 +122,13 @@ impl Entry {
     }
 
     /// Records a successful write.
-    pub(super) fn succeed(&mut self) {
+    pub(super) fn write_succeeded(&mut self) {
         self.failures = 0;
-        self.untouched = false;
+        self.is_unwritten = false;
     }
 
     /// Records a failed write, and returns the number of consecutive failures.
-    pub(super) fn fail(&mut self) -> u32 {
+    pub(super) fn write_failed(&mut self) -> u32 {
         self.failures = self.failures.saturating_add(1);
         self.failures
     }
@@ -145,7 +145,7 @@ impl Entry {
             tenures,
             is_routed,
         } = desired;
-        self.remarks = Remarks {
+        self.event_flags = EventFlags {
             has_caveat: decision.caveats.needs_warning,
             is_routed,
         };
@@ -154,7 +154,8 @@ impl Entry {
         let changes = decision.changes_status()
             || announced != ConditionChange::Keep
             || !tenures.is_empty()
-            || (self.untouched && pool != PoolAnnotation::Keep);
+            || (self.is_unwritten && pool != PoolAnnotation::Keep);
+        // Count a conflict as a move only once, and remember what the Events have said.
         let is_move =
             |released: &Released| released.why.is_conflict() && !self.released.contains(released);
         self.moves = self
@@ -176,10 +177,10 @@ impl Entry {
     /// Removes FerroLB's conditions from a Service of a class that FerroLB does not serve.
     pub(super) fn abandon(&mut self, allocator: &Allocator) -> Vec<Action> {
         // Conditions belong to another installation if they appear later, or if no address is in our pools.
-        self.untouched &= self.view.has_condition();
+        self.is_unwritten &= self.view.has_condition();
         let is_foreign = |ip: &IpAddr| allocator.pool_of(*ip).is_none();
         let addresses = &self.view.status;
-        if !self.untouched || (!addresses.is_empty() && addresses.iter().all(is_foreign)) {
+        if !self.is_unwritten || (!addresses.is_empty() && addresses.iter().all(is_foreign)) {
             return Vec::new();
         }
         let write = self.write(
@@ -192,6 +193,7 @@ impl Entry {
         vec![Action::Write(write), self.notice(Notice::Abandoned)]
     }
 
+    /// The records to set, and with `None` the records to remove.
     fn tenure_changes(&self, desired: &[(IpAddr, Tenure)]) -> BTreeMap<IpAddr, Option<Tenure>> {
         let recorded = &self.view.tenures;
         let old = recorded.iter().filter(|record| !desired.contains(record));
@@ -201,18 +203,23 @@ impl Entry {
         changes
     }
 
-    /// Whether addresses change, or whether the Service has what it requests.
+    /// A write is urgent if it changes addresses, or flips or removes the condition `Allocated`.
     fn is_urgent(&self, decision: &Decision) -> bool {
-        let observed = self.view.allocated.as_ref().map(|c| c.status);
+        let observed = self
+            .view
+            .allocated
+            .as_ref()
+            .map(|condition| condition.status);
         let before = observed.unwrap_or(ConditionStatus::True);
-        let turns = match &decision.condition {
+        let flips_condition = match &decision.condition {
             ConditionChange::Keep => false,
             ConditionChange::Remove => true,
             ConditionChange::Set(condition) => condition.status != before,
         };
-        turns || decision.write.is_some()
+        flips_condition || decision.write.is_some()
     }
 
+    /// The Events for releases, refusals and conflicts that are new since the last decision.
     fn notices(&self, desired: &Desired) -> Vec<Action> {
         let decision = &desired.decision;
         let released = decision.released.iter();
@@ -240,6 +247,7 @@ impl Entry {
         self.refused.as_ref()
     }
 
+    /// Builds a status write, and records it as in flight.
     fn write(
         &mut self,
         addresses: Option<Vec<IpAddr>>,

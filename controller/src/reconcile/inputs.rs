@@ -8,7 +8,7 @@ use ferrolb_core::change::Change;
 use ferrolb_core::key::ObjectKey;
 use ferrolb_core::selector::Labels;
 
-use super::action::{Action, BackgroundWrite, ConfigState, Notice, StatusWrite, Written};
+use super::action::{Action, BackgroundWrite, ConfigState, Notice, StatusWrite, WriteOutcome};
 use super::announcements::Announcement;
 use super::bgp::BgpReport;
 use super::cluster::{self, ClusterChange};
@@ -46,6 +46,7 @@ impl Reconciler {
             Change::Apply(view) => self.service_changed(view),
             Change::Delete(key) => self.service_deleted(&key),
             Change::Reset(views) => {
+                // Delete the Services that the list lacks, also those that only reserve addresses.
                 let listed: BTreeSet<&ObjectKey> = views.iter().map(|view| &view.key).collect();
                 let mut missing = self.services.missing_from(&listed);
                 let gone = self.allocator.reserved.sources_where(
@@ -73,6 +74,7 @@ impl Reconciler {
         }
         let replaced = known.is_some_and(|entry| entry.view.uid != view.uid);
         let overwritten = known.is_some_and(|entry| entry.is_overwritten_by(&view));
+        // Reserve the addresses that the Service's fields name. Other Services may have to give them up.
         let installation = self.scope.context().installation;
         let mut holders = self
             .allocator
@@ -90,18 +92,19 @@ impl Reconciler {
             let notice = self.services.overwritten(&view, self.now);
             self.actions.extend(notice);
         }
-        if self.scope.see(&view) {
+        if self.scope.record_deletion(&view) {
             self.allocator.announce_leaving(&key);
         }
         self.services
-            .see_class(&view, self.scope.context().installation, self.now);
+            .update_unserved(&view, self.scope.context().installation, self.now);
+        // The conditions of Services that share an address by inheritance name each other.
         for heir in self.allocator.fellow_heirs(&key) {
             self.deferred.set(&heir, true);
         }
         let events = self
             .services
             .condition_events(&view, self.scope.context().installation);
-        // Reported only now that the API server has what was written.
+        // The Event about new addresses waits until the API server shows them.
         if let Some(entry) = self.services.update(view) {
             let (view, context) = (&entry.view, self.scope.context());
             let text = assigned(view, &view.status, &self.allocator, &context);
@@ -112,8 +115,8 @@ impl Reconciler {
     }
 
     fn service_deleted(&mut self, key: &ObjectKey) {
-        let nothing = cluster::nothing(Source::Service(key.clone()));
-        let holders = self.allocator.reserve([nothing]);
+        let no_reservation = cluster::no_reservation(Source::Service(key.clone()));
+        let holders = self.allocator.reserve([no_reservation]);
         self.entry_deleted(key);
         holders.iter().for_each(|holder| self.reconcile(holder));
     }
@@ -121,38 +124,38 @@ impl Reconciler {
     fn entry_deleted(&mut self, key: &ObjectKey) {
         self.scope.forget(key);
         if let Some(entry) = self.services.remove(key) {
-            self.waits.set(&entry.place(), BTreeSet::new());
+            self.waits.set(&entry.seniority(), BTreeSet::new());
             for heir in self.allocator.fellow_heirs(key) {
                 self.deferred.set(&heir, true);
             }
             self.allocator.retain(key, &[]);
             self.deferred.set(key, false);
-            self.announcements.grace.end(key);
+            self.announcements.debounce.end(key);
             self.reconcile(key);
         }
     }
 
     pub fn namespaces_changed(&mut self, change: Change<(String, Labels), String>) {
-        let all = matches!(change, Change::Reset(_));
+        let is_list = matches!(change, Change::Reset(_));
         for name in self.scope.apply(change) {
             let labels = self.scope.context().namespaces.get(&name);
             self.allocator.label_namespace(&name, labels);
             let keys = self.services.in_namespace(&name);
             keys.iter().for_each(|key| self.reconcile(key));
         }
-        if all {
+        if is_list {
             self.list_arrived(List::Namespaces);
         }
     }
 
     /// Objects that use addresses themselves have changed.
     pub fn cluster_changed(&mut self, change: ClusterChange) {
-        let listed = matches!(change, ClusterChange::Nodes(Change::Reset(_)));
+        let is_list = matches!(change, ClusterChange::Nodes(Change::Reset(_)));
         let mut keys = match &change {
             ClusterChange::Nodes(nodes) => {
                 let ready = nodes.clone().map(|node| (node.name, node.ready));
                 let (mut keys, ips) = self.announcements.nodes_changed(ready);
-                keys.extend(self.services.showing(&ips));
+                keys.extend(self.services.with_addresses(&ips));
                 keys
             }
             _ => BTreeSet::new(),
@@ -160,7 +163,7 @@ impl Reconciler {
         let reserved = cluster::reserved(change, &self.allocator);
         keys.extend(self.allocator.reserve(reserved));
         keys.iter().for_each(|key| self.reconcile(key));
-        if listed {
+        if is_list {
             self.list_arrived(List::Nodes);
         }
     }
@@ -171,9 +174,9 @@ impl Reconciler {
         kind: ReportKind,
         change: Change<Announcement, String>,
     ) {
-        let all = matches!(change, Change::Reset(_));
+        let is_list = matches!(change, Change::Reset(_));
         let mut keys = self.announcements.apply(kind, change);
-        if all {
+        if is_list {
             // A Service without a report is unannounced.
             keys.extend(self.services.keys().cloned());
         }
@@ -193,16 +196,16 @@ impl Reconciler {
     pub fn bgp_changed(&mut self, change: Change<BgpReport, String>) {
         let ips = self.announcements.bgp.apply(change, self.now);
         for (node, warning) in std::mem::take(&mut self.announcements.bgp.new_warnings) {
-            let Some((reason, message, cure)) = warning.texts() else {
+            let Some((reason, message, next_step)) = warning.texts() else {
                 continue;
             };
-            let note = format!("{message} {cure}");
+            let note = format!("{message} {next_step}");
             self.actions.push(match warning {
                 BgpWarning::PoolInSubnet { pool, .. } => self.pools.notice(pool, reason, note),
                 _ => Action::NotifyNode { node, reason, note },
             });
         }
-        for key in self.services.showing(&ips) {
+        for key in self.services.with_addresses(&ips) {
             self.reconcile(&key);
         }
     }
@@ -212,22 +215,25 @@ impl Reconciler {
         self.pools.apply(change);
     }
 
-    pub fn written(&mut self, write: &StatusWrite, outcome: Written) {
+    /// A status write has ended.
+    pub fn written(&mut self, write: &StatusWrite, outcome: WriteOutcome) {
         let entry = self.services.get_mut(&write.key);
         let Some(entry) = entry.filter(|entry| entry.view.uid == write.uid) else {
             return;
         };
         entry.write_ended();
         match outcome {
-            Written::Done(view) => {
-                entry.succeed();
+            WriteOutcome::Done(view) => {
+                entry.write_succeeded();
                 self.service_changed(*view);
-                // In case the watch was quicker with something newer.
+                // `service_changed` ignores the view if the watch has already delivered a newer version.
                 self.reconcile(&write.key);
             }
-            Written::Outdated if entry.view.version != write.version => self.reconcile(&write.key),
-            Written::Outdated | Written::Failed => {
-                let failures = entry.fail();
+            WriteOutcome::Outdated if entry.view.version != write.version => {
+                self.reconcile(&write.key)
+            }
+            WriteOutcome::Outdated | WriteOutcome::Failed => {
+                let failures = entry.write_failed();
                 let key = write.key.clone();
                 self.actions.push(Action::Retry { key, failures });
             }
@@ -247,7 +253,7 @@ impl Reconciler {
         }
     }
 
-    /// Numbers for the metrics, given the revision of those shown.
+    /// Numbers for the metrics. `shown` is the allocator's revision that the metrics show now.
     #[must_use]
     pub fn gauges(&self, shown: Option<u64>) -> Gauges<'_> {
         let revision = self.allocator.revision();

@@ -56,7 +56,7 @@ use waits::{Pass, Waits};
 
 pub use action::{
     Action, BackgroundWrite, ConfigState, InvalidConfig, Notice, PoolAnnotation, PoolNotice,
-    ServiceNotice, StatusWrite, Written,
+    ServiceNotice, StatusWrite, WriteOutcome,
 };
 pub use announcements::Announcement;
 pub use bgp::BgpReport;
@@ -108,7 +108,7 @@ impl Reconciler {
         }
     }
 
-    /// Begins to lead, or stops choosing at once. Either way the Services are
+    /// Becomes the leader, or stops assigning at once. Either way the Services are
     /// forgotten: a view from before may lack what the last leader wrote, so
     /// complete new lists must come first.
     pub fn set_leading(&mut self, leads: bool) {
@@ -116,7 +116,7 @@ impl Reconciler {
             role: Role::new(leads),
             scope: self.scope.take(),
             configuration: std::mem::take(&mut self.configuration),
-            services: self.services.emptied(),
+            services: self.services.cleared(),
             now: self.now,
             ..Self::default()
         };
@@ -128,9 +128,12 @@ impl Reconciler {
         self.now = now;
         self.allocator.tick(now);
         self.quarantine.end_due(&mut self.allocator, now);
-        let mut due = self.announcements.grace.take_due(now);
+        let mut due = self.announcements.debounce.take_due(now);
         due.extend(self.services.disputes.take_due(now));
-        due.extend(self.services.showing(&self.announcements.bgp.expire(now)));
+        due.extend(
+            self.services
+                .with_addresses(&self.announcements.bgp.expire(now)),
+        );
         due.iter().for_each(|key| self.reconcile(key));
         let unserved = self
             .services
@@ -170,7 +173,7 @@ impl Reconciler {
         }
         if self.role.is_active() {
             for (mac, ips) in self.quarantine.take_proxies() {
-                let warning = self.pools.proxy(&mac, &ips, &self.allocator);
+                let warning = self.pools.proxy_arp_warning(&mac, &ips, &self.allocator);
                 self.actions.push(warning);
             }
             let actions = self.pools.report(&mut self.allocator, self.now);
@@ -188,12 +191,12 @@ impl Reconciler {
         key.is_some()
     }
 
-    /// What is to be done, in order; each action is returned once.
+    /// Takes the pending actions, in order.
     pub fn take_actions(&mut self) -> Vec<Action> {
         std::mem::take(&mut self.actions)
     }
 
-    /// Whether every list that it needs in its present role has arrived.
+    /// Whether every list that the present role needs has arrived.
     #[must_use]
     pub fn is_listed(&self) -> bool {
         self.role.is_listed()
@@ -207,7 +210,7 @@ impl Reconciler {
 
     /// Records a first list, and starts assigning once all lists have arrived.
     fn list_arrived(&mut self, list: List) {
-        self.role.list(list);
+        self.role.list_arrived(list);
         let Some(config) = self.configuration.active() else {
             // Pending Services get the reason `NoConfiguration`.
             let keys: Vec<_> = self.services.keys().cloned().collect();
@@ -228,6 +231,7 @@ impl Reconciler {
             .services
             .other_providers(self.scope.context().installation);
         self.actions.extend(others);
+        // Start the timers of the reports whose Service is gone.
         let reported: Vec<_> = self.announcements.services().cloned().collect();
         let orphaned = reported
             .iter()
@@ -239,7 +243,7 @@ impl Reconciler {
     /// First claims every address that a status shows, then chooses; the older Service
     /// comes first in both.
     fn reconcile_all(&mut self) {
-        self.services.forget_moves();
+        self.services.reset_moves();
         let order = self.services.by_age();
         for entry in &order {
             replay(&entry.view, entry.unconfirmed(), &mut self.allocator);
@@ -253,8 +257,9 @@ impl Reconciler {
         if !self.role.is_ready() {
             return;
         }
+        // Quarantine the addresses that a foreign host uses, and move the Services that share them.
         if let Some(entry) = self.services.get(key) {
-            let conflicts = self.announcements.conflicts(&entry.view, false);
+            let conflicts = self.announcements.movable_conflicts(&entry.view);
             let mut holders = self
                 .quarantine
                 .add(conflicts, &mut self.allocator, self.now);
@@ -277,6 +282,7 @@ impl Reconciler {
             };
             let is_other_class =
                 entry.view.load_balancer && !is_ours(&entry.view, context.installation);
+            // Decide the addresses, and release those that no status shows or is about to show.
             let missing = self.configuration.missing(key);
             let mut decision = match missing {
                 Some(why) => without_configuration(&entry.view, context.installation, why),
@@ -285,10 +291,11 @@ impl Reconciler {
             let gained = decision.write.as_deref().unwrap_or_default();
             let keep = [&entry.addresses(), gained].concat();
             self.allocator.retain(key, &keep);
-            self.waits.set(&entry.place(), decision.waits.clone());
+            self.waits.set(&entry.seniority(), decision.waits.clone());
             if let Some(dispute) = dispute.filter(|_| decision.write.is_some()) {
                 decision = dispute.postpone(decision, &entry.view);
             }
+            // Complete the status, and turn it into a write and Events.
             let desired = self.announcements.desired(
                 &entry.view,
                 context.installation,
@@ -299,11 +306,11 @@ impl Reconciler {
             );
             let before = entry.refused_for();
             let (actions, deferred) = entry.apply(desired, is_writer_idle);
-            let now = entry.refused_for();
+            let after = entry.refused_for();
             if is_other_class {
                 self.actions.extend(entry.abandon(&self.allocator));
             }
-            self.services.count_refusal(before, now);
+            self.services.count_refusal(before, after);
             self.services
                 .schedule_reminder(key, context.installation, self.now);
             self.actions.extend(actions);

@@ -19,8 +19,8 @@ impl Nodes {
     pub(super) fn apply(&mut self, change: Change<(String, bool), String>) -> BTreeSet<String> {
         match change {
             Change::Apply((name, true)) => {
-                let turned = self.0.insert(name.clone());
-                turned.then_some(name).into_iter().collect()
+                let became_ready = self.0.insert(name.clone());
+                became_ready.then_some(name).into_iter().collect()
             }
             Change::Apply((name, false)) | Change::Delete(name) => {
                 self.0.take(&name).into_iter().collect()

@@ -1,4 +1,4 @@
-//! Which objects of the speakers were left behind. Pure.
+//! Finds the reports that their speakers have left behind. Pure.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use ferrolb_core::deadlines::Deadlines;
 
 /// How long an object may be outdated before it is considered left behind by its
 /// speaker. A live speaker updates its objects in seconds.
-pub(super) const LEFT_BEHIND: Duration = Duration::from_secs(30);
+pub(super) const ORPHAN_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// When each outdated object is considered left behind.
 #[derive(Debug, Default)]
@@ -23,7 +23,7 @@ impl Orphans {
             self.outdated.remove(name);
             self.due.remove(name);
         } else if self.outdated.insert(name.to_owned()) {
-            self.due.set(name.to_owned(), now + LEFT_BEHIND);
+            self.due.set(name.to_owned(), now + ORPHAN_TIMEOUT);
         }
     }
 
@@ -35,7 +35,7 @@ impl Orphans {
     /// Ends the attempt to delete a report. A report that still exists becomes due again.
     pub(super) fn done(&mut self, name: &str, now: Duration) {
         if self.outdated.contains(name) {
-            self.due.set(name.to_owned(), now + LEFT_BEHIND);
+            self.due.set(name.to_owned(), now + ORPHAN_TIMEOUT);
         }
     }
 
@@ -48,23 +48,23 @@ impl Orphans {
 mod tests {
     use std::time::Duration;
 
-    use super::{LEFT_BEHIND, Orphans};
+    use super::{ORPHAN_TIMEOUT, Orphans};
 
     #[test]
     fn only_an_object_that_stays_outdated_is_left_behind_and_named_again_later() {
         let mut orphans = Orphans::default();
         orphans.set("a", true, Duration::ZERO);
         orphans.set("b", true, Duration::ZERO);
-        orphans.set("a", true, LEFT_BEHIND / 2);
-        orphans.set("b", false, LEFT_BEHIND / 2);
-        assert_eq!(orphans.next_timeout(), Some(LEFT_BEHIND));
-        assert_eq!(orphans.take_due(LEFT_BEHIND), ["a"]);
-        assert_eq!(orphans.take_due(LEFT_BEHIND * 9), [""; 0], "not twice");
-        orphans.done("a", LEFT_BEHIND * 9);
-        assert_eq!(orphans.next_timeout(), Some(LEFT_BEHIND * 10));
-        assert_eq!(orphans.take_due(LEFT_BEHIND * 10), ["a"]);
-        orphans.set("a", false, LEFT_BEHIND * 10);
-        orphans.done("a", LEFT_BEHIND * 10);
+        orphans.set("a", true, ORPHAN_TIMEOUT / 2);
+        orphans.set("b", false, ORPHAN_TIMEOUT / 2);
+        assert_eq!(orphans.next_timeout(), Some(ORPHAN_TIMEOUT));
+        assert_eq!(orphans.take_due(ORPHAN_TIMEOUT), ["a"]);
+        assert_eq!(orphans.take_due(ORPHAN_TIMEOUT * 9), [""; 0], "not twice");
+        orphans.done("a", ORPHAN_TIMEOUT * 9);
+        assert_eq!(orphans.next_timeout(), Some(ORPHAN_TIMEOUT * 10));
+        assert_eq!(orphans.take_due(ORPHAN_TIMEOUT * 10), ["a"]);
+        orphans.set("a", false, ORPHAN_TIMEOUT * 10);
+        orphans.done("a", ORPHAN_TIMEOUT * 10);
         assert_eq!(orphans.next_timeout(), None);
     }
 }

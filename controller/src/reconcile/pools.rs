@@ -25,11 +25,11 @@ const LEVELS: [u128; 3] = [75, 90, 100];
 
 /// How far, in points of percent, usage must fall below a level before reaching
 /// it again counts.
-const SLACK: u128 = 5;
+const HYSTERESIS: u128 = 5;
 
 /// The least time between two warnings of one level, for pools so small that
-/// one address more or less is beyond the slack.
-const REPEAT: Duration = Duration::from_secs(600);
+/// one address more or less is beyond the hysteresis.
+const REPEAT_AFTER: Duration = Duration::from_secs(600);
 
 /// An `IPAddressPool` in our namespace.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -50,12 +50,12 @@ pub(super) struct Pools {
     writing: BTreeSet<String>,
     /// When the status of a pool may be written again.
     not_before: BTreeMap<String, Duration>,
-    /// When the next held back status may be written.
+    /// When the next postponed status may be written.
     due: Option<Duration>,
     /// The allocator's revision at the last report; `None` if the objects have changed
     /// since.
     reported: Option<u64>,
-    full: BTreeMap<(String, Family), Fullness>,
+    alarms: BTreeMap<(String, Family), UsageAlarm>,
     withheld: WithheldWarnings,
 }
 
@@ -79,7 +79,7 @@ impl Pools {
         }
     }
 
-    /// A write ended; with the object's uid and what was written if it succeeded.
+    /// Ends a write. After a success, `written` has the object's uid and its new status.
     pub(super) fn write_ended(
         &mut self,
         name: &str,
@@ -99,13 +99,18 @@ impl Pools {
         }
     }
 
-    /// When a status that is held back may be written.
+    /// When a postponed status may be written.
     pub(super) fn next_timeout(&self) -> Option<Duration> {
         self.due
     }
 
     /// A warning about a host that answers for many addresses of pools.
-    pub(super) fn proxy(&self, mac: &str, ips: &BTreeSet<IpAddr>, allocator: &Allocator) -> Action {
+    pub(super) fn proxy_arp_warning(
+        &self,
+        mac: &str,
+        ips: &BTreeSet<IpAddr>,
+        allocator: &Allocator,
+    ) -> Action {
         let pool = ips.first().and_then(|ip| allocator.pool_of(*ip));
         let pool = pool.map(|index| allocator.pool(index).name.clone());
         let pool = pool.unwrap_or_default();
@@ -127,8 +132,8 @@ impl Pools {
         })
     }
 
-    /// Writes and warnings, given how full the pools are now. None until it is known
-    /// which pools are objects, because the warnings refer to these.
+    /// The status writes and warnings for the present usage. There are none before the list of
+    /// IPAddressPools has arrived, because the warnings refer to those objects.
     pub(super) fn report(&mut self, allocator: &mut Allocator, now: Duration) -> Vec<Action> {
         let unchanged = self.reported == Some(allocator.revision());
         if !self.listed || (unchanged && self.due.is_none_or(|due| due > now)) {
@@ -141,11 +146,11 @@ impl Pools {
         let usage = allocator.usage();
         let mut counts: BTreeMap<&str, IPAddressPoolStatus> = BTreeMap::new();
         for (pool, usage) in usage {
-            count(counts.entry(pool).or_default(), usage);
+            add_usage(counts.entry(pool).or_default(), usage);
             let notice = self.warn(pool, usage, now);
             actions.extend(notice.map(Action::NotifyPool));
         }
-        self.full
+        self.alarms
             .retain(|(pool, _), _| counts.contains_key(&**pool));
         self.due = None;
         for (pool, counts) in counts {
@@ -160,7 +165,7 @@ impl Pools {
             return None;
         }
         let place = (pool.to_owned(), usage.family);
-        let level = self.full.entry(place).or_default().rise(usage, now)?;
+        let level = self.alarms.entry(place).or_default().update(usage, now)?;
         Some(PoolNotice {
             pool: pool.to_owned(),
             uid: self.objects.get(pool).map(|object| object.uid.clone()),
@@ -197,8 +202,8 @@ impl Pools {
     }
 }
 
-/// Enters the usage of one family; more than fits counts as the highest number.
-fn count(status: &mut IPAddressPoolStatus, usage: Usage) {
+/// Writes one family's usage into the status. The counts saturate at `i64::MAX`.
+fn add_usage(status: &mut IPAddressPoolStatus, usage: Usage) {
     let number = |count: u128| i64::try_from(count).unwrap_or(i64::MAX);
     let (assigned, available) = match usage.family {
         Family::V4 => (&mut status.assigned_ipv4, &mut status.available_ipv4),
@@ -210,43 +215,45 @@ fn count(status: &mut IPAddressPoolStatus, usage: Usage) {
 
 /// The warnings of one pool and family.
 #[derive(Debug, Default)]
-struct Fullness {
-    /// The level reached and not left well below since; 0 for none.
+struct UsageAlarm {
+    /// The highest level that usage has reached and not clearly left; 0 for none.
     level: u128,
     /// When each level was last reported.
     reported: BTreeMap<u128, Duration>,
 }
 
-impl Fullness {
-    /// The level to warn about now.
-    fn rise(&mut self, usage: Usage, now: Duration) -> Option<u128> {
+impl UsageAlarm {
+    /// Records the usage, and returns the level if a warning is due.
+    fn update(&mut self, usage: Usage, now: Duration) -> Option<u128> {
         let reached = LEVELS
             .into_iter()
             .rev()
             .find(|level| reaches(usage, *level));
         let reached = reached.unwrap_or_default();
         if reached <= self.level {
-            let holds = |level: &u128| *level <= reached || !is_below(usage, *level - SLACK);
-            let held = LEVELS
+            // Lower the level only once usage has fallen below it by the hysteresis.
+            let still_applies =
+                |level: &u128| *level <= reached || !is_below(usage, *level - HYSTERESIS);
+            let raised = LEVELS
                 .into_iter()
                 .rev()
                 .filter(|level| *level <= self.level);
-            self.level = held.into_iter().find(holds).unwrap_or_default();
+            self.level = raised.into_iter().find(still_applies).unwrap_or_default();
             return None;
         }
         self.level = reached;
-        let quiet = self
+        let may_repeat = self
             .reported
             .get(&reached)
-            .is_none_or(|at| *at + REPEAT <= now);
-        quiet.then(|| {
+            .is_none_or(|at| *at + REPEAT_AFTER <= now);
+        may_repeat.then(|| {
             self.reported.insert(reached, now);
             reached
         })
     }
 }
 
-/// Whether this many percent are not free.
+/// Whether at least `percent` of the addresses are assigned or withheld.
 fn reaches(usage: Usage, percent: u128) -> bool {
     usage.total > 0 && !is_below(usage, percent)
 }
@@ -263,18 +270,18 @@ fn note(pool: &str, level: u128, usage: Usage) -> String {
         used,
         withheld,
     } = usage;
-    let kept = match withheld {
+    let withheld_note = match withheld {
         0 => String::new(),
         _ => format!(", {withheld} withheld because they are in use elsewhere"),
     };
     match level {
         100 => {
             format!(
-                "Pool {pool} has no free {family} address: {used} of {total} assigned{kept}. Add addresses to the pool"
+                "Pool {pool} has no free {family} address: {used} of {total} assigned{withheld_note}. Add addresses to the pool"
             )
         }
         _ => format!(
-            "Pool {pool} is {level}% full for {family}: {used} of {total} addresses assigned{kept}, {} free",
+            "Pool {pool} is {level}% full for {family}: {used} of {total} addresses assigned{withheld_note}, {} free",
             usage.free()
         ),
     }
@@ -286,7 +293,7 @@ mod tests {
 
     use ferrolb_core::range::Family::{V4, V6};
 
-    use super::{Fullness, IPAddressPoolStatus, count, note};
+    use super::{IPAddressPoolStatus, UsageAlarm, add_usage, note};
     use crate::allocator::Usage;
 
     fn usage(used: u128, total: u128) -> Usage {
@@ -300,10 +307,10 @@ mod tests {
 
     /// The levels reported while usage goes through these, a second apart.
     fn reported(total: u128, course: &[u128]) -> Vec<Option<u128>> {
-        let mut fullness = Fullness::default();
+        let mut alarm = UsageAlarm::default();
         let steps = course.iter().zip(0..);
         let steps = steps
-            .map(|(used, second)| fullness.rise(usage(*used, total), Duration::from_secs(second)));
+            .map(|(used, second)| alarm.update(usage(*used, total), Duration::from_secs(second)));
         steps.collect()
     }
 
@@ -326,7 +333,7 @@ mod tests {
             reported(100, &[75, 74, 75, 71, 75]),
             [Some(75), None, None, None, None]
         );
-        // One address is more than the slack here, so time is what helps.
+        // One address is more than the hysteresis here, so time is what helps.
         assert_eq!(
             reported(4, &[4, 3, 4, 3, 4]),
             [Some(100), None, None, None, None]
@@ -335,8 +342,8 @@ mod tests {
 
     #[test]
     fn a_level_reached_again_after_a_real_fall_is_reported_again() {
-        let mut fullness = Fullness::default();
-        let mut at = |used, second| fullness.rise(usage(used, 100), Duration::from_secs(second));
+        let mut alarm = UsageAlarm::default();
+        let mut at = |used, second| alarm.update(usage(used, 100), Duration::from_secs(second));
         assert_eq!(at(90, 0), Some(90));
         assert_eq!(at(60, 1), None);
         assert_eq!(at(76, 2), Some(75));
@@ -345,12 +352,12 @@ mod tests {
 
     #[test]
     fn an_address_in_quarantine_is_not_free() {
-        let mut fullness = Fullness::default();
+        let mut alarm = UsageAlarm::default();
         let withheld = Usage {
             withheld: 1,
             ..usage(3, 4)
         };
-        assert_eq!(fullness.rise(withheld, Duration::ZERO), Some(100));
+        assert_eq!(alarm.update(withheld, Duration::ZERO), Some(100));
         assert_eq!(
             note("lan", 100, withheld),
             "Pool lan has no free IPv4 address: 3 of 4 assigned, \
@@ -361,7 +368,7 @@ mod tests {
     #[test]
     fn counts_beyond_sixty_three_bits_stop_at_the_highest_number() {
         let mut counts = IPAddressPoolStatus::default();
-        count(
+        add_usage(
             &mut counts,
             Usage {
                 family: V6,

@@ -1,5 +1,5 @@
-//! For how long an address that another host uses or tests is not allocated. Which pool
-//! lacks it meanwhile is the allocator's business. A host that answers for many addresses is
+//! Times the quarantine of addresses that another host uses or tests; the allocator keeps them
+//! out of their pools meanwhile. A host that answers for many addresses is
 //! reported. Such a host empties no pool, because a Service that would have no address gets one
 //! from the quarantine. Pure.
 
@@ -17,11 +17,11 @@ use crate::allocator::Allocator;
 pub(super) const QUARANTINE: Duration = Duration::from_secs(600);
 
 /// A host that is reported for this many addresses at a time may be a proxy.
-const PROXY: usize = 3;
+const PROXY_THRESHOLD: usize = 3;
 
-/// So many addresses of a pool are in quarantine at most; Services with further ones keep
-/// them, and their conditions name the conflict.
-const MOST_OF_A_POOL: usize = 256;
+/// The most addresses of one pool in quarantine. Services keep any further disputed
+/// addresses, and their conditions name the conflict.
+const MAX_PER_POOL: usize = 256;
 
 #[derive(Debug, Default)]
 pub(super) struct Quarantine {
@@ -29,7 +29,7 @@ pub(super) struct Quarantine {
     /// The addresses by the hardware address of the host that uses them.
     hosts: BTreeMap<String, BTreeSet<IpAddr>>,
     /// Hosts that have turned out to answer for many addresses, with the addresses.
-    found: Vec<(String, BTreeSet<IpAddr>)>,
+    new_proxies: Vec<(String, BTreeSet<IpAddr>)>,
 }
 
 impl Quarantine {
@@ -50,15 +50,15 @@ impl Quarantine {
             if self.until.contains(&ip) {
                 continue;
             }
-            let missing = self.until.iter();
-            let missing = missing.filter(|(ip, _)| allocator.pool_of(**ip) == Some(pool));
-            if missing.count() >= MOST_OF_A_POOL {
+            let in_pool = self.until.iter();
+            let in_pool = in_pool.filter(|(ip, _)| allocator.pool_of(**ip) == Some(pool));
+            if in_pool.count() >= MAX_PER_POOL {
                 continue;
             }
             let ips = self.hosts.entry(mac.clone()).or_default();
             ips.insert(ip);
-            if ips.len() == PROXY {
-                self.found.push((mac, ips.clone()));
+            if ips.len() == PROXY_THRESHOLD {
+                self.new_proxies.push((mac, ips.clone()));
             }
             holders.extend(allocator.quarantine(ip, host));
             self.until.set(ip, now + QUARANTINE);
@@ -68,7 +68,7 @@ impl Quarantine {
 
     /// The hosts that turned out to answer for many addresses, each once.
     pub(super) fn take_proxies(&mut self) -> Vec<(String, BTreeSet<IpAddr>)> {
-        std::mem::take(&mut self.found)
+        std::mem::take(&mut self.new_proxies)
     }
 
     fn end(&mut self, ip: IpAddr, allocator: &mut Allocator) {
@@ -156,14 +156,14 @@ mod tests {
             let conflict = [(ip(&format!("10.1.{}.{}", number / 100, number % 100)), host)].into();
             quarantine.add(conflict, &mut allocator, Duration::ZERO);
         }
-        assert_eq!(quarantine.iter().count(), super::MOST_OF_A_POOL);
+        assert_eq!(quarantine.iter().count(), super::MAX_PER_POOL);
         add(
             &mut quarantine,
             &mut allocator,
             ip("10.0.1.1"),
             Duration::ZERO,
         );
-        assert_eq!(quarantine.iter().count(), super::MOST_OF_A_POOL + 1);
+        assert_eq!(quarantine.iter().count(), super::MAX_PER_POOL + 1);
     }
 
     #[test]

@@ -11,12 +11,22 @@ pub(super) enum List {
     Services,
 }
 
+impl List {
+    const ALL: [Self; 4] = [
+        Self::Configuration,
+        Self::Namespaces,
+        Self::Nodes,
+        Self::Services,
+    ];
+}
+
 /// The role of this replica.
 #[derive(Debug, Default)]
 pub(super) struct Role {
     leads: bool,
     /// The lists that have arrived in the present role.
     listed: BTreeSet<List>,
+    /// This replica assigns addresses.
     active: bool,
 }
 
@@ -34,14 +44,14 @@ impl Role {
     }
 
     /// Notes that a list has arrived.
-    pub(super) fn list(&mut self, list: List) {
+    pub(super) fn list_arrived(&mut self, list: List) {
         self.listed.insert(list);
     }
 
     /// Whether every list that the present role needs has arrived.
     pub(super) fn is_listed(&self) -> bool {
         match self.leads {
-            true => self.listed.len() == 4,
+            true => List::ALL.iter().all(|list| self.listed.contains(list)),
             false => self.listed.contains(&List::Configuration),
         }
     }
@@ -55,8 +65,8 @@ impl Role {
         self.active
     }
 
-    /// Begins to choose if this is a leader with every list; whether it does so
-    /// only now.
+    /// Starts to assign addresses if this replica leads and has every list. Returns true on the first
+    /// activation.
     pub(super) fn activate(&mut self) -> bool {
         let before = self.active;
         self.active = self.is_ready();
@@ -71,11 +81,11 @@ mod tests {
     #[test]
     fn a_leader_is_activated_once_by_its_last_list() {
         let mut role = Role::new(true);
-        role.list(List::Services);
-        role.list(List::Nodes);
-        role.list(List::Configuration);
+        role.list_arrived(List::Services);
+        role.list_arrived(List::Nodes);
+        role.list_arrived(List::Configuration);
         assert!(!role.is_listed() && !role.activate());
-        role.list(List::Namespaces);
+        role.list_arrived(List::Namespaces);
         assert!(role.activate() && role.is_active());
         assert!(!role.activate() && role.is_active());
     }
@@ -83,9 +93,9 @@ mod tests {
     #[test]
     fn a_follower_needs_the_configuration_alone_and_is_never_active() {
         let mut role = Role::new(false);
-        role.list(List::Services);
+        role.list_arrived(List::Services);
         assert!(!role.is_listed());
-        role.list(List::Configuration);
+        role.list_arrived(List::Configuration);
         assert!(role.is_listed() && !role.activate());
     }
 }

@@ -1,4 +1,4 @@
-//! What decisions about one Service depend on besides it: the class that is served, the
+//! The context of a decision about one Service: the class that is served, the
 //! labels of the namespaces, and which Services are being deleted. Pure.
 
 use std::collections::BTreeSet;
@@ -31,7 +31,7 @@ impl Scope {
     }
 
     /// Records whether a Service is terminating. Returns true when the deletion begins.
-    pub(super) fn see(&mut self, view: &ServiceView) -> bool {
+    pub(super) fn record_deletion(&mut self, view: &ServiceView) -> bool {
         if !view.deleting {
             self.leaving.remove(&view.key);
             return false;

@@ -12,7 +12,7 @@ use ferrolb_core::key::ObjectKey;
 
 use super::action::{Action, Notice};
 use super::condition_events::{self, REMINDER, warnings};
-use super::debounce::GracePeriods;
+use super::debounce::Debounce;
 use super::disputes::{Disputes, known_provider};
 use super::entry::Entry;
 use crate::decide::{is_ours, list};
@@ -27,7 +27,7 @@ pub(super) struct Services {
     /// Services whose addresses another controller writes too.
     pub(super) disputes: Disputes,
     /// Services of another class that have no address.
-    unserved: GracePeriods,
+    unserved: Debounce,
     /// When the warnings about a Service are repeated.
     reminders: Deadlines<ObjectKey, Duration>,
 }
@@ -43,7 +43,7 @@ impl Default for Services {
             decisions: 0,
             refused: BTreeMap::new(),
             disputes: Disputes::default(),
-            unserved: GracePeriods::new(UNSERVED),
+            unserved: Debounce::new(UNSERVED),
             reminders: Deadlines::default(),
         }
     }
@@ -51,7 +51,7 @@ impl Default for Services {
 
 impl Services {
     /// The Services whose status has one of these addresses.
-    pub(super) fn showing(&self, ips: &BTreeSet<IpAddr>) -> Vec<ObjectKey> {
+    pub(super) fn with_addresses(&self, ips: &BTreeSet<IpAddr>) -> Vec<ObjectKey> {
         if ips.is_empty() {
             return Vec::new();
         }
@@ -63,7 +63,7 @@ impl Services {
     }
 
     /// An empty cache that keeps the counter.
-    pub(super) fn emptied(&self) -> Self {
+    pub(super) fn cleared(&self) -> Self {
         Self {
             decisions: self.decisions,
             ..Self::default()
@@ -88,9 +88,9 @@ impl Services {
 
     pub(super) fn in_namespace(&self, name: &str) -> Vec<ObjectKey> {
         let first = ObjectKey::new(name, "");
-        let its = self.entries.range(first..).map(|(key, _)| key);
-        let its = its.take_while(|key| &*key.namespace == name);
-        its.cloned().collect()
+        let keys = self.entries.range(first..).map(|(key, _)| key);
+        let keys = keys.take_while(|key| &*key.namespace == name);
+        keys.cloned().collect()
     }
 
     /// All Services, the oldest first.
@@ -140,22 +140,21 @@ impl Services {
     }
 
     /// Notes whether a Service waits for a controller of another class.
-    pub(super) fn see_class(
+    pub(super) fn update_unserved(
         &mut self,
         view: &ServiceView,
         installation: &Installation,
         now: Duration,
     ) {
-        let other = view.load_balancer && !is_ours(view, installation);
-        if other && !view.has_ingress() && !view.deleting {
-            self.unserved.is_over(&view.key, &[], now);
+        let is_other_class = view.load_balancer && !is_ours(view, installation);
+        if is_other_class && !view.has_ingress() && !view.deleting {
+            self.unserved.has_expired(&view.key, &[], now);
         } else {
             self.unserved.end(&view.key);
         }
     }
 
-    /// Events about Services that no controller serves, by a controller of
-    /// this class.
+    /// The Events for Services of another class that have waited too long for an address.
     pub(super) fn take_unserved(
         &mut self,
         now: Duration,
@@ -181,7 +180,7 @@ impl Services {
         let Some(entry) = self.get(&view.key).filter(|_| is_ours(view, installation)) else {
             return Vec::new();
         };
-        let notices = condition_events::changed(&entry.view, view, entry.remarks).into_iter();
+        let notices = condition_events::changed(&entry.view, view, entry.event_flags).into_iter();
         notices.map(|notice| entry.notice(notice)).collect()
     }
 
@@ -195,7 +194,7 @@ impl Services {
         let entry = self
             .get(key)
             .filter(|entry| is_ours(&entry.view, installation));
-        let warning = entry.and_then(|entry| warnings(&entry.view, entry.remarks).next());
+        let warning = entry.and_then(|entry| warnings(&entry.view, entry.event_flags).next());
         if warning.is_none() {
             self.reminders.remove(key);
         } else if !self.reminders.contains(key) {
@@ -208,7 +207,7 @@ impl Services {
         let mut actions = Vec::new();
         for key in self.reminders.take_due(now) {
             if let Some(entry) = self.entries.get(&key) {
-                let notices = warnings(&entry.view, entry.remarks);
+                let notices = warnings(&entry.view, entry.event_flags);
                 actions.extend(notices.map(|notice| entry.notice(notice)));
                 self.reminders.set(key, now + REMINDER);
             }
@@ -216,8 +215,8 @@ impl Services {
         actions
     }
 
-    /// Lets every Service look for an undisputed address again.
-    pub(super) fn forget_moves(&mut self) {
+    /// Resets each Service's count of moves, so that a conflict may move the Service again.
+    pub(super) fn reset_moves(&mut self) {
         self.entries.values_mut().for_each(|entry| entry.moves = 0);
     }
 
@@ -246,7 +245,7 @@ impl Services {
         installation.classes.serve(None).then_some(warning)
     }
 
-    /// Counts that a Service is refused for another reason than before.
+    /// Moves one Service from the count of its old refusal to the count of its new one.
     pub(super) fn count_refusal(&mut self, before: Option<Reason>, now: Option<Reason>) {
         if let Some(count) = before.and_then(|before| self.refused.get_mut(&before)) {
             *count = count.saturating_sub(1);

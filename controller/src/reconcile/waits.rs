@@ -8,44 +8,44 @@ use ferrolb_core::key::ObjectKey;
 
 use crate::allocator::{Allocator, Opening};
 
-/// A Service by age; the older goes first.
-pub(super) type Place = (i64, ObjectKey);
+/// A Service's creation time and key, which sort the older Service first.
+pub(super) type Seniority = (i64, ObjectKey);
 
 /// Waiting Services by what they wait for.
 #[derive(Debug, Default)]
 pub(super) struct Waits {
-    by_opening: BTreeMap<Opening, BTreeSet<Place>>,
-    by_service: BTreeMap<Place, BTreeSet<Opening>>,
+    by_opening: BTreeMap<Opening, BTreeSet<Seniority>>,
+    by_service: BTreeMap<Seniority, BTreeSet<Opening>>,
 }
 
 impl Waits {
     /// Sets what a Service waits for.
-    pub(super) fn set(&mut self, place: &Place, openings: BTreeSet<Opening>) {
-        if self.by_service.get(place).unwrap_or(&BTreeSet::new()) == &openings {
+    pub(super) fn set(&mut self, service: &Seniority, openings: BTreeSet<Opening>) {
+        if self.by_service.get(service).unwrap_or(&BTreeSet::new()) == &openings {
             return;
         }
-        for opening in self.by_service.remove(place).unwrap_or_default() {
-            if let Some(places) = self.by_opening.get_mut(&opening) {
-                places.remove(place);
-                if places.is_empty() {
+        for opening in self.by_service.remove(service).unwrap_or_default() {
+            if let Some(services) = self.by_opening.get_mut(&opening) {
+                services.remove(service);
+                if services.is_empty() {
                     self.by_opening.remove(&opening);
                 }
             }
         }
         for opening in &openings {
-            let places = self.by_opening.entry(opening.clone()).or_default();
-            places.insert(place.clone());
+            let services = self.by_opening.entry(opening.clone()).or_default();
+            services.insert(service.clone());
         }
         if !openings.is_empty() {
-            self.by_service.insert(place.clone(), openings);
+            self.by_service.insert(service.clone(), openings);
         }
     }
 
     /// The oldest Service that waits for this, or the next after `last`.
-    pub(super) fn next(&self, opening: &Opening, last: Option<&Place>) -> Option<Place> {
-        let places = self.by_opening.get(opening)?;
+    pub(super) fn next(&self, opening: &Opening, last: Option<&Seniority>) -> Option<Seniority> {
+        let services = self.by_opening.get(opening)?;
         let start = last.map_or(Bound::Unbounded, Bound::Excluded);
-        places.range((start, Bound::Unbounded)).next().cloned()
+        services.range((start, Bound::Unbounded)).next().cloned()
     }
 
     pub(super) fn len(&self) -> usize {
@@ -58,7 +58,7 @@ impl Waits {
 #[derive(Debug)]
 pub(super) struct Pass {
     openings: Vec<Opening>,
-    last: Option<Place>,
+    last: Option<Seniority>,
 }
 
 impl Pass {
@@ -75,9 +75,9 @@ impl Pass {
     pub(super) fn next(&mut self, waits: &Waits, allocator: &mut Allocator) -> Option<ObjectKey> {
         self.openings.retain(|opening| allocator.is_open(opening));
         let next = |opening| waits.next(opening, self.last.as_ref());
-        let place = self.openings.iter().filter_map(next).min()?;
-        self.last = Some(place.clone());
-        Some(place.1)
+        let service = self.openings.iter().filter_map(next).min()?;
+        self.last = Some(service.clone());
+        Some(service.1)
     }
 }
 
@@ -87,10 +87,10 @@ mod tests {
 
     use ferrolb_core::key::ObjectKey;
 
-    use super::{Place, Waits};
+    use super::{Seniority, Waits};
     use crate::allocator::Opening;
 
-    fn place(age: i64) -> Place {
+    fn aged(age: i64) -> Seniority {
         let key = ObjectKey::new("n", age.to_string());
         (age, key)
     }
@@ -102,14 +102,14 @@ mod tests {
     #[test]
     fn returns_the_oldest_first_and_forgets_ended_waits() {
         let mut waits = Waits::default();
-        waits.set(&place(2), BTreeSet::from([key("a"), key("b")]));
-        waits.set(&place(1), BTreeSet::from([key("a")]));
-        assert_eq!(waits.next(&key("a"), None), Some(place(1)));
-        assert_eq!(waits.next(&key("a"), Some(&place(1))), Some(place(2)));
-        waits.set(&place(2), BTreeSet::from([key("b")]));
-        assert_eq!(waits.next(&key("a"), Some(&place(1))), None);
-        waits.set(&place(1), BTreeSet::new());
-        waits.set(&place(2), BTreeSet::new());
+        waits.set(&aged(2), BTreeSet::from([key("a"), key("b")]));
+        waits.set(&aged(1), BTreeSet::from([key("a")]));
+        assert_eq!(waits.next(&key("a"), None), Some(aged(1)));
+        assert_eq!(waits.next(&key("a"), Some(&aged(1))), Some(aged(2)));
+        waits.set(&aged(2), BTreeSet::from([key("b")]));
+        assert_eq!(waits.next(&key("a"), Some(&aged(1))), None);
+        waits.set(&aged(1), BTreeSet::new());
+        waits.set(&aged(2), BTreeSet::new());
         assert!(waits.by_opening.is_empty() && waits.len() == 0);
     }
 }

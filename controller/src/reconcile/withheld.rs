@@ -45,7 +45,7 @@ impl WithheldWarnings {
     }
 }
 
-/// The first of these, if there are any.
+/// Lists the first few items; `None` if there are none.
 fn shortened<T: ToString>(all: &[T]) -> Option<String> {
     let named = all.iter().take(WithheldAddresses::NAMED);
     let named: Vec<_> = named.map(ToString::to_string).collect();

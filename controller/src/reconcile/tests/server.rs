@@ -14,7 +14,7 @@ use super::sources::Sources;
 use super::status::apply;
 use crate::reconcile::{
     Action, Announcement, BackgroundWrite, ClusterChange, ConfigState, NodeView, Notice,
-    PoolNotice, Reconciler, ServiceNotice, StatusWrite, Written,
+    PoolNotice, Reconciler, ServiceNotice, StatusWrite, WriteOutcome,
 };
 use crate::service::ServiceView;
 use crate::tests::{config, key, service};
@@ -226,7 +226,11 @@ impl World {
             return;
         };
         let outcome = self.serve(&write);
-        let outcome = if answered { outcome } else { Written::Failed };
+        let outcome = if answered {
+            outcome
+        } else {
+            WriteOutcome::Failed
+        };
         self.controller.written(&write, outcome);
         self.act();
     }
@@ -240,15 +244,15 @@ impl World {
         self.act();
     }
 
-    fn serve(&mut self, write: &StatusWrite) -> Written {
+    fn serve(&mut self, write: &StatusWrite) -> WriteOutcome {
         match self.services.get(&write.key) {
             Some(view) if view.version == write.version => {
                 let mut view = view.clone();
                 apply(write, &mut view);
                 self.store(view);
-                Written::Done(Box::new(self.services[&write.key].clone()))
+                WriteOutcome::Done(Box::new(self.services[&write.key].clone()))
             }
-            _ => Written::Outdated,
+            _ => WriteOutcome::Outdated,
         }
     }
 

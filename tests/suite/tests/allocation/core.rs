@@ -12,7 +12,7 @@ use ferrolb_controller::config::{
 use ferrolb_controller::decide::{ConditionChange, Namespaces};
 use ferrolb_controller::k8s::view;
 use ferrolb_controller::reconcile::{
-    Action, ClusterChange, EndpointsView, NodeView, Reconciler, StatusWrite, Written,
+    Action, ClusterChange, EndpointsView, NodeView, Reconciler, StatusWrite, WriteOutcome,
 };
 use ferrolb_controller::service::{ConditionStatus, ObservedCondition, ServiceView};
 use ferrolb_core::change::Change;
@@ -176,7 +176,7 @@ impl Core {
         self.store(place.clone(), object);
         let view = self.view(&self.services[&place]);
         self.reconciler
-            .written(write, Written::Done(Box::new(view)));
+            .written(write, WriteOutcome::Done(Box::new(view)));
     }
 }
 
