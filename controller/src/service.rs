@@ -296,12 +296,12 @@ pub struct Hint {
     /// The name of the annotation or the field.
     pub source: &'static str,
     /// What its value asks for.
-    pub wish: Wish,
+    pub value: HintValue,
 }
 
 /// What a [`Hint`] asks for.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Wish {
+pub enum HintValue {
     /// One address per family.
     Addresses(Vec<IpAddr>),
     /// The pool whose name has this hash.

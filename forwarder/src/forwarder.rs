@@ -7,7 +7,7 @@ use ferrolb_core::forwarding::{Feature, ProxyRules, Reply, Scope, Update};
 use ferrolb_core::range::Family;
 
 use crate::detours::Detours;
-use crate::nft::{Batch, Copier, Flow, Nft, Replies};
+use crate::nft::{Batch, DupMethod, Flow, Nft, Replies};
 use crate::packets::Packets;
 use crate::plan::Plan;
 use crate::problem::Problem;
@@ -37,7 +37,7 @@ struct Kernel {
     refused: BTreeMap<Feature, Problem>,
     /// What passes packets on. It changes only together with the families or with `refused`, and both make us
     /// write new tables.
-    copier: Copier,
+    dup_method: DupMethod,
     /// For which families we last tried the rules, and when.
     tried: Option<(BTreeSet<Family>, Instant)>,
 }
@@ -97,7 +97,7 @@ impl Forwarder {
             source_filter: &mut self.source_filter,
             families,
             supported,
-            copier: self.kernel.copier,
+            dup_method: self.kernel.dup_method,
             samples,
             probe_peers,
             lease,
@@ -176,12 +176,13 @@ impl Kernel {
             _ => Vec::from(Feature::ALL),
         };
         for feature in features {
-            let mut trial = |copier| nft.commit(Batch::trial(feature, copier, families.clone()));
-            let mut outcome = trial(Copier::Dup);
+            let mut trial =
+                |dup_method| nft.commit(Batch::trial(feature, dup_method, families.clone()));
+            let mut outcome = trial(DupMethod::Dup);
             if feature == Feature::Forward {
-                self.copier = Copier::Dup;
+                self.dup_method = DupMethod::Dup;
                 if outcome.is_err() {
-                    (self.copier, outcome) = (Copier::Tee, trial(Copier::Tee));
+                    (self.dup_method, outcome) = (DupMethod::Tee, trial(DupMethod::Tee));
                 }
             }
             match outcome {

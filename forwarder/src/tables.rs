@@ -8,7 +8,7 @@ use ferrolb_core::forwarding::{Feature, ProbePeers, ServicePort};
 use ferrolb_core::range::Family;
 
 use crate::checks;
-use crate::nft::{Batch, Copier, Nft, Table};
+use crate::nft::{Batch, DupMethod, Nft, Table};
 use crate::plan::{Changes, Plan};
 use crate::problem::Problem;
 use crate::proxy::Proxy;
@@ -26,13 +26,13 @@ pub(crate) enum Tables {
     /// The tables of an earlier process, or none.
     #[default]
     Unknown,
-    Written(Written),
+    Applied(Applied),
     /// None, since a problem at that time.
     Removed(Problem, Instant),
 }
 
 #[derive(Debug)]
-pub(crate) struct Written {
+pub(crate) struct Applied {
     families: BTreeSet<Family>,
     /// The features whose rules are in the tables.
     supported: BTreeSet<Feature>,
@@ -54,15 +54,15 @@ struct Leased {
 impl Tables {
     /// Whether the tables record the datagrams of other forwarders.
     pub(crate) fn hears_peers(&self) -> bool {
-        matches!(self, Self::Written(written) if written.supported.contains(&Feature::Forward))
+        matches!(self, Self::Applied(applied) if applied.supported.contains(&Feature::Forward))
     }
 
     /// Why the rules for passing or for ping do not apply.
     pub(crate) fn problem(&self, feature: Feature) -> Option<Problem> {
         match self {
             Self::Removed(problem, _) => Some(problem.clone()),
-            Self::Written(written) if feature == Feature::Forward => written.problem.clone(),
-            Self::Written(_) | Self::Unknown => None,
+            Self::Applied(applied) if feature == Feature::Forward => applied.problem.clone(),
+            Self::Applied(_) | Self::Unknown => None,
         }
     }
 }
@@ -76,7 +76,7 @@ pub(crate) struct Writer<'a> {
     pub(crate) families: BTreeSet<Family>,
     /// The features whose rules the kernel accepts.
     pub(crate) supported: BTreeSet<Feature>,
-    pub(crate) copier: Copier,
+    pub(crate) dup_method: DupMethod,
     pub(crate) samples: Vec<ServicePort>,
     pub(crate) probe_peers: ProbePeers,
     pub(crate) lease: Duration,
@@ -88,39 +88,39 @@ impl Writer<'_> {
     pub(crate) fn reconcile(&mut self, tables: Tables, changes: Changes) -> Tables {
         let outcome = match tables {
             Tables::Removed(_, since) if self.now < since + RETRY_INTERVAL => return tables,
-            Tables::Written(written)
-                if written.families == self.families && written.supported == self.supported =>
+            Tables::Applied(applied)
+                if applied.families == self.families && applied.supported == self.supported =>
             {
-                self.change(written, changes).or_else(|error| {
+                self.change(applied, changes).or_else(|error| {
                     tracing::warn!(%error, "writing the tables again");
                     self.replace()
                 })
             }
             _ => self.replace(),
         };
-        outcome.map_or_else(|error| self.remove(&error), Tables::Written)
+        outcome.map_or_else(|error| self.remove(&error), Tables::Applied)
     }
 
-    fn change(&mut self, mut written: Written, changes: Changes) -> io::Result<Written> {
+    fn change(&mut self, mut applied: Applied, changes: Changes) -> io::Result<Applied> {
         let mut batch = self.batch();
         self.add_changes(&mut batch, changes);
-        if written.samples != self.samples {
+        if applied.samples != self.samples {
             batch.set_samples(&self.samples);
-            written.samples.clone_from(&self.samples);
+            applied.samples.clone_from(&self.samples);
         }
         self.nft.commit(batch)?;
-        let written = self.check_and_lease(written)?;
+        let applied = self.check_and_lease(applied)?;
         match self.proxy.is_suspect() {
             true => Err(io::Error::other("the rules did not see a probe")),
-            false => Ok(written),
+            false => Ok(applied),
         }
     }
 
     /// Active tables are replaced without a gap. Other tables get their lease after the checks.
-    fn replace(&mut self) -> io::Result<Written> {
+    fn replace(&mut self) -> io::Result<Applied> {
         let mut batch = self.batch();
         batch.delete_tables();
-        batch.create_tables(&self.supported, self.copier);
+        batch.create_tables(&self.supported, self.dup_method);
         self.add_changes(&mut batch, self.plan.everything());
         batch.set_samples(&self.samples);
         if !self.nft.leased_families(Table::Main)?.is_empty() {
@@ -128,7 +128,7 @@ impl Writer<'_> {
         }
         self.nft.commit(batch)?;
         tracing::info!(families = ?self.families, "wrote the tables");
-        self.check_and_lease(Written {
+        self.check_and_lease(Applied {
             families: self.families.clone(),
             supported: self.supported.clone(),
             samples: self.samples.clone(),
@@ -146,29 +146,29 @@ impl Writer<'_> {
             changes.ping_sources = None;
             changes.own_addresses = None;
         }
-        batch.change(&changes, self.copier);
+        batch.change(&changes, self.dup_method);
         // In the same transaction as the loss of a next hop, since one segment is enough for a reset.
         if !self.hold.is_zero() {
             batch.hold_connections(self.hold);
         }
     }
 
-    fn check_and_lease(&mut self, mut written: Written) -> io::Result<Written> {
-        if self.now >= written.next_check && self.proxy.needs_probes(self.plan.has_spread()) {
+    fn check_and_lease(&mut self, mut applied: Applied) -> io::Result<Applied> {
+        if self.now >= applied.next_check && self.proxy.needs_probes(self.plan.has_spread()) {
             for family in &self.families {
                 self.nft.expect_table(Table::Main, *family)?;
             }
-            written.problem = self.check_passing()?;
+            applied.problem = self.check_passing()?;
             self.proxy.observe(checks::proxy(self.nft, &self.samples)?);
-            written.next_check = self.now + CHECK_INTERVAL;
+            applied.next_check = self.now + CHECK_INTERVAL;
         }
         let mut features = self.supported.clone();
         features.retain(|feature| self.proxy.problem(*feature).is_none());
-        if written.problem.is_some() {
+        if applied.problem.is_some() {
             features.remove(&Feature::Forward);
         }
         let links = &self.links();
-        let is_current = written.leased.as_ref().is_some_and(|leased| {
+        let is_current = applied.leased.as_ref().is_some_and(|leased| {
             (&leased.features, &leased.links) == (&features, links)
                 && self.now < leased.since + self.lease / RENEWALS
         });
@@ -176,13 +176,13 @@ impl Writer<'_> {
             let mut batch = self.batch();
             batch.lease_links(&features, links, self.lease);
             self.nft.commit(batch)?;
-            written.leased = Some(Leased {
+            applied.leased = Some(Leased {
                 features,
                 links: links.clone(),
                 since: self.now,
             });
         }
-        Ok(written)
+        Ok(applied)
     }
 
     /// Why the packets that this node passes, or that its peers pass to it, would not arrive.

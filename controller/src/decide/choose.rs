@@ -13,7 +13,7 @@ use super::admit::{self, Candidate, Context};
 use super::families;
 use super::refusal::{Missing, Refusal};
 use crate::allocator::{Allocator, ClaimRefusal, Opening, PoolRefusal, Role};
-use crate::service::{FamilyPolicy, Request, ServiceView, Wish, hash};
+use crate::service::{FamilyPolicy, HintValue, Request, ServiceView, hash};
 
 /// The addresses of a Service, why it does not get more, and what would help.
 #[derive(Debug, Default)]
@@ -131,9 +131,9 @@ impl Chooser<'_> {
 
     /// What a hint asks for, if that is available.
     fn hinted(&mut self) -> Option<Choice> {
-        let choice = match &self.view.hint.as_ref()?.wish {
-            Wish::Addresses(ips) => self.requested(ips, Vec::new()),
-            Wish::Pool(name) if self.pool.is_none() => {
+        let choice = match &self.view.hint.as_ref()?.value {
+            HintValue::Addresses(ips) => self.requested(ips, Vec::new()),
+            HintValue::Pool(name) if self.pool.is_none() => {
                 let pool = self
                     .allocator
                     .pools()
@@ -145,13 +145,13 @@ impl Chooser<'_> {
                 }
                 .fresh(Vec::new())
             }
-            Wish::ExternalIps => self.external(),
-            Wish::Pool(_) | Wish::Unreadable => return None,
+            HintValue::ExternalIps => self.external(),
+            HintValue::Pool(_) | HintValue::Unreadable => return None,
         };
         choice.refusal.is_none().then_some(choice)
     }
 
-    /// The first available external IP of each family, completed by what is missing.
+    /// The first available external IP of each family. Other families get an address from a pool.
     fn external(&mut self) -> Choice {
         let available = self.view.external_ips.iter().copied().filter(|ip| {
             !self.view.bypasses_source_ranges(*ip)
@@ -222,7 +222,7 @@ impl Chooser<'_> {
         Opening::Quota(pool.to_owned(), self.view.key.namespace.clone(), family)
     }
 
-    /// What it has, completed by what is missing.
+    /// Adds the missing families to the addresses that the Service keeps.
     fn fill(&mut self, kept: Vec<IpAddr>) -> Choice {
         let fits = |ip: &IpAddr| self.pool.is_none() || self.allocator.pool_of(*ip) == self.pool;
         if kept.is_empty() || !kept.iter().all(fits) {

@@ -12,7 +12,7 @@ use super::choose::Choice;
 use super::refusal::{list, shortened};
 use crate::allocator::{Allocator, Role};
 use crate::service::ConditionStatus::{False, True};
-use crate::service::{Condition, Hint, ServiceView, Wish, hash};
+use crate::service::{Condition, Hint, HintValue, ServiceView, hash};
 
 /// What the condition says beyond its reason.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -85,7 +85,7 @@ fn exception(view: &ServiceView, ip: IpAddr, allocator: &Allocator) -> Option<St
 
 /// Names a hint that asks for something else than these addresses.
 fn unmet_hint(view: &ServiceView, addresses: &[IpAddr], allocator: &Allocator) -> Option<String> {
-    let Hint { source, wish } = view.hint.as_deref()?;
+    let Hint { source, value } = view.hint.as_deref()?;
     let pool = allocator.pool(allocator.pool_of(*addresses.first()?)?);
     let unannounced = || {
         let is_missed = |ip: &&IpAddr| {
@@ -104,13 +104,13 @@ fn unmet_hint(view: &ServiceView, addresses: &[IpAddr], allocator: &Allocator) -
             "; {ip} in {source} is not announced for this Service{cause}: request it with ferrolb.io/{LOAD_BALANCER_IPS} instead"
         ))
     };
-    let (problem, ours) = match wish {
-        Wish::ExternalIps => return unannounced(),
-        Wish::Addresses(ips) if ips.iter().all(|ip| addresses.contains(ip)) => return None,
-        Wish::Pool(name) if *name == hash(&pool.name) => return None,
-        Wish::Addresses(ips) => (format!("asks for {}", list(ips)), LOAD_BALANCER_IPS),
-        Wish::Pool(_) => ("asks for another pool".to_owned(), ADDRESS_POOL),
-        Wish::Unreadable => (
+    let (problem, ours) = match value {
+        HintValue::ExternalIps => return unannounced(),
+        HintValue::Addresses(ips) if ips.iter().all(|ip| addresses.contains(ip)) => return None,
+        HintValue::Pool(name) if *name == hash(&pool.name) => return None,
+        HintValue::Addresses(ips) => (format!("asks for {}", list(ips)), LOAD_BALANCER_IPS),
+        HintValue::Pool(_) => ("asks for another pool".to_owned(), ADDRESS_POOL),
+        HintValue::Unreadable => (
             "is not one address per IP family".to_owned(),
             LOAD_BALANCER_IPS,
         ),

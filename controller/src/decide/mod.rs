@@ -19,7 +19,7 @@ use ferrolb_core::range::Family;
 
 use crate::allocator::{Allocator, ClaimRefusal, Opening};
 use crate::service::{
-    Condition, ConditionStatus, FamilyPolicy, ObservedCondition, Request, ServiceView, Wish,
+    Condition, ConditionStatus, FamilyPolicy, HintValue, ObservedCondition, Request, ServiceView,
 };
 
 pub use admit::{Context, Namespaces};
@@ -282,10 +282,9 @@ fn stay_in_dispute(
 #[must_use]
 pub fn requests(view: &ServiceView, ip: IpAddr) -> bool {
     match &view.request {
-        Request::Any => view
-            .hint
-            .as_ref()
-            .is_some_and(|hint| matches!(&hint.wish, Wish::Addresses(ips) if ips.contains(&ip))),
+        Request::Any => view.hint.as_ref().is_some_and(
+            |hint| matches!(&hint.value, HintValue::Addresses(ips) if ips.contains(&ip)),
+        ),
         Request::These(ips) => ips.contains(&ip),
         Request::Malformed(_) | Request::TooLarge => true,
     }

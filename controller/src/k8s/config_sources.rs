@@ -10,7 +10,7 @@ use ferrolb_core::names::{ACCEPTED_CONFIG_MAP, CONFIG_MAP, MADE_FROM, METALLB_GR
 use ferrolb_core::selector::Labels;
 use ferrolb_core::text::Chain;
 use ferrolb_runtime::kube::{Discovery, Selection, list, watch};
-use ferrolb_runtime::retry::{self, Pauses};
+use ferrolb_runtime::retry::Backoff;
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
@@ -160,15 +160,15 @@ fn named(name: &str) -> Selection {
 
 /// Watches MetalLB's ConfigMap once the controller has the right, which is optional.
 async fn legacy_config_map(maps: Api<ConfigMap>, sinks: Sinks) {
-    let mut pauses = Pauses::new(retry::backoff(LEGACY_RETRY.0, LEGACY_RETRY.1));
+    let mut backoff = Backoff::new(LEGACY_RETRY.0, LEGACY_RETRY.1);
     while let Err(error) = list(maps.clone(), named(LEGACY_CONFIG_MAP), |_| Some(())).await {
         tracing::debug!(error = %Chain(&error), "cannot read MetalLB's old ConfigMap");
         match error.code() {
             Some(403) => sinks.event(SourceEvent::LegacyForbidden).await,
             // The first configuration waits for an answer.
-            _ => pauses.reset(),
+            _ => backoff.reset(),
         }
-        tokio::time::sleep(pauses.next_pause()).await;
+        tokio::time::sleep(backoff.next_pause()).await;
     }
     config_map(maps, LEGACY_CONFIG_MAP, SourceEvent::Legacy, sinks).await;
 }

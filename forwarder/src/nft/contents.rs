@@ -10,7 +10,7 @@ use ferrolb_core::range::Family;
 use super::batch::Batch;
 use super::chain::Chain;
 use super::detour::Clients;
-use super::dup_method::{Copier, chain_of_node, tee};
+use super::dup_method::{DupMethod, chain_of_node, tee};
 use super::elements::{self, Entry};
 use super::family::{Layout, octets};
 use super::ping;
@@ -21,8 +21,12 @@ use crate::plan::{Changes, Element, Group};
 
 impl Batch {
     /// Creates tables with every kind of rule that a feature needs, and deletes them again.
-    pub(crate) fn trial(feature: Feature, copier: Copier, families: BTreeSet<Family>) -> Self {
-        let mut batch = Self::new(Table::Trial(feature, copier), families);
+    pub(crate) fn trial(
+        feature: Feature,
+        dup_method: DupMethod,
+        families: BTreeSet<Family>,
+    ) -> Self {
+        let mut batch = Self::new(Table::Trial(feature, dup_method), families);
         match feature {
             Feature::Detour => {
                 let rules = DetourRules {
@@ -37,15 +41,15 @@ impl Batch {
                 );
             }
             Feature::Ping => {
-                batch.create_tables(&[feature].into(), copier);
+                batch.create_tables(&[feature].into(), dup_method);
                 let changes = Changes {
                     own_addresses: Some(Family::ALL.map(example_address).into()),
                     ..Changes::default()
                 };
-                batch.change(&changes, copier);
+                batch.change(&changes, dup_method);
             }
             Feature::Forward => {
-                batch.create_tables(&[feature].into(), copier);
+                batch.create_tables(&[feature].into(), dup_method);
                 let (number, by) = (0, SpreadBy::Flow);
                 let changes = Changes {
                     created: Family::ALL
@@ -54,7 +58,7 @@ impl Batch {
                     joined: Family::ALL.map(example_address).into(),
                     ..Changes::default()
                 };
-                batch.change(&changes, copier);
+                batch.change(&changes, dup_method);
             }
         }
         batch.delete_tables();
@@ -62,33 +66,33 @@ impl Batch {
     }
 
     /// Creates the tables `ferrolb` with the rules of these features, and with empty sets.
-    pub(crate) fn create_tables(&mut self, features: &BTreeSet<Feature>, copier: Copier) {
+    pub(crate) fn create_tables(&mut self, features: &BTreeSet<Feature>, dup_method: DupMethod) {
         for family in self.families() {
-            let chains = rules::fixed(family, features, copier);
-            self.create_table(family, sets::fixed(family, copier), chains);
+            let chains = rules::fixed(family, features, dup_method);
+            self.create_table(family, sets::fixed(family, dup_method), chains);
         }
     }
 
-    pub(crate) fn change(&mut self, changes: &Changes, copier: Copier) {
+    pub(crate) fn change(&mut self, changes: &Changes, dup_method: DupMethod) {
         let families = self.families();
         let has_table = |group: &&Group| families.contains(&group.family);
         for group in changes.created.iter().filter(has_table) {
             self.create_set(
                 group.family,
-                sets::buckets(group.family, group.number, copier),
+                sets::buckets(group.family, group.number, dup_method),
             );
-            self.create_chain(group.family, rules::spread(*group, copier));
+            self.create_chain(group.family, rules::spread(*group, dup_method));
         }
         let has_chain =
-            |node: &&IpAddr| copier == Copier::Tee && families.contains(&Family::of(**node));
+            |node: &&IpAddr| dup_method == DupMethod::Tee && families.contains(&Family::of(**node));
         for &node in changes.joined.iter().filter(has_chain) {
             let chain = Chain::regular(chain_of_node(node), vec![tee(node)]);
             self.create_chain(Family::of(node), chain);
         }
-        for ((family, set), entries) in by_set(&changes.removed, &families, copier) {
+        for ((family, set), entries) in by_set(&changes.removed, &families, dup_method) {
             self.remove_entries(family, &set, &entries);
         }
-        for ((family, set), entries) in by_set(&changes.added, &families, copier) {
+        for ((family, set), entries) in by_set(&changes.added, &families, dup_method) {
             self.add_entries(family, &set, &entries);
         }
         for group in changes.deleted.iter().filter(has_table) {
@@ -148,12 +152,12 @@ impl Batch {
 fn by_set(
     elements: &[Element],
     families: &BTreeSet<Family>,
-    copier: Copier,
+    dup_method: DupMethod,
 ) -> BTreeMap<(Family, String), Vec<Entry>> {
     let mut by_set = BTreeMap::<_, Vec<Entry>>::new();
     for element in elements {
         let entries = by_set.entry(elements::place(element)).or_default();
-        entries.push(elements::encode(element, copier));
+        entries.push(elements::encode(element, dup_method));
     }
     by_set.retain(|(family, _), _| families.contains(family));
     by_set

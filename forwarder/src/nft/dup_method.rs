@@ -15,7 +15,7 @@ const TEE_REVISION: u32 = 1;
 const VIA: &str = "via_";
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Copier {
+pub(crate) enum DupMethod {
     /// The statement `dup` of nftables.
     #[default]
     Dup,
@@ -24,7 +24,7 @@ pub(crate) enum Copier {
     Tee,
 }
 
-impl Copier {
+impl DupMethod {
     /// Passes the packet to the node that `map` has for the loaded key. The packet stays if there is none.
     pub(super) fn pass(self, rule: Rule, map: &str) -> Rule {
         match self {

@@ -5,11 +5,11 @@ use std::time::Duration;
 use ferrolb_core::range::Family;
 use netlink_packet_netfilter::nftables::{DataAttribute, SetElementAttribute, VerdictAttribute};
 
-use super::dup_method::{Copier, node_of_chain};
+use super::dup_method::{DupMethod, node_of_chain};
 use super::expressions::{concatenation, goto};
 use super::family::{from_octets, octets};
 use super::sets::{ADDRESSES, ANNOUNCED, OWNERS, RING, SPREAD, chain_of, map_of};
-use crate::plan::{Element, Holder, NextHop};
+use crate::plan::{Element, NextHop, TrailOwner};
 
 /// Old kernels round a shorter timeout down to none, so the element would never expire.
 const SHORTEST_TIMEOUT_MS: u64 = 10;
@@ -46,30 +46,30 @@ pub(super) fn place(element: &Element) -> (Family, String) {
         Element::Announced(ip) => (Family::of(ip), ANNOUNCED.to_owned()),
         Element::Spread(ip, _) => (Family::of(ip), SPREAD.to_owned()),
         Element::Ring { via, .. } => (Family::of(via), RING.to_owned()),
-        Element::NextHop(NextHop { holder, via, .. }) => match holder {
-            Holder::Address(_) => (Family::of(via), OWNERS.to_owned()),
-            Holder::Group(group) => (Family::of(via), map_of(group)),
+        Element::NextHop(NextHop { owner, via, .. }) => match owner {
+            TrailOwner::Address(_) => (Family::of(via), OWNERS.to_owned()),
+            TrailOwner::Group(group) => (Family::of(via), map_of(group)),
         },
     }
 }
 
 /// Each part of a key fills whole registers.
-pub(super) fn encode(element: &Element, copier: Copier) -> Entry {
+pub(super) fn encode(element: &Element, dup_method: DupMethod) -> Entry {
     match *element {
         Element::Address(ip) | Element::Announced(ip) => Entry::key(octets(ip)),
         Element::Spread(ip, group) => Entry::mapping(octets(ip), goto(&chain_of(group))),
         Element::Ring { link, ttl, via } => {
             let key = concatenation(&[&[ttl], &link.to_ne_bytes()]);
-            Entry::mapping(key, copier.next_hop(via))
+            Entry::mapping(key, dup_method.next_hop(via))
         }
         Element::NextHop(hop) => {
             let mut key = vec![hop.ttl, 0, 0, 0];
-            if let Holder::Address(ip) = hop.holder {
+            if let TrailOwner::Address(ip) = hop.owner {
                 key.extend(octets(ip));
             }
             let bucket = hop.bucket.map(|bucket| u32::from(bucket).to_ne_bytes());
             key.extend(bucket.into_iter().flatten());
-            Entry::mapping(key, copier.next_hop(hop.via))
+            Entry::mapping(key, dup_method.next_hop(hop.via))
         }
     }
 }
@@ -92,18 +92,18 @@ pub(super) fn decode(group: Option<u32>, key: &[u8], data: &DataAttribute) -> Op
         _ => return None,
     };
     let (&[ttl, ..], rest) = key.split_first_chunk::<4>()?;
-    let (holder, bucket) = match group {
-        Some(group) => (Holder::Group(group), rest),
+    let (owner, bucket) = match group {
+        Some(group) => (TrailOwner::Group(group), rest),
         None => {
             let (ip, bucket) = rest.split_at_checked(octets(via).len())?;
-            (Holder::Address(from_octets(ip)?), bucket)
+            (TrailOwner::Address(from_octets(ip)?), bucket)
         }
     };
     let bucket = bucket
         .first_chunk()
         .and_then(|bytes| u32::from_ne_bytes(*bytes).try_into().ok());
     Some(Element::NextHop(NextHop {
-        holder,
+        owner,
         bucket,
         ttl,
         via,

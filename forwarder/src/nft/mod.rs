@@ -25,7 +25,7 @@ pub(crate) use batch::Batch;
 pub(crate) use conntrack::{Flow, Replies};
 pub(crate) use counters::Counter;
 pub(crate) use detour::{Clients, block_substitutes};
-pub(crate) use dup_method::Copier;
+pub(crate) use dup_method::DupMethod;
 pub(crate) use probes::{PEER_TTL, PROBE_PORT, PROBE_TTL, SAMPLE_TTL};
 pub(crate) use socket::Nft;
 pub(crate) use table::Table;

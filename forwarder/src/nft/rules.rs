@@ -11,7 +11,7 @@ use netlink_packet_netfilter::nftables::InetHookNumber::PreRouting;
 use netlink_packet_netfilter::nftables::{MetaKey, Operator};
 
 use super::chain::Chain;
-use super::dup_method::Copier;
+use super::dup_method::DupMethod;
 use super::expressions::{Conntrack, Rule};
 use super::family::Layout;
 use super::field::{Field, ICMP_TYPE, PROTOCOL, SOURCE_PORT, destination, source, ttl};
@@ -30,12 +30,16 @@ const TCP_FLAGS: Field = Field::transport(13, 1);
 const AFTER_CONNTRACK: i32 = -190;
 
 /// The chains of a table with these features; each comes before the chains that refer to it.
-pub(super) fn fixed(family: Family, features: &BTreeSet<Feature>, copier: Copier) -> Vec<Chain> {
+pub(super) fn fixed(
+    family: Family,
+    features: &BTreeSet<Feature>,
+    dup_method: DupMethod,
+) -> Vec<Chain> {
     let mut chains = Vec::new();
     if features.contains(&Feature::Forward) {
         let passing = Forward {
             family,
-            copier,
+            dup_method,
             map: OWNERS,
             key: &[ttl(family), destination(family)],
             client: &[],
@@ -63,7 +67,7 @@ pub(super) fn fixed(family: Family, features: &BTreeSet<Feature>, copier: Copier
     chains
 }
 
-pub(super) fn spread(group: Group, copier: Copier) -> Chain {
+pub(super) fn spread(group: Group, dup_method: DupMethod) -> Chain {
     let layout = Layout::of(group.family);
     let client = [source(group.family), SOURCE_PORT];
     // An ICMP error comes from a router, and quotes our packet to the client.
@@ -80,7 +84,7 @@ pub(super) fn spread(group: Group, copier: Copier) -> Chain {
     };
     let passing = Forward {
         family: group.family,
-        copier,
+        dup_method,
         map: &map_of(group.number),
         key: &[ttl(group.family)],
         client: &client[..fields],
@@ -92,7 +96,7 @@ pub(super) fn spread(group: Group, copier: Copier) -> Chain {
 /// How a chain finds a packet's next hop.
 struct Forward<'a> {
     family: Family,
-    copier: Copier,
+    dup_method: DupMethod,
     map: &'a str,
     /// The key of the map, before the bucket.
     key: &'a [Field],
@@ -177,7 +181,7 @@ impl Forward<'_> {
     }
 
     fn pass(&self, rule: Rule, hashed: &[Field]) -> Rule {
-        self.copier
+        self.dup_method
             .pass(rule.load_with_bucket(self.key, hashed), self.map)
     }
 }

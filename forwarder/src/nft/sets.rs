@@ -3,7 +3,7 @@
 use ferrolb_core::range::Family;
 use netlink_packet_netfilter::nftables::{MetaKey, SetAttribute, SetDescription, SetFlags};
 
-use super::dup_method::Copier;
+use super::dup_method::DupMethod;
 use super::expressions::BUCKETS;
 use super::family::Layout;
 
@@ -12,18 +12,19 @@ use super::family::Layout;
 pub(super) const LEASE: &str = "lease";
 /// The interfaces on the LAN, while ping is answered.
 pub(super) const PING_LEASE: &str = "ping_lease";
-/// Has the protocol ICMP while ping is answered.
+/// Contains the protocol ICMP while ping is answered.
 pub(super) const ICMP_LEASE: &str = "icmp_lease";
 /// The addresses of the Services that we probe.
 pub(super) const SAMPLES: &str = "samples";
-/// The probed addresses that netfilter has just seen.
+/// The probed addresses that netfilter saw in the last 1.5 s.
 pub(super) const SEEN: &str = "seen";
-/// The probed addresses that netfilter has just translated to an endpoint.
+/// The probed addresses that netfilter translated to an endpoint in the last 1.5 s.
 pub(super) const TRANSLATED: &str = "translated";
-/// The probed addresses that conntrack has just ignored.
+/// The probed addresses that conntrack ignored in the last 1.5 s.
 pub(super) const UNTRACKED: &str = "untracked_samples";
-/// The interfaces through which a probe has just passed the firewall.
+/// The interfaces through which a probe passed the firewall in the last 1.5 s.
 pub(super) const PROBED: &str = "probed";
+/// The timeout of the elements that a probe adds.
 const PROBED_MS: u64 = 1_500;
 /// The datagrams that peers have sent to find a source filter: source address, source port and kind.
 pub(super) const HEARD: &str = "heard";
@@ -37,7 +38,7 @@ pub(super) const ADDRESSES: &str = "addresses";
 pub(super) const OWNERS: &str = "owners";
 /// The next hops around the ring of each link, and the chain that uses them.
 pub(super) const RING: &str = "ring";
-/// Has the protocol TCP while unknown connections wait for an absent node.
+/// Contains the protocol TCP while unknown connections wait for an absent node.
 pub(super) const HOLD: &str = "hold";
 /// The chain of each spread address. A group's chain has this name with a number.
 pub(super) const SPREAD: &str = "spread";
@@ -108,7 +109,7 @@ pub(super) fn map_of(group: u32) -> String {
 }
 
 /// The sets of the table `ferrolb`, without the groups' maps.
-pub(super) fn fixed(family: Family, copier: Copier) -> Vec<Declaration> {
+pub(super) fn fixed(family: Family, dup_method: DupMethod) -> Vec<Declaration> {
     let addresses = || key(&[address(family)]);
     let recent = |key| recorded(key, PROBED_MS);
     let datagram = [address(family), plain(TYPE_PORT), plain(TYPE_MARK)];
@@ -133,8 +134,8 @@ pub(super) fn fixed(family: Family, copier: Copier) -> Vec<Declaration> {
         (HEARD, heard),
         (ADDRESSES, addresses()),
         (ANNOUNCED, addresses()),
-        (OWNERS, next_hops(family, address(family), copier)),
-        (RING, next_hops(family, link, copier)),
+        (OWNERS, next_hops(family, address(family), dup_method)),
+        (RING, next_hops(family, link, dup_method)),
         (HOLD, protocols()),
         (SPREAD, verdicts(&[address(family)])),
     ])
@@ -196,13 +197,13 @@ fn with(mut attributes: Vec<SetAttribute>, flags: SetFlags) -> Vec<SetAttribute>
 }
 
 /// The map of a group.
-pub(super) fn buckets(family: Family, group: u32, copier: Copier) -> Declaration {
+pub(super) fn buckets(family: Family, group: u32, dup_method: DupMethod) -> Declaration {
     let bucket = KeyPart {
         kind: TYPE_MARK,
         length: 4,
         typeof_: expression(EXPR_NUMGEN, &numbers(&[0, BUCKETS, 0])),
     };
-    (map_of(group), next_hops(family, bucket, copier))
+    (map_of(group), next_hops(family, bucket, dup_method))
 }
 
 fn address(family: Family) -> KeyPart {
@@ -232,7 +233,7 @@ fn verdicts(parts: &[KeyPart]) -> Vec<SetAttribute> {
 }
 
 /// A map from the TTL and one more value to a next hop.
-fn next_hops(family: Family, second: KeyPart, copier: Copier) -> Vec<SetAttribute> {
+fn next_hops(family: Family, second: KeyPart, dup_method: DupMethod) -> Vec<SetAttribute> {
     let ttl_field = match family {
         Family::V4 => [PROTO_DESC_IP, IPHDR_TTL],
         Family::V6 => [PROTO_DESC_IP6, IP6HDR_HOPLIMIT],
@@ -245,8 +246,8 @@ fn next_hops(family: Family, second: KeyPart, copier: Copier) -> Vec<SetAttribut
     let key_typeof = expression(EXPR_CONCAT, &list([&ttl.typeof_, &second.typeof_]));
     let parts = [ttl, second];
     let mut typeofs = tlv(KEY_TYPEOF, &key_typeof);
-    let mut attributes = match copier {
-        Copier::Dup => {
+    let mut attributes = match dup_method {
+        DupMethod::Dup => {
             let node = address(family);
             typeofs.extend(tlv(DATA_TYPEOF, &node.typeof_));
             let mut attributes = with(key(&parts), SetFlags::Map);
@@ -257,7 +258,7 @@ fn next_hops(family: Family, second: KeyPart, copier: Copier) -> Vec<SetAttribut
             attributes
         }
         // A `typeof` for the verdict would crash every command of nft 0.9.8.
-        Copier::Tee => verdicts(&parts),
+        DupMethod::Tee => verdicts(&parts),
     };
     attributes.push(SetAttribute::UserData(typeofs));
     attributes
@@ -305,7 +306,7 @@ mod tests {
 
     #[test]
     fn a_map_of_verdicts_has_a_typeof_only_for_its_key() {
-        let (_, attributes) = buckets(Family::V4, 1, Copier::Tee);
+        let (_, attributes) = buckets(Family::V4, 1, DupMethod::Tee);
         let Some(SetAttribute::UserData(typeofs)) = attributes.last() else {
             panic!("{attributes:?}");
         };

@@ -2,7 +2,7 @@
 
 use ferrolb_core::forwarding::{Action, Feature};
 
-use super::dup_method::Copier;
+use super::dup_method::DupMethod;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Table {
@@ -12,7 +12,7 @@ pub(crate) enum Table {
     /// Exists while the connections to former substitutes are deleted.
     Ending,
     /// Exists only within a transaction.
-    Trial(Feature, Copier),
+    Trial(Feature, DupMethod),
 }
 
 impl Table {
@@ -22,8 +22,8 @@ impl Table {
             Self::Detour => "ferrolb-detour",
             Self::Ending => "ferrolb-ending",
             Self::PodDetour => "ferrolb-detour-pods",
-            Self::Trial(Feature::Forward, Copier::Dup) => "ferrolb-trial-passing",
-            Self::Trial(Feature::Forward, Copier::Tee) => "ferrolb-trial-tee",
+            Self::Trial(Feature::Forward, DupMethod::Dup) => "ferrolb-trial-passing",
+            Self::Trial(Feature::Forward, DupMethod::Tee) => "ferrolb-trial-tee",
             Self::Trial(Feature::Ping, _) => "ferrolb-trial-ping",
             Self::Trial(Feature::Detour, _) => "ferrolb-trial-detour",
         };

@@ -8,7 +8,7 @@ use ferrolb_core::key::NodeName;
 use ferrolb_core::range::Family;
 
 use super::trail::{Ranks, Trail};
-use super::{Changes, Element, Holder, NextHop};
+use super::{Changes, Element, NextHop, TrailOwner};
 
 /// A packet visits all nodes of a trail this short, even if the nodes disagree about its order.
 const UNORDERED_TRAIL: usize = 3;
@@ -172,7 +172,7 @@ impl Buckets {
             let hops = trail.first_hop().into_iter().chain(trail.search());
             changes.added.extend(hops.map(|(ttl, via)| {
                 Element::NextHop(NextHop {
-                    holder: Holder::Group(group.number),
+                    owner: TrailOwner::Group(group.number),
                     bucket: Some(bucket),
                     ttl,
                     via,

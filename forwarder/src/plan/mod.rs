@@ -42,7 +42,7 @@ pub(crate) enum Element {
 
 /// Whose trail a next hop is on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Holder {
+pub(crate) enum TrailOwner {
     Address(IpAddr),
     Group(u32),
 }
@@ -50,7 +50,7 @@ pub(crate) enum Holder {
 /// A packet with this TTL, in this bucket if its address is spread, goes to `via`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct NextHop {
-    pub(crate) holder: Holder,
+    pub(crate) owner: TrailOwner,
     pub(crate) bucket: Option<u8>,
     pub(crate) ttl: u8,
     pub(crate) via: IpAddr,
@@ -113,26 +113,26 @@ impl Plan {
     /// Continues the trails that an earlier process left in the kernel. Format 2 has buckets for
     /// each address.
     pub(crate) fn recover(elements: &[Element]) -> Self {
-        let mut hops = BTreeMap::<Holder, BTreeMap<Option<u8>, Vec<(u8, IpAddr)>>>::new();
-        let mut holders = BTreeMap::new();
+        let mut hops = BTreeMap::<TrailOwner, BTreeMap<Option<u8>, Vec<(u8, IpAddr)>>>::new();
+        let mut owners = BTreeMap::new();
         for element in elements {
             match *element {
                 Element::Address(_) | Element::Announced(_) | Element::Ring { .. } => {}
                 Element::NextHop(hop) if hop.ttl == LAST_TTL => {}
-                Element::Spread(ip, number) => drop(holders.insert(ip, Holder::Group(number))),
+                Element::Spread(ip, number) => drop(owners.insert(ip, TrailOwner::Group(number))),
                 Element::NextHop(hop) => {
-                    let buckets = hops.entry(hop.holder).or_default();
+                    let buckets = hops.entry(hop.owner).or_default();
                     let next_hops = buckets.entry(hop.bucket).or_default();
                     next_hops.push((hop.ttl, hop.via));
-                    if let Holder::Address(ip) = hop.holder {
-                        holders.insert(ip, hop.holder);
+                    if let TrailOwner::Address(ip) = hop.owner {
+                        owners.insert(ip, hop.owner);
                     }
                 }
             }
         }
         let mut plan = Self::default();
-        for (ip, holder) in holders {
-            let Some(buckets) = hops.get(&holder) else {
+        for (ip, owner) in owners {
+            let Some(buckets) = hops.get(&owner) else {
                 continue;
             };
             let trail =
@@ -289,7 +289,7 @@ impl Address {
     fn elements(&self, ip: IpAddr, lan: &Lan) -> BTreeSet<Element> {
         let next_hop = |(ttl, via)| {
             Element::NextHop(NextHop {
-                holder: Holder::Address(ip),
+                owner: TrailOwner::Address(ip),
                 bucket: None,
                 ttl,
                 via,

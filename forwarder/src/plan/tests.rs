@@ -86,7 +86,7 @@ impl Kernel {
                 true
             }
             Element::NextHop(NextHop {
-                holder: Holder::Group(group),
+                owner: TrailOwner::Group(group),
                 ..
             }) => self.groups.contains(group),
             _ => true,
@@ -95,10 +95,10 @@ impl Kernel {
 
     /// The elements as a release with buckets for each address would have them.
     fn unshared(&self) -> Vec<Element> {
-        let holder = Holder::Address(ip(SERVICE));
+        let owner = TrailOwner::Address(ip(SERVICE));
         let unshare = |element: &Element| match *element {
             Element::NextHop(hop) if hop.ttl != LAST_TTL => {
-                Some(Element::NextHop(NextHop { holder, ..hop }))
+                Some(Element::NextHop(NextHop { owner, ..hop }))
             }
             _ => None,
         };
@@ -122,13 +122,13 @@ impl Cluster {
 
     fn next(&self, node: u8, bucket: u8, ttl: u8) -> Option<u8> {
         let kernel = &self.0[usize::from(node)].1;
-        let (holder, bucket) = match kernel.groups.first() {
-            Some(group) => (Holder::Group(*group), Some(bucket)),
-            None => (Holder::Address(ip(SERVICE)), None),
+        let (owner, bucket) = match kernel.groups.first() {
+            Some(group) => (TrailOwner::Group(*group), Some(bucket)),
+            None => (TrailOwner::Address(ip(SERVICE)), None),
         };
         ALL.into_iter().find(|to| {
             kernel.elements.contains(&Element::NextHop(NextHop {
-                holder,
+                owner,
                 bucket,
                 ttl,
                 via: ip(*to),

@@ -30,17 +30,29 @@ impl Trail {
         trail
     }
 
-    /// The inverse of [`Self::search`]: this node's place is where the next hop is the following node or the
-    /// head. A trail of two nodes may come back reversed, but the next update names its head.
+    /// The inverse of [`Self::search`]: reads a trail back from the next hops in the kernel.
+    ///
+    /// A node never sends a packet to itself, so its own place shows as a repeated next hop:
+    ///
+    /// | trail | TTL 16 | TTL 15 | TTL 14 | this node's place |
+    /// |---|---|---|---|---|
+    /// | here, b, c | b | b | c | TTL 16, which has the next hop of the following TTL |
+    /// | a, here, c | a | c | c | TTL 15, likewise |
+    /// | a, b, here | a | b | a | TTL 14, which returns to the head |
+    ///
+    /// A trail of two nodes may come back reversed, but the next update names its head.
     pub(super) fn recover(next_hops: impl Iterator<Item = (u8, IpAddr)> + Clone) -> Self {
         let via = |ttl| {
             next_hops
                 .clone()
-                .find(|hop| hop.0 == ttl)
-                .map(|hop| Hop::Via(hop.1))
+                .find(|(hop_ttl, _)| *hop_ttl == ttl)
+                .map(|(_, address)| Hop::Via(address))
         };
-        let is_here =
-            |ttl| via(ttl) == via(ttl - 1) || (ttl < SEARCH_TTL - 1 && via(ttl) == via(SEARCH_TTL));
+        let is_here = |ttl| {
+            let repeats_next = via(ttl) == via(ttl - 1);
+            let returns_to_head = ttl < SEARCH_TTL - 1 && via(ttl) == via(SEARCH_TTL);
+            repeats_next || returns_to_head
+        };
         let hop = |ttl| via(ttl).map(|hop| if is_here(ttl) { Hop::Here } else { hop });
         Self::of(SEARCH_TTLS.into_iter().filter_map(hop))
     }

@@ -36,7 +36,7 @@ pub enum Fitness {
     #[default]
     Fit,
     /// The node keeps its IPs, but is the last to get more.
-    Troubled(Trouble),
+    Degraded(Trouble),
     /// The trouble has lasted. The node has IPs only while no other node can take them.
     Unfit(Trouble),
 }
@@ -47,7 +47,7 @@ impl Fitness {
     pub const fn trouble(self) -> Option<Trouble> {
         match self {
             Self::Fit => None,
-            Self::Troubled(trouble) | Self::Unfit(trouble) => Some(trouble),
+            Self::Degraded(trouble) | Self::Unfit(trouble) => Some(trouble),
         }
     }
 }
@@ -87,7 +87,7 @@ impl Troubles {
     pub fn is_due(&self, now: Instant) -> bool {
         self.is_stale
             || self.nodes.values().any(
-                |fitness| matches!(fitness, (Fitness::Troubled(_), Some(until)) if now >= *until),
+                |fitness| matches!(fitness, (Fitness::Degraded(_), Some(until)) if now >= *until),
             )
     }
 
@@ -104,7 +104,7 @@ impl Troubles {
                 .then(|| until.map_or(latest, |until| until.min(latest)));
             let fitness = match until {
                 Some(until) if now >= until => Fitness::Unfit(trouble),
-                _ => Fitness::Troubled(trouble),
+                _ => Fitness::Degraded(trouble),
             };
             Some((name.clone(), (fitness, until)))
         });

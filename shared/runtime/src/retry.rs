@@ -24,30 +24,31 @@ pub async fn retry<T, E, A>(
 where
     A: Future<Output = Result<T, E>>,
 {
-    let mut pauses = Pauses::new(backoff);
+    let mut pauses = backoff.build();
     loop {
         match attempt().await {
             Ok(value) => return value,
             Err(error) => failed(error),
         }
-        tokio::time::sleep(pauses.next_pause()).await;
+        tokio::time::sleep(pauses.next().unwrap_or_default()).await;
     }
 }
 
-/// The pauses of one outage after another.
+/// Exponential backoff that starts again after a success.
 #[derive(Debug)]
-pub struct Pauses {
-    backoff: ExponentialBuilder,
+pub struct Backoff {
+    builder: ExponentialBuilder,
     current: ExponentialBackoff,
 }
 
-impl Pauses {
-    /// Begins with the first pause.
+impl Backoff {
+    /// The pauses double from `first` to `longest`, with jitter.
     #[must_use]
-    pub fn new(backoff: ExponentialBuilder) -> Self {
+    pub fn new(first: Duration, longest: Duration) -> Self {
+        let builder = backoff(first, longest);
         Self {
-            backoff,
-            current: backoff.build(),
+            builder,
+            current: builder.build(),
         }
     }
 
@@ -58,7 +59,7 @@ impl Pauses {
 
     /// An attempt succeeded: the next pause is the first again.
     pub fn reset(&mut self) {
-        self.current = self.backoff.build();
+        self.current = self.builder.build();
     }
 }
 

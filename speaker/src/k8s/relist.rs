@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use ferrolb_runtime::kube::Relister;
-use ferrolb_runtime::retry::{Pauses, backoff};
+use ferrolb_runtime::retry::Backoff;
 use tokio::sync::{mpsc, watch};
 use tokio::time::sleep;
 
@@ -22,10 +22,10 @@ pub(super) async fn serve(
     mut requests: watch::Receiver<Instant>,
     updates: mpsc::Sender<Update>,
 ) {
-    let (mut pauses, mut idle_since) = (Pauses::new(backoff(PAUSES.0, PAUSES.1)), Instant::now());
+    let (mut backoff, mut idle_since) = (Backoff::new(PAUSES.0, PAUSES.1), Instant::now());
     while requests.changed().await.is_ok() {
         if idle_since.elapsed() > SETTLED {
-            pauses.reset();
+            backoff.reset();
         }
         let requested_at = *requests.borrow_and_update();
         tracing::info!(
@@ -35,7 +35,7 @@ pub(super) async fn serve(
         // The relay outlives this task.
         let listed = updates.send(Update::Listed(requested_at));
         listed.await.unwrap_or_default();
-        sleep(pauses.next_pause()).await;
+        sleep(backoff.next_pause()).await;
         idle_since = Instant::now();
     }
     // The engine has ended, and only the shutdown may end a task.

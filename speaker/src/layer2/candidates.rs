@@ -305,7 +305,7 @@ fn preference(node: &NodeEligibility) -> Option<Preference> {
     };
     Some(match node.fitness {
         Fitness::Fit => by_policy,
-        Fitness::Troubled(_) => Preference::Last.min(by_policy),
+        Fitness::Degraded(_) => Preference::Last.min(by_policy),
         Fitness::Unfit(_) => Preference::Unfit,
     })
 }

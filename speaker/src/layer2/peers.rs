@@ -57,7 +57,7 @@ impl Peers {
         let former = std::mem::replace(&mut self.view, view);
         let others = self.view.members.iter();
         let others = others.filter(|(node, _)| **node != self.me);
-        let now = others.map(|(node, member)| (node.clone(), self.as_it_counts(member)));
+        let now = others.map(|(node, member)| (node.clone(), self.effective_state(member)));
         let now: BTreeMap<NodeName, Arc<Member>> = now.collect();
         let before = std::mem::replace(&mut self.read, now.clone());
         let own = self.view.members.get(&self.me);
@@ -211,7 +211,8 @@ impl Peers {
         earlier.find(|member| gossip_keys::stage(member) != Stage::Starting)
     }
 
-    fn as_it_counts(&self, member: &Arc<Member>) -> Arc<Member> {
+    /// The member as the election sees it: while a speaker restarts, its last running state counts.
+    fn effective_state(&self, member: &Arc<Member>) -> Arc<Member> {
         let starting = gossip_keys::stage(member) == Stage::Starting;
         if !self.restarting.contains(&member.node) || (member.alive && !starting) {
             return Arc::clone(member);

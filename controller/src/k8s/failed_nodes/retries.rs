@@ -6,7 +6,7 @@ use std::time::Duration;
 use ferrolb_core::text::Chain;
 use ferrolb_runtime::kube::ReadError;
 use ferrolb_runtime::outage::Outage;
-use ferrolb_runtime::retry::{Pauses, backoff};
+use ferrolb_runtime::retry::Backoff;
 use tokio::time::sleep;
 
 /// The first and the longest pause after a pass that failed.
@@ -16,7 +16,7 @@ const PAUSES: (Duration, Duration) = (Duration::from_millis(100), Duration::from
 pub(super) struct Retries<'a> {
     warning: &'a Once,
     node: &'a str,
-    pauses: Pauses,
+    backoff: Backoff,
     outage: Outage,
 }
 
@@ -26,7 +26,7 @@ impl<'a> Retries<'a> {
         Self {
             warning,
             node,
-            pauses: Pauses::new(backoff(PAUSES.0, PAUSES.1)),
+            backoff: Backoff::new(PAUSES.0, PAUSES.1),
             outage: Outage::default(),
         }
     }
@@ -40,7 +40,7 @@ impl<'a> Retries<'a> {
         if !is_outdated(error) && self.outage.failed(()) {
             tracing::warn!(node = self.node, error = %Chain(error), "cannot mark pods; retrying");
         }
-        sleep(self.pauses.next_pause()).await;
+        sleep(self.backoff.next_pause()).await;
         true
     }
 }

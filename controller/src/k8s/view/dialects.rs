@@ -4,7 +4,7 @@ use ferrolb_runtime::kube::objects::Service;
 use kube::ResourceExt;
 
 use super::request::addresses;
-use crate::service::{Hint, Wish, hash};
+use crate::service::{Hint, HintValue, hash};
 
 const ADDRESSES: [&str; 4] = [
     "lbipam.cilium.io/ips",
@@ -25,25 +25,25 @@ const SHARING_NAMESPACES: [&str; 2] = [
 
 /// The request in an annotation, or else in the external IPs.
 pub(super) fn hint(object: &Service) -> Option<Box<Hint>> {
-    let (source, wish) = annotated(object).or_else(|| external(object))?;
-    Some(Box::new(Hint { source, wish }))
+    let (source, value) = annotated(object).or_else(|| external(object))?;
+    Some(Box::new(Hint { source, value }))
 }
 
-fn external(object: &Service) -> Option<(&'static str, Wish)> {
+fn external(object: &Service) -> Option<(&'static str, HintValue)> {
     object.spec.as_ref()?.external_ips.as_ref()?.first()?;
-    Some(("spec.externalIPs", Wish::ExternalIps))
+    Some(("spec.externalIPs", HintValue::ExternalIps))
 }
 
 /// The request for addresses, or else for a pool.
-fn annotated(object: &Service) -> Option<(&'static str, Wish)> {
+fn annotated(object: &Service) -> Option<(&'static str, HintValue)> {
     Some(match first(object, &ADDRESSES) {
         Some((name, list)) => (
             name,
             addresses(list)
                 .transpose()?
-                .map_or(Wish::Unreadable, Wish::Addresses),
+                .map_or(HintValue::Unreadable, HintValue::Addresses),
         ),
-        None => first(object, &POOL).map(|(name, pool)| (name, Wish::Pool(hash(pool))))?,
+        None => first(object, &POOL).map(|(name, pool)| (name, HintValue::Pool(hash(pool))))?,
     })
 }
 

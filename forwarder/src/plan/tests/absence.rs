@@ -40,10 +40,10 @@ impl Cluster {
                 break;
             }
         }
-        let (holder, bucket, ttl) = (Holder::Address(ip(SERVICE)), None, LAST_TTL);
+        let (owner, bucket, ttl) = (TrailOwner::Address(ip(SERVICE)), None, LAST_TTL);
         pass(&mut path, &|via| {
             Element::NextHop(NextHop {
-                holder,
+                owner,
                 bucket,
                 ttl,
                 via,

@@ -22,25 +22,27 @@ use tokio::time::{Instant, sleep_until, timeout};
 /// What a token must have been issued for.
 pub const AUDIENCE: &str = "ferrolb";
 
-/// How long an answer of the API server counts.
+/// How long a decision is cached.
 const LIFETIME: Duration = Duration::from_secs(10);
 /// The longest wait for the API server's review.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
-/// How many answers are remembered.
-const REMEMBERED: usize = 16;
-/// The shortest time between two questions, whatever strangers send.
+const REVIEW_TIMEOUT: Duration = Duration::from_secs(5);
+/// The most cached decisions.
+const CACHE_SIZE: usize = 16;
+/// The shortest time between two reviews, whatever unauthenticated clients send.
 const PACE: Duration = Duration::from_millis(100);
 
-/// Decides about readers.
+/// Authorises requests by TokenReview and SubjectAccessReview.
 pub struct Access {
     client: Client,
-    answers: Mutex<Answers>,
+    /// The oldest decision comes first.
+    cache: Mutex<VecDeque<CachedDecision>>,
 }
 
-#[derive(Default)]
-struct Answers {
-    /// Token, path, answer, and since when it is known.
-    last: VecDeque<(String, &'static str, AccessDecision, Instant)>,
+struct CachedDecision {
+    token: String,
+    path: &'static str,
+    decision: AccessDecision,
+    decided_at: Instant,
 }
 
 /// Whether a reader gets a page.
@@ -56,12 +58,12 @@ pub enum AccessDecision {
 }
 
 impl Access {
-    /// Puts questions with this client.
+    /// Sends the reviews with this client.
     #[must_use]
     pub fn new(client: Client) -> Self {
         Self {
             client,
-            answers: Mutex::default(),
+            cache: Mutex::default(),
         }
     }
 
@@ -76,39 +78,40 @@ impl Access {
             return AccessDecision::Allowed;
         }
         match token {
-            Some(token) => self.answer(token, path).await,
+            Some(token) => self.decide(token, path).await,
             None => AccessDecision::Unknown,
         }
     }
 
-    /// Only one review runs at a time. Other requests wait, and may then find their answer in the cache.
-    async fn answer(&self, token: &str, path: &'static str) -> AccessDecision {
-        let mut answers = self.answers.lock().await;
-        answers
-            .last
-            .retain(|(.., since)| since.elapsed() < LIFETIME);
-        let known = answers.last.iter();
-        let mut known = known.filter(|(of, page, ..)| of == token && *page == path);
-        if let Some((_, _, verdict, _)) = known.next() {
-            return *verdict;
+    /// Only one review runs at a time. Other requests wait, and may then find their decision in the cache.
+    async fn decide(&self, token: &str, path: &'static str) -> AccessDecision {
+        let mut cache = self.cache.lock().await;
+        cache.retain(|cached| cached.decided_at.elapsed() < LIFETIME);
+        let matches = |cached: &&CachedDecision| cached.token == token && cached.path == path;
+        if let Some(cached) = cache.iter().find(matches) {
+            return cached.decision;
         }
-        if let Some((.., latest)) = answers.last.back() {
-            sleep_until(*latest + PACE).await;
+        if let Some(latest) = cache.back() {
+            sleep_until(latest.decided_at + PACE).await;
         }
-        let verdict = match timeout(ANSWER_TIMEOUT, self.review(token, path)).await {
-            Ok(Ok(verdict)) => verdict,
+        let decision = match timeout(REVIEW_TIMEOUT, self.review(token, path)).await {
+            Ok(Ok(decision)) => decision,
             Ok(Err(error)) => {
                 tracing::debug!(error = %Chain(&error), path, "cannot check a token");
                 AccessDecision::Undecided
             }
             Err(_) => AccessDecision::Undecided,
         };
-        if answers.last.len() == REMEMBERED {
-            answers.last.pop_front();
+        if cache.len() == CACHE_SIZE {
+            cache.pop_front();
         }
-        let answer = (token.to_owned(), path, verdict, Instant::now());
-        answers.last.push_back(answer);
-        verdict
+        cache.push_back(CachedDecision {
+            token: token.to_owned(),
+            path,
+            decision,
+            decided_at: Instant::now(),
+        });
+        decision
     }
 
     async fn review(&self, token: &str, path: &str) -> kube::Result<AccessDecision> {
@@ -124,7 +127,11 @@ impl Access {
         let status = reviews.create(&create, &review).await?.status;
         let status = status.unwrap_or_default();
         // An authenticator that does not know audiences leaves them out.
-        let for_us = status.audiences.iter().flatten().any(|one| one == AUDIENCE);
+        let for_us = status
+            .audiences
+            .iter()
+            .flatten()
+            .any(|audience| audience == AUDIENCE);
         let Some(user) = status
             .user
             .filter(|_| status.authenticated == Some(true) && for_us)
@@ -195,7 +202,7 @@ mod tests {
     use super::{Access, AccessDecision, LIFETIME};
 
     /// An API server that knows the tokens `reader` and `other`, of which the first may
-    /// get `/state`, and `elsewhere`, which is for another audience. Counts questions.
+    /// get `/state`, and `elsewhere`, which is for another audience. Counts reviews.
     fn access() -> (Access, Arc<AtomicUsize>) {
         let asked = Arc::new(AtomicUsize::new(0));
         let count = Arc::clone(&asked);
@@ -244,19 +251,19 @@ mod tests {
             AccessDecision::Unknown
         );
         assert_eq!(asked.load(Ordering::Relaxed), 0);
-        for (token, verdict) in [
+        for (token, decision) in [
             ("reader", AccessDecision::Allowed),
             ("other", AccessDecision::Forbidden),
             ("elsewhere", AccessDecision::Unknown),
             ("invented", AccessDecision::Unknown),
         ] {
             let found = check(&access, "192.0.2.1", Some(token)).await;
-            assert_eq!(found, verdict, "{token}");
+            assert_eq!(found, decision, "{token}");
         }
     }
 
     #[tokio::test(start_paused = true)]
-    async fn strangers_cannot_flood_the_api_server_with_questions() {
+    async fn strangers_cannot_flood_the_api_server_with_reviews() {
         let (access, asked) = access();
         check(&access, "192.0.2.1", Some("reader")).await;
         check(&access, "192.0.2.1", Some("reader")).await;
@@ -270,7 +277,7 @@ mod tests {
             check(&access, "192.0.2.1", Some(&number.to_string())).await;
         }
         assert!(start.elapsed() >= LIFETIME - super::PACE);
-        assert!(access.answers.lock().await.last.len() <= super::REMEMBERED);
+        assert!(access.cache.lock().await.len() <= super::CACHE_SIZE);
         advance(LIFETIME).await;
         check(&access, "192.0.2.1", Some("reader")).await;
         assert_eq!(asked.load(Ordering::Relaxed), 104);

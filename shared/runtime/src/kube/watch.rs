@@ -28,7 +28,7 @@ use super::relist::{self, RelistRequests};
 use super::selection::{Selection, WATCH_SECONDS};
 use crate::metrics::IntGauge;
 use crate::outage::Outage;
-use crate::retry::{self, Pauses};
+use crate::retry::Backoff;
 
 /// The longest a watch may be silent: the API server should have ended it before.
 const SILENCE: Duration = Duration::from_secs(WATCH_SECONDS as u64 + 5);
@@ -131,7 +131,7 @@ pub async fn watch_with<K, V, F>(
         shown_evicted: 0,
         relist: None,
     };
-    let mut pauses = Pauses::new(retry::backoff(PAUSES.0, PAUSES.1));
+    let mut backoff = Backoff::new(PAUSES.0, PAUSES.1);
     loop {
         let begun = Instant::now();
         let error = tokio::select! {
@@ -143,10 +143,10 @@ pub async fn watch_with<K, V, F>(
         };
         source.failed(&error);
         if begun.elapsed() > SETTLED {
-            pauses.reset();
+            backoff.reset();
         }
         let speedup = if error.is_outage() { OUTAGE_SPEEDUP } else { 1 };
-        tokio::time::sleep(pauses.next_pause() / speedup).await;
+        tokio::time::sleep(backoff.next_pause() / speedup).await;
     }
 }
 

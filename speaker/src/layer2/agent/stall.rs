@@ -41,7 +41,8 @@ pub(super) enum Gap {
 #[derive(Debug)]
 pub(super) struct StallDetector {
     last_poll: Instant,
-    usual: Duration,
+    /// The limit while it is not raised.
+    configured: Duration,
     /// A longer gap between polls is a stall.
     limit: Duration,
     /// A higher limit that we have published, and when it takes effect.
@@ -54,7 +55,7 @@ impl StallDetector {
     pub(super) fn new(limit: Duration, now: Instant) -> Self {
         Self {
             last_poll: now,
-            usual: limit,
+            configured: limit,
             limit,
             next: None,
             long_gaps: None,
@@ -68,13 +69,13 @@ impl StallDetector {
         if let Some((limit, _)) = self.next.take_if(|(_, from)| *from <= now) {
             self.limit = limit;
         }
-        if gap > self.usual {
+        if gap > self.configured {
             self.long_gap(gap, now, false_alarm());
         } else if let Some((gaps, at)) = self.long_gaps {
             self.calm_down(gaps, now - at, false_alarm());
         }
         match mute {
-            Duration::ZERO if gap <= self.usual => Gap::Short,
+            Duration::ZERO if gap <= self.configured => Gap::Short,
             Duration::ZERO => Gap::Long,
             mute => Gap::Stall { gap, mute },
         }
@@ -85,12 +86,12 @@ impl StallDetector {
     fn long_gap(&mut self, gap: Duration, now: Instant, false_alarm: FalseAlarm) {
         let before = self.long_gaps.map_or(0, |(count, _)| count);
         self.long_gaps = Some((before + 1, now));
-        let longest = (self.usual * MAX_FACTOR).min(MAX_RAISED);
+        let longest = (self.configured * MAX_FACTOR).min(MAX_RAISED);
         if before == 0 && (gap > longest || false_alarm == FalseAlarm::Cheap) {
             return;
         }
         // Round up to a step, because each new value is published.
-        let step = self.usual / 2;
+        let step = self.configured / 2;
         let steps = (gap * 3 / 2)
             .min(longest)
             .as_micros()
@@ -109,7 +110,7 @@ impl StallDetector {
             FalseAlarm::Costly => DOUBLINGS,
         };
         if calm >= false_alarm.memory() * 2_u32.pow((gaps - 1).min(doublings)) {
-            (self.limit, self.next) = (self.usual, None);
+            (self.limit, self.next) = (self.configured, None);
         }
         if calm >= false_alarm.memory() * 2_u32.pow(doublings) {
             self.long_gaps = None;
@@ -129,7 +130,7 @@ impl StallDetector {
     /// When to poll at the latest, so that the responder keeps answering. Timers elsewhere in the agent
     /// rely on regular polls too. By default, the poll is that of the hellos, and costs no wake-up.
     pub(super) fn next_timeout(&self) -> Instant {
-        self.last_poll + HELLO_INTERVAL.min(self.usual / 2)
+        self.last_poll + HELLO_INTERVAL.min(self.configured / 2)
     }
 }
 

@@ -10,7 +10,7 @@ use ferrolb_core::names::SPEAKER;
 use ferrolb_core::text::Chain;
 use ferrolb_runtime::kube::{Discovery, LastAnswers, Recovery, Selection, watch};
 use ferrolb_runtime::outage::Outage;
-use ferrolb_runtime::retry::{Pauses, backoff};
+use ferrolb_runtime::retry::Backoff;
 use futures::StreamExt;
 use kube::api::{DeleteParams, Patch, PatchParams};
 use kube::core::DynamicObject;
@@ -247,7 +247,7 @@ impl From<kube::Error> for WriteError {
 struct History {
     kind: ReportKind,
     outage: Outage<String>,
-    pauses: Pauses,
+    backoff: Backoff,
 }
 
 impl History {
@@ -255,14 +255,14 @@ impl History {
         Self {
             kind,
             outage: Outage::default(),
-            pauses: Pauses::new(backoff(FIRST_PAUSE, LONGEST_PAUSE)),
+            backoff: Backoff::new(FIRST_PAUSE, LONGEST_PAUSE),
         }
     }
 
     /// Returns the pause after a failed pass, and `None` after a successful pass.
     fn record(&mut self, passed: Result<(), WriteError>) -> Option<Duration> {
         let Err(error) = passed else {
-            self.pauses.reset();
+            self.backoff.reset();
             if self.outage.recovered() {
                 tracing::info!("{} objects are up to date again", self.kind.resource().kind);
             }
@@ -274,7 +274,7 @@ impl History {
         }
         Some(match error {
             WriteError::NotServed => NOT_SERVED_PAUSE,
-            WriteError::Request(_) | WriteError::TimedOut => self.pauses.next_pause(),
+            WriteError::Request(_) | WriteError::TimedOut => self.backoff.next_pause(),
         })
     }
 }

@@ -26,7 +26,7 @@ pub(in crate::layer2::io) struct Joined {
     /// Each with the number of its memberships.
     sockets: Vec<(Socket, usize)>,
     /// Indices of sockets with room for another one.
-    roomy: BTreeSet<usize>,
+    not_full: BTreeSet<usize>,
     /// Each with the index of its socket.
     memberships: BTreeMap<Membership, usize>,
 }
@@ -49,7 +49,7 @@ impl Joined {
             socket.join_multicast_v6(&group, link)?;
             *used += 1;
             if *used >= PER_SOCKET {
-                self.roomy.remove(&index);
+                self.not_full.remove(&index);
             }
             self.memberships.insert((link, group), index);
         }
@@ -65,19 +65,19 @@ impl Joined {
             let (link, group) = membership;
             let _ = socket.leave_multicast_v6(&group, link);
             *used = used.saturating_sub(1);
-            self.roomy.insert(index);
+            self.not_full.insert(index);
         }
     }
 
     /// The index of a socket with room, opened if there is none.
     fn with_room(&mut self) -> io::Result<usize> {
-        if let Some(index) = self.roomy.first() {
+        if let Some(index) = self.not_full.first() {
             return Ok(*index);
         }
         let socket = Socket::new(Domain::IPV6, Type::DGRAM.cloexec(), None)?;
         let index = self.sockets.len();
         self.sockets.push((socket, 0));
-        self.roomy.insert(index);
+        self.not_full.insert(index);
         Ok(index)
     }
 }
