@@ -7,4 +7,5 @@ pub mod anti_affinity;
 pub mod kubelet_probe;
 pub mod marks;
 pub mod rollouts;
+pub(crate) mod steps;
 pub mod verdicts;

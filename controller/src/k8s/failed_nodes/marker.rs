@@ -27,6 +27,7 @@ use crate::failed_nodes::marks::{
     self, Choice, Detours, NodePod, Priority, Scope, Slice, lagging, markable, sort, spared,
 };
 use crate::failed_nodes::rollouts::outdated;
+use crate::failed_nodes::steps::Step;
 use crate::k8s::events::EventSender;
 use crate::k8s::leadership::Leadership;
 use crate::k8s::view;
@@ -150,29 +151,45 @@ impl Namespace<'_> {
     /// `turns` is a fair queue, so every namespace's first pass starts before any pass of a lower priority.
     async fn run(mut self, turns: &Semaphore) {
         let mut retries = Retries::new(&self.marker.pods_warning, self.node);
-        let mut priority = Priority::Served;
+        let mut step = Step::MarkServed;
         loop {
-            if let (Priority::AfterGrace, Some(end)) = (priority, self.grace_ends) {
-                sleep_until(end).await;
-            }
-            let passed = if priority == Priority::Spared {
-                self.wait_for_survivor().await
-            } else {
-                let _turn = turns.acquire().await;
-                self.pass(priority).await
-            };
-            priority = match passed {
-                Ok(Some(left)) => left,
+            step = match self.take_step(step, turns).await {
+                Ok(Some(left)) => Step::for_pods(left),
                 Ok(None) => break,
-                Err(error) if !retries.pause_after(&error).await => break,
-                Err(error) if is_outdated(&error) || priority == Priority::Spared => priority,
-                // A pod that cannot be marked must not hold up the pods of a lower priority.
-                Err(_) if self.grace_ends.is_some_and(|end| end <= Instant::now()) => {
-                    Priority::AfterGrace
+                Err(error) => {
+                    if !retries.pause_after(&error).await {
+                        break;
+                    }
+                    let is_grace_over = self.grace_ends.is_some_and(|end| end <= Instant::now());
+                    if is_outdated(&error) {
+                        step
+                    } else {
+                        step.after_failure(is_grace_over)
+                    }
                 }
-                Err(_) => Priority::Other,
             };
         }
+    }
+
+    /// Returns the priority of the pods that are left.
+    async fn take_step(
+        &mut self,
+        step: Step,
+        turns: &Semaphore,
+    ) -> Result<Option<Priority>, ReadError> {
+        let priority = match step {
+            Step::AwaitSurvivor => return self.wait_for_survivor().await,
+            Step::MarkServed => Priority::Served,
+            Step::MarkOthers => Priority::Other,
+            Step::MarkAfterGrace => {
+                if let Some(end) = self.grace_ends {
+                    sleep_until(end).await;
+                }
+                Priority::AfterGrace
+            }
+        };
+        let _turn = turns.acquire().await;
+        self.pass(priority).await
     }
 
     /// Waits until other pods are spared than in the latest pass. The passes then start over.
