@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use ferrolb_api::bgp_status::{BfdState, BgpWarning, SessionState};
 
 /// BFD comes up a few seconds after its BGP session.
-const BFD_GRACE: Duration = Duration::from_secs(15);
+const BFD_START_TIME: Duration = Duration::from_secs(15);
 
 #[derive(Debug, Default)]
 pub(crate) struct History {
@@ -50,7 +50,7 @@ impl History {
         let lasting = self
             .bfd_down_since
             .iter()
-            .filter(move |(_, since)| now >= **since + BFD_GRACE);
+            .filter(move |(_, since)| now >= **since + BFD_START_TIME);
         lasting.map(|(peer, _)| BgpWarning::BfdDown { peer: peer.clone() })
     }
 }
@@ -59,7 +59,7 @@ impl History {
 mod tests {
     use serde_json::from_value;
 
-    use super::{BFD_GRACE, BTreeSet, History, Instant, SessionState};
+    use super::{BFD_START_TIME, BTreeSet, History, Instant, SessionState};
 
     fn session(peer: &str, state: &str, bfd: Option<&str>) -> SessionState {
         SessionState {
@@ -93,7 +93,7 @@ mod tests {
             ("Idle", Some("Down"), [0, 0]),
         ] {
             let (mut history, start) = (History::default(), Instant::now());
-            let found = [start, start + BFD_GRACE].map(|now| {
+            let found = [start, start + BFD_START_TIME].map(|now| {
                 history.update(&BTreeSet::new(), &[&session("a", state, bfd)], now);
                 history.warnings(now).count()
             });

@@ -12,7 +12,7 @@ use super::Allocator;
 use super::reserved::Availability;
 
 /// How long a release is remembered.
-const GRACE: Duration = Duration::from_secs(600);
+const RESERVATION_TIME: Duration = Duration::from_secs(600);
 
 /// The most releases that are remembered; the oldest are forgotten first.
 const MOST: usize = 4096;
@@ -44,7 +44,7 @@ impl Former {
 
     /// Forgets the oldest release if that is due.
     fn expire(&mut self) -> Option<IpAddr> {
-        if self.in_order.front()?.0 + GRACE > self.now && self.in_order.len() <= MOST {
+        if self.in_order.front()?.0 + RESERVATION_TIME > self.now && self.in_order.len() <= MOST {
             return None;
         }
         let (time, key, ip) = self.in_order.pop_front()?;

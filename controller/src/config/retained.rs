@@ -1,5 +1,5 @@
 //! Pools and advertisements whose objects were deleted a moment ago. They stay in force
-//! for a grace time: tools that replace an object delete it first, and Services that lost
+//! for a retention time: tools that replace an object delete it first, and Services that lost
 //! their addresses meanwhile would get others afterwards. Pure.
 //!
 //! A pool that was deleted together with its CRD, as by `helm uninstall metallb`, is an orphan: it
@@ -18,7 +18,7 @@ use super::objects::Objects;
 use super::{ConfigObject, Crd};
 
 /// How long a deleted object stays in force.
-pub(super) const GRACE: Duration = Duration::from_secs(30);
+pub(super) const RETENTION_TIME: Duration = Duration::from_secs(30);
 
 const POOL: Kind = Kind::IpAddressPool;
 const ADVERTISEMENT: Kind = Kind::L2Advertisement;
@@ -55,7 +55,7 @@ impl Retained {
         let is_doomed = self.doomed.remove(&deleted.uid);
         let stay = match is_doomed || self.crd == Some(Crd::Gone) {
             true => Stay::Orphaned,
-            false => Stay::Until(now + GRACE),
+            false => Stay::Until(now + RETENTION_TIME),
         };
         if let kind @ (POOL | ADVERTISEMENT) = deleted.object.kind {
             self.objects.insert((kind, deleted.object.name), stay);
@@ -69,7 +69,7 @@ impl Retained {
             for (name, version) in sources.filter(|(name, _)| objects.get(kind, name).is_none()) {
                 let stay = match version {
                     ORPHANED => Stay::Orphaned,
-                    _ => Stay::Until(now + GRACE),
+                    _ => Stay::Until(now + RETENTION_TIME),
                 };
                 self.objects.insert((kind, name.to_owned()), stay);
             }
@@ -112,7 +112,7 @@ impl Retained {
             .for_each(|stay| *stay = Stay::Orphaned);
     }
 
-    /// Forgets the objects whose grace time is over; whether there was any.
+    /// Forgets the objects whose retention time is over; whether there was any.
     pub(super) fn end_due(&mut self, now: Duration) -> bool {
         let before = self.objects.len();
         self.objects
@@ -120,7 +120,7 @@ impl Retained {
         self.objects.len() < before
     }
 
-    /// When the next grace time ends.
+    /// When the next retention time ends.
     pub(super) fn next_timeout(&self) -> Option<Duration> {
         let ends = self.objects.values().filter_map(|stay| match stay {
             Stay::Until(end) => Some(*end),
@@ -151,7 +151,7 @@ impl Retained {
         crd.into_iter().chain(deleted).collect()
     }
 
-    /// Adds to a new configuration what was deleted and is in force. During the grace time a pool
+    /// Adds to a new configuration what was deleted and is in force. During the retention time a pool
     /// serves only Services that have or request its addresses. What a new pool contains is no
     /// longer part of a deleted pool.
     pub(super) fn add(&mut self, config: &mut Config, in_force: &Config, now: Duration) {
@@ -186,7 +186,7 @@ impl Retained {
                     continue;
                 }
                 _ if orphans.iter().any(|pool| ad.pools.selects(pool)) => Stay::Orphaned,
-                Some(Stay::Orphaned) => Stay::Until(now + GRACE),
+                Some(Stay::Orphaned) => Stay::Until(now + RETENTION_TIME),
                 Some(stay) => stay,
             };
             let rest = match stay {

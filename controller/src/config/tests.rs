@@ -7,7 +7,7 @@ use ferrolb_core::config::{Kind, Object};
 use ferrolb_core::key::ObjectKey;
 use serde_json::json;
 
-use super::retained::GRACE;
+use super::retained::RETENTION_TIME;
 use super::{
     AcceptedWrite, ConfigMapView, ConfigObject, ConfigOutput, ConfigSources, Namespaces,
     SourceEvent, decode,
@@ -132,7 +132,7 @@ fn a_change_of_status_alone_is_none() {
 }
 
 #[test]
-fn the_last_object_deleted_means_no_pools_once_the_grace_is_over() {
+fn the_last_object_deleted_means_no_pools_once_the_retention_time_is_over() {
     let mut sources = sources();
     sources.apply(no_config_map());
     sources.apply(SourceEvent::Served(vec![POOL]));
@@ -146,9 +146,9 @@ fn the_last_object_deleted_means_no_pools_once_the_grace_is_over() {
     let key = ObjectKey::new("ferrolb-system", "b");
     let gone = SourceEvent::Objects(POOL, Change::Delete(key));
     assert_eq!(pools(&sources.apply(gone)), ["b"]);
-    assert_eq!(sources.next_timeout(), Some(GRACE));
-    assert!(sources.tick(GRACE / 2).is_empty());
-    assert_eq!(pools(&sources.tick(GRACE)), [""; 0]);
+    assert_eq!(sources.next_timeout(), Some(RETENTION_TIME));
+    assert!(sources.tick(RETENTION_TIME / 2).is_empty());
+    assert_eq!(pools(&sources.tick(RETENTION_TIME)), [""; 0]);
     assert_eq!(sources.next_timeout(), None);
 }
 

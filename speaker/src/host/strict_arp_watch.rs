@@ -17,7 +17,7 @@ use crate::host::strict_arp::{ArpSettings, Loose, event, judge, uses_ipvs};
 pub const SETTINGS: &str = "/proc/sys/net/ipv4/conf/all";
 
 /// A kube-proxy that has just created its interface may still be changing settings.
-const GRACE: Duration = Duration::from_secs(3);
+const SETTLE_TIME: Duration = Duration::from_secs(3);
 
 /// How often the settings are read while IPVS is used.
 const INTERVAL: Duration = Duration::from_secs(60);
@@ -36,7 +36,7 @@ pub async fn watch(
         if ipvs {
             tokio::select! {
                 () = cancel.cancelled() => return,
-                () = tokio::time::sleep(GRACE) => {}
+                () = tokio::time::sleep(SETTLE_TIME) => {}
             }
         }
         let loose = if ipvs { check(&folder) } else { None };

@@ -13,7 +13,7 @@ use ferrolb_runtime::kube::events::EventNote;
 use super::events::node_warning;
 
 /// How long a speaker waits for its peers after its own start, since all speakers may be starting.
-const STARTUP_GRACE: Duration = Duration::from_secs(30);
+const STARTUP_DELAY: Duration = Duration::from_secs(30);
 
 /// The most speakers that are named.
 const NAMED: usize = 3;
@@ -31,7 +31,7 @@ pub struct UnheardCheck {
 
 impl UnheardCheck {
     pub fn started(&mut self, now: Instant) {
-        self.due = Some(now + STARTUP_GRACE);
+        self.due = Some(now + STARTUP_DELAY);
     }
 
     /// Whether to look now; once for each start.
@@ -53,7 +53,7 @@ impl UnheardCheck {
     /// The node of the unheard speaker with this MAC address. A match schedules another Event.
     pub fn node_of(&mut self, mac: Mac, now: Instant) -> Option<NodeName> {
         let node = self.nodes.get(&mac).cloned()?;
-        self.due.get_or_insert(now + STARTUP_GRACE);
+        self.due.get_or_insert(now + STARTUP_DELAY);
         Some(node)
     }
 
@@ -116,7 +116,7 @@ mod tests {
     use std::net::{IpAddr, SocketAddr};
     use std::time::{Duration, Instant};
 
-    use super::{CACHE_LIFETIME, Mac, STARTUP_GRACE, UnheardCheck, event, macs};
+    use super::{CACHE_LIFETIME, Mac, STARTUP_DELAY, UnheardCheck, event, macs};
 
     fn speakers(last: impl IntoIterator<Item = u8>) -> BTreeSet<SocketAddr> {
         let all = last.into_iter();
@@ -141,11 +141,11 @@ mod tests {
     #[test]
     fn others_that_start_at_the_same_time_have_a_while_to_be_heard() {
         let (mut check, now) = (UnheardCheck::default(), Instant::now());
-        assert!(!check.is_due(now + STARTUP_GRACE * 9), "it has not started");
+        assert!(!check.is_due(now + STARTUP_DELAY * 9), "it has not started");
         check.started(now);
-        assert!(!check.is_due(now + STARTUP_GRACE - Duration::from_secs(1)));
-        assert!(check.is_due(now + STARTUP_GRACE));
-        assert!(!check.is_due(now + STARTUP_GRACE * 9), "only once");
+        assert!(!check.is_due(now + STARTUP_DELAY - Duration::from_secs(1)));
+        assert!(check.is_due(now + STARTUP_DELAY));
+        assert!(!check.is_due(now + STARTUP_DELAY * 9), "only once");
     }
 
     const SPEAKER: Mac = Mac([2, 0, 0, 0, 0, 2]);
@@ -159,7 +159,7 @@ mod tests {
         assert_eq!(check.node_of(SPEAKER, now), Some("b".to_owned()));
         assert!(check.knows(SPEAKER));
         assert_eq!(check.node_of(ROUTER, now), None);
-        assert!(check.is_due(now + STARTUP_GRACE), "it is named again");
+        assert!(check.is_due(now + STARTUP_DELAY), "it is named again");
         assert!(!check.is_look_due(now), "any host can cause a look");
         assert!(check.is_look_due(now + CACHE_LIFETIME));
     }

@@ -5,7 +5,7 @@ use ferrolb_core::change::Change;
 use super::{
     POOL, config_map, namespaces, no_config_map, ours, pools, sources, sources_after, stored,
 };
-use crate::config::retained::GRACE;
+use crate::config::retained::RETENTION_TIME;
 use crate::config::{AcceptedWrite, ConfigObject, ConfigOutput, ConfigSources, SourceEvent};
 use crate::reconcile::ConfigState;
 
@@ -131,11 +131,11 @@ fn the_config_map_deleted_while_it_is_watched_takes_nothing_away() {
 }
 
 #[test]
-fn the_last_object_deleted_in_our_absence_is_gone_after_the_grace() {
+fn the_last_object_deleted_in_our_absence_is_gone_after_the_retention_time() {
     let mut sources = sources_after(Some(&left_by(None, &["b"])));
     sources.apply(no_config_map());
     assert_eq!(pools(&apply_objects(&mut sources, Vec::new())), ["b"]);
-    assert_eq!(pools(&sources.tick(GRACE)), [""; 0]);
+    assert_eq!(pools(&sources.tick(RETENTION_TIME)), [""; 0]);
     assert!(sources.accepted_write().is_some());
 }
 

@@ -2,7 +2,7 @@
 
 use ferrolb_core::change::Change;
 
-use super::{GRACE, POOL, config_map, map, no_config_map, pool, pools, stored};
+use super::{POOL, RETENTION_TIME, config_map, map, no_config_map, pool, pools, stored};
 use crate::config::{AcceptedWrite, ConfigOutput, ConfigSources, Namespaces, SourceEvent};
 use crate::reconcile::ConfigState;
 
@@ -48,7 +48,7 @@ fn an_old_config_map_beside_pools_never_takes_effect() {
     assert_eq!(pools(&outputs), ["new"]);
     assert!(matches!(&outputs[0], ConfigOutput::Notice(notice) if notice.uid == "legacy"));
     sources.apply(objects(None));
-    assert_eq!(pools(&sources.tick(GRACE)), [""; 0]);
+    assert_eq!(pools(&sources.tick(RETENTION_TIME)), [""; 0]);
 }
 
 #[test]

@@ -4,7 +4,7 @@ use ferrolb_core::change::Change;
 use ferrolb_core::config::{Config, Kind};
 use serde_json::json;
 
-use super::{GRACE, POOL, config_map, no_config_map, ours, sources_after, stored};
+use super::{POOL, RETENTION_TIME, config_map, no_config_map, ours, sources_after, stored};
 use crate::config::{ConfigSources, Crd, SourceEvent};
 
 const ADVERTISEMENT: Kind = Kind::L2Advertisement;
@@ -53,7 +53,7 @@ fn in_force(sources: &ConfigSources) -> Config {
     Config::from_accepted(&sources.accepted_write().unwrap().text).unwrap()
 }
 
-/// What is in force after all grace times.
+/// What is in force after all retention times.
 fn at_last(sources: &mut ConfigSources) -> Config {
     while let Some(timeout) = sources.next_timeout() {
         sources.tick(timeout);
@@ -102,7 +102,7 @@ fn an_orphan_that_is_created_and_deleted_is_released() {
     let mut sources = orphaned();
     sources.apply(lan());
     sources.apply(none(POOL));
-    sources.tick(GRACE);
+    sources.tick(RETENTION_TIME);
     assert_eq!(in_force(&sources).pools, []);
 }
 

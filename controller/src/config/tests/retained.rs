@@ -6,7 +6,7 @@ use ferrolb_core::key::ObjectKey;
 use serde_json::json;
 
 use super::{POOL, config_map, no_config_map, ours, sources, sources_after};
-use crate::config::retained::GRACE;
+use crate::config::retained::RETENTION_TIME;
 use crate::config::{ConfigObject, ConfigOutput, ConfigSources, SourceEvent};
 use crate::reconcile::ConfigState;
 
@@ -53,19 +53,19 @@ fn pools(outputs: &[ConfigOutput]) -> Vec<String> {
 }
 
 #[test]
-fn a_deleted_pool_serves_its_holders_until_it_is_back_or_the_grace_is_over() {
+fn a_deleted_pool_serves_its_holders_until_it_is_back_or_the_retention_time_is_over() {
     let mut sources = with(&[("a", "10.0.0.0/24"), ("b", "10.1.0.0/24")]);
     let gone = pools(&sources.apply(delete("a")));
     assert_eq!(gone, ["b 10.1.0.0/24", "(a 10.0.0.0/24)"]);
-    sources.tick(GRACE / 2);
+    sources.tick(RETENTION_TIME / 2);
     let back = SourceEvent::Objects(POOL, Change::Apply(ours("a", "10.0.0.0/24")));
     assert_eq!(
         pools(&sources.apply(back)),
         ["a 10.0.0.0/24", "b 10.1.0.0/24"]
     );
-    assert!(sources.tick(GRACE * 2).is_empty());
+    assert!(sources.tick(RETENTION_TIME * 2).is_empty());
     sources.apply(delete("a"));
-    assert_eq!(pools(&sources.tick(GRACE * 3)), ["b 10.1.0.0/24"]);
+    assert_eq!(pools(&sources.tick(RETENTION_TIME * 3)), ["b 10.1.0.0/24"]);
 }
 
 #[test]
@@ -85,7 +85,7 @@ fn a_new_pool_takes_over_what_it_shares_with_a_deleted_one() {
 }
 
 #[test]
-fn a_pool_that_leaves_the_text_has_no_grace() {
+fn a_pool_that_leaves_the_text_has_no_retention_time() {
     let mut sources = sources();
     sources.apply(config_map("pools: [{name: a, addresses: [10.0.0.0/24]}]"));
     sources.apply(SourceEvent::Served(Vec::new()));
@@ -93,7 +93,7 @@ fn a_pool_that_leaves_the_text_has_no_grace() {
 }
 
 #[test]
-fn the_grace_goes_on_under_the_next_leader() {
+fn the_retention_time_goes_on_under_the_next_leader() {
     let mut before = with(&[("a", "10.0.0.0/24"), ("b", "10.1.0.0/24")]);
     before.apply(delete("a"));
     let mut next = sources_after(before.accepted_write().as_ref());
@@ -102,7 +102,7 @@ fn the_grace_goes_on_under_the_next_leader() {
     let listed = Change::Reset(vec![ours("b", "10.1.0.0/24")]);
     let outputs = next.apply(SourceEvent::Objects(POOL, listed));
     assert_eq!(pools(&outputs), ["b 10.1.0.0/24", "(a 10.0.0.0/24)"]);
-    assert_eq!(pools(&next.tick(GRACE)), ["b 10.1.0.0/24"]);
+    assert_eq!(pools(&next.tick(RETENTION_TIME)), ["b 10.1.0.0/24"]);
 }
 
 #[test]

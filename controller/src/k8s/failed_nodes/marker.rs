@@ -36,7 +36,7 @@ use crate::metrics::{ControllerMetrics, WriteResult};
 /// The most namespaces that have requests in flight, and the most writes in flight in each.
 const PARALLEL: usize = 8;
 /// The time that the EndpointSlice controller gets to follow the marks.
-const SLICE_GRACE: Duration = Duration::from_millis(50);
+const SLICE_LAG: Duration = Duration::from_millis(50);
 /// The time between two lists of EndpointSlices for spared pods, over all namespaces and nodes.
 const SPARED_INTERVAL: Duration = Duration::from_secs(1);
 /// The Event about a mark waits this long, so that it does not compete with the other marks.
@@ -238,7 +238,7 @@ impl Namespace<'_> {
         marked.extend(written.into_iter().map(|pod| &*pod.uid));
         self.done.extend(marked.iter().map(|&uid| uid.to_owned()));
         if !marked.is_empty() {
-            sleep(SLICE_GRACE).await;
+            sleep(SLICE_LAG).await;
             self.withdraw_lagging(marked).await?;
         }
         outcome.map(|()| left)

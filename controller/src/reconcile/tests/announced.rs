@@ -42,7 +42,7 @@ fn without_the_crd_there_is_no_condition() {
 }
 
 #[test]
-fn a_fresh_service_is_not_called_unannounced_before_the_grace_is_over() {
+fn a_fresh_service_is_not_called_unannounced_before_the_debounce_time_is_over() {
     let mut world = world();
     world.pass(9);
     world.rest();
@@ -179,7 +179,7 @@ fn a_condition_about_another_address_is_removed_at_once() {
 }
 
 #[test]
-fn a_moved_service_has_the_whole_grace_for_its_new_address() {
+fn a_moved_service_has_the_whole_debounce_time_for_its_new_address() {
     let mut world = world();
     world.pass(9);
     world.configure("[{name: lan, addresses: [10.0.0.5/32]}]");
@@ -296,7 +296,11 @@ fn an_address_without_an_eligible_node_has_the_reason_of_the_speakers() {
     ];
     world.announce(reports("n1", &reasons));
     world.rest();
-    assert_eq!(world.announced("web"), None, "not before the grace is over");
+    assert_eq!(
+        world.announced("web"),
+        None,
+        "not before the debounce time is over"
+    );
     world.pass(10);
     world.rest();
     let message = "10.0.0.1 is not announced: no interface in the subnet on n3; \

@@ -93,7 +93,7 @@ fn a_usual_failover_is_never_unknown() {
 }
 
 #[test]
-fn the_report_of_a_dead_node_stays_unknown_until_the_grace_is_over() {
+fn the_report_of_a_dead_node_stays_unknown_until_the_debounce_time_is_over() {
     let mut world = world();
     world.set_ready("n1", false);
     world.rest();
