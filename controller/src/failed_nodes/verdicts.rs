@@ -1,8 +1,8 @@
 //! Decides which nodes have failed, from the speakers' reports and the controller's own probes.
 //!
 //! A node has failed if two other nodes report its kernel silent and it does not reply to the
-//! controller either. In a cluster of two nodes, the controller's probe is the second witness.
-//! A blocked probe is no witness for either side. Nor is the report of a node that has failed or is not
+//! controller either. In a cluster of two nodes, the controller's probe is the second vote.
+//! A blocked probe counts for neither side. Nor does the report of a node that has failed or is not
 //! Ready, because such a node cannot withdraw its report.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,7 +14,7 @@ use ferrolb_core::key::NodeName;
 use super::kubelet_probe::KubeletReply;
 
 /// The number of speakers that must report a node, if the cluster has that many other nodes.
-const WITNESSES: usize = 2;
+const QUORUM: usize = 2;
 
 /// What one status object says about nodes.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -75,25 +75,25 @@ impl Verdicts {
         let reports = self.reports.values().flat_map(BTreeMap::values);
         let speakers: BTreeSet<&NodeName> = reports.clone().map(|report| &report.by).collect();
         let failed = with_verdict(&self.nodes, Verdict::Failed);
-        let is_witness = |node| self.ready.contains(node) && !failed.contains(node);
-        let reports = reports.filter(|report| is_witness(&report.by));
-        let mut witnesses: BTreeMap<&NodeName, BTreeSet<&NodeName>> = BTreeMap::new();
+        let may_report = |node| self.ready.contains(node) && !failed.contains(node);
+        let reports = reports.filter(|report| may_report(&report.by));
+        let mut reporters: BTreeMap<&NodeName, BTreeSet<&NodeName>> = BTreeMap::new();
         for report in reports.clone() {
             for node in &report.silent {
                 if *node != report.by && speakers.contains(node) {
-                    witnesses.entry(node).or_default().insert(&report.by);
+                    reporters.entry(node).or_default().insert(&report.by);
                 }
             }
         }
-        self.probes.retain(|node, _| witnesses.contains_key(node));
+        self.probes.retain(|node, _| reporters.contains_key(node));
         // Nodes that fail together are confirmed one after the other, so unconfirmed nodes count too.
         let replying = self
             .probes
             .values()
             .filter(|reply| **reply == KubeletReply::Replied);
-        let is_majority = (witnesses.len() - replying.count()) * 2 > speakers.len();
-        let needed = WITNESSES.min(speakers.len().saturating_sub(1));
-        let nodes = witnesses.into_iter().map(|(node, by)| SilentNode {
+        let is_majority = (reporters.len() - replying.count()) * 2 > speakers.len();
+        let needed = QUORUM.min(speakers.len().saturating_sub(1));
+        let nodes = reporters.into_iter().map(|(node, by)| SilentNode {
             node: node.clone(),
             verdict: match self.probes.get(node) {
                 Some(KubeletReply::Replied) => Verdict::Reachable,
@@ -103,7 +103,7 @@ impl Verdicts {
                     Verdict::MajoritySilent
                 }
                 Some(KubeletReply::Silent) if by.len() >= needed => Verdict::Failed,
-                Some(KubeletReply::Blocked) if by.len() >= WITNESSES => Verdict::Failed,
+                Some(KubeletReply::Blocked) if by.len() >= QUORUM => Verdict::Failed,
                 Some(KubeletReply::Silent | KubeletReply::Blocked) | None => Verdict::Unconfirmed,
             },
             grace_seconds: reports
@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn controller_is_the_second_witness_of_two_nodes() {
+    fn controller_is_the_second_vote_of_two_nodes() {
         let with = |probes| all(&cluster("ab", &[('a', "b")], probes));
         assert_eq!(with(&[]), [Unconfirmed]);
         assert_eq!(with(&[('b', Replied)]), [Reachable]);
@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn one_node_cannot_be_two_witnesses_even_if_the_controller_reaches_no_node() {
+    fn one_node_cannot_be_two_reporters_even_if_the_controller_reaches_no_node() {
         let mut verdicts = cluster("abc", &[('a', "cx"), ('c', "c")], &[('c', Silent)]);
         verdicts.reports_changed(
             0,
@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn any_watch_can_bring_a_report_but_two_watches_are_not_two_witnesses() {
+    fn any_watch_can_bring_a_report_but_two_watches_are_not_two_reporters() {
         let mut verdicts = cluster("abc", &[('a', "c")], &[('c', Silent)]);
         verdicts.reports_changed(1, Change::Reset(vec![report('a', "c")]));
         assert_eq!(all(&verdicts), [Unconfirmed]);
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn marks_wait_only_if_every_witness_says_that_they_may() {
+    fn marks_wait_only_if_every_reporter_says_that_they_may() {
         let mut verdicts = cluster("abcd", &[('a', "c"), ('b', "c")], &[('c', Silent)]);
         let graces = ['a', 'b'].map(|by| {
             let patient = NodeReport {
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn report_of_a_node_that_has_failed_is_no_witness() {
+    fn report_of_a_node_that_has_failed_does_not_count() {
         let reports = [('x', "a"), ('a', "x"), ('b', "x")];
         let mut verdicts = cluster("abcx", &reports, &[('a', Replied), ('x', Silent)]);
         verdicts.reports_changed(0, Change::Apply(report('b', "ax")));

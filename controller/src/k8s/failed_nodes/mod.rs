@@ -151,7 +151,7 @@ impl FailedNodes {
 }
 
 fn event(failed: &SilentNode) -> EventNote {
-    let (node, witnesses) = (&failed.node, failed.reported_by.join(", "));
+    let (node, reporters) = (&failed.node, failed.reported_by.join(", "));
     EventNote {
         // kubectl describe looks for a Node's Events under its name in place of the uid.
         regarding: reference("v1", "Node", None, node, node),
@@ -159,7 +159,7 @@ fn event(failed: &SilentNode) -> EventNote {
         reason: "NodeSilent",
         action: "Probe",
         note: format!(
-            "The node does not reply to {witnesses} or to the controller. Check its power and its \
+            "The node does not reply to {reporters} or to the controller. Check its power and its \
              network. FerroLB marks its pods not ready if it stays unreachable (docs/failed-nodes.md)"
         ),
     }

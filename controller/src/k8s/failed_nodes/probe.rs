@@ -44,13 +44,13 @@ impl Prober {
     pub(super) async fn run(mut self, node: NodeName) {
         drop(self.nodes.wait_for(|nodes| nodes.contains_key(&node)).await);
         let mut warnings = Outage::default();
-        let witnesses = |verdicts: &[SilentNode]| {
+        let reporters = |verdicts: &[SilentNode]| {
             let reported = verdicts.iter().find(|silent| silent.node == node);
             reported.map(|silent| silent.reported_by.len())
         };
         let mut most = None;
         loop {
-            most = most.max(witnesses(&self.verdicts.borrow()));
+            most = most.max(reporters(&self.verdicts.borrow()));
             match self.probe(&node).await {
                 result @ None if warnings.failed(result) => {
                     tracing::warn!(node, "cannot probe this node, because it has no InternalIP");
@@ -62,10 +62,10 @@ impl Prober {
                 ),
                 _ => {}
             }
-            // A further witness is a further control, which may show that the probe is blocked.
+            // A further reporter is a further control, which may show that the probe is blocked.
             let more = self
                 .verdicts
-                .wait_for(|verdicts| witnesses(verdicts) > most);
+                .wait_for(|verdicts| reporters(verdicts) > most);
             drop(timeout(INTERVAL, more).await);
         }
     }
@@ -103,8 +103,8 @@ impl Prober {
                 (Reply::Accepted, _) | (Reply::None, Verdict::Failed)
             )
         });
-        let witnesses = undecided.flat_map(|silent| &silent.reported_by);
-        witnesses.take(MAX_CONTROLS).cloned().collect()
+        let reporters = undecided.flat_map(|silent| &silent.reported_by);
+        reporters.take(MAX_CONTROLS).cloned().collect()
     }
 
     /// The best reply from any of the node's addresses; `None` for a node without an address.

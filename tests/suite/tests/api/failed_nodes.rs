@@ -245,15 +245,15 @@ pub(crate) async fn no_pod_is_marked_on_one_report_or_while_the_node_replies(
     service(cluster, "web", json!({}), &["a", "c"]).await?;
     let controller = cluster.controller().await?;
     let _kubelets = healthy_kubelets()?;
-    for (address, witnesses, verdict) in [
+    for (address, reporters, verdict) in [
         (SILENT, &["a"][..], "unconfirmed"),
         (REPLIES, &["a", "b"], "reachable"),
     ] {
         let speakers = speakers(cluster, address).await?;
-        report(&speakers[..witnesses.len()], &["c"]);
-        shows(&controller, verdict, witnesses).await?;
+        report(&speakers[..reporters.len()], &["c"]);
+        shows(&controller, verdict, reporters).await?;
         let_the_controller_act().await;
-        shows(&controller, verdict, witnesses).await?;
+        shows(&controller, verdict, reporters).await?;
         marked(cluster, &[]).await?;
         for speaker in speakers {
             speaker.leave().await?;

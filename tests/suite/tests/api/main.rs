@@ -231,7 +231,7 @@ fn failed_node_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
         pauses::marks_wait_for_the_grace_time_and_spare_a_daemon_sets_old_pod,
         evidence::a_spared_pod_is_marked_once_another_endpoint_is_ready,
         spared::the_load_of_spared_pods_does_not_grow_with_their_namespaces,
-        evidence::the_report_of_a_node_that_is_not_ready_is_no_witness,
+        evidence::the_report_of_a_node_that_is_not_ready_does_not_count,
         delays::no_namespace_waits_for_another,
         delays::a_delayed_write_marks_no_node_that_is_back,
         replicas::the_controller_deletes_a_standby_on_its_node_and_may_delete_no_speaker,

@@ -34,7 +34,7 @@ pub(crate) async fn a_spared_pod_is_marked_once_another_endpoint_is_ready(
     Ok(())
 }
 
-pub(crate) async fn the_report_of_a_node_that_is_not_ready_is_no_witness(
+pub(crate) async fn the_report_of_a_node_that_is_not_ready_does_not_count(
     cluster: &mut Cluster,
 ) -> Outcome {
     let (speakers, _kubelets) = (speakers(cluster, SILENT).await?, healthy_kubelets()?);
