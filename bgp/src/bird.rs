@@ -44,7 +44,7 @@ struct Reply {
 
 impl Bird {
     /// Keeps BIRD running through SIGTERM until the result is dropped, so that a drain can finish.
-    pub(crate) fn hold(&self) -> Result<File> {
+    pub(crate) fn keep_running(&self) -> Result<File> {
         let path = self.0.join(LOCK);
         let file = File::create(&path).with_context(|| {
             format!("cannot create {}; check --state-directory", path.display())
@@ -67,7 +67,7 @@ impl Bird {
                 .spawn()
                 .context("cannot start BIRD")?;
             let Some(status) = stop.run_until_cancelled(child.wait()).await else {
-                self.hold()?;
+                self.keep_running()?;
                 return Ok(child.kill().await?);
             };
             let status = status?;

@@ -46,7 +46,7 @@ pub(crate) struct Outputs {
     pub(crate) statuses: watch::Sender<ServicePeers>,
     /// Turns the watch of the other nodes' reports on and off.
     pub(crate) needs_successors: watch::Sender<bool>,
-    /// Holds back a rollout until BIRD runs and the previous pod's sessions are back.
+    /// Delays a rollout until BIRD runs and the previous pod's sessions are back.
     pub(crate) unready: Option<Guard>,
     /// Whether the log says that the neighbour cache cannot be read.
     neighbours_outage: Outage,
@@ -115,7 +115,7 @@ impl Engine {
     /// Runs until stopped; then drains the node, unless another pod follows. Returns what a pod that
     /// replaces this pod must know.
     pub(crate) async fn run(mut self, mut inputs: Inputs) -> Result<Option<Handover>> {
-        let _hold = self.bird.hold()?;
+        let _keep_running = self.bird.keep_running()?;
         let mut ticks = interval(TICK);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut updates = Vec::new();

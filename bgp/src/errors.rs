@@ -15,7 +15,7 @@ pub(crate) enum PeerError {
     Unquotable { field: &'static str },
     #[error("the controller has not added the peer to Secret ferrolb-bgp")]
     PasswordPending,
-    /// Holds the controller's explanation.
+    /// Contains the controller's explanation.
     #[error("{0}")]
     PasswordUnavailable(String),
     #[error("no path to the peer yet")]
@@ -43,7 +43,7 @@ pub(crate) enum BirdError {
     Write(ErrorKind),
     #[error("cannot start BIRD: {0}")]
     Start(ErrorKind),
-    /// Holds the last line of BIRD's reply.
+    /// Contains the last line of BIRD's reply.
     #[error("BIRD refused its configuration ({0})")]
     Refused(String),
     #[error("BIRD does not reply")]

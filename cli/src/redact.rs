@@ -1,4 +1,4 @@
-//! Removes from an object whatever may hold a secret. Pure.
+//! Removes from an object whatever may contain a secret. Pure.
 
 use ferrolb_core::config::{REDACTED, redact_peer};
 use ferrolb_core::names::ANNOTATION_PREFIXES;

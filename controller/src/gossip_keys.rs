@@ -1,6 +1,6 @@
 //! Decides when the gossip key is replaced. Pure: the time and a new key are passed in.
 //!
-//! The Secret holds the current key and, for an hour, the previous key. The speakers agree among
+//! The Secret contains the current key and, for an hour, the previous key. The speakers agree among
 //! themselves when to use a new key. So each step is one write that may come early, late or twice, and
 //! the controller keeps no state between steps.
 
@@ -42,7 +42,7 @@ impl GossipKeys {
         }
     }
 
-    /// What the Secret is to hold instead; `None` leaves it as it is. From the age `max_age`
+    /// What the Secret is to contain instead; `None` leaves it as it is. From the age `max_age`
     /// on, in seconds, the key is replaced by the new one.
     #[must_use]
     pub fn next(&self, new: Vec<u8>, now: i64, max_age: Option<i64>) -> Option<Self> {

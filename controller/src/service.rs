@@ -94,7 +94,7 @@ impl ServiceView {
         self.external_ips.contains(&ip) && self.restricted.contains(&Family::of(ip))
     }
 
-    /// Whether the Service needs addresses, or may hold some.
+    /// Whether the Service needs addresses, or may have some.
     #[must_use]
     pub fn is_relevant(&self) -> bool {
         self.load_balancer || !self.status.is_empty() || self.has_condition()
@@ -156,7 +156,7 @@ impl ServiceView {
         record.map(|(_, tenure)| *tenure)
     }
 
-    /// How firmly the Service holds an address. Another provider's address is inherited, unless the
+    /// The Service's tenure of an address. Another provider's address is inherited, unless the
     /// address has replaced a decision of FerroLB.
     #[must_use]
     pub fn tenure(&self, ip: IpAddr) -> Tenure {

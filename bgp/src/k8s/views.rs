@@ -48,7 +48,7 @@ fn is_proven(service: &Service, ip: IpAddr, is_only_address: bool) -> bool {
     let announced = conditions().find(|condition| condition.type_ == ANNOUNCED);
     let mut tenures =
         conditions().filter_map(|condition| Tenure::read(&condition.type_, &condition.reason));
-    match (announced, tenures.find(|(held, _)| *held == ip)) {
+    match (announced, tenures.find(|(address, _)| *address == ip)) {
         (Some(shown), _) if is_only_address && shown.reason == Reason::AddressConflict.as_str() => {
             false
         }

@@ -34,7 +34,7 @@ pub(crate) fn differences(snapshot: &Snapshot, around: &Surroundings) -> Option<
     if let Ok(loaded) = &loaded {
         findings.extend(announcements(&loaded.config));
         findings.extend(lost_families(&loaded.config));
-        for (ip, mut services) in snapshot.holders() {
+        for (ip, mut services) in snapshot.services_by_ip() {
             services.retain(|service| service.spec.load_balancer_class.as_deref() == class);
             findings.extend(address(snapshot, &loaded.config, ip, &services));
         }

@@ -37,7 +37,7 @@ pub(crate) async fn read(reader: &Reader<'_>, target: &Target) -> Result<(Snapsh
             )
             .await?
         }
-        Target::Ip(ip) => match holder(reader, &mut snapshot, *ip).await? {
+        Target::Ip(ip) => match service_with_ip(reader, &mut snapshot, *ip).await? {
             Some(service) => service,
             None => return Ok((snapshot, Subject::Unassigned(*ip))),
         },
@@ -70,7 +70,7 @@ async fn named(reader: &Reader<'_>, namespace: &str, name: &str) -> Result<Servi
 
 /// Asks the controller. The list of all Services is the fallback, because the API server cannot
 /// select Services by address.
-async fn holder(
+async fn service_with_ip(
     reader: &Reader<'_>,
     snapshot: &mut Snapshot,
     ip: IpAddr,

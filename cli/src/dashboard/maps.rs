@@ -19,10 +19,10 @@ const START: usize = 32;
 const MAX_ASSIGNED: usize = 1024;
 const MAX_PER_NODE: usize = 20;
 
-type Holders<'a> = BTreeMap<IpAddr, Vec<&'a Service>>;
+type ServicesByIp<'a> = BTreeMap<IpAddr, Vec<&'a Service>>;
 
 pub(super) fn pools(snapshot: &Snapshot) -> Markup {
-    let holders = snapshot.holders();
+    let services_by_ip = snapshot.services_by_ip();
     let config = snapshot.config().filter(|_| snapshot.services.is_some());
     html! {
         section {
@@ -30,7 +30,7 @@ pub(super) fn pools(snapshot: &Snapshot) -> Markup {
             @for pool in config.iter().flat_map(|config| &config.pools) {
                 @for configured in &pool.ranges {
                     h3 { (printable(&pool.name)) " " small { (configured) } }
-                    (range(snapshot, &holders, configured))
+                    (range(snapshot, &services_by_ip, configured))
                 }
             }
             p.map.legend {
@@ -41,7 +41,7 @@ pub(super) fn pools(snapshot: &Snapshot) -> Markup {
     }
 }
 
-fn range(snapshot: &Snapshot, holders: &Holders<'_>, range: &IpRange) -> Markup {
+fn range(snapshot: &Snapshot, services_by_ip: &ServicesByIp<'_>, range: &IpRange) -> Markup {
     let size = usize::try_from(range.size()).unwrap_or(usize::MAX);
     let start = (bits(range.first())..=bits(range.last())).take(if size > WHOLE_RANGE {
         START
@@ -52,14 +52,14 @@ fn range(snapshot: &Snapshot, holders: &Holders<'_>, range: &IpRange) -> Markup 
         .filter_map(|number| range.family().address(number))
         .collect();
     shown.extend(
-        holders
+        services_by_ip
             .range(range.first()..=range.last())
             .take(MAX_ASSIGNED)
             .map(|(ip, _)| ip),
     );
     html! {
         div.map {
-            @for ip in &shown { (tile(snapshot, *ip, holders.get(ip).map_or(&[], Vec::as_slice))) }
+            @for ip in &shown { (tile(snapshot, *ip, services_by_ip.get(ip).map_or(&[], Vec::as_slice))) }
             @if shown.len() < size { small { "and more" } }
         }
     }
@@ -107,7 +107,7 @@ pub(super) fn nodes(snapshot: &Snapshot) -> Markup {
     let mut announced: BTreeMap<_, _> = nodes
         .map(|node| (node.view.name.as_str(), Vec::new()))
         .collect();
-    for (ip, services) in snapshot.holders() {
+    for (ip, services) in snapshot.services_by_ip() {
         let nodes: BTreeSet<_> = snapshot
             .exporters(ip)
             .chain(snapshot.owner_of(ip))

@@ -8,7 +8,7 @@ use ferrolb_core::config::map::decode;
 
 use super::documents::File;
 
-/// A ConfigMap holds 1 MiB; a file may have other manifests too.
+/// A ConfigMap takes up to 1 MiB; a file may have other manifests too.
 const MAX_MIB: u64 = 4;
 
 pub(crate) fn read(paths: &[PathBuf]) -> Result<Vec<File>> {

@@ -12,7 +12,7 @@ use crate::model::sources::map_text;
 use crate::report::finding::Finding;
 use crate::report::finding::Level::Warning;
 
-/// MetalLB's kinds that hold no configuration.
+/// MetalLB's kinds that contain no configuration.
 const STATUS_KINDS: [&str; 3] = ["ServiceL2Status", "ServiceBGPStatus", "ConfigurationState"];
 
 /// The controller's `--namespace` and `--metallb-namespace`.

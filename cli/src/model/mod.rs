@@ -165,13 +165,13 @@ impl Snapshot {
     }
 
     /// The Services that have each address.
-    pub(crate) fn holders(&self) -> BTreeMap<IpAddr, Vec<&Service>> {
-        let mut holders: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    pub(crate) fn services_by_ip(&self) -> BTreeMap<IpAddr, Vec<&Service>> {
+        let mut services_by_ip: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for service in self.services.iter().flatten() {
             service
                 .ips()
-                .for_each(|ip| holders.entry(ip).or_default().push(service));
+                .for_each(|ip| services_by_ip.entry(ip).or_default().push(service));
         }
-        holders
+        services_by_ip
     }
 }

@@ -42,19 +42,19 @@ fn forecast(speaker: &SpeakerState) -> Vec<(&IpView, Option<&str>)> {
     };
     let mut sizes: BTreeMap<Vec<&str>, usize> = BTreeMap::new();
     owned().for_each(|view| *sizes.entry(group(view)).or_default() += 1);
-    let held = |node: &str| speaker.held.get(node).copied().unwrap_or_default();
+    let count_of = |node: &str| speaker.held.get(node).copied().unwrap_or_default();
     let mut taken: BTreeMap<&str, usize> = BTreeMap::new();
     let moves = owned().map(|view| {
         let nodes = successors(view);
         let share = even_share(
-            nodes.iter().copied().map(held).collect(),
+            nodes.iter().copied().map(count_of).collect(),
             sizes[&group(view)],
         );
         // The speaker lists the candidates by descending rank.
         let ranked = view.candidates.iter().rev().zip(0..);
         let others = ranked.filter(|(candidate, _)| candidate.node != speaker.node);
         let next = others.min_by_key(|(Candidate { node, preference }, rank)| {
-            let load = held(node) + taken.get(&**node).unwrap_or(&0);
+            let load = count_of(node) + taken.get(&**node).unwrap_or(&0);
             succession_key(*preference, load, share, *rank)
         });
         let next = next.map(|(candidate, _)| candidate.node.as_str());
@@ -90,7 +90,7 @@ pub(crate) fn drain(snapshot: &Snapshot, node: &str) -> Report {
             serving.map(String::as_str).partition(|name| *name == node);
         rows.extend((!own.is_empty()).then(|| row(view.ip, &view.services, "spread", others)));
     }
-    for (ip, services) in snapshot.holders() {
+    for (ip, services) in snapshot.services_by_ip() {
         let (own, others): (Vec<_>, Vec<_>) = snapshot
             .exporters(ip)
             .partition(|exporter| *exporter == node);

@@ -1,4 +1,4 @@
-//! The addresses that Services hold, indexed by address, by Service and by sharing key. Pools are
+//! The addresses that Services have, indexed by address, by Service and by sharing key. Pools are
 //! unknown here. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,66 +9,66 @@ use ferrolb_core::key::ObjectKey;
 
 use crate::service::{Claimant, Terms};
 
-type Holders = BTreeMap<ObjectKey, Option<Arc<Terms>>>;
+type Assignees = BTreeMap<ObjectKey, Option<Arc<Terms>>>;
 
 #[derive(Debug, Clone, Default)]
-pub(super) struct Holdings {
-    by_ip: BTreeMap<IpAddr, Holders>,
+pub(super) struct Assignments {
+    by_ip: BTreeMap<IpAddr, Assignees>,
     by_service: BTreeMap<ObjectKey, BTreeSet<IpAddr>>,
     by_sharing_key: BTreeMap<String, BTreeSet<IpAddr>>,
 }
 
-impl Holdings {
-    /// The holders of an address.
+impl Assignments {
+    /// The assignees of an address.
     pub(super) fn of(&self, ip: IpAddr) -> impl Iterator<Item = (&ObjectKey, Option<&Terms>)> {
-        let holders = self.by_ip.get(&ip).into_iter().flatten();
-        holders.map(|(key, terms)| (key, terms.as_deref()))
+        let assignees = self.by_ip.get(&ip).into_iter().flatten();
+        assignees.map(|(key, terms)| (key, terms.as_deref()))
     }
 
-    /// Each address with one of its holders.
+    /// Each address with one of its assignees.
     pub(super) fn claims(&self) -> impl Iterator<Item = (IpAddr, Claimant<'_>)> {
-        self.by_ip.iter().flat_map(|(ip, holders)| {
-            holders.iter().map(|(key, terms)| {
+        self.by_ip.iter().flat_map(|(ip, assignees)| {
+            assignees.iter().map(|(key, terms)| {
                 let terms = terms.as_ref();
                 (*ip, Claimant { key, terms })
             })
         })
     }
 
-    /// Every address held, ascending, with its holders.
+    /// Every assigned address, ascending, with its assignees.
     pub(super) fn iter(&self) -> impl Iterator<Item = (IpAddr, impl Iterator<Item = &ObjectKey>)> {
         let each = self.by_ip.iter();
-        each.map(|(ip, holders)| (*ip, holders.keys()))
+        each.map(|(ip, assignees)| (*ip, assignees.keys()))
     }
 
-    /// Whether any Service holds an address.
-    pub(super) fn is_held(&self, ip: IpAddr) -> bool {
+    /// Whether any Service has an address.
+    pub(super) fn is_assigned(&self, ip: IpAddr) -> bool {
         self.by_ip.contains_key(&ip)
     }
 
-    /// Whether any Service of a namespace holds an address.
+    /// Whether any Service of a namespace has an address.
     pub(super) fn in_namespace(&self, namespace: &str, ip: IpAddr) -> bool {
         self.of(ip).any(|(key, _)| &*key.namespace == namespace)
     }
 
-    /// The terms on which a Service holds an address, if it does.
+    /// The terms on which a Service has an address, if it does.
     pub(super) fn terms(&self, key: &ObjectKey, ip: IpAddr) -> Option<Option<&Arc<Terms>>> {
         let terms = self.by_ip.get(&ip)?.get(key)?;
         Some(terms.as_ref())
     }
 
     /// The addresses of a Service, ascending.
-    pub(super) fn held(&self, key: &ObjectKey) -> impl Iterator<Item = IpAddr> {
+    pub(super) fn addresses_of(&self, key: &ObjectKey) -> impl Iterator<Item = IpAddr> {
         self.by_service.get(key).into_iter().flatten().copied()
     }
 
-    /// The addresses held under a sharing key, ascending.
+    /// The addresses assigned under a sharing key, ascending.
     pub(super) fn shared(&self, sharing_key: &str) -> impl Iterator<Item = IpAddr> {
         let addresses = self.by_sharing_key.get(sharing_key);
         addresses.into_iter().flatten().copied()
     }
 
-    /// Adds a holder of an address.
+    /// Adds an assignee of an address.
     pub(super) fn insert(&mut self, claimant: Claimant<'_>, ip: IpAddr) {
         let (key, terms) = (claimant.key.clone(), claimant.terms.cloned());
         if let Some(terms) = &terms {
@@ -79,11 +79,11 @@ impl Holdings {
         self.by_ip.entry(ip).or_default().insert(key, terms);
     }
 
-    /// Removes a holder of an address; its terms, if it was one.
+    /// Removes an assignee of an address; its terms, if it was one.
     pub(super) fn remove(&mut self, key: &ObjectKey, ip: IpAddr) -> Option<Option<Arc<Terms>>> {
-        let holders = self.by_ip.get_mut(&ip)?;
-        let terms = holders.remove(key)?;
-        if holders.is_empty() {
+        let assignees = self.by_ip.get_mut(&ip)?;
+        let terms = assignees.remove(key)?;
+        if assignees.is_empty() {
             self.by_ip.remove(&ip);
         }
         remove(&mut self.by_service, key, ip);
@@ -112,12 +112,12 @@ mod tests {
     use std::collections::BTreeSet;
     use std::sync::Arc;
 
-    use super::Holdings;
+    use super::Assignments;
     use crate::service::{Claimant, Terms};
     use crate::tests::{ip, key};
 
     #[test]
-    fn an_address_stays_under_its_sharing_key_until_its_last_holder_is_gone() {
+    fn an_address_stays_under_its_sharing_key_until_its_last_assignee_is_gone() {
         let terms = Arc::new(Terms {
             inherited: Vec::new(),
             key: "k".to_owned(),
@@ -126,19 +126,19 @@ mod tests {
             namespaces: BTreeSet::new(),
         });
         let (a, b, ip) = (key("a"), key("other/b"), ip("10.0.0.1"));
-        let mut holdings = Holdings::default();
+        let mut assignments = Assignments::default();
         for key in [&a, &b] {
             let terms = Some(&terms);
-            holdings.insert(Claimant { key, terms }, ip);
+            assignments.insert(Claimant { key, terms }, ip);
         }
-        assert!(holdings.in_namespace("other", ip));
-        assert_eq!(holdings.remove(&b, ip), Some(Some(terms.clone())));
-        assert!(!holdings.in_namespace("other", ip));
-        assert_eq!(holdings.shared("k").collect::<Vec<_>>(), [ip]);
-        assert_eq!(holdings.terms(&a, ip), Some(Some(&terms)));
-        holdings.remove(&a, ip);
-        assert_eq!(holdings.remove(&a, ip), None);
-        assert_eq!(holdings.shared("k").count(), 0);
-        assert!(!holdings.is_held(ip));
+        assert!(assignments.in_namespace("other", ip));
+        assert_eq!(assignments.remove(&b, ip), Some(Some(terms.clone())));
+        assert!(!assignments.in_namespace("other", ip));
+        assert_eq!(assignments.shared("k").collect::<Vec<_>>(), [ip]);
+        assert_eq!(assignments.terms(&a, ip), Some(Some(&terms)));
+        assignments.remove(&a, ip);
+        assert_eq!(assignments.remove(&a, ip), None);
+        assert_eq!(assignments.shared("k").count(), 0);
+        assert!(!assignments.is_assigned(ip));
     }
 }

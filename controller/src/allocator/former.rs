@@ -12,7 +12,7 @@ use super::Allocator;
 use super::reserved::Availability;
 
 /// How long a release is remembered.
-const RESERVATION_TIME: Duration = Duration::from_secs(600);
+const REMEMBER_FOR: Duration = Duration::from_secs(600);
 
 /// The most releases that are remembered; the oldest are forgotten first.
 const MOST: usize = 4096;
@@ -44,7 +44,7 @@ impl Former {
 
     /// Forgets the oldest release if that is due.
     fn expire(&mut self) -> Option<IpAddr> {
-        if self.in_order.front()?.0 + RESERVATION_TIME > self.now && self.in_order.len() <= MOST {
+        if self.in_order.front()?.0 + REMEMBER_FOR > self.now && self.in_order.len() <= MOST {
             return None;
         }
         let (time, key, ip) = self.in_order.pop_front()?;
@@ -72,7 +72,8 @@ impl Allocator {
     #[must_use]
     pub fn former(&self, key: &ObjectKey, pool: usize, family: Family) -> Option<IpAddr> {
         let (_, ip) = *self.former.by_service.get(&(key.clone(), family))?;
-        let is_free = !self.holdings.is_held(ip) && self.availability(ip) == Availability::Recent;
+        let is_free =
+            !self.assignments.is_assigned(ip) && self.availability(ip) == Availability::Recent;
         (is_free && self.pool_of(ip) == Some(pool) && !self.pools[pool].avoids(ip)).then_some(ip)
     }
 }

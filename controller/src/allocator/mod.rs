@@ -1,6 +1,6 @@
-//! Tracks which Service holds which address, and which addresses are free. Pure: the same calls in the
+//! Tracks which Service has which address, and which addresses are free. Pure: the same calls in the
 //! same order always give the same results. Finding, taking and releasing an address is logarithmic in
-//! the number of addresses held, whatever the size of the pools.
+//! the number of assigned addresses, whatever the size of the pools.
 //!
 //! The module `decide` chooses what a Service needs.
 
@@ -28,7 +28,7 @@ use ferrolb_core::key::ObjectKey;
 use ferrolb_core::range::Family;
 
 use crate::service::Claimant;
-use assignments::Holdings;
+use assignments::Assignments;
 use former::Former;
 use index::Index;
 use pool::PoolState;
@@ -40,12 +40,12 @@ pub use reserved::{Reservation, Source};
 pub use role::Role;
 pub use sharing::Conflict;
 
-/// The pools and the holders of their addresses.
+/// The pools and the assignees of their addresses.
 #[derive(Debug, Clone, Default)]
 pub struct Allocator {
     pools: Vec<PoolState>,
     index: Index,
-    holdings: Holdings,
+    assignments: Assignments,
     former: Former,
     /// Addresses that another host uses or tests, with that host.
     quarantine: BTreeMap<IpAddr, ForeignHost>,
@@ -82,7 +82,7 @@ impl Allocator {
         for (ip, host) in before.quarantine {
             self.quarantine(ip, host);
         }
-        for (ip, claimant) in before.holdings.claims() {
+        for (ip, claimant) in before.assignments.claims() {
             let _outside = self.claim(claimant, ip);
         }
         self.update_all_named();
@@ -91,12 +91,12 @@ impl Allocator {
         }
     }
 
-    /// Whether a Service may hold a certain address besides the Services that hold it
+    /// Whether a Service may have a certain address besides the Services that have it
     /// already; nothing changes. That the address has another role is for the caller to
     /// consider, see [`Role`].
     ///
     /// # Errors
-    /// When no pool contains the address, or another Service holds it.
+    /// When no pool contains the address, or another Service has it.
     pub fn check(&self, claimant: Claimant<'_>, ip: IpAddr) -> Result<(), ClaimRefusal> {
         let pool = self.pool_of(ip).ok_or(ClaimRefusal::Uncovered(ip))?;
         let pool = &self.pools[pool];
@@ -104,17 +104,17 @@ impl Allocator {
             let pool = pool.config.name.clone();
             return Err(ClaimRefusal::Avoided { ip, pool });
         }
-        for (holder, terms) in self.holdings.of(ip) {
-            let theirs = (holder, terms);
+        for (assignee, terms) in self.assignments.of(ip) {
+            let theirs = (assignee, terms);
             let ours = (claimant.key, claimant.terms.map(Arc::as_ref));
-            if holder == claimant.key || sharing::is_inherited(ours, theirs, ip) {
+            if assignee == claimant.key || sharing::is_inherited(ours, theirs, ip) {
                 continue;
             }
             if let Some(conflict) = sharing::conflict(ours, theirs) {
-                let holder = holder.clone();
-                return Err(ClaimRefusal::Held {
+                let assignee = assignee.clone();
+                return Err(ClaimRefusal::InUse {
                     ip,
-                    holder,
+                    assignee,
                     conflict,
                 });
             }
@@ -128,7 +128,7 @@ impl Allocator {
     /// As [`Allocator::check`]; nothing has changed then.
     pub fn claim(&mut self, claimant: Claimant<'_>, ip: IpAddr) -> Result<(), ClaimRefusal> {
         self.check(claimant, ip)?;
-        self.hold(claimant, ip);
+        self.assign(claimant, ip);
         Ok(())
     }
 
@@ -152,13 +152,13 @@ impl Allocator {
             .map(|family| self.first(claimant, pool, *family));
         let choice = choice.collect::<Result<Vec<_>, _>>()?;
         for &ip in &choice {
-            self.hold(claimant, ip);
+            self.assign(claimant, ip);
         }
         Ok(choice)
     }
 
     /// Checks an address against the quota of the Service's namespace. An address that the namespace
-    /// already holds does not count again.
+    /// already has does not count again.
     ///
     /// # Errors
     /// When the namespace has used up its quota.
@@ -168,7 +168,7 @@ impl Allocator {
         pool: usize,
         ip: IpAddr,
     ) -> Result<(), PoolRefusal> {
-        if self.holdings.in_namespace(&key.namespace, ip) {
+        if self.assignments.in_namespace(&key.namespace, ip) {
             return Ok(());
         }
         quota(&self.pools[pool], key, Family::of(ip))
@@ -200,8 +200,8 @@ impl Allocator {
 
     /// Releases every address of a Service that is not in `keep`; how many.
     pub fn retain(&mut self, key: &ObjectKey, keep: &[IpAddr]) -> usize {
-        let held = self.holdings.held(key);
-        let released: Vec<IpAddr> = held.filter(|ip| !keep.contains(ip)).collect();
+        let assigned_ips = self.assignments.addresses_of(key);
+        let released: Vec<IpAddr> = assigned_ips.filter(|ip| !keep.contains(ip)).collect();
         for &ip in &released {
             self.former.insert(key, ip);
             self.release(key, ip);
@@ -217,8 +217,8 @@ impl Allocator {
     /// Wakes the Services that wait for an address of this one, as the reason why they
     /// wait is another now.
     pub fn announce_leaving(&mut self, key: &ObjectKey) {
-        let held = self.holdings.held(key).map(Opening::Address);
-        self.openings.extend(held);
+        let assigned_ips = self.assignments.addresses_of(key).map(Opening::Address);
+        self.openings.extend(assigned_ips);
     }
 
     /// Whether something that has become available is still there.
@@ -239,15 +239,15 @@ impl Allocator {
         }
     }
 
-    /// The addresses a Service holds, ascending.
+    /// The addresses a Service has, ascending.
     #[must_use]
-    pub fn held(&self, key: &ObjectKey) -> Vec<IpAddr> {
-        self.holdings.held(key).collect()
+    pub fn addresses_of(&self, key: &ObjectKey) -> Vec<IpAddr> {
+        self.assignments.addresses_of(key).collect()
     }
 
-    /// Every address held, ascending, with the Services that hold it.
-    pub fn holders(&self) -> impl Iterator<Item = (IpAddr, impl Iterator<Item = &ObjectKey>)> {
-        self.holdings.iter()
+    /// Every assigned address, ascending, with the Services that have it.
+    pub fn assignees(&self) -> impl Iterator<Item = (IpAddr, impl Iterator<Item = &ObjectKey>)> {
+        self.assignments.iter()
     }
 
     /// The index of the pool that contains the address.
@@ -284,9 +284,9 @@ impl Allocator {
         })
     }
 
-    fn hold(&mut self, claimant: Claimant<'_>, ip: IpAddr) {
+    fn assign(&mut self, claimant: Claimant<'_>, ip: IpAddr) {
         let key = claimant.key;
-        let before = self.holdings.terms(key, ip);
+        let before = self.assignments.terms(key, ip);
         if before == Some(claimant.terms) {
             return;
         }
@@ -297,21 +297,21 @@ impl Allocator {
         }
         if let Some(pool) = self.index.pool_of(ip) {
             let pool = &mut self.pools[pool];
-            if !self.holdings.is_held(ip) {
+            if !self.assignments.is_assigned(ip) {
                 pool.take(ip);
             }
-            if !self.holdings.in_namespace(&key.namespace, ip) {
+            if !self.assignments.in_namespace(&key.namespace, ip) {
                 pool.count(&key.namespace, Family::of(ip));
             }
         }
-        self.holdings.insert(claimant, ip);
+        self.assignments.insert(claimant, ip);
         self.update_named(&key.namespace);
         let sharing = claimant.terms.map(|terms| Opening::Key(terms.key.clone()));
         self.openings.extend(sharing);
     }
 
     fn release(&mut self, key: &ObjectKey, ip: IpAddr) {
-        let Some(terms) = self.holdings.remove(key, ip) else {
+        let Some(terms) = self.assignments.remove(key, ip) else {
             return;
         };
         self.revision += 1;
@@ -325,11 +325,11 @@ impl Allocator {
         let availability = self.availability(ip);
         let pool = &mut self.pools[pool];
         let name = || pool.config.name.clone();
-        let freed = !self.holdings.is_held(ip);
+        let freed = !self.assignments.is_assigned(ip);
         if freed && availability != Availability::Withheld {
             self.openings.insert(Opening::Free(name(), family));
         }
-        if !self.holdings.in_namespace(&key.namespace, ip) {
+        if !self.assignments.in_namespace(&key.namespace, ip) {
             let quota = Opening::Quota(name(), key.namespace.clone(), family);
             self.openings.insert(quota);
             pool.discount(&key.namespace, family);
@@ -340,7 +340,7 @@ impl Allocator {
         self.update_named(&key.namespace);
     }
 
-    /// The first address held under the Service's sharing key that it may hold too and that is not
+    /// The first address assigned under the Service's sharing key that it may have too and that is not
     /// withheld, else why the first candidate cannot be shared.
     fn first_shared(
         &self,
@@ -353,11 +353,13 @@ impl Allocator {
         let here = |ip: &IpAddr| Family::of(*ip) == family && self.pool_of(*ip) == Some(pool);
         let usable = |ip: &IpAddr| here(ip) && !withheld(self, *ip);
         let namespace = &claimant.key.namespace;
-        let counted = |ip: &IpAddr| more || self.holdings.in_namespace(namespace, *ip);
+        let counted = |ip: &IpAddr| more || self.assignments.in_namespace(namespace, *ip);
         let state = &self.pools[pool];
         let mut refusal = None;
         let mut best: Option<IpAddr> = None;
-        let addresses = claimant.terms.map(|terms| self.holdings.shared(&terms.key));
+        let addresses = claimant
+            .terms
+            .map(|terms| self.assignments.shared(&terms.key));
         let addresses = addresses.into_iter().flatten();
         for ip in addresses.filter(usable).filter(counted) {
             match self.check(claimant, ip) {

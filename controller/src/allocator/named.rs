@@ -124,7 +124,7 @@ impl Allocator {
     }
 
     /// Withholds of each pool the first addresses that a namespace names, as many as it might still
-    /// be assigned. To be called when it names others, holds more or fewer, or has other labels.
+    /// be assigned. To be called when it names others, has more or fewer, or has other labels.
     pub(super) fn update_named(&mut self, namespace: &str) {
         let named = &self.reserved.named;
         let Some(names) = named.by_namespace.get(namespace) else {
@@ -161,8 +161,8 @@ impl Allocator {
                 let ranges = pool.config.ranges.iter();
                 let ranges = ranges.filter(|range| range.family() == family);
                 let named = ranges.flat_map(|range| names.within(range));
-                // An address that the namespace already holds does not count again.
-                let others = named.filter(|ip| !self.holdings.in_namespace(namespace, *ip));
+                // An address that the namespace already has does not count again.
+                let others = named.filter(|ip| !self.assignments.in_namespace(namespace, *ip));
                 let most = pool.room(namespace, family).unwrap_or(MOST);
                 withheld.extend(others.take(most as usize));
             }
@@ -190,7 +190,7 @@ impl Allocator {
         let all = self.reserved.named.by_namespace.iter();
         let exceeding = all.filter(|(namespace, names)| {
             let named = ranges.iter().flat_map(|range| names.within(range));
-            let mut others = named.filter(|ip| !self.holdings.in_namespace(namespace, *ip));
+            let mut others = named.filter(|ip| !self.assignments.in_namespace(namespace, *ip));
             others.any(|ip| self.reserved.role(ip, None).is_none())
         });
         exceeding.map(|(namespace, _)| namespace.as_str()).collect()
@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_namespace_names_and_what_it_holds_are_together_no_more_than_its_quota() {
+    fn what_a_namespace_names_and_what_it_has_are_together_no_more_than_its_quota() {
         let pool = "[{name: lan, addresses: [10.0.0.1-10.0.0.5], serviceAllocation: {maxPerNamespace: 2}}]";
         let mut allocator = allocator(pool);
         let key = key("shop/web");

@@ -1,4 +1,4 @@
-//! The free addresses of one pool. The allocator knows the holders and the roles of the other addresses.
+//! The free addresses of one pool. The allocator knows the assignees and the roles of the other addresses.
 //! Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,7 +21,7 @@ pub struct Usage {
     /// Addresses of the pool; saturates at `u128::MAX`.
     pub total: u128,
     pub used: u128,
-    /// Addresses that no Service holds and that are not free: in quarantine, or with another
+    /// Addresses that no Service has and that are not free: in quarantine, or with another
     /// role.
     pub withheld: u128,
 }
@@ -40,7 +40,7 @@ impl Usage {
 pub(super) struct PoolState {
     pub(super) config: Pool,
     blocks: Vec<Block>,
-    /// How many of its addresses each namespace holds, by family.
+    /// How many of its addresses each namespace has, by family.
     quotas: BTreeMap<(String, Family), u32>,
 }
 
@@ -109,18 +109,18 @@ impl PoolState {
         Some((block, ip))
     }
 
-    /// The most addresses of a family that one namespace may hold, if it holds
+    /// The most addresses of a family that one namespace may have, if it has
     /// that many already.
     pub(super) fn quota_reached(&self, namespace: &str, family: Family) -> Option<u32> {
         let most = self.quota()?;
         (self.room(namespace, family) == Some(0)).then_some(most)
     }
 
-    /// How many more addresses of a family a namespace may hold; `None` without a quota.
+    /// How many more addresses of a family a namespace may have; `None` without a quota.
     pub(super) fn room(&self, namespace: &str, family: Family) -> Option<u32> {
         let most = self.quota()?;
-        let held = self.quotas.get(&(namespace.to_owned(), family));
-        Some(most.saturating_sub(held.copied().unwrap_or_default()))
+        let used = self.quotas.get(&(namespace.to_owned(), family));
+        Some(most.saturating_sub(used.copied().unwrap_or_default()))
     }
 
     /// `maxPerNamespace`
@@ -129,18 +129,18 @@ impl PoolState {
         Some(allocation.max_per_namespace?.get())
     }
 
-    /// Counts an address that a namespace did not hold before.
+    /// Counts an address that a namespace did not have before.
     pub(super) fn count(&mut self, namespace: &str, family: Family) {
         let place = (namespace.to_owned(), family);
         *self.quotas.entry(place).or_default() += 1;
     }
 
-    /// Counts an address that a namespace no longer holds.
+    /// Counts an address that a namespace no longer has.
     pub(super) fn discount(&mut self, namespace: &str, family: Family) {
         let place = (namespace.to_owned(), family);
-        if let Some(held) = self.quotas.get_mut(&place) {
-            *held = held.saturating_sub(1);
-            if *held == 0 {
+        if let Some(used) = self.quotas.get_mut(&place) {
+            *used = used.saturating_sub(1);
+            if *used == 0 {
                 self.quotas.remove(&place);
             }
         }
@@ -172,14 +172,14 @@ impl PoolState {
         family.address(free.or_else(|| Some(last.min_by_key(|(turn, _)| *turn)?.1))?)
     }
 
-    /// The first address of the family that another host uses or tests, and no Service holds.
+    /// The first address of the family that another host uses or tests, and no Service has.
     pub(super) fn first_disputed(&self, family: Family) -> Option<IpAddr> {
         let blocks = self.blocks.iter();
         let mut blocks = blocks.filter(|block| block.range.family() == family);
         family.address(blocks.find_map(|block| block.disputed.first().copied())?)
     }
 
-    /// Takes an address that no Service holds yet.
+    /// Takes an address that no Service has yet.
     pub(super) fn take(&mut self, ip: IpAddr) {
         if let Some(block) = self.block(ip) {
             block.set(ip, Availability::Withheld);
@@ -195,7 +195,7 @@ impl PoolState {
         }
     }
 
-    /// Sets whether an address that no Service holds is free or withheld.
+    /// Sets whether an address that no Service has is free or withheld.
     pub(super) fn set(&mut self, ip: IpAddr, availability: Availability) {
         if let Some(block) = self.block(ip) {
             block.set(ip, availability);

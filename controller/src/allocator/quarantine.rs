@@ -13,12 +13,16 @@ use crate::service::Claimant;
 
 impl Allocator {
     /// Stops assigning this address, unless a Service requests the address or would get no other.
-    /// Returns the present holders, which keep the address.
+    /// Returns the present assignees, which keep the address.
     pub fn quarantine(&mut self, ip: IpAddr, host: ForeignHost) -> Vec<ObjectKey> {
-        let holders: Vec<_> = self.holdings.of(ip).map(|(key, _)| key.clone()).collect();
+        let assignees: Vec<_> = self
+            .assignments
+            .of(ip)
+            .map(|(key, _)| key.clone())
+            .collect();
         self.quarantine.insert(ip, host);
         self.update_free(ip);
-        holders
+        assignees
     }
 
     /// Ends the quarantine of an address.
@@ -48,13 +52,13 @@ impl Allocator {
         });
         let choice = choice.collect::<Option<Vec<_>>>()?;
         for &ip in &choice {
-            self.hold(claimant, ip);
+            self.assign(claimant, ip);
         }
         Some(choice)
     }
 
     /// The first address in quarantine that can be shared on the Service's terms, else the first that
-    /// no Service holds.
+    /// no Service has.
     fn first_disputed(
         &self,
         claimant: Claimant<'_>,
@@ -63,8 +67,8 @@ impl Allocator {
     ) -> Option<IpAddr> {
         let more = quota(&self.pools[pool], claimant.key, family).is_ok();
         let (shared, _) = self.first_shared(claimant, pool, family, more, Self::has_role);
-        let unheld = self.pools[pool].first_disputed(family);
-        shared.or(unheld.filter(|_| more))
+        let unassigned = self.pools[pool].first_disputed(family);
+        shared.or(unassigned.filter(|_| more))
     }
 
     /// Why a pool has no free address of a family.
@@ -76,7 +80,7 @@ impl Allocator {
             return PoolRefusal::Exhausted(family);
         }
         let here = |ip: &IpAddr| Family::of(*ip) == family && self.pool_of(*ip) == Some(pool);
-        let idle = |ip: &IpAddr| here(ip) && !self.holdings.is_held(*ip);
+        let idle = |ip: &IpAddr| here(ip) && !self.assignments.is_assigned(*ip);
         let hosts = self.quarantine.iter().filter(|(ip, _)| idle(ip));
         let hosts =
             hosts.map(|(ip, host)| WithheldAddresses::new(IpRange::single(*ip), &Foreign(*host)));
@@ -174,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_held_in_quarantine_is_counted_once() {
+    fn an_assigned_address_in_quarantine_is_counted_once() {
         let mut allocator = allocator(LAN);
         allocator.quarantine(ip(1), "02:00:00:00:00:01".parse().unwrap());
         let key = key("a");

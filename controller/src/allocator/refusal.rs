@@ -23,12 +23,12 @@ pub enum ClaimRefusal {
     Avoided { ip: IpAddr, pool: String },
     #[error("{ip} is {role}")]
     Reserved { ip: IpAddr, role: Role },
-    /// Another Service holds the address, and the two Services may not share.
-    #[error("{ip} is held by Service {holder}{conflict}")]
-    Held {
+    /// Another Service has the address, and the two Services may not share.
+    #[error("{ip} is held by Service {assignee}{conflict}")]
+    InUse {
         ip: IpAddr,
-        /// The Service that holds it.
-        holder: ObjectKey,
+        /// The Service that has it.
+        assignee: ObjectKey,
         /// Why it is not shared.
         conflict: Conflict,
     },
@@ -65,29 +65,29 @@ pub enum PoolRefusal {
     /// The pool is a general pool, and a pinned pool forbids the fallback.
     #[error("not used, because pool {0} has fallback: false")]
     NoFallback(String),
-    /// The namespace holds as many of its addresses as it may.
+    /// The namespace has as many of its addresses as it may.
     #[error("namespace {namespace} already holds {most} {family} addresses (maxPerNamespace)")]
     Quota {
         namespace: Arc<str>,
         family: Family,
-        /// How many it may hold.
+        /// How many it may have.
         most: u32,
     },
     /// The pool has no range of a family that the Service needs.
     #[error("has no {0} addresses")]
     Without(Family),
-    /// Every address of the family is held.
+    /// Every address of the family is assigned.
     #[error("no free {0} address")]
     Exhausted(Family),
-    /// Every address of the family is held or withheld.
+    /// Every address of the family is assigned or withheld.
     #[error("no free {family} address; {count} withheld{}", list(named, *count))]
     Withheld {
         family: Family,
-        /// How many addresses no Service holds and none gets.
+        /// How many addresses no Service has and none gets.
         count: u128,
         named: Vec<WithheldAddresses>,
     },
-    /// Every address of the family is held, and one with the Service's sharing
+    /// Every address of the family is assigned, and one with the Service's sharing
     /// key cannot be shared.
     #[error("no free {family} address, and none can be shared: {refusal}")]
     Unshareable {
@@ -186,6 +186,6 @@ pub enum Opening {
     Address(IpAddr),
     /// Quota of a namespace in a pool.
     Quota(String, Arc<str>, Family),
-    /// Something that is held under a sharing key.
+    /// Something that is assigned under a sharing key.
     Key(String),
 }

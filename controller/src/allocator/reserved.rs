@@ -232,7 +232,7 @@ impl Reserved {
 
 impl Allocator {
     /// Each source reserves these addresses from now on, and no others. Returns the
-    /// Services that hold an address concerned.
+    /// Services that have an address concerned.
     pub fn reserve(
         &mut self,
         changes: impl IntoIterator<Item = (Source, Vec<Reservation>)>,
@@ -246,11 +246,11 @@ impl Allocator {
             addresses.extend(changed);
             has_range |= with_range;
         }
-        let mut holders = BTreeSet::new();
+        let mut assignees = BTreeSet::new();
         for ip in addresses {
             self.reserved.changed |= self.pool_of(ip).is_some();
             self.update_free(ip);
-            holders.extend(self.holdings.of(ip).map(|(key, _)| key.clone()));
+            assignees.extend(self.assignments.of(ip).map(|(key, _)| key.clone()));
         }
         let pools = self.pools.iter().flat_map(|pool| &pool.config.ranges);
         if has_range && self.reserved.select(pools) {
@@ -259,8 +259,8 @@ impl Allocator {
                 pools,
                 ..Config::default()
             });
-            for (_, keys) in self.holdings.iter() {
-                holders.extend(keys.cloned());
+            for (_, keys) in self.assignments.iter() {
+                assignees.extend(keys.cloned());
             }
             let families = [Family::V4, Family::V6];
             let free = self.pools.iter().flat_map(|pool| {
@@ -269,7 +269,7 @@ impl Allocator {
             });
             self.openings.extend(free);
         }
-        holders
+        assignees
     }
 
     /// Adjusts whether an address is free, after a reservation began or ended.
@@ -279,7 +279,7 @@ impl Allocator {
         };
         self.revision += 1;
         let availability = self.availability(ip);
-        if !self.holdings.is_held(ip) {
+        if !self.assignments.is_assigned(ip) {
             self.pools[pool].set(ip, availability);
         }
         if availability != Availability::Withheld {
@@ -295,7 +295,7 @@ impl Allocator {
         self.quarantine.contains_key(&ip) || self.has_role(ip)
     }
 
-    /// Whether an address has another role. Only a present holder may keep such an address.
+    /// Whether an address has another role. Only a present assignee may keep such an address.
     pub(super) fn has_role(&self, ip: IpAddr) -> bool {
         self.reserved.role(ip, None).is_some()
     }
@@ -334,7 +334,7 @@ impl Allocator {
             })
     }
 
-    /// The first few addresses of a pool that have another role and no holder.
+    /// The first few addresses of a pool that have another role and no assignee.
     #[must_use]
     pub fn reserved_in(&self, pool: usize) -> Vec<WithheldAddresses> {
         let ranges = self.pools[pool].config.ranges.iter();
@@ -364,10 +364,11 @@ impl Allocator {
                 .any(|(range, _)| range.contains(ip))
         };
         let single = reserved.addresses_in(range);
-        let single = single.filter(move |(ip, _)| !self.holdings.is_held(*ip) && !in_range(*ip));
+        let single =
+            single.filter(move |(ip, _)| !self.assignments.is_assigned(*ip) && !in_range(*ip));
         let single = single.map(|(ip, role)| WithheldAddresses::new(IpRange::single(ip), role));
         let named = reserved.named.withheld_in(range).into_iter();
-        let named = named.filter(move |ip| !self.holdings.is_held(*ip));
+        let named = named.filter(move |ip| !self.assignments.is_assigned(*ip));
         let named = named.filter_map(move |ip| {
             let role = reserved.role(ip, None)?;
             let is_new = role.namespace().is_some();

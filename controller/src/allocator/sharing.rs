@@ -1,4 +1,4 @@
-//! When two Services may hold one address. Pure.
+//! When two Services may share one address. Pure.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -9,7 +9,7 @@ use ferrolb_core::key::ObjectKey;
 use super::Allocator;
 use crate::service::{Claimant, Protocol, Terms};
 
-/// Why two Services may not hold one address.
+/// Why two Services may not share one address.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Conflict {
     /// One of the Services has no sharing key.
@@ -23,7 +23,7 @@ pub enum Conflict {
 }
 
 impl fmt::Display for Conflict {
-    /// Follows the name of the holding Service.
+    /// Follows the name of the other Service.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Unshared => Ok(()),
@@ -44,7 +44,7 @@ impl fmt::Display for Conflict {
 /// A Service and its terms.
 pub(super) type Party<'a> = (&'a ObjectKey, Option<&'a Terms>);
 
-/// Why both may not hold one address; `None` if they may.
+/// Why both may not share one address; `None` if they may.
 pub(super) fn conflict(a: Party<'_>, b: Party<'_>) -> Option<Conflict> {
     let (Some(ours), Some(theirs)) = (a.1, b.1) else {
         return Some(Conflict::Unshared);
@@ -75,20 +75,26 @@ pub(super) fn is_inherited(a: Party<'_>, b: Party<'_>, ip: IpAddr) -> bool {
 }
 
 impl Allocator {
-    /// Another holder of the address with which the Service shares only by inheritance, and the rule
+    /// Another assignee of the address with which the Service shares only by inheritance, and the rule
     /// that they break.
     #[must_use]
     pub fn tolerated(&self, claimant: Claimant<'_>, ip: IpAddr) -> Option<(&ObjectKey, Conflict)> {
         let ours = (claimant.key, claimant.terms.map(Arc::as_ref));
-        let mut others = self.holdings.of(ip).filter(|(key, _)| *key != claimant.key);
+        let mut others = self
+            .assignments
+            .of(ip)
+            .filter(|(key, _)| *key != claimant.key);
         others.find_map(|theirs| Some((theirs.0, conflict(ours, theirs)?)))
     }
 
     /// The other Services that have inherited an address of this Service.
     #[must_use]
     pub fn fellow_heirs(&self, key: &ObjectKey) -> Vec<ObjectKey> {
-        let holders = self.holdings.held(key).flat_map(|ip| self.holdings.of(ip));
-        let heirs = holders.filter(|(other, terms)| {
+        let assignees = self
+            .assignments
+            .addresses_of(key)
+            .flat_map(|ip| self.assignments.of(ip));
+        let heirs = assignees.filter(|(other, terms)| {
             *other != key && terms.is_some_and(|terms| !terms.inherited.is_empty())
         });
         heirs.map(|(other, _)| other.clone()).collect()

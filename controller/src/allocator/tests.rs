@@ -42,7 +42,7 @@ fn takes_no_address_of_one_family_if_the_other_is_missing() {
         allocator.allocate(alone(&key(2)), 0, &[V4, V6]),
         Err(PoolRefusal::Exhausted(V6))
     );
-    assert_eq!(allocator.held(&key(2)), Vec::<IpAddr>::new());
+    assert_eq!(allocator.addresses_of(&key(2)), Vec::<IpAddr>::new());
     let both = allocator.allocate(alone(&key(2)), 0, &[V4]).unwrap();
     assert_eq!(both, [ip("10.0.0.0")]);
 }
@@ -69,8 +69,8 @@ fn an_address_survives_a_new_configuration_that_still_contains_it() {
     allocator.claim(alone(&key(1)), ip("10.0.0.7")).unwrap();
     allocator.claim(alone(&key(2)), ip("10.0.0.200")).unwrap();
     allocator.reconfigure(&config("[{name: b, addresses: [10.0.0.0/25]}]"));
-    assert_eq!(allocator.held(&key(1)), [ip("10.0.0.7")]);
-    assert_eq!(allocator.held(&key(2)), Vec::<IpAddr>::new());
+    assert_eq!(allocator.addresses_of(&key(1)), [ip("10.0.0.7")]);
+    assert_eq!(allocator.addresses_of(&key(2)), Vec::<IpAddr>::new());
 }
 
 #[test]
@@ -122,10 +122,10 @@ fn run(allocator: &mut Allocator, steps: &[Step]) {
     }
 }
 
-fn holdings(allocator: &Allocator) -> BTreeMap<IpAddr, ObjectKey> {
+fn assignments(allocator: &Allocator) -> BTreeMap<IpAddr, ObjectKey> {
     let mut all = BTreeMap::new();
     for service in 0u8..8 {
-        for ip in allocator.held(&key(service)) {
+        for ip in allocator.addresses_of(&key(service)) {
             assert_eq!(all.insert(ip, key(service)), None, "{ip} is held twice");
         }
     }
@@ -134,12 +134,12 @@ fn holdings(allocator: &Allocator) -> BTreeMap<IpAddr, ObjectKey> {
 
 proptest! {
     #[test]
-    fn no_address_is_held_twice_or_lost(steps in steps()) {
+    fn no_address_is_assigned_twice_or_lost(steps in steps()) {
         let mut allocator = small();
         run(&mut allocator, &steps);
-        let held = holdings(&allocator);
+        let assigned_ips = assignments(&allocator);
         let used: u128 = allocator.usage().map(|(_, usage)| usage.used).sum();
-        prop_assert_eq!(used, held.len() as u128);
+        prop_assert_eq!(used, assigned_ips.len() as u128);
         for _ in used..9 {
             let rest = key("rest");
             let given = allocator.allocate(alone(&rest), 0, &[V4]);
@@ -163,14 +163,14 @@ proptest! {
     fn replay_in_any_order_gives_the_same(steps in steps(), seed in any::<u64>()) {
         let mut allocator = small();
         run(&mut allocator, &steps);
-        let expected = holdings(&allocator);
+        let expected = assignments(&allocator);
         let mut order: Vec<_> = expected.iter().collect();
         order.sort_by_key(|(ip, _)| ferrolb_core::range::bits(**ip).wrapping_mul(u128::from(seed) | 1));
         let mut replayed = small();
         for (ip, key) in order {
             prop_assert_eq!(replayed.claim(alone(key), *ip), Ok(()));
         }
-        prop_assert_eq!(holdings(&replayed), expected);
+        prop_assert_eq!(assignments(&replayed), expected);
         allocator.tick(LATER);
         let next = |mut allocator: Allocator| allocator.allocate(alone(&key("next")), 0, &[V4]);
         prop_assert_eq!(next(replayed), next(allocator));

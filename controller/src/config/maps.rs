@@ -1,4 +1,4 @@
-//! The ConfigMaps that can hold the text of the configuration: ours, and the ConfigMap of MetalLB
+//! The ConfigMaps that can contain the text of the configuration: ours, and the ConfigMap of MetalLB
 //! before 0.13. Pure.
 
 use ferrolb_core::config::map::text;

@@ -206,7 +206,7 @@ impl Chooser<'_> {
     /// What would help against the refusal of a certain address.
     fn opening(&self, refusal: &ClaimRefusal) -> Option<Opening> {
         match refusal {
-            ClaimRefusal::Held { ip, .. } | ClaimRefusal::Reserved { ip, .. } => {
+            ClaimRefusal::InUse { ip, .. } | ClaimRefusal::Reserved { ip, .. } => {
                 Some(Opening::Address(*ip))
             }
             ClaimRefusal::Barred {
@@ -271,7 +271,7 @@ impl Chooser<'_> {
         }
     }
 
-    /// Chooses all addresses of a Service anew. The Service holds its present addresses meanwhile.
+    /// Chooses all addresses of a Service anew. The Service keeps its present addresses meanwhile.
     fn fresh(&mut self, kept: Vec<IpAddr>) -> Choice {
         let candidates = match self.pool {
             Some(pool) => {
@@ -307,9 +307,9 @@ impl Chooser<'_> {
     /// be an attacker, who would empty the pool; speakers find out before they announce them. For a
     /// Service that has such an address, another one is no better.
     fn disputed(&mut self, candidates: &[Candidate]) -> Option<Vec<IpAddr>> {
-        let held = self.allocator.held(&self.view.key);
+        let assigned_ips = self.allocator.addresses_of(&self.view.key);
         let is_disputed = |ip: &IpAddr| self.allocator.foreign_host(*ip).is_some();
-        if held.iter().any(is_disputed) {
+        if assigned_ips.iter().any(is_disputed) {
             return None;
         }
         let all = families(self.view);

@@ -188,15 +188,17 @@ fn clear_ours(view: &ServiceView, allocator: &Allocator) -> Decision {
     }
 }
 
-/// Splits the addresses in the status, and those held besides (if the status was
+/// Splits the addresses in the status, and those assigned besides (if the status was
 /// cleared by hand), into those to keep and those to release.
 fn keep(
     view: &ServiceView,
     allocator: &mut Allocator,
     context: &Context<'_>,
 ) -> (Vec<IpAddr>, Vec<Released>) {
-    let held = allocator.held(&view.key);
-    let beside = held.into_iter().filter(|ip| !view.status.contains(ip));
+    let assigned_ips = allocator.addresses_of(&view.key);
+    let beside = assigned_ips
+        .into_iter()
+        .filter(|ip| !view.status.contains(ip));
     let mut kept: Vec<IpAddr> = Vec::new();
     let mut released = Vec::new();
     for ip in view.status.iter().copied().chain(beside) {

@@ -46,7 +46,7 @@ pub enum Refusal {
     NoPool(Vec<(String, PoolRefusal)>),
     /// There is no configuration; why.
     NoConfiguration(String),
-    /// Refused, and Services that are being deleted still hold addresses that would
+    /// Refused, and Services that are being deleted still have addresses that would
     /// help.
     Leaving { refusal: Box<Refusal>, by: Leaving },
 }
@@ -110,20 +110,25 @@ impl Refusal {
         format!(". {step}")
     }
 
-    /// The same, with the Services that are being deleted and hold what would help.
+    /// The same, with the Services that are being deleted and have what would help.
     pub(super) fn because_of(self, leaving: &Leaving, allocator: &Allocator) -> Self {
-        let holds = |key: &&ObjectKey| match &self {
+        let is_obstacle = |key: &&ObjectKey| match &self {
             Self::Requested(reasons) => reasons.iter().any(
-                |reason| matches!(reason, ClaimRefusal::Held { holder, .. } if holder == *key),
+                |reason| matches!(reason, ClaimRefusal::InUse { assignee, .. } if assignee == *key),
             ),
             Self::NoPool(pools) => pools.iter().any(|(pool, why)| {
-                let held = allocator.held(key).into_iter();
-                let mut held = held.filter_map(|ip| allocator.pool_of(ip));
-                why.is_shortage() && held.any(|index| allocator.pool(index).name == *pool)
+                let assigned_ips = allocator.addresses_of(key).into_iter();
+                let mut pools = assigned_ips.filter_map(|ip| allocator.pool_of(ip));
+                why.is_shortage() && pools.any(|index| allocator.pool(index).name == *pool)
             }),
             _ => false,
         };
-        let by: Leaving = leaving.iter().filter(holds).take(NAMED).cloned().collect();
+        let by: Leaving = leaving
+            .iter()
+            .filter(is_obstacle)
+            .take(NAMED)
+            .cloned()
+            .collect();
         match by.is_empty() {
             true => self,
             false => Self::Leaving {
@@ -231,7 +236,7 @@ pub struct Released {
 pub enum ReleaseReason {
     /// No pool contains it (any more).
     Uncovered,
-    /// Another Service holds the address, or the pool excludes the address.
+    /// Another Service has the address, or the pool excludes the address.
     Claim(ClaimRefusal),
     /// The named pool does not serve the Service, or no longer does.
     Barred(String, PoolRefusal),

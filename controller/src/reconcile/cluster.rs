@@ -301,7 +301,7 @@ mod tests {
             terms: None,
         };
         while pools.allocate(claimant, 0, &[V4]).is_ok() {}
-        let assigned = pools.held(&web);
+        let assigned = pools.addresses_of(&web);
         let all = (0..=u8::MAX).map(|last| IpAddr::from([10, 0, 7, last]));
         all.filter(|ip| pools.pool_of(*ip).is_some() && !assigned.contains(ip))
             .collect()

@@ -76,15 +76,17 @@ impl Reconciler {
         let overwritten = known.is_some_and(|entry| entry.is_overwritten_by(&view));
         // Reserve the addresses that the Service's fields name. Other Services may have to give them up.
         let installation = self.scope.context().installation;
-        let mut holders = self
+        let mut assignees = self
             .allocator
             .reserve([cluster::of_service(&view, installation)]);
-        holders.remove(&key);
+        assignees.remove(&key);
         let irrelevant = !view.is_relevant();
         if replaced || irrelevant {
             self.entry_deleted(&key);
         }
-        holders.iter().for_each(|holder| self.reconcile(holder));
+        assignees
+            .iter()
+            .for_each(|assignee| self.reconcile(assignee));
         if irrelevant {
             return;
         }
@@ -116,9 +118,11 @@ impl Reconciler {
 
     fn service_deleted(&mut self, key: &ObjectKey) {
         let no_reservation = cluster::no_reservation(Source::Service(key.clone()));
-        let holders = self.allocator.reserve([no_reservation]);
+        let assignees = self.allocator.reserve([no_reservation]);
         self.entry_deleted(key);
-        holders.iter().for_each(|holder| self.reconcile(holder));
+        assignees
+            .iter()
+            .for_each(|assignee| self.reconcile(assignee));
     }
 
     fn entry_deleted(&mut self, key: &ObjectKey) {

@@ -260,11 +260,11 @@ impl Reconciler {
         // Quarantine the addresses that a foreign host uses, and move the Services that share them.
         if let Some(entry) = self.services.get(key) {
             let conflicts = self.announcements.movable_conflicts(&entry.view);
-            let mut holders = self
+            let mut assignees = self
                 .quarantine
                 .add(conflicts, &mut self.allocator, self.now);
-            holders.remove(key);
-            holders
+            assignees.remove(key);
+            assignees
                 .iter()
                 .for_each(|other| self.reconcile_one(other, false));
         }

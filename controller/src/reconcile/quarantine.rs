@@ -33,7 +33,7 @@ pub(super) struct Quarantine {
 }
 
 impl Quarantine {
-    /// Quarantines addresses, and returns the Services that hold them. A running quarantine is not
+    /// Quarantines addresses, and returns the Services that have them. A running quarantine is not
     /// extended.
     pub(super) fn add(
         &mut self,
@@ -41,7 +41,7 @@ impl Quarantine {
         allocator: &mut Allocator,
         now: Duration,
     ) -> BTreeSet<ObjectKey> {
-        let mut holders = BTreeSet::new();
+        let mut assignees = BTreeSet::new();
         for (ip, host) in conflicts {
             let mac = host.mac.to_string();
             let Some(pool) = allocator.pool_of(ip) else {
@@ -60,10 +60,10 @@ impl Quarantine {
             if ips.len() == PROXY_THRESHOLD {
                 self.new_proxies.push((mac, ips.clone()));
             }
-            holders.extend(allocator.quarantine(ip, host));
+            assignees.extend(allocator.quarantine(ip, host));
             self.until.set(ip, now + QUARANTINE);
         }
-        holders
+        assignees
     }
 
     /// The hosts that turned out to answer for many addresses, each once.
@@ -117,14 +117,14 @@ mod tests {
     }
 
     #[test]
-    fn names_the_holders_and_leaves_addresses_of_no_pool_alone() {
+    fn names_the_assignees_and_leaves_addresses_of_no_pool_alone() {
         let (mut quarantine, mut allocator) = (Quarantine::default(), allocator(LAN));
         let web = service("web");
         allocator.claim(web.claimant(), ip("10.0.0.1")).unwrap();
         let host = "02:00:00:00:00:99".parse().unwrap();
         let conflicts = [(ip("10.0.0.1"), host), (ip("192.0.2.1"), host)].into();
-        let holders = quarantine.add(conflicts, &mut allocator, Duration::ZERO);
-        assert_eq!(holders, [key("web")].into());
+        let assignees = quarantine.add(conflicts, &mut allocator, Duration::ZERO);
+        assert_eq!(assignees, [key("web")].into());
         assert_eq!(quarantine.iter().count(), 1);
     }
 

@@ -53,10 +53,10 @@ fn pools(allocator: &Allocator) -> Vec<PoolState> {
 }
 
 fn addresses(allocator: &Allocator, only: Option<&BTreeSet<IpAddr>>) -> Vec<AddressState> {
-    let holders = allocator
-        .holders()
+    let assignees = allocator
+        .assignees()
         .filter(|(ip, _)| only.is_none_or(|ips| ips.contains(ip)));
-    let addresses = holders.map(|(ip, keys)| AddressState {
+    let addresses = assignees.map(|(ip, keys)| AddressState {
         ip,
         pool: pool_name(allocator, ip),
         services: keys.map(ToString::to_string).collect(),

@@ -22,7 +22,7 @@ use super::family::Layout;
 use super::sets::Declaration;
 use super::table::Table;
 
-/// A netlink attribute holds 64 kB.
+/// A netlink attribute takes up to 64 kB.
 const ELEMENTS_PER_MESSAGE: usize = 512;
 
 impl Table {

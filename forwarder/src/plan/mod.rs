@@ -91,7 +91,7 @@ impl Changes {
     }
 }
 
-/// What this node's tables should hold.
+/// What this node's tables should contain.
 #[derive(Debug, Default)]
 pub(crate) struct Plan {
     lan: Lan,

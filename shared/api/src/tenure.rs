@@ -1,4 +1,4 @@
-//! The controller's record of each address that a Service holds. Pure.
+//! The controller's record of each address that a Service has. Pure.
 //!
 //! The record is one condition per address: the type names the address, and the reason is the
 //! [`Tenure`]. Tenants cannot write conditions, and one request changes both address and record.
@@ -7,7 +7,7 @@ use std::net::IpAddr;
 
 const TYPE_PREFIX: &str = "address.ferrolb.io/";
 
-/// How firmly a Service holds an address. A tenure only rises.
+/// How firmly an address belongs to a Service. A tenure only rises.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Tenure {
     /// No node has announced the address yet, so the controller may replace it in a conflict.

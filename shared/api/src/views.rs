@@ -121,7 +121,7 @@ pub struct SpeakerState {
     pub links: Vec<LinkView>,
     /// The IPs that this speaker announces, and the IPs that no speaker announces.
     pub ips: Vec<IpView>,
-    /// The number of IPs that each live node holds, including this node.
+    /// The number of IPs that each live node owns, including this node.
     #[serde(default)]
     pub held: BTreeMap<NodeName, usize>,
     /// Cause and fix, if kube-proxy makes the node's kernel answer ARP for all IPs.

@@ -21,7 +21,7 @@ pub(crate) const SERVICE_LABEL: &str = "kubernetes.io/service-name";
 /// if it has a `shutdownGracePeriod`.
 const SHUTTING_DOWN: &str = "node is shutting down";
 
-/// What the controller's ConfigMap holds.
+/// What the controller's ConfigMap contains.
 pub type Accepted = Result<Box<Config>, Faults>;
 
 /// A Service, if it is of type LoadBalancer and this installation serves it.

@@ -1,4 +1,4 @@
-//! Starts watches that send their changes to one channel. Each watch holds back readiness until its
+//! Starts watches that send their changes to one channel. Each watch delays readiness until its
 //! first list has arrived.
 
 use std::convert::identity;

@@ -1,4 +1,4 @@
-//! The order of epochs, which count the owners that an IP has had. A holder of the gossip key can claim
+//! The order of epochs, which count the owners that an IP has had. Anyone with the gossip key can claim
 //! an IP with any epoch, and the next owner needs a higher epoch. So epochs wrap around, and serial
 //! number arithmetic compares them (RFC 1982).
 

@@ -3,7 +3,7 @@
 
 pub const NAMESPACE: &str = "ferrolb-system";
 
-/// ConfigMap that holds the configuration.
+/// ConfigMap with the configuration.
 pub const CONFIG_MAP: &str = "ferrolb";
 
 /// Key of [`CONFIG_MAP`] whose value is the configuration as YAML text.

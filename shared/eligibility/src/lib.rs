@@ -211,7 +211,7 @@ impl Eligibility {
 
     pub fn services_of(&self, ip: IpAddr) -> impl Iterator<Item = &ServiceView> {
         let from = self.services_of.range((ip, first_key())..);
-        let of_ip = from.take_while(move |(held, _)| *held == ip);
+        let of_ip = from.take_while(move |(address, _)| *address == ip);
         of_ip.filter_map(move |(_, key)| self.service(key))
     }
 

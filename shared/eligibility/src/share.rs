@@ -3,16 +3,16 @@
 
 use std::cmp::Reverse;
 
-/// The least number of IPs that each node holds after `ips` more are spread evenly. `held` has the
+/// The least number of IPs that each node owns after `ips` more are spread evenly. `owned` has the
 /// present number of each node.
 #[must_use]
-pub fn even_share(mut held: Vec<usize>, ips: usize) -> usize {
-    held.sort_unstable();
+pub fn even_share(mut owned: Vec<usize>, ips: usize) -> usize {
+    owned.sort_unstable();
     // A node above the share gets no IP and must not count. The lowest average excludes such
     // nodes.
     let mut all = ips;
-    let averages = held.into_iter().enumerate().map(|(before, held)| {
-        all += held;
+    let averages = owned.into_iter().enumerate().map(|(before, owned)| {
+        all += owned;
         all / (before + 1)
     });
     averages.min().unwrap_or_default()
@@ -22,7 +22,7 @@ pub fn even_share(mut held: Vec<usize>, ips: usize) -> usize {
 /// more IP would take the node above its share, then rank. All nodes below their share are equal, so
 /// that the order stays stable while many IPs are taken.
 #[must_use]
-pub fn succession_key(preference: i64, held: usize, share: usize, rank: u64) -> impl Ord + Copy {
-    let excess = (held + 1).saturating_sub(share);
+pub fn succession_key(preference: i64, owned: usize, share: usize, rank: u64) -> impl Ord + Copy {
+    let excess = (owned + 1).saturating_sub(share);
     (Reverse(preference), excess, Reverse(rank))
 }

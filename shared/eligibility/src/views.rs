@@ -1,4 +1,4 @@
-//! The fields of Kubernetes objects that eligibility needs. A speaker holds one view per object in
+//! The fields of Kubernetes objects that eligibility needs. A speaker keeps one view per object in
 //! memory. Views of tenants' objects have a size, which counts against the memory budget.
 
 use std::collections::BTreeSet;

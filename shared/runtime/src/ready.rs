@@ -20,7 +20,7 @@ struct Conditions {
 }
 
 impl Readiness {
-    /// Adds a condition. It holds back readiness until the guard is dropped.
+    /// Adds a condition. It delays readiness until the guard is dropped.
     #[must_use = "dropping the guard marks the condition as met"]
     pub fn expect(&self, condition: &'static str) -> Guard {
         self.conditions().pending.insert(condition);
@@ -63,7 +63,7 @@ impl Readiness {
     }
 }
 
-/// Holds back readiness until dropped.
+/// Delays readiness until dropped.
 #[derive(Debug)]
 pub struct Guard {
     readiness: Readiness,

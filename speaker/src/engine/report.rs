@@ -248,7 +248,7 @@ impl Reporter {
         let layout = sources.layout(&self.node);
         let fitness = policy.troubles.fitness(&self.node);
         let obstacle = |ip| layout.obstacle(ip).or_else(|| Obstacle::of(fitness));
-        self.progress.serving.hold_back(&mut changes, obstacle, now);
+        self.progress.serving.postpone(&mut changes, obstacle, now);
         if !changes.is_empty() {
             self.statuses.send(changes);
         }

@@ -95,10 +95,10 @@ impl Engine {
             }
         });
         let peers = shown.peers.members();
-        let held = peers
+        let owned = peers
             .live()
-            .map(|(node, _)| (node.clone(), peers.held(node)));
-        let own = (self.reporter.node().clone(), shown.election.held());
+            .map(|(node, _)| (node.clone(), peers.owned(node)));
+        let own = (self.reporter.node().clone(), shown.election.owned());
         let links = self.links.views(shown.links);
         let ipvs = links.iter().find(|link| link.name == IPVS_LINK);
         let loose = ipvs.and_then(|_| strict_arp_watch::check(SETTINGS.as_ref()));
@@ -110,7 +110,7 @@ impl Engine {
             members: members.collect(),
             links,
             ips,
-            held: held.chain([own]).collect(),
+            held: owned.chain([own]).collect(),
             loose_arp: loose.map(|cause| cause.to_string()),
             proxy: self.forwarding.proxy_health(self.proxy),
         }

@@ -70,7 +70,7 @@ impl Pauses {
                 generation: member.generation,
                 is_live,
                 is_away: !is_live || !member.alive,
-                owns_addresses: members.held(node) > 0 && !member.draining,
+                owns_addresses: members.owned(node) > 0 && !member.draining,
                 detect_time: detect_time(state.peers.get(node)?.mute_after),
             })
         });

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use crate::layer2::liveness::silence::KernelSign;
 
 /// How long a peer's tables may need to name the other nodes. Until then, the peer would reset their connections.
-pub(super) const HOLD_DOWN: Duration = Duration::from_secs(2);
+pub(super) const JOIN_DELAY: Duration = Duration::from_secs(2);
 /// Unknown connections wait this long after a peer's return, because the nodes notice it at different times.
 pub(super) const SETTLING: Duration = Duration::from_secs(4);
 
@@ -69,7 +69,7 @@ impl Presence {
     /// The state of a peer that was not tracked.
     pub(super) fn of_new(evidence: Evidence, now: Instant) -> Option<Self> {
         (evidence.speaker == Speaker::Up { is_ready: true })
-            .then_some(Self::Joining(now + HOLD_DOWN))
+            .then_some(Self::Joining(now + JOIN_DELAY))
     }
 
     /// The next state, and for how long unknown connections must wait from now on.
@@ -97,7 +97,7 @@ impl Presence {
             (Self::Present(_), Down) if grace.is_zero() => (absent(now), grace),
             (Self::Present(_), Down) => (Self::Suspect(now), grace),
             (Self::Present(_), Stopped) => (Self::Suspect(now), Duration::ZERO),
-            (Self::Suspect(_), Up { .. }) => (Self::Present(now + HOLD_DOWN), settling),
+            (Self::Suspect(_), Up { .. }) => (Self::Present(now + JOIN_DELAY), settling),
             (Self::Suspect(since), _) => match evidence.kernel {
                 KernelSign::Silent => (absent(since + grace), Duration::ZERO),
                 KernelSign::Unprobed if now >= since + grace => (absent(now), Duration::ZERO),
@@ -109,9 +109,9 @@ impl Presence {
                 return (Self::of_new(evidence, now), Duration::ZERO);
             }
             (Self::Absent { grace_ends, .. }, Up { .. }) if now < grace_ends => {
-                (Self::Present(now + HOLD_DOWN), settling)
+                (Self::Present(now + JOIN_DELAY), settling)
             }
-            (Self::Absent { .. }, Up { .. }) => (Self::Returning(now + HOLD_DOWN), settling),
+            (Self::Absent { .. }, Up { .. }) => (Self::Returning(now + JOIN_DELAY), settling),
             _ => (self, Duration::ZERO),
         };
         (Some(next), hold)

@@ -11,7 +11,7 @@ use ferrolb_core::mac::Mac;
 
 use super::detours::all_peers_detour;
 use super::health::{Health, Status};
-use super::presence::HOLD_DOWN;
+use super::presence::JOIN_DELAY;
 use super::routes::Routes;
 use super::warnings::{Subject, Warnings};
 use crate::args::Args;
@@ -129,13 +129,13 @@ fn a_peer_gets_a_share_after_the_hold_down_and_keeps_it_in_a_restart() {
         (None, 1),
     ];
     for (step, (key, serving)) in (0..).zip(steps) {
-        let update = node.sees(key, HOLD_DOWN * step);
+        let update = node.sees(key, JOIN_DELAY * step);
         assert_eq!(update.lan.peers.contains_key("b"), serving == 2);
         assert_eq!(node.routes.serving(IP).unwrap().len(), serving, "{step}");
         let state = node.agent.state();
         let shortfall = node
             .routes
-            .shortfall(IP, &state, node.start + HOLD_DOWN * step);
+            .shortfall(IP, &state, node.start + JOIN_DELAY * step);
         assert_eq!(shortfall.is_some(), serving == 1);
         assert_eq!(
             state.monitor.table.session("b").unwrap().target.role == Role::Watched,

@@ -10,7 +10,7 @@ use ferrolb_core::key::ObjectKey;
 use super::pods::SpeakerPod;
 use ferrolb_eligibility::{NodeView, ServiceView, SliceView};
 
-/// A change in what the API server holds.
+/// A change in the API server's objects.
 #[derive(Debug)]
 pub enum Update {
     /// A Service; none when it is gone or not ours.

@@ -36,7 +36,7 @@ pub struct Watches<'a> {
     pub answers: &'a LastAnswers,
     /// Counts the objects for which there is no memory, by watch.
     pub ignored: &'a IntGaugeVec,
-    /// Held back until each first list is in.
+    /// Delayed until each first list is in.
     pub readiness: &'a Readiness,
     pub cancel: &'a CancellationToken,
     /// Whether forwarding is on, which needs ports and the addresses of endpoints.

@@ -135,7 +135,7 @@ pub fn about(ips: &BTreeSet<IpAddr>, election: &Election) -> Vec<KeyChange> {
     of_blocks.chain(ips.iter().map(of_ip)).collect()
 }
 
-/// Whether a key holds claims.
+/// Whether a key contains claims.
 #[must_use]
 pub fn is_claims(key: &str) -> bool {
     key.starts_with(CLAIMS)
@@ -343,7 +343,7 @@ pub fn read(member: &Member) -> (MemberState, Peer) {
     (of_member, peer)
 }
 
-/// A member's keys that hold claims, with their values.
+/// A member's keys that contain claims, with their values.
 pub fn claim_keys(state: &Keys) -> impl Iterator<Item = (&str, &str)> {
     let keys = state.range(CLAIMS.to_owned()..);
     let keys = keys.take_while(|(key, _)| is_claims(key));

@@ -307,7 +307,7 @@ impl Peers {
         now: &Keys,
         changes: &mut PeerChanges,
     ) {
-        let held = self.members.held(node);
+        let owned = self.members.owned(node);
         for (key, value) in gossip_keys::claim_keys(now) {
             let known = before.and_then(|before| before.get(key));
             if known.map(String::as_str) != Some(value) {
@@ -320,7 +320,7 @@ impl Peers {
                 self.replace(node, (key, value, ""), changes);
             }
         }
-        changes.owners |= (held == 0) != (self.members.held(node) == 0);
+        changes.owners |= (owned == 0) != (self.members.owned(node) == 0);
     }
 
     /// The claims in one block changed from one value to another.

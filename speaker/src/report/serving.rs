@@ -1,4 +1,4 @@
-//! Holds the report of an announcement back until a client's request can succeed. Pure.
+//! Postpones the report of an announcement until a client's request can succeed. Pure.
 //!
 //! kube-proxy does not show which Services its rules cover, so we give it a fixed time.
 
@@ -35,7 +35,7 @@ impl Obstacle {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Stage {
-    HeldUntil(Instant),
+    PostponedUntil(Instant),
     Reported,
 }
 
@@ -66,7 +66,7 @@ impl Serving {
 
     /// Removes the announcements that are too new, and replaces each announcement that has an obstacle
     /// by the obstacle's reason.
-    pub fn hold_back(
+    pub fn postpone(
         &mut self,
         changes: &mut L2StatusChanges,
         obstacle: impl Fn(IpAddr) -> Option<Obstacle>,
@@ -106,11 +106,11 @@ impl Serving {
                     status.unannounced.insert(ip, why);
                     continue;
                 }
-                (None, Some(Stage::HeldUntil(until))) if now >= until => Stage::Reported,
-                (None, Some(held)) => held,
+                (None, Some(Stage::PostponedUntil(until))) if now >= until => Stage::Reported,
+                (None, Some(stage)) => stage,
                 (None, None) => {
                     self.due.push_back((now + self.delay, ip));
-                    Stage::HeldUntil(now + self.delay)
+                    Stage::PostponedUntil(now + self.delay)
                 }
             };
             stages.push((ip, stage));
@@ -161,7 +161,7 @@ mod tests {
                 complete: true,
             };
             let now = start + Duration::from_secs(second);
-            serving.hold_back(&mut changes, |_| Obstacle::of(fitness), now);
+            serving.postpone(&mut changes, |_| Obstacle::of(fitness), now);
             let found = match &changes.own[name] {
                 None => "nothing",
                 Some(status) if status.announces.is_empty() => "a reason",

@@ -319,7 +319,7 @@ impl World {
     pub(crate) fn loads(&self) -> Vec<usize> {
         let elections = (0..self.hosts.len()).map(|station| self.election(station));
         elections
-            .map(|election| election.map_or(0, Election::held))
+            .map(|election| election.map_or(0, Election::owned))
             .collect()
     }
 

@@ -39,7 +39,7 @@ fn config(outputs: &[ConfigOutput]) -> &Config {
     }
 }
 
-/// Each pool with its ranges; in brackets where only its holders use it.
+/// Each pool with its ranges; in brackets where only its assignees use it.
 fn pools(outputs: &[ConfigOutput]) -> Vec<String> {
     let pools = config(outputs).pools.iter().map(|pool| {
         let ranges: Vec<_> = pool.ranges.iter().map(ToString::to_string).collect();
@@ -53,7 +53,7 @@ fn pools(outputs: &[ConfigOutput]) -> Vec<String> {
 }
 
 #[test]
-fn a_deleted_pool_serves_its_holders_until_it_is_back_or_the_retention_time_is_over() {
+fn a_deleted_pool_serves_its_assignees_until_it_is_back_or_the_retention_time_is_over() {
     let mut sources = with(&[("a", "10.0.0.0/24"), ("b", "10.1.0.0/24")]);
     let gone = pools(&sources.apply(delete("a")));
     assert_eq!(gone, ["b 10.1.0.0/24", "(a 10.0.0.0/24)"]);

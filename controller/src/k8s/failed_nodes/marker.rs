@@ -197,7 +197,7 @@ impl Namespace<'_> {
         loop {
             let turn = self.marker.spared_turn.lock().await;
             sleep(SPARED_INTERVAL).await;
-            // A list that hangs must not hold up the other namespaces.
+            // A list that hangs must not delay the other namespaces.
             drop(turn);
             if spared(&self.markable(&self.slices().await?)) != self.spared {
                 return Ok(Some(Priority::Served));

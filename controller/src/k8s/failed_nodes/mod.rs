@@ -1,5 +1,5 @@
 //! The task that follows the speakers' reports about silent nodes. It runs a probe for each reported
-//! node, and marks the pods of each failed node. At rest it only holds watches.
+//! node, and marks the pods of each failed node. At rest it only watches.
 
 mod anti_affinity;
 mod marker;

@@ -337,7 +337,7 @@ fn a_restart_with_five_thousand_services_moves_and_writes_nothing() {
     world.rest();
     let mut after = world.shown();
     assert_eq!(world.written, 5001);
-    after.retain(|_, holder| *holder != key("a-first-by-name"));
+    after.retain(|_, assignee| *assignee != key("a-first-by-name"));
     assert_eq!(before, after);
 }
 
@@ -365,7 +365,7 @@ fn a_lowered_quota_releases_nothing_and_applies_to_later_services() {
     assert!(
         before
             .iter()
-            .all(|(ip, holder)| after.get(ip) == Some(holder))
+            .all(|(ip, assignee)| after.get(ip) == Some(assignee))
     );
     // Only below the new quota there is room again.
     for (gone, served) in [("a", false), ("b", false), ("c", true)] {

@@ -268,17 +268,17 @@ proptest! {
             take(&mut world, step);
             let mut now = world.shown();
             now.retain(|ip, _| is_covered(&world, *ip));
-            for (ip, holder) in &before {
-                let replaced = matches!(step, Step::Overwrite(who) if *holder == key(NAMES[*who]));
-                prop_assert!(replaced || now.get(ip) == Some(holder));
+            for (ip, assignee) in &before {
+                let replaced = matches!(step, Step::Overwrite(who) if *assignee == key(NAMES[*who]));
+                prop_assert!(replaced || now.get(ip) == Some(assignee));
             }
             if matches!(step, Step::Restart) {
                 // Of what another controller has replaced, the next leader knows nothing.
-                first.retain(|holder, ip| now.get(ip) == Some(holder));
+                first.retain(|assignee, ip| now.get(ip) == Some(assignee));
             }
-            for (ip, holder) in &now {
-                let expected = *first.entry(holder.clone()).or_insert(*ip);
-                prop_assert_eq!(*ip, expected, "{} has moved", holder);
+            for (ip, assignee) in &now {
+                let expected = *first.entry(assignee.clone()).or_insert(*ip);
+                prop_assert_eq!(*ip, expected, "{} has moved", assignee);
             }
             before = now;
         }

@@ -1,4 +1,4 @@
-//! Both sources of the configuration, as an API server holds them.
+//! Both sources of the configuration, as an API server has them.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

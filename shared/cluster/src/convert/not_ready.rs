@@ -20,7 +20,7 @@ fn serving(conditions: &Value) -> usize {
 fn an_endpoint_that_is_published_before_it_serves_counts() {
     let published = json!({"ready": true, "serving": false, "terminating": false});
     assert_eq!(serving(&published), 1);
-    let held_back = json!({"ready": false, "serving": false, "terminating": false});
-    assert_eq!(serving(&held_back), 0);
+    let not_ready = json!({"ready": false, "serving": false, "terminating": false});
+    assert_eq!(serving(&not_ready), 0);
     assert_eq!(serving(&json!({})), 1, "no word on it means ready");
 }

@@ -1,4 +1,4 @@
-//! `--probe`: the program as its own health check. The images hold nothing but
+//! `--probe`: the program as its own health check. The images contain nothing but
 //! the program, so the kubelet's `exec` probes can run nothing else.
 
 use std::io::{self, Read, Write};

@@ -1,7 +1,7 @@
 //! A watch reduced to three verbs on plain values: apply, delete, and reset (after a list). Errors are
 //! logged once per outage and retried with backoff; consumers see only objects.
 //!
-//! kube-runtime's watcher does not fit: that watcher holds three copies of a list's page in memory,
+//! kube-runtime's watcher does not fit: that watcher keeps three copies of a list's page in memory,
 //! waits for a page without a timeout, and does not report when a quiet watch was last answered.
 
 use std::collections::BTreeMap;

@@ -171,7 +171,7 @@ impl Agent {
     pub(super) fn confirm(&mut self, gap: Duration, now: Instant) {
         self.monitoring.monitor.discard_misses(Loss::Stall);
         self.election.start_over(now);
-        if self.election.held() > 0 {
+        if self.election.owned() > 0 {
             let all = self.peers.members().running().count();
             self.monitoring.confirm(all, gap, now);
             self.outputs.push(Output::Renew(now));

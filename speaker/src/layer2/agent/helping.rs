@@ -29,7 +29,7 @@ pub(super) struct Helping<'a> {
 }
 
 impl Helping<'_> {
-    /// Our new answers on behalf of peers for the `touched` IPs; `before` holds the current
+    /// Our new answers on behalf of peers for the `touched` IPs; `before` has the current
     /// answers.
     pub(super) fn answers(&mut self, touched: &Touched, before: &OnBehalf) -> OnBehalf {
         let owners = self.owners();

@@ -36,7 +36,7 @@ impl Published {
         }
     }
 
-    /// Publishes the changes to these IPs; `links` holds the links on which we can announce each
+    /// Publishes the changes to these IPs; `links` has the links on which we can announce each
     /// IP. The responder's table changes before the claims, so an IP is answered for by the time a
     /// peer sees our claim.
     pub(super) fn update(

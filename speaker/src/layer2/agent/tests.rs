@@ -208,7 +208,7 @@ fn nothing_is_taken_before_the_lists_are_complete() {
     let later = Instant::now() + Duration::from_secs(60);
     agent.poll(later);
     assert!(!agent.state().settled);
-    assert_eq!(agent.state().election.held(), 0);
+    assert_eq!(agent.state().election.owned(), 0);
 }
 
 #[test]

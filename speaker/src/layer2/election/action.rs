@@ -18,7 +18,7 @@ pub enum Cause {
     HandOver,
     /// This node is preferred for the IP.
     Preferred,
-    /// The owner held more than its share.
+    /// The owner had more than its share.
     Rebalance,
 }
 

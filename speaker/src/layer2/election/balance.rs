@@ -77,8 +77,8 @@ impl Election {
         let loads = input
             .members
             .live()
-            .map(|(node, _)| input.members.held(node));
-        let uneven = self.timing.rebalance && loads.max() >= Some(self.index.held + 2);
+            .map(|(node, _)| input.members.owned(node));
+        let uneven = self.timing.rebalance && loads.max() >= Some(self.index.owned + 2);
         let wanted = uneven || !input.preferring.is_empty();
         if !self.balance.is_due(wanted, input, &self.timing, now) {
             return None;
@@ -110,10 +110,10 @@ impl Election {
             .get(owner)
             .filter(|preference| **preference != Preference::Last)?;
         let load = |node: &str| match node == self.me {
-            true => self.index.held,
-            false => input.members.held(node),
+            true => self.index.owned,
+            false => input.members.owned(node),
         };
-        let excess = load(owner).saturating_sub(self.index.held);
+        let excess = load(owner).saturating_sub(self.index.owned);
         let cause = if mine > theirs {
             Cause::Preferred
         } else if self.timing.rebalance && mine == theirs && excess >= 2 {

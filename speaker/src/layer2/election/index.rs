@@ -18,7 +18,7 @@ pub(super) struct Index {
     /// IPs to step again at once, because our own claim decides whether they need an owner.
     rechecks: Deadlines<IpAddr, Instant>,
     /// The number of IPs that we claim.
-    pub(super) held: usize,
+    pub(super) owned: usize,
     /// The number of IPs that we probe.
     pub(super) probing: usize,
     /// How often we have stepped an IP.
@@ -62,8 +62,8 @@ impl Index {
         if after.published == before.published {
             return;
         }
-        self.held += usize::from(after.published.epoch.is_some());
-        self.held -= usize::from(before.published.epoch.is_some());
+        self.owned += usize::from(after.published.epoch.is_some());
+        self.owned -= usize::from(before.published.epoch.is_some());
         self.changed.insert(ip);
         if !self.rechecks.contains(&ip) {
             self.rechecks.set(ip, now);

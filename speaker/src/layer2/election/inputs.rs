@@ -218,7 +218,7 @@ pub struct Timing {
     pub stabilization_window: Duration,
     /// The gap between two preemptions.
     pub rebalance_interval: Duration,
-    /// Whether IPs are taken from nodes that hold more than their share. Without forwarding each move
+    /// Whether IPs are taken from nodes that own more than their share. Without forwarding each move
     /// breaks connections, so this is off by default.
     pub rebalance: bool,
 }

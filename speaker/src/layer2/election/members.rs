@@ -47,7 +47,7 @@ pub struct Members {
     states: BTreeMap<NodeName, MemberState>,
     claims: BTreeMap<(IpAddr, NodeName), Epoch>,
     /// The number of claims of each peer that has any.
-    held: BTreeMap<NodeName, usize>,
+    owned: BTreeMap<NodeName, usize>,
     node_of: BTreeMap<Mac, NodeName>,
     /// The peers that report conflicts with foreign hosts.
     reporting: BTreeSet<NodeName>,
@@ -113,13 +113,13 @@ impl Members {
     /// Sets or deletes a peer's claim on an IP.
     pub fn claim(&mut self, ip: IpAddr, node: &NodeName, epoch: Option<Epoch>) {
         let key = (ip, node.clone());
-        let held = self.held.entry(node.clone()).or_default();
+        let owned = self.owned.entry(node.clone()).or_default();
         match epoch {
-            Some(epoch) => *held += usize::from(self.claims.insert(key, epoch).is_none()),
-            None => *held -= usize::from(self.claims.remove(&key).is_some()),
+            Some(epoch) => *owned += usize::from(self.claims.insert(key, epoch).is_none()),
+            None => *owned -= usize::from(self.claims.remove(&key).is_some()),
         }
-        if *held == 0 {
-            self.held.remove(node);
+        if *owned == 0 {
+            self.owned.remove(node);
         }
     }
 
@@ -151,8 +151,8 @@ impl Members {
 
     /// The number of IPs that a peer claims. For a dead peer, the number when we last heard it.
     #[must_use]
-    pub fn held(&self, node: &str) -> usize {
-        self.held.get(node).copied().unwrap_or_default()
+    pub fn owned(&self, node: &str) -> usize {
+        self.owned.get(node).copied().unwrap_or_default()
     }
 
     /// The member whose link has this hardware address.

@@ -116,8 +116,8 @@ impl Election {
 
     /// The number of IPs that this node claims.
     #[must_use]
-    pub fn held(&self) -> usize {
-        self.index.held
+    pub fn owned(&self) -> usize {
+        self.index.owned
     }
 
     /// How often we have stepped an IP.
@@ -216,7 +216,7 @@ impl Election {
         // An orphan needs a step too if our position among its successors has changed.
         due.extend(
             self.orphans
-                .arrange(&self.me, loads(&self.me, self.index.held, input)),
+                .arrange(&self.me, loads(&self.me, self.index.owned, input)),
         );
 
         let mut actions = Vec::new();

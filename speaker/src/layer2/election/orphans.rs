@@ -34,11 +34,11 @@ struct Group {
     nodes: Vec<(usize, Preference)>,
     /// Our index in `nodes`.
     me: Option<usize>,
-    /// The least number of IPs that each node holds after an even spread.
+    /// The least number of IPs that each node owns after an even spread.
     share: usize,
 }
 
-/// The number of IPs that each node holds, before orphans are handed out.
+/// The number of IPs that each node owns, before orphans are handed out.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Loads(BTreeMap<NodeName, usize>);
 
@@ -77,7 +77,7 @@ impl Orphans {
     /// Each IP adds to the load of its first successor.
     pub(super) fn arrange(&mut self, me: &str, mut loads: Loads) -> Vec<IpAddr> {
         let groups = self.groups(me, &mut loads);
-        let mut held: Vec<usize> = loads.0.into_values().collect();
+        let mut owned: Vec<usize> = loads.0.into_values().collect();
         let mut changed = Vec::new();
         for (ip, orphan) in &mut self.0 {
             let Some(group) = groups.get(&Arc::as_ptr(&orphan.eligible)) else {
@@ -85,7 +85,7 @@ impl Orphans {
             };
             let nodes = group.nodes.iter().zip(&orphan.ranks);
             let order = |((index, preference), rank): (&(usize, Preference), &u64)| {
-                succession_key(preference.number(), held[*index], group.share, *rank)
+                succession_key(preference.number(), owned[*index], group.share, *rank)
             };
             // Our position is the number of nodes that come before us.
             let mine = group.me.and_then(|me| nodes.clone().nth(me)).map(order);
@@ -93,7 +93,7 @@ impl Orphans {
                 mine.map(|mine| nodes.clone().filter(|node| order(*node) < mine).count());
             let first = nodes.min_by_key(|node| order(*node));
             if let Some(((index, _), _)) = first {
-                held[*index] += 1;
+                owned[*index] += 1;
             }
             if position != orphan.position {
                 orphan.position = position;
@@ -141,22 +141,22 @@ impl Orphans {
 
 impl Loads {
     /// Starts from the number of IPs that each live node owns.
-    pub(super) fn new(held: BTreeMap<NodeName, usize>) -> Self {
-        Self(held)
+    pub(super) fn new(owned: BTreeMap<NodeName, usize>) -> Self {
+        Self(owned)
     }
 
-    fn held(&self, node: &str) -> usize {
+    fn owned(&self, node: &str) -> usize {
         self.0.get(node).copied().unwrap_or_default()
     }
 
-    /// The least number of IPs that each of the most preferred `nodes` holds after `ips` more are
+    /// The least number of IPs that each of the most preferred `nodes` owns after `ips` more are
     /// spread evenly over them.
     fn share(&self, nodes: &Eligible, ips: usize) -> usize {
         let most = nodes.values().max();
         let preferred = nodes
             .iter()
             .filter(|(_, preference)| Some(*preference) == most);
-        even_share(preferred.map(|(node, _)| self.held(node)).collect(), ips)
+        even_share(preferred.map(|(node, _)| self.owned(node)).collect(), ips)
     }
 }
 
@@ -195,53 +195,53 @@ mod tests {
         orders.map(|order| order.into_values().collect()).collect()
     }
 
-    /// What three nodes hold.
-    fn loads(held: [usize; 3]) -> Loads {
-        Loads::new(nodes(3).into_keys().zip(held).collect())
+    /// What three nodes own.
+    fn loads(owned: [usize; 3]) -> Loads {
+        Loads::new(nodes(3).into_keys().zip(owned).collect())
     }
 
-    /// What three nodes hold once the first successors of this many IPs have taken them.
-    fn spread(mut held: [usize; 3], ips: u8) -> [usize; 3] {
-        for order in orders(&loads(held), ips, &nodes(3)) {
+    /// What three nodes own once the first successors of this many IPs have taken them.
+    fn spread(mut owned: [usize; 3], ips: u8) -> [usize; 3] {
+        for order in orders(&loads(owned), ips, &nodes(3)) {
             assert_eq!(order.len(), 3, "no two nodes have the same position");
             let first = nodes(3).into_keys().position(|node| node == order[0]);
-            held[first.unwrap()] += 1;
+            owned[first.unwrap()] += 1;
         }
-        held
+        owned
     }
 
     #[test]
     fn successor_ends_with_at_most_one_ip_more_than_any_node() {
-        for (held, ips) in [
+        for (owned, ips) in [
             ([0, 0, 0], 20),
             ([0, 5, 4], 4),
             ([30, 0, 31], 30),
-            // One node holds more than the others will.
+            // One node owns more than the others will.
             ([50, 0, 0], 50),
             ([0, 3, 9], 1),
         ] {
-            let after = spread(held, ips);
+            let after = spread(owned, ips);
             let most = after.iter().min().unwrap() + 1;
-            let mut nodes = held.iter().zip(&after);
+            let mut nodes = owned.iter().zip(&after);
             let even = nodes.all(|(before, after)| after == before || *after <= most);
-            assert!(even, "{held:?} and {ips} more: {after:?}");
+            assert!(even, "{owned:?} and {ips} more: {after:?}");
         }
     }
 
     /// Otherwise two nodes would take one IP until they see each other's claims.
     #[test]
     fn node_that_has_taken_its_ips_comes_first_for_no_other() {
-        let (eligible, held) = (Arc::new(nodes(3)), [7, 0, 2]);
+        let (eligible, owned) = (Arc::new(nodes(3)), [7, 0, 2]);
         for (index, me) in eligible.keys().enumerate() {
             let mut orphans = Orphans::default();
             (0..40).for_each(|last| orphans.insert(ip(last), &eligible));
-            orphans.arrange(me, loads(held));
+            orphans.arrange(me, loads(owned));
             let is_first = |orphans: &Orphans, last: u8| orphans.position(ip(last)) == Some(0);
             let mine: Vec<u8> = (0..40).filter(|last| is_first(&orphans, *last)).collect();
-            let mut held = held;
-            held[index] += mine.len();
+            let mut owned = owned;
+            owned[index] += mine.len();
             mine.iter().for_each(|last| orphans.remove(ip(*last)));
-            orphans.arrange(me, loads(held));
+            orphans.arrange(me, loads(owned));
             assert!(!mine.is_empty() && !(0..40).any(|last| is_first(&orphans, last)));
         }
     }

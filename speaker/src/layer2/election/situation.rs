@@ -162,11 +162,11 @@ impl Election {
     }
 }
 
-/// The number of IPs that each live node holds; we, `me`, hold `own`.
+/// The number of IPs that each live node owns. `own` is the number of this node, `me`.
 pub(super) fn loads(me: &NodeName, own: usize, input: &ElectionInput<'_>) -> Loads {
     let live = input.members.live();
-    let held = live.map(|(node, _)| (node.clone(), input.members.held(node)));
-    Loads::new(held.chain([(me.clone(), own)]).collect())
+    let owned = live.map(|(node, _)| (node.clone(), input.members.owned(node)));
+    Loads::new(owned.chain([(me.clone(), own)]).collect())
 }
 
 /// What the LAN shows about an owner. If a peer that is dead in gossip replies on the LAN, gossip

@@ -389,7 +389,7 @@ fn after_a_stall_an_ip_that_another_host_answers_for_is_withdrawn() {
         world.claim_seen(MAC_OF_B),
         [Action::Withdraw { ip: IP, to }]
     );
-    assert_eq!(world.election.held(), 0);
+    assert_eq!(world.election.owned(), 0);
 }
 
 #[test]

@@ -140,7 +140,7 @@ pub fn choose_targets(
         if adjacencies.is_empty() {
             continue;
         }
-        let is_needed = has_detours || peer.forwarder.is_some() || peers.members().held(node) > 0;
+        let is_needed = has_detours || peer.forwarder.is_some() || peers.members().owned(node) > 0;
         let role = match role(me, node, peers, lan, &reported) {
             Role::Watched | Role::Reported if !is_needed => Role::Witness,
             role => role,
@@ -162,7 +162,7 @@ pub fn choose_targets(
         targets.push((node.clone(), target));
     }
     targets.sort_by_cached_key(|(node, target)| {
-        let owns_none = peers.members().held(node) == 0;
+        let owns_none = peers.members().owned(node) == 0;
         // A peer with a dead port has lost its IPs, but only further probes keep that peer down.
         let urgency = (target.role, !reported.contains(node), owns_none);
         (urgency, Reverse(pair_rank(node, me)))

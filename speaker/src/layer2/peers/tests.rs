@@ -46,7 +46,7 @@ fn only_the_difference_between_two_views_is_reported() {
         ..PeerChanges::default()
     };
     assert_eq!(changes, expected);
-    assert_eq!(peers.members().held("b"), 3);
+    assert_eq!(peers.members().owned("b"), 3);
     assert_eq!(peers.claimed_by("b").count(), 3);
 }
 
@@ -56,7 +56,7 @@ fn a_member_that_gossip_has_forgotten_leaves_nothing_behind() {
     peers.update(view(&Arc::new(claiming(2))));
     let changes = peers.update(Arc::default());
     assert!(changes.nodes && changes.links && changes.ips.len() == 2);
-    assert_eq!(peers.members().held("b"), 0);
+    assert_eq!(peers.members().owned("b"), 0);
     assert!(peers.members().claims_on(IP).dead.is_none());
     assert!(peers.get("b").is_none() && peers.members().iter().next().is_none());
 }

@@ -107,7 +107,8 @@ impl Policy {
         let mut after = self.desired_ip(ip);
         let before = self.desired.get(&ip).map(Arc::as_ref);
         let lag = self.kube_proxy_lag;
-        self.newcomers.hold(ip, before, after.as_mut(), lag, now);
+        self.newcomers
+            .keep_in_reserve(ip, before, after.as_mut(), lag, now);
         if after.as_ref() == before {
             return None;
         }

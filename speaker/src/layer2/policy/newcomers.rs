@@ -23,10 +23,10 @@ pub(super) struct Newcomers {
 }
 
 impl Newcomers {
-    /// Holds an IP's new nodes in reserve for the time `lag`; the IP changes from `before` to `after`. A
+    /// Keeps an IP's new nodes in reserve for the time `lag`; the IP changes from `before` to `after`. A
     /// new Service has no newcomers. A node that must serve alone stops being a newcomer, so that
     /// nothing moves when the time is up.
-    pub(super) fn hold(
+    pub(super) fn keep_in_reserve(
         &mut self,
         ip: IpAddr,
         before: Option<&DesiredIp>,

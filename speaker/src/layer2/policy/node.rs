@@ -81,7 +81,7 @@ impl NodeEligibility {
         )
     }
 
-    /// For Services that share an IP: what holds for both.
+    /// For Services that share an IP: what applies to both.
     fn and(self, other: &Self) -> Self {
         Self {
             interfaces: self.interfaces.and(&other.interfaces),

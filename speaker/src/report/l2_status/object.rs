@@ -131,7 +131,7 @@ mod tests {
         }
     }
 
-    /// The object as the API server would hold it.
+    /// The object as the API server would store it.
     fn stored(author: &ReportWriter) -> ServiceL2Status {
         ServiceL2Status {
             status: status("l2-x", &content(), author).status,

@@ -48,7 +48,7 @@ pub fn redact_peer(peer: &mut Value) {
     }
 }
 
-/// Whether `key` is a field that holds no secret. The legacy format spells the same names with dashes.
+/// Whether `key` is a field that contains no secret. The legacy format spells the same names with dashes.
 fn is_field(key: &str) -> bool {
     let key = key.replace('-', "");
     let mut fields = PEER_FIELDS.iter().chain(&["name"]);

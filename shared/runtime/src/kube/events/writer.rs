@@ -90,7 +90,7 @@ impl EventWriter {
         if let Some(idle_since) = &mut self.idle_since {
             let age = Timestamp::now().duration_since(at).unsigned_abs();
             let left = MAX_DELAY.saturating_sub(age);
-            // A wait that is too long, or an owner that is gone, does not hold back the Event.
+            // A wait that is too long, or an owner that is gone, does not delay the Event.
             let _over = tokio::time::timeout(left, quiet_period::wait(idle_since)).await;
         }
         self.write(note, at).await

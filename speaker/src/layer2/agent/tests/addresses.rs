@@ -31,7 +31,7 @@ fn owner_withdraws_the_address_of_a_peer_at_once() {
     let (mut agent, _) = owner(now);
     agent.view_changed(seeing(b_with_the_ip(true)));
     agent.poll(now);
-    assert_eq!(agent.state().election.held(), 0);
+    assert_eq!(agent.state().election.owned(), 0);
     assert_eq!(
         order(&agent.take_outputs())[..2],
         ["answer nothing", "unclaim"]
@@ -43,11 +43,11 @@ fn owner_withdraws_an_address_that_any_node_gets_on_any_interface() {
     for node in ["a", "b"] {
         let now = Instant::now();
         let (mut agent, _) = owner(now);
-        for (member, held) in [(member_b(), 1), (b_with_the_ip_elsewhere(), 0)] {
+        for (member, owned) in [(member_b(), 1), (b_with_the_ip_elsewhere(), 0)] {
             let node = node.to_owned();
             agent.view_changed(seeing(Member { node, ..member }));
             agent.poll(now);
-            assert_eq!(agent.state().election.held(), held);
+            assert_eq!(agent.state().election.owned(), owned);
         }
     }
 }
@@ -67,7 +67,7 @@ fn peers_own_address_is_never_taken() {
         agent.desired_changed(vec![(IP, preferred("a"))]);
         for seconds in [0, 1, 31, 62, 120] {
             agent.poll(now + Duration::from_secs(seconds));
-            assert_eq!(agent.state().election.held(), 0, "alive: {alive}");
+            assert_eq!(agent.state().election.owned(), 0, "alive: {alive}");
         }
     }
 }
@@ -80,10 +80,10 @@ fn address_is_announced_once_the_peer_no_longer_has_it() {
         agent.expect_peers(BTreeSet::new());
         agent.view_changed(seeing(b));
         agent.poll(now);
-        assert_eq!(agent.state().election.held(), 0);
+        assert_eq!(agent.state().election.owned(), 0);
         agent.view_changed(Arc::default());
         agent.poll(now);
-        assert_eq!(agent.state().election.held(), 1);
+        assert_eq!(agent.state().election.owned(), 1);
     }
 }
 
@@ -110,7 +110,7 @@ fn run_beside_b(agent: &mut Agent, from: Instant, time: Duration) {
 #[test]
 fn neither_balance_nor_preference_nor_a_hand_over_moves_the_address_of_a_peer() {
     for (rebalance, score, draining) in [(true, 0, false), (false, 100, false), (false, 0, true)] {
-        for (mut b, held) in [(member_b(), 1), (b_with_the_ip(true), 0)] {
+        for (mut b, owned) in [(member_b(), 1), (b_with_the_ip(true), 0)] {
             let ips = [100, 101, 102].map(|last| (Ipv4Addr::new(192, 0, 2, last).into(), 1));
             b.state.extend(gossip_keys::claims_of(ips));
             let (key, value) = gossip_keys::draining(draining);
@@ -125,8 +125,8 @@ fn neither_balance_nor_preference_nor_a_hand_over_moves_the_address_of_a_peer() 
             agent.view_changed(seeing(b));
             agent.desired_changed(vec![(IP, Some(Arc::new(desired)))]);
             run_beside_b(&mut agent, now, Duration::from_secs(32));
-            let moved = agent.state().election.held();
-            assert_eq!(moved, held, "{rebalance} {score} {draining}");
+            let moved = agent.state().election.owned();
+            assert_eq!(moved, owned, "{rebalance} {score} {draining}");
         }
     }
 }

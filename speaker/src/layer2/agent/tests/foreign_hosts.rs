@@ -68,10 +68,10 @@ fn new_address_that_a_foreign_host_tests_too_is_left_to_it_for_ten_seconds() {
         agent.observe(&sighting(kind, now));
         let later = Duration::from_secs(10);
         run(&mut agent, now, later);
-        assert_eq!(agent.state().election.held(), 0);
+        assert_eq!(agent.state().election.owned(), 0);
         run(&mut agent, now + later, TEST * 2);
         assert_eq!(
-            agent.state().election.held(),
+            agent.state().election.owned(),
             1,
             "that host did not take it"
         );
@@ -109,17 +109,17 @@ fn peers_probe_for_new_ip_is_no_conflict() {
         ..sighting(FrameKind::ArpProbe, now)
     });
     run(&mut agent, now, TEST);
-    assert_eq!(agent.state().election.held(), 1);
+    assert_eq!(agent.state().election.owned(), 1);
 }
 
 #[test]
 fn ignored_host_that_answers_for_everything_keeps_no_address_from_being_announced() {
-    for (ignored, held) in [(None, 0), (Some(FOREIGN_MAC), 1)] {
+    for (ignored, owned) in [(None, 0), (Some(FOREIGN_MAC), 1)] {
         let now = Instant::now();
         let mut agent = testing(ignored, now);
         agent.observe(&sighting(FrameKind::Reply, now));
         run(&mut agent, now, TEST * 2);
-        assert_eq!(agent.state().election.held(), held);
+        assert_eq!(agent.state().election.owned(), owned);
     }
 }
 
@@ -144,7 +144,7 @@ fn one_request_finds_proxy_arp_router() {
         silence: None,
     });
     assert!(agent.take_outputs().contains(&conflict));
-    assert_eq!(agent.state().election.held(), 50);
+    assert_eq!(agent.state().election.owned(), 50);
 }
 
 #[test]

@@ -15,7 +15,7 @@ fn cut_off(now: Instant) -> Agent {
         ..member_b()
     }));
     agent.poll(now);
-    assert!(agent.state().answering.is_empty() && agent.state().election.held() == 0);
+    assert!(agent.state().answering.is_empty() && agent.state().election.owned() == 0);
     agent.take_outputs();
     agent
 }
@@ -38,7 +38,7 @@ fn returning_link_is_held_down_until_earlier_peers_are_heard() {
     agent.view_changed(seeing(owner));
     agent.poll(now + Duration::from_millis(1950));
     assert_eq!(agent.state().links, [link(1)]);
-    assert_eq!(agent.state().election.held(), 0);
+    assert_eq!(agent.state().election.owned(), 0);
 }
 
 #[test]
@@ -71,11 +71,11 @@ fn hold_down_outlasts_spanning_tree() {
     agent.links_changed(vec![link(1)], now);
     for seconds in [3, 30, 35] {
         agent.poll(now + Duration::from_secs(seconds));
-        assert_eq!(agent.state().election.held(), 0);
+        assert_eq!(agent.state().election.owned(), 0);
     }
     agent.poll(now + Duration::from_secs(36));
     agent.poll(now + Duration::from_secs(36) + PROBE_TIME);
-    assert_eq!(agent.state().election.held(), 1);
+    assert_eq!(agent.state().election.owned(), 1);
 }
 
 #[test]
@@ -89,12 +89,12 @@ fn client_request_shows_that_port_forwards() {
         ..sighting(FrameKind::Request, asked)
     });
     agent.poll(now + Duration::from_secs(2));
-    assert_eq!(agent.state().election.held(), 0);
+    assert_eq!(agent.state().election.owned(), 0);
     let order = order(&agent.take_outputs());
     assert!(!order.contains(&"ask"), "the client is no speaker");
     agent.poll(now + Duration::from_millis(2001));
     agent.poll(now + Duration::from_millis(2001) + PROBE_TIME);
-    assert_eq!(agent.state().election.held(), 1);
+    assert_eq!(agent.state().election.owned(), 1);
 }
 
 #[test]
@@ -148,7 +148,7 @@ fn link_that_was_renamed_while_it_was_down_is_used_again() {
     agent.view_changed(seeing(member_b()));
     agent.poll(now);
     agent.poll(now + PROBE_TIME);
-    assert_eq!(agent.state().election.held(), 1);
+    assert_eq!(agent.state().election.owned(), 1);
 }
 
 #[test]
@@ -231,7 +231,7 @@ fn node_without_a_link_on_an_ips_subnet_does_not_take_it_on_another() {
         agent.poll(now + Duration::from_millis(after));
     }
     assert_eq!(agent.state().links, [spare()]);
-    assert_eq!(agent.state().election.held(), 0);
+    assert_eq!(agent.state().election.owned(), 0);
 }
 
 #[test]
@@ -268,7 +268,7 @@ fn node_that_was_alone_takes_its_ips_back_as_soon_as_its_link_is_back() {
     agent.poll(now);
     agent.links_changed(vec![link(1)], now);
     agent.poll(now);
-    assert_eq!(agent.state().election.held(), 1);
+    assert_eq!(agent.state().election.owned(), 1);
 }
 
 #[test]
@@ -278,7 +278,7 @@ fn ip_whose_nic_is_gone_for_good_is_announced_on_another_one() {
     agent.links_changed(vec![link(1), spare()], now);
     agent.links_changed(vec![spare()], now);
     agent.poll(now + Duration::from_secs(35));
-    assert_eq!(agent.state().election.held(), 0, "it may come back");
+    assert_eq!(agent.state().election.owned(), 0, "it may come back");
     agent.poll(now + Duration::from_secs(36));
     assert_eq!(*agent.state().answering[&IP], [3]);
 }
@@ -304,7 +304,7 @@ fn while_no_node_has_a_link_on_an_ips_subnet_it_is_not_announced_on_another() {
     agent.poll(now);
     run(&mut agent, now, Duration::from_secs(40));
     assert_eq!(agent.state().links, [spare()]);
-    assert_eq!(agent.state().election.held(), 0);
+    assert_eq!(agent.state().election.owned(), 0);
 }
 
 /// Whether the IP is announced on a link within two seconds after that has carrier, if the IP

@@ -34,7 +34,7 @@ fn takes(b_outranks: bool, desired: Arc<DesiredIp>) -> [bool; 2] {
     [TEST, Duration::from_secs(1)].map(|time| {
         run(&mut agent, now, time);
         now += time;
-        agent.state().election.held() == 1
+        agent.state().election.owned() == 1
     })
 }
 

@@ -134,7 +134,7 @@ fn ip_leaves_speakerless_node_despite_arp_cache_and_kernel_arp() {
             }
         }
     }
-    assert_eq!(agent.state().election.held(), 1);
+    assert_eq!(agent.state().election.owned(), 1);
 }
 
 /// `b` and `c` were members before. `b` answers no hellos, and `c`, which had the IP, nothing.
@@ -171,7 +171,7 @@ fn speaker_that_is_cut_off_takes_no_ip_from_a_node_that_it_has_never_heard() {
         agent.observe(&sighting(FrameKind::Reply, now));
         agent.speaker_met(IP, (&new.unwrap(), FOREIGN_MAC.into()), now);
         run(&mut agent, now, PROBE_TIME * 2);
-        assert_eq!(agent.state().election.held(), 0);
+        assert_eq!(agent.state().election.owned(), 0);
     }
 }
 
@@ -182,10 +182,10 @@ fn cut_off_speaker_yields_to_persistent_lower_rank() {
     let mut names = (0..).map(|number| format!("node-{number}"));
     let lower = names.find(|node| rank(IP, node) < rank(IP, "a")).unwrap();
     let (mut agent, _) = owner(start);
-    for (milliseconds, held) in [(0, 1), (50, 1), (690, 1), (710, 0)] {
+    for (milliseconds, owned) in [(0, 1), (50, 1), (690, 1), (710, 0)] {
         let now = start + Duration::from_millis(milliseconds);
         agent.speaker_met(IP, (&lower, FOREIGN_MAC.into()), now);
-        assert_eq!(agent.state().election.held(), held, "{milliseconds} ms");
+        assert_eq!(agent.state().election.owned(), owned, "{milliseconds} ms");
     }
 }
 
@@ -194,13 +194,13 @@ fn only_cut_off_speaker_yields_to_host_with_speakers_address() {
     let now = Instant::now();
     let mut names = (0..).map(|number| format!("node-{number}"));
     let higher = names.find(|node| rank(IP, node) > rank(IP, "a")).unwrap();
-    for (hears_b, held) in [(true, 1), (false, 0)] {
+    for (hears_b, owned) in [(true, 1), (false, 0)] {
         let (mut agent, _) = owner(now);
         if hears_b {
             agent.view_changed(seeing(member_b()));
         }
         agent.speaker_met(IP, (&higher, FOREIGN_MAC.into()), now);
         agent.poll(now);
-        assert_eq!(agent.state().election.held(), held);
+        assert_eq!(agent.state().election.owned(), owned);
     }
 }

@@ -370,11 +370,11 @@ fn concurrent_probes_are_limited() {
     };
     assert_eq!(probed(world.step()), at_once);
     let mut rounds = 0;
-    while world.election.held() < ips as usize && rounds < 100 {
+    while world.election.owned() < ips as usize && rounds < 100 {
         let next = world.election.next_timeout().unwrap();
         world.now = next.max(world.now);
         assert!(probed(world.pass(Duration::ZERO)) <= at_once);
         rounds += 1;
     }
-    assert!(world.election.held() >= ips as usize);
+    assert!(world.election.owned() >= ips as usize);
 }

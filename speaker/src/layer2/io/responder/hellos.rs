@@ -184,7 +184,7 @@ impl HelloReader {
                 counters.repeated.increment();
             } else {
                 let answer = hello.answer(hellos.revision.load(Ordering::Acquire));
-                // The reply uses the request's key, which the sender certainly holds.
+                // The reply uses the request's key, which the sender certainly has.
                 let answer = seal(key, form, [socket.mac(), mac], &answer).ok();
                 match answer.map(|answer| socket.send(&answer)) {
                     Some(Ok(())) => counters.answers_sent.increment(),

@@ -1,5 +1,5 @@
 //! The thread that opens sockets and joins groups. Both can wait for the kernel's network lock
-//! (RTNL), which a driver may hold for seconds, so no other thread waits for this thread.
+//! (RTNL), which a driver may keep for seconds, so no other thread waits for this thread.
 
 use std::io::Write;
 use std::os::unix::net::UnixStream;

@@ -1,4 +1,4 @@
-//! Which sockets may still hold requests from a time when the watchdog had
+//! Which sockets may still contain requests from a time when the watchdog had
 //! expired. Pure.
 //!
 //! The deadline alone is not enough: after a freeze the engine may renew it

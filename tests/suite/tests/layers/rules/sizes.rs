@@ -40,7 +40,7 @@ const LARGE: [(&str, &str); 11] = [
     ),
     (
         "ferrolb_controller::allocator::Allocator",
-        "pools, holdings, quarantine and reserved addresses must change together; one file each",
+        "pools, assignments, quarantine and reserved addresses must change together; one file each",
     ),
     (
         "ferrolb_speaker::layer2::agent::Agent",
