@@ -6,8 +6,10 @@ use super::Running;
 use crate::k8s::providers;
 use crate::reconcile::{Action, Notice, ServiceNotice};
 
-/// The first and the longest pause after a failed write.
-const RETRY_DELAY: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(30));
+/// The first pause after a failed write.
+const FIRST_PAUSE: Duration = Duration::from_millis(200);
+/// The pause doubles up to this time.
+const LONGEST_PAUSE: Duration = Duration::from_secs(30);
 
 impl Running {
     /// Carries out all actions. Deferrable actions run only while the writer has capacity.
@@ -106,11 +108,10 @@ fn log(notice: &ServiceNotice) {
 
 /// Doubles with each failure.
 fn retry_delay(failures: u32) -> Duration {
-    let (first, longest) = RETRY_DELAY;
     let factor = 1_u32
         .checked_shl(failures.saturating_sub(1))
         .unwrap_or(u32::MAX);
-    first.saturating_mul(factor).min(longest)
+    FIRST_PAUSE.saturating_mul(factor).min(LONGEST_PAUSE)
 }
 
 #[cfg(test)]

@@ -111,7 +111,8 @@ pub(crate) struct NodePod {
 /// survivor, and a pod is spared if any of its Services has no survivor.
 #[must_use]
 pub fn markable<'a>(
-    (scope, detours): (Scope, Detours),
+    scope: Scope,
+    detours: Detours,
     services: &[Service],
     slices: &'a [Slice],
     silent: &BTreeSet<NodeName>,

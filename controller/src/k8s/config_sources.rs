@@ -33,8 +33,10 @@ use crate::reconcile::PoolObject;
 /// Interval between requests which CRDs are installed, while some are missing.
 pub(super) const DISCOVERY: Duration = Duration::from_secs(5);
 
-/// The first and the longest pause between attempts to read MetalLB's ConfigMap.
-const LEGACY_RETRY: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(60));
+/// The first pause between attempts to read MetalLB's ConfigMap.
+const FIRST_PAUSE: Duration = Duration::from_millis(500);
+/// The pause doubles up to this time.
+const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 
 const CRD_RETRY: Duration = Duration::from_secs(1);
 
@@ -160,7 +162,7 @@ fn named(name: &str) -> Selection {
 
 /// Watches MetalLB's ConfigMap once the controller has the right, which is optional.
 async fn legacy_config_map(maps: Api<ConfigMap>, sinks: Sinks) {
-    let mut backoff = Backoff::new(LEGACY_RETRY.0, LEGACY_RETRY.1);
+    let mut backoff = Backoff::new(FIRST_PAUSE, LONGEST_PAUSE);
     while let Err(error) = list(maps.clone(), named(LEGACY_CONFIG_MAP), |_| Some(())).await {
         tracing::debug!(error = %Chain(&error), "cannot read MetalLB's old ConfigMap");
         match error.code() {

@@ -59,7 +59,8 @@ impl Groups {
     /// Adds an address to the group with these trails. Fails if that would be one group more than `limit`.
     pub(super) fn join(
         &mut self,
-        (family, by): (Family, SpreadBy),
+        family: Family,
+        by: SpreadBy,
         trails: Vec<Trail>,
         limit: usize,
     ) -> Option<Group> {
@@ -100,7 +101,7 @@ impl Groups {
         ];
         let group = choices.into_iter().find_map(|(former, limit)| {
             let trails = self.next_trails(&step, former, &is_live);
-            self.join((step.family, step.by), trails, limit)
+            self.join(step.family, step.by, trails, limit)
         })?;
         self.steps.insert(step, group);
         Some(group)

@@ -142,7 +142,8 @@ impl Plan {
                 false => {
                     let trails = (0..=u8::MAX).map(Some).map(trail).collect();
                     // The first update says by what the address is spread.
-                    (plan.groups).join((Family::of(ip), SpreadBy::Flow), trails, usize::MAX)
+                    plan.groups
+                        .join(Family::of(ip), SpreadBy::Flow, trails, usize::MAX)
                 }
             };
             let trails = group.map_or(Trails::Owners(trail(None)), Trails::Buckets);

@@ -170,7 +170,7 @@ impl Forwarding {
                 true => (&BTreeSet::new(), Vec::new()),
                 false => (&self.annotated, self.endpoint_index.samples()),
             };
-            let mut update = routes.update((scope, health.lease), spread, state, silence, now);
+            let mut update = routes.update(scope, health.lease, spread, state, silence, now);
             update.samples = samples;
             update.detours = detours.external.take(scope == Scope::All);
             update.pod_detours = detours.pods.take(scope == Scope::All);

@@ -114,7 +114,7 @@ impl Engine {
             .is_none()
         {
             let host = ForeignHost { mac, tests };
-            self.agent.speaker_met(ip, (&node, host), now);
+            self.agent.speaker_met(ip, &node, host, now);
         }
         true
     }

@@ -110,7 +110,8 @@ impl ReportSources<'_> {
         ReasonSources::new(
             node,
             self.cluster.policy.eligibility.nodes().keys(),
-            (state.peers, state.candidates),
+            state.peers,
+            state.candidates,
             state.leaving,
             down.collect(),
         )

@@ -42,7 +42,8 @@ impl Routes {
     /// The next update, with only the routes and the nodes; `annotated` has the addresses whose Services ask for spread.
     pub(crate) fn update(
         &mut self,
-        (scope, lease): (Scope, Duration),
+        scope: Scope,
+        lease: Duration,
         annotated: &BTreeSet<IpAddr>,
         state: &AgentState<'_>,
         silence: &SilenceWatch,

@@ -107,7 +107,8 @@ impl Node {
         self.agent.poll(self.start);
         self.routes.touch(&self.agent.take_touched());
         self.routes.update(
-            (Scope::Changes, SECOND),
+            Scope::Changes,
+            SECOND,
             &[IP].into(),
             &self.agent.state(),
             &SilenceWatch::new("a".to_owned(), None, Coverage::All, None),

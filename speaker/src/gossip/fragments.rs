@@ -78,12 +78,7 @@ impl Reassembler {
         match (index, count) {
             (0, 1) => Ok(Some(chunk.to_vec())),
             _ if index >= count => Err(MalformedFragment),
-            _ => Ok(self.collect(
-                from,
-                u32::from_be_bytes([a, b, c, d]),
-                (index, count),
-                chunk,
-            )),
+            _ => Ok(self.collect(from, u32::from_be_bytes([a, b, c, d]), index, count, chunk)),
         }
     }
 
@@ -91,7 +86,8 @@ impl Reassembler {
         &mut self,
         from: SocketAddr,
         number: u32,
-        (index, count): (u8, u8),
+        index: u8,
+        count: u8,
         chunk: &[u8],
     ) -> Option<Vec<u8>> {
         // Evict the oldest message if a new sender finds the buffer full.

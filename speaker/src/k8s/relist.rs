@@ -9,9 +9,11 @@ use tokio::time::sleep;
 
 use super::update::Update;
 
-/// The first and the longest pause after a list. Speakers with different flags disagree for good, and
-/// must not list without a break.
-const PAUSES: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(5));
+/// The first pause after a list. Speakers with different flags disagree for good, and must not list
+/// without a break.
+const FIRST_PAUSE: Duration = Duration::from_millis(100);
+/// The pause doubles up to this time.
+const LONGEST_PAUSE: Duration = Duration::from_secs(5);
 /// After this time without a request, the next pause is the shortest again.
 const SETTLED: Duration = Duration::from_secs(30);
 
@@ -22,7 +24,7 @@ pub(super) async fn serve(
     mut requests: watch::Receiver<Instant>,
     updates: mpsc::Sender<Update>,
 ) {
-    let (mut backoff, mut idle_since) = (Backoff::new(PAUSES.0, PAUSES.1), Instant::now());
+    let (mut backoff, mut idle_since) = (Backoff::new(FIRST_PAUSE, LONGEST_PAUSE), Instant::now());
     while requests.changed().await.is_ok() {
         if idle_since.elapsed() > SETTLED {
             backoff.reset();

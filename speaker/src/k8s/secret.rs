@@ -13,8 +13,10 @@ use tokio::sync::watch::Sender;
 
 use crate::gossip::{SecretKeys, cluster_key};
 
-/// The first and the longest pause between attempts.
-const PAUSE: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(1));
+/// The first pause between attempts.
+const FIRST_PAUSE: Duration = Duration::from_millis(500);
+/// The pause doubles up to this time.
+const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 
 /// Hands over the keys, the newest first, each time they change, until dropped. Nothing is
 /// handed over while there are none.
@@ -51,7 +53,7 @@ async fn uid(client: Client, namespace: &str) -> String {
             tracing::warn!(namespace, %error, "cannot read the uid for the gossip keys; retrying");
         }
     };
-    let pauses = retry::backoff(PAUSE.0, PAUSE.1);
+    let pauses = retry::backoff(FIRST_PAUSE, LONGEST_PAUSE);
     let found = retry::retry(pauses, || api.get(namespace), failed).await;
     found.metadata.uid.unwrap_or_default()
 }

@@ -312,12 +312,12 @@ impl Peers {
             let known = before.and_then(|before| before.get(key));
             if known.map(String::as_str) != Some(value) {
                 let known = known.map(String::as_str).unwrap_or_default();
-                self.replace(node, (key, known, value), changes);
+                self.replace(node, key, known, value, changes);
             }
         }
         for (key, value) in before.into_iter().flat_map(gossip_keys::claim_keys) {
             if !now.contains_key(key) {
-                self.replace(node, (key, value, ""), changes);
+                self.replace(node, key, value, "", changes);
             }
         }
         changes.owners |= (owned == 0) != (self.members.owned(node) == 0);
@@ -327,7 +327,9 @@ impl Peers {
     fn replace(
         &mut self,
         node: &NodeName,
-        (key, before, now): (&str, &str, &str),
+        key: &str,
+        before: &str,
+        now: &str,
         changes: &mut PeerChanges,
     ) {
         let before = gossip_keys::read_claims(key, before);

@@ -39,7 +39,8 @@ impl<'a> ReasonSources<'a> {
     pub fn new(
         node: &'a str,
         nodes: impl Iterator<Item = &'a NodeName>,
-        (peers, candidates): (&'a Peers, &'a CandidateTable),
+        peers: &'a Peers,
+        candidates: &'a CandidateTable,
         leaving: bool,
         own_links_down: Vec<LanLink>,
     ) -> Self {

@@ -257,8 +257,10 @@ impl World {
             && let Some(process) = self.hosts[station].awake()
         {
             let host = ForeignHost { mac, tests };
-            let met = (&node_name(other), host);
-            process.speaker.agent.speaker_met(ip, met, now);
+            process
+                .speaker
+                .agent
+                .speaker_met(ip, &node_name(other), host, now);
         }
     }
 

@@ -291,7 +291,7 @@ impl Namespace<'_> {
             .iter()
             .filter(|silent| silent.verdict != Verdict::Reachable);
         let lost = lost.map(|silent| silent.node.clone()).collect();
-        markable((self.marker.scope, detours), &self.services, slices, &lost)
+        markable(self.marker.scope, detours, &self.services, slices, &lost)
     }
 
     async fn slices(&self) -> Result<Vec<Slice>, ReadError> {

@@ -9,8 +9,10 @@ use ferrolb_runtime::outage::Outage;
 use ferrolb_runtime::retry::Backoff;
 use tokio::time::sleep;
 
-/// The first and the longest pause after a pass that failed.
-const PAUSES: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(30));
+/// The first pause after a pass that failed.
+const FIRST_PAUSE: Duration = Duration::from_millis(100);
+/// The pause doubles up to this time.
+const LONGEST_PAUSE: Duration = Duration::from_secs(30);
 
 /// The pauses and warnings after failed requests.
 pub(super) struct Retries<'a> {
@@ -26,7 +28,7 @@ impl<'a> Retries<'a> {
         Self {
             warning,
             node,
-            backoff: Backoff::new(PAUSES.0, PAUSES.1),
+            backoff: Backoff::new(FIRST_PAUSE, LONGEST_PAUSE),
             outage: Outage::default(),
         }
     }

@@ -77,7 +77,7 @@ fn the_ring_of_a_link_uses_one_address_of_each_family_in_the_links_networks() {
 /// Joins a group whose only trail leads to this host.
 fn join(groups: &mut Groups, host: usize, limit: usize) -> Option<Group> {
     let trail = Trail::of([Hop::Via(ip(host.try_into().unwrap()))].into_iter());
-    groups.join((Family::V4, SpreadBy::Flow), vec![trail], limit)
+    groups.join(Family::V4, SpreadBy::Flow, vec![trail], limit)
 }
 
 #[test]

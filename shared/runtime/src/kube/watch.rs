@@ -39,8 +39,10 @@ const SHORTEST: Duration = Duration::from_secs(1);
 /// After this time without a failure, the next pause is the shortest again.
 const SETTLED: Duration = Duration::from_secs(30);
 
-/// The first and the longest pause after a failure. Jitter adds up to as much again.
-const PAUSES: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(3));
+/// The first pause after a failure.
+const FIRST_PAUSE: Duration = Duration::from_millis(200);
+/// The pause doubles up to this time. Jitter adds up to as much again.
+const LONGEST_PAUSE: Duration = Duration::from_secs(3);
 
 /// While no API server runs, the pauses are this many times shorter. A request then costs the server
 /// next to nothing, and we miss every change until the watch is back.
@@ -131,7 +133,7 @@ pub async fn watch_with<K, V, F>(
         shown_evicted: 0,
         relist: None,
     };
-    let mut backoff = Backoff::new(PAUSES.0, PAUSES.1);
+    let mut backoff = Backoff::new(FIRST_PAUSE, LONGEST_PAUSE);
     loop {
         let begun = Instant::now();
         let error = tokio::select! {

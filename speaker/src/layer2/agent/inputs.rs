@@ -196,15 +196,15 @@ impl Agent {
     /// A host that claims or probes an IP has the address of a node's speaker, according to the API
     /// server. Any host can take that address. So this counts only as a last resort: neither gossip
     /// nor hellos reach any peer, and we have never heard that node.
-    pub fn speaker_met(&mut self, ip: IpAddr, met: (&NodeName, ForeignHost), now: Instant) {
+    pub fn speaker_met(&mut self, ip: IpAddr, node: &NodeName, host: ForeignHost, now: Instant) {
         let members = self.peers.members();
         let table = &self.monitoring.monitor.table;
         let has_no_hellos = members.iter().next().is_none()
             || table
                 .sessions()
                 .any(|(_, session)| session.are_hellos_dropped());
-        if has_no_hellos && members.live().next().is_none() && members.get(met.0).is_none() {
-            let actions = self.election.unheard_peer_seen(ip, met, now);
+        if has_no_hellos && members.live().next().is_none() && members.get(node).is_none() {
+            let actions = self.election.unheard_peer_seen(ip, node, host, now);
             self.apply(actions, now);
         }
     }

@@ -229,7 +229,8 @@ impl IpState {
     /// announcing, we yield whatever our rank, and treat the IP as used by a foreign host.
     pub(super) fn unheard_peer_seen(
         &mut self,
-        (node, host): (&NodeName, ForeignHost),
+        node: &NodeName,
+        host: ForeignHost,
         is_outranked: bool,
         ctx: &mut Context<'_>,
     ) {

@@ -81,13 +81,14 @@ impl Election {
     pub fn unheard_peer_seen(
         &mut self,
         ip: IpAddr,
-        peer: (&NodeName, ForeignHost),
+        node: &NodeName,
+        host: ForeignHost,
         now: Instant,
     ) -> Vec<Action> {
-        let is_outranked = rank(ip, peer.0) > rank(ip, &self.me);
+        let is_outranked = rank(ip, node) > rank(ip, &self.me);
         let mut actions = Vec::new();
         self.change(ip, now, &mut actions, |state, ctx| {
-            state.unheard_peer_seen(peer, is_outranked, ctx);
+            state.unheard_peer_seen(node, host, is_outranked, ctx);
         });
         actions
     }

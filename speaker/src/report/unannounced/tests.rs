@@ -117,8 +117,14 @@ impl Scene {
         }
         let down = self.own_down.clone();
         let nodes = self.nodes.iter();
-        let of = (&peers, &candidates);
-        look(&ReasonSources::new("a", nodes, of, self.draining, down))
+        look(&ReasonSources::new(
+            "a",
+            nodes,
+            &peers,
+            &candidates,
+            self.draining,
+            down,
+        ))
     }
 
     fn reasons(&self) -> BTreeMap<String, Ineligible> {

@@ -169,7 +169,7 @@ fn speaker_that_is_cut_off_takes_no_ip_from_a_node_that_it_has_never_heard() {
             ..sighting(FrameKind::Reply, now)
         });
         agent.observe(&sighting(FrameKind::Reply, now));
-        agent.speaker_met(IP, (&new.unwrap(), FOREIGN_MAC.into()), now);
+        agent.speaker_met(IP, &new.unwrap(), FOREIGN_MAC.into(), now);
         run(&mut agent, now, PROBE_TIME * 2);
         assert_eq!(agent.state().election.owned(), 0);
     }
@@ -184,7 +184,7 @@ fn cut_off_speaker_yields_to_persistent_lower_rank() {
     let (mut agent, _) = owner(start);
     for (milliseconds, owned) in [(0, 1), (50, 1), (690, 1), (710, 0)] {
         let now = start + Duration::from_millis(milliseconds);
-        agent.speaker_met(IP, (&lower, FOREIGN_MAC.into()), now);
+        agent.speaker_met(IP, &lower, FOREIGN_MAC.into(), now);
         assert_eq!(agent.state().election.owned(), owned, "{milliseconds} ms");
     }
 }
@@ -199,7 +199,7 @@ fn only_cut_off_speaker_yields_to_host_with_speakers_address() {
         if hears_b {
             agent.view_changed(seeing(member_b()));
         }
-        agent.speaker_met(IP, (&higher, FOREIGN_MAC.into()), now);
+        agent.speaker_met(IP, &higher, FOREIGN_MAC.into(), now);
         agent.poll(now);
         assert_eq!(agent.state().election.owned(), owned);
     }
