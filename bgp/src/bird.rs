@@ -129,7 +129,8 @@ impl Bird {
         match &session.transport {
             Err(error) => seen.session.state = Connection::Down(error.to_string()),
             Ok(transport) => {
-                let (path, peer) = (transport.path, session.peer);
+                let path = transport.path;
+                let peer = session.peer;
                 let expects_link = !peer.ebgp_multi_hop && !peer.is_internal();
                 if let Connection::Down(last_error) = &mut seen.session.state
                     && expects_link
@@ -177,7 +178,8 @@ impl Bird {
 
 /// A line begins with a space, or with four digits and `-`. The last line has four digits and a space.
 async fn read_reply(stream: &mut BufReader<UnixStream>) -> io::Result<Reply> {
-    let (mut lines, mut text) = (stream.lines(), String::new());
+    let mut lines = stream.lines();
+    let mut text = String::new();
     while let Some(line) = lines.next_line().await? {
         let coded = line.split_at_checked(5).filter(|_| !line.starts_with(' '));
         let (code, rest) = coded.unwrap_or(("", &line));

@@ -201,7 +201,8 @@ impl Engine {
         self.plan.set_subnets(host.subnets());
         let paths = host.paths(&self.plan.cluster).await;
         if paths != self.paths {
-            (self.paths, self.progress) = (paths, Progress::Planned);
+            self.paths = paths;
+            self.progress = Progress::Planned;
         }
     }
 
@@ -304,10 +305,8 @@ impl Engine {
                 BirdSession::new(&session.peer.name, "")
             }));
         }
-        let (states, now) = (
-            Vec::from_iter(seen.iter().map(|seen| &seen.session)),
-            Instant::now(),
-        );
+        let states = Vec::from_iter(seen.iter().map(|seen| &seen.session));
+        let now = Instant::now();
         self.history
             .update(&self.plan.cluster.report.awaited, &states, now);
         let is_reported = self
@@ -326,7 +325,8 @@ impl Engine {
         state.warnings.extend(self.history.warnings(now));
         log_changes(&self.state, &state);
         self.outputs.metrics.show(&state);
-        (self.state, self.seen) = (state, seen);
+        self.state = state;
+        self.seen = seen;
         true
     }
 

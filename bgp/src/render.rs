@@ -96,7 +96,8 @@ pub(crate) fn bfd_symbol(vrf: Option<Text<'_>>) -> String {
 }
 
 fn options(session: &Session<'_>, transport: &Transport<'_>, port: u16) -> Vec<String> {
-    let (peer, path) = (session.peer, transport.path);
+    let peer = session.peer;
+    let path = transport.path;
     let asn = match peer.peer_asn {
         PeerAsn::Number(number) => format!("as {number}"),
         PeerAsn::Dynamic(DynamicAsn::Internal) => "internal".to_owned(),
@@ -159,7 +160,8 @@ pub(crate) fn multiplier(profile: &BfdProfile) -> u16 {
 fn bfd(profile: &BfdProfile) -> String {
     let [receive, transmit] = [profile.receive_interval, profile.transmit_interval]
         .map(|interval| interval.unwrap_or(300));
-    let (multiplier, passive) = (multiplier(profile), switch(profile.passive_mode));
+    let multiplier = multiplier(profile);
+    let passive = switch(profile.passive_mode);
     format!(
         "bfd {{ min rx interval {receive} ms; min tx interval {transmit} ms; multiplier {multiplier}; passive {passive}; }}"
     )

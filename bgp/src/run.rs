@@ -43,12 +43,11 @@ pub async fn run(args: Args) -> Result<()> {
             .supervise(&shutdown::on_signal()?)
             .await;
     }
-    let (client, registry, readiness) = (
-        client(Recovery::default()).await?,
-        Metrics::for_program()?,
-        Readiness::default(),
-    );
-    let (mut tasks, cancel) = (Tasks::default(), CancellationToken::new());
+    let client = client(Recovery::default()).await?;
+    let registry = Metrics::for_program()?;
+    let readiness = Readiness::default();
+    let mut tasks = Tasks::default();
+    let cancel = CancellationToken::new();
     let metrics = BgpMetrics::register(&registry)?;
     let (sender, updates) = mpsc::channel(BACKLOG);
     let watcher = Watcher {
@@ -99,7 +98,8 @@ pub async fn run(args: Args) -> Result<()> {
 
 /// Runs the engine and the writers until the engine ends.
 async fn announce(writer: ReportWriter, inputs: Inputs, outputs: Outputs) -> Result<()> {
-    let (report, statuses) = (outputs.report.subscribe(), outputs.statuses.subscribe());
+    let report = outputs.report.subscribe();
+    let statuses = outputs.statuses.subscribe();
     let handover = tokio::select! {
         handover = Engine::new(writer.clone(), outputs).run(inputs) => handover?,
         () = writer.keep_report(report) => None,

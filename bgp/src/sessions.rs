@@ -156,7 +156,8 @@ fn transport<'a>(
 impl Session<'_> {
     /// BIRD runs one session for each address, port and VRF.
     fn blocks(&self, other: &Self) -> bool {
-        let (own, theirs) = (self.peer, other.peer);
+        let own = self.peer;
+        let theirs = other.peer;
         self.transport.is_ok()
             && (&own.neighbour, own.peer_port, &own.vrf)
                 == (&theirs.neighbour, theirs.peer_port, &theirs.vrf)

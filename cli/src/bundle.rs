@@ -132,7 +132,8 @@ async fn objects(reader: &Reader<'_>, snapshot: &Snapshot) -> Files {
 }
 
 async fn of_pod(reader: &Reader<'_>, pod: &Value, since: Duration) -> Files {
-    let (name, mut files) = (name(pod), Files::new());
+    let name = name(pod);
+    let mut files = Files::new();
     for (path, file) in [("/state", "state.json"), ("/metrics", "metrics.txt")] {
         let page = pods::page(reader, pod, path).await;
         files.extend(page.map(|content| (format!("pods/{name}/{file}"), content.into())));

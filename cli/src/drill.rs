@@ -109,7 +109,8 @@ fn interruption() -> Result<impl Future<Output = ()>> {
 fn interruption() -> Result<impl Future<Output = ()>> {
     use futures::FutureExt;
     use tokio::signal::windows::{ctrl_break, ctrl_c};
-    let (mut interrupt, mut stop) = (ctrl_c()?, ctrl_break()?);
+    let mut interrupt = ctrl_c()?;
+    let mut stop = ctrl_break()?;
     Ok(async move { drop(select_all([interrupt.recv().boxed(), stop.recv().boxed()]).await) })
 }
 
@@ -131,7 +132,8 @@ async fn label(reader: &Reader<'_>, service: &Service, node: Option<&str>) -> Re
 }
 
 async fn unlabel(reader: &Reader<'_>, service: &Service) -> Result<()> {
-    let (namespace, name) = (&service.metadata.namespace, &service.metadata.name);
+    let namespace = &service.metadata.namespace;
+    let name = &service.metadata.name;
     // The connection to the API server may itself use the address that has just moved.
     if label(reader, service, None).await.is_err() {
         label(reader, service, None).await.map_err(|error| {
@@ -183,7 +185,9 @@ async fn connects(address: SocketAddr) -> bool {
 }
 
 async fn probe(address: SocketAddr, mut stopped: oneshot::Receiver<()>) -> Vec<Attempt> {
-    let (start, mut ticks, mut attempts) = (Instant::now(), interval(PROBE_INTERVAL), Vec::new());
+    let start = Instant::now();
+    let mut ticks = interval(PROBE_INTERVAL);
+    let mut attempts = Vec::new();
     ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
     loop {
         let at = tokio::select! {

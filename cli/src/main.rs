@@ -64,7 +64,8 @@ async fn main() -> ExitCode {
 }
 
 async fn run_or_report(cli: Cli) -> Exit {
-    let (format, shape) = (cli.output.format, cli.command.shape());
+    let format = cli.output.format;
+    let shape = cli.command.shape();
     let (exit, reason, message) = match run(cli).await {
         Ok(Exit::Interrupted) => (
             Exit::Interrupted,
@@ -102,7 +103,8 @@ fn print(bytes: &[u8]) -> Result<Exit> {
 }
 
 async fn run(cli: Cli) -> Result<Exit> {
-    let (flags, output) = (&cli.connection, &cli.output);
+    let flags = &cli.connection;
+    let output = &cli.output;
     let question = match cli.command {
         Command::Completion { shell } => return print(&completion::script(&shell)),
         Command::Check { pre: true, .. } => Question::Precheck,
@@ -122,7 +124,8 @@ async fn run(cli: Cli) -> Result<Exit> {
         }
         Command::Status { wait: false, .. } => status(flags),
         Command::Status { timeout, .. } => {
-            let (session, shape) = (connect(flags).await?, cli.command.shape());
+            let session = connect(flags).await?;
+            let shape = cli.command.shape();
             return terminal::wait(&status(flags), &session, output, shape, timeout).await;
         }
         Command::Services(filter) => {

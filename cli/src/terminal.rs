@@ -116,8 +116,8 @@ pub(crate) async fn watch(question: &Question, session: &Session, output: &Outpu
             Err(failure) if last.is_none() => return Err(failure),
             Err(failure) => drop(error(&failure)),
             Ok(report) => {
-                let (essence, text) =
-                    (Some(json::without_times(&report)), render(&report, output)?);
+                let essence = Some(json::without_times(&report));
+                let text = render(&report, output)?;
                 let written = match redraws {
                     true => write!(std::io::stdout(), "{CLEAR_SCREEN}")
                         .and_then(|()| write(&(text + "\n"), output)),
@@ -142,7 +142,8 @@ pub(crate) async fn wait(
     shape: Shape,
     limit: Duration,
 ) -> Result<Exit> {
-    let (mut last, mut noted) = (None, String::new());
+    let mut last = None;
+    let mut noted = String::new();
     let polling = async {
         loop {
             let started = Instant::now();

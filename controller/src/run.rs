@@ -53,7 +53,8 @@ pub async fn run(
     let (idle_since, quiet_periods) = watch::channel(None);
     let events = events.behind(quiet_periods);
     let (state, state_requests) = state_page::channel();
-    let (verdicts, mut tasks) = (watch::Sender::default(), Tasks::default());
+    let verdicts = watch::Sender::default();
+    let mut tasks = Tasks::default();
     let answers = LastAnswers::register(CONTROLLER, &registry, &readiness)?;
     let engine = Engine {
         sources: Sources {

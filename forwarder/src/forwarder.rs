@@ -182,7 +182,8 @@ impl Kernel {
             if feature == Feature::Forward {
                 self.dup_method = DupMethod::Dup;
                 if outcome.is_err() {
-                    (self.dup_method, outcome) = (DupMethod::Tee, trial(DupMethod::Tee));
+                    self.dup_method = DupMethod::Tee;
+                    outcome = trial(DupMethod::Tee);
                 }
             }
             match outcome {

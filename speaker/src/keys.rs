@@ -54,7 +54,8 @@ impl StartKeys {
             _ = secret.wait_for(|found| !found.is_empty()) => false,
             () = away => true,
         };
-        let (mut store, now) = (KeyStore::default(), Instant::now());
+        let mut store = KeyStore::default();
+        let now = Instant::now();
         if is_late {
             tracing::warn!("no answer from the API server; using the saved gossip keys");
             store.read(&saved, now);

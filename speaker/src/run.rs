@@ -120,7 +120,9 @@ async fn start(
     engine_runtime: &Handle,
     tasks: &mut Tasks,
 ) -> Result<(Engine, Inputs), Error> {
-    let (args, metrics, done) = (process.args, process.metrics, process.done);
+    let args = process.args;
+    let metrics = process.metrics;
+    let done = process.done;
     let guards = guards(process.readiness);
     // First, because it fails without the privilege.
     let (wire, wire_events) = open_wire(metrics)?;
@@ -324,12 +326,14 @@ fn spawn_reporter(
     tasks.spawn_infallible("events", writer.run(done.clone()));
 
     let (statuses, status_changes) = mailbox();
-    let (node, changes) = (args.node_name.clone(), statuses.clone());
+    let node = args.node_name.clone();
+    let changes = statuses.clone();
     let settings = args.published();
     let report = move |networks| changes.send(l2_status::of_node(&node, networks, &settings));
     let task = networks::watch(links.clone(), report, done.clone());
     tasks.spawn_infallible("networks", task);
-    let (namespace, author) = (&args.common.namespace, args.author());
+    let namespace = &args.common.namespace;
+    let author = args.author();
     let writer = Publisher::new(
         client,
         process.recovery,
@@ -341,7 +345,8 @@ fn spawn_reporter(
     let task = writer.run(status_changes, done.clone());
     tasks.spawn_infallible("ServiceL2Status", task);
 
-    let (node, events) = (args.node_name.clone(), sender.clone());
+    let node = args.node_name.clone();
+    let events = sender.clone();
     let report = move |loose| strict_arp_watch::report(&node, &events, loose);
     let watching = strict_arp_watch::watch(SETTINGS.into(), links.clone(), report, done.clone());
     tasks.spawn_infallible("strict ARP", watching);
@@ -377,7 +382,8 @@ async fn join(
     metrics::observe_gossip(process.metrics, &counters)?;
     let started = runtime.spawn(Gossip::start(options, counters)).await;
     let gossip = started.map_err(TaskError::Panicked)??;
-    let (node, done) = (args.node_name.clone(), process.done.clone());
+    let node = args.node_name.clone();
+    let done = process.done.clone();
     let task = keys.sync(node.clone(), gossip.publisher(), wire.clone(), done.clone());
     tasks.spawn_on(runtime, "gossip keys", task);
     let reporting = report_others(node, gossip.publisher(), events, done);

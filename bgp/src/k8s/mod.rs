@@ -23,11 +23,9 @@ pub(crate) fn watch(
     args: &Args,
     needs_successors: watch::Receiver<bool>,
 ) {
-    let (client, namespace, installation) = (
-        watcher.client,
-        &args.common.namespace,
-        args.common.installation(),
-    );
+    let client = watcher.client;
+    let namespace = &args.common.namespace;
+    let installation = args.common.installation();
     let service = move |object| views::service(&object, &installation);
     watcher.services(service, |(view, _)| view.size(), Update::Service);
     watcher.slices(Update::Slice);

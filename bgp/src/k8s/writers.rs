@@ -73,10 +73,8 @@ impl ReportWriter {
             status: Some(status),
         };
         let report = object(&bgp_status::reports(), &self.args.node_name, owner).data(json!(body));
-        let (api, params) = (
-            self.api(&bgp_status::reports()),
-            PatchParams::apply(BGP).force(),
-        );
+        let api = self.api(&bgp_status::reports());
+        let params = PatchParams::apply(BGP).force();
         let applied = api
             .patch(&self.args.node_name, &params, &Patch::Apply(report))
             .await;
@@ -165,8 +163,10 @@ impl ReportWriter {
     }
 
     async fn write(&self, uid: &str, content: Option<&(ObjectKey, Vec<String>)>) -> Result<()> {
-        let (kind, node) = (bgp_status::service_statuses(), &self.args.node_name);
-        let (api, name) = (self.api(&kind), format!("{}-{uid}", self.args.pod_name));
+        let kind = bgp_status::service_statuses();
+        let node = &self.args.node_name;
+        let api = self.api(&kind);
+        let name = format!("{}-{uid}", self.args.pod_name);
         let Some((service, peers)) = content else {
             return match api.delete(&name, &DeleteParams::default()).await {
                 Err(kube::Error::Api(status)) if status.code == 404 => Ok(()),

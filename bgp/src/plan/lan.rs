@@ -91,7 +91,8 @@ impl Lan {
             .values()
             .filter(|probe| **probe == ProbeState::Sent);
         let mut free = MOST_PROBES.saturating_sub(sent.count());
-        let (mut solicit, mut changed) = (Vec::new(), Vec::new());
+        let mut solicit = Vec::new();
+        let mut changed = Vec::new();
         for (ip, probe) in &mut self.probes {
             let next = match (*probe, cache.get(ip)) {
                 (ProbeState::Queued, _) if free > 0 => {

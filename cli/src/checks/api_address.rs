@@ -11,8 +11,10 @@ use crate::report::cell::names;
 use crate::report::finding::Level::{Problem, Warning};
 
 pub(crate) fn check(snapshot: &Snapshot, api: &ApiAddress) -> Option<Outcome> {
-    let (service, slices) = (&api.service, api.slices.as_ref()?);
-    let (key, address) = (service.key(), service.requested_ips()?);
+    let service = &api.service;
+    let slices = api.slices.as_ref()?;
+    let key = service.key();
+    let address = service.requested_ips()?;
     let endpoints = slices.iter().flat_map(|slice| items(slice, "/endpoints"));
     let (ready, unready): (Vec<_>, Vec<_>) =
         endpoints.partition(|endpoint| endpoint["conditions"]["ready"] != false);

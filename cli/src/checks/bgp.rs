@@ -18,7 +18,8 @@ use crate::report::finding::Level::{Note, Problem, Warning};
 const SHORT_HOLD_SECONDS: u16 = 9;
 
 pub(crate) fn sessions(snapshot: &Snapshot) -> Option<Outcome> {
-    let (reports, config) = (snapshot.bgp.as_ref()?, snapshot.config()?);
+    let reports = snapshot.bgp.as_ref()?;
+    let config = snapshot.config()?;
     let all = || {
         reports.iter().flat_map(|report| {
             report
@@ -115,7 +116,8 @@ fn rollout(report: &BgpState) -> Option<Finding> {
 
 /// How long a dead node would attract traffic, for each peer with a session.
 pub(crate) fn failover(snapshot: &Snapshot) -> Option<Outcome> {
-    let (reports, config) = (snapshot.bgp.as_ref()?, snapshot.config()?);
+    let reports = snapshot.bgp.as_ref()?;
+    let config = snapshot.config()?;
     let slowest = |peer: &BgpPeer| {
         let sessions = reports.iter().flat_map(|report| &report.sessions);
         let timers = sessions

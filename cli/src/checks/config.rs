@@ -16,10 +16,8 @@ pub(crate) fn configuration(snapshot: &Snapshot) -> Option<Outcome> {
         .accepted
         .as_ref()
         .and(snapshot.install.workloads.as_ref())?;
-    let (sources, read) = (
-        snapshot.sources.as_ref()?,
-        &snapshot.install.config_namespace(),
-    );
+    let sources = snapshot.sources.as_ref()?;
+    let read = &snapshot.install.config_namespace();
     let loaded = sources.load(&sources.map, read);
     let mut findings = of_reader(&loaded);
     let mut summary = match (snapshot.config(), &loaded) {

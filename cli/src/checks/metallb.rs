@@ -19,8 +19,10 @@ use crate::report::finding::Finding;
 use crate::report::finding::Level::{Note, Problem, Warning};
 
 pub(crate) fn differences(snapshot: &Snapshot, around: &Surroundings) -> Option<Outcome> {
-    let (metallb, sources) = (around.metallb.as_ref()?, snapshot.sources.as_ref()?);
-    let (namespace, maps) = (&metallb.namespace, metallb.config_maps.as_ref()?);
+    let metallb = around.metallb.as_ref()?;
+    let sources = snapshot.sources.as_ref()?;
+    let namespace = &metallb.namespace;
+    let maps = metallb.config_maps.as_ref()?;
     snapshot.services.as_ref()?;
     let map = |wanted| maps.iter().find(|map| name(map) == wanted);
     let legacy = map("config").filter(|_| !sources.has_pool_in(namespace));

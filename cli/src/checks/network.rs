@@ -16,7 +16,8 @@ use crate::report::finding::Level::{Note, Problem, Warning};
 use crate::report::finding::{Finding, Level};
 
 pub(crate) fn nodes(snapshot: &Snapshot) -> Option<Outcome> {
-    let (nodes, install) = (snapshot.nodes.as_ref()?, &snapshot.install);
+    let nodes = snapshot.nodes.as_ref()?;
+    let install = &snapshot.install;
     let barred: BTreeMap<_, _> = nodes
         .iter()
         .filter_map(|node| Some((node.view.name.clone(), install.exclusion(&node.view)?)))

@@ -78,7 +78,8 @@ fn selector(object: &Value) -> LabelSelector {
 fn bridge(snapshot: &Snapshot, service: &Service) -> Option<Finding> {
     let mut views = service.ips().filter_map(|ip| snapshot.view_of(ip));
     let (owner, link) = views.find_map(|view| {
-        let (owner, interfaces) = (view.owner.as_ref()?, &view.ownership.as_ref()?.interfaces);
+        let owner = view.owner.as_ref()?;
+        let interfaces = &view.ownership.as_ref()?.interfaces;
         let mut links = snapshot.speakers.get(owner)?.links.iter();
         let link = links.find(|link| link.bridge && interfaces.contains_key(&link.name))?;
         (!service.is_local()).then_some((owner, &link.name))

@@ -16,7 +16,8 @@ use crate::report::finding::{Finding, Level};
 
 pub(crate) fn component(install: &Install, component: Component) -> Option<Outcome> {
     install.workloads.as_ref()?;
-    let (label, namespace) = (component.label(), &install.namespace);
+    let label = component.label();
+    let namespace = &install.namespace;
     let Some(workload) = install.workload(component) else {
         return Some(not_installed(component, namespace));
     };
@@ -77,7 +78,8 @@ pub(crate) fn component(install: &Install, component: Component) -> Option<Outco
 
 /// Only a controller on another node can mark the pods of a failed node.
 pub(crate) fn placement(snapshot: &Snapshot) -> Option<Finding> {
-    let (install, nodes) = (&snapshot.install, snapshot.nodes.as_ref()?);
+    let install = &snapshot.install;
+    let nodes = snapshot.nodes.as_ref()?;
     let ready = install
         .pods(Component::Controller)
         .filter(|pod| is_ready(pod));
@@ -100,7 +102,8 @@ pub(crate) fn placement(snapshot: &Snapshot) -> Option<Finding> {
 
 /// The settings that must agree. A difference in class leaves Services unannounced.
 fn common(settings: &Settings) -> [(Level, &'static str, Value); 5] {
-    let (class, is_ignoring) = (&settings.load_balancer_class, settings.ignore_exclude_label);
+    let class = &settings.load_balancer_class;
+    let is_ignoring = settings.ignore_exclude_label;
     [
         (Problem, "--load-balancer-class", json!(class)),
         (Problem, "--default-class", json!(settings.default_class)),

@@ -16,7 +16,8 @@ pub(crate) fn check(guards: &[Tested]) -> Outcome {
         (true, false) => "dry run",
         (false, _) => "read",
     };
-    let (working, all) = (guards.len() - findings.len(), guards.len());
+    let working = guards.len() - findings.len();
+    let all = guards.len();
     Outcome::new(format!("{working} of {all} in force ({method})"), findings)
 }
 

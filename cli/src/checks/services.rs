@@ -137,10 +137,8 @@ pub(crate) fn by_conditions(service: &Service, classes: Option<&Classes>) -> Fin
             .next("Set spec.type to LoadBalancer.")
             .see(book::PENDING);
     }
-    let (class, allocated) = (
-        service.spec.load_balancer_class.as_deref(),
-        service.condition(ALLOCATED),
-    );
+    let class = service.spec.load_balancer_class.as_deref();
+    let allocated = service.condition(ALLOCATED);
     if !classes.map_or(class.is_none() || allocated.is_some(), |classes| {
         classes.serve(class)
     }) {

@@ -120,7 +120,8 @@ pub(crate) fn kube_proxy(snapshot: &Snapshot, around: &Surroundings) -> Option<O
 }
 
 pub(crate) fn pod_security(snapshot: &Snapshot, around: &Surroundings) -> Option<Outcome> {
-    let (object, namespace) = (around.namespace.as_ref()?, &snapshot.install.namespace);
+    let object = around.namespace.as_ref()?;
+    let namespace = &snapshot.install.namespace;
     let (level, summary) = match object["metadata"]["labels"][ENFORCE].as_str() {
         Some("privileged") => return Some(Outcome::new("privileged", [])),
         Some(other) => (Problem, other),

@@ -45,7 +45,8 @@ async fn dependents(
         ),
         reader.list(Query::new("apps/v1", "daemonsets")),
     );
-    let (info, sets) = (info?, sets?);
+    let info = info?;
+    let sets = sets?;
     let maps = [&info, around.proxy.as_ref()?].into_iter();
     let maps = maps.flat_map(|map| kubeconfig_hosts(map).map(move |host| ("ConfigMap", map, host)));
     let controller = snapshot.install.workload(Component::Controller);

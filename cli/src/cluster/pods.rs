@@ -65,7 +65,8 @@ async fn fetch(reader: &Reader<'_>, pod: &Value, path: &str) -> Result<Bytes> {
 }
 
 pub(crate) async fn page(reader: &Reader<'_>, pod: &Value, path: &str) -> Option<Bytes> {
-    let (cache, limit) = (&reader.session.summaries, reader.session.pod_timeout);
+    let cache = &reader.session.summaries;
+    let limit = reader.session.pod_timeout;
     let is_summary = path == excerpt([])
         && pod["metadata"]["labels"]["app.kubernetes.io/component"] == "speaker";
     if is_summary && let Some(page) = cache.get(pod) {

@@ -163,7 +163,8 @@ pub(super) async fn try_slices(reader: &Reader<'_>, service: &Service) -> Result
 /// The policies only add hints, so a missing right leaves no gap. Without the right to list pods, the
 /// Service's selector stands for the pods' labels.
 pub(crate) async fn policies(reader: &Reader<'_>, service: &Service) -> Policies {
-    let (namespace, selector) = (&service.metadata.namespace, &service.spec.selector);
+    let namespace = &service.metadata.namespace;
+    let selector = &service.spec.selector;
     if selector.is_empty() {
         return Policies::default();
     }

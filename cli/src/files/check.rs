@@ -26,7 +26,9 @@ struct Input<'a> {
 
 pub(crate) fn check(files: &[File], namespaces: Namespaces<'_>) -> Report {
     let indices: Vec<_> = files.iter().map(|file| Index::of(&file.text)).collect();
-    let (mut documents, mut sources, mut findings) = (Vec::new(), Vec::new(), Vec::new());
+    let mut documents = Vec::new();
+    let mut sources = Vec::new();
+    let mut findings = Vec::new();
     for (file, index) in files.iter().zip(&indices) {
         documents.extend(documents::split(file, index, &mut findings));
     }

@@ -54,7 +54,8 @@ fn text(path: &Path) -> Result<String> {
         true => Box::new(std::io::stdin()),
         false => Box::new(std::fs::File::open(path)?),
     };
-    let (mut input, mut bytes) = (input.take((MAX_MIB << 20) + 1), Vec::new());
+    let mut input = input.take((MAX_MIB << 20) + 1);
+    let mut bytes = Vec::new();
     input.read_to_end(&mut bytes)?;
     ensure!(input.limit() > 0, "the file is larger than {MAX_MIB} MiB");
     Ok(decode(&bytes))

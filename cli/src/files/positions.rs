@@ -50,7 +50,8 @@ fn position(marker: &Marker) -> Position {
 
 impl Index {
     pub(super) fn of(text: &str) -> Self {
-        let (mut index, mut found) = (Self::default(), Positions::default());
+        let mut index = Self::default();
+        let mut found = Positions::default();
         let mut open: Vec<(String, Open)> = Vec::new();
         for event in Parser::new_from_str(text) {
             let (event, at) = match event {

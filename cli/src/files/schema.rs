@@ -93,7 +93,8 @@ fn object(mut schema: Value, manifest: &Value) -> Violations {
     }
     let fields = &mut schema["properties"];
     fields["metadata"] = json!({"type": "object", "properties": metadata});
-    (fields["apiVersion"], fields["kind"]) = (json!({}), json!({}));
+    fields["apiVersion"] = json!({});
+    fields["kind"] = json!({});
     let mut violations = validate(&schema, manifest, "");
     if !is_subdomain(name(manifest)) && !has_variable(name(manifest)) {
         let cause = format!(

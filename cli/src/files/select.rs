@@ -47,7 +47,8 @@ pub(super) fn source(document: &Document<'_>, findings: &mut Vec<Finding>) -> Op
         }
         Form::Manifest => {}
     }
-    let (kind, version) = (text(value, "/kind"), text(value, "/apiVersion"));
+    let kind = text(value, "/kind");
+    let version = text(value, "/apiVersion");
     // Calico, for example, also has a BGPPeer.
     let group = version.split_once('/').map(|(group, _)| group);
     let is_metallb =
@@ -138,10 +139,8 @@ fn misplaced(
     document: &Document<'_>,
     namespaces: Namespaces<'_>,
 ) -> Option<Finding> {
-    let (found, place) = (
-        namespace(&document.value),
-        document.at("metadata.namespace"),
-    );
+    let found = namespace(&document.value);
+    let place = document.at("metadata.namespace");
     let Namespaces { ferrolb, metallb } = namespaces;
     let misnamed = || {
         let message = format!(

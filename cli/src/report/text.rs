@@ -145,7 +145,8 @@ fn record(section: &Section, row: &[Cell]) -> String {
 
 fn finding(finding: &Finding) -> String {
     let level = painted(finding.level.label(), Some(finding.level));
-    let (subject, reason) = (printable(&finding.subject), printable(&finding.reason));
+    let subject = printable(&finding.subject);
+    let reason = printable(&finding.reason);
     let mut out = format!(
         "{subject}: {level}: {reason}\n  {}\n",
         wrapped(&finding.message, 2)

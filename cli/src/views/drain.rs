@@ -67,7 +67,8 @@ fn forecast(speaker: &SpeakerState) -> Vec<(&IpView, Option<&str>)> {
 }
 
 pub(crate) fn drain(snapshot: &Snapshot, node: &str) -> Report {
-    let (mut rows, mut findings) = (Vec::new(), Vec::new());
+    let mut rows = Vec::new();
+    let mut findings = Vec::new();
     // A speaker that is older than the plugin shows neither loads nor candidates.
     let speaker = snapshot
         .speakers

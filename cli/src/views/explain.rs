@@ -80,7 +80,8 @@ pub(crate) fn service(
 }
 
 fn avoided_node(service: &Service) -> Option<Finding> {
-    let (namespace, name) = (&service.metadata.namespace, &service.metadata.name);
+    let namespace = &service.metadata.namespace;
+    let name = &service.metadata.name;
     let node = service.metadata.labels.get(AVOID_NODE)?;
     let message = format!("The Service avoids {node}: a drill is running, or was killed.");
     let finding = Warning.finding("AvoidsNode", &service.key(), message);
@@ -110,7 +111,8 @@ fn detour(snapshot: &Snapshot, service: &Service) -> Option<Finding> {
 
 /// A Service keeps its addresses until its last finalizer is gone.
 fn deletion(service: &Service) -> Option<Finding> {
-    let (namespace, name) = (&service.metadata.namespace, &service.metadata.name);
+    let namespace = &service.metadata.namespace;
+    let name = &service.metadata.name;
     let since = service.metadata.deletion_timestamp.as_ref()?;
     let finalizers = names(&service.metadata.finalizers);
     let message = format!(
@@ -208,7 +210,8 @@ fn proxy(snapshot: &Snapshot, service: &Service) -> Cell {
 }
 
 fn address(snapshot: &Snapshot, service: &Service, ip: IpAddr) -> Record {
-    let (pool, view) = (snapshot.pool_of(ip), snapshot.view_of(ip));
+    let pool = snapshot.pool_of(ip);
+    let view = snapshot.view_of(ip);
     let owner = view.map_or(snapshot.owner_of(ip), |view| view.owner.as_deref());
     let is_unowned = (owner.is_none() && (view.is_some() || snapshot.owners.is_some()))
         || !node_roles::is_on_layer_2(snapshot, service, ip);

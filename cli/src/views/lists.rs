@@ -36,7 +36,8 @@ pub(crate) struct Filter {
 }
 
 pub(crate) fn services(snapshot: &Snapshot, filter: &Filter) -> Report {
-    let (judge, mut worst) = (services::Judge::new(snapshot), Level::Ok);
+    let judge = services::Judge::new(snapshot);
+    let mut worst = Level::Ok;
     let rows = snapshot.services.iter().flatten().filter_map(|service| {
         let verdict = judge.verdict(service);
         let pools: BTreeSet<_> = service
@@ -186,8 +187,10 @@ pub(crate) fn nodes(snapshot: &Snapshot) -> Report {
 }
 
 fn node(snapshot: &Snapshot, node: &Node) -> [Cell; 8] {
-    let (install, name) = (&snapshot.install, &node.view.name);
-    let (pod, state) = (install.speaker_on(name), snapshot.speakers.get(name));
+    let install = &snapshot.install;
+    let name = &node.view.name;
+    let pod = install.speaker_on(name);
+    let state = snapshot.speakers.get(name);
     let reported = |cell: Option<Cell>| match install.pods.is_some() && pod.is_none() {
         true => Cell::default(),
         false => Cell::known(cell, |cell| cell),

@@ -29,10 +29,8 @@ pub(super) fn is_on_layer_2(snapshot: &Snapshot, service: &Service, ip: IpAddr) 
 pub(super) fn table(snapshot: &Snapshot, service: &Service, slices: Option<&[Value]>) -> Section {
     let mut rows = Vec::new();
     for ip in service.ips() {
-        let (view, counts) = (
-            snapshot.view_of(ip),
-            slices.map(|slices| endpoints(slices, ip)),
-        );
+        let view = snapshot.view_of(ip);
+        let counts = slices.map(|slices| endpoints(slices, ip));
         let mut nodes: BTreeSet<&str> = counts
             .iter()
             .flat_map(|counts| counts.keys().copied())

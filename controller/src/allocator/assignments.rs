@@ -70,7 +70,8 @@ impl Assignments {
 
     /// Adds an assignee of an address.
     pub(super) fn insert(&mut self, claimant: Claimant<'_>, ip: IpAddr) {
-        let (key, terms) = (claimant.key.clone(), claimant.terms.cloned());
+        let key = claimant.key.clone();
+        let terms = claimant.terms.cloned();
         if let Some(terms) = &terms {
             let shared = self.by_sharing_key.entry(terms.key.clone()).or_default();
             shared.insert(ip);

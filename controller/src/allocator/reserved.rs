@@ -237,7 +237,8 @@ impl Allocator {
         &mut self,
         changes: impl IntoIterator<Item = (Source, Vec<Reservation>)>,
     ) -> BTreeSet<ObjectKey> {
-        let (mut addresses, mut has_range) = (BTreeSet::new(), false);
+        let mut addresses = BTreeSet::new();
+        let mut has_range = false;
         for (source, reservations) in changes {
             let (changed, with_range) = self.reserved.set(&source, reservations);
             if let Some(namespace) = source.namespace().filter(|_| !changed.is_empty()) {

@@ -132,7 +132,8 @@ impl Accepted {
 /// The annotation's text: each source with its version, the ConfigMap first.
 pub(super) fn made_from(sources: impl Iterator<Item = String>) -> String {
     let mut all: Vec<String> = sources.collect();
-    let (count, mut length) = (all.len(), 0);
+    let count = all.len();
+    let mut length = 0;
     all.retain(|source| {
         length += source.len() + 1;
         length <= LONGEST

@@ -42,10 +42,8 @@ impl BgpCrds {
             .into_iter()
             .filter(|kind| self.has_vanished(*kind, accepted))
         {
-            let (now, before) = (
-                names(loaded, kind),
-                accepted.config().map(|config| names(config, kind)),
-            );
+            let now = names(loaded, kind);
+            let before = accepted.config().map(|config| names(config, kind));
             // An entry with a new name is a replacement.
             if before.is_some_and(|before| now.is_subset(&before)) {
                 let gone = accepted

@@ -100,7 +100,8 @@ impl Objects {
     }
 
     fn put(&mut self, object: ConfigObject, effect: &mut Effect) {
-        let (kind, name) = (object.object.kind, object.object.name.clone());
+        let kind = object.object.kind;
+        let name = object.object.name.clone();
         if object.namespace == self.namespace {
             let now = object.object.clone();
             let before = self.known.insert((kind, name), object);

@@ -157,7 +157,9 @@ impl Retained {
     pub(super) fn add(&mut self, config: &mut Config, in_force: &Config, now: Duration) {
         let mut stays = std::mem::take(&mut self.objects);
         let automatic = std::mem::take(&mut self.automatic);
-        let (mut pools, mut orphans, mut ads) = (Vec::new(), Vec::new(), Vec::new());
+        let mut pools = Vec::new();
+        let mut orphans = Vec::new();
+        let mut ads = Vec::new();
         for pool in &in_force.pools {
             let Some((key, stay)) = stays.remove_entry(&(POOL, pool.name.clone())) else {
                 continue;

@@ -161,7 +161,8 @@ pub fn without_configuration(
         return Decision::default();
     }
     let refusal = Refusal::NoConfiguration(why.to_owned());
-    let (reason, message) = (refusal.reason(), refusal.to_string());
+    let reason = refusal.reason();
+    let message = refusal.to_string();
     let condition = Condition::new(ConditionStatus::False, reason, message);
     Decision {
         refusal: Some(refusal),

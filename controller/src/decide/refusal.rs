@@ -269,7 +269,8 @@ impl fmt::Display for Released {
                 write!(f, "Released {ip}: pool {pool}: {why}")
             }
             ReleaseReason::ForeignHost(host) => {
-                let (mac, does) = (host.mac, host.does());
+                let mac = host.mac;
+                let does = host.does();
                 write!(f, "Released {ip}: another host ({mac}) {does} on the LAN")
             }
             ReleaseReason::Family(family) => {

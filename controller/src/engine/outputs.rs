@@ -36,12 +36,15 @@ impl Running {
                     self.engine.events.config(&invalid, configured);
                 }
                 Action::NotifyOtherProviders(written) => {
-                    let (client, events) = (&self.engine.sources.client, &self.engine.events);
+                    let client = &self.engine.sources.client;
+                    let events = &self.engine.events;
                     let report = providers::report(client.clone(), events.clone(), written);
                     tokio::spawn(report);
                 }
                 Action::NotifyPool(notice) => {
-                    let (pool, reason, note) = (&notice.pool, notice.reason, &notice.note);
+                    let pool = &notice.pool;
+                    let reason = notice.reason;
+                    let note = &notice.note;
                     tracing::warn!(pool, reason, note, "pool needs attention");
                     self.engine.events.pool(notice);
                 }
@@ -85,7 +88,8 @@ impl Running {
 }
 
 fn log(notice: &ServiceNotice) {
-    let (service, note) = (&notice.key, &notice.notice);
+    let service = &notice.key;
+    let note = &notice.notice;
     match note {
         Notice::Assigned(_) => tracing::info!(%service, %note, "addresses assigned"),
         Notice::Refused(refusal) => {

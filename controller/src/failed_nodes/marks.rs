@@ -128,7 +128,9 @@ pub fn markable<'a>(
         .iter()
         .filter(|slice| !slice.ready.iter().all(is_lost));
     let surviving: BTreeSet<&str> = surviving.map(|slice| &*slice.service).collect();
-    let (mut wanted, mut opted_out, mut last) = (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
+    let mut wanted = BTreeMap::new();
+    let mut opted_out = BTreeSet::new();
+    let mut last = BTreeSet::new();
     for slice in slices {
         let Some(service) = services.get(&*slice.service) else {
             continue;
@@ -181,7 +183,9 @@ pub(crate) fn sort<'a>(
     priority: Priority,
     done: &BTreeSet<String>,
 ) -> (Vec<&'a NodePod>, BTreeSet<&'a str>, Option<Priority>) {
-    let (mut due, mut marked, mut left) = (Vec::new(), BTreeSet::new(), Vec::new());
+    let mut due = Vec::new();
+    let mut marked = BTreeSet::new();
+    let mut left = Vec::new();
     for pod in pods {
         match wanted.get(&*pod.uid) {
             Some(&lower) if lower > priority => left.push(lower),
@@ -208,7 +212,8 @@ pub fn lagging<'a>(
             .as_deref()
             .is_some_and(|pod| marked.contains(pod))
     };
-    let (mut served, mut others) = (Vec::new(), Vec::new());
+    let mut served = Vec::new();
+    let mut others = Vec::new();
     for slice in slices.iter().filter(|slice| slice.follows_pods) {
         let indices: Vec<usize> = slice
             .ready

@@ -53,7 +53,8 @@ pub(super) async fn run(
 
 /// Whether it is written. A failure is logged once per outage.
 async fn put(maps: &Api<ConfigMap>, write: &AcceptedWrite, outage: &mut Outage) -> bool {
-    let (map, params) = (map(write), params());
+    let map = map(write);
+    let params = params();
     let written = match write.version {
         Some(_) => maps.replace(ACCEPTED_CONFIG_MAP, &params, &map).await,
         None => maps.create(&params, &map).await,

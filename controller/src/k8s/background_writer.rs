@@ -43,7 +43,8 @@ impl BackgroundWriter {
         namespaces: Namespaces,
     ) -> Self {
         let start = move |write: BackgroundWrite| {
-            let (client, namespaces) = (client.clone(), namespaces.clone());
+            let client = client.clone();
+            let namespaces = namespaces.clone();
             let leadership = leadership.clone();
             let attempt = async move {
                 let done = attempt(client, &namespaces, &leadership, &write).await;

@@ -31,7 +31,8 @@ pub(super) async fn keep(
     sinks: &Sinks,
     configured: &mut watch::Receiver<Peers>,
 ) {
-    let (mut outage, mut reported) = (Outage::default(), BTreeSet::new());
+    let mut outage = Outage::default();
+    let mut reported = BTreeSet::new();
     loop {
         let (peers, is_last) = match &*configured.borrow_and_update() {
             state @ Peers::Valid(bgp) => (Some(bgp.peers.clone()), !state.are_used()),
@@ -72,7 +73,8 @@ async fn write(
     let before: Passwords = entry(&secret, PASSWORDS_KEY)
         .and_then(|json| serde_json::from_str(json).ok())
         .unwrap_or_default();
-    let (mut passwords, mut problems) = (Passwords::new(), BTreeSet::new());
+    let mut passwords = Passwords::new();
+    let mut problems = BTreeSet::new();
     for peer in peers {
         let of_secret = match &peer.password_secret {
             Some(secret) => Some(read(client, &namespaces.metallb, &secret.name).await),

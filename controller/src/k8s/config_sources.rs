@@ -94,7 +94,8 @@ pub(super) async fn run(
                 sinks.input(Input::Pools(Change::Reset(Vec::new()))).await;
             }
             for &kind in kinds {
-                let (client, metallb) = (client.clone(), role.namespaces.metallb.clone());
+                let client = client.clone();
+                let metallb = role.namespaces.metallb.clone();
                 set.spawn(objects(client, kind, metallb, leading, sinks.clone()));
             }
         }
@@ -240,7 +241,8 @@ async fn objects(client: Client, kind: Kind, namespace: String, leading: bool, s
         let mut read = object(kind, one);
         if read.namespace != namespace {
             // Tenants decide the size of these fields, and we do not read them.
-            (read.object.labels, read.object.spec) = (Labels::new(), Value::Null);
+            read.object.labels = Labels::new();
+            read.object.spec = Value::Null;
         }
         Some((read, pool))
     };

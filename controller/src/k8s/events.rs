@@ -69,7 +69,8 @@ impl EventSender {
                 (true, "OtherLoadBalancerClass", "Allocate")
             }
         };
-        let (namespace, name) = (&notice.key.namespace, &notice.key.name);
+        let namespace = &notice.key.namespace;
+        let name = &notice.key.name;
         self.send(EventNote {
             regarding: reference("Service", namespace, name, &notice.uid),
             warning,
@@ -143,7 +144,8 @@ impl EventSender {
 
     /// Reports at an object of the configuration.
     pub fn object(&self, notice: &ConfigNotice) {
-        let (namespace, name) = (&notice.namespace, &notice.name);
+        let namespace = &notice.namespace;
+        let name = &notice.name;
         let mut regarding = reference(notice.kind, namespace, name, &notice.uid);
         let known = Kind::ALL
             .into_iter()

@@ -40,7 +40,8 @@ pub(super) async fn while_leading<T>(
     timeout: Duration,
     request: impl Future<Output = T>,
 ) -> Result<T, NoAnswer> {
-    let (sent, first) = (Instant::now(), *leadership.borrow());
+    let sent = Instant::now();
+    let first = *leadership.borrow();
     let mut deadline = first.deadline(sent, timeout).ok_or(NoAnswer::NotLeading)?;
     let mut request = pin!(request);
     loop {

@@ -100,7 +100,8 @@ impl Elector {
 
     async fn read(&mut self) {
         let leases = self.leases.clone();
-        let (sent, timeout) = (Instant::now(), self.timing.read_timeout(self.read_time));
+        let sent = Instant::now();
+        let timeout = self.timing.read_timeout(self.read_time);
         let answer = self.request(timeout, leases.get_opt(LEASE)).await;
         self.read_time = sent.elapsed();
         match answer {
@@ -149,7 +150,8 @@ impl Elector {
         let body = json!({"metadata": metadata, "spec": spec});
         let leases = self.leases.clone();
         let sent = Instant::now();
-        let (params, patch) = (PatchParams::default(), Patch::Merge(body));
+        let params = PatchParams::default();
+        let patch = Patch::Merge(body);
         let answer = self.write(leases.patch(LEASE, &params, &patch)).await;
         self.claimed(answer, sent);
     }
@@ -176,7 +178,8 @@ impl Elector {
             "spec": {"holderIdentity": null, "renewTime": now()},
         });
         let leases = self.leases.clone();
-        let (params, patch) = (PatchParams::default(), Patch::Merge(body));
+        let params = PatchParams::default();
+        let patch = Patch::Merge(body);
         if let Some(Ok(_)) = self.write(leases.patch(LEASE, &params, &patch)).await {
             tracing::info!(lease = LEASE, "released the Lease");
         }

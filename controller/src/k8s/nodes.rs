@@ -44,10 +44,14 @@ impl NodeStore {
             });
             std::future::ready(())
         };
-        let (mut relister, mut options) = (Relister::default(), WatchOptions::default());
-        options.relists = Some(relister.subscribe());
+        let mut relister = Relister::default();
+        let options = WatchOptions {
+            relists: Some(relister.subscribe()),
+            ..WatchOptions::default()
+        };
         let view = |object: Node| Some((object.name_any(), node(object)));
-        let (api, all) = (Api::all(client), Selection::all());
+        let api = Api::all(client);
+        let all = Selection::all();
         let watching = watch_with(options, api, all, answer, view, store);
         tasks.spawn_until("Nodes", cancel, watching);
         Self { nodes, relister }

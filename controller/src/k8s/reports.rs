@@ -47,7 +47,8 @@ async fn watch_kind(
     );
     while discovery.next().await.is_empty() {}
     let api: Api<DynamicObject> = Api::namespaced_with(client, namespace, &kind.resource());
-    let (answers, view) = (sinks.answers.of(kind.watch_name()), status_objects::report);
+    let answers = sinks.answers.of(kind.watch_name());
+    let view = status_objects::report;
     let mut speakers = Speakers::default();
     let sink = |change: Change<status_objects::Report>| {
         let change = change.by_name();

@@ -52,7 +52,8 @@ pub async fn run(
 }
 
 async fn keep(secrets: &Api<Secret>, max_age: Option<i64>) {
-    let (mut known, mut outage) = (None, Outage::default());
+    let mut known = None;
+    let mut outage = Outage::default();
     let started = Instant::now();
     loop {
         let max_age = age_limit(max_age, started.elapsed());
@@ -88,10 +89,8 @@ async fn check(
     getrandom::fill(&mut key).map_err(SecretError::Random)?;
     let now = Timestamp::now().as_second();
     let found = secrets.get_opt(GOSSIP_SECRET).await;
-    let (params, keys) = (
-        PostParams::default(),
-        GossipKeys::new(key, known.clone(), now),
-    );
+    let params = PostParams::default();
+    let keys = GossipKeys::new(key, known.clone(), now);
     let (keys, written) = if let Some(mut secret) = found.map_err(SecretError::Read)? {
         let found = read(&secret).ok_or(SecretError::Unusable)?;
         *known = Some(found.key.clone());

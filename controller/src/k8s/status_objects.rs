@@ -75,7 +75,8 @@ const LONGEST_LABEL: usize = 63;
 /// different nodes. The admission policy binds the label to the node that wrote the object.
 pub(super) fn report(object: DynamicObject) -> Option<Report> {
     let (content, node) = report::Report::read(&object);
-    let (name, label) = (object.name_any(), object.labels().get(NODE_LABEL));
+    let name = object.name_any();
+    let label = object.labels().get(NODE_LABEL);
     let is_other = |node: &String| node.len() <= LONGEST_LABEL && label != Some(node);
     if node.as_ref().is_some_and(is_other) {
         return None;
@@ -132,7 +133,8 @@ pub(super) fn split(
         Change::Apply(Report::Node(_, networks)) => (None, vec![networks]),
         Change::Delete(name) => (Some(Change::Delete(name)), Vec::new()),
         Change::Reset(all) => {
-            let (mut services, mut nodes) = (Vec::new(), Vec::new());
+            let mut services = Vec::new();
+            let mut nodes = Vec::new();
             for report in all {
                 match report {
                     Report::Service(one) => services.push(one),

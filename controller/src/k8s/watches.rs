@@ -50,7 +50,8 @@ impl Watches {
         leadership: Option<watch::Receiver<Leadership>>,
         ignored: &IntGauge,
     ) -> Self {
-        let (client, namespaces) = (&from.client, &from.namespaces);
+        let client = &from.client;
+        let namespaces = &from.namespaces;
         ignored.set(0);
         let (inputs, receiver) = mpsc::channel(BACKLOG);
         let (events, sources) = mpsc::channel(BACKLOG);
@@ -68,7 +69,8 @@ impl Watches {
             set.spawn(from.nodes.clone().feed(sinks.clone()));
             set.spawn(endpoints::endpoints(client(), sinks.clone()));
             set.spawn(api_server::cluster_info(client(), sinks.clone()));
-            let (ours, ignored) = (namespaces.own.clone(), ignored.clone());
+            let ours = namespaces.own.clone();
+            let ignored = ignored.clone();
             set.spawn(bgp::run(
                 client(),
                 namespaces.clone(),

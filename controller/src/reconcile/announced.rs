@@ -99,7 +99,8 @@ impl Announcements {
             .rev()
             .max_by_key(|reason| severity(*reason));
         let reason = worst.unwrap_or(Reason::Announced);
-        let (status, shown) = (status_of(reason), view.announcement_of(addresses));
+        let status = status_of(reason);
+        let shown = view.announcement_of(addresses);
         let was_announced = shown.is_some_and(|shown| shown.status == True);
         let mut each = addresses.iter().zip(&reasons);
         let lacks_route = each.any(|(ip, reason)| {

@@ -109,7 +109,8 @@ impl Announcements {
 
     fn insert(&mut self, announcement: Announcement) -> BTreeSet<ObjectKey> {
         let mut keys: BTreeSet<_> = self.remove(&announcement.name).into_iter().collect();
-        let (name, service) = (announcement.name.clone(), announcement.service.clone());
+        let name = announcement.name.clone();
+        let service = announcement.service.clone();
         keys.insert(service.clone());
         let names = self.by_service.entry(service).or_default();
         names.insert(name.clone());
@@ -258,7 +259,8 @@ impl Announcements {
             return by(Reason::AnsweredByNode, place, self.nodes.is_ready(&node));
         }
         if let Some((host, node)) = self.foreign_host(view, ip) {
-            let (mac, does) = (host.mac, host.does());
+            let mac = host.mac;
+            let does = host.does();
             let text = format!(
                 "another host ({mac}) {does}, seen by {node}. \
                  Remove the address from that host, or request another one; \

@@ -67,6 +67,7 @@ fn allocation_warning(condition: &ObservedCondition, event_flags: EventFlags) ->
 }
 
 fn announcement_warning(condition: &ObservedCondition) -> Option<Notice> {
-    let (reason, message) = (condition.reason?.as_str(), &condition.message);
+    let reason = condition.reason?.as_str();
+    let message = &condition.message;
     (condition.status != True).then(|| Notice::NotAnnounced(format!("{reason}: {message}")))
 }

@@ -108,7 +108,8 @@ impl Reconciler {
             .condition_events(&view, self.scope.context().installation);
         // The Event about new addresses waits until the API server shows them.
         if let Some(entry) = self.services.update(view) {
-            let (view, context) = (&entry.view, self.scope.context());
+            let view = &entry.view;
+            let context = self.scope.context();
             let text = assigned(view, &view.status, &self.allocator, &context);
             self.actions.push(entry.notice(Notice::Assigned(text)));
         }

@@ -23,7 +23,8 @@ pub(super) fn applies(view: &ServiceView) -> bool {
 pub(super) fn tenure(view: &ServiceView, ip: IpAddr) -> Tenure {
     let allocated = view.allocated.as_ref();
     let allocated = allocated.filter(|shown| shown.reason != Some(Reason::OtherProvider));
-    let (allocated, announced) = (message(allocated), message(view.announced.as_ref()));
+    let allocated = message(allocated);
+    let announced = message(view.announced.as_ref());
     let mut words = allocated.split([' ', ',', ';']);
     let is_named = words.any(|word| word.trim_end_matches('.').parse() == Ok(ip));
     let is_kept = allocated.starts_with("Assigned ") || allocated.contains("; keeping ");

@@ -20,7 +20,8 @@ impl Chain {
     }
 
     pub(super) fn base(name: &str, hook: Hook, rules: Vec<Rule>) -> Self {
-        let (name, hook) = (name.to_owned(), Some(hook));
+        let name = name.to_owned();
+        let hook = Some(hook);
         Self { name, hook, rules }
     }
 }

@@ -78,7 +78,9 @@ pub(super) fn identity(mut entry: Vec<ConntrackAttribute>) -> Vec<ConntrackAttri
 }
 
 fn direction(tuple: &[Tuple]) -> Option<Direction> {
-    let (mut protocol, mut ips, mut ports) = (None, [None; 2], [None; 2]);
+    let mut protocol = None;
+    let mut ips = [None; 2];
+    let mut ports = [None; 2];
     for part in tuple {
         match part {
             Tuple::Ip(fields) => fields.iter().for_each(|field| match field {

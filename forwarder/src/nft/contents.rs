@@ -50,7 +50,8 @@ impl Batch {
             }
             Feature::Forward => {
                 batch.create_tables(&[feature].into(), dup_method);
-                let (number, by) = (0, SpreadBy::Flow);
+                let number = 0;
+                let by = SpreadBy::Flow;
                 let changes = Changes {
                     created: Family::ALL
                         .map(|family| Group { number, family, by })
@@ -166,7 +167,8 @@ fn by_set(
 /// A detour for a trial, which no packet ever takes.
 fn example(family: Family) -> Detour {
     let ip = example_address(family);
-    let (address, protocol) = (SocketAddr::new(ip, 1), Protocol::Tcp);
+    let address = SocketAddr::new(ip, 1);
+    let protocol = Protocol::Tcp;
     Detour {
         port: ServicePort { address, protocol },
         by: SpreadBy::Client,

@@ -165,10 +165,8 @@ impl Rule {
 
     pub(super) fn set_ttl(self, family: Family, ttl: u8) -> Self {
         const CHECKSUM: u32 = 10;
-        let (offset, source) = (
-            Layout::of(family).ttl,
-            Payload::SourceRegister(VALUE.into()),
-        );
+        let offset = Layout::of(family).ttl;
+        let source = Payload::SourceRegister(VALUE.into());
         match family {
             // The kernel updates the checksum by 16-bit words, so we write the next byte too.
             Family::V4 => {

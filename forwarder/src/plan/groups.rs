@@ -75,7 +75,8 @@ impl Groups {
         }
         has_room.then(|| {
             self.last_number += 1;
-            let (number, addresses) = (self.last_number, 1);
+            let number = self.last_number;
+            let addresses = 1;
             let group = Group { number, family, by };
             self.all.insert(group, Buckets { trails, addresses });
             group

@@ -171,7 +171,8 @@ impl Plan {
         let mut changes = Changes::default();
         changes.replace(&ring::elements(&former_lan), &ring::elements(&self.lan));
         let [old, new] = [&former_lan, &self.lan].map(next_hops);
-        (changes.joined, changes.left) = (&new - &old, &old - &new);
+        changes.joined = &new - &old;
+        changes.left = &old - &new;
         let live = new.into_iter().map(Hop::Via).chain([Hop::Here]).collect();
         if former_lan.addresses != self.lan.addresses {
             changes.own_addresses = Some(self.lan.addresses.clone());

@@ -183,7 +183,8 @@ impl Backends {
     /// Reads an EndpointSlice, if it belongs to a Service.
     #[must_use]
     pub fn read(slice: &AddressSlice) -> Option<Self> {
-        let (key, service) = (object_key(slice), slice.labels().get(SERVICE_LABEL)?);
+        let key = object_key(slice);
+        let service = slice.labels().get(SERVICE_LABEL)?;
         let ports = slice.ports.iter().flatten().filter_map(|port| {
             Port::read(port.name.as_deref(), port.protocol.as_deref(), port.port?)
         });

@@ -161,11 +161,9 @@ impl<U: Send + 'static> Watcher<'_, U> {
             owner: identity,
             evicted: self.ignored.with_label_values(&[what]),
         });
-        let (cancel, updates, answer) = (
-            self.cancel.clone(),
-            self.updates.clone(),
-            self.answers.of(what),
-        );
+        let cancel = self.cancel.clone();
+        let updates = self.updates.clone();
+        let answer = self.answers.of(what);
         let relists = self.relister.as_mut().map(Relister::subscribe);
         let options = WatchOptions { limit, relists };
         let mut guard = Some(self.readiness.expect(what));
@@ -174,7 +172,8 @@ impl<U: Send + 'static> Watcher<'_, U> {
                 if matches!(change, Change::Reset(_)) {
                     guard = None;
                 }
-                let (updates, update) = (updates.clone(), wrap(change));
+                let updates = updates.clone();
+                let update = wrap(change);
                 // The receiver is gone only during shutdown.
                 async move { updates.send(update).await.unwrap_or_default() }
             };

@@ -155,7 +155,8 @@ impl IpRange {
             let ends = family.address(first?).zip(family.address(last?))?;
             Self::new(ends.0, ends.1).ok()
         };
-        let (first, last) = (bits(self.first), bits(self.last));
+        let first = bits(self.first);
+        let last = bits(self.last);
         let parts = match self.intersection(other) {
             None => [Some(*self), None],
             Some(both) => [
@@ -212,7 +213,8 @@ impl IpRange {
     #[must_use]
     pub fn widest_prefix(&self) -> u8 {
         let longest = longest_prefix(self.first);
-        let (first, last) = (bits(self.first), bits(self.last));
+        let first = bits(self.first);
+        let last = bits(self.last);
         let fits = |length: &u8| {
             let host = u32::from(longest - length);
             let mask = u128::MAX.checked_shl(host).map_or(u128::MAX, |net| !net);
@@ -299,7 +301,8 @@ pub fn address(text: &str) -> Result<IpAddr, RangeError> {
 #[must_use]
 pub fn host_bits(text: &str) -> Option<IpRange> {
     let (ip, _) = text.split_once('/')?;
-    let (ip, range) = (address(ip).ok()?, text.parse::<IpRange>().ok()?);
+    let ip = address(ip).ok()?;
+    let range = text.parse::<IpRange>().ok()?;
     (range.first() != ip).then_some(range)
 }
 

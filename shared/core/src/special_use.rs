@@ -128,7 +128,8 @@ pub fn anycast_count(range: &IpRange) -> u128 {
     }
     // Counts the reserved addresses below `end`: in each whole /64, and in the last partial /64.
     let below = |end: u128| {
-        let (subnets, rest) = (end >> 64, end & u128::from(u64::MAX));
+        let subnets = end >> 64;
+        let rest = end & u128::from(u64::MAX);
         let last = rest.saturating_sub(u128::from(ANYCAST)).min(128);
         subnets * 129 + u128::from(rest > 0) + last
     };

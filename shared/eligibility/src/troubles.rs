@@ -108,7 +108,8 @@ impl Troubles {
             };
             Some((name.clone(), (fitness, until)))
         });
-        (self.nodes, self.is_stale) = (judged.collect(), false);
+        self.nodes = judged.collect();
+        self.is_stale = false;
     }
 
     /// A node's fitness at the last update.

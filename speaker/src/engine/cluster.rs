@@ -166,7 +166,8 @@ impl ClusterState {
         match accepted {
             Some(Ok(config)) => {
                 self.synced.config = true;
-                let (pools, advertisements) = (config.pools.len(), config.l2_advertisements.len());
+                let pools = config.pools.len();
+                let advertisements = config.l2_advertisements.len();
                 if self.policy.configure(*config) {
                     tracing::info!(pools, advertisements, "configuration active");
                 }

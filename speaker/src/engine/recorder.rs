@@ -138,8 +138,10 @@ impl Recorder {
 
     /// Transitions to and from `down` are rare and important. A lossy LAN causes many other transitions.
     fn transition(&self, transition: &Transition) {
-        let (peer, cause) = (&transition.peer, transition.cause.label());
-        let (from, to) = (transition.from.label(), transition.to.label());
+        let peer = &transition.peer;
+        let cause = transition.cause.label();
+        let from = transition.from.label();
+        let to = transition.to.label();
         self.metrics
             .peers
             .transitions

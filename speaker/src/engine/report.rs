@@ -359,7 +359,8 @@ impl Reporter {
 
 /// Logs what is wrong with some IPs.
 fn log(cause: Cause, group: &Group) {
-    let (reason, text) = (cause.reason(), cause.text(group.ips));
+    let reason = cause.reason();
+    let text = cause.text(group.ips);
     match &group.examples[..] {
         [only] => tracing::warn!(
             ip = %only.ip, services = only.services, reason, why = only.why.as_deref(), "{text}"

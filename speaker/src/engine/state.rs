@@ -150,7 +150,8 @@ impl Engine {
 
     fn ownership(&self, ip: IpAddr) -> Option<Ownership> {
         let state = self.agent.state();
-        let (indices, takeover) = (state.answering.get(&ip)?, self.recorder.takeovers.get(ip)?);
+        let indices = state.answering.get(&ip)?;
+        let takeover = self.recorder.takeovers.get(ip)?;
         let links = state
             .links
             .iter()

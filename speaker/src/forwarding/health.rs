@@ -73,7 +73,8 @@ impl Health {
     }
 
     pub(crate) fn replied(&mut self, reply: Reply, now: Instant) {
-        (self.reply, self.replied) = (reply, now);
+        self.reply = reply;
+        self.replied = now;
     }
 
     /// Whether this node passes packets on.

@@ -100,7 +100,8 @@ impl Pauses {
                     .iter()
                     .filter(|other| other.node != peer.node && !other.is_away);
                 let is_reporter = others.all(|other| me < other.node.as_str());
-                let (node, length) = (peer.node.clone(), now - since);
+                let node = peer.node.clone();
+                let length = now - since;
                 let is_news = self
                     .reported
                     .get(&node)

@@ -36,7 +36,8 @@ impl Driver {
     pub(super) async fn run(mut self, cancel: CancellationToken) {
         let ended = self.cluster.ended();
         tokio::pin!(ended);
-        let (mut recounted_at, mut round) = (Instant::now(), 0);
+        let mut recounted_at = Instant::now();
+        let mut round = 0;
         let mut partners = self.roster.partners();
         loop {
             let next = self.signals.next_round(&partners);

@@ -278,7 +278,8 @@ impl Link {
 
     /// Allows one log line per [`LOG_GAP`], because failures and successes alternate.
     pub(super) fn may_log(&self) -> bool {
-        let (mut state, now) = (self.state(), Instant::now());
+        let mut state = self.state();
+        let now = Instant::now();
         let last = state.logged;
         let due = last.is_none_or(|last| now.saturating_duration_since(last) >= LOG_GAP);
         if due {

@@ -156,7 +156,8 @@ fn split_into_parts(deltas: Vec<NodeDelta>, mut used: usize) -> Vec<Vec<NodeDelt
         };
         if used > 0 && used + added(continues_delta) > PART_MAX {
             parts.push(std::mem::take(&mut part));
-            (used, continues_delta) = (0, false);
+            used = 0;
+            continues_delta = false;
         }
         used += added(continues_delta);
         match part.last_mut() {

@@ -106,7 +106,8 @@ impl Rounds {
 
     /// Begins a round, and returns the live members to contact.
     pub fn begin(&mut self, partners: &Partners, now: Instant) -> Vec<SocketAddr> {
-        (self.last, self.count) = (Some(now), self.count.wrapping_add(1));
+        self.last = Some(now);
+        self.count = self.count.wrapping_add(1);
         let mut chosen = partners.live.clone();
         if partners.interval.is_full_mesh(partners.members) {
             chosen.retain(|peer| !self.is_redundant(*peer, partners, now));

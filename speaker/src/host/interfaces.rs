@@ -190,7 +190,8 @@ pub fn own_networks(links: &Links) -> (BTreeSet<IpNet>, usize) {
     let links = links.filter(|link| !SERVICE_LINKS.contains(&link.name.as_str()));
     let addresses = links.flat_map(|link| link.addresses.iter().copied());
     let addresses = addresses.filter(|net| special_use(net.addr()).is_none());
-    let (mut reported, mut over_limit) = (BTreeSet::new(), BTreeSet::new());
+    let mut reported = BTreeSet::new();
+    let mut over_limit = BTreeSet::new();
     for address in addresses {
         if reported.len() < MAX_NETWORKS {
             reported.insert(address);

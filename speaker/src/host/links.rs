@@ -91,7 +91,8 @@ async fn publish(
     out: &watch::Sender<Arc<Links>>,
 ) -> Result<(), LinksError> {
     let mut links = list(handle).await?;
-    let (mut changed_at, mut checked_at) = (Instant::now(), Instant::now());
+    let mut changed_at = Instant::now();
+    let mut checked_at = Instant::now();
     let mut settings_at = Instant::now();
     loop {
         if **out.borrow() != links || settings_at.elapsed() >= RECHECK_SETTINGS {

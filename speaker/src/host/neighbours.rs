@@ -37,7 +37,8 @@ async fn list() -> Option<Vec<(IpAddr, Mac)>> {
 
 /// An unanswered neighbour entry has no hardware address, and a multicast entry has a group address.
 fn neighbour(message: &NeighbourMessage) -> Option<(IpAddr, Mac)> {
-    let (mut ip, mut mac) = (None, Mac::ZERO);
+    let mut ip = None;
+    let mut mac = Mac::ZERO;
     for attribute in &message.attributes {
         match attribute {
             NeighbourAttribute::Destination(NeighbourAddress::Inet(it)) => {

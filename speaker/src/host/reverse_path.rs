@@ -70,7 +70,9 @@ fn route(line: &str) -> Option<(&str, Ipv4Net)> {
         ))
     };
     let mut fields = line.split_whitespace();
-    let (link, to, mask) = (fields.next()?, fields.next()?, fields.nth(5)?);
+    let link = fields.next()?;
+    let to = fields.next()?;
+    let mask = fields.nth(5)?;
     Some((
         link,
         Ipv4Net::with_netmask(address(to)?, address(mask)?).ok()?,

@@ -21,7 +21,8 @@ pub(super) async fn report_changes(
     updates: mpsc::Sender<Update>,
     cancel: CancellationToken,
 ) {
-    let (mut reported, mut failures) = (true, answers.failures());
+    let mut reported = true;
+    let mut failures = answers.failures();
     while let Some(changed) = cancel
         .run_until_cancelled(timeout(INTERVAL, failures.changed()))
         .await

@@ -138,7 +138,8 @@ impl Known {
     ) -> Vec<Change<V>> {
         match change {
             Change::Apply(view) => {
-                let (key, hash) = (key(&view), hash(&view));
+                let key = key(&view);
+                let hash = hash(&view);
                 if self.hashes.get(&key) == Some(&hash) {
                     return Vec::new();
                 }

@@ -24,7 +24,8 @@ pub(super) async fn serve(
     mut requests: watch::Receiver<Instant>,
     updates: mpsc::Sender<Update>,
 ) {
-    let (mut backoff, mut idle_since) = (Backoff::new(FIRST_PAUSE, LONGEST_PAUSE), Instant::now());
+    let mut backoff = Backoff::new(FIRST_PAUSE, LONGEST_PAUSE);
+    let mut idle_since = Instant::now();
     while requests.changed().await.is_ok() {
         if idle_since.elapsed() > SETTLED {
             backoff.reset();

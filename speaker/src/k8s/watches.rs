@@ -47,7 +47,8 @@ impl Watches<'_> {
     pub fn spawn(self, tasks: &mut Tasks, namespace: &str, installation: Installation) {
         let (seen, relayed) = mpsc::channel(BACKLOG);
         tasks.spawn_infallible("relay", relay(relayed, self.updates.clone()));
-        let (answers, updates) = (self.answers.clone(), self.updates.clone());
+        let answers = self.answers.clone();
+        let updates = self.updates.clone();
         let task = access::report_changes(answers, updates, self.cancel.clone());
         tasks.spawn_infallible("API server", task);
         let mut watcher = Watcher {

@@ -112,7 +112,8 @@ pub fn links_for<'a>(
 ) -> BTreeMap<&'a NodeName, BTreeSet<u32>> {
     let allowed = || {
         eligibility.iter().map(|(node, eligible)| {
-            let (links, interfaces) = (lan.get(node).into_iter().flatten(), &eligible.interfaces);
+            let links = lan.get(node).into_iter().flatten();
+            let interfaces = &eligible.interfaces;
             (
                 node,
                 interfaces,

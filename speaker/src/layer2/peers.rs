@@ -83,7 +83,9 @@ impl Peers {
                 self.read_claims(&node, Some(&member.state), &Keys::new(), &mut changes);
                 self.members.remove(&node);
                 self.peers.remove(&node);
-                (changes.nodes, changes.links, changes.owners) = (true, true, true);
+                changes.nodes = true;
+                changes.links = true;
+                changes.owners = true;
             }
         }
         changes
@@ -265,7 +267,8 @@ impl Peers {
             let all = on_links.chain(gossip_keys::read_addresses(&member.state));
             all.map(move |address| (node, address))
         });
-        let (me, own) = (&self.me, self.own_addresses(&self.view));
+        let me = &self.me;
+        let own = self.own_addresses(&self.view);
         others.chain(own.into_iter().map(move |address| (me, address)))
     }
 
@@ -377,7 +380,8 @@ impl PeerChanges {
         let conflicts = before.conflicts.symmetric_difference(&now.conflicts);
         self.ips.extend(conflicts);
         let forced = |state: &MemberState| state.forced_takeovers.clone().into_iter().collect();
-        let (old, new): (BTreeSet<_>, BTreeSet<_>) = (forced(before), forced(now));
+        let old: BTreeSet<_> = forced(before);
+        let new: BTreeSet<_> = forced(now);
         let forced = old.symmetric_difference(&new);
         self.ips.extend(forced.map(|(ip, _)| *ip));
         let about_itself = |state: &MemberState| {

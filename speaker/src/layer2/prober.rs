@@ -34,7 +34,8 @@ impl Prober {
 
     /// Asks for an IP once.
     pub fn ask(&mut self, ip: IpAddr, next: Instant) {
-        let (gap, until) = (LATEST, next + LATEST);
+        let gap = LATEST;
+        let until = next + LATEST;
         self.plan(ip, next, ProbeSchedule { gap, until });
     }
 

@@ -119,7 +119,8 @@ fn event(
     action: &'static str,
     note: String,
 ) -> EventNote {
-    let (namespace, name) = (&service.key.namespace, &service.key.name);
+    let namespace = &service.key.namespace;
+    let name = &service.key.name;
     EventNote {
         regarding: reference("v1", "Service", Some(namespace), name, &service.uid),
         warning,

@@ -32,7 +32,8 @@ impl Layout<'_> {
     pub fn warning(&self, ip: IpAddr) -> Option<(&'static str, String)> {
         let node = self.node;
         if let Some(link) = self.links(ip).find(|link| self.drops(link, ip)) {
-            let (name, fix) = (&link.name, Ineligible::ReversePathFilter.next_step());
+            let name = &link.name;
+            let fix = Ineligible::ReversePathFilter.next_step();
             let note = format!(
                 "The reverse path filter of node {node} drops packets for {ip} that arrive on {name}. \
                  {fix}. If {name} has no clients, leave it out of `interfaces` in an L2Advertisement"

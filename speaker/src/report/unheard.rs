@@ -47,7 +47,8 @@ impl UnheardCheck {
 
     /// Caches the nodes of unheard speakers by MAC address.
     pub fn looked(&mut self, found: BTreeMap<Mac, NodeName>, now: Instant) {
-        (self.nodes, self.looked_at) = (found, Some(now));
+        self.nodes = found;
+        self.looked_at = Some(now);
     }
 
     /// The node of the unheard speaker with this MAC address. A match schedules another Event.

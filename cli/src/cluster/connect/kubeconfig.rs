@@ -208,14 +208,18 @@ fn override_cluster(cluster: &mut Cluster, flags: &Connection) {
 
 fn override_user(user: &mut AuthInfo, flags: &Credentials) {
     if let Some(token) = &flags.token {
-        (user.token, user.token_file) = (Some(token.clone().into()), None);
-        (user.exec, user.auth_provider) = (None, None);
+        user.token = Some(token.clone().into());
+        user.token_file = None;
+        user.exec = None;
+        user.auth_provider = None;
     }
     if let Some(path) = &flags.client_certificate {
-        (user.client_certificate, user.client_certificate_data) = (Some(path.clone()), None);
+        user.client_certificate = Some(path.clone());
+        user.client_certificate_data = None;
     }
     if let Some(path) = &flags.client_key {
-        (user.client_key, user.client_key_data) = (Some(path.clone()), None);
+        user.client_key = Some(path.clone());
+        user.client_key_data = None;
     }
     set(&mut user.impersonate, flags.as_user.as_ref());
     set(&mut user.impersonate_uid, flags.as_uid.as_ref());

@@ -22,10 +22,8 @@ pub(super) fn choose(
         _ => ("HTTPS_PROXY", 443),
     };
     let host = server.host().unwrap_or_default().to_lowercase();
-    let (host, port) = (
-        host.trim_matches(['[', ']']),
-        server.port_u16().unwrap_or(default_port),
-    );
+    let host = host.trim_matches(['[', ']']);
+    let port = server.port_u16().unwrap_or(default_port);
     let exceptions = variable("NO_PROXY").unwrap_or_default().to_lowercase();
     let is_direct = host == "localhost"
         || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback())

@@ -56,7 +56,8 @@ pub(super) async fn start(flags: &Connection) -> Result<Client> {
     }
     let running = std::sync::Arc::new((supervisor, folder));
     let connector = service_fn(move |_: Uri| {
-        let (_running, socket) = (&running, socket.clone());
+        let _running = &running;
+        let socket = socket.clone();
         Box::pin(async move { UnixStream::connect(socket).await.map(TokioIo::new) })
     });
     let http = legacy::Client::builder(TokioExecutor::new()).build(connector);

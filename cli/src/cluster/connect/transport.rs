@@ -36,8 +36,10 @@ struct Transport {
 
 pub(super) fn client(mut config: Config, flags: &Connection) -> Result<Client> {
     let oidc = Login::take(&mut config.auth_info);
-    let (token, impersonation) = (config.auth_layer()?, config.extra_headers_layer()?);
-    let (user, namespace) = (config.auth_info, config.default_namespace.clone());
+    let token = config.auth_layer()?;
+    let impersonation = config.extra_headers_layer()?;
+    let user = config.auth_info;
+    let namespace = config.default_namespace.clone();
     config.auth_info = AuthInfo {
         client_certificate: user.client_certificate,
         client_certificate_data: user.client_certificate_data,

@@ -62,7 +62,8 @@ impl ApiAddress {
     }
 
     async fn probe_servers(&self, mut probes: Probes, seen: &watch::Receiver<WatchedObjects>) {
-        let (mut ranking, mut outage) = (Ranking::default(), Outage::default());
+        let mut ranking = Ranking::default();
+        let mut outage = Outage::default();
         loop {
             let next = sleep(INTERVAL);
             if self.leadership.borrow().until.is_none() {
@@ -121,7 +122,8 @@ impl ApiAddress {
     }
 
     async fn remove_failed_servers(&self, mut seen: watch::Receiver<WatchedObjects>) {
-        let (mut silent_nodes, mut outage) = (self.sources.verdicts.clone(), Outage::default());
+        let mut silent_nodes = self.sources.verdicts.clone();
+        let mut outage = Outage::default();
         loop {
             let present = seen.borrow_and_update().slice.clone().unwrap_or_default();
             let wanted = Slice {

@@ -22,7 +22,8 @@ pub(super) struct WatchedObjects {
 
 /// Keeps `seen` up to date until dropped.
 pub(super) async fn run(sources: &Sources, seen: watch::Sender<WatchedObjects>) {
-    let (client, answers) = (&sources.client, &sources.answers);
+    let client = &sources.client;
+    let answers = &sources.answers;
     let namespace = &sources.namespaces.own;
     let named = |name: &str| Selection::all().fields(&format!("metadata.name={name}"));
     tokio::join!(

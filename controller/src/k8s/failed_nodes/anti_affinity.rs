@@ -24,7 +24,8 @@ const SETTLE: Duration = Duration::from_secs(5);
 pub(super) async fn run(sources: &Sources, me: &str, mut leadership: watch::Receiver<Leadership>) {
     let pods = Api::namespaced(sources.client.clone(), &sources.namespaces.own);
     let mut all_nodes = sources.nodes.subscribe();
-    let (mut spread, mut outage) = (Spread::default(), Outage::default());
+    let mut spread = Spread::default();
+    let mut outage = Outage::default();
     while leadership
         .wait_for(|lease| lease.until.is_some())
         .await

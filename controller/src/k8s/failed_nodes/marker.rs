@@ -71,7 +71,8 @@ impl Marker {
     ) {
         let mut retries = Retries::new(&self.pods_warning, node);
         let all = loop {
-            let (api, on_node) = (Api::all(self.client.clone()), pods::on_node(node).cached());
+            let api = Api::all(self.client.clone());
+            let on_node = pods::on_node(node).cached();
             match list(api, on_node, pods::view).await {
                 Ok(all) => break all,
                 Err(error) if retries.pause_after(&error).await => {}
@@ -112,7 +113,8 @@ impl Marker {
 
     fn service(&self, object: &Service) -> marks::Service {
         let choice = Choice::read(object.annotations().get(MARK_PODS).map(String::as_str));
-        let (namespace, name) = (object.namespace(), object.name_any());
+        let namespace = object.namespace();
+        let name = object.name_any();
         let ignored = |problem: String| {
             tracing::warn!(namespace, service = name, problem, "ignoring an annotation");
             Choice::Unset
@@ -249,7 +251,8 @@ impl Namespace<'_> {
         let metrics = &self.marker.metrics.failed_nodes;
         metrics.mark_ended(result(&written));
         written?;
-        let (events, event) = (self.marker.events.clone(), pods::event(self.node, pod));
+        let events = self.marker.events.clone();
+        let event = pods::event(self.node, pod);
         tokio::spawn(async move {
             sleep(EVENT_DELAY).await;
             events.send(event);
@@ -262,7 +265,8 @@ impl Namespace<'_> {
         let slices = self.slices().await?;
         let wanted = self.markable(&slices);
         marked.retain(|uid| !matches!(wanted.get(uid), None | Some(Priority::Spared)));
-        let (mut writes, metrics) = (Vec::new(), &self.marker.metrics.failed_nodes);
+        let mut writes = Vec::new();
+        let metrics = &self.marker.metrics.failed_nodes;
         for (slice, indices) in lagging(&self.services, &slices, &marked) {
             writes.push(async move {
                 let written = slices::withdraw(self.api(), slice, &indices).await;
@@ -312,7 +316,9 @@ async fn write_all<T>(
     writes: Vec<impl Future<Output = Result<T, ReadError>>>,
 ) -> (Vec<T>, Result<(), ReadError>) {
     let mut waiting = writes.into_iter();
-    let (mut running, mut written, mut outcome) = (FuturesUnordered::new(), Vec::new(), Ok(()));
+    let mut running = FuturesUnordered::new();
+    let mut written = Vec::new();
+    let mut outcome = Ok(());
     loop {
         let room = PARALLEL - running.len();
         running.extend(waiting.by_ref().take(room));

@@ -75,7 +75,8 @@ impl FailedNodes {
     }
 
     async fn judge_reports(&self) {
-        let (mut watches, mut reports) = (Vec::new(), stream::SelectAll::new());
+        let mut watches = Vec::new();
+        let mut reports = stream::SelectAll::new();
         for number in 0..REPORT_WATCHES {
             let (sender, mut changes) = mpsc::channel(BACKLOG);
             watches.push(reports::watch(&self.sources, sender));
@@ -89,9 +90,11 @@ impl FailedNodes {
             verdicts: self.verdicts.subscribe(),
             results,
         };
-        let (mut verdicts, mut all_nodes) = (Verdicts::default(), self.sources.nodes.subscribe());
+        let mut verdicts = Verdicts::default();
+        let mut all_nodes = self.sources.nodes.subscribe();
         all_nodes.mark_changed();
-        let (mut probes, mut failures) = (PerNode::default(), PerNode::default());
+        let mut probes = PerNode::default();
+        let mut failures = PerNode::default();
         loop {
             tokio::select! {
                 _ = &mut watching => return,
@@ -125,8 +128,10 @@ impl FailedNodes {
         failed: &SilentNode,
         prober: Prober,
     ) -> impl Future<Output = ()> + use<> {
-        let (marker, mut leadership) = (Arc::clone(&self.marker), self.marker.leadership.clone());
-        let (node, event) = (failed.node.clone(), event(failed));
+        let marker = Arc::clone(&self.marker);
+        let mut leadership = self.marker.leadership.clone();
+        let node = failed.node.clone();
+        let event = event(failed);
         let grace = failed.grace_seconds.map(Duration::from_secs);
         let grace_ends = grace.map(|grace| Instant::now() + grace);
         async move {
@@ -151,7 +156,8 @@ impl FailedNodes {
 }
 
 fn event(failed: &SilentNode) -> EventNote {
-    let (node, reporters) = (&failed.node, failed.reported_by.join(", "));
+    let node = &failed.node;
+    let reporters = failed.reported_by.join(", ");
     EventNote {
         // kubectl describe looks for a Node's Events under its name in place of the uid.
         regarding: reference("v1", "Node", None, node, node),

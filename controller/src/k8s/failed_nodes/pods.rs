@@ -48,7 +48,8 @@ pub(super) fn of_daemon_sets() -> Selection {
 }
 
 pub(super) fn daemon_view(pod: Pod) -> Option<DaemonPod> {
-    let (labels, name) = (pod.metadata.labels?, pod.metadata.name?);
+    let labels = pod.metadata.labels?;
+    let name = pod.metadata.name?;
     Some(DaemonPod {
         uid: pod.metadata.uid?,
         daemon_set: name.get(..name.len().checked_sub(NAME_SUFFIX)?)?.to_owned(),

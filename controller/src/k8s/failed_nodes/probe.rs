@@ -117,7 +117,8 @@ impl Prober {
         for ip in addresses.into_iter().take(MAX_ADDRESSES) {
             attempts.extend(ATTEMPTS.map(|delay| connect(ip, delay)));
         }
-        let (mut best, deadline) = (Reply::None, Instant::now() + TIMEOUT);
+        let mut best = Reply::None;
+        let deadline = Instant::now() + TIMEOUT;
         while best != Reply::Accepted
             && let Ok(Some(reply)) = timeout_at(deadline, attempts.next()).await
         {

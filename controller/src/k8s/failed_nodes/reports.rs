@@ -17,7 +17,8 @@ use crate::k8s::watches::Sources;
 
 /// Watches until dropped, once the API server serves the kind.
 pub(super) async fn watch(sources: &Sources, changes: mpsc::Sender<Change<NodeReport, String>>) {
-    let (client, namespace) = (sources.client.clone(), &sources.namespaces.own);
+    let client = sources.client.clone();
+    let namespace = &sources.namespaces.own;
     let resource = ReportKind::Speaker.resource();
     let kinds = [((), resource.clone())];
     let mut discovery = Discovery::new(client.clone(), kinds, config_sources::DISCOVERY);
@@ -35,7 +36,8 @@ pub(super) async fn watch(sources: &Sources, changes: mpsc::Sender<Change<NodeRe
 
 /// The admission policy binds an object's name and `status.node` to the node that wrote the object.
 fn report(object: DynamicObject) -> Option<NodeReport> {
-    let (name, label) = (object.name_any(), object.labels().get(NODE_LABEL)?);
+    let name = object.name_any();
+    let label = object.labels().get(NODE_LABEL)?;
     if name != networks_name(label) && name != silent_nodes_name(label) {
         return None;
     }

@@ -96,7 +96,8 @@ fn agreed<T: PartialEq + Debug>(
         let value = parse(text).map_err(|problem| format!("{name}: {problem}"))?;
         match (value, &agreed) {
             (Some(value), Some((first, other_text, other))) if value != *other => {
-                let (other_text, text) = (Quoted(other_text), Quoted(text));
+                let other_text = Quoted(other_text);
+                let text = Quoted(text);
                 return Err(format!(
                     "{first} is {other_text}, but {name} is {text}; remove one of them"
                 ));

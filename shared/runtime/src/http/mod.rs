@@ -191,7 +191,8 @@ struct Page {
 
 impl Page {
     fn route(self) -> Router {
-        let (path, page) = (self.path, Arc::new(self));
+        let path = self.path;
+        let page = Arc::new(self);
         let answer = async move |Extension(peer): Extension<Peer>, uri: Uri, headers: HeaderMap| {
             page.answer(peer, &uri, &headers).await
         };

@@ -65,7 +65,8 @@ impl Server {
                 () = cancel.cancelled() => break,
                 accepted = acceptor.next() => accepted,
             };
-            let (router, closing) = (self.router.clone(), cancel.clone());
+            let router = self.router.clone();
+            let closing = cancel.clone();
             let dropped = Arc::clone(&self.dropped);
             let serve = async move {
                 let served = timeout(

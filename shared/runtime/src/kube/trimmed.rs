@@ -145,7 +145,8 @@ impl<'de> Visitor<'de> for Limited {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
-        let (mut entries, mut budget) = (BTreeMap::new(), MOST);
+        let mut entries = BTreeMap::new();
+        let mut budget = MOST;
         while let Some(name) = map.next_key::<String>()? {
             if budget == 0 || !(self.reads)(&name) {
                 map.next_value::<IgnoredAny>()?;

@@ -214,7 +214,8 @@ where
         &mut self,
         view: &impl Fn(K) -> Option<V>,
     ) -> Result<(Vec<V>, String), ReadError> {
-        let (mut all, mut budget) = (BTreeMap::new(), MemoryBudget::default());
+        let mut all = BTreeMap::new();
+        let mut budget = MemoryBudget::default();
         let limit = self.limit.as_ref();
         let each = |object: K| {
             let key = self.key_of(&object);
@@ -243,7 +244,8 @@ where
         let count = i64::try_from(self.budget.evicted()).unwrap_or(i64::MAX);
         let before = std::mem::replace(&mut self.shown_evicted, count);
         if count > 0 && before == 0 {
-            let (watch, owner) = (self.answer.name(), self.budget.largest());
+            let watch = self.answer.name();
+            let owner = self.budget.largest();
             tracing::warn!(
                 watch,
                 owner,
@@ -259,7 +261,8 @@ where
         view: &impl Fn(K) -> Option<V>,
         sink: &mut impl FnMut(Change<V>) -> F,
     ) -> Result<(), ReadError> {
-        let (params, from) = (self.selection.watch_params(), self.version.clone());
+        let params = self.selection.watch_params();
+        let from = self.version.clone();
         let from = from.unwrap_or_default();
         let events = within(ANSWER_TIMEOUT, self.api.watch(&params, &from)).await??;
         self.answer.record_response();
@@ -320,7 +323,8 @@ where
 
     /// Logs the first error of an outage, not each retry, and decides how to go on.
     fn failed(&mut self, error: &ReadError) {
-        let (watch, error_text) = (self.answer.name(), Chain(error));
+        let watch = self.answer.name();
+        let error_text = Chain(error);
         if matches!(error.code(), Some(403 | 404)) {
             self.answer.record_refusal();
         }

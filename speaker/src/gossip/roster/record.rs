@@ -90,8 +90,10 @@ impl Record {
     /// Runs the state machine. Returns whether the view has changed.
     pub(super) fn observe(&mut self, seen: Observation, tick: &Tick<'_>) -> bool {
         if self.heartbeat != seen.heartbeat {
-            (self.heartbeat, self.heartbeat_at) = (seen.heartbeat, tick.now);
-            (self.stalled, self.rested) = (Duration::ZERO, Duration::ZERO);
+            self.heartbeat = seen.heartbeat;
+            self.heartbeat_at = tick.now;
+            self.stalled = Duration::ZERO;
+            self.rested = Duration::ZERO;
         }
         let was_listed = self.is_listed;
         let next = if seen.id == *tick.own {
@@ -154,7 +156,8 @@ impl Record {
             return false;
         }
         let member = Arc::make_mut(&mut self.member);
-        (member.alive, member.deaf) = (next == State::Alive, next == State::Deaf);
+        member.alive = next == State::Alive;
+        member.deaf = next == State::Deaf;
         member.silent_since = match next {
             State::Alive => None,
             State::Dead | State::Deaf => member.silent_since.or(Some(self.heartbeat_at)),

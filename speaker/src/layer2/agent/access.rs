@@ -112,7 +112,8 @@ impl Access {
         if outdated != self.outdated {
             outputs.publish(vec![gossip_keys::outdated(outdated)]);
         }
-        (self.outdated, self.left_behind) = (outdated, left_behind);
+        self.outdated = outdated;
+        self.left_behind = left_behind;
         changed
     }
 }

@@ -28,7 +28,8 @@ impl Agent {
         if self.membership.is_settled() {
             return;
         }
-        let (peers, outputs) = (&self.peers, &mut self.outputs);
+        let peers = &self.peers;
+        let outputs = &mut self.outputs;
         let kept = peers.kept_claims();
         let live = || peers.live_addresses();
         if !self.membership.settle(live, kept.is_some(), now, outputs) {
@@ -50,7 +51,8 @@ impl Agent {
 
     /// Refreshes all inputs of the election.
     pub(super) fn refresh(&mut self, now: Instant) {
-        let (restarts, monitor) = (&mut self.monitoring.restarts, &mut self.monitoring.monitor);
+        let restarts = &mut self.monitoring.restarts;
+        let monitor = &mut self.monitoring.monitor;
         let restarting = restarts.update(&mut monitor.table, &self.peers, now, &mut self.outputs);
         self.changes.peers(self.peers.set_restarting(restarting));
         if std::mem::take(&mut self.changes.links) {
@@ -197,7 +199,8 @@ impl Agent {
     }
 
     pub(super) fn send_due(&mut self, mute: bool, now: Instant) {
-        let (links, outputs) = (self.links.in_use(), &mut Outputs::default());
+        let links = self.links.in_use();
+        let outputs = &mut Outputs::default();
         let links_of = self.candidates.links();
         let routes = Routes { links, links_of };
         let is_new = |ip| is_new(ip, self.peers.members(), &self.election);

@@ -60,7 +60,8 @@ impl HeldDownLinks {
                 held.link.index = link.index;
             }
             if link.is_some() != held.has_carrier {
-                (held.has_carrier, held.since) = (link.is_some(), at);
+                held.has_carrier = link.is_some();
+                held.since = at;
                 held.forwards_since = None;
             }
         }

@@ -78,7 +78,9 @@ impl Agent {
         if self.monitoring.silence.take_reply(seen) {
             return;
         }
-        let (ip, mac, now) = (seen.ip, seen.mac, seen.at);
+        let ip = seen.ip;
+        let mac = seen.mac;
+        let now = seen.at;
         self.links.received(seen.link, now);
         let is_watched = self.candidates.desired().contains_key(&ip) || self.monitoring.watches(ip);
         if !is_watched || self.monitoring.ignored_hosts.contains(&mac) {
@@ -106,7 +108,8 @@ impl Agent {
             }
             return;
         }
-        let (announced, links) = (self.election.answers(ip), self.links.in_use());
+        let announced = self.election.answers(ip);
+        let links = self.links.in_use();
         self.monitoring.observe(seen, announced, &self.peers, links);
         let was_probing = self.election.is_probing(ip);
         let lan = &self.monitoring.lan;

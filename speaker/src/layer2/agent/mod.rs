@@ -156,7 +156,8 @@ impl Agent {
         if self.membership.has_no_helper(now) {
             self.leave(Leaving::ForGood, now);
         }
-        let (peers, outputs) = (&self.peers, &mut self.outputs);
+        let peers = &self.peers;
+        let outputs = &mut self.outputs;
         self.published.mute_after(self.stall.mute_time(), outputs);
         if self.membership.access.poll(peers.members(), now, outputs) {
             self.changes.nodes();

@@ -104,7 +104,8 @@ impl Monitoring {
     pub(super) fn update(&mut self, peers: &Peers, now: Instant, outputs: &mut Outputs) -> bool {
         let transitions = self.monitor.poll(now).into_iter();
         outputs.extend(transitions.map(|transition| Output::Note(Note::Transition(transition))));
-        let (mut dead, mut failed) = (BTreeMap::new(), BTreeMap::new());
+        let mut dead = BTreeMap::new();
+        let mut failed = BTreeMap::new();
         for (node, session) in self.monitor.table.sessions() {
             let state = session.status.state;
             if session.target.role == Role::GossipDead {
@@ -171,7 +172,8 @@ impl Monitoring {
 
     /// A peer replied to a hello.
     pub(super) fn hello_answered(&mut self, answer: &HelloAnswer, peers: &Peers) {
-        let (node, hello) = (&answer.node, (answer.form, answer.nonce));
+        let node = &answer.node;
+        let hello = (answer.form, answer.nonce);
         self.silence.heard(node, answer.at);
         if (self.monitor).hello_replied(node, answer.link, hello, answer.at) {
             self.saw(node, peers, answer.at);

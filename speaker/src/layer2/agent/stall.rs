@@ -110,7 +110,8 @@ impl StallDetector {
             FalseAlarm::Costly => DOUBLINGS,
         };
         if calm >= false_alarm.memory() * 2_u32.pow((gaps - 1).min(doublings)) {
-            (self.limit, self.next) = (self.configured, None);
+            self.limit = self.configured;
+            self.next = None;
         }
         if calm >= false_alarm.memory() * 2_u32.pow(doublings) {
             self.long_gaps = None;

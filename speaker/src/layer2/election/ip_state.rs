@@ -134,7 +134,8 @@ impl IpState {
         match &mut self.role {
             Role::Candidate(candidate) => {
                 if let Some(cause) = candidate.step(situation, &self.history, ctx) {
-                    let (rival, window) = (situation.rival.as_ref(), ctx.timing.flap_window);
+                    let rival = situation.rival.as_ref();
+                    let window = ctx.timing.flap_window;
                     let forced = self.history.forced_by(rival, window, ctx.now);
                     let from = self.history.previous().cloned();
                     self.take_over(cause, from, rival.is_some(), ctx);
@@ -170,7 +171,8 @@ impl IpState {
         ctx: &mut Context<'_>,
     ) {
         let (epoch, history) = self.history.next_epoch();
-        (self.role, self.history) = (Role::Owner(Owner::new(epoch, is_contested)), history);
+        self.role = Role::Owner(Owner::new(epoch, is_contested));
+        self.history = history;
         ctx.act(Action::TakeOver {
             ip: ctx.ip,
             epoch,
@@ -204,7 +206,8 @@ impl IpState {
         ctx: &mut Context<'_>,
     ) {
         if source == ClaimSource::ForeignHost && !self.is_idle() {
-            let (ip, mac) = (ctx.ip, host.mac);
+            let ip = ctx.ip;
+            let mac = host.mac;
             ctx.act(match host.tests {
                 true => Action::Tested { ip, mac },
                 false => Action::Conflict { ip, mac },
@@ -241,7 +244,8 @@ impl IpState {
             };
         if yields {
             if self.epoch().is_some() {
-                let (ip, to) = (ctx.ip, Some(node.clone()));
+                let ip = ctx.ip;
+                let to = Some(node.clone());
                 ctx.act(Action::Withdraw { ip, to });
             }
             self.role = Role::Candidate(Candidate::after_reply(Some(host), ctx.now));

@@ -52,7 +52,8 @@ impl Unclaimed {
             count: 1,
         });
         if now > seen.last + pause {
-            (seen.since, seen.count) = (now, seen.count.saturating_add(1));
+            seen.since = now;
+            seen.count = seen.count.saturating_add(1);
         }
         seen.last = now;
         self.is_foreign(ip)

@@ -70,7 +70,8 @@ impl PortChecks {
     /// Connects to a speaker's port, in a task of its own. Without an answer in time, none
     /// is reported.
     pub fn check(&self, node: NodeName, address: SocketAddr) {
-        let (answers, counters) = (self.answers.clone(), Arc::clone(&self.counters));
+        let answers = self.answers.clone();
+        let counters = Arc::clone(&self.counters);
         tokio::spawn(async move {
             let connected = tokio::time::timeout(TIMEOUT, TcpStream::connect(address)).await;
             let state = match connected {

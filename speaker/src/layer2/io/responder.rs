@@ -108,7 +108,8 @@ impl Wire {
             ..Shared::default()
         });
         let (wake, woken) = wake_pair().map_err(WireError::Start)?;
-        let (for_setup, states) = (Arc::clone(&shared), reports.clone());
+        let for_setup = Arc::clone(&shared);
+        let states = reports.clone();
         let waker = wake.try_clone().map_err(WireError::Start)?;
         let setup = spawn("sockets", move || setup::run(&for_setup, &waker, states))?;
         let responder = Responder::new(Arc::clone(&shared), woken, reports, setup.thread().clone());

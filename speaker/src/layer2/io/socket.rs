@@ -179,7 +179,8 @@ impl LinkSocket {
     /// Reads one frame, if one is waiting.
     pub(super) fn receive<'a>(&self, buffer: &'a mut Buffer) -> io::Result<Option<Received<'a>>> {
         let mut frame = [IoSliceMut::new(&mut buffer.frame)];
-        let (socket, control) = (self.socket.as_raw_fd(), Some(&mut buffer.control[..]));
+        let socket = self.socket.as_raw_fd();
+        let control = Some(&mut buffer.control[..]);
         let received = match recvmsg::<()>(socket, &mut frame, control, MsgFlags::empty()) {
             Ok(received) => received,
             Err(Errno::EAGAIN) => return Ok(None),

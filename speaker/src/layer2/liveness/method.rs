@@ -107,8 +107,10 @@ impl Fallback {
     }
 
     pub(super) const fn hello_replied(&mut self, now: Instant) {
-        (self.method, self.last_hello_reply) = (Method::Hello, Some(now));
-        (self.is_filtered, self.is_trial_due) = (false, false);
+        self.method = Method::Hello;
+        self.last_hello_reply = Some(now);
+        self.is_filtered = false;
+        self.is_trial_due = false;
     }
 
     pub(super) const fn arp_hello_replied(&mut self) {

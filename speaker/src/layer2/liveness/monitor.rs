@@ -232,7 +232,8 @@ impl Monitor {
 
     /// Runs the state machine of every peer, and returns the transitions.
     pub fn poll(&mut self, now: Instant) -> Vec<Transition> {
-        let (mut transitions, mut dead) = (Vec::new(), Vec::new());
+        let mut transitions = Vec::new();
+        let mut dead = Vec::new();
         let sessions = self.table.sessions();
         let last_hello_reply = sessions
             .filter_map(|(_, session)| session.fallback.last_hello_reply)

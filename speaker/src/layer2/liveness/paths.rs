@@ -76,8 +76,10 @@ impl Paths {
         for (index, path) in &mut self.0 {
             let is_testable = path.has_address || path.last_hello_reply.is_some();
             if *index == link {
-                (path.last_hello_reply, path.awaits_reply) = (Some(now), false);
-                (path.suspicion, path.filtered_until) = (None, None);
+                path.last_hello_reply = Some(now);
+                path.awaits_reply = false;
+                path.suspicion = None;
+                path.filtered_until = None;
             } else if path.awaits_reply && is_testable && path.filtered_until <= Some(now) {
                 path.suspicion.get_or_insert(Suspicion {
                     detect_mult: path.detect_mult,

@@ -180,7 +180,8 @@ impl RestartWatch {
         match (answer.state, self.port.has_listened) {
             // The speaker can exit at any moment, and the next check is far off.
             (PortState::Listening, false) => {
-                (self.port.has_listened, self.port.next_check) = (true, None);
+                self.port.has_listened = true;
+                self.port.next_check = None;
             }
             (PortState::Listening, true) => {}
             // A firewall rejects the port, or the speaker has not opened it.
@@ -212,7 +213,8 @@ impl RestartWatch {
     /// Takes over a restart whose reporters have exited too. They had checked the kernel, and
     /// `last`, the start that exited, had announced its restart in gossip.
     pub(super) fn adopt(&mut self, last: &Member) {
-        (self.generation, self.was_alive) = (last.generation, true);
+        self.generation = last.generation;
+        self.was_alive = true;
         self.port.has_listened = true;
         self.exited(Proof::Authentic);
     }
@@ -258,7 +260,8 @@ impl RestartWatch {
             return;
         };
         if self.is_alive && self.is_unproven(since, now) && last_reply > Some(since) {
-            (self.phase, self.reported_since) = (Phase::Running, None);
+            self.phase = Phase::Running;
+            self.reported_since = None;
             self.port.check_afresh();
         }
     }

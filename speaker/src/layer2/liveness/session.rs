@@ -132,7 +132,8 @@ impl Session {
 
     /// Takes a new target for the same peer.
     pub(super) fn retarget(&mut self, target: Target) {
-        let (old, new) = (self.target.role, target.role);
+        let old = self.target.role;
+        let new = target.role;
         // A failure report does not shorten the detect time if we already probe at full rate.
         let was_at_full_rate = self.fallback.uses_hellos() && old.is_judged();
         self.has_replied_in_role &= old == new || was_at_full_rate;
@@ -189,7 +190,8 @@ impl Session {
                 self.longest_delay = Some((delay, now));
             }
         }
-        (self.last_reply, self.has_replied_in_role) = (Some(now), true);
+        self.last_reply = Some(now);
+        self.has_replied_in_role = true;
         self.misses.reset();
         self.schedule.next = Some(now + interval);
     }

@@ -236,7 +236,8 @@ impl Neighbours {
 
     pub fn due_port_checks(&mut self, now: Instant) -> Vec<(NodeName, SocketAddr)> {
         let due = self.0.iter_mut().filter_map(|(node, neighbour)| {
-            let (watch, session) = (neighbour.restart.as_mut()?, neighbour.probing.session());
+            let watch = neighbour.restart.as_mut()?;
+            let session = neighbour.probing.session();
             watch.dismiss_if_forged(session.and_then(|session| session.last_reply), now);
             let address = watch.check(session.is_some_and(Session::is_retrying), now)?;
             Some((node.clone(), address))

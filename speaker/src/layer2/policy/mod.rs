@@ -159,7 +159,8 @@ impl Policy {
         let verdicts = self.eligibility.verdicts(service, ip);
         for (name, node) in &mut nodes {
             let verdict = verdicts.of(name);
-            (node.ineligible, node.reserve) = (verdict.ineligible, verdict.is_terminating);
+            node.ineligible = verdict.ineligible;
+            node.reserve = verdict.is_terminating;
             node.reserve |= service.labels.get(AVOID_NODE) == Some(name);
             node.fitness = self.troubles.fitness(name);
         }

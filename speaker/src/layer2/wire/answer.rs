@@ -16,7 +16,8 @@ pub fn answer(
     link_mac: Mac,
     mac_of: impl Fn(IpAddr) -> Option<Mac>,
 ) -> Option<Frame> {
-    let (eth_src, sender) = (frame.eth_src(), frame.sender());
+    let eth_src = frame.eth_src();
+    let sender = frame.sender();
     let is_foreign = eth_src != link_mac && sender != link_mac && sender.is_unicast();
     if !is_foreign {
         return None;

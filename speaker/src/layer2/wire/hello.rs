@@ -189,7 +189,8 @@ impl<'a> HelloFrame<'a> {
     pub fn emit(&self) -> Result<Vec<u8>, HelloError> {
         let length = self.sealed.len();
         let length = u16::try_from(length).map_err(|_| HelloError::TooLong(length))?;
-        let (from, to) = (&self.eth_src.0[..], &self.eth_dst.0[..]);
+        let from = &self.eth_src.0[..];
+        let to = &self.eth_dst.0[..];
         let mut frame = [to, from, &self.form.ethertype().to_be_bytes()].concat();
         if self.form == HelloForm::Arp {
             frame.extend([&ARP_HEAD, from, &[0; 4], to, &[0; 4]].concat());

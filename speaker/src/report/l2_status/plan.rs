@@ -107,9 +107,9 @@ impl Objects {
     pub(super) fn next_steps(&mut self, most: usize) -> Vec<Step> {
         let known = &self.known;
         self.surplus.retain(|name| known.contains_key(name));
-        let (desired, is_right) = (&self.desired, |name: &String| {
-            known.get(name).and_then(Option::as_ref) == self.desired.get(name)
-        });
+        let desired = &self.desired;
+        let is_right =
+            |name: &String| known.get(name).and_then(Option::as_ref) == self.desired.get(name);
         self.stale.retain(|name| !is_right(name));
         let delete = self.surplus.iter();
         let delete = delete.map(|name| Step::Delete { name: name.clone() });

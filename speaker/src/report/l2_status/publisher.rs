@@ -57,7 +57,8 @@ impl Publisher {
 
     /// Follows the changes until cancelled, and then writes the last changes.
     pub async fn run(mut self, mut changes: ChangeReceiver, cancel: CancellationToken) {
-        let ((to_statuses, statuses), (to_reports, reports)) = (mailbox(), mailbox());
+        let (to_statuses, statuses) = mailbox();
+        let (to_reports, reports) = mailbox();
         let routed = CancellationToken::new();
         let route = async {
             while !routed.is_cancelled() {

@@ -106,7 +106,8 @@ impl Reader {
                 self.config.l2_advertisements.push(advertisement);
             }
             _ => {
-                let (bgp, locations) = (&mut self.config.bgp, &mut self.bgp_locations);
+                let bgp = &mut self.config.bgp;
+                let locations = &mut self.bgp_locations;
                 bgp::read(kind, entry, bgp, locations, &mut self.references, found);
             }
         }

@@ -42,7 +42,10 @@ pub fn redact_peer(peer: &mut Value) {
             ("name" | "bfdProfile", Value::String(name)) => redact_tail(name, &[':']),
             (key, value) if is_field(key) => redact_nested(value),
             (key, value) if is_misspelt_field(key) => *value = REDACTED.into(),
-            _ => (key, value) = (REDACTED.to_owned(), REDACTED.into()),
+            _ => {
+                key = REDACTED.to_owned();
+                value = REDACTED.into();
+            }
         }
         fields.insert(key, value);
     }

@@ -89,7 +89,8 @@ fn range(
         .map_err(|error| found.fault(&node.path, format!("{error}")))
         .ok()?;
     if let Some(net) = host_bits(text) {
-        let (first, last) = (net.first(), net.last());
+        let first = net.first();
+        let last = net.last();
         let problem = format!(
             "{text:?} means {first}-{last}; it does not begin at the address before the slash"
         );

@@ -84,7 +84,8 @@ impl Candidate {
             if !situation.desired || situation.rival.is_some() {
                 *self = Self::default();
             }
-            (self.phase, self.orphan_since) = (Phase::Idle, None);
+            self.phase = Phase::Idle;
+            self.orphan_since = None;
             return None;
         };
         let leaves_conflict_to_first = situation.held_by_foreign_host && position > 0;
@@ -158,7 +159,8 @@ impl Candidate {
             // The owner is alive and gives the IP up.
             return Some(Cause::HandOver);
         }
-        let (timing, owner) = (ctx.timing, situation.owner_state);
+        let timing = ctx.timing;
+        let owner = situation.owner_state;
         // An IP without any claim may belong to a speaker that only hellos reach.
         let is_new = is_fresh && !(owner.may_be_up() && self.held_by.is_some());
         self.phase = match owner {
@@ -208,7 +210,8 @@ impl Candidate {
     fn back_off(&mut self, foreign: Option<ForeignHost>, ctx: &Context<'_>) {
         let until = ctx.now + ctx.timing.retry_delay;
         self.phase = Phase::Waiting { until };
-        (self.foreign, self.replied_at) = (foreign, Some(ctx.now));
+        self.foreign = foreign;
+        self.replied_at = Some(ctx.now);
     }
 
     /// Forgets the other hosts and all timers, except for a probe in progress.
@@ -257,7 +260,9 @@ fn probe(cause: Cause, time: Duration, ctx: &mut Context<'_>) -> Phase {
         let until = ctx.now + PROBE_BACKOFF;
         return Phase::Waiting { until };
     }
-    let (ip, from, until) = (ctx.ip, ctx.now, ctx.now + time);
+    let ip = ctx.ip;
+    let from = ctx.now;
+    let until = ctx.now + time;
     ctx.act(Action::Probe { ip, from, until });
     Phase::Probing { until, cause }
 }

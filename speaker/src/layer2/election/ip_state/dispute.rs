@@ -66,6 +66,7 @@ impl Dispute {
 }
 
 fn probe(from: Instant, ctx: &mut Context<'_>) {
-    let (ip, until) = (ctx.ip, from + ctx.timing.probe_time);
+    let ip = ctx.ip;
+    let until = from + ctx.timing.probe_time;
     ctx.act(Action::Probe { ip, from, until });
 }

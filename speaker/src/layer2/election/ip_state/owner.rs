@@ -98,7 +98,8 @@ impl Owner {
 
     /// Stops answering until probes that begin at `from` show no other owner.
     pub(super) fn verify(&mut self, from: Instant, ctx: &mut Context<'_>) {
-        let (ip, until) = (ctx.ip, from + ctx.timing.probe_time);
+        let ip = ctx.ip;
+        let until = from + ctx.timing.probe_time;
         self.phase = Phase::Verifying { until };
         ctx.act(Action::Probe { ip, from, until });
     }

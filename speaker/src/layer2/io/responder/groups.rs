@@ -88,7 +88,8 @@ impl Groups {
             let Some(membership) = self.next() else {
                 break;
             };
-            let (joined, needed) = (self.joined.contains(membership), self.needs(membership));
+            let joined = self.joined.contains(membership);
+            let needed = self.needs(membership);
             if joined && !needed {
                 self.joined.leave(membership);
             } else if needed && !joined {

@@ -174,8 +174,10 @@ impl HelloReader {
             counters.refused.increment();
             return None;
         };
-        let (form, mac) = (frame.form, frame.eth_src);
-        let (link, at) = (socket.link(), Instant::now());
+        let form = frame.form;
+        let mac = frame.eth_src;
+        let link = socket.link();
+        let at = Instant::now();
         let HelloKind::Answer { revision } = hello.kind else {
             counters.requests.increment();
             if !may_answer {

@@ -14,7 +14,8 @@ use super::sockets::Sockets;
 
 /// Carries out commands until it is told to stop. `wake` tells the responder about new sockets.
 pub(super) fn run(shared: &Shared, mut wake: &UnixStream, mut reports: Reports) {
-    let (mut sockets, mut groups) = (Sockets::default(), Groups::default());
+    let mut sockets = Sockets::default();
+    let mut groups = Groups::default();
     while !shared.is_stopping() {
         let events = apply(shared.inbox.take(), &mut sockets, &mut groups);
         let table = sockets.table();

@@ -154,7 +154,8 @@ impl Responder {
         // A node that is mute after a stall still replies to hellos. Peers that stalled at the same time
         // wait for that reply.
         let may_answer = self.shared.watchdog.runs();
-        let (hellos, counters) = (&self.shared.hellos, &self.shared.counters.hello);
+        let hellos = &self.shared.hellos;
+        let counters = &self.shared.counters.hello;
         let answer = self
             .hellos
             .read(hellos, counters, socket, bytes, may_answer);
@@ -176,13 +177,16 @@ impl Responder {
         if table.is_own_mac(frame.sender()) || table.is_own_mac(frame.eth_src()) {
             return;
         }
-        let (tables, link) = (&self.shared.tables, socket.link());
+        let tables = &self.shared.tables;
+        let link = socket.link();
         let mac = socket.mac();
         if let Some(reply) = answer(&frame, mac, |ip| tables.mac_of(ip, link, mac)) {
             self.reply(table, socket, &reply);
         }
         if frame.purpose() == Purpose::Probe {
-            let (target, source, now) = (frame.target(), frame.claim().0, Instant::now());
+            let target = frame.target();
+            let source = frame.claim().0;
+            let now = Instant::now();
             self.shared.tables.requested(target, now);
             if source != target && !source.is_unspecified() {
                 self.shared.tables.resolved(target, frame.sender(), now);
@@ -192,7 +196,8 @@ impl Responder {
     }
 
     fn report(&mut self, link: u32, frame: &Frame) {
-        let ((ip, kind), at) = (frame.claim(), Instant::now());
+        let (ip, kind) = frame.claim();
+        let at = Instant::now();
         let sighting = Sighting {
             link,
             ip,

@@ -111,7 +111,8 @@ pub(super) fn hello(form: HelloForm, heads: &[[u8; 5]]) -> Vec<SockFilter> {
 
 /// Passes only the hellos among ARP frames if `wanted`, and otherwise only the other ARP frames.
 fn hello_in_arp(wanted: bool) -> [SockFilter; 3] {
-    let (if_so, if_not) = (u8::from(wanted), u8::from(!wanted));
+    let if_so = u8::from(wanted);
+    let if_not = u8::from(!wanted);
     [
         SockFilter::new(LOAD_HALF, 0, 0, 20),
         SockFilter::new(JUMP_EQUAL, if_so, if_not, u32::from(OPERATION_HELLO)),

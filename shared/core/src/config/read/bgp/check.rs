@@ -161,7 +161,8 @@ fn same_prefix(one: &BgpAdvertisement, other: &BgpAdvertisement, pool: &Pool) ->
 /// different selectors are accepted.
 fn would_conflict(one: &BgpAdvertisement, other: &BgpAdvertisement) -> bool {
     let everyone = one.peers.is_empty() || other.peers.is_empty();
-    let (nodes, others) = (&one.node_selectors, &other.node_selectors);
+    let nodes = &one.node_selectors;
+    let others = &other.node_selectors;
     let nodes_meet = (nodes.is_empty() && others.is_empty())
         || nodes.iter().any(|selector| others.contains(selector));
     one.local_pref != other.local_pref
