@@ -211,9 +211,10 @@ fn route(prefix: IpNet, attributes: &Attributes, peer: &BgpPeer) -> String {
             .filter(|_| peer.is_internal())
             .map(|preference| format!("bgp_local_pref = {preference}; ")),
     );
-    match commands.is_empty() {
-        true => format!("  route {prefix} unreachable;\n"),
-        false => format!("  route {prefix} unreachable {{ {commands}}};\n"),
+    if commands.is_empty() {
+        format!("  route {prefix} unreachable;\n")
+    } else {
+        format!("  route {prefix} unreachable {{ {commands}}};\n")
     }
 }
 

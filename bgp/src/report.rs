@@ -88,9 +88,10 @@ fn outcome(
         }
     }
     // Other nodes must learn that an export is a last resort, whatever else is wrong.
-    let obstacle = match exports.is_empty() {
-        true => of_session.or(of_node).or(Some(Obstacle::NoPeer)),
-        false => of_node.or(of_session),
+    let obstacle = if exports.is_empty() {
+        of_session.or(of_node).or(Some(Obstacle::NoPeer))
+    } else {
+        of_node.or(of_session)
     };
     Outcome { exports, obstacle }
 }

@@ -57,10 +57,12 @@ impl World {
                 Ok(Path {
                     neighbour,
                     source: Some(NODE_IP),
-                    distance: match peer.ebgp_multi_hop {
-                        _ if neighbour.is_loopback() => Distance::SameHost,
-                        true => Distance::Routed,
-                        false => Distance::OnLink,
+                    distance: if neighbour.is_loopback() {
+                        Distance::SameHost
+                    } else if peer.ebgp_multi_hop {
+                        Distance::Routed
+                    } else {
+                        Distance::OnLink
                     },
                 }),
             );

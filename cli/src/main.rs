@@ -171,8 +171,9 @@ fn status(flags: &Connection) -> Question {
 }
 
 async fn ask(question: &Question, session: &Session, output: &Output) -> Result<Exit> {
-    match output.watch {
-        true => terminal::watch(question, session, output).await,
-        false => terminal::show(&question.answer(session).await?, output),
+    if output.watch {
+        terminal::watch(question, session, output).await
+    } else {
+        terminal::show(&question.answer(session).await?, output)
     }
 }

@@ -118,11 +118,13 @@ pub(crate) async fn watch(question: &Question, session: &Session, output: &Outpu
             Ok(report) => {
                 let essence = Some(json::without_times(&report));
                 let text = render(&report, output)?;
-                let written = match redraws {
-                    true => write!(std::io::stdout(), "{CLEAR_SCREEN}")
-                        .and_then(|()| write(&(text + "\n"), output)),
-                    false if essence != last => write(&(text + separator), output),
-                    false => Ok(()),
+                let written = if redraws {
+                    write!(std::io::stdout(), "{CLEAR_SCREEN}")
+                        .and_then(|()| write(&(text + "\n"), output))
+                } else if essence != last {
+                    write(&(text + separator), output)
+                } else {
+                    Ok(())
                 };
                 if written.is_err() {
                     return allow_closed_pipe(written).map(|()| exit(&report, output));

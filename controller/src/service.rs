@@ -109,9 +109,10 @@ impl ServiceView {
     /// Drops the labels and annotations of a Service that is not relevant.
     #[must_use]
     pub fn without_unused_texts(self) -> Self {
-        match self.is_relevant() {
-            true => self,
-            false => self.without_texts(),
+        if self.is_relevant() {
+            self
+        } else {
+            self.without_texts()
         }
     }
 
@@ -186,9 +187,10 @@ impl ServiceView {
     #[must_use]
     pub fn announcement_of(&self, addresses: &[IpAddr]) -> Option<&ObservedCondition> {
         let shown = self.announced.as_ref()?;
-        let subjects = match migration::applies(self) {
-            true => migration::announced_addresses(self),
-            false => self.tenures.iter().map(|(ip, _)| *ip).collect(),
+        let subjects = if migration::applies(self) {
+            migration::announced_addresses(self)
+        } else {
+            self.tenures.iter().map(|(ip, _)| *ip).collect()
         };
         let are_same = BTreeSet::from_iter(&subjects) == BTreeSet::from_iter(addresses);
         (are_same && shown.reason != Some(Reason::NoConfiguration)).then_some(shown)

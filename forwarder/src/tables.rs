@@ -110,9 +110,10 @@ impl Writer<'_> {
         }
         self.nft.commit(batch)?;
         let applied = self.check_and_lease(applied)?;
-        match self.proxy.is_suspect() {
-            true => Err(io::Error::other("the rules did not see a probe")),
-            false => Ok(applied),
+        if self.proxy.is_suspect() {
+            Err(io::Error::other("the rules did not see a probe"))
+        } else {
+            Ok(applied)
         }
     }
 

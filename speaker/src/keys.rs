@@ -44,9 +44,10 @@ impl StartKeys {
         let patient_until = Instant::now() + API_PATIENCE;
         let away = async {
             let failing = failures.wait_for(|fails| *fails);
-            match saved.is_empty() {
-                true => std::future::pending().await,
-                false => drop(timeout_at(patient_until.into(), failing).await),
+            if saved.is_empty() {
+                std::future::pending().await
+            } else {
+                let _ = timeout_at(patient_until.into(), failing).await;
             }
         };
         let is_late = tokio::select! {

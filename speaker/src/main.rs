@@ -35,9 +35,10 @@ fn parse_args() -> Args {
     const FORMER_NAME: &str = "FERROLB_PROBE_FRESH_MS";
     let is_set = |name: &OsStr| std::env::var_os(name).is_some();
     let command = Args::command().mut_arg("initial_probe_ms", |flag| {
-        match is_set(FORMER_NAME.as_ref()) && !flag.get_env().is_some_and(is_set) {
-            true => flag.env(FORMER_NAME),
-            false => flag,
+        if is_set(FORMER_NAME.as_ref()) && !flag.get_env().is_some_and(is_set) {
+            flag.env(FORMER_NAME)
+        } else {
+            flag
         }
     });
     Args::from_arg_matches(&command.get_matches()).unwrap_or_else(|error| error.exit())

@@ -131,13 +131,14 @@ pub(crate) fn failover(snapshot: &Snapshot) -> Option<Outcome> {
         .iter()
         .filter_map(|peer| Some((peer, slowest(peer)?)))
         .collect();
-    let summary = match peers.is_empty() {
-        true => "no session reports its timers".to_owned(),
-        false => names(
+    let summary = if peers.is_empty() {
+        "no session reports its timers".to_owned()
+    } else {
+        names(
             peers
                 .iter()
                 .map(|(peer, timers)| format!("{} {}", peer.name, outage(*timers))),
-        ),
+        )
     };
     Some(Outcome::new(
         summary,

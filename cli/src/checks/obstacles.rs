@@ -40,9 +40,10 @@ fn network_policies(service: &Service, policies: &Policies) -> Option<Finding> {
         rules.any(|rule| items(rule, "/from").is_empty() && items(rule, "/ports").is_empty());
     let selecting =
         Some(names(selecting.map(name))).filter(|names| !names.is_empty() && !admits_all)?;
-    let source = match service.is_local() {
-        true => "the client's address",
-        false => "a node's address",
+    let source = if service.is_local() {
+        "the client's address"
+    } else {
+        "a node's address"
     };
     let message = format!(
         "NetworkPolicies restrict the ingress of the Service's pods: {selecting}. Connections fail unless a rule allows the pods' port from {source}."

@@ -102,9 +102,10 @@ pub(crate) fn kube_proxy(snapshot: &Snapshot, around: &Surroundings) -> Option<O
     let mut files = files.filter_map(|yaml| serde_saphyr::from_str::<Value>(yaml.as_str()?).ok());
     let Some(config) = files.find(|file| file["kind"] == "KubeProxyConfiguration") else {
         // The speakers report IPVS without strict ARP themselves.
-        let summary = match seen.is_empty() {
-            true => "no configuration found; if kube-proxy runs in IPVS mode, set strictARP",
-            false => "kube-proxy or a replacement answers on the health port",
+        let summary = if seen.is_empty() {
+            "no configuration found; if kube-proxy runs in IPVS mode, set strictARP"
+        } else {
+            "kube-proxy or a replacement answers on the health port"
         };
         return Some(Outcome::new(summary, []));
     };

@@ -50,9 +50,10 @@ fn expand(path: &Path) -> Result<Vec<PathBuf>> {
 }
 
 fn text(path: &Path) -> Result<String> {
-    let input: Box<dyn Read> = match path == Path::new("-") {
-        true => Box::new(std::io::stdin()),
-        false => Box::new(std::fs::File::open(path)?),
+    let input: Box<dyn Read> = if path == Path::new("-") {
+        Box::new(std::io::stdin())
+    } else {
+        Box::new(std::fs::File::open(path)?)
     };
     let mut input = input.take((MAX_MIB << 20) + 1);
     let mut bytes = Vec::new();

@@ -39,9 +39,10 @@ pub(crate) fn yaml(report: &Report) -> anyhow::Result<String> {
 fn escaped(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for character in text.chars() {
-        match character != '\n' && is_unsafe(character) {
-            true => out += &format!("\\u{:04x}", u32::from(character)),
-            false => out.push(character),
+        if character != '\n' && is_unsafe(character) {
+            out += &format!("\\u{:04x}", u32::from(character));
+        } else {
+            out.push(character)
         }
     }
     out

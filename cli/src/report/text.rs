@@ -28,9 +28,10 @@ pub(crate) fn is_unsafe(character: char) -> bool {
 pub(crate) fn printable(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for character in text.chars() {
-        match is_unsafe(character) {
-            true => out.extend(character.escape_default()),
-            false => out.push(character),
+        if is_unsafe(character) {
+            out.extend(character.escape_default())
+        } else {
+            out.push(character)
         }
     }
     out

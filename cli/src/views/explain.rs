@@ -215,9 +215,12 @@ fn address(snapshot: &Snapshot, service: &Service, ip: IpAddr) -> Record {
     let owner = view.map_or(snapshot.owner_of(ip), |view| view.owner.as_deref());
     let is_unowned = (owner.is_none() && (view.is_some() || snapshot.owners.is_some()))
         || !node_roles::is_on_layer_2(snapshot, service, ip);
-    let if_owned = |cell: Option<Cell>| match is_unowned {
-        true => Cell::default(),
-        false => Cell::known(cell, |cell| cell),
+    let if_owned = |cell: Option<Cell>| {
+        if is_unowned {
+            Cell::default()
+        } else {
+            Cell::known(cell, |cell| cell)
+        }
     };
     let ownership = view.and_then(|view| view.ownership.as_ref());
     let since = ownership.and_then(|ownership| {
@@ -343,14 +346,15 @@ fn last_request(ownership: &Ownership, ip: IpAddr) -> Cell {
 fn how_to_test(snapshot: &Snapshot, service: &Service) -> Option<Finding> {
     let mut test =
         "Test from a machine outside the cluster, because a node bypasses the LAN. ".to_owned();
-    test += match snapshot
+    test += if snapshot
         .speakers
         .values()
         .flat_map(|speaker| &speaker.forwarding)
         .any(|view| view.active || view.features.contains(&Feature::Ping))
     {
-        true => "Ping reaches only the owner, not the Service.",
-        false => "A Service does not answer ping.",
+        "Ping reaches only the owner, not the Service."
+    } else {
+        "A Service does not answer ping."
     };
     let ip = service.ips().next()?;
     let ownership = snapshot

@@ -191,9 +191,12 @@ fn node(snapshot: &Snapshot, node: &Node) -> [Cell; 8] {
     let name = &node.view.name;
     let pod = install.speaker_on(name);
     let state = snapshot.speakers.get(name);
-    let reported = |cell: Option<Cell>| match install.pods.is_some() && pod.is_none() {
-        true => Cell::default(),
-        false => Cell::known(cell, |cell| cell),
+    let reported = |cell: Option<Cell>| {
+        if install.pods.is_some() && pod.is_none() {
+            Cell::default()
+        } else {
+            Cell::known(cell, |cell| cell)
+        }
     };
     [
         Cell::text(name),
@@ -202,9 +205,12 @@ fn node(snapshot: &Snapshot, node: &Node) -> [Cell; 8] {
             Some(why) => Cell::optional(json!(why)["reason"].as_str()).at(Level::Note),
             None => Cell::text("Eligible").at(Level::Ok),
         },
-        reported(pod.map(|pod| match is_ready(pod) {
-            true => Cell::text("Ready").at(Level::Ok),
-            false => Cell::text("NotReady").at(Level::Warning),
+        reported(pod.map(|pod| {
+            if is_ready(pod) {
+                Cell::text("Ready").at(Level::Ok)
+            } else {
+                Cell::text("NotReady").at(Level::Warning)
+            }
         })),
         reported(
             state

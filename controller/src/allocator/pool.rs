@@ -278,9 +278,10 @@ impl Block {
     /// Another cluster or a DHCP server fills a range from its start, so the end is more likely free.
     fn next(&mut self) -> Option<u128> {
         let skipped = self.skipped;
-        match self.disputed.len() >= CROWDED {
-            true => self.free.highest(|number| skipped.has(number)),
-            false => self.free.lowest(|number| skipped.has(number)),
+        if self.disputed.len() >= CROWDED {
+            self.free.highest(|number| skipped.has(number))
+        } else {
+            self.free.lowest(|number| skipped.has(number))
         }
     }
 

@@ -170,9 +170,10 @@ impl Reserved {
         if known.eq(&reservations) {
             return (BTreeSet::new(), false);
         }
-        let before = match reservations.is_empty() {
-            true => self.by_source.remove(source),
-            false => self.by_source.insert(source.clone(), reservations.clone()),
+        let before = if reservations.is_empty() {
+            self.by_source.remove(source)
+        } else {
+            self.by_source.insert(source.clone(), reservations.clone())
         };
         let before = before.unwrap_or_default();
         let mut addresses = BTreeSet::new();

@@ -82,9 +82,10 @@ pub fn without_failed(present: &Endpoints, failed: &BTreeSet<NodeName>) -> Endpo
     for (node, endpoint) in &mut wanted {
         endpoint.is_ready &= !failed.contains(node);
     }
-    match wanted.values().any(|endpoint| endpoint.is_ready) {
-        true => wanted,
-        false => present.clone(),
+    if wanted.values().any(|endpoint| endpoint.is_ready) {
+        wanted
+    } else {
+        present.clone()
     }
 }
 
@@ -105,11 +106,11 @@ pub fn by_open_ports(probed: &[Probed]) -> Vec<(Server, Health)> {
     let judged = probed.iter().map(|one| {
         let own = &one.open_ports;
         let mut others = ready.clone().map(|other| &other.open_ports);
-        match one.health == Health::Ready
-            && others.any(|ports| ports != own && ports.is_superset(own))
+        if one.health == Health::Ready && others.any(|ports| ports != own && ports.is_superset(own))
         {
-            true => (one.server.clone(), Health::Down),
-            false => (one.server.clone(), one.health),
+            (one.server.clone(), Health::Down)
+        } else {
+            (one.server.clone(), one.health)
         }
     });
     judged.collect()

@@ -53,9 +53,10 @@ pub(super) struct Retained {
 impl Retained {
     pub(super) fn deleted(&mut self, deleted: ConfigObject, now: Duration) {
         let is_doomed = self.doomed.remove(&deleted.uid);
-        let stay = match is_doomed || self.crd == Some(Crd::Gone) {
-            true => Stay::Orphaned,
-            false => Stay::Until(now + RETENTION_TIME),
+        let stay = if is_doomed || self.crd == Some(Crd::Gone) {
+            Stay::Orphaned
+        } else {
+            Stay::Until(now + RETENTION_TIME)
         };
         if let kind @ (POOL | ADVERTISEMENT) = deleted.object.kind {
             self.objects.insert((kind, deleted.object.name), stay);

@@ -140,9 +140,10 @@ impl ConfigSources {
 
     /// The ConfigMap whose text is read.
     fn text_source(&self) -> Option<&Map> {
-        match self.reads_legacy() {
-            true => self.legacy.map(),
-            false => self.config_map.map(),
+        if self.reads_legacy() {
+            self.legacy.map()
+        } else {
+            self.config_map.map()
         }
     }
 

@@ -60,9 +60,12 @@ pub(super) fn candidates(
     allocator: &Allocator,
     context: &Context<'_>,
 ) -> Vec<Candidate> {
-    let automatic = |pool: &Pool| match pool.auto_assign {
-        true => Ok(()),
-        false => Err(PoolRefusal::NotAutoAssign),
+    let automatic = |pool: &Pool| {
+        if pool.auto_assign {
+            Ok(())
+        } else {
+            Err(PoolRefusal::NotAutoAssign)
+        }
     };
     let (mut pinned, mut general): (Vec<_>, Vec<_>) = allocator
         .pools()

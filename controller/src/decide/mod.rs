@@ -76,9 +76,10 @@ impl ConditionChange {
     /// The change from the `shown` condition to the `wanted` condition.
     #[must_use]
     pub fn to(wanted: Condition, shown: Option<&ObservedCondition>) -> Self {
-        match shown.is_some_and(|shown| shown.matches(&wanted)) {
-            true => Self::Keep,
-            false => Self::Set(wanted),
+        if shown.is_some_and(|shown| shown.matches(&wanted)) {
+            Self::Keep
+        } else {
+            Self::Set(wanted)
         }
     }
 }

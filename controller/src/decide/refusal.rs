@@ -129,12 +129,13 @@ impl Refusal {
             .take(NAMED)
             .cloned()
             .collect();
-        match by.is_empty() {
-            true => self,
-            false => Self::Leaving {
+        if by.is_empty() {
+            self
+        } else {
+            Self::Leaving {
                 refusal: Box::new(self),
                 by,
-            },
+            }
         }
     }
 }
@@ -183,9 +184,10 @@ impl fmt::Display for Refusal {
                         .iter()
                         .any(|(_, why)| *why == PoolRefusal::Without(family))
                 };
-                match lacks(Family::V4) && lacks(Family::V6) {
-                    true => f.write_str("; one pool must have both families"),
-                    false => Ok(()),
+                if lacks(Family::V4) && lacks(Family::V6) {
+                    f.write_str("; one pool must have both families")
+                } else {
+                    Ok(())
                 }
             }
             Self::NoConfiguration(why) => write!(f, "No address available: {why}"),
@@ -289,9 +291,10 @@ const LISTED: usize = 20;
 
 /// A valid name unchanged, and any other text quoted and shortened: a tenant may write 256 KiB there.
 fn name(text: &str) -> String {
-    match is_plain(text) {
-        true => text.to_owned(),
-        false => Quoted(text).to_string(),
+    if is_plain(text) {
+        text.to_owned()
+    } else {
+        Quoted(text).to_string()
     }
 }
 

@@ -80,9 +80,10 @@ pub fn service(object: &Service) -> ServiceView {
         .or_else(|| dialects::sharing_key(object));
     view.terms = key.map(|key| Arc::new(terms(object, spec, key, &view)));
     let mut texts = [object.labels(), object.annotations()].into_iter();
-    match view.is_too_large() || texts.any(|texts| texts.contains_key(TOO_LARGE)) {
-        true => view.reduced(),
-        false => view,
+    if view.is_too_large() || texts.any(|texts| texts.contains_key(TOO_LARGE)) {
+        view.reduced()
+    } else {
+        view
     }
 }
 
@@ -192,9 +193,10 @@ fn terms(object: &Service, spec: &ServiceSpec, key: String, view: &ServiceView) 
         .or(dialects::sharing_namespaces(object));
     let others = others.into_iter().flat_map(request::items);
     Terms {
-        key: match key.len() > LONGEST_KEY {
-            true => hash(&key).to_string(),
-            false => key,
+        key: if key.len() > LONGEST_KEY {
+            hash(&key).to_string()
+        } else {
+            key
         },
         ports: ports.collect(),
         local: selector.map(hash),

@@ -71,9 +71,10 @@ impl Announcements {
             announced,
             tenures,
             is_routed: addresses.iter().any(is_routed),
-            pool: match is_other_class {
-                true => PoolAnnotation::Keep,
-                false => PoolAnnotation::of(view, &decision, allocator),
+            pool: if is_other_class {
+                PoolAnnotation::Keep
+            } else {
+                PoolAnnotation::of(view, &decision, allocator)
             },
             conflicts: self.conflicts(view, |ip| must_keep(view, ip)),
             decision,

@@ -222,17 +222,20 @@ impl Announcements {
             }
             (Some(BgpState::Exported(routes)), _) => (
                 Reason::Announced,
-                match status_of(reason) != ConditionStatus::False {
-                    true => format!("{on_lan} and {routes}"),
-                    false => format!("{routes}; not on layer 2: {on_lan}"),
+                if status_of(reason) != ConditionStatus::False {
+                    format!("{on_lan} and {routes}")
+                } else {
+                    format!("{routes}; not on layer 2: {on_lan}")
                 },
             ),
         };
         // After a rollback to format 1 or 2, the controller reads the tenure from these words.
-        let text = match status_of(reason) != ConditionStatus::False {
-            true => format!("{ip} {text}"),
-            false if view.is_established(ip) => format!("{ip} is no longer announced: {text}"),
-            false => format!("{ip} is not announced: {text}"),
+        let text = if status_of(reason) != ConditionStatus::False {
+            format!("{ip} {text}")
+        } else if view.is_established(ip) {
+            format!("{ip} is no longer announced: {text}")
+        } else {
+            format!("{ip} is not announced: {text}")
         };
         (reason, text)
     }
@@ -244,12 +247,15 @@ impl Announcements {
         ip: IpAddr,
         allocator: &Allocator,
     ) -> (Reason, String) {
-        let by = |reason, place: String, is_ready| match is_ready {
-            true => (reason, format!("by {place}")),
-            false => (
-                Reason::NodeNotReady,
-                format!("by {place}, which is not Ready"),
-            ),
+        let by = |reason, place: String, is_ready| {
+            if is_ready {
+                (reason, format!("by {place}"))
+            } else {
+                (
+                    Reason::NodeNotReady,
+                    format!("by {place}, which is not Ready"),
+                )
+            }
         };
         if let Some(owner) = self.owner(&view.key, ip) {
             return by(Reason::Announced, owner.location(), self.is_ready(owner));

@@ -179,9 +179,10 @@ fn of_service_cidr(cidr: ServiceCidrView) -> Reserved {
 
 fn of_endpoints(slice: EndpointsView) -> Reserved {
     let EndpointsView { key, addresses } = slice;
-    let role = match (&*key.namespace, &*key.name) == API_SERVERS {
-        true => Role::ApiServer,
-        false => Role::Endpoint(key.clone()),
+    let role = if (&*key.namespace, &*key.name) == API_SERVERS {
+        Role::ApiServer
+    } else {
+        Role::Endpoint(key.clone())
     };
     let all = addresses.into_iter().map(|ip| (ip, role.clone()));
     (Source::EndpointSlice(key), single_addresses(all))

@@ -16,9 +16,10 @@ pub(super) struct Deferred {
 impl Deferred {
     /// Adds or removes a Service.
     pub(super) fn set(&mut self, key: &ObjectKey, deferred: bool) {
-        match deferred {
-            true => self.keys.insert(key.clone()),
-            false => self.keys.remove(key),
+        if deferred {
+            self.keys.insert(key.clone())
+        } else {
+            self.keys.remove(key)
         };
     }
 

@@ -115,9 +115,12 @@ impl Dispute {
 
     /// The message of the condition and of the Event.
     pub(super) fn text(&self, ours: &str, theirs: &str) -> String {
-        let or_nothing = |list: &str| match list.is_empty() {
-            true => "nothing".to_owned(),
-            false => list.to_owned(),
+        let or_nothing = |list: &str| {
+            if list.is_empty() {
+                "nothing".to_owned()
+            } else {
+                list.to_owned()
+            }
         };
         format!(
             "Another controller, {}, also writes the addresses of this Service: it replaced {} by {}. \

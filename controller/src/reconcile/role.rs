@@ -50,9 +50,10 @@ impl Role {
 
     /// Whether every list that the present role needs has arrived.
     pub(super) fn is_listed(&self) -> bool {
-        match self.leads {
-            true => List::ALL.iter().all(|list| self.listed.contains(list)),
-            false => self.listed.contains(&List::Configuration),
+        if self.leads {
+            List::ALL.iter().all(|list| self.listed.contains(list))
+        } else {
+            self.listed.contains(&List::Configuration)
         }
     }
 

@@ -49,9 +49,10 @@ impl WithheldWarnings {
 fn shortened<T: ToString>(all: &[T]) -> Option<String> {
     let named = all.iter().take(WithheldAddresses::NAMED);
     let named: Vec<_> = named.map(ToString::to_string).collect();
-    let more = match all.len() > named.len() {
-        true => ", and more",
-        false => "",
+    let more = if all.len() > named.len() {
+        ", and more"
+    } else {
+        ""
     };
     (!named.is_empty()).then(|| named.join(", ") + more)
 }

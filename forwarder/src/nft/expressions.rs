@@ -193,9 +193,10 @@ impl Rule {
     /// Loads `KEY . jhash HASHED`.
     pub(super) fn load_with_bucket(self, key: &[Field], hashed: &[Field]) -> Self {
         let (rule, bucket) = self.concatenate(key, VALUE);
-        match hashed.is_empty() {
-            true => rule,
-            false => rule.hash(hashed, bucket, BUCKETS, BUCKET_SEED),
+        if hashed.is_empty() {
+            rule
+        } else {
+            rule.hash(hashed, bucket, BUCKETS, BUCKET_SEED)
         }
     }
 

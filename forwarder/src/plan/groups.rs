@@ -130,9 +130,10 @@ impl Groups {
                 .chain(owners.hops())
                 .chain(step.owner);
             let trail = Trail::of(hops.filter(&is_live));
-            match ranked.len() <= UNORDERED_TRAIL && trail.hops().count() == ranked.len() {
-                true => Trail::of(ranked.into_iter()),
-                false => trail,
+            if ranked.len() <= UNORDERED_TRAIL && trail.hops().count() == ranked.len() {
+                Trail::of(ranked.into_iter())
+            } else {
+                trail
             }
         };
         (0..=u8::MAX).map(trail).collect()

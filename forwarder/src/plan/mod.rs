@@ -137,14 +137,13 @@ impl Plan {
             };
             let trail =
                 |bucket| Trail::recover(buckets.get(&bucket).into_iter().flatten().copied());
-            let group = match buckets.contains_key(&None) {
-                true => None,
-                false => {
-                    let trails = (0..=u8::MAX).map(Some).map(trail).collect();
-                    // The first update says by what the address is spread.
-                    plan.groups
-                        .join(Family::of(ip), SpreadBy::Flow, trails, usize::MAX)
-                }
+            let group = if buckets.contains_key(&None) {
+                None
+            } else {
+                let trails = (0..=u8::MAX).map(Some).map(trail).collect();
+                // The first update says by what the address is spread.
+                plan.groups
+                    .join(Family::of(ip), SpreadBy::Flow, trails, usize::MAX)
             };
             let trails = group.map_or(Trails::Owners(trail(None)), Trails::Buckets);
             let address = Address {

@@ -57,9 +57,10 @@ impl Report {
     /// The kind of object that carries this report.
     #[must_use]
     pub fn kind(&self) -> ReportKind {
-        match self.announces.is_empty() {
-            true => ReportKind::Speaker,
-            false => ReportKind::L2Status,
+        if self.announces.is_empty() {
+            ReportKind::Speaker
+        } else {
+            ReportKind::L2Status
         }
     }
 

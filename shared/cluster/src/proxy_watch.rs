@@ -82,9 +82,10 @@ mod tests {
             while let Ok((mut stream, _)) = listener.accept().await {
                 let mut request = [0; 64];
                 let length = stream.read(&mut request).await.unwrap();
-                let response = match request[..length].starts_with(b"GET /healthz ") {
-                    true => "HTTP/1.0 200 OK\r\n\r\n{\"lastUpdated\": \"2026-01-02 03:04:05\"}",
-                    false => "HTTP/1.0 404 Not Found\r\n\r\n",
+                let response = if request[..length].starts_with(b"GET /healthz ") {
+                    "HTTP/1.0 200 OK\r\n\r\n{\"lastUpdated\": \"2026-01-02 03:04:05\"}"
+                } else {
+                    "HTTP/1.0 404 Not Found\r\n\r\n"
                 };
                 stream.write_all(response.as_bytes()).await.unwrap();
             }

@@ -94,9 +94,10 @@ impl ForeignHost {
     /// What it does with the IP; follows "another host".
     #[must_use]
     pub const fn does(self) -> &'static str {
-        match self.tests {
-            true => "is probing it",
-            false => "uses it",
+        if self.tests {
+            "is probing it"
+        } else {
+            "uses it"
         }
     }
 }

@@ -70,9 +70,10 @@ pub fn intended(character: char) -> Option<char> {
 /// The text with the [`intended`] character in place of each look-alike.
 #[must_use]
 pub fn without_look_alikes(text: &str) -> Cow<'_, str> {
-    match text.is_ascii() {
-        true => Cow::Borrowed(text),
-        false => text.chars().filter_map(intended).collect(),
+    if text.is_ascii() {
+        Cow::Borrowed(text)
+    } else {
+        text.chars().filter_map(intended).collect()
     }
 }
 

@@ -48,9 +48,10 @@ impl<'a> Verdicts<'a> {
         service: &ServiceView,
         mut endpoints: impl Iterator<Item = &'e Endpoint>,
     ) -> Self {
-        let policy = match service.local {
-            true => Policy::Local(by_node(nodes, endpoints)),
-            false => Policy::Cluster(endpoints.next().map_or(Served::No, |_| Served::Yes)),
+        let policy = if service.local {
+            Policy::Local(by_node(nodes, endpoints))
+        } else {
+            Policy::Cluster(endpoints.next().map_or(Served::No, |_| Served::Yes))
         };
         Self {
             nodes,
@@ -96,9 +97,10 @@ fn by_node<'e>(
         hashes.map(|endpoint| (endpoint, Served::No)).collect();
     for endpoint in endpoints {
         if let Some(best) = by_node.get_mut(&endpoint.ready()) {
-            *best = (*best).max(match endpoint.is_terminating() {
-                true => Served::Terminating,
-                false => Served::Yes,
+            *best = (*best).max(if endpoint.is_terminating() {
+                Served::Terminating
+            } else {
+                Served::Yes
             });
         }
     }

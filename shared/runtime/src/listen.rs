@@ -89,9 +89,12 @@ mod tests {
 
     #[test]
     fn a_taken_port_is_not_tried_again() {
-        let taken = |address: SocketAddr| match address.is_ipv6() {
-            true => Err(Error::from(ErrorKind::AddrInUse)),
-            false => Ok(()),
+        let taken = |address: SocketAddr| {
+            if address.is_ipv6() {
+                Err(Error::from(ErrorKind::AddrInUse))
+            } else {
+                Ok(())
+            }
         };
         let error = open_any(address("[::]:9617"), taken).unwrap_err();
         assert_eq!(error.kind(), ErrorKind::AddrInUse);

@@ -158,9 +158,10 @@ impl ClusterState {
     /// The last configuration that could be read stays active.
     fn apply_config(&mut self, change: Change<Accepted>) {
         let accepted = change.single();
-        let consequence = match self.policy.is_configured() {
-            true => "the previous configuration stays active",
-            false => "announcing nothing without a configuration",
+        let consequence = if self.policy.is_configured() {
+            "the previous configuration stays active"
+        } else {
+            "announcing nothing without a configuration"
         };
         let configmap = ACCEPTED_CONFIG_MAP;
         match accepted {

@@ -166,9 +166,10 @@ impl Forwarding {
             .due(routes.has_changes(silence) || detours.has_changes(), now)
             .filter(|_| state.settled)
         {
-            let (spread, samples) = match uses_ipvs {
-                true => (&BTreeSet::new(), Vec::new()),
-                false => (&self.annotated, self.endpoint_index.samples()),
+            let (spread, samples) = if *uses_ipvs {
+                (&BTreeSet::new(), Vec::new())
+            } else {
+                (&self.annotated, self.endpoint_index.samples())
             };
             let mut update = routes.update(scope, health.lease, spread, state, silence, now);
             update.samples = samples;

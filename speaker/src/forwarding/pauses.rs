@@ -74,9 +74,10 @@ impl Pauses {
                 detect_time: detect_time(state.peers.get(node)?.mute_after),
             })
         });
-        match state.links.is_empty() {
-            true => self.observe(me, &[], now),
-            false => self.observe(me, &Vec::from_iter(peers), now),
+        if state.links.is_empty() {
+            self.observe(me, &[], now)
+        } else {
+            self.observe(me, &Vec::from_iter(peers), now)
         }
     }
 

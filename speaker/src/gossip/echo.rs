@@ -24,9 +24,10 @@ impl Hearing {
         self.echo.record(heartbeat);
         // An isolated peer contacts four members per interval; allow two full cycles.
         let two_cycles = interval.of(members) * u32::try_from(members / 2).unwrap_or(1);
-        self.deaf_for = match self.echo.is_stale(interval, members) {
-            true => two_cycles.max(STALE_AFTER),
-            false => Duration::ZERO,
+        self.deaf_for = if self.echo.is_stale(interval, members) {
+            two_cycles.max(STALE_AFTER)
+        } else {
+            Duration::ZERO
         };
     }
 

@@ -56,9 +56,10 @@ impl Interval {
 
     /// The extra delay between exchanges while at rest.
     pub(super) fn rest(self, members: usize) -> Duration {
-        match self.is_full_mesh(members) {
-            true => AT_REST - self.of(members),
-            false => Duration::ZERO,
+        if self.is_full_mesh(members) {
+            AT_REST - self.of(members)
+        } else {
+            Duration::ZERO
         }
     }
 

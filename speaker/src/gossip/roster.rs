@@ -118,9 +118,10 @@ impl Roster {
             longest_rest: self.interval.rest(members) * u32::from(self.is_at_rest),
             fresh_for: LEAST_SILENCE.max(self.interval.of(members) * FRESH_INTERVALS),
             dead_after: self.interval.longest_silence(members),
-            path_to_all: match self.echo.is_stale(self.interval, members) {
-                true => Path::OneWay,
-                false => Path::TwoWay,
+            path_to_all: if self.echo.is_stale(self.interval, members) {
+                Path::OneWay
+            } else {
+                Path::TwoWay
             },
             own: &self.own,
             sealing_key: self.seals_with.as_ref(),

@@ -225,9 +225,10 @@ impl CandidateTable {
             (Arc::clone(&entry.candidates), links, entry.unserved)
         };
         let links = links.unwrap_or_else(|| self.still_answered_on(ip, answering));
-        match links.is_empty() {
-            true => drop(self.links.remove(&ip)),
-            false => drop(self.links.insert(ip, links)),
+        if links.is_empty() {
+            self.links.remove(&ip);
+        } else {
+            self.links.insert(ip, links);
         }
         let prefers = candidates
             .values()
@@ -311,9 +312,10 @@ fn preference(node: &NodeEligibility) -> Option<Preference> {
 }
 
 fn set_membership(ips: &mut BTreeSet<IpAddr>, ip: IpAddr, belongs: bool) {
-    match belongs {
-        true => ips.insert(ip),
-        false => ips.remove(&ip),
+    if belongs {
+        ips.insert(ip)
+    } else {
+        ips.remove(&ip)
     };
 }
 

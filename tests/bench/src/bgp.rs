@@ -212,9 +212,12 @@ impl Bench<'_> {
                 let start = Instant::now();
                 self.runtime
                     .block_on(subject.change(&self.client, is_served))?;
-                let is_done = |line: &str| match line.starts_with("Deleted") {
-                    true => !is_served,
-                    false => is_served && line.matches("via").count() == ALL.len(),
+                let is_done = |line: &str| {
+                    if line.starts_with("Deleted") {
+                        !is_served
+                    } else {
+                        is_served && line.matches("via").count() == ALL.len()
+                    }
                 };
                 let mut end = monitor.next(TIMEOUT, is_done).context("the route stays")?;
                 // FRR may replace a route by deleting and adding it, so the last change counts.

@@ -55,9 +55,10 @@ impl Count {
             more.stalls,
             more.mute,
         ];
-        match all.iter().any(|count| *count < 0.0) {
-            true => self,
-            false => more,
+        if all.iter().any(|count| *count < 0.0) {
+            self
+        } else {
+            more
         }
     }
 }

@@ -197,9 +197,10 @@ impl Testbed {
             owned += metrics.sum("ferrolb_speaker_owned_ips", "");
             desired = metrics.sum("ferrolb_speaker_desired_ips", "");
         }
-        match (owned - desired).abs() < 0.5 {
-            true => Ok(()),
-            false => Err(format!("{owned} IPs owned, {desired} desired")),
+        if (owned - desired).abs() < 0.5 {
+            Ok(())
+        } else {
+            Err(format!("{owned} IPs owned, {desired} desired"))
         }
     }
 }

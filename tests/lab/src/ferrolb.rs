@@ -22,9 +22,10 @@ const ROLLOUT_SECONDS: u64 = 180;
 
 /// The images of this workspace that a lab needs.
 fn images(bare: bool) -> &'static [Image] {
-    match bare {
-        true => &[Image::Echo],
-        false => &[Image::Ferrolb, Image::Echo],
+    if bare {
+        &[Image::Echo]
+    } else {
+        &[Image::Ferrolb, Image::Echo]
     }
 }
 

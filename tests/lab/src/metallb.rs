@@ -118,9 +118,10 @@ fn copy_manifest(copy: &Path) -> Result<String, LabError> {
 fn add_images(lab: &Lab, manifest: &str) -> Result<(), LabError> {
     let lines = manifest.lines();
     for image in lines.filter_map(|line| line.trim().strip_prefix("image: ")) {
-        let program = match image.contains("/speaker:") {
-            true => "speaker",
-            false => "controller",
+        let program = if image.contains("/speaker:") {
+            "speaker"
+        } else {
+            "controller"
         };
         lab.add_image(image, Tools::standard().metallb().join(program))?;
     }

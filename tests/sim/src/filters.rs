@@ -12,9 +12,10 @@ use crate::world::World;
 /// The two filters, for all stations or for one.
 fn filters(world: &World, for_all: bool, seed: u64) -> [Fault; 2] {
     let one = picked(world, seed);
-    match for_all {
-        true => [Fault::GossipLost(true), Fault::HellosLost(true)],
-        false => [Fault::Gossip(one, 1), Fault::Hellos(one, false)],
+    if for_all {
+        [Fault::GossipLost(true), Fault::HellosLost(true)]
+    } else {
+        [Fault::Gossip(one, 1), Fault::Hellos(one, false)]
     }
 }
 

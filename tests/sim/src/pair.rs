@@ -102,9 +102,10 @@ fn of_the_last_two_nodes_one_takes_over_when_the_other_receives_nothing() {
                 world.apply(Fault::Rx(0, works));
                 world.apply(Fault::GossipTx(1, works));
                 world.run(Duration::from_secs(2));
-                let done = match works {
-                    true => world.ips.iter().all(|ip| world.owners(*ip).len() == 1),
-                    false => world.claimed_by(1).len() == 6,
+                let done = if works {
+                    world.ips.iter().all(|ip| world.owners(*ip).len() == 1)
+                } else {
+                    world.claimed_by(1).len() == 6
                 };
                 ensure(&world, done, "an IP has not one owner that clients reach")
             };

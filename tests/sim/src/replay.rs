@@ -38,9 +38,12 @@ pub(crate) fn on_many_seeds(seeds: u64, run: impl Fn(u64) -> Result<(), String> 
     let threads = available_parallelism().map_or(1, usize::from);
     let threads = u64::try_from(threads).unwrap_or(1);
     let share = |mine: u64| {
-        on_seeds(seeds, |seed| match seed % threads == mine {
-            true => run(seed),
-            false => Ok(()),
+        on_seeds(seeds, |seed| {
+            if seed % threads == mine {
+                run(seed)
+            } else {
+                Ok(())
+            }
         });
     };
     std::thread::scope(|scope| {

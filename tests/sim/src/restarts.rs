@@ -186,10 +186,7 @@ fn an_upgrade_from_release_0_1_0_and_a_rollback_leave_each_ip_one_owner() {
             world.size.restart_limit = restart_limit;
             for station in 0..stations {
                 let is_known = restart_limit.is_zero() && station == 0;
-                let end: fn(usize) -> Fault = match is_known {
-                    true => Fault::Drain,
-                    false => Fault::Stop,
-                };
+                let end: fn(usize) -> Fault = if is_known { Fault::Drain } else { Fault::Stop };
                 world.apply(end(station));
                 world.run(Duration::from_millis(700));
                 world.apply(Fault::Start(station));

@@ -95,9 +95,12 @@ fn faults_of(station: usize, before: &[(Duration, Fault)]) -> Vec<(Duration, Fau
             .filter(|(_, earlier)| *earlier == fault)
             .count()
     };
-    let toggled = |cut, healed| match count(cut) == count(healed) {
-        true => cut,
-        false => healed,
+    let toggled = |cut, healed| {
+        if count(cut) == count(healed) {
+            cut
+        } else {
+            healed
+        }
     };
     let carrier = toggled(
         Fault::Carrier(station, false),
@@ -138,12 +141,13 @@ fn limits(script: &[(Duration, Fault)]) -> Limits {
     let has = |fault: Fault| script.iter().any(|(_, earlier)| *earlier == fault);
     let is_held_down =
         |station| has(Fault::Gossip(station, station + 1)) && has(Fault::Carrier(station, true));
-    match (0..STATIONS).any(is_held_down) {
-        true => Limits {
+    if (0..STATIONS).any(is_held_down) {
+        Limits {
             none: LIMITS.none + Duration::from_secs(35),
             ..LIMITS
-        },
-        false => LIMITS,
+        }
+    } else {
+        LIMITS
     }
 }
 

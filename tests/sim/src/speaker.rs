@@ -194,14 +194,13 @@ impl World {
         let table = &mut process.speaker.table;
         match output {
             Output::Publish(changes) => self.publish(station, &changes),
-            Output::Answer(changes) => {
-                changes
-                    .into_iter()
-                    .for_each(|(ip, links)| match links.is_empty() {
-                        true => drop(table.owned.remove(&ip)),
-                        false => drop(table.owned.insert(ip, links)),
-                    })
-            }
+            Output::Answer(changes) => changes.into_iter().for_each(|(ip, links)| {
+                if links.is_empty() {
+                    table.owned.remove(&ip);
+                } else {
+                    table.owned.insert(ip, links);
+                }
+            }),
             Output::AnswerOnBehalf(changes) => changes.into_iter().for_each(|(ip, links)| {
                 match links.first() {
                     Some((_, mac)) => table.on_behalf.insert(ip, *mac),
@@ -210,9 +209,10 @@ impl World {
             }),
             Output::CheckPort { node, address } => self.check_port(station, &node, address),
             Output::Watch(changes) => changes.into_iter().for_each(|(ip, watched)| {
-                match watched {
-                    true => table.watched.insert(ip),
-                    false => table.watched.remove(&ip),
+                if watched {
+                    table.watched.insert(ip)
+                } else {
+                    table.watched.remove(&ip)
                 };
             }),
             Output::Relist(at) => process.speaker.relist = Some(at),

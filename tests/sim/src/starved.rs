@@ -26,9 +26,10 @@ fn starve(world: &mut World, time: Duration, rng: &mut XorShiftRng) {
             return;
         };
         world.run(at.saturating_duration_since(world.now));
-        let (freeze, lasts) = match freezes {
-            true => (Freeze::Process, WAITS),
-            false => (Freeze::No, RUNS),
+        let (freeze, lasts) = if freezes {
+            (Freeze::Process, WAITS)
+        } else {
+            (Freeze::No, RUNS)
         };
         world.apply(Fault::Freeze(station, freeze));
         let lasts = Duration::from_millis(rng.random_range(lasts));

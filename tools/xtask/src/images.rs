@@ -22,9 +22,10 @@ pub(crate) enum Architecture {
 
 impl Architecture {
     fn host() -> Self {
-        match cfg!(target_arch = "aarch64") {
-            true => Self::Arm64,
-            false => Self::Amd64,
+        if cfg!(target_arch = "aarch64") {
+            Self::Arm64
+        } else {
+            Self::Amd64
         }
     }
 

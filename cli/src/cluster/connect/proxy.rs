@@ -31,9 +31,12 @@ pub(super) fn choose(
             .split(',')
             .any(|entry| covers(entry.trim(), host, port));
     let proxy = configured.or(variable(name).filter(|_| !is_direct));
-    let url = proxy.map(|proxy| match proxy.contains("://") {
-        true => proxy.parse(),
-        false => format!("http://{proxy}").parse(),
+    let url = proxy.map(|proxy| {
+        if proxy.contains("://") {
+            proxy.parse()
+        } else {
+            format!("http://{proxy}").parse()
+        }
     });
     // The value may contain a password.
     url.transpose()

@@ -44,9 +44,10 @@ fn pools(outputs: &[ConfigOutput]) -> Vec<String> {
     let pools = config(outputs).pools.iter().map(|pool| {
         let ranges: Vec<_> = pool.ranges.iter().map(ToString::to_string).collect();
         let text = format!("{} {}", pool.name, ranges.join(" "));
-        match pool.auto_assign {
-            true => text,
-            false => format!("({text})"),
+        if pool.auto_assign {
+            text
+        } else {
+            format!("({text})")
         }
     });
     pools.collect()

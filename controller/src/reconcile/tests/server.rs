@@ -133,9 +133,10 @@ impl World {
 
     /// The watch shows a Node that is Ready, or is not.
     pub(super) fn set_ready(&mut self, name: &str, is_ready: bool) {
-        match is_ready {
-            true => self.ready.insert(name.to_owned()),
-            false => self.ready.remove(name),
+        if is_ready {
+            self.ready.insert(name.to_owned())
+        } else {
+            self.ready.remove(name)
         };
         let change = Change::Apply(node(name, is_ready));
         self.controller

@@ -203,9 +203,10 @@ impl<'a> Mapping<'a> {
             let allowed = written.join(", ");
             let problem = format!("unknown field; allowed fields: {allowed}");
             let path = join(&self.path, name);
-            match found.of_newer_version {
-                true => found.warn(path, problem),
-                false => found.fault(path, problem),
+            if found.of_newer_version {
+                found.warn(path, problem)
+            } else {
+                found.fault(path, problem)
             }
         }
     }

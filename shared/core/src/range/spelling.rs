@@ -10,9 +10,10 @@ pub(crate) fn items(text: &str) -> Vec<&str> {
     let is_complete = |word: &str| word.trim_matches(['-', '/']).contains(['-', '/']);
     let mut items = Vec::new();
     for part in text.split([',', ';', '\n']) {
-        match part.split_whitespace().all(is_complete) {
-            true => items.extend(part.split_whitespace()),
-            false => items.push(part.trim()),
+        if part.split_whitespace().all(is_complete) {
+            items.extend(part.split_whitespace())
+        } else {
+            items.push(part.trim())
         }
     }
     if items.is_empty() {

@@ -140,9 +140,10 @@ impl Access {
         };
         let reviews: Api<SubjectAccessReview> = Api::all(self.client.clone());
         let answer = reviews.create(&create, &may_get(user, path)).await?.status;
-        Ok(match answer.is_some_and(|status| status.allowed) {
-            true => AccessDecision::Allowed,
-            false => AccessDecision::Forbidden,
+        Ok(if answer.is_some_and(|status| status.allowed) {
+            AccessDecision::Allowed
+        } else {
+            AccessDecision::Forbidden
         })
     }
 }

@@ -93,9 +93,10 @@ impl Agent {
         if !self.membership.is_settled() || !(touched.any() || due) {
             return;
         }
-        let relinked: BTreeSet<IpAddr> = match touched.nodes {
-            true => self.published.answering().keys().copied().collect(),
-            false => touched.ips.clone(),
+        let relinked: BTreeSet<IpAddr> = if touched.nodes {
+            self.published.answering().keys().copied().collect()
+        } else {
+            touched.ips.clone()
         };
         let input = ElectionInput {
             members: self.peers.members(),

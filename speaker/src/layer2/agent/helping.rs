@@ -36,12 +36,11 @@ impl Helping<'_> {
         if owners.is_empty() && before.is_empty() {
             return OnBehalf::new();
         }
-        let ips: BTreeSet<IpAddr> = match touched.nodes {
-            true => {
-                let theirs = owners.iter().flat_map(|node| self.peers.claimed_by(node));
-                theirs.chain(before.keys().copied()).collect()
-            }
-            false => touched.ips.clone(),
+        let ips: BTreeSet<IpAddr> = if touched.nodes {
+            let theirs = owners.iter().flat_map(|node| self.peers.claimed_by(node));
+            theirs.chain(before.keys().copied()).collect()
+        } else {
+            touched.ips.clone()
         };
         let answers = ips.into_iter().map(|ip| (ip, self.answer(ip, &owners)));
         answers.collect()

@@ -66,9 +66,10 @@ impl Agent {
 
     /// We dropped frames from the LAN: `hellos`, or only ARP and NDP.
     pub fn events_dropped(&mut self, hellos: bool) {
-        self.monitoring.monitor.discard_misses(match hellos {
-            true => Loss::Hellos,
-            false => Loss::ArpReplies,
+        self.monitoring.monitor.discard_misses(if hellos {
+            Loss::Hellos
+        } else {
+            Loss::ArpReplies
         });
     }
 

@@ -117,9 +117,10 @@ impl Monitoring {
         let failed_on = self.monitor.failed_paths();
         note_paths(&failed_on, &self.lan, outputs);
         // Only a peer's report tells our own dead port from a LAN that is down or drops hellos.
-        let isolated_on = match peers.reported_failures().any(|node| *node == self.node) {
-            true => self.monitor.silent_links(),
-            false => BTreeSet::new(),
+        let isolated_on = if peers.reported_failures().any(|node| *node == self.node) {
+            self.monitor.silent_links()
+        } else {
+            BTreeSet::new()
         };
         let in_part = failed_on.keys().filter(|node| !dead.contains_key(*node));
         let new = failed.keys().filter(|node| !self.reported.contains(*node));

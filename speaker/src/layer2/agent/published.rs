@@ -92,9 +92,10 @@ impl Published {
             .filter(|(ip, answer)| known(ip) != answer);
         let changed: Vec<_> = changed.collect();
         for (ip, links) in &changed {
-            match links.is_empty() {
-                true => self.on_behalf.remove(ip),
-                false => self.on_behalf.insert(*ip, links.clone()),
+            if links.is_empty() {
+                self.on_behalf.remove(ip)
+            } else {
+                self.on_behalf.insert(*ip, links.clone())
             };
         }
         if !changed.is_empty() {

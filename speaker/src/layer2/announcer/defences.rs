@@ -57,9 +57,10 @@ impl Defences {
         let (form, rest) = defence.forms.split_first()?;
         let is_over = rest.is_empty();
         let next = Defence {
-            forms: match is_over && defence.is_repeated {
-                true => Form::of(ip),
-                false => rest,
+            forms: if is_over && defence.is_repeated {
+                Form::of(ip)
+            } else {
+                rest
             },
             is_repeated: defence.is_repeated && !is_over,
         };

@@ -83,9 +83,10 @@ impl Election {
         if !self.balance.is_due(wanted, input, &self.timing, now) {
             return None;
         }
-        let ips: Vec<IpAddr> = match uneven {
-            true => input.candidates.keys().copied().collect(),
-            false => input.preferring.iter().copied().collect(),
+        let ips: Vec<IpAddr> = if uneven {
+            input.candidates.keys().copied().collect()
+        } else {
+            input.preferring.iter().copied().collect()
         };
         let candidates = ips
             .into_iter()
@@ -109,9 +110,12 @@ impl Election {
         let theirs = *eligible
             .get(owner)
             .filter(|preference| **preference != Preference::Last)?;
-        let load = |node: &str| match node == self.me {
-            true => self.index.owned,
-            false => input.members.owned(node),
+        let load = |node: &str| {
+            if node == self.me {
+                self.index.owned
+            } else {
+                input.members.owned(node)
+            }
         };
         let excess = load(owner).saturating_sub(self.index.owned);
         let cause = if mine > theirs {

@@ -159,9 +159,10 @@ impl<'a> ElectionInput<'a> {
     pub(super) fn lan_of(&self, ip: IpAddr) -> LanOfIp<'a> {
         let lan = self.lan;
         // Skip the lookup if possible: a node failure calls this for thousands of IPs.
-        let links = match lan.failed_on.is_empty() && lan.isolated_on.is_empty() {
-            true => None,
-            false => self.links.get(&ip).map(|links| &**links),
+        let links = if lan.failed_on.is_empty() && lan.isolated_on.is_empty() {
+            None
+        } else {
+            self.links.get(&ip).map(|links| &**links)
         };
         LanOfIp { lan, links }
     }

@@ -208,9 +208,10 @@ impl IpState {
         if source == ClaimSource::ForeignHost && !self.is_idle() {
             let ip = ctx.ip;
             let mac = host.mac;
-            ctx.act(match host.tests {
-                true => Action::Tested { ip, mac },
-                false => Action::Conflict { ip, mac },
+            ctx.act(if host.tests {
+                Action::Tested { ip, mac }
+            } else {
+                Action::Conflict { ip, mac }
             });
         }
         let can_own = source.can_own(self.history.was_announced());

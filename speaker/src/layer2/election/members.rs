@@ -103,9 +103,10 @@ impl Members {
         self.node_of.retain(|_, owner| owner != node);
         let macs = state.macs.iter();
         self.node_of.extend(macs.map(|mac| (*mac, node.clone())));
-        match state.conflicts.is_empty() {
-            true => self.reporting.remove(node),
-            false => self.reporting.insert(node.clone()),
+        if state.conflicts.is_empty() {
+            self.reporting.remove(node)
+        } else {
+            self.reporting.insert(node.clone())
         };
         self.states.insert(node.clone(), state);
     }
@@ -177,9 +178,10 @@ impl Members {
                 epoch: *epoch,
                 node,
             };
-            let highest = match self.get(node).is_some_and(|member| member.alive) {
-                true => &mut claims.live,
-                false => &mut claims.dead,
+            let highest = if self.get(node).is_some_and(|member| member.alive) {
+                &mut claims.live
+            } else {
+                &mut claims.dead
             };
             if highest.is_none_or(|highest| outranks(ip, claim, highest)) {
                 *highest = Some(claim);

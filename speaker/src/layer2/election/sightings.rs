@@ -29,12 +29,13 @@ impl Election {
         let source = match node.and_then(|node| Some((node, members.get(node)?))) {
             None => ClaimSource::ForeignHost,
             Some((node, peer)) if peer.alive => {
-                match self
+                if self
                     .unclaimed
                     .record_frame(ip, members.has_claimed(ip, node), now)
                 {
-                    true => ClaimSource::ForeignHost,
-                    false => ClaimSource::Member(node.clone()),
+                    ClaimSource::ForeignHost
+                } else {
+                    ClaimSource::Member(node.clone())
                 }
             }
             Some((node, peer)) => {

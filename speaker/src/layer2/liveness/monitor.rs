@@ -242,15 +242,16 @@ impl Monitor {
             let is_dead = session.target.role == Role::GossipDead;
             let links = session.target.adjacencies.iter();
             let mut links = links.filter_map(|adjacency| self.links.get(&adjacency.link));
-            let corroboration = |since| match is_dead {
-                true if session.gossip_loss.is_cached(self.cached_arp_limit, now) => {
+            let corroboration = |since| {
+                if is_dead && session.gossip_loss.is_cached(self.cached_arp_limit, now) {
                     Corroboration::GossipDespiteCachedArp
-                }
-                true => Corroboration::Gossip,
-                false if links.any(|health| health.has_worked_since(since, now)) => {
+                } else if is_dead {
+                    Corroboration::Gossip
+                } else if links.any(|health| health.has_worked_since(since, now)) {
                     Corroboration::Witness
+                } else {
+                    Corroboration::None
                 }
-                false => Corroboration::None,
             };
             let evidence = session.evidence(corroboration, last_hello_reply, now);
             if let Some(next) = session.status.next(evidence, now) {

@@ -152,9 +152,10 @@ impl Suspicion {
     fn replied_elsewhere(&mut self, has_witness: bool, is_gossip_dead: bool) {
         self.witnessed = self.witnessed.saturating_add(has_witness.into());
         self.gossip_dead = self.gossip_dead.saturating_add(is_gossip_dead.into());
-        self.unwitnessed = match has_witness {
-            true => 0,
-            false => self.unwitnessed.saturating_add(1),
+        self.unwitnessed = if has_witness {
+            0
+        } else {
+            self.unwitnessed.saturating_add(1)
         };
         self.was_last_conclusive = has_witness || is_gossip_dead;
     }
@@ -183,9 +184,10 @@ impl Suspicion {
 
     /// A path that is down still gets an occasional request: the port may be back behind a filter.
     pub(super) fn needs_request(&self) -> bool {
-        match self.is_down() {
-            true => self.rounds.is_multiple_of(REQUEST_EVERY),
-            false => self.is_nearly_down() && self.was_last_conclusive,
+        if self.is_down() {
+            self.rounds.is_multiple_of(REQUEST_EVERY)
+        } else {
+            self.is_nearly_down() && self.was_last_conclusive
         }
     }
 }

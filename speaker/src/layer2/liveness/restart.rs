@@ -275,9 +275,10 @@ impl RestartWatch {
             return None;
         }
         let backoff = PORT_BACKOFF.0.saturating_mul(1 << port.misses.count.min(8));
-        port.next_check = Some(match port.has_listened {
-            true => now + RETRY_INTERVAL,
-            false => now + backoff.min(PORT_BACKOFF.1),
+        port.next_check = Some(if port.has_listened {
+            now + RETRY_INTERVAL
+        } else {
+            now + backoff.min(PORT_BACKOFF.1)
         });
         port.misses.probe_sent(now);
         Some(port.address)

@@ -39,9 +39,10 @@ impl Rounds {
     /// When the next round is due. The first round needs no timer, because a reply triggers it.
     pub(super) fn next_timeout(&self, table: &Neighbours) -> Option<Instant> {
         let began = self.began?;
-        match suspects(table).any(|(.., suspicion)| suspicion.is_urgent()) {
-            true => Some(began + RETRY_INTERVAL),
-            false => Some(began + SLOW_INTERVAL),
+        if suspects(table).any(|(.., suspicion)| suspicion.is_urgent()) {
+            Some(began + RETRY_INTERVAL)
+        } else {
+            Some(began + SLOW_INTERVAL)
         }
     }
 

@@ -297,9 +297,10 @@ impl Session {
     }
 
     fn detect_time(&self, now: Instant) -> Duration {
-        let configured = match self.has_replied_in_role {
-            true => self.target.detect_time,
-            false => self.target.first_detect_time,
+        let configured = if self.has_replied_in_role {
+            self.target.detect_time
+        } else {
+            self.target.first_detect_time
         };
         configured.max((self.recent_delay(now) * 2).min(MAX_ADAPTED_DETECT_TIME))
     }

@@ -112,9 +112,10 @@ impl Neighbours {
             }
         }
         for (_, session) in self.sessions_mut() {
-            match has_paths {
-                true => session.paths.set(&session.target),
-                false => session.paths = Paths::default(),
+            if has_paths {
+                session.paths.set(&session.target)
+            } else {
+                session.paths = Paths::default();
             }
         }
     }

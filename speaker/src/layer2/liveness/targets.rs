@@ -220,9 +220,10 @@ fn role(
     if is_watcher(me, node, peers, lan) {
         return Role::Watched;
     }
-    match reported.contains(node) {
-        true => Role::Reported,
-        false => Role::Witness,
+    if reported.contains(node) {
+        Role::Reported
+    } else {
+        Role::Witness
     }
 }
 

@@ -37,9 +37,10 @@ pub fn mute_after(detect_time: Duration) -> Duration {
 /// The longest outage of a node's own port that must move no IP; zero unless its mute time is raised.
 #[must_use]
 pub fn tolerated_outage(mute_after: Duration) -> Duration {
-    match mute_after > DEFAULT_MUTE_AFTER {
-        true => detect_time(mute_after),
-        false => Duration::ZERO,
+    if mute_after > DEFAULT_MUTE_AFTER {
+        detect_time(mute_after)
+    } else {
+        Duration::ZERO
     }
 }
 

@@ -138,9 +138,12 @@ impl Policy {
     /// One Service's annotation or affinity applies to all Services that share the IP.
     fn spread(&self, ip: IpAddr) -> Option<SpreadBy> {
         let any = |has: fn(&ServiceView) -> bool| self.eligibility.services_of(ip).any(has);
-        any(|service| service.spread).then(|| match any(|service| service.affinity) {
-            true => SpreadBy::Client,
-            false => SpreadBy::Flow,
+        any(|service| service.spread).then(|| {
+            if any(|service| service.affinity) {
+                SpreadBy::Client
+            } else {
+                SpreadBy::Flow
+            }
         })
     }
 

@@ -107,9 +107,10 @@ impl Reported {
             let now = policy.eligibility.services_of(ip).filter(|_| is_reported);
             let now: Box<[ObjectKey]> = now.map(|service| service.key.clone()).collect();
             services.extend(now.iter().cloned());
-            let before = match now.is_empty() {
-                true => self.services.remove(&ip),
-                false => self.services.insert(ip, now),
+            let before = if now.is_empty() {
+                self.services.remove(&ip)
+            } else {
+                self.services.insert(ip, now)
             };
             services.extend(before.into_iter().flatten());
         }

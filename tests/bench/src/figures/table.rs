@@ -32,9 +32,12 @@ impl Table {
         let widths: Vec<usize> = (0..columns).map(width).collect();
         let line = |row: &Vec<String>| {
             let cells = row.iter().zip(&widths).enumerate();
-            let cells = cells.map(|(column, (cell, width))| match column < self.words {
-                true => format!("{cell:width$}"),
-                false => format!("{cell:>width$}"),
+            let cells = cells.map(|(column, (cell, width))| {
+                if column < self.words {
+                    format!("{cell:width$}")
+                } else {
+                    format!("{cell:>width$}")
+                }
             });
             cells.collect::<Vec<_>>().join("  ").trim_end().to_owned()
         };

@@ -97,9 +97,10 @@ impl Trial<'_> {
         let victim = match self.row {
             Row::LinkServer | Row::LinkManager | Row::LinkEtcd => {
                 let (manager, servers) = (active_manager(lab)?, self.row.control_plane().servers());
-                let other = match owner != manager && owner <= servers {
-                    true => owner,
-                    false => manager % servers + 1,
+                let other = if owner != manager && owner <= servers {
+                    owner
+                } else {
+                    manager % servers + 1
                 };
                 let victim = if self.row == Row::LinkServer {
                     other

@@ -99,9 +99,10 @@ impl Scene {
         let owners = wait::until("one owner of each IP", TIMEOUT, || {
             let owners = self.owners_now();
             let all = self.ips.iter().flatten().count();
-            match owners.len() == all {
-                true => Ok(owners),
-                false => Err(format!("{} of {all} IPs have one", owners.len())),
+            if owners.len() == all {
+                Ok(owners)
+            } else {
+                Err(format!("{} of {all} IPs have one", owners.len()))
             }
         });
         Ok(owners?)

@@ -115,9 +115,10 @@ fn phases(
         let peaks = pids.map(container_peak).collect::<Result<Vec<f64>>>()?;
         results.add_each(name, &peaks, 1);
     }
-    match is_last {
-        true => deletion(scene, count, results),
-        false => Ok(()),
+    if is_last {
+        deletion(scene, count, results)
+    } else {
+        Ok(())
     }
 }
 

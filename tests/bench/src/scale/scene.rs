@@ -175,9 +175,10 @@ impl Scene {
             wrong |= of("ferrolb_speaker_desired_ips") != count;
             owned.push(of("ferrolb_speaker_owned_ips"));
         }
-        match !wrong && owned.iter().sum::<usize>() == count {
-            true => Ok(()),
-            false => Err(format!("{owned:?} of {count} IPs owned")),
+        if !wrong && owned.iter().sum::<usize>() == count {
+            Ok(())
+        } else {
+            Err(format!("{owned:?} of {count} IPs owned"))
         }
     }
 }

@@ -34,10 +34,11 @@ fn without_numbers(text: &str) -> String {
     for character in text.chars().take(SHOWN) {
         // A hardware address has letters in its numbers.
         let in_number = short.ends_with('#') || short.ends_with("#:");
-        match character.is_ascii_digit() || (in_number && character.is_ascii_hexdigit()) {
-            true if short.ends_with('#') => {}
-            true => short.push('#'),
-            false => short.push(character),
+        let is_digit = character.is_ascii_digit() || (in_number && character.is_ascii_hexdigit());
+        if !is_digit {
+            short.push(character);
+        } else if !short.ends_with('#') {
+            short.push('#');
         }
     }
     short

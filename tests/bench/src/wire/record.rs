@@ -37,9 +37,10 @@ impl Record {
     pub(super) fn asked(&mut self, ip: Ipv4Addr) {
         if let Some(answered) = self.answers.insert(ip, BTreeSet::new()) {
             let unanswered = self.unanswered.entry(ip).or_default();
-            *unanswered = match answered.is_empty() {
-                true => *unanswered + 1,
-                false => 0,
+            *unanswered = if answered.is_empty() {
+                *unanswered + 1
+            } else {
+                0
             };
             self.most_unanswered = self.most_unanswered.max(*unanswered);
             self.owners.insert(ip, answered);

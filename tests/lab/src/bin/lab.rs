@@ -190,9 +190,10 @@ fn run(lab: &Lab, action: Action) -> Result<ExitCode, LabError> {
         }
         Action::Down => lab.down(&Stderr::new()).map(done),
         Action::Tools { compile } => {
-            let need = match compile {
-                true => Need::CompiledCluster,
-                false => Need::Cluster,
+            let need = if compile {
+                Need::CompiledCluster
+            } else {
+                Need::Cluster
             };
             Tools::standard().ensure(need, &Stderr::new()).map(done)
         }

@@ -57,16 +57,15 @@ pub(super) fn run(lab: &Lab, stays: bool, out: &mut Printer<'_>) -> Result<(), S
 /// Commands for a lab that stays up, or how to get one.
 fn next(ip: Ipv4Addr, stays: bool) -> String {
     let host = SITES[0];
-    let commands = match stays {
-        true => format!(
+    let commands = if stays {
+        format!(
             "cargo lab exec client -- curl --header 'Host: {host}' http://{ip}/\n\
              cargo lab kubectl get pods,services -n {NAMESPACE} -o wide\n\
              cargo lab kubectl logs -n external-dns deployment/external-dns\n\
              make down"
-        ),
-        false => {
-            "make demo-ingress KEEP=1    # leaves the cluster and both sites running".to_owned()
-        }
+        )
+    } else {
+        "make demo-ingress KEEP=1    # leaves the cluster and both sites running".to_owned()
     };
     format!("{commands}\nThe manifests are in {EXAMPLE}, with a README.")
 }

@@ -24,9 +24,10 @@ impl<'a> Printer<'a> {
         self.step += 1;
         self.title = title;
         let heading = format!("{}. {title}", self.step);
-        match self.colour {
-            true => writeln!(self.out, "\n\u{1b}[1m{heading}\u{1b}[0m"),
-            false => writeln!(self.out, "\n{heading}"),
+        if self.colour {
+            writeln!(self.out, "\n\u{1b}[1m{heading}\u{1b}[0m")
+        } else {
+            writeln!(self.out, "\n{heading}")
         }
     }
 

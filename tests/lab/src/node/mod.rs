@@ -80,9 +80,12 @@ pub(crate) fn shut_down(dirs: &Dirs, node: u8) -> Result<(), LabError> {
         logind::shut_down(init).map_err(|error| error.sentence())
     })?;
     let limit = Duration::from_secs(60);
-    wait::until("the node to shut down", limit, || match is_on(dirs, node) {
-        true => Err("it is still on".to_owned()),
-        false => Ok(()),
+    wait::until("the node to shut down", limit, || {
+        if is_on(dirs, node) {
+            Err("it is still on".to_owned())
+        } else {
+            Ok(())
+        }
     })?;
     power_off(dirs, node)
 }

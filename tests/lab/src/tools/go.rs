@@ -292,9 +292,10 @@ fn go(words: &str, part: &Part) -> Command {
 /// The Go that `tools/go.sh` has downloaded, else the Go on PATH.
 fn compiler() -> String {
     let downloaded = checkout().join("target/go/bin/go");
-    match downloaded.exists() {
-        true => downloaded.display().to_string(),
-        false => "go".to_owned(),
+    if downloaded.exists() {
+        downloaded.display().to_string()
+    } else {
+        "go".to_owned()
     }
 }
 

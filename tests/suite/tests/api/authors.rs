@@ -171,9 +171,10 @@ pub(crate) async fn a_status_that_somebody_deletes_is_back_within_seconds(
             .await
             .map_err(|error| error.to_string())?;
         let uid = now.items.first().map(ResourceExt::uid);
-        match uid.is_some_and(|uid| uid != before[0].uid()) {
-            true => Ok(()),
-            false => Err("there is none"),
+        if uid.is_some_and(|uid| uid != before[0].uid()) {
+            Ok(())
+        } else {
+            Err("there is none")
         }
         .map_err(str::to_owned)
     })

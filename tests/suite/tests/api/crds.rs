@@ -50,9 +50,10 @@ pub(crate) async fn our_crds_accept_what_metallbs_accept(cluster: &mut Cluster) 
         }
     }
     kubectl(&["delete"])?;
-    match differences.is_empty() {
-        true => Ok(()),
-        false => Err(differences.join("\n").into()),
+    if differences.is_empty() {
+        Ok(())
+    } else {
+        Err(differences.join("\n").into())
     }
 }
 
@@ -139,11 +140,10 @@ async fn compare(
             object.to_string()
         ));
     }
-    match accepted * 2 > objects.len() {
-        true => Ok(differences),
-        false => {
-            Err(format!("MetalLB accepts only {accepted} examples of {kind} {version}").into())
-        }
+    if accepted * 2 > objects.len() {
+        Ok(differences)
+    } else {
+        Err(format!("MetalLB accepts only {accepted} examples of {kind} {version}").into())
     }
 }
 

@@ -55,9 +55,10 @@ fn main() -> Result<ExitCode, Box<dyn Error>> {
         .init();
     let mut arguments = Arguments::from_args();
     arguments.test_threads = Some(1);
-    let bench = match arguments.list {
-        true => None,
-        false => Some(Arc::new(Bench::start()?)),
+    let bench = if arguments.list {
+        None
+    } else {
+        Some(Arc::new(Bench::start()?))
     };
     let mut trials = trials(bench.clone());
     trials.extend(failed_node_trials(bench.clone()));

@@ -54,9 +54,10 @@ impl AuditLog {
         // An API server that has just started answers before it has loaded its roles, and then
         // forbids what it allows at other times.
         let lacking: Vec<_> = forbidden.difference(&self.used).collect();
-        match lacking.is_empty() {
-            true => Ok(()),
-            false => Err(format!("config/rbac lacks {lacking:?}").into()),
+        if lacking.is_empty() {
+            Ok(())
+        } else {
+            Err(format!("config/rbac lacks {lacking:?}").into())
         }
     }
 
@@ -64,9 +65,10 @@ impl AuditLog {
     pub(crate) fn every_right_was_used(&self, folder: &Path) -> Outcome {
         let shipped = shipped(folder)?;
         let unused: Vec<_> = shipped.difference(&self.used).collect();
-        match unused.is_empty() && !shipped.is_empty() {
-            true => Ok(()),
-            false => Err(format!("config/rbac grants what no test uses: {unused:?}").into()),
+        if unused.is_empty() && !shipped.is_empty() {
+            Ok(())
+        } else {
+            Err(format!("config/rbac grants what no test uses: {unused:?}").into())
         }
     }
 }

@@ -61,9 +61,10 @@ pub(crate) async fn a_speaker_reads_all_it_needs_with_the_rights_it_is_shipped_w
     watches.spawn(&mut tasks, NAMESPACE, Default::default());
     wait::until("all lists", async || {
         let missing = readiness.pending();
-        match missing.is_empty() {
-            true => Ok(()),
-            false => Err(format!("{missing:?} are missing")),
+        if missing.is_empty() {
+            Ok(())
+        } else {
+            Err(format!("{missing:?} are missing"))
         }
     })
     .await?;

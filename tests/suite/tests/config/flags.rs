@@ -64,9 +64,10 @@ fn row(flag: &Arg) -> String {
         .collect();
     let help = flag.get_help().map(ToString::to_string).unwrap_or_default();
     // A switch has `false` as default, which says nothing.
-    let defaults = match flag.get_action().takes_values() {
-        true => defaults.join(", "),
-        false => String::new(),
+    let defaults = if flag.get_action().takes_values() {
+        defaults.join(", ")
+    } else {
+        String::new()
     };
     format!(
         "| `--{name}` | {defaults} | {} |\n",

@@ -79,9 +79,10 @@ fn row(metric: &Description) -> String {
     let is_build = name == "ferrolb_build_info";
     let labels = metric.labels.iter().map(|(label, values)| {
         let values: Vec<_> = values.iter().map(|value| format!("`{value}`")).collect();
-        match values.is_empty() || is_build {
-            true => format!("`{label}`"),
-            false => format!("`{label}`: {}", values.join(", ")),
+        if values.is_empty() || is_build {
+            format!("`{label}`")
+        } else {
+            format!("`{label}`: {}", values.join(", "))
         }
     });
     let labels = labels.collect::<Vec<_>>().join("; ");

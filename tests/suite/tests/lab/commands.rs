@@ -51,11 +51,12 @@ pub(crate) fn folder() -> Result<tempfile::TempDir, Failure> {
 pub(crate) fn commands(document: &str, heading: &str) -> Result<Vec<String>, Failure> {
     let text = files::read(&tools::checkout().join(document))?;
     let blocks = below(heading, &text);
-    match blocks.is_empty() {
-        false => Ok(blocks),
-        true => Err(Failure::new(format!(
+    if blocks.is_empty() {
+        Err(Failure::new(format!(
             "{document} has no commands below {heading:?}"
-        ))),
+        )))
+    } else {
+        Ok(blocks)
     }
 }
 

@@ -59,9 +59,10 @@ impl<'a> SettledService<'a> {
         let now = plan::node_name(observe::wait_for_one_owner(self.lab, self.ip, TIMEOUT)?);
         let silence = probe.finish()?;
         // On an overloaded machine the successor may stall too; then a third node takes over.
-        let then = match now == successor.node {
-            true => String::new(),
-            false => format!(", then {now}"),
+        let then = if now == successor.node {
+            String::new()
+        } else {
+            format!(", then {now}")
         };
         note(&format!(
             "{owner} to {}{then}: {}",

@@ -68,9 +68,10 @@ fn net_admin_is_only_for_bird() {
 
 #[test]
 fn bird_accepts_the_golden_files() {
-    let (architecture, loader) = match cfg!(target_arch = "aarch64") {
-        true => ("arm64", "lib/ld-linux-aarch64.so.1"),
-        false => ("amd64", "lib64/ld-linux-x86-64.so.2"),
+    let (architecture, loader) = if cfg!(target_arch = "aarch64") {
+        ("arm64", "lib/ld-linux-aarch64.so.1")
+    } else {
+        ("amd64", "lib64/ld-linux-x86-64.so.2")
     };
     let root = checkout().join("target/bird").join(architecture);
     for name in ["smallest", "every-field"] {

@@ -22,9 +22,10 @@ const SHOW: &str = "-6 neigh show 2001:db8::100";
 /// Makes the peer's kernel resolve an address.
 fn resolve(namespace: &str, address: &str) {
     netns::enter(namespace, || {
-        let any = match address.contains(':') {
-            true => "[::]:0",
-            false => "0.0.0.0:0",
+        let any = if address.contains(':') {
+            "[::]:0"
+        } else {
+            "0.0.0.0:0"
         };
         let socket = UdpSocket::bind(any).unwrap();
         socket.send_to(&[0], (address, 9)).unwrap();

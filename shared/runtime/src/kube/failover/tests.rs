@@ -82,9 +82,12 @@ async fn recovery_repeats_no_read_or_post_and_ends_with_the_first_write() {
 
 #[tokio::test(start_paused = true)]
 async fn write_that_etcd_lost_succeeds_right_after_the_election() {
-    let cluster = Cluster::new(|_, at| match at < SECOND * 2 {
-        true => (SECOND * 7, Ok(500)),
-        false => (Duration::ZERO, Ok(200)),
+    let cluster = Cluster::new(|_, at| {
+        if at < SECOND * 2 {
+            (SECOND * 7, Ok(500))
+        } else {
+            (Duration::ZERO, Ok(200))
+        }
     });
     let ((status, time, _), ()) = tokio::join!(cluster.send(Method::PATCH), async {
         sleep(SECOND).await;
@@ -118,9 +121,12 @@ async fn dead_connection_replaces_the_pool() {
 
 #[tokio::test(start_paused = true)]
 async fn conflict_with_the_first_attempt_is_not_returned() {
-    let cluster = Cluster::new(|_, at| match at.is_zero() {
-        true => (REPEAT_AFTER * 3 / 2, Ok(200)),
-        false => (Duration::ZERO, Ok(409)),
+    let cluster = Cluster::new(|_, at| {
+        if at.is_zero() {
+            (REPEAT_AFTER * 3 / 2, Ok(200))
+        } else {
+            (Duration::ZERO, Ok(409))
+        }
     });
     cluster.recovery.start();
     assert_eq!(cluster.send(Method::PATCH).await.0, Some(200));

@@ -137,9 +137,10 @@ impl Candidate {
         }
         let since = *self.orphan_since.get_or_insert(ctx.now);
         let rival = situation.rival.as_ref();
-        let isolation_delay = match rival.is_some_and(|rival| rival.isolated && !rival.failed) {
-            true => ctx.timing.isolation,
-            false => Duration::ZERO,
+        let isolation_delay = if rival.is_some_and(|rival| rival.isolated && !rival.failed) {
+            ctx.timing.isolation
+        } else {
+            Duration::ZERO
         };
         // Each earlier successor gets time to claim, and for a new IP also time to probe.
         let earlier = u32::try_from(position).unwrap_or(u32::MAX);
@@ -181,9 +182,10 @@ impl Candidate {
         let has_changed = self
             .changed_at
             .is_some_and(|at| ctx.now < at + CHANGE_WINDOW);
-        match ctx.now >= until || (owner == OwnerState::Up && has_changed) {
-            true => probe(Cause::Failover, ctx.timing.probe_time, ctx),
-            false => Phase::Waiting { until },
+        if ctx.now >= until || (owner == OwnerState::Up && has_changed) {
+            probe(Cause::Failover, ctx.timing.probe_time, ctx)
+        } else {
+            Phase::Waiting { until }
         }
     }
 

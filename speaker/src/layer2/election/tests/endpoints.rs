@@ -8,9 +8,10 @@ const MOMENT: Duration = Duration::from_millis(1);
 
 /// Both nodes have an endpoint for the IP from now on, or none has.
 fn serve(world: &mut World, served: bool) -> Vec<Action> {
-    let candidates = match served {
-        true => nodes(["a", "b"]),
-        false => Arc::default(),
+    let candidates = if served {
+        nodes(["a", "b"])
+    } else {
+        Arc::default()
     };
     world.desire(IP, candidates);
     world.unserved = (!served).then_some(IP).into_iter().collect();

@@ -71,9 +71,10 @@ impl Groups {
 
     /// When there is work to do.
     pub(super) fn due(&self, now: Instant) -> Option<Instant> {
-        match self.due.is_empty() {
-            true => self.retry_at,
-            false => Some(now),
+        if self.due.is_empty() {
+            self.retry_at
+        } else {
+            Some(now)
         }
     }
 

@@ -69,9 +69,10 @@ impl Tables {
         let owned = self.owned.pin();
         let mut groups = Vec::new();
         for (ip, links) in changes {
-            let before = match links.is_empty() {
-                true => owned.remove(&ip),
-                false => owned.insert(ip, Arc::clone(&links)),
+            let before = if links.is_empty() {
+                owned.remove(&ip)
+            } else {
+                owned.insert(ip, Arc::clone(&links))
             };
             let before = before.map(|links| &**links).unwrap_or_default();
             if let Some(group) = group_of(ip) {
@@ -93,9 +94,10 @@ impl Tables {
         let mut groups = Vec::new();
         for (ip, links) in changes {
             let after = indices(&links);
-            let before = match links.is_empty() {
-                true => on_behalf.remove(&ip),
-                false => on_behalf.insert(ip, links.into()),
+            let before = if links.is_empty() {
+                on_behalf.remove(&ip)
+            } else {
+                on_behalf.insert(ip, links.into())
             };
             let before = before.map(|links| indices(links)).unwrap_or_default();
             if let Some(group) = group_of(ip) {
@@ -182,9 +184,10 @@ impl Tables {
     pub(super) fn watched(&self, ip: IpAddr, now: Instant) -> Option<Watched> {
         let watched = self.watched.pin();
         let until = watched.get(&ip)?.open_until.load(Ordering::Relaxed);
-        Some(match self.microseconds(now) < until {
-            true => Watched::Asked,
-            false => Watched::Passively,
+        Some(if self.microseconds(now) < until {
+            Watched::Asked
+        } else {
+            Watched::Passively
         })
     }
 

@@ -26,9 +26,12 @@ fn nodes(policy: &mut Policy, now: Instant) -> Vec<String> {
     policy.update(now);
     let nodes = policy.desired()[&IP].nodes.iter();
     let eligible = nodes.filter(|(_, node)| node.ineligible.is_none());
-    let texts = eligible.map(|(node, state)| match state.reserve {
-        true => format!("{node}?"),
-        false => node.clone(),
+    let texts = eligible.map(|(node, state)| {
+        if state.reserve {
+            format!("{node}?")
+        } else {
+            node.clone()
+        }
     });
     texts.collect()
 }

@@ -26,9 +26,10 @@ fn pass(monitor: &mut Monitor, now: &mut Instant, time: Duration, answer: bool) 
 /// in the last minute.
 fn without_hellos(watched: u8, references: u8) -> (Monitor, usize, Instant) {
     let members = (0..watched + references).map(|number| {
-        let role = match number < watched {
-            true => Role::Watched,
-            false => Role::Witness,
+        let role = if number < watched {
+            Role::Watched
+        } else {
+            Role::Witness
         };
         (number.to_string(), target(number, role))
     });

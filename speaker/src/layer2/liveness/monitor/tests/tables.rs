@@ -39,9 +39,10 @@ fn known_hello_filter_survives_loss_of_own_link() {
         assert_eq!(scene.pass(100), Reachability::Reachable);
         scene.monitor.set_targets(Targets::new(), |_| is_known);
         scene.set(Role::GossipDead);
-        let expected = match is_known {
-            true => Reachability::Reachable,
-            false => Reachability::Failed,
+        let expected = if is_known {
+            Reachability::Reachable
+        } else {
+            Reachability::Failed
         };
         assert_eq!(scene.pass(200), expected);
     }
