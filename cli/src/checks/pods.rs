@@ -25,25 +25,13 @@ pub(crate) fn component(install: &Install, component: Component) -> Option<Outco
     let unready = install.pods(component).filter(|pod| !is_ready(pod));
     let mut findings: Vec<_> = unready.map(|pod| not_ready(pod, namespace)).collect();
     if ready == 0 || (ready < desired && findings.is_empty()) {
-        let kind = if component == Component::Controller {
-            "deployment"
-        } else {
-            "daemonset"
-        };
-        let level = if ready == 0 { Problem } else { Warning };
-        let finding = level.finding(
-            "PodsMissing",
-            label,
-            format!("{ready} of {desired} pods are ready."),
-        );
-        findings.push(
-            finding
-                .next(format!(
-                    "kubectl -n {namespace} describe {kind} {}",
-                    name(workload)
-                ))
-                .see(book::PODS),
-        );
+        findings.push(pods_missing(
+            component,
+            name(workload),
+            namespace,
+            ready,
+            desired,
+        ));
     }
     let mut summary = format!("{ready}/{desired} ready");
     let versions: BTreeSet<_> = install.pods(component).map(version_of).collect();
@@ -74,6 +62,26 @@ pub(crate) fn component(install: &Install, component: Component) -> Option<Outco
     }
     findings.extend(differences(install, component));
     Some(Outcome::new(summary, findings))
+}
+
+fn pods_missing(
+    component: Component,
+    workload: &str,
+    namespace: &str,
+    ready: u64,
+    desired: u64,
+) -> Finding {
+    let kind = if component == Component::Controller {
+        "deployment"
+    } else {
+        "daemonset"
+    };
+    let level = if ready == 0 { Problem } else { Warning };
+    let message = format!("{ready} of {desired} pods are ready.");
+    level
+        .finding("PodsMissing", component.label(), message)
+        .next(format!("kubectl -n {namespace} describe {kind} {workload}"))
+        .see(book::PODS)
 }
 
 /// Only a controller on another node can mark the pods of a failed node.

@@ -32,16 +32,7 @@ pub(crate) async fn a_speaker_reads_all_it_needs_with_the_rights_it_is_shipped_w
     cluster.create("web", json!({})).await?;
     let internal = json!({"spec": {"type": "ClusterIP"}});
     cluster.create("internal", internal).await?;
-    let create = PostParams::default();
-    let accepted = json!({"metadata": {"name": ACCEPTED_CONFIG_MAP}, "data": {"config.yaml": ""}});
-    let maps = cluster.in_system::<ConfigMap>();
-    maps.create(&create, &serde_json::from_value(accepted)?)
-        .await?;
-    let mut secret = Secret::default();
-    secret.metadata.name = Some(GOSSIP_SECRET.to_owned());
-    secret.data = Some([(GOSSIP_SECRET_KEY.to_owned(), ByteString(vec![7; 32]))].into());
-    let secrets = cluster.in_system::<Secret>();
-    secrets.create(&create, &secret).await?;
+    create_configuration_and_key(cluster).await?;
 
     let client = cluster.speaker("node-1").await?;
     let (sender, mut updates) = mpsc::channel(64);
@@ -86,6 +77,20 @@ pub(crate) async fn a_speaker_reads_all_it_needs_with_the_rights_it_is_shipped_w
     cancel.cancel();
     tasks.run(&cancel).await?;
     follows_the_gossip_keys(cluster, client, &answers).await
+}
+
+async fn create_configuration_and_key(cluster: &Cluster) -> Outcome {
+    let create = PostParams::default();
+    let accepted = json!({"metadata": {"name": ACCEPTED_CONFIG_MAP}, "data": {"config.yaml": ""}});
+    let maps = cluster.in_system::<ConfigMap>();
+    maps.create(&create, &serde_json::from_value(accepted)?)
+        .await?;
+    let mut secret = Secret::default();
+    secret.metadata.name = Some(GOSSIP_SECRET.to_owned());
+    secret.data = Some([(GOSSIP_SECRET_KEY.to_owned(), ByteString(vec![7; 32]))].into());
+    let secrets = cluster.in_system::<Secret>();
+    secrets.create(&create, &secret).await?;
+    Ok(())
 }
 
 async fn follows_the_gossip_keys(
