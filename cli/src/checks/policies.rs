@@ -7,7 +7,7 @@ use crate::report::finding::Finding;
 use crate::report::finding::Level::{Note, Problem};
 
 pub(crate) fn check(guards: &[Tested]) -> Outcome {
-    let failed = guards.iter().filter(|tested| !tested.holds);
+    let failed = guards.iter().filter(|tested| !tested.is_enforced);
     let findings = Vec::from_iter(failed.map(|tested| unguarded(tested.guard)));
     let is_proven = guards.iter().any(|tested| tested.method == Method::DryRun);
     let is_read = guards.iter().any(|tested| tested.method == Method::Read);

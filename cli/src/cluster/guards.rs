@@ -36,9 +36,9 @@ async fn test(
     guard: Guard,
     rules: &OnceCell<Option<Rules>>,
 ) -> Option<Option<Tested>> {
-    let tested = |holds, method| Tested {
+    let tested = |is_enforced, method| Tested {
         guard,
-        holds,
+        is_enforced,
         method,
     };
     Some(match dry_run(reader, install, guard).await {

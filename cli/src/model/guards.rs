@@ -27,7 +27,7 @@ pub(crate) enum Method {
 /// A guard whose right is granted.
 pub(crate) struct Tested {
     pub(crate) guard: Guard,
-    pub(crate) holds: bool,
+    pub(crate) is_enforced: bool,
     pub(crate) method: Method,
 }
 

@@ -48,7 +48,7 @@ fn gossip_blames_only_the_blocked_node() {
 
 #[test]
 fn drain_orders_by_preference_then_load_then_rank() {
-    for (preference_of_b, held_by_b, expected) in [
+    for (preference_of_b, owned_by_b, expected) in [
         (0, 0, "bbcc"),
         (0, 2, "bccc"),
         (0, 9, "cccc"),
@@ -57,7 +57,7 @@ fn drain_orders_by_preference_then_load_then_rank() {
         let candidates = [("a", 9), ("b", preference_of_b), ("c", 0)]
             .map(|(node, other)| json!({"node": node, "preference": other}));
         let mut state = speaker("a", &[]);
-        state["held"] = json!({"a": 4, "b": held_by_b, "c": 0});
+        state["held"] = json!({"a": 4, "b": owned_by_b, "c": 0});
         let view = |host| json!({"ip": format!("192.0.2.{host}"), "services": [], "owner": "a", "ineligible": {}, "candidates": candidates});
         state["ips"] = (1..=4).map(view).collect();
         let report = drain::drain(&snapshot(&[state]), "a");

@@ -215,7 +215,7 @@ fn node(snapshot: &Snapshot, node: &Node) -> [Cell; 8] {
         reported(
             state
                 .and_then(|speaker| speaker.held.get(name))
-                .map(|held| Cell::count(*held)),
+                .map(|owned| Cell::count(*owned)),
         ),
         reported(state.map(|speaker| Cell::count(1 + speaker.live_members().count()))),
         reported(state.map(suitable_links)),

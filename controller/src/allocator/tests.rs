@@ -113,7 +113,8 @@ fn run(allocator: &mut Allocator, steps: &[Step]) {
                 let _full = allocator.allocate(alone(&key(service)), 0, families);
             }
             Step::Claim(service, last) => {
-                let _held = allocator.claim(alone(&key(service)), IpAddr::from([10, 0, 0, *last]));
+                let _claimed =
+                    allocator.claim(alone(&key(service)), IpAddr::from([10, 0, 0, *last]));
             }
             Step::Release(service) => {
                 allocator.retain(&key(service), &[]);

@@ -165,9 +165,9 @@ fn honours_a_requested_address_even_without_auto_assign() {
 fn explains_why_a_requested_address_is_unavailable() {
     let mut allocator = allocator(LAN);
     decided(&service("a"), &mut allocator);
-    let assigned_ips = decided(&asking("b", &["10.0.0.1"]), &mut allocator);
-    assert!(reason(&assigned_ips).ends_with("10.0.0.1 is held by Service default/a"));
-    assert!(!assigned_ips.waits.is_empty());
+    let refused = decided(&asking("b", &["10.0.0.1"]), &mut allocator);
+    assert!(reason(&refused).ends_with("10.0.0.1 is held by Service default/a"));
+    assert!(!refused.waits.is_empty());
     let foreign = decided(&asking("c", &["192.0.2.1"]), &mut allocator);
     assert!(reason(&foreign).ends_with("no pool contains 192.0.2.1"));
     let wrong = decided(&asking("d", &["fd77::1"]), &mut allocator);

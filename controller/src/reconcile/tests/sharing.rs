@@ -103,12 +103,12 @@ type InUse<'a> = BTreeMap<IpAddr, Vec<&'a ServiceView>>;
 
 fn check(world: &World) {
     let pool = &world.config.pools[0];
-    let mut assigned_ips = InUse::new();
+    let mut in_use = InUse::new();
     for view in world.services.values() {
         for ip in &view.status {
             let covered = pool.ranges.iter().any(|range| range.contains(*ip));
             assert!(covered, "{} shows {ip}", view.key);
-            let others = assigned_ips.entry(*ip).or_default();
+            let others = in_use.entry(*ip).or_default();
             for other in &*others {
                 assert!(may_share(view, other), "{} and {}", view.key, other.key);
             }
@@ -122,7 +122,7 @@ fn check(world: &World) {
         .filter(|view| view.status.is_empty())
     {
         assert!(
-            !is_available(view, &assigned_ips, size),
+            !is_available(view, &in_use, size),
             "{} waits for an available address",
             view.key
         );
@@ -150,18 +150,18 @@ fn has(views: &[&ServiceView], namespace: &str) -> bool {
 }
 
 /// Whether there is an address for a Service, free or to be shared.
-fn is_available(view: &ServiceView, assigned_ips: &InUse<'_>, size: usize) -> bool {
+fn is_available(view: &ServiceView, in_use: &InUse<'_>, size: usize) -> bool {
     let namespace = &view.key.namespace;
-    let count = assigned_ips
+    let count = in_use
         .values()
         .filter(|views| has(views, namespace))
         .count();
     let more = count < QUOTA;
-    let mut shareable = assigned_ips
+    let mut shareable = in_use
         .values()
         .filter(|views| more || has(views, namespace));
     let joins = |views: &Vec<&ServiceView>| views.iter().all(|other| may_share(view, other));
-    (more && assigned_ips.len() < size) || shareable.any(joins)
+    (more && in_use.len() < size) || shareable.any(joins)
 }
 
 proptest! {

@@ -1,4 +1,4 @@
-//! The listeners against clients that hold connections, over real sockets.
+//! The listeners against clients that keep connections open, over real sockets.
 
 use std::collections::VecDeque;
 use std::convert::Infallible;
@@ -29,9 +29,9 @@ use crate::tasks::Tasks;
 const ANY: &str = "127.0.0.1:0";
 /// Idle connections opened; `FERROLB_IDLE_CONNECTIONS` chooses another number.
 const IDLE: usize = 3_000;
-/// So many of them are held at once: more than a server permits, and with the server's side
+/// So many of them are open at once: more than a server permits, and with the server's side
 /// well within the lowest usual limit of descriptors (1,024).
-const HELD: usize = 320;
+const KEPT_OPEN: usize = 320;
 
 struct Running {
     public: SocketAddr,
@@ -98,7 +98,7 @@ async fn get(address: SocketAddr, path: &str) -> io::Result<String> {
 }
 
 /// A connection with half a request.
-async fn hold(address: SocketAddr) -> io::Result<TcpStream> {
+async fn open_idle(address: SocketAddr) -> io::Result<TcpStream> {
     let mut stream = TcpStream::connect(address).await?;
     let half = b"GET /metrics HTTP/1.1\r\nHost: x\r\n";
     stream.write_all(half).await?;
@@ -112,7 +112,7 @@ fn resident_kib() -> usize {
     number.unwrap().parse().unwrap()
 }
 
-/// Opens idle connections from 64 clients at a time and holds them.
+/// Opens idle connections from 64 clients at a time and keeps them.
 async fn fill(address: SocketAddr, number: usize) -> Vec<VecDeque<TcpStream>> {
     const CLIENTS: usize = 64;
     let opened = Arc::new(AtomicUsize::new(0));
@@ -120,16 +120,16 @@ async fn fill(address: SocketAddr, number: usize) -> Vec<VecDeque<TcpStream>> {
     for _ in 0..CLIENTS {
         let opened = Arc::clone(&opened);
         clients.spawn(async move {
-            let mut held = VecDeque::new();
+            let mut idle = VecDeque::new();
             while opened.fetch_add(1, Ordering::Relaxed) < number {
-                if let Ok(stream) = hold(address).await {
-                    held.push_back(stream);
+                if let Ok(stream) = open_idle(address).await {
+                    idle.push_back(stream);
                 }
-                if held.len() > HELD / CLIENTS {
-                    held.pop_front();
+                if idle.len() > KEPT_OPEN / CLIENTS {
+                    idle.pop_front();
                 }
             }
-            held
+            idle
         });
     }
     clients.join_all().await
@@ -165,7 +165,7 @@ async fn thousands_of_idle_connections_change_nothing() {
     let before = resident_kib();
 
     let start = Instant::now();
-    let held = fill(server.public, number).await;
+    let idle = fill(server.public, number).await;
     let filling = start.elapsed();
     let memory = resident_kib().saturating_sub(before);
     filled.cancel();
@@ -188,7 +188,7 @@ async fn thousands_of_idle_connections_change_nothing() {
     server.cancel.cancel();
     server.tasks.run(&server.cancel).await.unwrap();
     let ending = start.elapsed();
-    let count: usize = held.iter().map(VecDeque::len).sum();
+    let count: usize = idle.iter().map(VecDeque::len).sum();
     eprintln!(
         "{number} idle connections opened in {filling:?}, {count} held by the clients: {memory} KiB more resident, \
          slowest probe {slowest:?}, scrape {scrape:?}, end after {ending:?}"
@@ -204,9 +204,9 @@ async fn thousands_of_idle_connections_change_nothing() {
 async fn half_a_request_is_dropped_after_five_seconds() {
     let server = start(quick());
     let start = tokio::time::Instant::now();
-    let mut held = hold(server.public).await.unwrap();
+    let mut idle = open_idle(server.public).await.unwrap();
     // RST, or the end of the stream.
-    let _reset = held.read(&mut [0; 64]).await;
+    let _reset = idle.read(&mut [0; 64]).await;
     let waited = start.elapsed().as_secs();
     assert!((5..7).contains(&waited), "{waited} s");
 }
@@ -250,12 +250,12 @@ async fn a_taken_port_is_an_error_that_names_the_flag() {
 async fn a_client_that_does_not_read_delays_no_end() {
     let large: Render = Arc::new(|_| async { Some("x".repeat(8 << 20)) }.boxed());
     let server = start(large);
-    let mut held = Vec::new();
+    let mut idle = Vec::new();
     for _ in 0..100 {
         let mut stream = TcpStream::connect(server.public).await.unwrap();
         let request = b"GET /state HTTP/1.1\r\nHost: x\r\n\r\n";
         stream.write_all(request).await.unwrap();
-        held.push(stream);
+        idle.push(stream);
     }
     assert!(
         get(server.public, "/metrics")

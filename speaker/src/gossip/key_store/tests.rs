@@ -12,7 +12,7 @@ fn keys(numbers: &[u8]) -> Vec<KeyBytes> {
     numbers.iter().map(|number| [*number; 32]).collect()
 }
 
-/// A live member that holds the keys with these ids.
+/// A live member that has the keys with these ids.
 fn member(node: &str, ids: String) -> Member {
     Member {
         node: node.to_owned(),
@@ -163,7 +163,7 @@ fn a_replaced_key_stays_in_use_for_a_deaf_member_but_not_for_a_silent_one() {
 }
 
 #[test]
-fn a_member_that_holds_on_to_a_key_does_not_keep_it_valid() {
+fn a_member_that_keeps_a_key_does_not_keep_it_valid() {
     let mut world = World::new(&["a", "b", "thief"], &[1]);
     world.read("a", &[2]);
     world.read("b", &[2]);

@@ -94,12 +94,12 @@ async fn filtered_follower(
     filter: Filter,
 ) -> (Gossip, watch::Sender<SecretKeys>) {
     let (secret, changes) = watch::channel(bytes(keys));
-    let mut held = KeyStore::default();
-    held.read(&changes.borrow(), Instant::now());
-    let keyring = held.keyring(&options.node, &View::default(), Instant::now());
+    let mut store = KeyStore::default();
+    store.read(&changes.borrow(), Instant::now());
+    let keyring = store.keyring(&options.node, &View::default(), Instant::now());
     options.keyring = keyring.unwrap();
     let gossip = start_filtered(options, Arc::default(), filter).await;
-    tokio::spawn(sync_keys(gossip.publisher(), held, changes, |_, _| {}));
+    tokio::spawn(sync_keys(gossip.publisher(), store, changes, |_, _| {}));
     (gossip, secret)
 }
 

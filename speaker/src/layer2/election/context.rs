@@ -28,9 +28,9 @@ pub(super) struct Situation {
     /// What the LAN shows about the previous owner.
     pub(super) owner_state: OwnerState,
     /// A peer reports that a foreign host uses the IP.
-    pub(super) held_by_foreign_host: bool,
+    pub(super) used_by_foreign_host: bool,
     /// The foreign host that we found has turned out to be a speaker.
-    pub(super) held_by_speaker: bool,
+    pub(super) used_by_speaker: bool,
     /// Our position in the order of successors; none while the owner is eligible.
     pub(super) position: Option<usize>,
     /// The highest known epoch of the IP.

@@ -89,9 +89,9 @@ impl Election {
         let owner = self.owner(&lookup, &eligible, input);
         let rival = owner.claims.live.map(|claim| claim.node);
         let last_owner = owner.claims.dead.map(|claim| claim.node);
-        let held_by = lookup
+        let answered_by = lookup
             .state
-            .and_then(|state| state.candidate()?.held_by.as_ref());
+            .and_then(|state| state.candidate()?.answered_by.as_ref());
         let foreign = lookup.state.and_then(|state| state.foreign_host());
         let foreign_speaker = foreign.and_then(|host| input.members.with_mac(host.mac));
         let lan = input.lan_of(ip);
@@ -113,9 +113,9 @@ impl Election {
                 forced_takeovers: forced_takeovers(node, ip, input),
             }),
             last_owner: last_owner.cloned(),
-            owner_state: owner_state(rival.or(held_by).or(last_owner), lan),
-            held_by_foreign_host: owner.claims.has_conflict,
-            held_by_speaker: foreign_speaker.is_some() && !self.unclaimed.is_foreign(ip),
+            owner_state: owner_state(rival.or(answered_by).or(last_owner), lan),
+            used_by_foreign_host: owner.claims.has_conflict,
+            used_by_speaker: foreign_speaker.is_some() && !self.unclaimed.is_foreign(ip),
             position: self.orphans.position(ip),
             highest_epoch: ferrolb_core::epoch::highest(
                 owner.claims.highest_epoch(),

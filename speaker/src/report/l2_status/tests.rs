@@ -20,7 +20,7 @@ fn key(name: &str) -> ObjectKey {
     ObjectKey::new("default", name)
 }
 
-/// `web` holds .2 and .1, `dns` shares .2, `mail` holds .3.
+/// `web` has .2 and .1, `dns` shares .2, `mail` has .3.
 fn cluster() -> Policy {
     let mut cluster = Policy::default();
     for (name, ips) in [("web", &[2, 1][..]), ("dns", &[2]), ("mail", &[3])] {

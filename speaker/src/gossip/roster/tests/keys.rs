@@ -1,4 +1,4 @@
-//! Tests of a member that does not hear this speaker, and the gossip keys that both hold.
+//! Tests of a member that does not hear this speaker, and the gossip keys that both have.
 
 use super::*;
 use crate::gossip::key_store::SEALING_KEYS;
@@ -32,7 +32,7 @@ fn key(number: u8) -> Key {
     Key::new([number; 32])
 }
 
-fn holding(keys: &[u8], member: Observation) -> Observation {
+fn with_keys(keys: &[u8], member: Observation) -> Observation {
     let ids: Vec<String> = keys.iter().map(|number| key(*number).id()).collect();
     let ids = (!keys.is_empty()).then(|| (SEALING_KEYS.to_owned(), ids.join(",")));
     let state = Some(ids.into_iter().collect());
@@ -40,7 +40,7 @@ fn holding(keys: &[u8], member: Observation) -> Observation {
 }
 
 /// Checks the states of `b` one after the other, with and without a third member that hears `a`.
-/// `a` holds the keys 2 and 1. `b` holds `keys`, and hears nothing from round 30 to 90.
+/// `a` has the keys 2 and 1. `b` has `keys`, and hears nothing from round 30 to 90.
 fn check(keys: &[u8], round: impl Fn(u64) -> Round, expected: &[State]) {
     for has_third in [false, true] {
         let (mut roster, mut now) = (roster(), Instant::now());
@@ -50,8 +50,8 @@ fn check(keys: &[u8], round: impl Fn(u64) -> Round, expected: &[State]) {
             let named = Some(number).filter(|number| !(30..90).contains(number));
             roster.record_echo(incarnation("b", 1).addr, named.or(Some(9)));
             roster.record_echo(incarnation("c", 1).addr, has_third.then_some(number));
-            let a = holding(&[2, 1], observation("a", 5, number, true));
-            let mut b = holding(keys, observation("b", 1, round.heartbeat, true));
+            let a = with_keys(&[2, 1], observation("a", 5, number, true));
+            let mut b = with_keys(keys, observation("b", 1, round.heartbeat, true));
             b.behind = round.behind;
             now += QUIET / 3;
             roster.update(vec![a, b], now)
@@ -62,9 +62,9 @@ fn check(keys: &[u8], round: impl Fn(u64) -> Round, expected: &[State]) {
     }
 }
 
-/// A speaker that was started after a change of keys holds fewer than the others, for minutes.
+/// A speaker that was started after a change of keys has fewer than the others, for minutes.
 #[test]
-fn it_is_dead_if_it_holds_the_key_in_use_whatever_others_it_holds_or_if_it_names_none() {
+fn it_is_dead_if_it_has_the_key_in_use_whatever_others_it_has_or_if_it_names_none() {
     for keys in [&[2, 1][..], &[2], &[3, 2], &[]] {
         check(keys, usual, &[ALIVE, DEAF, ALIVE]);
     }

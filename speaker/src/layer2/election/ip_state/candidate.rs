@@ -44,7 +44,7 @@ pub(in super::super) struct Candidate {
     /// When another host last replied for the IP.
     replied_at: Option<Instant>,
     /// The peer that replied to our last probe although it is dead in gossip.
-    pub(in super::super) held_by: Option<NodeName>,
+    pub(in super::super) answered_by: Option<NodeName>,
     /// The foreign host that replied to our last probe, or probes the IP too.
     pub(super) foreign: Option<ForeignHost>,
     /// When the IP's endpoints, policy or claims last changed.
@@ -88,8 +88,8 @@ impl Candidate {
             self.orphan_since = None;
             return None;
         };
-        let leaves_conflict_to_first = situation.held_by_foreign_host && position > 0;
-        if situation.held_by_speaker || leaves_conflict_to_first {
+        let leaves_conflict_to_first = situation.used_by_foreign_host && position > 0;
+        if situation.used_by_speaker || leaves_conflict_to_first {
             // The host is a speaker, or the first successor watches the host.
             self.foreign = None;
         }
@@ -163,7 +163,7 @@ impl Candidate {
         let timing = ctx.timing;
         let owner = situation.owner_state;
         // An IP without any claim may belong to a speaker that only hellos reach.
-        let is_new = is_fresh && !(owner.may_be_up() && self.held_by.is_some());
+        let is_new = is_fresh && !(owner.may_be_up() && self.answered_by.is_some());
         self.phase = match owner {
             _ if is_new && timing.initial_probe.is_zero() => return Some(Cause::Fresh),
             _ if is_new => probe(Cause::Fresh, timing.initial_probe, ctx),
@@ -194,7 +194,7 @@ impl Candidate {
         if self.is_probing() {
             self.back_off((source == ClaimSource::ForeignHost).then_some(host), ctx);
             if let ClaimSource::DeadMember { node, .. } = source {
-                self.held_by = Some(node);
+                self.answered_by = Some(node);
             }
         }
     }
