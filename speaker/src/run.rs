@@ -4,9 +4,10 @@
 //! depends on the API server or on clients runs on the caller's runtime: a long list
 //! takes long to parse, and a speaker whose engine stalls stops answering.
 
-use std::net::{Ipv6Addr, SocketAddr};
+mod membership;
+
 use std::sync::Arc;
-use std::time::{Instant, SystemTime, UNIX_EPOCH};
+use std::time::Instant;
 
 use ::kube::Client;
 use ferrolb_api::views::SpeakerState;
@@ -17,22 +18,23 @@ use ferrolb_runtime::kube::{self, LastAnswer, LastAnswers};
 use ferrolb_runtime::metrics::Metrics;
 use ferrolb_runtime::ready::Readiness;
 use ferrolb_runtime::state_page::{self, StateRequest};
-use ferrolb_runtime::tasks::{TaskError, Tasks};
+use ferrolb_runtime::tasks::Tasks;
 use ferrolb_runtime::thread::{OwnThread, give_way};
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
+use self::membership::{generation, join};
 use crate::args::Args;
 use crate::checkpoint::storage::Storage;
 use crate::engine::{Checkpoints, Engine, Guards, Inputs, Parts, Reporter};
 use crate::error::Error;
-use crate::gossip::{Gossip, GossipCounters, GossipOptions, SecretKeys};
+use crate::gossip::SecretKeys;
 use crate::host::interfaces::{Links, Patterns, active_bond};
 use crate::host::strict_arp_watch::{self, SETTINGS};
 use crate::host::{links, proxy_watch};
 use crate::k8s::{self, Update, Watches};
-use crate::keys::{StartKeys, report_others};
+use crate::keys::StartKeys;
 use crate::layer2::io::counters::WireCounters;
 use crate::layer2::io::port::{self, PortChecks};
 use crate::layer2::io::responder::{Wire, WireEvents};
@@ -140,7 +142,7 @@ async fn start(
     let storage = args.state_directory.clone().map(Storage::new);
     let keys = StartKeys::read(&args.node_name, secret, failures, storage.clone()).await?;
     let patient_until = keys.patient_until;
-    let gossip = join(process, keys, (&wire, events), engine_runtime, tasks).await?;
+    let gossip = join(process, keys, &wire, events, engine_runtime, tasks).await?;
     let (port_checks, port_answers) = PortChecks::new(wire.counters());
     open_port(args.gossip_port, tasks, done);
     let proxy = watch_proxy(args.proxy_health_port, tasks, done);
@@ -357,45 +359,4 @@ fn spawn_reporter(
         args.node_filter().kube_proxy_lag,
     );
     (reporter, sender)
-}
-
-/// Gossip's tasks stay on the runtime on which it is started.
-async fn join(
-    process: Process<'_>,
-    keys: StartKeys,
-    (wire, events): (&Wire, EventSender),
-    runtime: &Handle,
-    tasks: &mut Tasks,
-) -> Result<Gossip, Error> {
-    let args = process.args;
-
-    let options = GossipOptions {
-        node: args.node_name.clone(),
-        generation: generation(),
-        // Both families: the first addresses of dual-stack nodes may differ.
-        listen: SocketAddr::new(Ipv6Addr::UNSPECIFIED.into(), args.gossip_port),
-        advertise: SocketAddr::new(args.gossip_address, args.gossip_port),
-        interval: args.gossip_interval(),
-        keyring: keys.keyring.clone(),
-    };
-    let counters = Arc::new(GossipCounters::default());
-    metrics::observe_gossip(process.metrics, &counters)?;
-    let started = runtime.spawn(Gossip::start(options, counters)).await;
-    let gossip = started.map_err(TaskError::Panicked)??;
-    let node = args.node_name.clone();
-    let done = process.done.clone();
-    let task = keys.sync(node.clone(), gossip.publisher(), wire.clone(), done.clone());
-    tasks.spawn_on(runtime, "gossip keys", task);
-    let reporting = report_others(node, gossip.publisher(), events, done);
-    tasks.spawn_infallible("other gossip keys", reporting);
-    Ok(gossip)
-}
-
-/// Milliseconds since 1970: a restarted speaker has a higher generation than
-/// the process before it.
-fn generation() -> u64 {
-    let since = SystemTime::now()
-        .duration_since(UNIX_EPOCH)
-        .unwrap_or_default();
-    u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }

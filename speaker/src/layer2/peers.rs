@@ -1,6 +1,8 @@
 //! The other speakers as gossip shows them. Only the differences between two views are read. A member
 //! whose speaker is restarting keeps its former state. Pure.
 
+mod changes;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
@@ -9,8 +11,9 @@ use std::time::{Duration, Instant};
 use ferrolb_core::key::NodeName;
 use ipnet::IpNet;
 
+pub use self::changes::PeerChanges;
 use crate::gossip::{Member, View};
-use crate::layer2::election::{Epoch, MemberState, Members};
+use crate::layer2::election::{Epoch, Members};
 use crate::layer2::gossip_keys::{self, Peer, Stage};
 use crate::layer2::links::LanLink;
 
@@ -28,19 +31,6 @@ pub struct Peers {
     peers: BTreeMap<NodeName, Peer>,
     /// What this node has published itself.
     pub own: Peer,
-}
-
-/// What differs between two views.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub struct PeerChanges {
-    /// The claims on these IPs, or conflicts about them.
-    pub ips: BTreeSet<IpAddr>,
-    /// The set of nodes that can take IPs has changed.
-    pub nodes: bool,
-    /// The links of live nodes, or the addresses of any node.
-    pub links: bool,
-    /// Whom to watch: who owns anything, or is reported to have failed.
-    pub owners: bool,
 }
 
 impl Peers {
@@ -371,30 +361,6 @@ impl Peers {
         changes.nodes |= reports && !self.restarting.is_empty();
         self.members.set(node, state);
         self.peers.insert(node.clone(), peer);
-    }
-}
-
-impl PeerChanges {
-    /// A member was in one state, and is in another.
-    fn add(&mut self, before: &MemberState, now: &MemberState) {
-        let conflicts = before.conflicts.symmetric_difference(&now.conflicts);
-        self.ips.extend(conflicts);
-        let forced = |state: &MemberState| state.forced_takeovers.clone().into_iter().collect();
-        let old: BTreeSet<_> = forced(before);
-        let new: BTreeSet<_> = forced(now);
-        let forced = old.symmetric_difference(&new);
-        self.ips.extend(forced.map(|(ip, _)| *ip));
-        let about_itself = |state: &MemberState| {
-            let flags = (
-                state.alive,
-                state.draining,
-                state.starting,
-                state.isolated,
-                state.outdated,
-            );
-            (state.generation, flags, state.macs.clone())
-        };
-        self.nodes |= about_itself(before) != about_itself(now);
     }
 }
 

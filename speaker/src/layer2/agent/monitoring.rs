@@ -174,9 +174,11 @@ impl Monitoring {
     /// A peer replied to a hello.
     pub(super) fn hello_answered(&mut self, answer: &HelloAnswer, peers: &Peers) {
         let node = &answer.node;
-        let hello = (answer.form, answer.nonce);
         self.silence.heard(node, answer.at);
-        if (self.monitor).hello_replied(node, answer.link, hello, answer.at) {
+        if self
+            .monitor
+            .hello_replied(node, answer.link, answer.form, answer.nonce, answer.at)
+        {
             self.saw(node, peers, answer.at);
             if let Some(confirmation) = &mut self.confirmation {
                 confirmation.answered(node, answer.revision);
@@ -239,9 +241,9 @@ impl Monitoring {
         outputs: &mut Outputs,
     ) {
         let probes = self.monitor.due(now).into_iter();
-        outputs.extend(
-            probes.filter_map(|probe| probe_frames::output(&self.node, probe, peers, links)),
-        );
+        outputs.extend(probes.filter_map(|(to, adjacency, probe)| {
+            probe_frames::output(&self.node, to, adjacency, probe, peers, links)
+        }));
         let checks = self.monitor.table.due_port_checks(now).into_iter();
         outputs.extend(checks.map(|(node, address)| Output::CheckPort { node, address }));
         let probes = self.silence.poll(peers, &self.monitor.table, links, now);

@@ -19,7 +19,9 @@ const IPS: usize = 4;
 /// The output that sends a probe from node `me`; none if the peer has no address to request.
 pub(super) fn output(
     me: &NodeName,
-    (to, adjacency, probe): (NodeName, Adjacency, PeerProbe),
+    to: NodeName,
+    adjacency: Adjacency,
+    probe: PeerProbe,
     peers: &Peers,
     links: &[LanLink],
 ) -> Option<Output> {

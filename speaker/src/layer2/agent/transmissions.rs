@@ -135,7 +135,7 @@ impl Transmissions {
                 let frame = |link: &LanLink| Frame::announcement(ip, link.mac, form);
                 routes.send(ip, frame, outputs);
             } else if let Some(answers) = published.on_behalf().get(&ip) {
-                routes.announce_on_behalf((ip, form), answers, outputs);
+                routes.announce_on_behalf(ip, form, answers, outputs);
             }
         }
     }
@@ -161,7 +161,8 @@ impl Routes<'_> {
     /// Announces an IP as a helper, with the owner's MAC address on each link.
     fn announce_on_behalf(
         &self,
-        (ip, form): (IpAddr, Form),
+        ip: IpAddr,
+        form: Form,
         answers: &[(u32, Mac)],
         outputs: &mut Outputs,
     ) {

@@ -151,7 +151,8 @@ impl Monitor {
         &mut self,
         node: &str,
         link: u32,
-        (form, nonce): (HelloForm, u64),
+        form: HelloForm,
+        nonce: u64,
         now: Instant,
     ) -> bool {
         let session = self.table.session(node);

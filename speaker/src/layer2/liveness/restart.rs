@@ -18,7 +18,8 @@ use std::time::{Duration, Instant};
 use ferrolb_core::key::NodeName;
 
 use super::timers::{
-    DETECT_MULT, KERNEL_DETECT_TIME, Misses, PORT_BACKOFF, RETRY_INTERVAL, UNCONFIRMED_RESTART,
+    DETECT_MULT, FIRST_PORT_BACKOFF, KERNEL_DETECT_TIME, MAX_PORT_BACKOFF, Misses, RETRY_INTERVAL,
+    UNCONFIRMED_RESTART,
 };
 use crate::gossip::Member;
 use crate::layer2::gossip_keys::{self, Stage};
@@ -274,11 +275,11 @@ impl RestartWatch {
         if !is_wanted || port.next_check.is_some_and(|next| now < next) {
             return None;
         }
-        let backoff = PORT_BACKOFF.0.saturating_mul(1 << port.misses.count.min(8));
+        let backoff = FIRST_PORT_BACKOFF.saturating_mul(1 << port.misses.count.min(8));
         port.next_check = Some(if port.has_listened {
             now + RETRY_INTERVAL
         } else {
-            now + backoff.min(PORT_BACKOFF.1)
+            now + backoff.min(MAX_PORT_BACKOFF)
         });
         port.misses.probe_sent(now);
         Some(port.address)

@@ -164,8 +164,9 @@ pub(super) const PATH_FAST_ROUNDS: u32 = 40;
 
 // The TCP port of a peer's speaker.
 
-/// Until the port accepts a connection, the interval between checks doubles within this range.
-pub(super) const PORT_BACKOFF: (Duration, Duration) = (ms(250), ms(16_000));
+/// Until the port accepts a connection, the interval between checks doubles from this time.
+pub(super) const FIRST_PORT_BACKOFF: Duration = ms(250);
+pub(super) const MAX_PORT_BACKOFF: Duration = ms(16_000);
 /// A kernel that ignores `DETECT_MULT` checks for this long is down.
 pub(super) const KERNEL_DETECT_TIME: Duration = ms(100);
 /// How long refused connections alone prove a restart. A kubelet notices an exited container within

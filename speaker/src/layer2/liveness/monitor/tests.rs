@@ -101,7 +101,7 @@ impl Scene {
             match probe {
                 PeerProbe::Hello(form, nonce) if answers(form) => {
                     let (link, now) = (adjacency.link, self.now);
-                    assert!(self.monitor.hello_replied(&node, link, (form, nonce), now));
+                    assert!(self.monitor.hello_replied(&node, link, form, nonce, now));
                 }
                 PeerProbe::Request if self.requests.contains(&node) => {
                     self.monitor
@@ -383,7 +383,8 @@ fn replayed_hello_reply_is_ignored() {
     });
     scene.pass(1_000);
     let monitor = &mut scene.monitor;
-    assert!(!monitor.hello_replied("b", LINK, recorded.unwrap(), scene.now));
-    assert!(!monitor.hello_replied("x", LINK, recorded.unwrap(), scene.now));
+    let (form, nonce) = recorded.unwrap();
+    assert!(!monitor.hello_replied("b", LINK, form, nonce, scene.now));
+    assert!(!monitor.hello_replied("x", LINK, form, nonce, scene.now));
     assert!(scene.now > scene.start);
 }

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::{
-    DETECT_MULT, KERNEL_DETECT_TIME, PORT_BACKOFF, PortAnswer, PortState, RETRY_INTERVAL,
-    RestartWatch, UNCONFIRMED_RESTART,
+    DETECT_MULT, FIRST_PORT_BACKOFF, KERNEL_DETECT_TIME, MAX_PORT_BACKOFF, PortAnswer, PortState,
+    RETRY_INTERVAL, RestartWatch, UNCONFIRMED_RESTART,
 };
 use crate::gossip::{Member, View};
 use crate::layer2::gossip_keys::{self, KeyChange};
@@ -154,7 +154,7 @@ fn reported_restart_is_verified_and_outlives_report() {
 fn refusal_from_rebooted_kernel_is_no_restart() {
     for (silence, is_restarting) in [(Duration::ZERO, true), (KERNEL_DETECT_TIME, false)] {
         let mut watcher = Watcher::new();
-        watcher.now += PORT_BACKOFF.0;
+        watcher.now += FIRST_PORT_BACKOFF;
         let end = watcher.now + silence;
         while watcher.checks(true) == 1 && watcher.now < end {
             watcher.now += RETRY_INTERVAL;
@@ -372,7 +372,7 @@ fn port_is_checked_rarely_unless_probes_are_missed() {
         "in the first minute, of a speaker without a port"
     );
     let mut proven = Watcher::new();
-    proven.now += PORT_BACKOFF.1;
+    proven.now += MAX_PORT_BACKOFF;
     assert_eq!((proven.checks(false), proven.checks(true)), (0, 1));
 }
 

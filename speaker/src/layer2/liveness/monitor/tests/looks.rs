@@ -12,7 +12,7 @@ fn looks(monitor: &mut Monitor, now: &mut Instant, silent: &str) -> usize {
     while *now < end {
         looks += 1;
         for (node, nonce, at) in std::mem::take(&mut answers) {
-            monitor.hello_replied(&node, LINK, (HelloForm::Plain, nonce), at);
+            monitor.hello_replied(&node, LINK, HelloForm::Plain, nonce, at);
         }
         for (node, _, probe) in monitor.due(*now) {
             if let PeerProbe::Hello(HelloForm::Plain, nonce) = probe
@@ -28,7 +28,7 @@ fn looks(monitor: &mut Monitor, now: &mut Instant, silent: &str) -> usize {
         *now = next.min(*now + TICK * 45);
     }
     for (node, nonce, at) in answers {
-        monitor.hello_replied(&node, LINK, (HelloForm::Plain, nonce), at);
+        monitor.hello_replied(&node, LINK, HelloForm::Plain, nonce, at);
     }
     looks
 }

@@ -155,7 +155,7 @@ fn asked(detect_time: Duration) -> (usize, usize) {
         }
         for (node, adjacency, probe) in due {
             if let PeerProbe::Hello(form, nonce) = probe {
-                monitor.hello_replied(&node, adjacency.link, (form, nonce), now);
+                monitor.hello_replied(&node, adjacency.link, form, nonce, now);
             }
         }
     }
