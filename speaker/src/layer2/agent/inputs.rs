@@ -9,7 +9,7 @@ use ferrolb_core::announcement::ForeignHost;
 use ferrolb_core::key::NodeName;
 
 use super::decide::is_new;
-use super::hold_down::REPORTED_WITHIN;
+use super::up_delay::REPORTED_WITHIN;
 use super::{Agent, Note};
 use crate::gossip::View;
 use crate::layer2::election::Action;

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Instant;
 
-use super::hold_down::HeldDownLinks;
 use super::output::{Note, Outputs};
+use super::up_delay::HeldDownLinks;
 use crate::layer2::gossip_keys;
 use crate::layer2::links::LanLink;
 
@@ -101,8 +101,8 @@ mod tests {
     use std::time::{Duration, Instant};
 
     use super::OwnLinks;
-    use crate::layer2::agent::hold_down::{GOSSIP_TIME, MAX_HOLD_DOWN};
     use crate::layer2::agent::output::Outputs;
+    use crate::layer2::agent::up_delay::{GOSSIP_TIME, MAX_HOLD_DOWN};
     use crate::layer2::links::LanLink;
     use ferrolb_core::mac::Mac;
 

@@ -7,7 +7,7 @@
 //! - `inputs` receives messages, and `changes` tracks what they made out of date.
 //! - `decide` runs the election.
 //! - `membership` and `access` hold the speaker's life cycle and its access to the API server.
-//! - `links` and `hold_down` choose the links to use.
+//! - `links` and `up_delay` choose the links to use.
 //! - `monitoring` connects the neighbour table.
 //! - `transmissions` schedules probes and announcements for IPs.
 //! - `published` tracks what gossip and the responder know.
@@ -18,7 +18,6 @@ mod changes;
 mod confirmation;
 mod decide;
 mod helping;
-mod hold_down;
 mod inputs;
 mod links;
 mod membership;
@@ -33,6 +32,7 @@ mod state;
 mod tests;
 mod transmissions;
 mod unheard;
+mod up_delay;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;

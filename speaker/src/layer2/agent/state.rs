@@ -6,7 +6,7 @@ use std::time::Instant;
 use ferrolb_core::key::NodeName;
 
 use super::Agent;
-use super::hold_down::HeldDownLinks;
+use super::up_delay::HeldDownLinks;
 use crate::layer2::candidates::{AnsweredOn, CandidateTable};
 use crate::layer2::election::{Election, LanState, Reachability};
 use crate::layer2::links::LanLink;
