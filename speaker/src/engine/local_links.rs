@@ -114,12 +114,12 @@ impl LocalLinks {
     pub(super) fn views(&self, used: &[LanLink]) -> Vec<LinkView> {
         let view = |link: &LinkView| {
             let is_used = used.iter().any(|used| used.name == link.name);
-            let held_down = || "its carrier has just returned".to_owned();
+            let delayed = || "its carrier has just returned".to_owned();
             let known = self.suitable.iter().find(|local| local.name == link.name);
             let error = known.and_then(|local| self.failed.get(&local.index));
             let unsuitable = link.unsuitable.as_ref().or(error).cloned();
             LinkView {
-                unsuitable: unsuitable.or_else(|| (!is_used).then(held_down)),
+                unsuitable: unsuitable.or_else(|| (!is_used).then(delayed)),
                 ..link.clone()
             }
         };

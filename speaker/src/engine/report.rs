@@ -104,9 +104,9 @@ impl ReportSources<'_> {
         // A link whose carrier has just returned is not used yet.
         let state = self.agent.state();
         let used = state.links;
-        let held_down = self.links.lan_links().into_iter();
-        let held_down = held_down.filter(|link| used.iter().all(|other| other.index != link.index));
-        let down = self.links.down().iter().cloned().chain(held_down);
+        let delayed = self.links.lan_links().into_iter();
+        let delayed = delayed.filter(|link| used.iter().all(|other| other.index != link.index));
+        let down = self.links.down().iter().cloned().chain(delayed);
         ReasonSources::new(
             node,
             self.cluster.policy.eligibility.nodes().keys(),

@@ -49,7 +49,7 @@ impl Members {
         lease: Duration,
         now: Instant,
     ) {
-        let own_links = || state.links.iter().chain(state.held_down.iter());
+        let own_links = || state.links.iter().chain(state.delayed.iter());
         self.lan.links = own_links()
             .map(|link| (link.index, networks(link)))
             .collect();

@@ -118,7 +118,7 @@ impl Node {
 }
 
 #[test]
-fn a_peer_gets_a_share_after_the_hold_down_and_keeps_it_in_a_restart() {
+fn a_peer_gets_a_share_after_the_join_delay_and_keeps_it_in_a_restart() {
     use Forwarder::{Ready, Starting};
     let mut node = Node::new();
     let steps = [

@@ -43,9 +43,9 @@ pub struct CandidateTable {
 pub struct LiveLan {
     /// By node, this one included.
     pub links: Lan,
-    /// This node's links that are held down: their subnets are part of the LAN, but nothing
+    /// This node's links that are delayed: their subnets are part of the LAN, but nothing
     /// is announced on them.
-    pub held_down: BTreeSet<u32>,
+    pub delayed: BTreeSet<u32>,
     /// Addresses that no node may announce, and why.
     pub reserved: Reserved,
 }
@@ -58,7 +58,7 @@ impl LiveLan {
             links.len() == others.len() && pairs.all(|(link, other)| link.is_like(other))
         };
         let mut pairs = self.links.values().zip(other.links.values());
-        self.held_down == other.held_down
+        self.delayed == other.delayed
             && self.links.keys().eq(other.links.keys())
             && pairs.all(|(links, others)| alike(links, others))
     }
@@ -257,7 +257,7 @@ impl CandidateTable {
     fn compute(&self, ip: IpAddr, desired: &Arc<DesiredIp>, on_subnet: Vec<bool>) -> CacheEntry {
         let mut links = links_for(ip, &desired.nodes, &self.lan.links);
         if let Some(own) = links.get_mut(&self.me) {
-            own.retain(|index| !self.lan.held_down.contains(index));
+            own.retain(|index| !self.lan.delayed.contains(index));
             if own.is_empty() {
                 links.remove(&self.me);
             }
@@ -282,7 +282,7 @@ impl CandidateTable {
     fn still_answered_on(&self, ip: IpAddr, answering: &AnsweredOn) -> Arc<[u32]> {
         let own = self.lan.links.get(&self.me).into_iter().flatten();
         let in_use = own.map(|link| link.index);
-        let in_use = in_use.filter(|index| !self.lan.held_down.contains(index));
+        let in_use = in_use.filter(|index| !self.lan.delayed.contains(index));
         let before = answering.get(&ip);
         let answered = |index: &u32| before.is_some_and(|links| links.contains(index));
         let links: BTreeSet<u32> = in_use.filter(answered).collect();

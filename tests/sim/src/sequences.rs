@@ -134,14 +134,14 @@ fn play(script: &[(Duration, Fault)], order: u64) -> Result<(), String> {
     check(&world, script, limits)
 }
 
-/// A link that regains carrier is held down for up to 35 seconds unless gossip works. A station without
+/// A link that regains carrier is delayed for up to 35 seconds unless gossip works. A station without
 /// gossip cannot tell its peers that it has withdrawn, and it still replies to their hellos. That is a
 /// known limit (docs/limits.md).
 fn limits(script: &[(Duration, Fault)]) -> Limits {
     let has = |fault: Fault| script.iter().any(|(_, earlier)| *earlier == fault);
-    let is_held_down =
+    let is_delayed =
         |station| has(Fault::Gossip(station, station + 1)) && has(Fault::Carrier(station, true));
-    if (0..STATIONS).any(is_held_down) {
+    if (0..STATIONS).any(is_delayed) {
         Limits {
             none: LIMITS.none + Duration::from_secs(35),
             ..LIMITS

@@ -13,7 +13,7 @@ use crate::layer2::liveness::silence::Silence;
 
 /// How long a detour lasts after the EndpointSlices have dropped a silent node's endpoints. kube-proxy
 /// needs up to 45 s to notice that its own API server has died.
-pub(super) const PROXY_SYNC_GRACE: Duration = Duration::from_secs(60);
+pub(super) const PROXY_SYNC_TIME: Duration = Duration::from_secs(60);
 
 /// How long after a node's failure a Service without a live endpoint still gets a detour for its next pod.
 /// That detour deletes the unanswered flows to the former pod. Kubernetes replaces a pod after six minutes.
@@ -157,7 +157,7 @@ impl Affected {
                 let Some(node) = outage.node_of(backend).filter(may_move) else {
                     continue;
                 };
-                let until = if backend.is_ready { now } else { node.since } + PROXY_SYNC_GRACE;
+                let until = if backend.is_ready { now } else { node.since } + PROXY_SYNC_TIME;
                 let services = self.0.entry(backends::node(Some(&node.name))).or_default();
                 let known = services.entry((*key).clone()).or_insert(until);
                 *known = until.max(*known);
@@ -171,7 +171,7 @@ impl Affected {
                 let is_unserved =
                     |entry: &Entry<'_>| !entry.backends().any(|backend| outage.is_live(backend));
                 if now < node.since + REPLACEMENT && entries.get(key).is_some_and(is_unserved) {
-                    *until = now + PROXY_SYNC_GRACE;
+                    *until = now + PROXY_SYNC_TIME;
                 }
                 now < *until
             });

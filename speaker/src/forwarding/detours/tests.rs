@@ -7,7 +7,7 @@ use ferrolb_core::change::Change;
 use ferrolb_core::class::Installation;
 use serde_json::{Value, json};
 
-use super::outage::PROXY_SYNC_GRACE;
+use super::outage::PROXY_SYNC_TIME;
 use super::*;
 
 const GRACE: Duration = Duration::from_secs(5);
@@ -180,13 +180,13 @@ fn the_late_replacement_of_a_single_pod_gets_a_detour_that_frees_its_flows() {
     let mut node = Node::with_pods("b");
     node.after(Duration::ZERO, "b");
     node.list(&[slice("web-1", "")]);
-    assert_eq!(node.after(6 * PROXY_SYNC_GRACE, "b"), NONE);
+    assert_eq!(node.after(6 * PROXY_SYNC_TIME, "b"), NONE);
     node.list(&[slice("web-1", "c")]);
     assert_eq!(
         node.after(REFRESH, "b"),
         ["192.0.2.1:80 to [10.0.3.1:8080] not []"]
     );
-    assert_eq!(node.after(PROXY_SYNC_GRACE, "b"), NONE);
+    assert_eq!(node.after(PROXY_SYNC_TIME, "b"), NONE);
 }
 
 #[test]
@@ -194,7 +194,7 @@ fn a_detour_outlasts_gossips_memory_until_the_node_is_back() {
     let mut node = Node::with_pods("abc");
     node.after(Duration::ZERO, "b");
     let forgotten = node.members.remove(0);
-    assert_eq!(node.after(PROXY_SYNC_GRACE * 20, ""), AROUND_B);
+    assert_eq!(node.after(PROXY_SYNC_TIME * 20, ""), AROUND_B);
     node.members.push(forgotten);
     assert_eq!(node.after(Duration::ZERO, ""), NONE);
 }

@@ -260,18 +260,18 @@ fn last_sign(action: &Action, peers: &Peers, monitoring: &Monitoring) -> Option<
 
 /// The links of all live nodes. A dead node's links may no longer match the network.
 fn live_lan(node: &NodeName, peers: &Peers, links: &OwnLinks) -> LiveLan {
-    let held_down = links.held_down();
+    let delayed = links.delayed();
     let live = peers.members().live();
     let live = live.filter_map(|(node, _)| {
         let peer = peers.get(node)?;
         Some((node.clone(), peer.links.clone()))
     });
-    let own = [links.in_use(), &held_down].concat();
+    let own = [links.in_use(), &delayed].concat();
     let on_links = own.iter().flat_map(|link| &link.subnets);
     let on_links = on_links.map(|address| (node, *address));
     LiveLan {
         reserved: reserved(peers.addresses().chain(on_links)),
         links: live.chain([(node.clone(), own)]).collect(),
-        held_down: held_down.iter().map(|link| link.index).collect(),
+        delayed: delayed.iter().map(|link| link.index).collect(),
     }
 }

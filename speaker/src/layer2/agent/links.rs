@@ -1,11 +1,11 @@
-//! The links on which we announce: suitable, with carrier, and not held down.
+//! The links on which we announce: suitable, with carrier, and not delayed.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Instant;
 
 use super::output::{Note, Outputs};
-use super::up_delay::HeldDownLinks;
+use super::up_delay::DelayedLinks;
 use crate::layer2::gossip_keys;
 use crate::layer2::links::LanLink;
 
@@ -13,9 +13,9 @@ use crate::layer2::links::LanLink;
 pub(super) struct OwnLinks {
     /// The suitable links with carrier.
     carrier: Vec<LanLink>,
-    /// The links with carrier that are not held down.
+    /// The links with carrier that are not delayed.
     in_use: Vec<LanLink>,
-    pub(super) held_down: HeldDownLinks,
+    pub(super) delayed: DelayedLinks,
     /// Links whose new MAC address we have not announced yet.
     new_macs: BTreeSet<u32>,
 }
@@ -34,8 +34,8 @@ impl OwnLinks {
         if carrier == self.carrier {
             return false;
         }
-        self.held_down.update(&self.carrier, &carrier, heard, now);
-        self.held_down.release(live, now);
+        self.delayed.update(&self.carrier, &carrier, heard, now);
+        self.delayed.release(live, now);
         self.carrier = carrier;
         self.select(outputs);
         true
@@ -43,17 +43,17 @@ impl OwnLinks {
 
     /// A frame of another station was received on a link.
     pub(super) fn received(&mut self, link: u32, at: Instant) {
-        self.held_down.received(link, at);
+        self.delayed.received(link, at);
     }
 
-    /// Ends the hold-downs that are over. Returns true if there were any.
+    /// Ends the delays that are over. Returns true if there were any.
     pub(super) fn release(
         &mut self,
         members: impl FnOnce() -> BTreeSet<SocketAddr>,
         now: Instant,
         outputs: &mut Outputs,
     ) -> bool {
-        let released = self.held_down.any_is_due(now) && self.held_down.release(&members(), now);
+        let released = self.delayed.any_is_due(now) && self.delayed.release(&members(), now);
         if released {
             self.select(outputs);
         }
@@ -69,14 +69,14 @@ impl OwnLinks {
         std::mem::take(&mut self.new_macs)
     }
 
-    /// The links that are held down, as they were when they lost their carrier.
-    pub(super) fn held_down(&self) -> Vec<LanLink> {
-        self.held_down.iter().cloned().collect()
+    /// The links that are delayed, as they were when they lost their carrier.
+    pub(super) fn delayed(&self) -> Vec<LanLink> {
+        self.delayed.iter().cloned().collect()
     }
 
     fn select(&mut self, outputs: &mut Outputs) {
         let carrier = self.carrier.iter();
-        let in_use = carrier.filter(|link| !self.held_down.holds(link));
+        let in_use = carrier.filter(|link| !self.delayed.contains(link));
         let in_use: Vec<LanLink> = in_use.cloned().collect();
         if in_use == self.in_use {
             return;
@@ -102,7 +102,7 @@ mod tests {
 
     use super::OwnLinks;
     use crate::layer2::agent::output::Outputs;
-    use crate::layer2::agent::up_delay::{GOSSIP_TIME, MAX_HOLD_DOWN};
+    use crate::layer2::agent::up_delay::{GOSSIP_TIME, MAX_UP_DELAY};
     use crate::layer2::links::LanLink;
     use ferrolb_core::mac::Mac;
 
@@ -124,7 +124,7 @@ mod tests {
         assert_eq!(links.in_use(), [link()]);
         assert!(links.update(Vec::new(), &heard, &heard, now, &mut outputs));
         assert!(links.update(up, &none, &none, now, &mut outputs));
-        assert!(links.in_use().is_empty() && links.held_down() == [link()]);
+        assert!(links.in_use().is_empty() && links.delayed() == [link()]);
         links
     }
 
@@ -169,8 +169,8 @@ mod tests {
         let (now, peer) = (Instant::now(), (Ipv4Addr::LOCALHOST, 9618).into());
         let mut links = returned(peer, now);
         let mut release = |at| links.release(BTreeSet::new, at, &mut Outputs::default());
-        assert!(!release(now + MAX_HOLD_DOWN));
-        assert!(release(now + MAX_HOLD_DOWN + Duration::from_millis(1)));
+        assert!(!release(now + MAX_UP_DELAY));
+        assert!(release(now + MAX_UP_DELAY + Duration::from_millis(1)));
     }
 
     #[test]
@@ -179,11 +179,11 @@ mod tests {
         let mut links = returned(peer, now);
         let (outputs, none) = (&mut Outputs::default(), BTreeSet::new());
         links.update(Vec::new(), &none, &none, now, outputs);
-        let later = now + MAX_HOLD_DOWN + Duration::from_millis(1);
-        assert!(!links.release(|| [peer].into(), now + MAX_HOLD_DOWN, outputs));
+        let later = now + MAX_UP_DELAY + Duration::from_millis(1);
+        assert!(!links.release(|| [peer].into(), now + MAX_UP_DELAY, outputs));
         assert!(!links.release(BTreeSet::new, later, outputs));
         let other = (Ipv4Addr::LOCALHOST, 9619).into();
         assert!(links.release(|| [peer, other].into(), later, outputs));
-        assert!(links.held_down().is_empty(), "no IP can be on its network");
+        assert!(links.delayed().is_empty(), "no IP can be on its network");
     }
 }

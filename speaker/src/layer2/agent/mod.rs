@@ -6,7 +6,7 @@
 //!
 //! - `inputs` receives messages, and `changes` tracks what they made out of date.
 //! - `decide` runs the election.
-//! - `membership` and `access` hold the speaker's life cycle and its access to the API server.
+//! - `membership` and `access` track the speaker's life cycle and its access to the API server.
 //! - `links` and `up_delay` choose the links to use.
 //! - `monitoring` connects the neighbour table.
 //! - `transmissions` schedules probes and announcements for IPs.
@@ -71,7 +71,7 @@ pub struct Settings {
     pub announce: AnnounceOptions,
     /// How long we probe an IP that no node has announced before.
     pub initial_probe: Duration,
-    /// Whether we take IPs from nodes that hold more than we do.
+    /// Whether we take IPs from nodes that own more than we do.
     pub rebalance: bool,
     /// How long a node keeps its IPs while its speaker restarts; zero hands them over at once.
     pub restart_limit: Duration,
@@ -207,7 +207,7 @@ impl Agent {
         let helped = self.monitoring.restarts.are_enabled() && others.all(|(node, _)| helps(node));
         let restarts = how == Leaving::ToRestart && helped;
         // Still starting: do not publish `draining`, or peers would discard the claims that they
-        // hold for this node.
+        // keep for this node.
         if how == Leaving::ToRestart && !self.membership.is_settled() {
             return self.membership.leave(how, now);
         }

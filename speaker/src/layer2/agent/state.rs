@@ -6,7 +6,7 @@ use std::time::Instant;
 use ferrolb_core::key::NodeName;
 
 use super::Agent;
-use super::up_delay::HeldDownLinks;
+use super::up_delay::DelayedLinks;
 use crate::layer2::candidates::{AnsweredOn, CandidateTable};
 use crate::layer2::election::{Election, LanState, Reachability};
 use crate::layer2::links::LanLink;
@@ -22,7 +22,7 @@ pub struct AgentState<'a> {
     /// The links on which this node announces.
     pub links: &'a [LanLink],
     /// The links that have lost their carrier, and are not used again yet.
-    pub held_down: &'a HeldDownLinks,
+    pub delayed: &'a DelayedLinks,
     /// Whether this speaker knows enough to own IPs: the API server's lists are
     /// complete, and it sees its peers or has waited long enough for them.
     pub settled: bool,
@@ -80,7 +80,7 @@ impl Agent {
         AgentState {
             answering: self.published.answering(),
             links: self.links.in_use(),
-            held_down: &self.links.held_down,
+            delayed: &self.links.delayed,
             settled: self.membership.is_settled(),
             leaving: self.membership.is_leaving(),
             peers: &self.peers,

@@ -1,4 +1,5 @@
-//! Holds a link down after it lost carrier, until we hear our earlier peers again.
+//! Delays the use of a link whose carrier returns, like a bond's `updelay`, until we hear our earlier
+//! peers again.
 //!
 //! Carrier returns before the switch or the kernel forwards frames: spanning tree blocks a port for
 //! half a minute. A node that hears no peer during that time would take every IP. If an earlier
@@ -20,19 +21,19 @@ use crate::layer2::links::LanLink;
 /// on that link. So peers that we heard within this time count as earlier peers.
 pub(super) const REPORTED_WITHIN: Duration = Duration::from_secs(2);
 /// How long we wait for earlier peers after carrier returns, if the port forwards.
-const HOLD_TIME: Duration = Duration::from_secs(2);
+const UP_DELAY: Duration = Duration::from_secs(2);
 /// How long the port must have forwarded by then, so that gossip has had time to arrive.
 pub(super) const GOSSIP_TIME: Duration = Duration::from_millis(250);
 /// By then every port forwards: listening and learning take 15 seconds each (IEEE 802.1D).
 /// A link that has no carrier for longer may be gone for good.
-pub(super) const MAX_HOLD_DOWN: Duration = Duration::from_secs(35);
+pub(super) const MAX_UP_DELAY: Duration = Duration::from_secs(35);
 
 /// The links that lost their carrier and are not used again yet.
 #[derive(Debug, Default)]
-pub struct HeldDownLinks(Vec<HeldDown>);
+pub struct DelayedLinks(Vec<DelayedLink>);
 
 #[derive(Debug)]
-struct HeldDown {
+struct DelayedLink {
     link: LanLink,
     /// The speakers, including us, that we heard until carrier was lost.
     heard: BTreeSet<SocketAddr>,
@@ -43,8 +44,8 @@ struct HeldDown {
     forwards_since: Option<Instant>,
 }
 
-impl HeldDownLinks {
-    /// The links with carrier have changed from `before` to `now`. `heard` holds the speakers that
+impl DelayedLinks {
+    /// The links with carrier have changed from `before` to `now`. `heard` has the speakers that
     /// were alive recently.
     pub(super) fn update(
         &mut self,
@@ -53,21 +54,21 @@ impl HeldDownLinks {
         heard: &BTreeSet<SocketAddr>,
         at: Instant,
     ) {
-        for held in &mut self.0 {
-            let link = now.iter().find(|link| is_same(link, &held.link));
+        for delayed in &mut self.0 {
+            let link = now.iter().find(|link| is_same(link, &delayed.link));
             if let Some(link) = link {
                 // A link that was deleted and created again has a new index.
-                held.link.index = link.index;
+                delayed.link.index = link.index;
             }
-            if link.is_some() != held.has_carrier {
-                held.has_carrier = link.is_some();
-                held.since = at;
-                held.forwards_since = None;
+            if link.is_some() != delayed.has_carrier {
+                delayed.has_carrier = link.is_some();
+                delayed.since = at;
+                delayed.forwards_since = None;
             }
         }
         for link in before.iter().filter(|link| !has(now, link)) {
-            if !self.holds(link) {
-                self.0.push(HeldDown {
+            if !self.contains(link) {
+                self.0.push(DelayedLink {
                     link: link.clone(),
                     heard: heard.clone(),
                     has_carrier: false,
@@ -80,9 +81,9 @@ impl HeldDownLinks {
 
     /// A frame of another station was received on a link.
     pub(super) fn received(&mut self, link: u32, at: Instant) {
-        for held in &mut self.0 {
-            if held.has_carrier && held.link.index == link && at >= held.since {
-                held.forwards_since.get_or_insert(at);
+        for delayed in &mut self.0 {
+            if delayed.has_carrier && delayed.link.index == link && at >= delayed.since {
+                delayed.forwards_since.get_or_insert(at);
             }
         }
     }
@@ -91,37 +92,37 @@ impl HeldDownLinks {
     /// any.
     pub(super) fn release(&mut self, heard: &BTreeSet<SocketAddr>, now: Instant) -> bool {
         let before = self.0.len();
-        self.0.retain(|held| !held.is_over(heard, now));
+        self.0.retain(|delayed| !delayed.is_over(heard, now));
         self.0.len() < before
     }
 
-    pub(super) fn holds(&self, link: &LanLink) -> bool {
-        self.0.iter().any(|held| is_same(&held.link, link))
+    pub(super) fn contains(&self, link: &LanLink) -> bool {
+        self.0.iter().any(|delayed| is_same(&delayed.link, link))
     }
 
     /// Whether [`release`](Self::release) may find a link.
     pub(super) fn any_is_due(&self, now: Instant) -> bool {
         let mut all = self.0.iter();
-        all.any(|held| held.has_carrier || now - held.since > MAX_HOLD_DOWN)
+        all.any(|delayed| delayed.has_carrier || now - delayed.since > MAX_UP_DELAY)
     }
 
-    /// The held-down links, as they were when they lost carrier.
+    /// The delayed links, as they were when they lost carrier.
     pub fn iter(&self) -> impl Iterator<Item = &LanLink> {
-        self.0.iter().map(|held| &held.link)
+        self.0.iter().map(|delayed| &delayed.link)
     }
 }
 
-impl HeldDown {
+impl DelayedLink {
     fn is_over(&self, heard: &BTreeSet<SocketAddr>, now: Instant) -> bool {
         let time = now - self.since;
         let hears_all = self.heard.is_subset(heard);
         if self.has_carrier {
             let forwards = self.forwards_since;
             let forwards = forwards.is_some_and(|since| now >= since + GOSSIP_TIME);
-            return hears_all || (forwards && time > HOLD_TIME) || time > MAX_HOLD_DOWN;
+            return hears_all || (forwards && time > UP_DELAY) || time > MAX_UP_DELAY;
         }
         let is_alone = heard.len() <= 1;
-        hears_all && time > MAX_HOLD_DOWN && (is_alone || !has_network(&self.link))
+        hears_all && time > MAX_UP_DELAY && (is_alone || !has_network(&self.link))
     }
 }
 

@@ -24,10 +24,10 @@ fn link(index: u32) -> LanLink {
     }
 }
 
-fn lan(links: &[LanLink], held_down: &[u32]) -> LiveLan {
+fn lan(links: &[LanLink], delayed: &[u32]) -> LiveLan {
     LiveLan {
         links: BTreeMap::from([("a".to_owned(), links.to_vec())]),
-        held_down: held_down.iter().copied().collect(),
+        delayed: delayed.iter().copied().collect(),
         reserved: BTreeMap::new(),
     }
 }
@@ -111,7 +111,7 @@ fn an_owner_that_is_no_longer_eligible_answers_until_its_successor_does() {
 }
 
 #[test]
-fn a_link_that_is_held_down_is_part_of_the_lan_but_not_used() {
+fn a_link_that_is_delayed_is_part_of_the_lan_but_not_used() {
     let mut table = after_answering(Some(on("eth*")), &[link(2)]);
     let elsewhere = LanLink {
         subnets: vec!["198.51.100.9/24".parse().unwrap()],

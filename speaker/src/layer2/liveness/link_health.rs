@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::timers::{
-    ISOLATION_MULT, ISOLATION_TIME, LINK_HOLD_DOWN, LINK_OUTAGE, Misses, WITNESS_MARGIN,
+    ISOLATION_MULT, ISOLATION_TIME, LINK_OUTAGE, LINK_SETTLE_TIME, Misses, WITNESS_MARGIN,
 };
 
 #[derive(Debug, Default)]
@@ -36,7 +36,7 @@ impl LinkHealth {
     /// Whether a witness has shown that the link worked after `since`.
     pub(super) fn has_worked_since(&self, since: Instant, now: Instant) -> bool {
         self.last_proven > Some(since + WITNESS_MARGIN)
-            && self.up_since.is_some_and(|up| now >= up + LINK_HOLD_DOWN)
+            && self.up_since.is_some_and(|up| now >= up + LINK_SETTLE_TIME)
     }
 
     /// Whether no live peer replies on the link, and that has lasted for longer than we `tolerate`.

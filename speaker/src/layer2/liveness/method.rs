@@ -195,7 +195,7 @@ pub(super) enum Turn {
 }
 
 /// Spreads requests over time, so that their rate does not grow with the number of peers. Each
-/// field holds the latest request that is scheduled for its group.
+/// field has the latest request that is scheduled for its group.
 #[derive(Debug, Default)]
 pub(super) struct RequestTurns {
     rechecks: Option<Instant>,

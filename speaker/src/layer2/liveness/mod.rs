@@ -7,7 +7,7 @@
 //! | module | job |
 //! | --- | --- |
 //! | `targets` | chooses the peers to probe, and the role of each |
-//! | `table` | holds the records; the only map by peer |
+//! | `table` | stores the records; the only map by peer |
 //! | `session` | schedules the probes to one peer and counts its misses |
 //! | `method` | chooses the frames of a probe: hello, hello in ARP, or ARP/NDP request |
 //! | `state` | the states of a peer and the transition function |

@@ -103,8 +103,8 @@ impl Monitor {
         for (_, session) in self.table.sessions_mut() {
             match loss {
                 Loss::Stall => session.discard_misses(),
-                Loss::Hellos if session.grant_grace() => session.discard_misses(),
-                Loss::ArpReplies if !session.fallback.uses_hellos() && session.grant_grace() => {
+                Loss::Hellos if session.may_postpone() => session.discard_misses(),
+                Loss::ArpReplies if !session.fallback.uses_hellos() && session.may_postpone() => {
                     session.misses.reset();
                 }
                 Loss::Hellos | Loss::ArpReplies => {}

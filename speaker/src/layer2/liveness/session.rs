@@ -11,7 +11,7 @@ use super::state::{Corroboration, Evidence, Status};
 use super::targets::{Role, Target};
 use super::timers::{
     FAST_RETRY_INTERVAL, FIRST_REQUEST_AFTER, HELLO_INTERVAL, MAX_ADAPTED_DETECT_TIME,
-    MAX_LOSS_GRACE, Misses, RETRIES, RETRY_INTERVAL,
+    MAX_POSTPONEMENT, Misses, RETRIES, RETRY_INTERVAL,
 };
 
 /// A peer that we probe.
@@ -55,7 +55,7 @@ pub(super) struct GossipLoss {
     /// Since when the peer has replied to requests without sending anything unsolicited.
     pub(super) replies_only_since: Option<Instant>,
     /// Since when frames that we dropped have postponed the verdict.
-    grace_since: Option<Instant>,
+    postponed_since: Option<Instant>,
 }
 
 impl Schedule {
@@ -251,7 +251,7 @@ impl Session {
     }
 
     /// We dropped frames: returns whether that may still postpone the verdict about this peer.
-    pub(super) fn grant_grace(&mut self) -> bool {
+    pub(super) fn may_postpone(&mut self) -> bool {
         let last_sent = self.schedule.last_sent();
         let Some(sent) = last_sent.filter(|_| self.target.role == Role::GossipDead) else {
             return true;
@@ -260,11 +260,11 @@ impl Session {
         if self.has_expired(sent) {
             return false;
         }
-        let since = self.gossip_loss.grace_since.get_or_insert(sent);
+        let since = self.gossip_loss.postponed_since.get_or_insert(sent);
         if self.last_reply >= Some(*since) {
             *since = sent;
         }
-        sent < *since + MAX_LOSS_GRACE
+        sent < *since + MAX_POSTPONEMENT
     }
 
     /// The input of the state machine. `corroboration` gets the time of the first missed probe.

@@ -121,7 +121,7 @@ pub(super) const CONFIRM_TIME: Duration = ms(30);
 pub(super) const MAX_ADAPTED_DETECT_TIME: Duration = ms(1_000);
 /// How long frames that we drop can postpone the verdict about a peer that is dead in gossip.
 /// Without a limit, any host could prevent a failover by flooding our sockets.
-pub(super) const MAX_LOSS_GRACE: Duration = ms(1_000);
+pub(super) const MAX_POSTPONEMENT: Duration = ms(1_000);
 /// How long we remember a peer that is dead in gossip after its last frame on the LAN. Gossip
 /// remembers a dead peer equally long.
 pub(super) const PEER_MEMORY: Duration = ms(600_000);
@@ -145,7 +145,7 @@ pub(super) const ARP_HELLO_CREDIT: u8 = 2;
 /// A link on which no peer replied for longer than this had an outage.
 pub(super) const LINK_OUTAGE: Duration = ms(200);
 /// After an outage, a link must work for this long before silence on it counts against a peer.
-pub(super) const LINK_HOLD_DOWN: Duration = ms(100);
+pub(super) const LINK_SETTLE_TIME: Duration = ms(100);
 /// A witness proves a link only with a probe sent this long after the suspect's first miss. The
 /// link may have failed between two probes that are closer together.
 pub(super) const WITNESS_MARGIN: Duration = ms(10);

@@ -108,7 +108,7 @@ impl Scene {
         let mut candidates = CandidateTable::new("a".to_owned());
         let lan = LiveLan {
             links: links.chain([own]).collect(),
-            held_down: BTreeSet::new(),
+            delayed: BTreeSet::new(),
             reserved: BTreeMap::new(),
         };
         candidates.set_lan(lan, &AnsweredOn::new());

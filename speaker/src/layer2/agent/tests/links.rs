@@ -21,7 +21,7 @@ fn cut_off(now: Instant) -> Agent {
 }
 
 #[test]
-fn returning_link_is_held_down_until_earlier_peers_are_heard() {
+fn returning_link_is_delayed_until_earlier_peers_are_heard() {
     let now = Instant::now();
     let mut agent = cut_off(now);
     agent.links_changed(vec![link(1)], now);
@@ -42,7 +42,7 @@ fn returning_link_is_held_down_until_earlier_peers_are_heard() {
 }
 
 #[test]
-fn late_carrier_report_still_causes_hold_down() {
+fn late_carrier_report_still_causes_up_delay() {
     let start = Instant::now();
     let (mut agent, _) = owner(start);
     agent.view_changed(seeing(member_b()));
@@ -65,7 +65,7 @@ fn late_carrier_report_still_causes_hold_down() {
 }
 
 #[test]
-fn hold_down_outlasts_spanning_tree() {
+fn up_delay_outlasts_spanning_tree() {
     let now = Instant::now();
     let mut agent = cut_off(now);
     agent.links_changed(vec![link(1)], now);
@@ -235,7 +235,7 @@ fn node_without_a_link_on_an_ips_subnet_does_not_take_it_on_another() {
 }
 
 #[test]
-fn link_that_is_back_beside_another_is_held_down_too() {
+fn link_that_is_back_beside_another_is_delayed_too() {
     let now = Instant::now();
     let mut agent = half_cut_off(now);
     let back = now + Duration::from_secs(5);
