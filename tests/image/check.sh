@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds and runs the image of each architecture with Debian's container engine. What has to hold is in
+# Runs the image of each architecture with Debian's container engine. What has to hold is in
 # tests/suite/tests/image. Needs root and what `make image-check` builds.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -24,6 +24,8 @@ connect
 cargo test --workspace --test image --locked --no-run
 inside cargo test --workspace --test image --locked --offline
 echo "Sizes in bytes:"
-for archive in target/images/files-*.tar; do
-  tar --list --verbose --file "$archive" | awk -v file="$archive" '/ferrolb-/ { print file, $6, $3 }'
+for archive in target/images/ferrolb-{amd64,arm64}.tar; do
+  layer=$(tar --extract --to-stdout --file "$archive" manifest.json | jq --raw-output '.[0].Layers[0]')
+  tar --extract --to-stdout --file "$archive" "$layer" | tar --list --verbose |
+    awk -v file="$archive" '/ferrolb-/ { print file, $6, $3 }'
 done

@@ -134,7 +134,7 @@ pub fn build(spec: &ImageSpec, out: &Path) -> Result<Digest, ImageError> {
     Ok(manifest)
 }
 
-/// Writes the image's files alone as a tar archive, for a container engine's `ADD`.
+/// Writes the image's files alone as a tar archive, which the `Dockerfile` unpacks.
 pub fn write_files(spec: &ImageSpec, out: &Path) -> Result<(), ImageError> {
     let failed = |source| ImageError::Write {
         path: out.to_owned(),

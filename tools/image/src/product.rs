@@ -82,6 +82,9 @@ pub enum Image {
 }
 
 impl Image {
+    /// Every image.
+    pub const ALL: [Self; 3] = [Self::Ferrolb, Self::Bgp, Self::Echo];
+
     /// The name without the registry.
     #[must_use]
     pub fn name(self) -> &'static str {
@@ -119,24 +122,25 @@ impl Image {
     }
 }
 
-/// The labels of the image that users install; `deploy/image/Dockerfile` sets the same.
+/// The labels of an image that users install; the `Dockerfile` sets the same.
 #[must_use]
-pub fn labels(commit: Option<&str>) -> BTreeMap<String, String> {
+pub fn labels(image: Image, commit: Option<&str>) -> BTreeMap<String, String> {
     let labels = [
         ("title", "FerroLB"),
         (
             "description",
             "External IPs for Services of type LoadBalancer on bare-metal clusters",
         ),
-        ("licenses", env!("CARGO_PKG_LICENSE")),
         ("version", env!("CARGO_PKG_VERSION")),
         ("revision", commit.unwrap_or("unknown")),
     ];
+    // BIRD's packages have many licences, which /usr/share/doc lists.
+    let licence = (image == Image::Ferrolb).then_some(("licenses", env!("CARGO_PKG_LICENSE")));
     let named = |(name, value): (&str, &str)| {
         let name = format!("org.opencontainers.image.{name}");
         (name, value.to_owned())
     };
-    labels.into_iter().map(named).collect()
+    labels.into_iter().chain(licence).map(named).collect()
 }
 
 /// The cargo command that builds in this checkout, still without what to build.
@@ -181,9 +185,13 @@ pub fn build_command(products: &[Product], triple: &str, profile: Profile) -> Co
 /// The command for the programs that users install. These programs contain the commit but no path of the
 /// build machine, so the same sources give the same bytes everywhere.
 #[must_use]
-pub fn dist_command(triple: &str, commit: Option<&str>, cargo_home: &Path) -> Command {
-    let products = [Image::Ferrolb.products(), Image::Bgp.products()].concat();
-    let mut command = build_command(&products, triple, Profile::Dist);
+pub fn dist_command(
+    products: &[Product],
+    triple: &str,
+    commit: Option<&str>,
+    cargo_home: &Path,
+) -> Command {
+    let mut command = build_command(products, triple, Profile::Dist);
     let remap = |from: &Path, to: &str| format!("--remap-path-prefix={}={to}", from.display());
     let flags = [
         "-Ctarget-feature=+crt-static".to_owned(),
@@ -198,14 +206,15 @@ pub fn dist_command(triple: &str, commit: Option<&str>, cargo_home: &Path) -> Co
         Some(commit) => command.env(COMMIT, commit),
         None => command.env_remove(COMMIT),
     };
-    // ring and zstd have C code. For amd64 their builds find musl-gcc by themselves. Ubuntu's
-    // compiler would call checked functions, which only glibc has.
-    if triple == "aarch64-unknown-linux-musl" {
-        command
-            .env("CC_aarch64_unknown_linux_musl", "aarch64-linux-gnu-gcc")
-            .env("CFLAGS_aarch64_unknown_linux_musl", "-U_FORTIFY_SOURCE")
-            .env("CARGO_TARGET_AARCH64_UNKNOWN_LINUX_MUSL_LINKER", "rust-lld");
-    }
+    // ring and zstd have C code. Debian's gcc has this name both as a native and as a cross compiler.
+    // Ubuntu's gcc would call checked functions, which only glibc has.
+    let compiler = triple.replace("unknown-linux-musl", "linux-gnu-gcc");
+    let suffix = triple.replace('-', "_");
+    let linker = format!("CARGO_TARGET_{}_LINKER", suffix.to_uppercase());
+    command
+        .env(format!("CC_{suffix}"), compiler)
+        .env(format!("CFLAGS_{suffix}"), "-U_FORTIFY_SOURCE")
+        .env(linker, "rust-lld");
     command
 }
 

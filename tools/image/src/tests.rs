@@ -9,7 +9,7 @@ use std::path::Path;
 use serde_json::Value;
 
 use super::*;
-use crate::product::{Product, Profile};
+use crate::product::{Image, Product, Profile};
 
 /// The first bytes of an ELF program for this machine number.
 fn elf(machine: u8) -> Vec<u8> {
@@ -160,7 +160,7 @@ fn an_old_docker_finds_the_content_by_its_own_list() {
     assert_eq!(config["rootfs"]["diff_ids"][0], digest);
 }
 
-/// `deploy/image/Dockerfile` adds them, so its image has what the archive has.
+/// The `Dockerfile` unpacks them, so its image has what the archive has.
 #[test]
 fn the_files_alone_are_the_layer_of_the_archive() {
     let folder = tempfile::tempdir().unwrap();
@@ -173,14 +173,43 @@ fn the_files_alone_are_the_layer_of_the_archive() {
     assert!(archive.contains_key(&format!("blobs/sha256/{}", digest.hex())));
 }
 
+fn dockerfile() -> String {
+    fs::read_to_string(product::checkout().join("Dockerfile")).unwrap()
+}
+
+/// The instructions of the Dockerfile's stage that begins with this line.
+fn stage(first_line: &str) -> String {
+    let dockerfile = dockerfile();
+    let (_, rest) = dockerfile.split_once(&format!("{first_line}\n")).unwrap();
+    rest.split("\nFROM ").next().unwrap().to_owned()
+}
+
 #[test]
-fn the_dockerfile_sets_the_labels_of_the_archive() {
-    let dockerfile = fs::read_to_string(product::checkout().join("deploy/image/Dockerfile"));
-    let dockerfile = dockerfile.unwrap();
-    for (name, value) in product::labels(Some("${REVISION}")) {
-        let label = format!("{name}=\"{value}\"");
-        assert!(dockerfile.contains(&label), "{label} is missing");
+fn the_dockerfile_sets_the_user_entry_point_and_labels_of_each_archive() {
+    for image in Image::ALL {
+        let stages = stage(&format!("FROM scratch AS {}", image.name())) + &stage("FROM $IMAGE");
+        let argument = |instruction: &str| {
+            let mut lines = stages.lines();
+            lines.find_map(|line| line.strip_prefix(instruction))
+        };
+        let programs = image.products().iter();
+        let spec = image.spec(programs.map(|product| PathBuf::from(product.name())));
+        assert_eq!(argument("USER "), spec.user, "{image:?}");
+        let entrypoint = spec.entrypoint.map(|path| format!("[\"{path}\"]"));
+        assert_eq!(argument("ENTRYPOINT "), entrypoint.as_deref(), "{image:?}");
+        let labels = product::labels(image, Some("${REVISION}"));
+        assert_eq!(stages.matches("=\"").count(), labels.len(), "{image:?}");
+        for (name, value) in labels {
+            let label = format!("{name}=\"{value}\"");
+            assert!(stages.contains(&label), "{image:?}: {label} is missing");
+        }
     }
+}
+
+#[test]
+fn the_dockerfile_builds_with_the_rust_version_of_the_workspace() {
+    let tag = concat!("/rust:", env!("CARGO_PKG_RUST_VERSION"), "-");
+    assert!(dockerfile().contains(tag), "{tag} is missing");
 }
 
 #[test]

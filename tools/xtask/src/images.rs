@@ -1,15 +1,16 @@
 //! `cargo xtask images`: the two images that users install, as OCI archives for each
-//! architecture in `target/images`, made without a container engine. Beside it lie the
-//! image's files alone, from which `deploy/image/Dockerfile` makes the same image. With
-//! `--quick` the same image in a fraction of the time, larger, and the sample workload.
+//! architecture in `target/images`, made without a container engine. With `--quick` the same
+//! image in a fraction of the time, larger, and the sample workload.
+//!
+//! `cargo xtask layer`: the files of one image, for the `Dockerfile`.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 use clap::ValueEnum;
-use ferrolb_image::bird;
 use ferrolb_image::product::{self, Image, Product, Profile};
+use ferrolb_image::{ImageSpec, bird};
 
 /// An architecture, in the words of the image specification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -62,44 +63,56 @@ pub(crate) fn build(architectures: &[Architecture]) -> Result<String> {
 }
 
 fn build_one(architecture: Architecture, commit: Option<&str>) -> Result<String> {
+    let images = [Image::Ferrolb, Image::Bgp];
+    compile(&images.map(Image::products).concat(), architecture, commit)?;
+    let mut archives = Vec::new();
+    for image in images {
+        let name = format!("{}-{}.tar", image.name(), architecture.name());
+        let archive = product::target_dir().join("images").join(name);
+        ferrolb_image::build(&assemble(image, architecture, commit)?, &archive)?;
+        archives.push(archive.display().to_string());
+    }
+    Ok(archives.join("\n"))
+}
+
+/// Builds the programs of one image, and writes the image's files as a tar archive.
+pub(crate) fn build_layer(
+    image: Image,
+    architecture: Architecture,
+    commit: Option<&str>,
+    archive: &Path,
+) -> Result<()> {
+    compile(image.products(), architecture, commit)?;
+    let spec = assemble(image, architecture, commit)?;
+    Ok(ferrolb_image::write_files(&spec, archive)?)
+}
+
+fn compile(products: &[Product], architecture: Architecture, commit: Option<&str>) -> Result<()> {
     let triple = architecture.triple();
-    let status = product::dist_command(triple, commit, &cargo_home()?)
+    let status = product::dist_command(products, triple, commit, &cargo_home()?)
         .status()
         .context("cannot start cargo")?;
     ensure!(
         status.success(),
         "cargo build failed ({status}); is the target installed? rustup target add {triple}"
     );
-    let programs = Image::Ferrolb.products().iter();
-    let programs = programs.map(|product| product.program(triple, Profile::Dist));
-    let mut spec = Image::Ferrolb.spec(programs);
-    spec.labels = product::labels(commit);
-    let folder = product::target_dir().join("images");
-    let name = architecture.name();
-    let archive = folder.join(format!("ferrolb-{name}.tar"));
-    ferrolb_image::build(&spec, &archive)?;
-    ferrolb_image::write_files(&spec, &folder.join(format!("files-{name}.tar")))?;
-    Ok(format!(
-        "{}\n{}",
-        archive.display(),
-        assemble_bgp(architecture, commit)?.display()
-    ))
+    Ok(())
 }
 
-fn assemble_bgp(architecture: Architecture, commit: Option<&str>) -> Result<PathBuf> {
-    let name = architecture.name();
-    let status = bird::fetch_command(name)
-        .status()
-        .context("cannot start tools/bird.sh")?;
-    ensure!(status.success(), "tools/bird.sh failed ({status})");
-    let mut spec = Image::Bgp.spec([Product::Bgp.program(architecture.triple(), Profile::Dist)]);
-    spec.files.extend(bird::files(name)?);
-    spec.labels = product::labels(commit);
-    // The packages have many licences, which /usr/share/doc lists.
-    spec.labels.remove("org.opencontainers.image.licenses");
-    let archive = product::target_dir().join(format!("images/ferrolb-bgp-{name}.tar"));
-    ferrolb_image::build(&spec, &archive)?;
-    Ok(archive)
+/// The image of the compiled programs. Downloads BIRD for the image that contains it.
+fn assemble(image: Image, architecture: Architecture, commit: Option<&str>) -> Result<ImageSpec> {
+    let products = image.products().iter();
+    let programs = products.map(|product| product.program(architecture.triple(), Profile::Dist));
+    let mut spec = image.spec(programs);
+    spec.labels = product::labels(image, commit);
+    if image == Image::Bgp {
+        let status = bird::fetch_command(architecture.name())
+            .status()
+            .context("cannot start tools/bird.sh")?;
+        ensure!(status.success(), "tools/bird.sh failed ({status})");
+        spec.files.extend(bird::files(architecture.name())?);
+    }
+    Ok(spec)
 }
 
 /// Builds the product's image and the sample workload's image for this machine, as quickly as the lab

@@ -4,9 +4,11 @@
 mod images;
 
 use std::io::Write;
+use std::path::PathBuf;
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use clap::{Parser, Subcommand};
+use ferrolb_image::product::Image;
 
 /// Tasks of the FerroLB repository.
 #[derive(Parser)]
@@ -27,6 +29,18 @@ enum Task {
         #[arg(long, conflicts_with = "architectures")]
         quick: bool,
     },
+    /// Build the files of one image as a tar archive, for the Dockerfile.
+    Layer {
+        /// ferrolb, ferrolb-bgp or ferrolb-echo.
+        #[arg(value_parser = image_named)]
+        image: Image,
+        architecture: images::Architecture,
+        /// The file to write.
+        archive: PathBuf,
+        /// The commit that the programs report with their version.
+        #[arg(long)]
+        commit: Option<String>,
+    },
 }
 
 fn main() -> Result<()> {
@@ -35,7 +49,18 @@ fn main() -> Result<()> {
         Task::Images { architectures, .. } => {
             images::build(&architectures).and_then(|lines| print(&lines))
         }
+        Task::Layer {
+            image,
+            architecture,
+            archive,
+            commit,
+        } => images::build_layer(image, architecture, commit.as_deref(), &archive),
     }
+}
+
+fn image_named(name: &str) -> Result<Image> {
+    let image = Image::ALL.into_iter().find(|image| image.name() == name);
+    image.with_context(|| format!("the images are {}", Image::ALL.map(Image::name).join(", ")))
 }
 
 fn print(text: &str) -> Result<()> {

@@ -25,7 +25,7 @@ const NAMED: [(&str, &str, usize); 13] = [
     ),
     ("deploy/base/kustomization.yaml", "newTag: ", 1),
     ("deploy/helm/ferrolb/Chart.yaml", "ersion: ", 2),
-    ("deploy/image/Dockerfile", "image.version=\"", 1),
+    ("Dockerfile", "image.version=\"", 1),
     ("config/samples/echo.yaml", "ferrolb-echo:", 1),
     ("deploy/examples/ingress/sites.yaml", "ferrolb-echo:", 2),
     ("tests/suite/tests/lab/service.rs", "ferrolb-echo:", 1),

@@ -1,7 +1,6 @@
 //! The container engine, by its command line. A command that fails ends the test.
 
 use std::collections::BTreeMap;
-use std::io::Read;
 use std::path::PathBuf;
 use std::process::{Command, Output};
 
@@ -57,21 +56,16 @@ impl Drop for Container {
     }
 }
 
-/// Everything in an image by its path: mode, owner and content.
-pub(crate) fn content(image: &str) -> BTreeMap<PathBuf, (u32, u64, Vec<u8>)> {
+/// The size of each file in an image, by its path.
+pub(crate) fn sizes(image: &str) -> BTreeMap<PathBuf, u64> {
     // The container is never started, so the command does not matter.
     let id = docker(&["create", image, "/none"]);
     let container = Container(String::from_utf8_lossy(&id).trim().to_owned());
     let exported = docker(&["export", &container.0]);
     let mut archive = tar::Archive::new(&*exported);
     let entries = archive.entries().expect("an archive").map(|entry| {
-        let mut entry = entry.expect("an entry");
-        let mut content = Vec::new();
-        entry.read_to_end(&mut content).expect("content");
-        let (mode, owner) = (entry.header().mode(), entry.header().uid());
-        let path = entry.path().expect("a path").into_owned();
-        let (mode, owner) = (mode.expect("a mode"), owner.expect("an owner"));
-        (path, (mode, owner, content))
+        let entry = entry.expect("an entry");
+        (entry.path().expect("a path").into_owned(), entry.size())
     });
     entries.collect()
 }

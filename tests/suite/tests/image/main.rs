@@ -1,21 +1,21 @@
-//! The image of a release in a container engine: built by the Dockerfile, and run with the user,
-//! the privileges and the file systems that the manifests give each program. `make image-check`
-//! makes the archives and starts the engine.
+//! The image of a release in a container engine, run with the user, the privileges and the file
+//! systems that the manifests give each program. `make image-check` makes the archives and starts
+//! the engine.
 
 #![allow(clippy::expect_used, reason = "every line here is a test")]
 
 mod engine;
 mod pod;
 
-use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::Path;
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use ferrolb_lab::apiserver::ApiServer;
 use ferrolb_lab::tools::checkout;
 use ferrolb_lab::{files, run, wait};
 
-use crate::engine::{Container, content, docker};
+use crate::engine::{Container, docker, sizes};
 
 const ARCHITECTURES: [&str; 2] = ["amd64", "arm64"];
 /// Runs programs for arm64 on other machines; from Debian's package qemu-user-static.
@@ -25,6 +25,9 @@ const PATIENCE: Duration = Duration::from_secs(120);
 
 /// Loads the archive of an architecture; returns the image's name.
 fn loaded(architecture: &str) -> String {
+    // Another test could load the other architecture between `load` and `tag`.
+    static LOADING: Mutex<()> = Mutex::new(());
+    let _loading = LOADING.lock().unwrap_or_else(PoisonError::into_inner);
     let archive = format!("target/images/ferrolb-{architecture}.tar");
     let answer = docker(&["load", "--input", &archive]);
     let answer = String::from_utf8_lossy(&answer);
@@ -36,16 +39,6 @@ fn loaded(architecture: &str) -> String {
     let own = format!("loaded:{architecture}");
     docker(&["tag", name, &own]);
     own
-}
-
-/// Builds the image by the Dockerfile; returns its name.
-fn built(architecture: &str) -> String {
-    let name = format!("built:{architecture}");
-    let argument = format!("TARGETARCH={architecture}");
-    let mut args = vec!["build", "--file", "deploy/image/Dockerfile"];
-    args.extend(["--build-arg", &argument, "--tag", &name, "target/images"]);
-    docker(&args);
-    name
 }
 
 /// The command line of a program in an image, whichever machine this is.
@@ -61,25 +54,18 @@ fn emulator() -> String {
 }
 
 #[test]
-fn the_dockerfile_builds_the_content_of_the_archive() {
+fn the_image_runs_without_root_by_default() {
     for architecture in ARCHITECTURES {
-        let [archive, image] = [loaded(architecture), built(architecture)].map(|name| {
-            let user = docker(&["inspect", "--format={{.Config.User}}", &name]);
-            assert_eq!(user.trim_ascii(), b"65532:65532", "{name}");
-            content(&name)
-        });
-        assert!(archive.contains_key(Path::new("ferrolb-speaker")));
-        let paths: BTreeSet<_> = archive.keys().chain(image.keys()).collect();
-        let differs = |path: &&PathBuf| archive.get(*path) != image.get(*path);
-        let different: Vec<_> = paths.into_iter().filter(differs).collect();
-        assert!(different.is_empty(), "{architecture}: {different:?}");
+        let image = loaded(architecture);
+        let user = docker(&["inspect", "--format={{.Config.User}}", &image]);
+        assert_eq!(user.trim_ascii(), b"65532:65532", "{image}");
     }
 }
 
 #[test]
 fn every_program_tells_its_version_on_every_architecture() {
     for architecture in ARCHITECTURES {
-        let image = built(architecture);
+        let image = loaded(architecture);
         for program in [
             "/ferrolb-controller",
             "/ferrolb-forwarder",
@@ -97,9 +83,9 @@ fn every_program_tells_its_version_on_every_architecture() {
 #[test]
 fn each_program_is_smaller_than_15_megabytes() {
     for architecture in ARCHITECTURES {
-        let image = content(&built(architecture));
+        let image = sizes(&loaded(architecture));
         for program in ["ferrolb-controller", "ferrolb-speaker"] {
-            let size = image[Path::new(program)].2.len();
+            let size = image[Path::new(program)];
             assert!(size < 15_000_000, "{program}, {architecture}: {size}");
         }
     }
@@ -130,7 +116,7 @@ fn both_programs_get_ready_with_no_more_than_their_manifests_allow() {
             format!("--env=KUBECONFIG={}", server.kubeconfig().display()),
         ]);
         let mut command = command(architecture, pod::program(&pod));
-        let image = built(architecture);
+        let image = loaded(architecture);
         let program = Container(engine::run("--detach", &flags, &image, &command));
         command.push("--probe=readyz");
         let what = format!("the {workload} for {architecture} to be ready");
