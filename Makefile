@@ -35,7 +35,7 @@ NEEDS_GO := yes
 DISK := 8
 
 # This machine's architecture, and the architectures of `make images`.
-HOST_ARCH := $(if $(filter aarch64,$(shell uname -m)),arm64,amd64)
+HOST_ARCH := $(if $(filter aarch64 arm64,$(shell uname -m)),arm64,amd64)
 ARCH := $(HOST_ARCH)
 TRIPLE_amd64 := x86_64-unknown-linux-musl
 TRIPLE_arm64 := aarch64-unknown-linux-musl
@@ -99,9 +99,7 @@ down: ## Stop the lab (root)
 	@cargo lab down
 
 .PHONY: kind-up kind-test kind-down
-kind-up: PACKAGES := gcc libc6-dev
-kind-up: NEEDS_GO :=
-kind-up: packages ## Start a cluster with FerroLB in kind, on Docker or Podman
+kind-up: ## Start a cluster with FerroLB in kind; needs only kind, and Docker or Podman
 	@deploy/kind/kind.sh up
 
 kind-test: ## Make nodes of the kind cluster fail, and check for how long a client got no answer
@@ -228,7 +226,7 @@ book: $(TOOLS)/mdbook ## Build the book in docs as HTML pages in target/book; wa
 	@warnings=$$(MDBOOK_LOG=warn $(TOOLS)/mdbook build docs 2>&1) && [ -z "$$warnings" ] || { echo "$$warnings" >&2; exit 1; }
 
 .PHONY: images
-images: PACKAGES := debian-archive-keyring gcc libc6-dev musl-tools $(if $(filter arm64,$(ARCH)),$(CROSS_PACKAGES))
+images: PACKAGES := debian-archive-keyring gcc libc6-dev $(if $(filter arm64,$(ARCH)),$(CROSS_PACKAGES))
 images: NEEDS_GO :=
 images: packages ## Build the images ferrolb and ferrolb-bgp as OCI archives; ARCH=arm64 or ARCH="amd64 arm64" for ARM nodes
 	$(if $(filter-out $(HOST_ARCH) arm64,$(ARCH)),$(error ARCH is "$(ARCH)"; this machine can build: $(sort $(HOST_ARCH) arm64)))
@@ -238,6 +236,7 @@ images: packages ## Build the images ferrolb and ferrolb-bgp as OCI archives; AR
 # Not in target/dist, which is cargo's.
 .PHONY: release
 release publish: ASSETS := target/assets
+release: PACKAGES += musl-tools
 release: all-images $(TOOLS)/cargo-cyclonedx $(TOOLS)/helm ## Build all files of a release in target/assets: images, manifest, chart, plugin, SBOM, licences, checksums
 	rm -rf $(ASSETS) && mkdir -p $(ASSETS)
 	cp LICENSE deploy/ferrolb.yaml deploy/ferrolb-bgp.yaml target/images/ferrolb-*.tar $(ASSETS)/
@@ -344,7 +343,7 @@ kind-check: packages
 		-o $(CURDIR)/target/kind/bin/ k8s.io/kubernetes/cmd/kubeadm; }
 	tests/kind/check.sh
 
-image-check: PACKAGES += $(DOCKER) qemu-user-static
+image-check: PACKAGES += $(DOCKER) jq qemu-user-static
 image-check: all-images
 	cargo lab tools
 	tests/image/check.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # FerroLB on kind, with Docker or Podman: `up`, `test`, `down`. See README.md beside this file.
+# Keep to what macOS has: bash 3.2 and BSD's tools. Only the commands in containers may use more.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -52,7 +53,7 @@ until_true() {
 
 # Which node answers, as seen from the client.
 answering() {
-  "$ENGINE" exec "$CLIENT" curl -s --max-time 2 "http://$1/" | grep -oE 'node=\S+' | cut -d= -f2
+  "$ENGINE" exec "$CLIENT" curl -s --max-time 2 "http://$1/" | grep -oE 'node=[^[:space:]]+' | cut -d= -f2
 }
 
 create() {
@@ -60,14 +61,46 @@ create() {
   kind create cluster --config deploy/kind/cluster.yaml ${KIND_IMAGE:+--image "$KIND_IMAGE"}
 }
 
+# Whether this is Debian or Ubuntu with a recent Rust and a C compiler.
+can_compile() { [ -e /etc/debian_version ] && tools/setup.sh 8 gcc libc6-dev 2>/dev/null; }
+
+# Builds the images of FerroLB and the sample workload by the Dockerfile, and saves them in a folder.
+build_in_container() {
+  local folder=$1 version image
+  version=$(sed -n 's/^version = "\(.*\)"$/\1/p' Cargo.toml)
+  echo "compiling in a container, which takes several minutes the first time"
+  for image in ferrolb ferrolb-echo; do
+    # Docker uses BuildKit by default only from version 23 on.
+    DOCKER_BUILDKIT=1 "$ENGINE" build --build-arg "IMAGE=$image" ${RUST_IMAGE:+--build-arg "RUST_IMAGE=$RUST_IMAGE"} \
+      --tag "ferrolb.local/$image:$version" . || return 1
+    "$ENGINE" save --output "$folder/$image.tar" "ferrolb.local/$image:$version" || return 1
+  done
+}
+
+# Puts the archives of both images into a folder. The machine's own Rust is faster, because it builds
+# without the optimisations of a release.
+build() {
+  local archives
+  if can_compile; then
+    archives=$(cargo xtask images --quick) || return 1
+    # shellcheck disable=SC2086 # One path a line; setup.sh refuses a path with spaces.
+    cp $archives "$1"
+  else
+    build_in_container "$1"
+  fi
+}
+
 up() {
+  local archive sample ip
   command -v kind >/dev/null || { echo "kind is needed: https://kind.sigs.k8s.io" >&2 && exit 1; }
+  "$ENGINE" info >/dev/null || { echo "a running Docker or Podman is needed" >&2 && exit 1; }
+  ARCHIVES=$(mktemp -d)
+  trap 'rm -rf "$ARCHIVES"' EXIT
   say "Create a cluster of three nodes, and build FerroLB meanwhile"
   create &
-  local archives archive sample ip
-  archives=$(cargo xtask images --quick) || { wait && exit 1; }
+  build "$ARCHIVES" || { wait && exit 1; }
   wait $!
-  for archive in $archives; do kind load image-archive --name "$CLUSTER" "$archive"; done
+  for archive in "$ARCHIVES"/*.tar; do kind load image-archive --name "$CLUSTER" "$archive"; done
   say "Install FerroLB, with the pool $(pool)"
   k apply -f - <deploy/ferrolb.yaml >/dev/null
   k -n ferrolb-system create configmap ferrolb --dry-run=client -o yaml \
@@ -106,6 +139,16 @@ thaw() {
   k -n ferrolb-system delete pods --selector app.kubernetes.io/component=speaker --field-selector "spec.nodeName=$1"
 }
 
+# Runs a command while the probes run, and then prints the line that stops them. However long the engine
+# needs, the probes go on for five seconds after that.
+cause_failure() {
+  local status=0
+  sleep 2
+  { eval "$1" >/dev/null && sleep 5; } || status=$?
+  echo
+  return "$status"
+}
+
 # Makes the owner fail by one command, and repairs it by another. Adds the outage of its address to
 # `silences`, and the time in which requests to the default Service failed to `failings`.
 trial() {
@@ -114,9 +157,8 @@ trial() {
   "$ENGINE" exec "$CLIENT" timeout 30 sync || true
   ip=$(address echo)
   owner=$(answering "$ip")
-  # However long the engine needs, the probes go on for five seconds after that.
   local both
-  both=$({ trap echo EXIT && sleep 2 && eval "$fail" >/dev/null && sleep 5; } | probe "$ip" "$(address echo-cluster)")
+  both=$(cause_failure "$fail" | probe "$ip" "$(address echo-cluster)")
   read -r silence failing <<<"$both"
   # A frozen node's kernel still replies, so its pods stay in the Service until Kubernetes notices.
   if [ "$PODS" = stay ]; then failing=-; else failings+=("$failing"); fi
@@ -136,8 +178,8 @@ median() { printf '%s\n' "$@" | sort -n | sed -n "$((TRIALS / 2 + 1))p"; }
 
 # The trials of one kind of failure. Sets `too_slow` if a median is over its limit.
 row() {
-  local limit=${4:-$LIMIT_MS} silences=() failings=() silence failing=-
-  while [ "${#silences[@]}" -lt "$TRIALS" ]; do trial "$@"; done
+  local limit=${4:-$LIMIT_MS} silences=() failings=() silence failing=- round
+  for ((round = 0; round < TRIALS; round++)); do trial "$@"; done
   silence=$(median "${silences[@]}")
   if [ "$silence" -gt "$limit" ]; then
     too_slow+="the median outage is $silence ms when the node $1; the limit is $limit ms"$'\n'
