@@ -36,19 +36,22 @@ RUN --mount=type=cache,id=ferrolb-registry,target=/usr/local/cargo/registry,shar
       layer "$IMAGE" "$TARGETARCH" /layer.tar ${REVISION:+--commit "$REVISION"} \
     && mkdir /layer && tar --extract --preserve-permissions --file /layer.tar --directory /layer
 
+# The files come first: Podman would reuse a cached stage without files for another architecture.
+FROM scratch AS layer
+COPY --from=build /layer /
+
 # The settings of each image. A test in tools/image keeps them equal to those of the archives.
-FROM scratch AS ferrolb
+FROM layer AS ferrolb
 USER 65532:65532
 LABEL org.opencontainers.image.licenses="Apache-2.0"
 
-FROM scratch AS ferrolb-bgp
+FROM layer AS ferrolb-bgp
 ENTRYPOINT ["/ferrolb-bgp"]
 
-FROM scratch AS ferrolb-echo
+FROM layer AS ferrolb-echo
 ENTRYPOINT ["/ferrolb-echo"]
 
 FROM $IMAGE
-COPY --from=build /layer /
 WORKDIR /
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="FerroLB" \

@@ -187,7 +187,7 @@ fn stage(first_line: &str) -> String {
 #[test]
 fn the_dockerfile_sets_the_user_entry_point_and_labels_of_each_archive() {
     for image in Image::ALL {
-        let stages = stage(&format!("FROM scratch AS {}", image.name())) + &stage("FROM $IMAGE");
+        let stages = stage(&format!("FROM layer AS {}", image.name())) + &stage("FROM $IMAGE");
         let argument = |instruction: &str| {
             let mut lines = stages.lines();
             lines.find_map(|line| line.strip_prefix(instruction))
