@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# Runs deploy/kind/kind.sh as a user does, on a Debian machine that reaches no image registry: with
-# Debian's container engine, started in a network namespace of its own, and with a node image of
-# Debian packages and the lab's Kubernetes. Removes everything at the end, except for the node
-# image in target/kind. Needs root and what `make kind-check` builds.
+# Runs `make kind-up`, `make kind-test` and `make kind-down` as a user without Rust and without root, so that
+# the Dockerfile builds the images. In between, runs `make kind-up` with the machine's Rust too, and compares
+# the images. Needs no image registry: the container engine is Debian's, in a network namespace of its own,
+# and all images consist of local files and Debian's packages. Removes everything at the end, except for
+# those images in target/kind. Needs root and what `make kind-check` builds.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
@@ -46,14 +47,60 @@ JSON
   done <"$WORK/nodes"
 }
 
+# Runs a command in the checkout, in a container that has only make, kind and Docker's client. The checkout
+# is read-only there.
+as_user() {
+  docker run --rm --network host --user 1000:1000 --group-add "$(stat --format %g "$WORK/docker.sock")" \
+    --env HOME=/tmp --env RUST_IMAGE --volume "$WORK/docker.sock:/var/run/docker.sock" \
+    --volume "$WORK/bin/kind:/usr/local/bin/kind:ro" --volume "$PWD:/ferrolb:ro" --workdir /ferrolb \
+    "$USER_IMAGE" "$@"
+}
+
+# The settings of an image, and the mode, owner and path of each file.
+describe() {
+  local container
+  docker image inspect "$1" | jq '.[0] | [.Architecture, .Config.User, .Config.Entrypoint, .Config.WorkingDir]'
+  # The container is never started, so the command does not matter.
+  container=$(docker create "$1" /none)
+  docker export "$container" | tar --list --verbose --numeric-owner | awk '{ print $1, $2, $6 }'
+  docker rm "$container" >/dev/null
+}
+
+# The Dockerfile and tools/image give the same image, except for how the programs are optimised.
+compare_images() {
+  local archive name
+  for archive in target/images/quick/{ferrolb,ferrolb-echo}.tar; do
+    name=$(tar --extract --to-stdout --file "$archive" manifest.json | jq --raw-output '.[0].RepoTags[0]')
+    describe "$name" >"$WORK/built.txt"
+    docker load --quiet --input "$archive" >/dev/null
+    describe "$name" >"$WORK/loaded.txt"
+    diff --unified "$WORK/built.txt" "$WORK/loaded.txt"
+  done
+}
+
+# Replaces the pods, so that they run the images that were loaded last.
+restart_pods() {
+  local workload
+  for workload in deployment/ferrolb-controller daemonset/ferrolb-speaker; do
+    k -n ferrolb-system rollout restart "$workload"
+    k -n ferrolb-system rollout status "$workload" --timeout=180s
+  done
+}
+
 trap stop_engine EXIT
 stop_engine
 start_engine --add-runtime limited="$PWD/tests/kind/runtime.sh" --default-runtime limited
 KIND_IMAGE=$(tests/kind/node-image.sh)
-export KIND_IMAGE
+RUST_IMAGE=$(tests/kind/base-image.sh rust)
+USER_IMAGE=$(tests/kind/base-image.sh user)
+export KIND_IMAGE RUST_IMAGE
 # A run that failed has left its cluster behind.
 inside deploy/kind/kind.sh down
 create_cluster
+as_user make kind-up
+as_user make kind-test
+rm -rf target/images/quick
 inside deploy/kind/kind.sh up
-inside deploy/kind/kind.sh test
-inside deploy/kind/kind.sh down
+restart_pods
+compare_images
+as_user make kind-down
