@@ -371,7 +371,7 @@ target/guest/%/disk: tests/guest/system.sh | packages
 .PHONY: suite-programs
 suite-programs: $(TOOLS)/helm $(TOOLS)/kustomize $(TOOLS)/promtool $(BIRD)
 	$(CARGO_TEST) --no-run $(addprefix --test ,$(BESIDE_LAB) lab)
-	cargo lab tools
+	cargo lab build
 
 # For CI, which builds once and then runs each long suite as a job.
 .PHONY: test-programs full-suites
