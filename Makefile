@@ -111,6 +111,8 @@ kind-down: ## Delete the kind cluster
 ##@ Test
 
 .PHONY: check
+# Recent kernels let only root attach a filter to a TCP socket. `make test` runs that test.
+check: export UNIT_FILTER := --skip one_lost_probe_is_no_dead_server
 check: ## Check the formatting, and run the unit tests and the simulation; needs only Rust
 	@tests/steps.sh format $(PURE)
 
@@ -270,7 +272,7 @@ kubectl: $(TOOLS)/helm
 manifests: $(TOOLS)/helm $(TOOLS)/kustomize $(TOOLS)/promtool $(BIRD)
 
 unit:
-	$(CARGO_TEST) --lib --bins --test parsers --test former_variables --test plugin
+	$(CARGO_TEST) --lib --bins --test parsers --test former_variables --test plugin -- $(UNIT_FILTER)
 
 # The simulations with the most speakers and IPs, which take as long as all others together.
 LARGE_SIMS := a_thousand_ips_of_a_dead_node a_node_at_rest_sends of_two_hundred_speakers in_a_large_cluster a_new_filter_for_hellos
