@@ -46,7 +46,7 @@ impl Reconciler {
             Change::Apply(view) => self.service_changed(view),
             Change::Delete(key) => self.service_deleted(&key),
             Change::Reset(views) => {
-                // Delete the Services that the list lacks, also those that only reserve addresses.
+                // Delete the Services that the list lacks, also Services that only reserve addresses.
                 let listed: BTreeSet<&ObjectKey> = views.iter().map(|view| &view.key).collect();
                 let mut missing = self.services.missing_from(&listed);
                 let gone = self.allocator.reserved.sources_where(

@@ -282,7 +282,7 @@ impl Reconciler {
             };
             let is_other_class =
                 entry.view.load_balancer && !is_ours(&entry.view, context.installation);
-            // Decide the addresses, and release those that no status shows or is about to show.
+            // Decide the addresses, and release each address that no status shows or is about to show.
             let missing = self.configuration.missing(key);
             let mut decision = match missing {
                 Some(why) => without_configuration(&entry.view, context.installation, why),

@@ -60,7 +60,7 @@ impl Monitor {
         adjacencies.map(|adjacency| adjacency.link).collect()
     }
 
-    /// The prime witnesses on the doubtful links. Those that need ARP take turns, and only while
+    /// The prime witnesses on the doubtful links. Witnesses that need ARP take turns, and only while
     /// a probe on their link is overdue.
     fn urgent_witnesses(&mut self, now: Instant) -> BTreeSet<NodeName> {
         let links = self.doubtful_links(now);
