@@ -44,20 +44,35 @@ pub(crate) fn build_programs(
 }
 
 /// Makes the images of these programs, and that of the pods' sandboxes.
-pub(crate) fn make_images(bare: bool, programs: Vec<PathBuf>) -> Result<(), LabError> {
+pub(crate) fn make_images(bare: bool, programs: &[PathBuf]) -> Result<(), LabError> {
     let pause = Tools::standard().program("pause");
     let pause = ImageSpec::of_programs(PAUSE_IMAGE, [pause]);
     assemble(&pause, &archive("pause"))?;
-    let mut programs = programs.into_iter();
+    let scratch = tempfile::tempdir().map_err(|source| LabError::File {
+        doing: "create a folder in",
+        path: std::env::temp_dir(),
+        source,
+    })?;
+    let mut programs = programs
+        .iter()
+        .map(|program| strip(program, scratch.path()));
     for image in images(bare) {
         let own = programs.by_ref().take(image.products().len());
-        let mut spec = image.spec(own);
+        let mut spec = image.spec(own.collect::<Result<Vec<_>, _>>()?);
         if !tools::IS_STATIC {
             spec.files.extend(tools::libraries_of(&spec.files)?);
         }
         assemble(&spec, &archive(image.name()))?;
     }
     Ok(())
+}
+
+/// Copies a program into a folder without its symbols. They are more than half of a debug build,
+/// and every node imports the images each time it starts.
+fn strip(program: &Path, folder: &Path) -> Result<PathBuf, LabError> {
+    let copy = folder.join(program.file_name().unwrap_or_default());
+    run::output(run::command("strip", [program]).arg("-o").arg(&copy))?;
+    Ok(copy)
 }
 
 /// The archive from which all labs copy.
@@ -90,7 +105,7 @@ pub(crate) fn load_images(
     options: &Options,
     progress: &dyn Progress,
 ) -> Result<(), LabError> {
-    make_images(false, build_programs(false, progress)?)?;
+    make_images(false, &build_programs(false, progress)?)?;
     import(dirs, options)
 }
 

@@ -147,7 +147,7 @@ pub fn build(bare: bool, progress: &dyn Progress) -> Result<(), LabError> {
         Tools::standard().ensure(Need::Cluster, progress)
     });
     tools?;
-    ferrolb::make_images(bare, programs?)
+    ferrolb::make_images(bare, &programs?)
 }
 
 fn start(dirs: &Dirs, options: &Options, progress: &dyn Progress) -> Result<(), LabError> {
