@@ -26,6 +26,8 @@ pub(super) struct Observation<'a> {
     is_away: bool,
     owns_addresses: bool,
     detect_time: Duration,
+    /// When we sent the first probe that the peer has missed.
+    first_miss: Option<Instant>,
 }
 
 /// A node was away, and has come back with the same speaker.
@@ -65,6 +67,7 @@ impl Pauses {
         let members = state.peers.members();
         let peers = members.iter().filter_map(|(node, member)| {
             let is_live = is_live(state, node);
+            let session = state.monitor.table.session(node);
             Some(Observation {
                 node,
                 generation: member.generation,
@@ -72,6 +75,7 @@ impl Pauses {
                 is_away: !is_live || !member.alive,
                 owns_addresses: members.owned(node) > 0 && !member.draining,
                 detect_time: detect_time(state.peers.get(node)?.mute_after),
+                first_miss: session.and_then(|session| session.misses.since),
             })
         });
         if state.links.is_empty() {
@@ -92,7 +96,9 @@ impl Pauses {
         for peer in peers {
             let known = before.remove(peer.node);
             if peer.is_away {
-                let last_reply = now.checked_sub(peer.detect_time).unwrap_or(now);
+                // The verdict takes the detect time, and longer after late replies.
+                let latest = now.checked_sub(peer.detect_time).unwrap_or(now);
+                let last_reply = peer.first_miss.map_or(latest, |miss| miss.min(latest));
                 let has_failed = !peer.is_live && peer.owns_addresses;
                 let away = known.or(has_failed.then_some((peer.generation, last_reply)));
                 self.away.extend(away.map(|away| (peer.node.clone(), away)));
@@ -137,6 +143,7 @@ mod tests {
                     is_away: !peer.starts_with(node),
                     owns_addresses: node != "c",
                     detect_time: Duration::from_millis(100),
+                    first_miss: None,
                 });
             pauses.observe(
                 me,
@@ -167,6 +174,31 @@ mod tests {
         ];
         assert_eq!(reported("b", &steps), ["a 1s Some(1250)", "a 5s None"]);
         assert_eq!(reported("e", &steps), [""; 0]);
+    }
+
+    #[test]
+    fn a_late_verdict_does_not_shorten_a_pause() {
+        let start = Instant::now();
+        let node = "a".to_owned();
+        let away = Observation {
+            node: &node,
+            generation: 1,
+            is_live: false,
+            is_away: true,
+            owns_addresses: true,
+            detect_time: Duration::from_millis(100),
+            first_miss: Some(start),
+        };
+        let back = Observation {
+            is_live: true,
+            is_away: false,
+            first_miss: None,
+            ..away
+        };
+        let mut pauses = Pauses::default();
+        pauses.observe("b", &[away], start + Duration::from_millis(900));
+        let found = pauses.observe("b", &[back], start + Duration::from_secs(2));
+        assert_eq!(found[0].length, Duration::from_secs(2));
     }
 
     #[test]

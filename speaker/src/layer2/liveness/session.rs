@@ -24,7 +24,7 @@ pub struct Session {
     /// When the peer last replied.
     pub last_reply: Option<Instant>,
     pub(super) schedule: Schedule,
-    pub(super) misses: Misses,
+    pub misses: Misses,
     /// The missed probes that included ARP or NDP.
     arp: ArpProbes,
     pub(super) fallback: Fallback,

@@ -180,9 +180,9 @@ pub(super) const SILENCE_DETECT_MULT: u32 = 3;
 
 /// The probes sent since the last reply.
 #[derive(Debug, Default, Clone, Copy)]
-pub(super) struct Misses {
+pub struct Misses {
     /// When the first of these probes was sent.
-    pub(super) since: Option<Instant>,
+    pub since: Option<Instant>,
     pub(super) count: u32,
 }
 
