@@ -41,8 +41,9 @@ TRIPLE_amd64 := x86_64-unknown-linux-musl
 TRIPLE_arm64 := aarch64-unknown-linux-musl
 CROSS_PACKAGES := $(if $(filter amd64,$(HOST_ARCH)),gcc-aarch64-linux-gnu libc6-dev-arm64-cross)
 
-# The package of the kernel that `guest-check` boots.
+# The package of the kernel that `guest-check` boots, and the packages that build and run the guest.
 KERNEL := linux-image-amd64
+GUEST_PACKAGES := e2fsprogs mmdebstrap patchelf qemu-system-x86
 
 # Programs that check the source and what is in deploy; tools/fetch.sh gets them.
 TOOLS := target/tools
@@ -55,7 +56,9 @@ PURE := unit layers config allocation sim
 BESIDE_LAB := wire api kubectl manifests
 SHORT := lint $(PURE) $(BESIDE_LAB) lab
 FULL := docs sim-large api-cases lab-tool lab-long lab-hosts lab-bgp lab-forwarding lab-cli migration cilium-check
-RELEASE := conformance go-vet kind-check image-check publish-check install-check guest-check
+BEFORE_GUEST := image-check publish-check
+BESIDE_GUEST := conformance go-vet install-check kind-check
+RELEASE := $(BEFORE_GUEST) guest-check $(BESIDE_GUEST)
 
 # Scripts that are older than shellcheck in `lint`, and have findings. Add none.
 UNCHECKED_SCRIPTS := tests/engine.sh tests/image/check.sh tests/install/check.sh tests/kind/check.sh \
@@ -127,10 +130,13 @@ test-full: DISK := 40
 test-full: lab-host ## Run the long tests of behaviour; installs Chromium (root)
 	@tests/steps.sh --keep-going $(FULL)
 
+# The guest needs the images, and without KVM it takes one core for half an hour. Its packages are installed
+# first, because two runs of apt cannot overlap.
 .PHONY: test-release
 test-release: DISK := 40
+test-release: PACKAGES += $(GUEST_PACKAGES)
 test-release: lab-host ## Test the images, the installation and other systems; installs Docker and QEMU (root)
-	@tests/steps.sh --keep-going $(RELEASE)
+	@tests/steps.sh --keep-going $(BEFORE_GUEST) --beside guest-check $(BESIDE_GUEST)
 
 .PHONY: format
 format:
@@ -357,7 +363,7 @@ install-check: PACKAGES += $(DOCKER) debian-archive-keyring mmdebstrap
 install-check: packages
 	tests/install/check.sh
 
-guest-check: PACKAGES += e2fsprogs mmdebstrap patchelf qemu-system-x86
+guest-check: PACKAGES += $(GUEST_PACKAGES)
 guest-check: packages target/guest/$(KERNEL)/disk
 	$(MAKE) images ARCH=amd64
 	cargo lab build --bare
