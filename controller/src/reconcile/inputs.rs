@@ -155,7 +155,11 @@ impl Reconciler {
 
     /// Objects that use addresses themselves have changed.
     pub fn cluster_changed(&mut self, change: ClusterChange) {
-        let is_list = matches!(change, ClusterChange::Nodes(Change::Reset(_)));
+        let list = match change {
+            ClusterChange::Nodes(Change::Reset(_)) => Some(List::Nodes),
+            ClusterChange::Endpoints(Change::Reset(_)) => Some(List::Endpoints),
+            _ => None,
+        };
         let mut keys = match &change {
             ClusterChange::Nodes(nodes) => {
                 let ready = nodes.clone().map(|node| (node.name, node.ready));
@@ -168,8 +172,8 @@ impl Reconciler {
         let reserved = cluster::reserved(change, &self.allocator);
         keys.extend(self.allocator.reserve(reserved));
         keys.iter().for_each(|key| self.reconcile(key));
-        if is_list {
-            self.list_arrived(List::Nodes);
+        if let Some(list) = list {
+            self.list_arrived(list);
         }
     }
 

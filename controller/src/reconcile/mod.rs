@@ -3,8 +3,8 @@
 //! passed in, no client, no await.
 //!
 //! The reconciler assigns addresses only as leader, with a valid configuration, and with lists of
-//! Services and Nodes from its own term. First it claims every address that a status shows. An
-//! address becomes free only when the API server confirms that no status shows the address.
+//! Services, Nodes and endpoints from its own term. First it claims every address that a status shows.
+//! An address becomes free only when the API server confirms that no status shows the address.
 //!
 //! Addresses are written at once. A condition of which only the text changes, or
 //! which reports the announcing node, is deferred until the writer is idle, and

@@ -6,14 +6,17 @@ use std::collections::BTreeSet;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum List {
     Configuration,
+    /// An endpoint outside of the cluster takes no address back, so a late list would not undo a choice.
+    Endpoints,
     Namespaces,
     Nodes,
     Services,
 }
 
 impl List {
-    const ALL: [Self; 4] = [
+    const ALL: [Self; 5] = [
         Self::Configuration,
+        Self::Endpoints,
         Self::Namespaces,
         Self::Nodes,
         Self::Services,
@@ -84,6 +87,7 @@ mod tests {
         let mut role = Role::new(true);
         role.list_arrived(List::Services);
         role.list_arrived(List::Nodes);
+        role.list_arrived(List::Endpoints);
         role.list_arrived(List::Configuration);
         assert!(!role.is_listed() && !role.activate());
         role.list_arrived(List::Namespaces);

@@ -213,7 +213,10 @@ fn does_not_return_to_an_older_version() {
 }
 
 /// The lists without which nothing may be chosen.
-const LISTS: [fn(&World, &mut Reconciler); 4] = [
+const LISTS: [fn(&World, &mut Reconciler); 5] = [
+    |_, controller| {
+        controller.cluster_changed(ClusterChange::Endpoints(Change::Reset(Vec::new())));
+    },
     |_, controller| {
         controller.cluster_changed(ClusterChange::Nodes(Change::Reset(Vec::new())));
     },
@@ -316,6 +319,8 @@ fn an_invalid_configuration_at_start_leaves_the_accepted_one_active() {
         world.controller.services_changed(Change::Reset(Vec::new()));
         let nodes = ClusterChange::Nodes(Change::Reset(Vec::new()));
         world.controller.cluster_changed(nodes);
+        let endpoints = ClusterChange::Endpoints(Change::Reset(Vec::new()));
+        world.controller.cluster_changed(endpoints);
         assert!(world.controller.state(None).active);
         world.create("a");
         world.rest();

@@ -110,6 +110,8 @@ impl World {
         self.configured(states);
         self.controller
             .namespaces_changed(Change::Reset(Vec::new()));
+        self.controller
+            .cluster_changed(ClusterChange::Endpoints(Change::Reset(Vec::new())));
         let services = self.services.values().cloned().collect();
         self.controller.services_changed(Change::Reset(services));
         self.list_announcements();
