@@ -48,6 +48,21 @@ pub(crate) fn with_default_service(
     Ok(())
 }
 
+/// Ends `probe`, and checks that neither its losses nor a gap between its answers lasted for `bound`.
+///
+/// A failover may lose no request: about six are sent before the detour begins, and kube-proxy may give
+/// them all to healthy pods. So the caller has to prove the fault by the pod's mark or its endpoints.
+pub(crate) fn recovered_within(probe: Probe, bound: Duration) -> Result<(), Failure> {
+    let requests = probe.finish()?;
+    note(&format!(
+        "{} of {} requests failed within {:.1?}",
+        requests.lost, requests.sent, requests.failing
+    ));
+    ensure(requests.failing < bound && requests.longest < bound, || {
+        format!("{requests:?}")
+    })
+}
+
 fn is_marked(fixture: &Fixture, node: u8) -> Result<(), Failure> {
     let pods = readiness(&fixture.lab, NAMESPACE, node)?;
     ensure(pods == ["False FerroLBNodeSilent"], || {
@@ -64,12 +79,7 @@ fn survives(fixture: &Fixture, how: FailureMode) -> Result<(), Failure> {
         sleep(BOUND);
         is_marked(fixture, node)?;
         sleep(BOUND);
-        let requests = probe.finish()?;
-        let (lost, failing) = (requests.lost, requests.failing);
-        note(&format!("{lost} requests failed within {failing:.1?}"));
-        ensure(lost > 0 && failing < BOUND + PROXY_LAG, || {
-            format!("{requests:?}")
-        })?;
+        recovered_within(probe, BOUND + PROXY_LAG)?;
         lab.heal(node)?;
         Ok(wait_for_pods(lab, NAMESPACE, node, true)?)
     })

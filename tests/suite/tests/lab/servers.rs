@@ -8,9 +8,9 @@ use ferrolb_lab::lab::{ControlPlane, FailureMode, Options, Timing};
 use ferrolb_lab::observe;
 use ferrolb_lab::servers::{active_manager, move_etcd_leader, wait_for_api_servers};
 
-use crate::failed_nodes::{OBSERVATION, with_default_service};
+use crate::failed_nodes::{OBSERVATION, recovered_within, with_default_service};
 use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, NAMESPACE, note, service};
+use crate::fixture::{Fixture, NAMESPACE, service};
 use crate::speakers::wait_for_full_membership;
 
 /// A write that etcd has lost fails after 7 s, and a new controller manager needs at least 13 s.
@@ -54,10 +54,7 @@ pub(crate) fn a_default_service_survives_the_leading_server(
 
         fixture.apply(&service("new", "echo", "Cluster"))?;
         observe::wait_for_ip(lab, NAMESPACE, "new")?;
-        let requests = probe.finish()?;
-        let (lost, failing) = (requests.lost, requests.failing);
-        note(&format!("{lost} requests failed within {failing:.1?}"));
-        ensure(lost > 0 && failing < BOUND, || format!("{requests:?}"))?;
+        recovered_within(probe, BOUND)?;
 
         // Only the next controller manager can make this slice.
         fixture.shows("get endpointslices -oname", "/new-")?;
