@@ -3,6 +3,7 @@
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Duration;
 
 use ferrolb_image::product::Image;
 
@@ -185,6 +186,12 @@ impl Lab {
     /// Undoes every [`Lab::fail`] of a node.
     pub fn heal(&self, node: u8) -> Result<(), LabError> {
         faults::heal(&self.dirs, node, &self.options()?)
+    }
+
+    /// Switches a node on after a power cut. Its kernel answers on the LAN at once, and its
+    /// programs start after `delay`, for which the call blocks.
+    pub fn boot_slowly(&self, node: u8, delay: Duration) -> Result<(), LabError> {
+        node::boot(&self.dirs, node, &self.options()?, delay)
     }
 
     /// Connects another NIC of a node to the spare network.

@@ -23,7 +23,18 @@ use crate::{cgroup_records, exits, lan, netns, procs, wait};
 
 /// Switches a node on: network, cgroup and init process. Its kubelet registers the Node.
 pub(crate) fn power_on(dirs: &Dirs, node: u8, options: &Options) -> Result<(), LabError> {
+    boot(dirs, node, options, Duration::ZERO)
+}
+
+/// Like [`power_on`], with `delay` between the network and the first program.
+pub(crate) fn boot(
+    dirs: &Dirs,
+    node: u8,
+    options: &Options,
+    delay: Duration,
+) -> Result<(), LabError> {
     set_up_network(dirs, node, options)?;
+    std::thread::sleep(delay);
     let order = files::write(dirs, node, options)?;
     let group = cgroup_records::create(dirs, &plan::node_name(node))?;
     let mut argv: Vec<String> = [
