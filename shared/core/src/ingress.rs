@@ -23,6 +23,10 @@ const NAMES: [&str; 10] = [
     "traefik",
 ];
 
+/// The labels of Istio's gateways. Istio splits one Service into subsets, such as versions, so a gateway does
+/// not accept every pod of a Service.
+const ISTIO: [&str; 2] = ["istio", "gateway.istio.io/managed"];
+
 /// Why a Service counts as a proxy, or why it does not.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ProxySign<'a> {
@@ -45,6 +49,9 @@ impl<'a> ProxySign<'a> {
     /// Looks for a known proxy. This applies to a served Service without the annotation.
     #[must_use]
     pub fn labelled(labels: &'a Labels, selector: &'a Labels) -> Option<Self> {
+        if ISTIO.iter().any(|key| labels.contains_key(*key)) {
+            return None;
+        }
         if let Some((key, value)) = labels.iter().find(|(key, value)| is_known(key, value)) {
             return Some(Self::Label(key, value));
         }
@@ -73,8 +80,6 @@ fn is_known(key: &str, value: &str) -> bool {
         "app.kubernetes.io/name" => NAMES.contains(&value),
         "app.kubernetes.io/managed-by" => value == "envoy-gateway",
         "gateway.networking.k8s.io/gateway-name" => true,
-        // `pilot` is Istio's control plane.
-        "istio" => value != "pilot",
         // A chart's `nameOverride` leaves this label, `NAME-VERSION`, as it is.
         "helm.sh/chart" => NAMES
             .iter()
@@ -88,8 +93,8 @@ fn is_known(key: &str, value: &str) -> bool {
 mod tests {
     use super::*;
 
-    fn labels(pair: &str) -> Labels {
-        let pairs = pair.split_once('=').into_iter();
+    fn labels(text: &str) -> Labels {
+        let pairs = text.split(',').filter_map(|pair| pair.split_once('='));
         pairs
             .map(|(key, value)| (key.into(), value.into()))
             .collect()
@@ -103,12 +108,16 @@ mod tests {
             ("helm.sh/chart=ingress-nginx-4.12.0-beta.0", "", true),
             ("app.kubernetes.io/managed-by=envoy-gateway", "", true),
             ("gateway.networking.k8s.io/gateway-name=web", "", true),
-            ("istio=ingressgateway", "", true),
             ("", "app=nginx-ingress", true),
             ("helm.sh/chart=traefik-forward-auth-0.3.10", "", false),
             ("app.kubernetes.io/name=envoy", "app=nginx", false),
             ("app.kubernetes.io/managed-by=Helm", "", false),
-            ("istio=pilot", "", false),
+            ("istio=ingressgateway", "", false),
+            (
+                "gateway.networking.k8s.io/gateway-name=web,gateway.istio.io/managed=x",
+                "",
+                false,
+            ),
             ("team=traefik", "team=traefik", false),
         ] {
             let found = ProxySign::labelled(&labels(label), &labels(selector)).is_some();
