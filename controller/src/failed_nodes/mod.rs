@@ -4,6 +4,7 @@
 //! Every replica does this, with or without the Lease: the active replica may be on the failed node.
 
 pub mod anti_affinity;
+pub mod grace;
 pub mod kubelet_probe;
 pub mod marks;
 pub mod rollouts;

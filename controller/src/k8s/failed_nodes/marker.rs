@@ -23,8 +23,9 @@ use super::pods;
 use super::retries::{Retries, is_outdated, warn_about_slices};
 use super::slices;
 use crate::decide::is_ours;
+use crate::failed_nodes::grace::Grace;
 use crate::failed_nodes::marks::{
-    self, Choice, Detours, NodePod, Priority, Scope, Slice, lagging, markable, sort, spared,
+    self, Choice, NodePod, Priority, Scope, Slice, lagging, markable, sort, spared,
 };
 use crate::failed_nodes::rollouts::outdated;
 use crate::failed_nodes::steps::Step;
@@ -66,7 +67,7 @@ impl Marker {
     pub(super) async fn mark_node(
         &self,
         node: &str,
-        grace_ends: Option<Instant>,
+        grace: Grace,
         verdicts: &watch::Receiver<Vec<SilentNode>>,
     ) {
         let mut retries = Retries::new(&self.pods_warning, node);
@@ -90,7 +91,7 @@ impl Marker {
                 marker: self,
                 node,
                 verdicts,
-                grace_ends,
+                grace,
                 name,
                 pods: Some(pods),
                 done: BTreeSet::new(),
@@ -137,8 +138,7 @@ struct Namespace<'a> {
     marker: &'a Marker,
     node: &'a str,
     verdicts: &'a watch::Receiver<Vec<SilentNode>>,
-    /// None if any client needs quick marks.
-    grace_ends: Option<Instant>,
+    grace: Grace,
     name: String,
     /// The node's pods for the first pass. Later passes list them again.
     pods: Option<Vec<NodePod>>,
@@ -162,7 +162,7 @@ impl Namespace<'_> {
                     if !retries.pause_after(&error).await {
                         break;
                     }
-                    let is_grace_over = self.grace_ends.is_some_and(|end| end <= Instant::now());
+                    let is_grace_over = self.grace.is_over(Instant::now().into_std());
                     if is_outdated(&error) {
                         step
                     } else {
@@ -183,13 +183,11 @@ impl Namespace<'_> {
             Step::AwaitSurvivor => return self.wait_for_survivor().await,
             Step::MarkServed => Priority::Served,
             Step::MarkOthers => Priority::Other,
-            Step::MarkAfterGrace => {
-                if let Some(end) = self.grace_ends {
-                    sleep_until(end).await;
-                }
-                Priority::AfterGrace
-            }
+            Step::MarkAfterGrace => Priority::AfterGrace,
         };
+        if let Some(end) = self.grace.wait_of(priority) {
+            sleep_until(end.into()).await;
+        }
         let _turn = turns.acquire().await;
         self.pass(priority).await
     }
@@ -287,9 +285,7 @@ impl Namespace<'_> {
 
     /// The endpoints on any reported node may be lost, unless that node replies.
     fn markable<'s>(&self, slices: &'s [Slice]) -> BTreeMap<&'s str, Priority> {
-        let detours = self
-            .grace_ends
-            .map_or(Detours::Lacking, |_| Detours::Everywhere);
+        let detours = self.grace.detours();
         let verdicts = self.verdicts.borrow();
         let lost = verdicts
             .iter()

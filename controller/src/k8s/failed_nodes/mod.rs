@@ -11,7 +11,7 @@ mod slices;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::Instant;
 
 use ferrolb_api::views::{SilentNode, Verdict};
 use ferrolb_core::key::NodeName;
@@ -19,11 +19,11 @@ use ferrolb_runtime::kube::Recovery;
 use ferrolb_runtime::kube::events::{EventNote, reference};
 use futures::{StreamExt, future, stream};
 use tokio::sync::{mpsc, watch};
-use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 
 pub use self::marker::Marker;
 use self::probe::Prober;
+use crate::failed_nodes::grace::Grace;
 use crate::failed_nodes::verdicts::{Verdicts, with_verdict};
 use crate::k8s::watches::Sources;
 
@@ -132,8 +132,7 @@ impl FailedNodes {
         let mut leadership = self.marker.leadership.clone();
         let node = failed.node.clone();
         let event = event(failed);
-        let grace = failed.grace_seconds.map(Duration::from_secs);
-        let grace_ends = grace.map(|grace| Instant::now() + grace);
+        let grace = Grace::begin(failed, Instant::now());
         async move {
             let report = async {
                 if leadership
@@ -146,7 +145,7 @@ impl FailedNodes {
             };
             let mark = async {
                 tokio::select! {
-                    () = marker.mark_node(&node, grace_ends, &prober.verdicts) => {}
+                    () = marker.mark_node(&node, grace, &prober.verdicts) => {}
                     () = prober.watch_for_return(&node) => {}
                 }
             };
