@@ -10,8 +10,8 @@ use crate::error::LabError;
 use crate::progress::Progress;
 use crate::{files, run};
 
-/// The last commit of 0.3.0, which stores format 4.
-pub const PREVIOUS_RELEASE: &str = "25ffcbe5b72b2c1d095d5417507a48266325a0e4";
+/// The last commit of 0.4.0, which stores format 5.
+pub const PREVIOUS_RELEASE: &str = "bfcc207db69da162783630dfe115f10b6088be6a";
 
 /// A release that a lab can install.
 #[derive(Debug, Clone)]
