@@ -7,11 +7,12 @@ use ferrolb_core::forwarding::{Feature, ProxyRules, Reply, Scope, Update};
 use ferrolb_core::range::Family;
 
 use crate::detours::Detours;
-use crate::nft::{Batch, DupMethod, Flow, Nft, Replies};
+use crate::nft::{Batch, DupMethod, Ending, Flow, Nft, Replies};
 use crate::packets::Packets;
 use crate::plan::Plan;
 use crate::problem::Problem;
 use crate::proxy::Proxy;
+use crate::search::Searcher;
 use crate::source_filter::SourceFilter;
 use crate::tables::{RETRY_INTERVAL, Tables, Writer};
 
@@ -26,6 +27,8 @@ pub struct Forwarder {
     source_filter: SourceFilter,
     tables: Tables,
     detours: Detours,
+    /// For the flows that began without kube-proxy's rules.
+    searcher: Searcher,
     packets: Packets,
     /// The problems in the last reply.
     missing: BTreeMap<Feature, Problem>,
@@ -48,24 +51,25 @@ impl Forwarder {
         if self.plan.is_none() && update.scope == Scope::Changes {
             return Reply::SendAll;
         }
-        // New detours replace their table, and with it their counter.
-        let has_detours = update.detours.is_some() || update.pod_detours.is_some();
+        // New detours replace their table, and with it their counter. The resets' table can go at any time.
+        let has_detours =
+            update.detours.is_some() || update.pod_detours.is_some() || self.detours.has_resets();
         if has_detours {
             self.count_packets(now);
         }
         let had_lost_rules = self.proxy.rules() == ProxyRules::Lost;
-        let detour_problem = self.write(update, now);
+        let failed_writes = self.write(update, now);
         if had_lost_rules && self.proxy.rules() == ProxyRules::Seen {
             self.free_untranslated_flows();
         }
         if has_detours || self.packets.is_due(now) {
             self.count_packets(now);
         }
-        self.reply(detour_problem)
+        self.reply(failed_writes)
     }
 
-    /// Returns why the detours could not be written.
-    fn write(&mut self, mut update: Update, now: Instant) -> Option<Problem> {
+    /// Returns why the detours or the resets could not be written.
+    fn write(&mut self, mut update: Update, now: Instant) -> BTreeMap<Feature, Problem> {
         let nft = &mut self.nft;
         let lease = update.lease;
         let hold = update.hold;
@@ -79,10 +83,14 @@ impl Forwarder {
 
         let may_detour =
             supported.contains(&Feature::Detour) && self.proxy.problem(Feature::Detour).is_none();
-        self.detours.want(&mut update);
+        let ending = if supported.contains(&Feature::Reset) {
+            Ending::Reject
+        } else {
+            Ending::Forget
+        };
+        self.detours.take_plans(&mut update);
         let uplinks = update.lan.links.keys().copied().collect();
-        let blocked = self.detours.block_ended_substitutes(nft);
-        let detoured = blocked.and(self.detours.write_external(nft, may_detour, now));
+        let detoured = self.detours.write_external(nft, may_detour, now);
 
         let mut samples = std::mem::take(&mut update.samples);
         samples.retain(|sample| families.contains(&Family::of(sample.address.ip())));
@@ -95,7 +103,7 @@ impl Forwarder {
             plan,
             proxy: &mut self.proxy,
             source_filter: &mut self.source_filter,
-            families,
+            families: families.clone(),
             supported,
             dup_method: self.kernel.dup_method,
             samples,
@@ -105,12 +113,18 @@ impl Forwarder {
             now,
         };
         self.tables = writer.reconcile(std::mem::take(&mut self.tables), changes);
-        // Last, because a cluster can have thousands of ClusterIPs, and a busy node many conntrack entries.
+        // Last, because a cluster can have thousands of ClusterIPs.
+        let reset = self
+            .detours
+            .write_resets(nft, families, ending, may_detour, now);
         let detoured = detoured.and(self.detours.write_for_pods(nft, uplinks, may_detour, now));
-        self.detours.free_flows(nft);
-        let detoured = detoured.and(self.detours.unblock(nft));
-        let refusal = |error: std::io::Error| Problem::Rules(Feature::Detour, error.to_string());
-        detoured.err().map(refusal)
+        self.detours.free_flows(ending, now);
+        [(Feature::Detour, detoured), (Feature::Reset, reset)]
+            .into_iter()
+            .filter_map(|(feature, outcome)| {
+                Some((feature, Problem::Rules(feature, outcome.err()?.to_string())))
+            })
+            .collect()
     }
 
     fn count_packets(&mut self, now: Instant) {
@@ -126,21 +140,24 @@ impl Forwarder {
         let Some(plan) = &self.plan else {
             return;
         };
-        let is_stale = |flow: Flow| {
+        let addresses = plan.addresses();
+        let is_stale = move |flow: Flow| {
             flow.replies == Replies::None
                 && flow.endpoint == flow.port.address
-                && plan.has(flow.endpoint.ip())
+                && addresses.contains(&flow.endpoint.ip())
         };
-        if let Err(error) = self.nft.delete_flows(is_stale) {
-            tracing::warn!(%error, "cannot delete the conntrack entries without an endpoint");
-        }
+        self.searcher.start(move |nft| {
+            if let Err(error) = nft.delete_flows(is_stale) {
+                tracing::warn!(%error, "cannot delete the conntrack entries without an endpoint");
+            }
+        });
     }
 
-    fn reply(&mut self, detour_problem: Option<Problem>) -> Reply {
+    fn reply(&mut self, mut failed_writes: BTreeMap<Feature, Problem>) -> Reply {
         let mut missing = BTreeMap::new();
         for feature in Feature::ALL {
             let own = match feature {
-                Feature::Detour => detour_problem.clone(),
+                Feature::Detour | Feature::Reset => failed_writes.remove(&feature),
                 Feature::Forward | Feature::Ping => self.tables.problem(feature),
             };
             let refused = self.kernel.refused.get(&feature).cloned();

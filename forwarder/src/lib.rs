@@ -5,6 +5,7 @@
 
 pub mod args;
 mod checks;
+mod detour_table;
 mod detours;
 mod forwarder;
 mod nft;
@@ -12,6 +13,9 @@ mod packets;
 mod plan;
 mod problem;
 mod proxy;
+mod reset_table;
+mod resets;
+mod search;
 mod server;
 mod source_filter;
 mod stale_flows;

@@ -64,6 +64,7 @@ pub(crate) enum Problem {
 const fn purpose(feature: Feature) -> &'static str {
     match feature {
         Feature::Forward => "keep and spread",
+        Feature::Reset => "the resets of connections to a dead node",
         Feature::Ping => "ping",
         Feature::Detour => "the detour",
     }
@@ -74,6 +75,7 @@ const fn modules(feature: Feature) -> &'static str {
         Feature::Forward => {
             "nft_hash, nft_objref, and either nft_dup_ipv4 and nft_dup_ipv6, or nft_compat and xt_TEE"
         }
+        Feature::Reset => "nft_reject_ipv4, nft_reject_ipv6 and nft_objref, of Linux 5.9 or later",
         Feature::Ping => "nft_chain_nat and nft_nat",
         Feature::Detour => "nft_chain_nat, nft_nat, nft_hash and nft_objref",
     }

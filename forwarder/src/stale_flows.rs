@@ -1,65 +1,112 @@
 //! Decides which conntrack entries a change of the detours deletes. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
 use ferrolb_core::forwarding::{Detour, DetourPlan, Protocol, ServicePort};
 
-use crate::nft::{Flow, Replies};
+use crate::nft::{Ending, Flow, Kind, Replies, Selector};
 
 /// A resolver may reuse its port for many queries, but keeps no state in the server.
 const DNS: u16 = 53;
 
-pub(crate) struct StaleFlows<'a> {
-    detours: BTreeMap<ServicePort, (&'a Detour, &'a DetourPlan)>,
-    /// The endpoints that have had substitutes since the last deletion.
-    substituted: &'a BTreeSet<ServicePort>,
+pub(crate) struct StaleFlows {
+    services: BTreeMap<ServicePort, Detour>,
+    substitutes: BTreeMap<ServicePort, Detour>,
+    proxies: BTreeSet<IpAddr>,
+    dead: BTreeSet<IpAddr>,
+    selectors: BTreeSet<Selector>,
+    ending: Ending,
 }
 
-impl<'a> StaleFlows<'a> {
-    pub(crate) fn new(
-        plans: impl Iterator<Item = &'a DetourPlan>,
-        substituted: &'a BTreeSet<ServicePort>,
+/// Where a flow leads.
+enum Target {
+    /// A live endpoint, or anything that has no detour.
+    Unaffected,
+    /// An endpoint whose node is within its grace time.
+    Away,
+    Dead,
+    /// An endpoint that its Service no longer lists as ready.
+    Unlisted,
+    /// A substitute that the detour would not choose again.
+    FormerSubstitute,
+}
+
+impl StaleFlows {
+    pub(crate) fn new<'a>(
+        plans: impl Iterator<Item = &'a DetourPlan> + Clone,
+        selectors: BTreeSet<Selector>,
+        ending: Ending,
     ) -> Self {
-        let detours = plans.flat_map(|plan| {
-            plan.rules
-                .all()
-                .map(move |detour| (detour.port, (detour, plan)))
-        });
+        let by_port = |detour: &Detour| (detour.port, detour.clone());
+        let rules = plans.clone().map(|plan| &plan.rules);
         Self {
-            detours: detours.collect(),
-            substituted,
+            services: rules
+                .clone()
+                .flat_map(|rules| &rules.services)
+                .map(by_port)
+                .collect(),
+            substitutes: rules
+                .clone()
+                .flat_map(|rules| &rules.substitutes)
+                .map(by_port)
+                .collect(),
+            proxies: rules.flat_map(|rules| &rules.proxies).copied().collect(),
+            dead: plans.flat_map(|plan| &plan.dead).copied().collect(),
+            selectors,
+            ending,
         }
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.detours.is_empty() && self.substituted.is_empty()
+        self.services.is_empty() && self.selectors.is_empty()
+    }
+
+    /// The selectors that match a flow.
+    pub(crate) fn selectors_of(&self, flow: Flow) -> impl Iterator<Item = Selector> {
+        let possible = Kind::ALL
+            .into_iter()
+            .filter_map(move |kind| kind.of_flow(flow));
+        possible.filter(|selector| self.selectors.contains(selector))
     }
 
     pub(crate) fn contains(&self, flow: Flow) -> bool {
-        let is_to_pod = self.substituted.contains(&flow.port);
-        // The proxy believes that such a connection leads to the lost pod, and would go on using it.
-        let is_substituted = is_to_pod && flow.endpoint != flow.port.address;
-        let Some((detour, plan)) = self.detours.get(&flow.port) else {
-            return is_substituted;
-        };
-        let is_of_proxy = plan.rules.proxies.contains(&flow.client);
-        if is_substituted {
-            return !is_of_proxy || !detour.live.contains(&flow.endpoint);
+        if flow.port.protocol == Protocol::Tcp && flow.replies != Replies::None {
+            return self.ending == Ending::Forget && self.ends_for_proxy(flow);
         }
-        if is_to_pod && !is_of_proxy {
-            return false;
-        }
-        if !detour.lost.contains(&flow.endpoint) {
+        match self.target(flow) {
+            Target::Unaffected => false,
+            Target::Away => flow.replies != Replies::Assured || flow.port.address.port() == DNS,
+            Target::Dead | Target::FormerSubstitute => true,
             // The lost pod may have been deleted, and its client may use the same port again.
-            return flow.replies == Replies::None && !detour.live.contains(&flow.endpoint);
+            Target::Unlisted => flow.replies == Replies::None,
         }
-        let is_dead = plan.dead.contains(&flow.endpoint.ip());
-        match (flow.port.protocol, flow.replies) {
-            (_, Replies::None) | (Protocol::Udp, Replies::Seen) => true,
-            (Protocol::Udp, Replies::Assured) => is_dead || flow.port.address.port() == DNS,
-            // Without its entry, the proxy's next segment takes the detour, and a live pod resets the
-            // connection. Other clients keep their connections, in case the node returns.
-            (Protocol::Tcp, _) => is_dead && is_of_proxy,
+    }
+
+    /// Other clients keep their entries, because an idle connection would not survive without its entry.
+    fn ends_for_proxy(&self, flow: Flow) -> bool {
+        let is_to_dead_pod = matches!(self.target(flow), Target::Dead);
+        (is_to_dead_pod && self.proxies.contains(&flow.client))
+            || self
+                .selectors_of(flow)
+                .any(|selector| selector.kind == Kind::Ended)
+    }
+
+    fn target(&self, flow: Flow) -> Target {
+        let substitute = self
+            .substitutes
+            .get(&flow.port)
+            .filter(|_| self.proxies.contains(&flow.client));
+        let is_substituted = self
+            .selectors_of(flow)
+            .any(|selector| matches!(selector.kind, Kind::Substituted | Kind::Ended));
+        match substitute.or_else(|| self.services.get(&flow.port)) {
+            Some(detour) if detour.live.contains(&flow.endpoint) => Target::Unaffected,
+            _ if is_substituted => Target::FormerSubstitute,
+            None => Target::Unaffected,
+            Some(detour) if !detour.lost.contains(&flow.endpoint) => Target::Unlisted,
+            Some(_) if self.dead.contains(&flow.endpoint.ip()) => Target::Dead,
+            Some(_) => Target::Away,
         }
     }
 }
@@ -85,6 +132,7 @@ mod tests {
 
     /// Whether a flow is stale in a pause, after the grace time, and after the detour.
     fn fates(
+        ending: Ending,
         protocol: Protocol,
         [client, called, endpoint]: [u8; 3],
         replies: Replies,
@@ -119,25 +167,37 @@ mod tests {
             endpoint: address(endpoint),
             replies,
         };
-        [paused, dead, DetourPlan::default()]
-            .map(|plan| StaleFlows::new([&plan].into_iter(), &[port(LOST)].into()).contains(flow))
+        [
+            (paused, Kind::Substituted),
+            (dead, Kind::Substituted),
+            (DetourPlan::default(), Kind::Ended),
+        ]
+        .map(|(plan, kind)| {
+            let selector = kind.with((port(LOST), address(PROXY).ip()));
+            StaleFlows::new([&plan].into_iter(), [selector].into(), ending).contains(flow)
+        })
     }
 
     #[test]
-    fn only_a_proxy_loses_established_connections() {
+    fn an_established_connection_keeps_its_entry_unless_the_kernel_cannot_reject() {
         for (hosts, expected) in [
             ([PROXY, LOST, LOST], [false, true, false]),
             ([PROXY, CLUSTER_IP, LOST], [false, true, false]),
             ([PROXY, LOST, LIVE], [false, false, true]),
             // The substitute has left the Service.
-            ([PROXY, LOST, POD], [true; 3]),
+            ([PROXY, LOST, POD], [false, false, true]),
             ([PROXY, CLUSTER_IP, LIVE], [false; 3]),
             ([POD, CLUSTER_IP, LOST], [false; 3]),
             ([POD, LOST, LOST], [false; 3]),
         ] {
             assert_eq!(
-                fates(Protocol::Tcp, hosts, Replies::Assured),
-                expected,
+                [Ending::Reject, Ending::Forget].map(|ending| fates(
+                    ending,
+                    Protocol::Tcp,
+                    hosts,
+                    Replies::Assured
+                )),
+                [[false; 3], expected],
                 "{hosts:?}"
             );
         }
@@ -151,7 +211,7 @@ mod tests {
             (DNS_SERVICE, Replies::Assured, true),
         ] {
             assert_eq!(
-                fates(Protocol::Udp, [POD, service, LOST], replies),
+                fates(Ending::Reject, Protocol::Udp, [POD, service, LOST], replies),
                 [moves_in_a_pause, true, false]
             );
         }
@@ -165,10 +225,16 @@ mod tests {
                 ([POD, CLUSTER_IP, LOST], [true, true, false]),
                 // The endpoint has left the Service.
                 ([POD, CLUSTER_IP, PROXY], [true, true, false]),
+                ([PROXY, LOST, POD], [true; 3]),
+                ([PROXY, LOST, LIVE], [false, false, true]),
                 ([POD, CLUSTER_IP, LIVE], [false; 3]),
                 ([POD, LOST, LOST], [false; 3]),
             ] {
-                assert_eq!(fates(protocol, hosts, Replies::None), expected, "{hosts:?}");
+                assert_eq!(
+                    fates(Ending::Reject, protocol, hosts, Replies::None),
+                    expected,
+                    "{hosts:?}"
+                );
             }
         }
     }

@@ -19,5 +19,7 @@ pub mod metrics;
 pub mod report;
 mod run;
 
-pub use forwarding::detours::all_peers_detour;
+pub use forwarding::absence::Absences;
+pub use forwarding::detours::{Detours, Plans, all_peers_detour};
+pub use forwarding::endpoint_index::EndpointIndex;
 pub use run::run;

@@ -198,12 +198,12 @@ impl ForwardingMetrics {
             )?,
             abilities: metrics.gauges(
                 "ferrolb_speaker_forwarding_ability",
-                "1 for each part of forwarding that works on this node (passing, ping, detour), else 0",
+                "1 for each part of forwarding that works on this node (passing, ping, detour, reset), else 0",
                 &["ability"],
             )?,
             packets: metrics.counters(
                 "ferrolb_speaker_forwarding_packets_total",
-                "Packets passed to another node, dropped to wait for an absent node, or sent on a detour as the first of their connection",
+                "Packets passed to another node, dropped to wait for an absent node, sent on a detour as the first of their connection, or answered with a reset",
                 "action",
                 &Action::ALL.map(Action::label),
             )?,

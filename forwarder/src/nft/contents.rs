@@ -14,6 +14,7 @@ use super::dup_method::{DupMethod, chain_of_node, tee};
 use super::elements::{self, Entry};
 use super::family::{Layout, octets};
 use super::ping;
+use super::reset::Ending;
 use super::rules;
 use super::sets::{self, HOLD, ICMP_LEASE, LEASE, PING_LEASE, SAMPLES};
 use super::table::Table;
@@ -40,6 +41,7 @@ impl Batch {
                     },
                 );
             }
+            Feature::Reset => batch.create_resets(Ending::Reject),
             Feature::Ping => {
                 batch.create_tables(&[feature].into(), dup_method);
                 let changes = Changes {

@@ -3,7 +3,8 @@
 use ferrolb_core::forwarding::Action;
 use netlink_packet_core::{DefaultNla, NLA_F_NESTED, NLA_TYPE_MASK, Nla, NlasIterator};
 
-use super::expressions::{COUNTER, number, text};
+use super::attributes::{number, text};
+use super::expressions::COUNTER;
 use super::table::Table;
 
 // NFTA_OBJ_*
@@ -39,7 +40,7 @@ pub(super) fn filter() -> Vec<DefaultNla> {
 
 /// Reads a counter and its packets, if the object is ours.
 pub(super) fn read(family: u8, object: &[DefaultNla]) -> Option<(Counter, u64)> {
-    let table = [Table::Main, Table::Detour, Table::PodDetour]
+    let table = [Table::Main, Table::Detour, Table::PodDetour, Table::Reset]
         .into_iter()
         .find(|table| object.contains(&text(TABLE, &table.name())))?;
     let action = Action::ALL

@@ -11,12 +11,13 @@ use ipnet::IpNet;
 use netlink_packet_netfilter::nftables::InetHookNumber::PreRouting;
 use netlink_packet_netfilter::nftables::MetaKey;
 
+use super::attributes::{concatenation, goto};
 use super::batch::Batch;
 use super::chain::Chain;
 use super::elements::Entry;
-use super::expressions::{Conntrack, Rule, concatenation, goto};
+use super::expressions::{Conntrack, Rule};
 use super::family::{from_octets, octets};
-use super::field::{DESTINATION_PORT, Field, PROTOCOL, SOURCE_PORT, destination, source};
+use super::field::{DESTINATION_PORT, End, Field, PROTOCOL, SOURCE_PORT, destination, source};
 use super::sets::{self, HAIRPINS, LEASE, PORTS, PROXIES, STRANDED, SUBSTITUTES, UPLINKS};
 use super::table::Table;
 
@@ -57,12 +58,25 @@ impl Batch {
         }
     }
 
-    /// Activates the detours for this long.
-    pub(crate) fn lease_detours(&mut self, time: Duration) {
+    /// Activates a table of detours or resets for this long.
+    pub(crate) fn lease_protocols(&mut self, time: Duration) {
         for family in self.families() {
             let protocols = [Protocol::Tcp, Protocol::Udp].into_iter();
             let entries = protocols.map(|protocol| Entry::expiring(vec![protocol.number()], time));
             self.replace_entries(family, LEASE, entries);
+        }
+    }
+
+    /// Carries the `stranded` clients of a former table over, if their Service still has a detour.
+    pub(crate) fn keep_stranded(&mut self, stranded: &BTreeSet<[IpAddr; 2]>, rules: &DetourRules) {
+        let services = rules.services.iter().map(|detour| detour.port.address.ip());
+        let services = BTreeSet::from_iter(services);
+        for family in self.families() {
+            let entries = stranded
+                .iter()
+                .filter(|[_, service]| Family::of(*service) == family && services.contains(service))
+                .map(|pair| Entry::key(pair.map(octets).concat()));
+            self.add_entries(family, STRANDED, &Vec::from_iter(entries));
         }
     }
 
@@ -71,30 +85,6 @@ impl Batch {
             self.replace_entries(family, SUBSTITUTES, std::iter::empty());
         }
     }
-}
-
-/// Creates the tables `ferrolb-ending`, which drop the packets to these endpoints' former substitutes.
-pub(crate) fn block_substitutes(lost: &BTreeSet<ServicePort>, time: Duration) -> Batch {
-    let family_of = |port: &ServicePort| Family::of(port.address.ip());
-    let mut batch = Batch::new(Table::Ending, lost.iter().map(family_of).collect());
-    batch.delete_tables();
-    for family in batch.families() {
-        let rule = Rule::default()
-            .conntrack(Conntrack::Translated)
-            .load_all(&[destination(family), PROTOCOL, DESTINATION_PORT])
-            .member_of(PORTS)
-            .discard();
-        let chain = Chain::base(
-            "entry",
-            ("filter", PreRouting, BEFORE_KUBE_PROXY),
-            vec![rule],
-        );
-        batch.create_table(family, sets::ending(family), vec![chain]);
-        let ports = lost.iter().filter(|port| family_of(port) == family);
-        let entries = ports.map(|port| Entry::expiring(key(*port), time));
-        batch.add_entries(family, PORTS, &Vec::from_iter(entries));
-    }
-    batch
 }
 
 /// One family's table of detours, while a transaction creates it.
@@ -170,7 +160,7 @@ impl NewTable<'_> {
 }
 
 /// The key of a port in the maps `ports` and `substitutes`.
-fn key(port: ServicePort) -> Vec<u8> {
+pub(super) fn key(port: ServicePort) -> Vec<u8> {
     let number = port.address.port().to_be_bytes();
     concatenation(&[
         &octets(port.address.ip()),
@@ -231,7 +221,7 @@ fn strand(family: Family, detours: &DetourRules, clients: &Clients) -> Chain {
     Chain::base("strand", ("filter", PreRouting, AFTER_KUBE_PROXY), rules)
 }
 
-fn leased() -> Rule {
+pub(super) fn leased() -> Rule {
     Rule::default().load(PROTOCOL).member_of(LEASE)
 }
 
@@ -271,7 +261,7 @@ fn choice(family: Family, detour: &Detour, clients: &Clients) -> Vec<Rule> {
 /// kube-proxy has chosen a lost endpoint for a client with session affinity. Dropping the packet drops its
 /// conntrack entry too, so the client's next attempt takes the detour.
 fn record_client(family: Family, detour: &Detour, lost: SocketAddr) -> Rule {
-    let service = Field::OriginalDestination(family);
+    let service = Field::TrackedAddress(End::Called, family);
     leased()
         .load(destination(family))
         .is(&octets(lost.ip()))

@@ -6,7 +6,8 @@ use ferrolb_core::forwarding::Action;
 use netlink_packet_core::DefaultNla;
 use netlink_packet_netfilter::nftables::DataAttribute;
 
-use super::expressions::{Rule, goto, number, text, value};
+use super::attributes::{goto, number, text, value};
+use super::expressions::Rule;
 use super::family::octets;
 
 /// The size of `struct xt_tee_tginfo`, which begins with the gateway's address.

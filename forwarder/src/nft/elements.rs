@@ -5,8 +5,8 @@ use std::time::Duration;
 use ferrolb_core::range::Family;
 use netlink_packet_netfilter::nftables::{DataAttribute, SetElementAttribute, VerdictAttribute};
 
+use super::attributes::{concatenation, goto};
 use super::dup_method::{DupMethod, node_of_chain};
-use super::expressions::{concatenation, goto};
 use super::family::{from_octets, octets};
 use super::sets::{ADDRESSES, ANNOUNCED, OWNERS, RING, SPREAD, chain_of, map_of};
 use crate::plan::{Element, NextHop, TrailOwner};

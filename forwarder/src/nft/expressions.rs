@@ -8,9 +8,10 @@ use ipnet::IpNet;
 use netlink_packet_core::DefaultNla;
 use netlink_packet_netfilter::nftables::{
     Bitwise, ChecksumType, Cmp, DataAttribute, Expressions, Immediate, Lookup, Meta, MetaKey,
-    Operator, Payload, Register, Verdict, VerdictAttribute,
+    Operator, Payload, Register, Verdict,
 };
 
+use super::attributes::{goto, number, text, to_chain, value, verdict};
 use super::family::{Layout, octets};
 use super::field::{Field, PROTOCOL, destination, source};
 
@@ -39,6 +40,8 @@ pub(super) enum Conntrack {
     /// This node serves the connection: NAT has chosen an endpoint, or an endpoint has replied.
     Served,
     New,
+    /// The endpoint has replied, at the latest with this packet.
+    Established,
     Invalid,
     /// NAT has changed the connection's destination.
     Translated,
@@ -141,12 +144,20 @@ impl Rule {
             Conntrack::Confirmed => (STATUS, 8),
             Conntrack::Served => (STATUS, 32 | 2),
             Conntrack::New => (STATE, 8),
+            Conntrack::Established => (STATE, 2),
             Conntrack::Invalid => (STATE, 1),
             Conntrack::Translated => (STATUS, 32),
         };
         // NFTA_CT_DREG, _KEY
         self.other("ct", [number(1, VALUE), number(2, key)])
             .has_any(bit.to_ne_bytes())
+    }
+
+    /// `ct direction reply`
+    pub(super) fn is_reply(self) -> Self {
+        const DIRECTION: u32 = 1;
+        self.other("ct", [number(1, VALUE), number(2, DIRECTION)])
+            .is(&[1])
     }
 
     pub(super) fn member_of(self, set: &str) -> Self {
@@ -156,11 +167,12 @@ impl Rule {
     /// Adds the value to a set, or restarts its timeout there.
     pub(super) fn record_in(self, set: &str) -> Self {
         const UPDATE: u32 = 1;
-        // NFTA_DYNSET_SET_NAME, _OP, _SREG_KEY
-        self.other(
-            "dynset",
-            [text(1, set), number(3, UPDATE), number(4, VALUE)],
-        )
+        self.change_set(set, UPDATE)
+    }
+
+    pub(super) fn delete_from(self, set: &str) -> Self {
+        const DELETE: u32 = 2;
+        self.change_set(set, DELETE)
     }
 
     pub(super) fn set_ttl(self, family: Family, ttl: u8) -> Self {
@@ -210,6 +222,12 @@ impl Rule {
 
     pub(super) fn discard(self) -> Self {
         self.immediate(Register::Verdict, verdict(DROP))
+    }
+
+    /// `reject with tcp reset`
+    pub(super) fn reset(self) -> Self {
+        // NFTA_REJECT_TYPE, NFT_REJECT_TCP_RST
+        self.other("reject", [number(1, 1)])
     }
 
     pub(super) fn accept(self) -> Self {
@@ -270,6 +288,14 @@ impl Rule {
         ]))
     }
 
+    fn change_set(self, set: &str, operation: u32) -> Self {
+        // NFTA_DYNSET_SET_NAME, _OP, _SREG_KEY
+        self.other(
+            "dynset",
+            [text(1, set), number(3, operation), number(4, VALUE)],
+        )
+    }
+
     fn store_mark(self) -> Self {
         self.then(Expressions::Meta(vec![
             Meta::Key(MetaKey::Mark),
@@ -304,18 +330,17 @@ fn read(field: Field, register: u32) -> Expressions {
             let into = Meta::DestinationRegister(register.into());
             Expressions::Meta(vec![Meta::Key(key), into])
         }
-        Field::OriginalDestination(family) => {
-            // NFT_CT_DST_IP, _DST_IP6
-            let key = if family == Family::V4 { 20 } else { 22 };
-            // NFTA_CT_DREG, _KEY, _DIRECTION
-            let attributes = [
-                number(1, register),
-                number(2, key),
-                DefaultNla::new(3, vec![0]),
-            ];
-            other("ct", attributes)
-        }
+        // NFT_CT_SRC_IP, _SRC_IP6, _PROTO_SRC
+        Field::TrackedAddress(end, Family::V4) => tracked(end.place(19), register),
+        Field::TrackedAddress(end, Family::V6) => tracked(end.place(21), register),
+        Field::TrackedPort(end) => tracked(end.place(11), register),
     }
+}
+
+fn tracked((key, direction): (u32, u8), register: u32) -> Expressions {
+    // NFTA_CT_DREG, _KEY, _DIRECTION
+    let direction = DefaultNla::new(3, vec![direction]);
+    other("ct", [number(1, register), number(2, key), direction])
 }
 
 fn dnat_attributes(to: IpAddr) -> [DefaultNla; 3] {
@@ -341,46 +366,9 @@ fn payload(register: Payload, base: u32, offset: u32, length: u32) -> Vec<Payloa
     ]
 }
 
-/// The key that consists of these parts; each fills whole registers.
-pub(super) fn concatenation(parts: &[&[u8]]) -> Vec<u8> {
-    let mut key = Vec::new();
-    for part in parts {
-        key.extend(*part);
-        key.resize(key.len().next_multiple_of(4), 0);
-    }
-    key
-}
-
 fn lookup(set: &str) -> Vec<Lookup> {
     vec![
         Lookup::Set(set.to_owned()),
         Lookup::SourceRegister(VALUE.into()),
     ]
-}
-
-fn verdict(code: u32) -> DataAttribute {
-    DataAttribute::Verdict(vec![VerdictAttribute::Code(Verdict::Other(code))])
-}
-
-pub(super) fn goto(chain: &str) -> DataAttribute {
-    to_chain(Verdict::Goto, chain)
-}
-
-fn to_chain(code: Verdict, chain: &str) -> DataAttribute {
-    DataAttribute::Verdict(vec![
-        VerdictAttribute::Code(code),
-        VerdictAttribute::Chain(chain.to_owned()),
-    ])
-}
-
-pub(super) fn value(bytes: &[u8]) -> DataAttribute {
-    DataAttribute::Value(bytes.to_vec())
-}
-
-pub(super) fn number(kind: u16, number: u32) -> DefaultNla {
-    DefaultNla::new(kind, number.to_be_bytes().into())
-}
-
-pub(super) fn text(kind: u16, text: &str) -> DefaultNla {
-    DefaultNla::new(kind, format!("{text}\0").into())
 }

@@ -19,8 +19,31 @@ pub(super) enum Field {
     Transport { offset: u32, length: u32 },
     /// A value of up to four bytes that the kernel keeps beside the packet.
     Meta(MetaKey),
-    /// The destination address before NAT.
-    OriginalDestination(Family),
+    /// An address in the packet's conntrack entry.
+    TrackedAddress(End, Family),
+    /// A port in the packet's conntrack entry.
+    TrackedPort(End),
+}
+
+/// One end of a connection. Conntrack gives the same answer for the packets of both directions.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum End {
+    Client,
+    /// The destination before NAT.
+    Called,
+    /// The destination after NAT.
+    Endpoint,
+}
+
+impl End {
+    /// `NFTA_CT_KEY` and `NFTA_CT_DIRECTION`. The key of a destination follows that of its source.
+    pub(super) const fn place(self, source_key: u32) -> (u32, u8) {
+        match self {
+            Self::Client => (source_key, 0),
+            Self::Called => (source_key + 1, 0),
+            Self::Endpoint => (source_key, 1),
+        }
+    }
 }
 
 impl Field {
@@ -32,8 +55,8 @@ impl Field {
     pub(super) const fn registers(self) -> u32 {
         match self {
             Self::Network { length, .. } | Self::Transport { length, .. } => length.div_ceil(4),
-            Self::Meta(_) => 1,
-            Self::OriginalDestination(family) => Layout::of(family).address_length / 4,
+            Self::Meta(_) | Self::TrackedPort(_) => 1,
+            Self::TrackedAddress(_, family) => Layout::of(family).address_length / 4,
         }
     }
 }

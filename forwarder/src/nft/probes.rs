@@ -10,7 +10,7 @@ use netlink_packet_netfilter::nftables::MetaKey;
 use super::chain::Chain;
 use super::expressions::{Conntrack, Rule};
 use super::family::{from_octets, octets};
-use super::field::{DESTINATION_PORT, Field, SOURCE_PORT, destination, source, ttl};
+use super::field::{DESTINATION_PORT, End, Field, SOURCE_PORT, destination, source, ttl};
 use super::sets::{ADDRESSES, HEARD, PROBED, SAMPLES, SEEN, TRANSLATED, UNTRACKED};
 use crate::plan::SPREAD_TTL;
 use crate::source_filter::{Datagram, Kind, foreign_source};
@@ -50,7 +50,7 @@ pub(super) fn of_this_node(family: Family) -> [Chain; 3] {
             .member_of(SAMPLES)
     };
     let current = destination(family);
-    let original = Field::OriginalDestination(family);
+    let original = Field::TrackedAddress(End::Called, family);
     let foreign = with_ttl(family, PEER_TTL)
         .load(source(family))
         .is(&octets(foreign_source(family)));

@@ -161,9 +161,14 @@ pub(super) fn of_detours(family: Family, is_for_pods: bool) -> Vec<Declaration> 
     sets
 }
 
-/// The only set of the table `ferrolb-ending`.
-pub(super) fn ending(family: Family) -> Vec<Declaration> {
-    named([(PORTS, with(key(&port(family)), SetFlags::Timeout))])
+/// The sets of the table `ferrolb-reset`: its lease, and a set of selectors for each of `names`.
+pub(super) fn of_resets(family: Family, names: [&str; 4]) -> Vec<Declaration> {
+    let selector = Vec::from_iter(port(family).into_iter().chain([address(family)]));
+    let mut sets = named([(LEASE, protocols())]);
+    sets.extend(named(
+        names.map(|name| (name, with(key(&selector), SetFlags::Eval))),
+    ));
+    sets
 }
 
 fn port(family: Family) -> [KeyPart; 3] {

@@ -26,9 +26,10 @@ use super::detour::port_of_key;
 use super::elements;
 use super::family::from_octets;
 use super::probes::datagram_of_key;
+use super::reset::{Kind, selector_of_key};
 use super::sets::{
-    self, BUCKETS_MAP, HEARD, LEASE, OWNERS, PROBED, SEEN, SPREAD, SUBSTITUTES, TRANSLATED,
-    UNTRACKED,
+    self, BUCKETS_MAP, HEARD, LEASE, OWNERS, PROBED, PROXIES, SEEN, SPREAD, STRANDED, SUBSTITUTES,
+    TRANSLATED, UNTRACKED,
 };
 use super::table::Table;
 use crate::plan::Element;
@@ -102,24 +103,45 @@ impl Nft {
         self.keys(Table::PodDetour, SUBSTITUTES, port_of_key)
     }
 
-    /// Returns the number of deleted conntrack entries.
-    pub(crate) fn delete_flows(&mut self, is_stale: impl Fn(Flow) -> bool) -> io::Result<usize> {
-        let mut deletions = Vec::new();
+    /// The pods that take those substitutes.
+    pub(crate) fn proxies(&mut self) -> io::Result<BTreeSet<IpAddr>> {
+        self.keys(Table::PodDetour, PROXIES, from_octets)
+    }
+
+    pub(crate) fn selectors(&mut self, kind: Kind) -> io::Result<BTreeSet<(ServicePort, IpAddr)>> {
+        self.keys(Table::Reset, kind.set(), selector_of_key)
+    }
+
+    /// The clients with session affinity that take a detour, each with the address of its Service.
+    pub(crate) fn stranded(&mut self, table: Table) -> io::Result<BTreeSet<[IpAddr; 2]>> {
+        self.keys(table, STRANDED, |key| {
+            let (client, service) = key.split_at(key.len() / 2);
+            Some([from_octets(client)?, from_octets(service)?])
+        })
+    }
+
+    /// Returns the number of deleted conntrack entries. A second socket deletes each entry at once, because an
+    /// unanswered flow may get its answer during the search.
+    pub(crate) fn delete_flows(
+        &mut self,
+        mut is_stale: impl FnMut(Flow) -> bool,
+    ) -> io::Result<usize> {
+        let mut deleter = Self::default();
+        let mut deleted = Ok(0);
         // Each dump walks the whole hash table, so one dump covers both families.
         let all = ConntrackMessage::Get(Vec::new());
         let dump = request(NetfilterProtoFamily::Unspec, all, NLM_F_DUMP);
         self.exchange(&dump, |message| {
             if let NetfilterMessageInner::Conntrack(ConntrackMessage::New(entry)) = message.inner
-                && Flow::read(&entry).is_some_and(&is_stale)
+                && let Ok(count) = deleted
+                && Flow::read(&entry).is_some_and(&mut is_stale)
             {
                 let deletion = ConntrackMessage::Delete(identity(entry));
-                deletions.push(request(message.header.family, deletion, 0));
+                let deletion = request(message.header.family, deletion, 0);
+                deleted = unless_missing(deleter.exchange(&deletion, |_| ())).map(|()| count + 1);
             }
         })?;
-        for deletion in &deletions {
-            unless_missing(self.exchange(deletion, |_| ()))?;
-        }
-        Ok(deletions.len())
+        deleted
     }
 
     pub(crate) fn has_probe_passed(&mut self, family: Family) -> io::Result<bool> {

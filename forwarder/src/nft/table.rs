@@ -9,8 +9,7 @@ pub(crate) enum Table {
     Main,
     Detour,
     PodDetour,
-    /// Exists while the connections to former substitutes are deleted.
-    Ending,
+    Reset,
     /// Exists only within a transaction.
     Trial(Feature, DupMethod),
 }
@@ -20,10 +19,11 @@ impl Table {
         let name = match self {
             Self::Main => "ferrolb",
             Self::Detour => "ferrolb-detour",
-            Self::Ending => "ferrolb-ending",
+            Self::Reset => "ferrolb-reset",
             Self::PodDetour => "ferrolb-detour-pods",
             Self::Trial(Feature::Forward, DupMethod::Dup) => "ferrolb-trial-passing",
             Self::Trial(Feature::Forward, DupMethod::Tee) => "ferrolb-trial-tee",
+            Self::Trial(Feature::Reset, _) => "ferrolb-trial-reset",
             Self::Trial(Feature::Ping, _) => "ferrolb-trial-ping",
             Self::Trial(Feature::Detour, _) => "ferrolb-trial-detour",
         };
@@ -35,7 +35,8 @@ impl Table {
         match self {
             Self::Main | Self::Trial(Feature::Forward, _) => &[Action::Passed, Action::Held],
             Self::Detour | Self::PodDetour | Self::Trial(Feature::Detour, _) => &[Action::Detoured],
-            Self::Ending | Self::Trial(Feature::Ping, _) => &[],
+            Self::Reset | Self::Trial(Feature::Reset, _) => &[Action::Reset],
+            Self::Trial(Feature::Ping, _) => &[],
         }
     }
 }

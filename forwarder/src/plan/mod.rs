@@ -241,8 +241,8 @@ impl Plan {
         &self.lan
     }
 
-    pub(crate) fn has(&self, ip: IpAddr) -> bool {
-        self.addresses.contains_key(&ip)
+    pub(crate) fn addresses(&self) -> BTreeSet<IpAddr> {
+        self.addresses.keys().copied().collect()
     }
 
     pub(crate) fn has_spread(&self) -> bool {

@@ -59,6 +59,7 @@ fn update(me: u8, live: &[u8], route: &Route) -> Update {
         probe_peers: BTreeMap::new(),
         detours: None,
         pod_detours: None,
+        resets: None,
         ping_sources: None,
     }
 }

@@ -175,7 +175,7 @@ pub struct ForwardingView {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct PodDetoursView {
-    /// The ports of ClusterIPs that have a detour.
+    /// The ports with a detour, on ClusterIPs and on the external addresses of `Local` Services.
     pub cluster_ip_ports: usize,
     /// The lost endpoints for which a proxy gets another endpoint.
     pub substitutes: usize,

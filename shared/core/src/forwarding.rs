@@ -37,6 +37,8 @@ pub struct Update {
     pub detours: Option<DetourPlan>,
     /// The detours for this node's pods, if they have changed.
     pub pod_detours: Option<DetourPlan>,
+    /// The connections that must end, if they have changed.
+    pub resets: Option<ResetPlan>,
     /// The sources that may ping, if they have changed.
     pub ping_sources: Option<PingSources>,
 }
@@ -92,10 +94,12 @@ pub enum Action {
     Held,
     /// The packet begins a connection, which avoids an unreachable node.
     Detoured,
+    /// The packet is answered with a TCP reset.
+    Reset,
 }
 
 impl Action {
-    pub const ALL: [Self; 3] = [Self::Passed, Self::Held, Self::Detoured];
+    pub const ALL: [Self; 4] = [Self::Passed, Self::Held, Self::Detoured, Self::Reset];
 
     /// The name of the counter in nftables, and its label in the metrics.
     #[must_use]
@@ -104,6 +108,8 @@ impl Action {
             Self::Passed => "passed",
             Self::Held => "held",
             Self::Detoured => "detoured",
+            // `reset` is a keyword of `nft`.
+            Self::Reset => "rejected",
         }
     }
 }
@@ -115,19 +121,22 @@ pub enum Feature {
     /// Passing packets to other nodes, for keep and spread.
     #[serde(rename = "passing")]
     Forward,
+    /// Ending the connections to the endpoints on a dead node.
+    Reset,
     Ping,
     /// Sending new connections around the endpoints on a silent node.
     Detour,
 }
 
 impl Feature {
-    pub const ALL: [Self; 3] = [Self::Forward, Self::Ping, Self::Detour];
+    pub const ALL: [Self; 4] = [Self::Forward, Self::Reset, Self::Ping, Self::Detour];
 
     /// The name in `/state` and in the metrics.
     #[must_use]
     pub const fn label(self) -> &'static str {
         match self {
             Self::Forward => "passing",
+            Self::Reset => "reset",
             Self::Ping => "ping",
             Self::Detour => "detour",
         }
@@ -164,6 +173,17 @@ pub struct DetourPlan {
     pub rules: DetourRules,
     /// The endpoints whose node has been silent for the whole grace time.
     pub dead: BTreeSet<IpAddr>,
+}
+
+/// The established TCP connections that get a reset when their client next sends.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ResetPlan {
+    /// The connections of any client to a Service's port that lead to a dead endpoint's address.
+    pub of_services: BTreeSet<(ServicePort, IpAddr)>,
+    /// The connections that lead to a dead endpoint's port, and come from a proxy's address.
+    pub of_proxies: BTreeSet<(ServicePort, IpAddr)>,
+    /// The lost addresses that no live pod has. Only the connections to their substitutes go on.
+    pub unused: BTreeSet<IpAddr>,
 }
 
 /// The contents of one table of detours.

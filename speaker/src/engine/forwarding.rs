@@ -12,7 +12,8 @@ use ferrolb_core::proxy::ProxyHealth;
 use ipnet::IpNet;
 
 use crate::forwarding::Settings;
-use crate::forwarding::detours::{Detours, all_peers_detour, unreachable};
+use crate::forwarding::absence::Absences;
+use crate::forwarding::detours::{Detours, all_peers_detour};
 use crate::forwarding::endpoint_index::EndpointIndex;
 use crate::forwarding::exchange::Exchange;
 use crate::forwarding::health::{Health, Status};
@@ -26,7 +27,6 @@ use crate::layer2::agent::AgentState;
 use crate::layer2::election::Touched;
 use crate::layer2::forwarder_key::{self, ANSWERS_PROBES, Forwarder, PROXY_RULES_LOST, flag};
 use crate::layer2::gossip_keys::{self, KeyChange};
-use crate::layer2::liveness::silence::SilenceWatch;
 use crate::layer2::peers::Peers;
 
 /// With the option off, this only warns about annotations that have no effect.
@@ -59,6 +59,7 @@ struct Enabled {
     exchange: Exchange,
     health: Health,
     routes: Routes,
+    absences: Absences,
     detours: Detours,
     ping: Ping,
     pauses: Pauses,
@@ -84,7 +85,8 @@ impl Forwarding {
                 exchange: Exchange::new(settings.socket, now),
                 health: Health::new(restart_limit, now),
                 routes: Routes::new(node.clone(), settings.grace),
-                detours: Detours::new(&node, settings.grace),
+                absences: Absences::new(settings.grace),
+                detours: Detours::new(&node),
                 ping: Ping::default(),
                 pauses: Pauses::default(),
                 costly_pauses: Vec::new(),
@@ -120,18 +122,13 @@ impl Forwarding {
     }
 
     /// Sends the forwarder what has changed.
-    pub(super) fn update(
-        &mut self,
-        touched: &Touched,
-        state: &AgentState<'_>,
-        silence: &SilenceWatch,
-        now: Instant,
-    ) {
+    pub(super) fn update(&mut self, touched: &Touched, state: &AgentState<'_>, now: Instant) {
         self.update_annotated(touched, state);
         let Some(Enabled {
             exchange,
             health,
             routes,
+            absences,
             detours,
             ping,
             pauses,
@@ -144,9 +141,8 @@ impl Forwarding {
             return;
         };
         routes.touch(touched);
-        let members = state.peers.members().iter().map(|(node, _)| node);
-        let silent = unreachable(silence, state.peers);
-        detours.update(members, silent, &self.endpoint_index, now);
+        absences.update(state, now);
+        detours.update(absences, &self.endpoint_index, now);
         if let Some(reply) = exchange.take_reply(now) {
             if let Reply::Applied {
                 packets: counted, ..
@@ -163,7 +159,10 @@ impl Forwarding {
         }
         // Until we have settled, the tables of the previous speaker are better than ours.
         if let Some(scope) = exchange
-            .due(routes.has_changes(silence) || detours.has_changes(), now)
+            .due(
+                routes.has_changes(state.silence) || detours.has_changes(),
+                now,
+            )
             .filter(|_| state.settled)
         {
             let (spread, samples) = if *uses_ipvs {
@@ -171,10 +170,12 @@ impl Forwarding {
             } else {
                 (&self.annotated, self.endpoint_index.samples())
             };
-            let mut update = routes.update(scope, health.lease, spread, state, silence, now);
+            let mut update = routes.update(scope, health.lease, spread, state, absences, now);
             update.samples = samples;
-            update.detours = detours.external.take(scope == Scope::All);
-            update.pod_detours = detours.pods.take(scope == Scope::All);
+            let plans = detours.take(scope == Scope::All);
+            update.detours = plans.external;
+            update.pod_detours = plans.pods;
+            update.resets = plans.resets;
             update.ping_sources = ping.take(&self.endpoint_index, scope == Scope::All);
             exchange.send(update);
         }

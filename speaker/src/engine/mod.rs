@@ -206,8 +206,7 @@ impl Engine {
     fn share_changes(&mut self, now: Instant) {
         let touched = self.agent.take_touched();
         let state = self.agent.state();
-        let silence = self.agent.silence();
-        self.forwarding.update(&touched, &state, silence, now);
+        self.forwarding.update(&touched, &state, now);
         if touched.any() {
             self.checkpoint.schedule.changed();
         }

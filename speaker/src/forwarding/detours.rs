@@ -1,9 +1,11 @@
-//! Decides which ports need a detour around the endpoints on silent nodes. Pure.
+//! Decides which ports need a detour around the endpoints on absent nodes, and which connections a reset. Pure.
 //!
 //! This node's own evidence is enough, because a detour only avoids pods that this node cannot reach.
 
+mod affected;
 mod outage;
 mod planner;
+mod resets;
 mod substitutes;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,16 +13,16 @@ use std::time::{Duration, Instant};
 
 use ferrolb_api::views::{DetourView, PodDetoursView};
 use ferrolb_cluster::backends;
-use ferrolb_core::forwarding::{Detour, DetourPlan, DetourRules};
+use ferrolb_core::forwarding::{Detour, DetourPlan, DetourRules, ResetPlan};
 use ferrolb_core::key::{NodeName, ObjectKey};
 use ferrolb_eligibility::Endpoint;
-use ipnet::IpNet;
 
-use self::outage::{Affected, LostNode, Outage, Unreachable};
+use self::affected::Affected;
+use self::outage::Outage;
 use self::planner::Planner;
-use self::substitutes::{Substitutes, proxies};
+use self::substitutes::proxies;
+use super::absence::Absences;
 use super::endpoint_index::{EndpointIndex, Entries};
-use crate::layer2::liveness::silence::{Silence, SilenceWatch};
 use crate::layer2::liveness::targets::adjacencies;
 use crate::layer2::peers::Peers;
 
@@ -31,22 +33,33 @@ const REFRESH: Duration = Duration::from_millis(250);
 const MANY_SLICES: usize = 300;
 const HEAD_START: Duration = Duration::from_millis(50);
 const SLOW_REFRESH: Duration = Duration::from_secs(1);
+/// Resets outlast the detours by up to a day. Meanwhile, unchanged slices are scanned only this often.
+const IDLE_REFRESH: Duration = Duration::from_secs(60);
 /// The most rules of all detours together; each endpoint and each source range of a port takes one.
 pub(crate) const MAX_RULES: usize = 10_000;
 
 /// The detours of this node.
 #[derive(Debug)]
-pub(crate) struct Detours {
+pub struct Detours {
     me: Endpoint,
     outage: Outage,
     /// For the clients of external addresses.
     pub(crate) external: Table,
     /// For this node's pods.
     pub(crate) pods: Table,
-    substitutes: Substitutes,
+    /// Planned and sent together with the detours for the pods.
+    resets: ResetPlan,
     /// The rules that the external addresses leave.
     room_for_pods: usize,
     views: Vec<DetourView>,
+}
+
+/// The plans that the forwarder does not have yet.
+#[derive(Debug)]
+pub struct Plans {
+    pub external: Option<DetourPlan>,
+    pub pods: Option<DetourPlan>,
+    pub resets: Option<ResetPlan>,
 }
 
 /// The detours for one kind of client.
@@ -60,11 +73,13 @@ pub(crate) struct Table {
     is_unsent: bool,
     /// None while no node is silent.
     next_refresh: Option<Instant>,
+    /// The index's count of changes at the last refresh; none if the absent nodes have changed since.
+    planned_for: Option<u64>,
 }
 
 impl Table {
     /// The plan, if it has changed since the last call or if the forwarder `needs_all`.
-    pub(crate) fn take(&mut self, needs_all: bool) -> Option<DetourPlan> {
+    fn take(&mut self, needs_all: bool) -> Option<DetourPlan> {
         let is_due = std::mem::take(&mut self.is_unsent) || needs_all;
         self.current.as_ref().filter(|_| is_due).cloned()
     }
@@ -89,6 +104,27 @@ impl Table {
         self.next_refresh = None;
     }
 
+    fn refresh_at(&mut self, time: Instant) {
+        self.next_refresh = Some(time);
+        self.planned_for = None;
+    }
+
+    /// Returns whether a refresh is due, and then schedules the next one.
+    fn begin_refresh(&mut self, index: &EndpointIndex, interval: Duration, now: Instant) -> bool {
+        let is_idle = self.affected.is_empty() && self.planned_for == Some(index.changes());
+        let delay = if is_idle {
+            IDLE_REFRESH
+        } else {
+            Duration::ZERO
+        };
+        let is_due = self.next_refresh.is_some_and(|due| now >= due + delay);
+        if is_due {
+            self.next_refresh = Some(now + interval);
+            self.planned_for = Some(index.changes());
+        }
+        is_due
+    }
+
     fn planner<'a>(
         &'a mut self,
         entries: &Entries<'_>,
@@ -108,28 +144,21 @@ impl Table {
 }
 
 impl Detours {
-    pub(crate) fn new(me: &str, grace: Duration) -> Self {
+    #[must_use]
+    pub fn new(me: &str) -> Self {
         Self {
             me: backends::node(Some(me)),
-            outage: Outage::new(grace),
+            outage: Outage::new(),
             external: Table::default(),
             pods: Table::default(),
-            substitutes: Substitutes::default(),
+            resets: ResetPlan::default(),
             room_for_pods: MAX_RULES,
             views: Vec::new(),
         }
     }
 
-    /// `members` has the other speakers, dead or alive.
-    pub(crate) fn update<'a>(
-        &mut self,
-        members: impl Iterator<Item = &'a NodeName>,
-        unreachable: Unreachable<'_>,
-        index: &EndpointIndex,
-        now: Instant,
-    ) {
-        let is_at_rest = unreachable.is_empty() && self.outage.is_over();
-        if !index.is_complete() || (is_at_rest && self.external.current.is_some()) {
+    pub fn update(&mut self, absences: &Absences, index: &EndpointIndex, now: Instant) {
+        if !index.is_complete() {
             return;
         }
         let (head_start, pods_refresh) = if index.slice_count() > MANY_SLICES {
@@ -137,31 +166,36 @@ impl Detours {
         } else {
             (Duration::ZERO, REFRESH)
         };
-        let has_endpoints = |node: &NodeName| self.pods.affected.has_node(node);
-        if self
-            .outage
-            .update(&members.collect(), unreachable, has_endpoints, now)
-        {
-            self.external.next_refresh = Some(now);
-            self.pods.next_refresh = Some(now + head_start);
+        if self.outage.follow_nodes(absences, now) {
+            self.external.refresh_at(now);
+            self.pods.refresh_at(now + head_start);
         }
         if self.outage.is_over() {
             self.external.clear();
             self.pods.clear();
-            self.substitutes = Substitutes::default();
+            self.set_resets(ResetPlan::default());
             self.views.clear();
         }
-        if self.external.next_refresh.is_some_and(|due| now >= due) {
-            self.external.next_refresh = Some(now + REFRESH);
+        if self.external.begin_refresh(index, REFRESH, now) {
             self.plan_external(index, now);
         }
-        if self.pods.next_refresh.is_some_and(|due| now >= due) {
-            self.pods.next_refresh = Some(now + pods_refresh);
+        if self.pods.begin_refresh(index, pods_refresh, now) {
             self.plan_for_pods(index, now);
         }
     }
 
-    pub(crate) const fn has_changes(&self) -> bool {
+    /// The plans that have changed since the last call, or all plans if the forwarder `needs_all`.
+    pub fn take(&mut self, needs_all: bool) -> Plans {
+        let pods = self.pods.take(needs_all);
+        Plans {
+            external: self.external.take(needs_all),
+            resets: pods.as_ref().map(|_| self.resets.clone()),
+            pods,
+        }
+    }
+
+    #[must_use]
+    pub const fn has_changes(&self) -> bool {
         self.external.is_unsent || self.pods.is_unsent
     }
 
@@ -177,6 +211,11 @@ impl Detours {
             services_over_limit: self.pods.over_limit.len(),
         };
         (view != PodDetoursView::default()).then_some(view)
+    }
+
+    fn set_resets(&mut self, plan: ResetPlan) {
+        self.pods.is_unsent |= self.resets != plan;
+        self.resets = plan;
     }
 
     fn plan_external(&mut self, index: &EndpointIndex, now: Instant) {
@@ -203,29 +242,38 @@ impl Detours {
                 services: one_per_port(detours),
                 ..DetourRules::default()
             },
-            dead: self.outage.dead(&entries, now),
+            dead: self.outage.dead(),
         });
     }
 
     /// The rules go first to DNS and the API server, then to the proxies, and then to other ClusterIPs.
     fn plan_for_pods(&mut self, index: &EndpointIndex, now: Instant) {
         let entries = index.all_entries();
-        let dead = self.outage.dead(&entries, now);
+        self.outage.follow_endpoints(&entries, now);
+        let dead = self.outage.dead();
         let proxies = proxies(&entries, self.me);
+        self.set_resets(resets::plan(&self.outage, &entries, index, &proxies));
         let mut planner = self
             .pods
             .planner(&entries, &self.outage, self.room_for_pods, now);
         let (system, others): (Vec<_>, Vec<_>) = entries
             .values()
             .partition(|entry| is_system(&entry.service.key));
-        let mut services =
-            Vec::from_iter(system.iter().flat_map(|entry| planner.cluster_ips(entry)));
+        let mut services = Vec::from_iter(
+            system
+                .iter()
+                .flat_map(|entry| planner.for_pods(entry, index)),
+        );
         let substitutes = if proxies.is_empty() {
             Vec::new()
         } else {
-            self.substitutes.plan(&entries, &dead, &mut planner)
+            substitutes::plan(&entries, &mut planner)
         };
-        services.extend(others.iter().flat_map(|entry| planner.cluster_ips(entry)));
+        services.extend(
+            others
+                .iter()
+                .flat_map(|entry| planner.for_pods(entry, index)),
+        );
         let rules = DetourRules {
             services: one_per_port(services),
             substitutes,
@@ -249,21 +297,6 @@ fn one_per_port(detours: Vec<Detour>) -> Vec<Detour> {
         by_port.entry(detour.port).or_insert(detour);
     }
     by_port.into_values().collect()
-}
-
-pub(crate) fn unreachable<'a>(silence: &'a SilenceWatch, peers: &Peers) -> Unreachable<'a> {
-    let with_addresses = |(node, silence): (&'a NodeName, Silence)| {
-        let links = peers.get(node).into_iter().flat_map(|peer| &peer.links);
-        let on_links = links.flat_map(|link| &link.subnets).map(IpNet::addr);
-        let of_gossip = peers
-            .view()
-            .members
-            .get(node)
-            .map(|member| member.addr.ip());
-        let addresses = on_links.chain(of_gossip).collect();
-        (node, LostNode { addresses, silence })
-    };
-    silence.lost().map(with_addresses).collect()
 }
 
 /// Whether all other live nodes send new connections around the `silent` nodes. A node needs a shared link

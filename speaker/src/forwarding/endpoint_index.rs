@@ -31,7 +31,7 @@ impl Entry<'_> {
 
 /// The Services and all EndpointSlices; each is none before its first list.
 #[derive(Debug, Default)]
-pub(crate) struct EndpointIndex {
+pub struct EndpointIndex {
     /// Our Services that have an external address.
     services: Option<BTreeMap<ObjectKey, Frontend>>,
     /// Kept apart, so that thousands of ClusterIP Services do not slow the work on external addresses.
@@ -39,12 +39,15 @@ pub(crate) struct EndpointIndex {
     /// Counts the changes of `services`.
     version: u64,
     slices: Option<BTreeMap<ObjectKey, Backends>>,
+    /// Counts the changes of all Services and slices.
+    changes: u64,
     /// An address outside of these networks belongs to another load balancer.
     pools: Option<Vec<IpNet>>,
 }
 
 impl EndpointIndex {
-    pub(crate) fn services_changed(&mut self, change: Change<Frontend>) {
+    pub fn services_changed(&mut self, change: Change<Frontend>) {
+        self.changes += 1;
         match change {
             Change::Reset(all) => {
                 self.services = Some(BTreeMap::new());
@@ -78,7 +81,8 @@ impl EndpointIndex {
         }
     }
 
-    pub(crate) fn slices_changed(&mut self, change: Change<Backends>) {
+    pub fn slices_changed(&mut self, change: Change<Backends>) {
+        self.changes += 1;
         let entry = |slice: Backends| (slice.key.clone(), slice);
         match (change, &mut self.slices) {
             (Change::Reset(all), slices) => *slices = Some(all.into_iter().map(entry).collect()),
@@ -88,7 +92,7 @@ impl EndpointIndex {
         }
     }
 
-    pub(crate) fn pools_changed(&mut self, networks: Vec<IpNet>) {
+    pub fn pools_changed(&mut self, networks: Vec<IpNet>) {
         self.pools = Some(networks);
     }
 
@@ -103,6 +107,10 @@ impl EndpointIndex {
 
     pub(super) fn services(&self) -> impl Iterator<Item = &Frontend> {
         self.services.iter().flat_map(BTreeMap::values)
+    }
+
+    pub(super) const fn changes(&self) -> u64 {
+        self.changes
     }
 
     pub(super) fn slice_count(&self) -> usize {

@@ -8,12 +8,12 @@ use ferrolb_core::forwarding::{Lan, ProbePeers};
 use ferrolb_core::key::NodeName;
 use ipnet::IpNet;
 
+use super::absence::Absences;
+use super::evidence::{Evidence, Speaker, is_live};
 use super::health::sure_part;
-use super::presence::{Evidence, Limits, Presence, Speaker};
+use super::passing::{Limits, Passing};
 use crate::layer2::agent::AgentState;
-use crate::layer2::election::Reachability;
-use crate::layer2::forwarder_key::{ANSWERS_PROBES, Forwarder};
-use crate::layer2::gossip_keys::{self, Stage};
+use crate::layer2::forwarder_key::ANSWERS_PROBES;
 use crate::layer2::links::LanLink;
 use crate::layer2::liveness::silence::SilenceWatch;
 use crate::layer2::liveness::targets::is_network;
@@ -23,7 +23,7 @@ pub(super) struct Members {
     pub(super) lan: Lan,
     grace: Duration,
     /// None before the first update.
-    presences: Option<BTreeMap<NodeName, Presence>>,
+    passing: Option<BTreeMap<NodeName, Passing>>,
     /// Until when unknown connections wait.
     hold_ends: Option<Instant>,
 }
@@ -36,7 +36,7 @@ impl Members {
                 ..Lan::default()
             },
             grace,
-            presences: None,
+            passing: None,
             hold_ends: None,
         }
     }
@@ -45,7 +45,7 @@ impl Members {
     pub(super) fn update(
         &mut self,
         state: &AgentState<'_>,
-        silence: &SilenceWatch,
+        absences: &Absences,
         lease: Duration,
         now: Instant,
     ) {
@@ -54,36 +54,37 @@ impl Members {
             .map(|link| (link.index, networks(link)))
             .collect();
         self.lan.addresses = by_stability(own_links()).collect();
-        let limits = Limits {
-            grace: self.grace,
-            lease: sure_part(lease),
-        };
         let former = std::mem::take(&mut self.lan.peers);
         self.lan.absent.clear();
-        let mut presences = BTreeMap::new();
+        let mut passing = BTreeMap::new();
         for (node, peer) in state.peers.iter() {
-            let Some(evidence) = evidence(state, silence, node) else {
+            let Some(evidence) = peer.forwarder.and_then(|_| Evidence::about(node, state)) else {
                 continue;
             };
-            let presence = self.next_presence(node, evidence, limits, now);
+            let limits = Limits {
+                has_grace: !self.grace.is_zero(),
+                grace_ends: absences.grace_ends(node).unwrap_or(now),
+                lease: sure_part(lease),
+            };
+            let part = self.next_part(node, evidence, limits, now);
             let addresses = addresses(state, &self.lan, node, &peer.links);
             let mut known = former.get(node).into_iter().flatten();
             // A peer that still gossips over another network can lose the carrier of one link.
-            if matches!(presence, Some(Presence::Present(_)))
+            if matches!(part, Some(Passing::Present(_)))
                 && known.any(|address| !addresses.contains(address))
             {
                 self.hold_ends = self.hold_ends.max(Some(now + self.grace));
             }
-            match presence {
-                Some(Presence::Present(_) | Presence::Suspect(_)) if !addresses.is_empty() => {
+            match part {
+                Some(Passing::Present(_) | Passing::Suspect) if !addresses.is_empty() => {
                     self.lan.peers.insert(node.clone(), addresses);
                 }
-                None | Some(Presence::Joining(_)) => {}
+                None | Some(Passing::Joining(_)) => {}
                 Some(_) => self.lan.absent.extend(addresses),
             }
-            presences.extend(presence.map(|presence| (node.clone(), presence)));
+            passing.extend(part.map(|part| (node.clone(), part)));
         }
-        self.presences = Some(presences);
+        self.passing = Some(passing);
     }
 
     /// The live peers that answer probes for a source filter, whether they pass packets or not.
@@ -109,7 +110,7 @@ impl Members {
     /// Whether a peer gets packets although its kernel has turned out to be silent.
     pub(super) fn has_silent_suspect(&self, silence: &SilenceWatch) -> bool {
         let mut silent = silence.unreachable();
-        silent.any(|node| matches!(self.presence(node), Some(Presence::Suspect(_))))
+        silent.any(|node| matches!(self.part(node), Some(Passing::Suspect)))
     }
 
     /// Whether a node may get new connections to `ip`.
@@ -119,65 +120,30 @@ impl Members {
 
     /// Whether a peer may not get new connections yet, or not any more.
     pub(super) fn is_pending(&self, node: &str, now: Instant) -> bool {
-        !matches!(self.presence(node), Some(Presence::Present(from)) if now >= from)
+        !matches!(self.part(node), Some(Passing::Present(from)) if now >= from)
     }
 
-    fn presence(&self, node: &str) -> Option<Presence> {
-        self.presences.as_ref()?.get(node).copied()
+    fn part(&self, node: &str) -> Option<Passing> {
+        self.passing.as_ref()?.get(node).copied()
     }
 
-    fn next_presence(
+    fn next_part(
         &mut self,
         node: &str,
         evidence: Evidence,
         limits: Limits,
         now: Instant,
-    ) -> Option<Presence> {
-        let Some(known) = self.presence(node) else {
-            return match (&self.presences, evidence.speaker) {
+    ) -> Option<Passing> {
+        let Some(known) = self.part(node) else {
+            return match (&self.passing, evidence.speaker) {
                 // The previous speaker on this node has used the peer already.
-                (None, Speaker::Up { .. }) => Some(Presence::Present(now)),
-                _ => Presence::of_new(evidence, now),
+                (None, Speaker::Up { .. }) => Some(Passing::Present(now)),
+                _ => Passing::of_new(evidence, now),
             };
         };
         let (next, hold) = known.next(evidence, limits, now);
         self.hold_ends = self.hold_ends.max(Some(now + hold));
         next
-    }
-}
-
-/// None if the peer does not forward.
-fn evidence(state: &AgentState<'_>, silence: &SilenceWatch, node: &str) -> Option<Evidence> {
-    let forwarder = state.peers.get(node)?.forwarder?;
-    let member = state.peers.members().get(node)?;
-    let in_gossip = state.peers.view().members.get(node);
-    let stage = in_gossip.map(|member| gossip_keys::stage(member));
-    let speaker = match (is_live(state, node), stage) {
-        (true, _) if member.alive => Speaker::Up {
-            is_ready: forwarder == Forwarder::Ready,
-        },
-        (true, _) => Speaker::Unproven,
-        (false, Some(Stage::Draining | Stage::Restarting)) => Speaker::Stopped,
-        (false, _) => Speaker::Down,
-    };
-    Some(Evidence {
-        speaker,
-        generation: member.generation,
-        kernel: silence.sign(node),
-        silent_since: in_gossip.and_then(|member| member.silent_since),
-    })
-}
-
-/// The probes on the LAN decide. Gossip decides only about a peer that we do not probe.
-pub(super) fn is_live(state: &AgentState<'_>, node: &str) -> bool {
-    match state.lan.of(node) {
-        Reachability::Failed => false,
-        Reachability::Reachable | Reachability::Probing => true,
-        Reachability::Unknown => state
-            .peers
-            .members()
-            .get(node)
-            .is_some_and(|member| member.alive),
     }
 }
 

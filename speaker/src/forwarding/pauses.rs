@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use ferrolb_core::key::NodeName;
 
-use super::members::is_live;
+use super::evidence::is_live;
 use crate::layer2::agent::AgentState;
 use crate::layer2::liveness::timers::{MAX_DETECT_TIME_MS, detect_time};
 

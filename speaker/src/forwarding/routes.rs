@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use ferrolb_core::forwarding::{MAX_NODE_SETS, MAX_SPREAD, Route, Scope, Spread, Update};
 use ferrolb_core::key::NodeName;
 
+use super::absence::Absences;
 use super::members::Members;
 use crate::layer2::agent::AgentState;
 use crate::layer2::election::{Preference, Touched};
@@ -46,10 +47,10 @@ impl Routes {
         lease: Duration,
         annotated: &BTreeSet<IpAddr>,
         state: &AgentState<'_>,
-        silence: &SilenceWatch,
+        absences: &Absences,
         now: Instant,
     ) -> Update {
-        self.members.update(state, silence, lease, now);
+        self.members.update(state, absences, lease, now);
         let mut ips = std::mem::take(&mut self.unsent).ips;
         if scope == Scope::All {
             ips.extend(state.candidates.desired().keys());
@@ -85,6 +86,7 @@ impl Routes {
             probe_peers: self.members.probe_peers(state),
             detours: None,
             pod_detours: None,
+            resets: None,
             ping_sources: None,
         }
     }

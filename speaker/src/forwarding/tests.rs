@@ -9,9 +9,10 @@ use clap::Parser;
 use ferrolb_core::forwarding::{Feature, ProxyRules, Reply, Scope, SpreadBy, Update};
 use ferrolb_core::mac::Mac;
 
+use super::absence::Absences;
 use super::detours::all_peers_detour;
 use super::health::{Health, Status};
-use super::presence::JOIN_DELAY;
+use super::passing::JOIN_DELAY;
 use super::routes::Routes;
 use super::warnings::{Subject, Warnings};
 use crate::args::Args;
@@ -20,7 +21,6 @@ use crate::layer2::agent::Agent;
 use crate::layer2::forwarder_key::{self, Forwarder};
 use crate::layer2::gossip_keys::{self, KeyChange};
 use crate::layer2::links::LanLink;
-use crate::layer2::liveness::silence::{Coverage, SilenceWatch};
 use crate::layer2::liveness::targets::Role;
 use crate::layer2::peers::Peers;
 use crate::layer2::policy::{DesiredIp, NodeEligibility};
@@ -111,7 +111,7 @@ impl Node {
             SECOND,
             &[IP].into(),
             &self.agent.state(),
-            &SilenceWatch::new("a".to_owned(), None, Coverage::All, None),
+            &Absences::new(5 * SECOND),
             self.start + after,
         )
     }
@@ -228,7 +228,10 @@ fn a_node_that_cannot_pass_packets_gets_none_and_keeps_its_other_features() {
     let missing = [(Feature::Forward, "no dup".to_owned())];
     health.replied(applied(missing), now);
     assert_eq!(health.status(now), Status::Failed("no dup"));
-    assert_eq!(health.features(now), [Feature::Ping, Feature::Detour]);
+    assert_eq!(
+        health.features(now),
+        [Feature::Reset, Feature::Ping, Feature::Detour]
+    );
     assert_eq!(health.features(now + 5 * SECOND), []);
     assert!(!health.can_detour(now), "the proxy may use eBPF");
 }

@@ -40,7 +40,7 @@ pub(crate) struct Verdicts(Vec<Span>);
 impl Verdicts {
     /// Records what the agent of station `by` concludes now; it has a `grace` time if it forwards.
     pub(crate) fn note(&mut self, by: usize, agent: &Agent, grace: Option<Duration>, now: Instant) {
-        let silence = agent.silence();
+        let silence = agent.state().silence;
         let mut held = BTreeSet::new();
         if grace.is_some() {
             held.extend(

@@ -27,8 +27,11 @@ const IPVS: &str = "kube-proxy runs in IPVS mode, which takes the packets that t
 impl Forwarding {
     pub(in crate::engine) fn view(&self) -> Option<ForwardingView> {
         let enabled = self.enabled.as_ref()?;
+        // The plugin of 0.4.0 cannot read a list with another ability.
+        let mut features = enabled.health.features(Instant::now());
+        features.retain(|feature| *feature != Feature::Reset);
         Some(ForwardingView {
-            features: enabled.health.features(Instant::now()),
+            features,
             peers: enabled.routes.peers().cloned().collect(),
             defers_marks: self.published.detours && !enabled.grace.is_zero(),
             active: self.status() == Status::Active,

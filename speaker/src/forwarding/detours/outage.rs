@@ -1,199 +1,296 @@
-//! The silent nodes, and the Services whose clients may still be sent to those nodes. Pure.
+//! The absent nodes, and the endpoints that were lost with them. Pure.
+//!
+//! An idle connection may first send long after Kubernetes has deleted its pod. So we remember a lost endpoint
+//! until its node turns out to have been paused, or until a live pod has its address.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use ferrolb_cluster::backends::{self, Backend};
+use ferrolb_cluster::backends::{self, Backend, Backends, Frontend};
+use ferrolb_core::forwarding::ServicePort;
 use ferrolb_core::key::{NodeName, ObjectKey};
 use ferrolb_eligibility::Endpoint;
 
-use crate::forwarding::endpoint_index::{Entries, Entry};
+use crate::forwarding::absence::{Absences, MEMORY, Pods};
+use crate::forwarding::endpoint_index::Entries;
 use crate::layer2::liveness::silence::Silence;
 
-/// How long a detour lasts after the EndpointSlices have dropped a silent node's endpoints. kube-proxy
-/// needs up to 45 s to notice that its own API server has died.
-pub(super) const PROXY_SYNC_TIME: Duration = Duration::from_secs(60);
-
-/// How long after a node's failure a Service without a live endpoint still gets a detour for its next pod.
-/// That detour deletes the unanswered flows to the former pod. Kubernetes replaces a pod after six minutes.
-const REPLACEMENT: Duration = Duration::from_secs(15 * 60);
-
-/// The nodes whose kernels do not reply.
-pub(crate) type Unreachable<'a> = BTreeMap<&'a NodeName, LostNode>;
-
-#[derive(Debug)]
-pub(crate) struct LostNode {
-    /// The node's own addresses.
-    pub(super) addresses: Vec<IpAddr>,
-    pub(super) silence: Silence,
-}
+/// The most listings of all lost endpoints together.
+const MAX_LISTINGS: usize = 10_000;
 
 #[derive(Debug)]
 pub(super) struct Outage {
-    grace: Duration,
-    nodes: BTreeMap<Endpoint, SilentNode>,
+    nodes: BTreeMap<Endpoint, AbsentNode>,
+    lost: BTreeMap<IpAddr, LostEndpoint>,
     /// What an endpoint without `nodeName` has in place of a node.
     no_node: Endpoint,
-    /// With most nodes silent, the network or this node is the likelier cause.
     is_majority: bool,
 }
 
 #[derive(Debug)]
-struct SilentNode {
-    name: NodeName,
+pub(super) struct AbsentNode {
+    pub(super) name: NodeName,
+    pub(super) since: Instant,
     addresses: Vec<IpAddr>,
-    since: Instant,
-    silence: Silence,
+    pods: Pods,
+}
+
+#[derive(Debug)]
+pub(super) struct LostEndpoint {
+    pub(super) node: Endpoint,
+    fate: Fate,
+    /// The Services that have listed each port during this outage. A Service that drops the endpoint still
+    /// counts, because its connections remain, and a proxy's watch can lag behind ours.
+    pub(super) ports: BTreeMap<ServicePort, BTreeSet<Listing>>,
+    /// The Services that have listed the endpoint as ready ever since the failure, which proves nothing.
+    still_ready: BTreeSet<ObjectKey>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Fate {
+    Waiting,
+    /// The grace time is over, but the node may only be paused.
+    Dead,
+    /// The node has rebooted. We forget the endpoint at this time.
+    Gone(Instant),
+}
+
+/// A Service's port that leads to an endpoint.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Listing {
+    pub(super) service: ObjectKey,
+    pub(super) port_name: Box<str>,
+    /// Whether Kubernetes itself has listed the endpoint. Any other slice can name any address.
+    pub(super) is_selected: bool,
+}
+
+/// One appearance of an address in a slice.
+type Mention<'a> = (&'a Frontend, &'a Backends, &'a Backend);
+
+impl AbsentNode {
+    /// Whether the node has been silent for long enough to take a client from its own pod.
+    pub(super) fn is_long_lost(&self) -> bool {
+        self.pods != Pods::Waiting(Silence::Brief)
+    }
+
+    /// The fate of every pod on the node; none if the node may have new pods.
+    const fn fate_of_all(&self) -> Option<Fate> {
+        match self.pods {
+            Pods::Waiting(_) => Some(Fate::Waiting),
+            Pods::Dead => Some(Fate::Dead),
+            Pods::Unproven | Pods::Replaced => None,
+        }
+    }
+}
+
+impl LostEndpoint {
+    pub(super) fn is_dead(&self) -> bool {
+        self.fate != Fate::Waiting
+    }
+
+    fn listings(&self) -> usize {
+        self.ports.values().map(BTreeSet::len).sum()
+    }
+
+    /// Returns the number of new listings.
+    fn record(&mut self, (service, slice, backend): Mention<'_>) -> usize {
+        let new = slice.ports.iter().filter(|port| {
+            self.ports
+                .entry(port.on(backend.ip))
+                .or_default()
+                .insert(Listing {
+                    service: service.key.clone(),
+                    port_name: port.name.clone(),
+                    is_selected: service.selects(slice),
+                })
+        });
+        new.count()
+    }
 }
 
 impl Outage {
-    pub(super) fn new(grace: Duration) -> Self {
+    pub(super) fn new() -> Self {
         Self {
-            grace,
             nodes: BTreeMap::new(),
+            lost: BTreeMap::new(),
             no_node: backends::node(None),
             is_majority: false,
         }
     }
 
     pub(super) fn is_over(&self) -> bool {
-        self.nodes.is_empty()
+        self.nodes.is_empty() && self.lost.is_empty()
     }
 
     pub(super) const fn is_majority(&self) -> bool {
         self.is_majority
     }
 
-    /// Returns whether the silent nodes have changed. Gossip forgets a dead node after ten minutes, but
-    /// without an API server its endpoints stay ready for longer.
-    pub(super) fn update(
-        &mut self,
-        members: &BTreeSet<&NodeName>,
-        unreachable: Unreachable<'_>,
-        has_endpoints: impl Fn(&NodeName) -> bool,
-        now: Instant,
-    ) -> bool {
-        let before = self.nodes.len();
-        self.nodes.retain(|_, node| {
-            unreachable.contains_key(&node.name)
-                || (!members.contains(&node.name) && has_endpoints(&node.name))
-        });
-        let mut has_changed = self.nodes.len() != before;
-        for (name, lost) in unreachable {
+    pub(super) fn node(&self, node: Endpoint) -> Option<&AbsentNode> {
+        self.nodes.get(&node)
+    }
+
+    pub(super) const fn lost(&self) -> &BTreeMap<IpAddr, LostEndpoint> {
+        &self.lost
+    }
+
+    /// Returns whether anything has changed.
+    pub(super) fn follow_nodes(&mut self, absences: &Absences, now: Instant) -> bool {
+        let mut former = std::mem::take(&mut self.nodes);
+        let mut has_changed = self.is_majority != absences.is_majority();
+        self.is_majority = absences.is_majority();
+        for (name, pods, addresses) in absences.with_lost_pods() {
             let key = backends::node(Some(name));
-            let known = self.nodes.get(&key);
-            has_changed |= known.is_none_or(|node| node.silence != lost.silence);
-            let node = SilentNode {
-                name: name.clone(),
-                addresses: lost.addresses,
-                since: known.map_or(now, |node| node.since),
-                silence: lost.silence,
+            let known = former.remove(&key);
+            has_changed |= known.as_ref().is_none_or(|node| node.pods != pods);
+            // A failure after a reboot is another outage.
+            let node = match known.filter(|node| node.pods == pods || node.pods != Pods::Replaced) {
+                Some(node) => AbsentNode { pods, ..node },
+                None => AbsentNode {
+                    name: name.clone(),
+                    since: now,
+                    addresses: addresses.into(),
+                    pods,
+                },
             };
             self.nodes.insert(key, node);
         }
-        // A node that was cut off hears its peers again one by one, and must not take the last peer for dead.
-        if self.is_majority {
-            self.nodes.values_mut().for_each(|node| node.since = now);
+        has_changed |= !former.is_empty();
+        if has_changed {
+            self.update_fates(now);
         }
-        let forgotten = self
-            .nodes
-            .values()
-            .filter(|node| !members.contains(&node.name));
-        self.is_majority = self.nodes.len() * 2 > 1 + members.len() + forgotten.count();
         has_changed
     }
 
-    pub(super) fn is_lost(&self, backend: &Backend) -> bool {
-        self.node_of(backend).is_some()
+    fn update_fates(&mut self, now: Instant) {
+        self.lost.retain(|_, lost| {
+            lost.fate = match (lost.fate, self.nodes.get(&lost.node).map(|node| node.pods)) {
+                (Fate::Gone(_), _) => lost.fate,
+                (_, None) => return false,
+                (_, Some(Pods::Waiting(_))) => Fate::Waiting,
+                (_, Some(Pods::Dead | Pods::Unproven)) => Fate::Dead,
+                (_, Some(Pods::Replaced)) => Fate::Gone(now + MEMORY),
+            };
+            true
+        });
     }
 
-    /// Whether the endpoint's node has been silent for long enough to take a client from its own pod.
-    pub(super) fn is_long_lost(&self, backend: &Backend) -> bool {
-        self.node_of(backend)
-            .is_some_and(|node| node.silence >= Silence::Long)
+    /// Records the endpoints on unreachable nodes, and forgets the endpoints whose address is in use again.
+    pub(super) fn follow_endpoints(&mut self, entries: &Entries<'_>, now: Instant) {
+        // Gather what the slices say about each address that is lost, or may be.
+        let mut mentions = BTreeMap::from_iter(self.lost.keys().map(|ip| (*ip, Vec::new())));
+        let newly_lost = all_mentions(entries).filter(|(_, _, backend)| self.is_lost(backend));
+        mentions.extend(
+            newly_lost
+                .take(MAX_LISTINGS)
+                .map(|(_, _, backend)| (backend.ip, Vec::new())),
+        );
+        for mention @ (_, _, backend) in all_mentions(entries) {
+            if let Some(of_address) = mentions.get_mut(&backend.ip) {
+                of_address.push(mention);
+            }
+        }
+        // An endpoint with only some of its listings could get a wrong substitute, so it is kept whole or not at all.
+        let mut listings: usize = self.lost.values().map(LostEndpoint::listings).sum();
+        for (ip, mentions) in mentions {
+            let known = self
+                .lost
+                .remove(&ip)
+                .filter(|lost| !self.has_ended(lost, &mentions, now));
+            let Some(mut lost) = known.or_else(|| self.newly_lost(&mentions)) else {
+                continue;
+            };
+            let fits = mentions.iter().all(|mention| {
+                listings += lost.record(*mention);
+                listings <= MAX_LISTINGS
+            });
+            if fits && !lost.ports.is_empty() {
+                lost.still_ready = ready_in(&mentions).cloned().collect();
+                self.lost.insert(ip, lost);
+            } else {
+                listings -= lost.listings();
+            }
+        }
+    }
+
+    /// Whether a live pod has the endpoint's address, or the endpoint is too old to have connections.
+    fn has_ended(&self, lost: &LostEndpoint, mentions: &[Mention<'_>], now: Instant) -> bool {
+        let is_elsewhere = mentions
+            .iter()
+            .any(|(_, _, backend)| self.place(backend) != lost.node);
+        let mut ready = ready_in(mentions);
+        is_elsewhere
+            || match (lost.fate, self.node(lost.node).map(|node| node.pods)) {
+                (_, Some(Pods::Unproven | Pods::Replaced)) => {
+                    ready.any(|service| !lost.still_ready.contains(service))
+                }
+                (Fate::Gone(until), _) => now >= until || ready.next().is_some(),
+                (Fate::Waiting | Fate::Dead, _) => false,
+            }
+    }
+
+    /// None unless all slices place the address on one unreachable node.
+    fn newly_lost(&self, mentions: &[Mention<'_>]) -> Option<LostEndpoint> {
+        let mut places = mentions.iter().map(|(_, _, backend)| self.place(backend));
+        let node = places
+            .next()
+            .filter(|first| places.all(|other| other == *first))?;
+        Some(LostEndpoint {
+            node,
+            fate: self.node(node)?.fate_of_all()?,
+            ports: BTreeMap::new(),
+            still_ready: BTreeSet::new(),
+        })
+    }
+
+    /// The node of an endpoint that new connections must avoid.
+    pub(super) fn node_of_lost(&self, backend: &Backend) -> Option<&AbsentNode> {
+        let node = self.node(self.place(backend))?;
+        (node.fate_of_all().is_some() || self.lost.contains_key(&backend.ip)).then_some(node)
+    }
+
+    pub(super) fn is_lost(&self, backend: &Backend) -> bool {
+        self.node_of_lost(backend).is_some()
     }
 
     pub(super) fn is_live(&self, backend: &Backend) -> bool {
         backend.is_ready && !self.is_lost(backend)
     }
 
-    /// The endpoints whose node has been silent for the whole grace time.
-    pub(super) fn dead(&self, entries: &Entries<'_>, now: Instant) -> BTreeSet<IpAddr> {
-        let is_dead = |backend: &&Backend| {
-            self.node_of(backend)
-                .is_some_and(|node| node.silence >= Silence::Long && now >= node.since + self.grace)
-        };
-        let backends = entries.values().flat_map(|entry| entry.backends());
-        backends.filter(is_dead).map(|backend| backend.ip).collect()
+    /// The lost endpoints whose grace time is over.
+    pub(super) fn dead(&self) -> BTreeSet<IpAddr> {
+        let dead = self.lost.iter().filter(|(_, lost)| lost.is_dead());
+        dead.map(|(ip, _)| *ip).collect()
     }
 
-    /// The endpoints of `default/kubernetes` name no node, but have a node's address.
-    fn node_of(&self, backend: &Backend) -> Option<&SilentNode> {
-        if backend.node == self.no_node {
-            self.nodes
-                .values()
-                .find(|node| node.addresses.contains(&backend.ip))
-        } else {
-            self.nodes.get(&backend.node)
+    /// The endpoint's node. The endpoints of `default/kubernetes` name no node, but have a node's address.
+    fn place(&self, backend: &Backend) -> Endpoint {
+        if backend.node != self.no_node {
+            return backend.node;
         }
+        let found = self
+            .nodes
+            .iter()
+            .find(|(_, node)| node.addresses.contains(&backend.ip));
+        found.map_or(self.no_node, |(key, _)| *key)
     }
 }
 
-/// Until when the clients of each Service may be sent to each silent node.
-#[derive(Debug, Default)]
-pub(super) struct Affected(BTreeMap<Endpoint, BTreeMap<ObjectKey, Instant>>);
-
-impl Affected {
-    /// An endpoint that is not ready counts too, because the marks can be faster than our verdict.
-    pub(super) fn update(&mut self, entries: &Entries<'_>, outage: &Outage, now: Instant) {
-        for (key, entry) in entries
+fn all_mentions<'a>(entries: &Entries<'a>) -> impl Iterator<Item = Mention<'a>> {
+    let slices = entries
+        .values()
+        .flat_map(|entry| entry.slices.iter().map(|slice| (entry.service, *slice)));
+    slices.flat_map(|(service, slice)| {
+        slice
+            .all
             .iter()
-            .filter(|(_, entry)| entry.service.avoids_silent_nodes)
-        {
-            for backend in entry.backends() {
-                let may_move =
-                    |node: &&SilentNode| node.silence >= Silence::Long || !entry.service.is_sticky;
-                let Some(node) = outage.node_of(backend).filter(may_move) else {
-                    continue;
-                };
-                let until = if backend.is_ready { now } else { node.since } + PROXY_SYNC_TIME;
-                let services = self.0.entry(backends::node(Some(&node.name))).or_default();
-                let known = services.entry((*key).clone()).or_insert(until);
-                *known = until.max(*known);
-            }
-        }
-        self.0.retain(|node, services| {
-            let Some(node) = outage.nodes.get(node) else {
-                return false;
-            };
-            services.retain(|key, until| {
-                let is_unserved =
-                    |entry: &Entry<'_>| !entry.backends().any(|backend| outage.is_live(backend));
-                if now < node.since + REPLACEMENT && entries.get(key).is_some_and(is_unserved) {
-                    *until = now + PROXY_SYNC_TIME;
-                }
-                now < *until
-            });
-            !services.is_empty()
-        });
-    }
+            .map(move |backend| (service, slice, backend))
+    })
+}
 
-    pub(super) fn has_node(&self, name: &str) -> bool {
-        self.0.contains_key(&backends::node(Some(name)))
-    }
-
-    pub(super) fn has_service(&self, key: &ObjectKey) -> bool {
-        self.0.values().any(|services| services.contains_key(key))
-    }
-
-    /// The silent nodes that concern a Service, in the order of their names.
-    pub(super) fn nodes_of(&self, key: &ObjectKey, outage: &Outage) -> Vec<NodeName> {
-        let nodes = self
-            .0
-            .iter()
-            .filter(|(_, services)| services.contains_key(key));
-        let names = nodes.filter_map(|(node, _)| Some(outage.nodes.get(node)?.name.clone()));
-        BTreeSet::from_iter(names).into_iter().collect()
-    }
+/// The Services that list an address as ready.
+fn ready_in<'a>(mentions: &[Mention<'a>]) -> impl Iterator<Item = &'a ObjectKey> {
+    let ready = mentions.iter().filter(|(_, _, backend)| backend.is_ready);
+    ready.map(|(service, _, _)| &service.key)
 }

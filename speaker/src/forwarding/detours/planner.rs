@@ -6,7 +6,8 @@ use ferrolb_cluster::backends::{Backend, Port};
 use ferrolb_core::forwarding::{Detour, ServicePort};
 use ferrolb_core::key::ObjectKey;
 
-use super::outage::{Affected, Outage};
+use super::affected::Affected;
+use super::outage::Outage;
 use crate::forwarding::endpoint_index::{EndpointIndex, Entry, endpoints, ports_on};
 
 pub(super) struct Planner<'a> {
@@ -29,12 +30,17 @@ impl Planner<'_> {
         detours
     }
 
-    pub(super) fn cluster_ips(&mut self, entry: &Entry<'_>) -> Vec<Detour> {
+    /// kube-proxy sends a pod to the endpoints on all nodes, even at the external address of a `Local` Service.
+    pub(super) fn for_pods(&mut self, entry: &Entry<'_>, index: &EndpointIndex) -> Vec<Detour> {
         let service = entry.service;
-        if service.cluster_ips.is_empty() {
-            return Vec::new();
+        let mut detours = Vec::new();
+        if !service.cluster_ips.is_empty() {
+            detours = self.of_ports(entry, ports_on(service, service.cluster_ips.iter()), 0);
         }
-        self.of_ports(entry, ports_on(service, service.cluster_ips.iter()), 0)
+        if service.is_local {
+            detours.extend(self.external(entry, index));
+        }
+        detours
     }
 
     pub(super) fn needs_detour(&self, entry: &Entry<'_>) -> bool {

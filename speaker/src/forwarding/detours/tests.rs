@@ -1,14 +1,17 @@
 //! The detours of node `a`, from objects as the API server sends them.
 
 mod pods;
+mod resets;
 
 use ferrolb_cluster::backends::{Backends, Frontend};
 use ferrolb_core::change::Change;
 use ferrolb_core::class::Installation;
 use serde_json::{Value, json};
 
-use super::outage::PROXY_SYNC_TIME;
+use super::affected::PROXY_SYNC_TIME;
 use super::*;
+use crate::forwarding::evidence::{Evidence, Speaker};
+use crate::layer2::liveness::silence::{KernelSign, Silence};
 
 const GRACE: Duration = Duration::from_secs(5);
 const AROUND_B: [&str; 1] = ["192.0.2.1:80 to [10.0.1.1:8080, 10.0.3.1:8080] not [10.0.2.1:8080]"];
@@ -42,9 +45,13 @@ fn slice(name: &str, pods: &str) -> Value {
 
 struct Node {
     endpoint_index: EndpointIndex,
+    absences: Absences,
     detours: Detours,
     members: Vec<NodeName>,
     silence: Silence,
+    /// The speaker of node `b`, unless it is up exactly while its kernel replies.
+    speaker_of_b: Option<Speaker>,
+    generation: u64,
     now: Instant,
 }
 
@@ -52,7 +59,10 @@ impl Node {
     fn new(services: &[Value], slices: &[Value]) -> Self {
         let mut node = Self {
             endpoint_index: EndpointIndex::default(),
-            detours: Detours::new("a", GRACE),
+            absences: Absences::new(GRACE),
+            detours: Detours::new("a"),
+            speaker_of_b: None,
+            generation: 1,
             members: vec!["b".to_owned(), "c".to_owned()],
             silence: Silence::Long,
             now: Instant::now(),
@@ -84,15 +94,24 @@ impl Node {
     /// The detours after this time, if these nodes are silent.
     fn after(&mut self, time: Duration, silent: &str) -> Vec<String> {
         self.now += time;
-        let members = self.members.iter();
-        let silent = members.clone().filter(|node| silent.contains(*node));
-        let address = |node: &NodeName| [172, 16, 0, node.as_bytes()[0] - b'a' + 1].into();
-        let lost = |node| LostNode {
-            addresses: vec![address(node)],
-            silence: self.silence,
+        let evidence = |node: &str| {
+            let silence = silent.contains(node).then_some(self.silence);
+            let usual = silence.map_or(Speaker::Up { is_ready: true }, |_| Speaker::Down);
+            self.members
+                .iter()
+                .any(|member| member == node)
+                .then_some(Evidence {
+                    speaker: self.speaker_of_b.filter(|_| node == "b").unwrap_or(usual),
+                    generation: self.generation,
+                    kernel: KernelSign::Unprobed,
+                    silence,
+                    silent_since: None,
+                })
         };
-        let silent = silent.map(|node| (node, lost(node)));
-        (self.detours).update(members, silent.collect(), &self.endpoint_index, self.now);
+        let addresses = |node: &str| vec![[172, 16, 0, node.as_bytes()[0] - b'a' + 1].into()];
+        let nodes = self.members.len() + 1;
+        (self.absences).judge(self.members.iter(), nodes, evidence, addresses, self.now);
+        (self.detours).update(&self.absences, &self.endpoint_index, self.now);
         let detours = self
             .detours
             .external
@@ -121,6 +140,7 @@ fn a_detour_begins_and_ends_with_the_silence_and_is_sent_once() {
     assert_eq!(node.after(Duration::ZERO, "b"), AROUND_B);
     assert_eq!(node.detours.views()[0].silent_nodes, ["b"]);
     assert!(node.detours.external.take(false).is_some());
+    assert!(node.detours.take(false).resets.is_some());
     assert_eq!(node.after(REFRESH, "b"), AROUND_B);
     assert!(!node.detours.has_changes());
     assert_eq!(node.detours.external.take(false), None);
@@ -193,6 +213,7 @@ fn the_late_replacement_of_a_single_pod_gets_a_detour_that_frees_its_flows() {
 fn a_detour_outlasts_gossips_memory_until_the_node_is_back() {
     let mut node = Node::with_pods("abc");
     node.after(Duration::ZERO, "b");
+    node.after(GRACE, "b");
     let forgotten = node.members.remove(0);
     assert_eq!(node.after(PROXY_SYNC_TIME * 20, ""), AROUND_B);
     node.members.push(forgotten);

@@ -35,6 +35,8 @@ pub struct AgentState<'a> {
     pub monitor: &'a Monitor,
     /// What the election knows of the neighbour table.
     pub lan: &'a LanState,
+    /// What the probes of other nodes' kernels show.
+    pub silence: &'a SilenceWatch,
     /// Since when an IP that we took over has waited for its first announcement.
     pub unannounced_since: Option<Instant>,
 }
@@ -68,12 +70,6 @@ impl AgentState<'_> {
 }
 
 impl Agent {
-    /// What the probes of other nodes' kernels show.
-    #[must_use]
-    pub const fn silence(&self) -> &SilenceWatch {
-        &self.monitoring.silence
-    }
-
     /// A read-only view of the agent.
     #[must_use]
     pub fn state(&self) -> AgentState<'_> {
@@ -88,6 +84,7 @@ impl Agent {
             election: &self.election,
             monitor: &self.monitoring.monitor,
             lan: &self.monitoring.lan,
+            silence: &self.monitoring.silence,
             unannounced_since: self.transmissions.announcer.waiting_since(),
         }
     }

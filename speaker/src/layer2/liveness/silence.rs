@@ -292,6 +292,12 @@ impl SilenceWatch {
         confirmed.map(|(node, _)| node)
     }
 
+    /// The evidence against the kernel of `node`, if that kernel does not reply.
+    #[must_use]
+    pub fn of(&self, node: &str) -> Option<Silence> {
+        self.kernels.get(node)?.silence
+    }
+
     /// What is known about the kernel of `node`.
     #[must_use]
     pub fn sign(&self, node: &str) -> KernelSign {

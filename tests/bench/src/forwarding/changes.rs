@@ -62,6 +62,7 @@ pub(super) fn update(
         probe_peers: [].into(),
         detours: None,
         pod_detours: None,
+        resets: None,
         ping_sources: None,
     })
 }

@@ -2,6 +2,7 @@
 
 pub(crate) mod checks;
 pub(crate) mod flows;
+pub(crate) mod resets;
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -59,6 +60,7 @@ fn update() -> Update {
         probe_peers: [].into(),
         detours: Some(DetourPlan::default()),
         pod_detours: Some(DetourPlan::default()),
+        resets: None,
         ping_sources: Some([].into()),
     }
 }

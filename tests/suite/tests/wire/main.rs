@@ -26,7 +26,7 @@ use libtest_mimic::{Arguments, Failed, Trial};
 /// A test; it panics if it does not hold.
 type Test = fn();
 
-const TESTS: [(&str, Test); 57] = [
+const TESTS: [(&str, Test); 64] = [
     (
         "answers_arping_only_for_owned_ips",
         answering::answers_arping_only_for_owned_ips,
@@ -251,6 +251,34 @@ const TESTS: [(&str, Test); 57] = [
     (
         "a_restart_ends_substitutes_and_keeps_the_detours_of_cluster_ips",
         forwarding::flows::a_restart_ends_substitutes_and_keeps_the_detours_of_cluster_ips,
+    ),
+    (
+        "only_the_named_connections_are_reset_and_idle_ones_survive_a_return",
+        forwarding::resets::only_the_named_connections_are_reset_and_idle_ones_survive_a_return,
+    ),
+    (
+        "a_live_pod_at_a_dead_address_gets_no_reset_although_the_speaker_lags",
+        forwarding::resets::a_live_pod_at_a_dead_address_gets_no_reset_although_the_speaker_lags,
+    ),
+    (
+        "resets_stop_without_a_speaker",
+        forwarding::resets::resets_stop_without_a_speaker,
+    ),
+    (
+        "the_table_of_resets_goes_with_its_last_connection",
+        forwarding::resets::the_table_of_resets_goes_with_its_last_connection,
+    ),
+    (
+        "a_connection_to_a_substitute_lives_until_the_lost_address_is_in_use",
+        forwarding::resets::a_connection_to_a_substitute_lives_until_the_lost_address_is_in_use,
+    ),
+    (
+        "a_kernel_that_cannot_reject_still_ends_a_proxys_connections_and_says_so",
+        forwarding::resets::a_kernel_that_cannot_reject_still_ends_a_proxys_connections_and_says_so,
+    ),
+    (
+        "a_client_with_affinity_keeps_its_detour_when_another_detour_changes",
+        forwarding::flows::a_client_with_affinity_keeps_its_detour_when_another_detour_changes,
     ),
 ];
 

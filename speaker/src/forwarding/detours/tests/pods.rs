@@ -2,10 +2,10 @@
 
 use super::*;
 
-const CLUSTER_IP: &str = "10.96.0.9:80 to [10.0.1.1:8080, 10.0.3.1:8080]";
-const SUBSTITUTE: &str = "10.0.2.1:8080 to [10.0.1.1:8080, 10.0.3.1:8080]";
+pub(super) const CLUSTER_IP: &str = "10.96.0.9:80 to [10.0.1.1:8080, 10.0.3.1:8080]";
+pub(super) const SUBSTITUTE: &str = "10.0.2.1:8080 to [10.0.1.1:8080, 10.0.3.1:8080]";
 
-fn headless(name: &str) -> Value {
+pub(super) fn headless(name: &str) -> Value {
     let mut object = service(name);
     object["spec"]["type"] = json!("ClusterIP");
     object["spec"]["selector"] = json!({"app": name});
@@ -13,13 +13,13 @@ fn headless(name: &str) -> Value {
     object
 }
 
-fn app() -> Value {
+pub(super) fn app() -> Value {
     let mut object = headless("app");
     object["spec"]["clusterIPs"] = json!(["10.96.0.9"]);
     object
 }
 
-fn proxy() -> Value {
+pub(super) fn proxy() -> Value {
     let mut object = service("proxy");
     object["metadata"]["labels"] = json!({"app.kubernetes.io/name": "traefik"});
     object["spec"]["selector"] = json!({"app": "proxy"});
@@ -28,30 +28,30 @@ fn proxy() -> Value {
 }
 
 /// A slice as Kubernetes writes it.
-fn managed(name: &str, pods: &str) -> Value {
+pub(super) fn managed(name: &str, pods: &str) -> Value {
     let mut object = slice(name, pods);
     object["metadata"]["labels"]["endpointslice.kubernetes.io/managed-by"] =
         json!("endpointslice-controller.k8s.io");
     object
 }
 
-fn with_first_address(mut slice: Value, address: &str) -> Value {
+pub(super) fn with_first_address(mut slice: Value, address: &str) -> Value {
     slice["endpoints"][0]["addresses"] = json!([address]);
     slice
 }
 
 /// The slices of proxy and application, and `more`.
-fn slices(more: &[Value]) -> Vec<Value> {
+pub(super) fn slices(more: &[Value]) -> Vec<Value> {
     let of_proxy = with_first_address(managed("proxy-1", "ac"), "10.0.1.7");
     [&[of_proxy, managed("app-1", "abcD")], more].concat()
 }
 
-fn site(app: Value, more: &[Value]) -> Node {
+pub(super) fn site(app: Value, more: &[Value]) -> Node {
     Node::new(&[proxy(), app, headless("other")], &slices(more))
 }
 
 impl Node {
-    fn for_pods(&mut self, time: Duration, silent: &str) -> Vec<String> {
+    pub(super) fn for_pods(&mut self, time: Duration, silent: &str) -> Vec<String> {
         self.after(time, silent);
         let detours = self.plan().rules.all();
         detours
@@ -159,14 +159,43 @@ fn a_service_that_drops_the_lost_pod_still_narrows_the_choice() {
 }
 
 #[test]
-fn a_substitute_ends_when_its_address_is_free_or_goes_to_another_pod() {
+fn a_substitute_ends_when_another_pod_has_its_address_or_the_proxy_must_know_of_the_deletion() {
     let heir = with_first_address(managed("other-1", "eac"), "10.0.2.1");
-    for change in [heir, managed("app-1", "ac")] {
+    for (change, time) in [(heir, REFRESH), (managed("app-1", "ac"), PROXY_SYNC_TIME)] {
         let mut node = site(headless("app"), &[]);
-        assert_eq!(node.for_pods(REFRESH, "b"), [SUBSTITUTE]);
+        node.after(REFRESH, "b");
         node.list(&slices(&[change]));
+        assert_eq!(node.for_pods(time - REFRESH, "b"), [SUBSTITUTE]);
         assert_eq!(node.for_pods(REFRESH, "b"), NONE);
     }
+}
+
+#[test]
+fn only_pods_get_a_detour_to_the_external_address_of_a_local_service() {
+    let mut web = service("web");
+    web["spec"]["externalTrafficPolicy"] = json!("Local");
+    web["spec"]["loadBalancerSourceRanges"] = json!(["10.0.0.0/16"]);
+    let mut node = Node::new(&[web], &[slice("web-1", "bc")]);
+    assert_eq!(node.after(REFRESH, "b"), NONE);
+    assert_eq!(
+        node.for_pods(REFRESH, "b"),
+        ["192.0.2.1:80 to [10.0.3.1:8080]"]
+    );
+    let ranges = &node.plan().rules.services[0].source_ranges;
+    assert_eq!(format!("{ranges:?}"), "Some([10.0.0.0/16])");
+}
+
+#[test]
+fn every_build_chooses_the_same_sticky_substitute() {
+    let mut app = headless("app");
+    app["spec"]["sessionAffinity"] = json!("ClientIP");
+    let mut node = site(app, &[managed("app-1", "abcdefghijklmnop")]);
+    node.after(REFRESH, "b");
+    // The highest of `printf '%s\0%s' 10.0.2.1 10.0.N.1 | sha256sum`.
+    assert_eq!(
+        node.for_pods(GRACE, "b"),
+        ["10.0.2.1:8080 to [10.0.16.1:8080]"]
+    );
 }
 
 #[test]

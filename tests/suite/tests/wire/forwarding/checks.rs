@@ -107,12 +107,19 @@ pub(crate) fn lost_rules_are_reported_and_leave_no_flow_without_an_endpoint() {
         (kube_proxy, Vec::from_iter(missing.into_keys()))
     };
     assert_eq!(rules_after(&kube_proxy), (ProxyRules::Seen, vec![]));
-    let lost = (ProxyRules::Lost, vec![Feature::Ping, Feature::Detour]);
+    let lost = (
+        ProxyRules::Lost,
+        vec![Feature::Reset, Feature::Ping, Feature::Detour],
+    );
     assert_eq!(rules_after("flush ruleset\n"), lost);
     let flow = format!("-p tcp -s 192.0.2.20 -d {KEPT} --sport 700 --dport 80");
     flows::conntrack(&lan, &format!("-I {flow} --state SYN_SENT -t 99"));
     assert_eq!(rules_after(&kube_proxy), (ProxyRules::Seen, vec![]));
-    assert_eq!(flows::conntrack(&lan, &format!("-L {flow}")), "");
+    until("the deletion", || {
+        flows::conntrack(&lan, &format!("-L {flow}"))
+            .is_empty()
+            .then_some(())
+    });
 }
 
 pub(crate) fn a_source_filter_stops_only_the_node_behind_it() {

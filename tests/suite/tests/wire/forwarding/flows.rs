@@ -1,4 +1,4 @@
-//! The conntrack entries that the forwarder deletes.
+//! What a new table of detours, or a new process, keeps of the former one.
 
 use super::*;
 
@@ -18,7 +18,7 @@ pub(crate) fn a_restart_ends_substitutes_and_keeps_the_detours_of_cluster_ips() 
         live: vec![SocketAddr::new(ip("10.0.2.1"), 80)],
         lost: vec![SocketAddr::new(ip("10.0.3.1"), 80)],
     });
-    for restarted in ["speaker", "forwarder"] {
+    for restarted in ["speaker", "forwarder", "format 5"] {
         let lan = Lan::new();
         let apply = |forwarder: &mut Forwarder, pod_detours| {
             let update = Update {
@@ -28,7 +28,8 @@ pub(crate) fn a_restart_ends_substitutes_and_keeps_the_detours_of_cluster_ips() 
             netns::enter(&lan.speaker(), || forwarder.apply(update, Instant::now())).unwrap();
             let rules = nft(&lan, "list table ip ferrolb-detour-pods\n");
             assert!(rules.contains("192.0.2.241 . tcp . 80"), "{rules}");
-            [rules, conntrack(&lan, "-L")].map(|text| text.contains("10.0.3.1"))
+            [rules, nft(&lan, "list set ip ferrolb-reset ended\n")]
+                .map(|text| text.contains("10.0.3.1"))
         };
         conntrack(
             &lan,
@@ -36,10 +37,39 @@ pub(crate) fn a_restart_ends_substitutes_and_keeps_the_detours_of_cluster_ips() 
             --reply-port-src 80 --reply-port-dst 999 --state ESTABLISHED -u SEEN_REPLY -t 99",
         );
         let mut forwarder = Forwarder::default();
-        assert_eq!(apply(&mut forwarder, Some(plan.clone())), [true; 2]);
-        if restarted == "forwarder" {
+        assert_eq!(apply(&mut forwarder, Some(plan.clone())), [true, false]);
+        if restarted == "format 5" {
+            nft(&lan, "delete table ip ferrolb-reset\n");
+        }
+        if restarted != "speaker" {
             forwarder = Forwarder::default();
         }
-        assert_eq!(apply(&mut forwarder, None), [false; 2], "{restarted}");
+        assert_eq!(apply(&mut forwarder, None), [false, true], "{restarted}");
     }
+}
+
+pub(crate) fn a_client_with_affinity_keeps_its_detour_when_another_detour_changes() {
+    let lan = Lan::new();
+    let mut update = Update {
+        detours: Some(detours()),
+        ..update()
+    };
+    apply(&lan, &update, 1);
+    let clients = [
+        ("ip", "10.8.0.1 . 192.0.2.241"),
+        ("ip6", "2001:db8::1 . 2001:db8::241"),
+    ];
+    for (family, client) in clients {
+        nft(
+            &lan,
+            &format!("add element {family} ferrolb-detour stranded {{ {client} }}\n"),
+        );
+    }
+    update.detours.as_mut().unwrap().rules.services.pop();
+    apply(&lan, &update, 1);
+    let rules = nft(&lan, "list ruleset\n");
+    assert!(
+        clients.iter().all(|(_, client)| rules.contains(client)),
+        "{rules}"
+    );
 }

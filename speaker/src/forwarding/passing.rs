@@ -1,10 +1,9 @@
-//! Whether a peer that forwards is present, and for how long its connections wait if it is not. Pure.
-//!
-//! No detect time can tell a pause from a death. So an address moves at once, but the connections that only
-//! the absent node knows are not reset before the grace time is over.
+//! Whether a peer that forwards gets packets, and for how long unknown connections wait for it. The peer's
+//! [absence](super::absence) supplies the end of the grace time. Pure.
 
 use std::time::{Duration, Instant};
 
+use super::evidence::{Evidence, Speaker};
 use crate::layer2::liveness::silence::KernelSign;
 
 /// How long a peer's tables may need to name the other nodes. Until then, the peer would reset their connections.
@@ -12,35 +11,12 @@ pub(super) const JOIN_DELAY: Duration = Duration::from_secs(2);
 /// Unknown connections wait this long after a peer's return, because the nodes notice it at different times.
 pub(super) const SETTLING: Duration = Duration::from_secs(4);
 
-/// What gossip and the probes on the LAN say about a peer's speaker.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Speaker {
-    /// The speaker runs. With `is_ready`, its forwarder runs too.
-    Up {
-        is_ready: bool,
-    },
-    /// The speaker is dead in gossip, but has not failed on the LAN.
-    Unproven,
-    Down,
-    /// The speaker has announced that it stops.
-    Stopped,
-}
-
-/// All that is known about a peer.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Evidence {
-    pub(super) speaker: Speaker,
-    /// Identifies one start of the speaker.
-    pub(super) generation: u64,
-    pub(super) kernel: KernelSign,
-    /// The speaker's last heartbeat, if it is dead in gossip. A restart can delay the verdict by minutes.
-    pub(super) silent_since: Option<Instant>,
-}
-
 /// For how long a peer keeps its part.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Limits {
-    pub(super) grace: Duration,
+    /// The grace time is not zero.
+    pub(super) has_grace: bool,
+    pub(super) grace_ends: Instant,
     /// For how long a node's rules are sure to outlive its speaker. After that, the node would reset the
     /// connections whose packets it should pass on.
     pub(super) lease: Duration,
@@ -48,14 +24,13 @@ pub(super) struct Limits {
 
 /// A peer's part in forwarding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Presence {
+pub(super) enum Passing {
     /// The peer is new, or may have rebooted. It gets no packets before this time.
     Joining(Instant),
     /// The peer gets packets, and from this time on new connections too.
     Present(Instant),
-    /// The node's speaker has been down since this time, but the kernel may still serve the node's
-    /// connections.
-    Suspect(Instant),
+    /// The node's speaker is down, but the kernel may still serve the node's connections.
+    Suspect,
     /// The peer gets no packets. Until `grace_ends`, its own tables hold unknown connections too.
     Absent {
         grace_ends: Instant,
@@ -65,7 +40,7 @@ pub(super) enum Presence {
     Returning(Instant),
 }
 
-impl Presence {
+impl Passing {
     /// The state of a peer that was not tracked.
     pub(super) fn of_new(evidence: Evidence, now: Instant) -> Option<Self> {
         (evidence.speaker == Speaker::Up { is_ready: true })
@@ -76,7 +51,11 @@ impl Presence {
     pub(super) fn next(
         self,
         evidence: Evidence,
-        Limits { grace, lease }: Limits,
+        Limits {
+            has_grace,
+            grace_ends,
+            lease,
+        }: Limits,
         now: Instant,
     ) -> (Option<Self>, Duration) {
         use Speaker::{Down, Stopped, Up};
@@ -87,20 +66,24 @@ impl Presence {
         let has_expired = evidence
             .silent_since
             .is_some_and(|last| now >= last + lease);
-        let settling = if grace.is_zero() { grace } else { SETTLING };
+        let settling = if has_grace { SETTLING } else { Duration::ZERO };
+        // A node that has announced its end is not expected back.
+        let wait = match evidence.speaker {
+            Stopped => Duration::ZERO,
+            _ => grace_ends.saturating_duration_since(now),
+        };
         let (next, hold) = match (self, evidence.speaker) {
             (Self::Joining(_), Down | Stopped) => return (None, Duration::ZERO),
             (Self::Joining(from) | Self::Returning(from), Up { .. }) if now >= from => {
                 (Self::Present(now), Duration::ZERO)
             }
             (Self::Returning(_), Down | Stopped) => (absent(now), Duration::ZERO),
-            (Self::Present(_), Down) if grace.is_zero() => (absent(now), grace),
-            (Self::Present(_), Down) => (Self::Suspect(now), grace),
-            (Self::Present(_), Stopped) => (Self::Suspect(now), Duration::ZERO),
-            (Self::Suspect(_), Up { .. }) => (Self::Present(now + JOIN_DELAY), settling),
-            (Self::Suspect(since), _) => match evidence.kernel {
-                KernelSign::Silent => (absent(since + grace), Duration::ZERO),
-                KernelSign::Unprobed if now >= since + grace => (absent(now), Duration::ZERO),
+            (Self::Present(_), Down) if !has_grace => (absent(now), Duration::ZERO),
+            (Self::Present(_), Down | Stopped) => (Self::Suspect, wait),
+            (Self::Suspect, Up { .. }) => (Self::Present(now + JOIN_DELAY), settling),
+            (Self::Suspect, _) => match evidence.kernel {
+                KernelSign::Silent => (absent(grace_ends), wait),
+                KernelSign::Unprobed if now >= grace_ends => (absent(now), Duration::ZERO),
                 KernelSign::MayReply if has_expired => (absent(now), Duration::ZERO),
                 KernelSign::Unprobed | KernelSign::MayReply => (self, Duration::ZERO),
             },
@@ -131,24 +114,26 @@ mod tests {
     fn states(grace: u64, steps: &[(u64, Speaker, u64, KernelSign)]) -> String {
         let start = Instant::now();
         let limits = Limits {
-            grace: Duration::from_secs(grace),
+            has_grace: grace > 0,
+            grace_ends: start + Duration::from_secs(grace),
             lease: Duration::from_secs(240),
         };
-        let mut presence = Some(Presence::Present(start));
+        let mut part = Some(Passing::Present(start));
         let states = steps.iter().map(|&(second, speaker, generation, kernel)| {
             let now = start + Duration::from_secs(second);
             let evidence = Evidence {
                 speaker,
                 generation,
                 kernel,
+                silence: None,
                 silent_since: (speaker != UP).then_some(start),
             };
             let hold;
-            (presence, hold) = match presence {
+            (part, hold) = match part {
                 Some(known) => known.next(evidence, limits, now),
-                None => (Presence::of_new(evidence, now), Duration::ZERO),
+                None => (Passing::of_new(evidence, now), Duration::ZERO),
             };
-            let name = presence.map_or("None".to_owned(), |state| format!("{state:?}"));
+            let name = part.map_or("None".to_owned(), |state| format!("{state:?}"));
             format!(
                 "{} {}",
                 name.split(['(', ' ']).next().unwrap(),
@@ -168,7 +153,7 @@ mod tests {
         ];
         assert_eq!(
             states(5, &steps),
-            "Suspect 5, Absent 0, Absent 0, Present 4"
+            "Suspect 5, Absent 4, Absent 0, Present 4"
         );
     }
 

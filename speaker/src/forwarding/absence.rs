@@ -1,0 +1,247 @@
+//! The state machine of an absent peer, with the speaker's only clock of the grace time. Holding, detours,
+//! substitutes and resets follow from its states. Pure.
+//!
+//! No detect time can tell a pause from a death. So new connections avoid a silent node at once, but no
+//! established connection is reset before the grace time is over.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+use std::time::{Duration, Instant};
+
+use ferrolb_core::key::NodeName;
+use ipnet::IpNet;
+
+use super::evidence::{Evidence, Speaker};
+use crate::layer2::agent::AgentState;
+use crate::layer2::liveness::silence::Silence;
+use crate::layer2::peers::Peers;
+
+/// How long a rebooted node's kubelet may need to report its pods, once it has started the speaker.
+pub(super) const POD_START: Duration = Duration::from_secs(60);
+/// How long a death matters. With kube-proxy's settings, conntrack forgets an idle connection after a day.
+pub(super) const MEMORY: Duration = Duration::from_secs(24 * 60 * 60);
+/// A node that was cut off hears its peers again one by one, within this time.
+const REJOIN: Duration = Duration::from_secs(2);
+
+/// The state of a peer that is not simply present. `generation` identifies the speaker that the peer had.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Absence {
+    /// The speaker is down, but the kernel may still serve the node's pods.
+    Suspect { grace_ends: Instant },
+    /// The kernel is unreachable.
+    Away {
+        grace_ends: Instant,
+        silence: Silence,
+    },
+    /// The kernel has been unreachable for the whole grace time.
+    Dead { generation: u64 },
+    /// Gossip has forgotten the dead peer, so we no longer probe its kernel.
+    Forgotten { generation: u64, until: Instant },
+    /// The dead peer's kernel replies again, but no speaker does.
+    Booting { generation: u64 },
+    /// The peer has rebooted, and Kubernetes may still list its former pods as ready.
+    Rebooted { until: Instant },
+}
+
+/// What an absence means for the peer's pods.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Pods {
+    /// New connections avoid all pods, and established connections wait.
+    Waiting(Silence),
+    /// New connections avoid all pods, and established connections are reset.
+    Dead,
+    /// The same, except for the pods that Kubernetes lists anew.
+    Unproven,
+    /// Like `Unproven`, but the former pods are known never to return.
+    Replaced,
+}
+
+impl Absence {
+    /// The transition function. No state means that the peer is present, and no evidence that gossip has
+    /// forgotten the peer.
+    fn next(
+        state: Option<Self>,
+        evidence: Option<Evidence>,
+        grace: Duration,
+        now: Instant,
+    ) -> Option<Self> {
+        use Absence::{Away, Booting, Dead, Forgotten, Rebooted, Suspect};
+        let rebooted = Rebooted {
+            until: now + POD_START,
+        };
+        let Some(evidence) = evidence else {
+            return match state? {
+                Suspect { .. } | Away { .. } => None,
+                Dead { generation } => Some(Forgotten {
+                    generation,
+                    until: now + MEMORY,
+                }),
+                // The node runs no speaker any more.
+                Booting { .. } => Some(rebooted),
+                Forgotten { until, .. } | Rebooted { until } => state.filter(|_| now < until),
+            };
+        };
+        let away = |grace_ends, silence| {
+            if silence >= Silence::Long && now >= grace_ends {
+                Dead {
+                    generation: evidence.generation,
+                }
+            } else {
+                Away {
+                    grace_ends,
+                    silence,
+                }
+            }
+        };
+        match (state, evidence.silence, evidence.speaker) {
+            (
+                Some(Dead { generation } | Forgotten { generation, .. } | Booting { generation }),
+                silence,
+                speaker,
+            ) => {
+                match (silence, speaker) {
+                    (Some(_), _) => Some(Dead { generation }),
+                    // The same speaker shows that the node was only paused.
+                    (None, Speaker::Up { .. }) => {
+                        (evidence.generation != generation).then_some(rebooted)
+                    }
+                    (None, _) => Some(Booting { generation }),
+                }
+            }
+            (Some(Away { grace_ends, .. }), Some(silence), _) => Some(away(grace_ends, silence)),
+            (_, Some(silence), _) => Some(away(now + grace, silence)),
+            (Some(Rebooted { until }), None, Speaker::Up { .. } | Speaker::Unproven) => {
+                state.filter(|_| now < until)
+            }
+            (_, None, Speaker::Up { .. }) | (None, None, Speaker::Unproven) => None,
+            (Some(Suspect { grace_ends } | Away { grace_ends, .. }), None, _) => {
+                Some(Suspect { grace_ends })
+            }
+            (None | Some(Rebooted { .. }), None, _) => Some(Suspect {
+                grace_ends: now + grace,
+            }),
+        }
+    }
+
+    const fn pods(self) -> Option<Pods> {
+        match self {
+            Self::Suspect { .. } => None,
+            Self::Away { silence, .. } => Some(Pods::Waiting(silence)),
+            Self::Dead { .. } => Some(Pods::Dead),
+            Self::Forgotten { .. } | Self::Booting { .. } => Some(Pods::Unproven),
+            Self::Rebooted { .. } => Some(Pods::Replaced),
+        }
+    }
+}
+
+/// The absent peers of this node.
+#[derive(Debug)]
+pub struct Absences {
+    grace: Duration,
+    peers: BTreeMap<NodeName, AbsentPeer>,
+    /// With most nodes silent, the network or this node is the likelier cause.
+    is_majority: bool,
+}
+
+#[derive(Debug)]
+struct AbsentPeer {
+    absence: Absence,
+    /// The node's own addresses.
+    addresses: Vec<IpAddr>,
+}
+
+impl Absences {
+    #[must_use]
+    pub const fn new(grace: Duration) -> Self {
+        Self {
+            grace,
+            peers: BTreeMap::new(),
+            is_majority: false,
+        }
+    }
+
+    /// Follows the agent.
+    pub fn update(&mut self, state: &AgentState<'_>, now: Instant) {
+        let members = state.peers.members();
+        let dead = members
+            .iter()
+            .filter(|(_, member)| !member.alive)
+            .map(|(node, _)| node);
+        let silent = state.silence.lost().map(|(node, _)| node);
+        self.judge(
+            dead.chain(silent).chain(state.lan.reachability.keys()),
+            members.iter().count() + 1,
+            |node| Evidence::about(node, state),
+            |node| addresses(node, state.peers),
+            now,
+        );
+    }
+
+    /// Judges the `suspects` and the absent peers. Gossip knows `nodes` nodes, including this one.
+    pub(super) fn judge<'a>(
+        &mut self,
+        suspects: impl Iterator<Item = &'a NodeName>,
+        mut nodes: usize,
+        evidence: impl Fn(&str) -> Option<Evidence>,
+        addresses: impl Fn(&str) -> Vec<IpAddr>,
+        now: Instant,
+    ) {
+        let names = BTreeSet::from_iter(suspects.cloned().chain(self.peers.keys().cloned()));
+        // Count the silent nodes. A node that left in order is no sign of a broken network.
+        let mut silent = 0;
+        for peer in names.iter().filter_map(|node| evidence(node)) {
+            match (peer.silence, peer.speaker) {
+                (Some(_), Speaker::Stopped) => nodes -= 1,
+                (Some(_), _) => silent += 1,
+                (None, _) => {}
+            }
+        }
+        let was_majority = std::mem::replace(&mut self.is_majority, silent * 2 > nodes);
+        // While we may be cut off ourselves, no grace time runs out.
+        let is_cut_off = was_majority || self.is_majority;
+        let grace = if is_cut_off {
+            self.grace.max(REJOIN)
+        } else {
+            self.grace
+        };
+        for node in names {
+            let known = self.peers.remove(&node);
+            let state = known.as_ref().map(|peer| peer.absence);
+            let state =
+                state.filter(|state| !(is_cut_off && matches!(state, Absence::Away { .. })));
+            if let Some(absence) = Absence::next(state, evidence(&node), grace, now) {
+                let addresses = known.map_or_else(|| addresses(&node), |peer| peer.addresses);
+                self.peers.insert(node, AbsentPeer { absence, addresses });
+            }
+        }
+    }
+
+    pub(super) const fn is_majority(&self) -> bool {
+        self.is_majority
+    }
+
+    /// None unless the peer's grace time has begun, and has not ended in its death.
+    pub(super) fn grace_ends(&self, node: &str) -> Option<Instant> {
+        match self.peers.get(node)?.absence {
+            Absence::Suspect { grace_ends } | Absence::Away { grace_ends, .. } => Some(grace_ends),
+            _ => None,
+        }
+    }
+
+    /// The nodes with lost pods, each with its own addresses.
+    pub(super) fn with_lost_pods(&self) -> impl Iterator<Item = (&NodeName, Pods, &[IpAddr])> {
+        let peers = self.peers.iter();
+        peers.filter_map(|(node, peer)| Some((node, peer.absence.pods()?, &*peer.addresses)))
+    }
+}
+
+fn addresses(node: &str, peers: &Peers) -> Vec<IpAddr> {
+    let links = peers.get(node).into_iter().flat_map(|peer| &peer.links);
+    let on_links = links.flat_map(|link| &link.subnets).map(IpNet::addr);
+    let of_gossip = peers
+        .view()
+        .members
+        .get(node)
+        .map(|member| member.addr.ip());
+    on_links.chain(of_gossip).collect()
+}

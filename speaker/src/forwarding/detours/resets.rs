@@ -1,0 +1,65 @@
+//! Decides whose connections to a dead endpoint are reset: only of clients that would reach a live endpoint
+//! next. Any other client gains nothing from a reset, and may gain from waiting. Pure.
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+
+use ferrolb_core::forwarding::{Protocol, ResetPlan, ServicePort};
+
+use super::outage::{Listing, Outage};
+use super::substitutes::equivalents;
+use crate::forwarding::endpoint_index::{EndpointIndex, Entries, endpoints, ports_on};
+
+pub(super) fn plan(
+    outage: &Outage,
+    entries: &Entries<'_>,
+    index: &EndpointIndex,
+    proxies: &BTreeSet<IpAddr>,
+) -> ResetPlan {
+    let mut plan = ResetPlan {
+        unused: outage.lost().keys().copied().collect(),
+        ..ResetPlan::default()
+    };
+    if outage.is_majority() {
+        return plan;
+    }
+    let dead = outage.lost().values().filter(|lost| lost.is_dead());
+    let ports = dead.flat_map(|lost| &lost.ports);
+    for (&port, listings) in ports.filter(|(port, _)| port.protocol == Protocol::Tcp) {
+        let ip = port.address.ip();
+        for listing in listings {
+            let fronts = served_fronts(port, listing, outage, entries, index);
+            plan.of_services
+                .extend(fronts.into_iter().flatten().map(|front| (front, ip)));
+        }
+        if equivalents(port, listings, entries, outage).is_some() {
+            let in_family = proxies
+                .iter()
+                .filter(|proxy| proxy.is_ipv4() == ip.is_ipv4());
+            plan.of_proxies
+                .extend(in_family.map(|proxy| (port, *proxy)));
+        }
+    }
+    plan
+}
+
+/// The ports on a Service's addresses that led to a dead endpoint; none unless they also have a live endpoint.
+fn served_fronts(
+    dead: ServicePort,
+    listing: &Listing,
+    outage: &Outage,
+    entries: &Entries<'_>,
+    index: &EndpointIndex,
+) -> Option<Vec<ServicePort>> {
+    let entry = entries
+        .get(&listing.service)
+        .filter(|entry| entry.service.avoids_silent_nodes)?;
+    endpoints(entry.slices.iter().copied(), dead, &listing.port_name)
+        .find(|(_, backend)| outage.is_live(backend))?;
+    let fronts = ports_on(entry.service, entry.service.cluster_ips.iter())
+        .chain(index.ports(entry.service))
+        .filter(|(front, port)| {
+            port.name == listing.port_name && front.address.is_ipv4() == dead.address.is_ipv4()
+        });
+    Some(fronts.map(|(front, _)| front).collect())
+}
