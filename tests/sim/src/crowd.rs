@@ -84,7 +84,7 @@ impl Crowd {
             now,
             steps: 0,
             mode,
-            verdicts: Verdicts::default(),
+            verdicts: Verdicts::new(speakers),
             probes: ProbeMeter::default(),
             ips,
             agents,
@@ -126,7 +126,7 @@ impl Crowd {
             };
             agent.poll(self.now);
             self.verdicts
-                .note(station, agent, self.mode.grace(station), self.now);
+                .note((station, 1), agent, self.mode.grace(station), self.now);
             for output in agent.take_outputs() {
                 self.probes.add(station, &output, self.now);
                 self.digest.add(station, &output, self.now);

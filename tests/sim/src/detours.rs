@@ -12,12 +12,12 @@ use crate::silence::Verdict;
 use crate::size::{Mode, Size};
 use crate::world::World;
 
-const fn ms(milliseconds: u64) -> Duration {
+pub(crate) const fn ms(milliseconds: u64) -> Duration {
     Duration::from_millis(milliseconds)
 }
 
 /// A cluster at rest in which one node owns the only IP.
-fn at_rest(stations: usize, mode: Mode, loss: f64, seed: u64) -> World {
+pub(crate) fn at_rest(stations: usize, mode: Mode, loss: f64, seed: u64) -> World {
     let size = Size {
         mode: Some(mode),
         loss,
@@ -28,7 +28,7 @@ fn at_rest(stations: usize, mode: Mode, loss: f64, seed: u64) -> World {
     world
 }
 
-fn ensure_none(world: &World, verdict: Verdict, case: &str) -> Result<(), String> {
+pub(crate) fn ensure_none(world: &World, verdict: Verdict, case: &str) -> Result<(), String> {
     let found = world.verdicts.of(verdict).next();
     ensure(world, found.is_none(), &format!("{case}: {found:?}"))
 }
@@ -93,7 +93,12 @@ fn the_detour_ends_with_a_pause_and_a_node_that_is_back_within_the_grace_time_wa
             world.run(ms(3_000));
 
             let case = format!("a pause of {pause:?}, {mode:?}");
-            for verdict in [Verdict::Detour, Verdict::Substitute, Verdict::Report] {
+            for verdict in [
+                Verdict::Detour,
+                Verdict::Substitute,
+                Verdict::Reset(1),
+                Verdict::Report,
+            ] {
                 for span in world.verdicts.of(verdict) {
                     let has_ended = span.end.is_some_and(|end| end <= back + ms(300));
                     let holds = span.about == paused && has_ended;
@@ -109,6 +114,7 @@ fn the_detour_ends_with_a_pause_and_a_node_that_is_back_within_the_grace_time_wa
             let limits = [
                 (Verdict::Detour, MUTE_AFTER),
                 (Verdict::Substitute, NODE_SILENCE),
+                (Verdict::Reset(1), GRACE),
                 (Verdict::Mark, unmarked),
             ];
             for (verdict, _) in limits.into_iter().filter(|(_, limit)| pause <= *limit) {

@@ -248,6 +248,7 @@ impl World {
                 self.hosts[station].process = None;
                 self.hosts[station].on = false;
             }
+            Fault::Boot(station) => self.hosts[station].on = true,
             Fault::Start(station) => self.start(station),
             Fault::Drain(station) => self.stop(station, Leaving::ForGood),
             Fault::Stop(station) => self.stop(station, Leaving::ToRestart),

@@ -42,6 +42,8 @@ pub(crate) enum Fault {
     Kill(usize),
     /// Switches the machine off.
     Off(usize),
+    /// Switches the machine on, without its speaker.
+    Boot(usize),
     /// Starts the machine if it is off, and the speaker.
     Start(usize),
     /// Shuts the speaker down in order, on a node that goes.

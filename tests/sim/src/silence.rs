@@ -1,14 +1,21 @@
-//! What the speakers conclude about silent nodes, and when: detours, substitutes, reports and marks.
+//! What the shipped planner and controller conclude about silent nodes, and when: detours, substitutes, resets,
+//! reports and marks.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use ferrolb_core::forwarding::Detour;
 use ferrolb_core::key::NodeName;
-use ferrolb_speaker::all_peers_detour;
 use ferrolb_speaker::layer2::agent::Agent;
+use ferrolb_speaker::{Absences, Detours, all_peers_detour};
 
-use crate::member::station_of;
+use crate::controller::Controller;
+use crate::member::{Who, node_name, station_of};
+use crate::site::{Site, pod_at};
 use crate::world::World;
+
+/// Stands for the controller in [`Span::by`].
+const CONTROLLER: usize = usize::MAX;
 
 /// What a station does about a silent node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -17,9 +24,11 @@ pub(crate) enum Verdict {
     Detour,
     /// A proxy's connections to the node's pods go to substitutes.
     Substitute,
+    /// The connections to the node's pods with this last byte of their addresses are reset.
+    Reset(u8),
     /// The station reports the node to the controller.
     Report,
-    /// The report is older than its grace time, so the controller may mark the node's pods.
+    /// The controller marks the node's pods.
     Mark,
 }
 
@@ -34,41 +43,90 @@ pub(crate) struct Span {
 }
 
 /// All verdicts of a run.
-#[derive(Debug, Default)]
-pub(crate) struct Verdicts(Vec<Span>);
+#[derive(Debug)]
+pub(crate) struct Verdicts {
+    pub(crate) site: Site,
+    engines: BTreeMap<Who, Engine>,
+    controller: Controller,
+    spans: Vec<Span>,
+}
+
+/// What a speaker's engine has beside its agent.
+#[derive(Debug)]
+struct Engine {
+    absences: Absences,
+    detours: Detours,
+    /// The last report: the silent nodes, and their grace time in seconds.
+    report: Option<(BTreeSet<NodeName>, Option<u64>)>,
+}
+
+impl Engine {
+    /// The verdicts in the plans for the forwarder.
+    fn planned(&mut self) -> BTreeSet<(usize, Verdict)> {
+        let plans = self.detours.take(true);
+        let around = |detours: Vec<Detour>, verdict| {
+            let lost = detours.into_iter().flat_map(|detour| detour.lost);
+            lost.map(move |pod| (pod_at(pod.ip()).0, verdict))
+        };
+        let resets = plans.resets.unwrap_or_default().of_services.into_iter();
+        resets
+            .map(|(_, pod)| pod_at(pod))
+            .map(|(about, host)| (about, Verdict::Reset(host)))
+            .chain(around(
+                plans.external.unwrap_or_default().rules.services,
+                Verdict::Detour,
+            ))
+            .chain(around(
+                plans.pods.unwrap_or_default().rules.substitutes,
+                Verdict::Substitute,
+            ))
+            .collect()
+    }
+}
 
 impl Verdicts {
-    /// Records what the agent of station `by` concludes now; it has a `grace` time if it forwards.
-    pub(crate) fn note(&mut self, by: usize, agent: &Agent, grace: Option<Duration>, now: Instant) {
-        let silence = agent.state().silence;
-        let mut held = BTreeSet::new();
+    pub(crate) fn new(stations: usize) -> Self {
+        Self {
+            site: Site::new(stations),
+            engines: BTreeMap::new(),
+            controller: Controller::new(stations),
+            spans: Vec::new(),
+        }
+    }
+
+    /// Records what a speaker concludes now; it has a `grace` time if it forwards.
+    pub(crate) fn note(&mut self, who: Who, agent: &Agent, grace: Option<Duration>, now: Instant) {
+        let (by, _) = who;
+        let state = agent.state();
+        let engine = self.engines.entry(who).or_insert_with(|| Engine {
+            absences: Absences::new(grace.unwrap_or_default()),
+            detours: Detours::new(&node_name(by)),
+            report: None,
+        });
         if grace.is_some() {
-            held.extend(
-                silence
-                    .lost()
-                    .map(|(node, _)| (station_of(node), Verdict::Detour)),
-            );
-            held.extend(
-                silence
-                    .unreachable()
-                    .map(|node| (station_of(node), Verdict::Substitute)),
-            );
+            engine.absences.update(&state, now);
+            engine
+                .detours
+                .update(&engine.absences, &self.site.index, now);
         }
-        let reported: BTreeSet<NodeName> = silence.silent().cloned().collect();
-        for about in reported.iter().map(|node| station_of(node)) {
-            held.insert((about, Verdict::Report));
-            let wait = grace.filter(|_| all_peers_detour(agent.state().peers, &reported));
-            let report = self
-                .of(Verdict::Report)
-                .rfind(|span| span.by == by && span.about == about);
-            let since = report
-                .filter(|span| span.end.is_none())
-                .map_or(now, |span| span.start);
-            if now >= since + wait.unwrap_or_default() {
-                held.insert((about, Verdict::Mark));
-            }
+        let silent = BTreeSet::from_iter(state.silence.silent().cloned());
+        let wait = grace.filter(|_| !silent.is_empty() && all_peers_detour(state.peers, &silent));
+        let report = (silent, wait.map(|wait| wait.as_secs()));
+        if engine.detours.has_changes() || engine.report.as_ref() != Some(&report) {
+            let (silent, seconds) = engine.report.insert(report).clone();
+            let mut held = engine.planned();
+            held.extend(
+                silent
+                    .iter()
+                    .map(|node| (station_of(node), Verdict::Report)),
+            );
+            self.controller.report(by, silent, seconds);
+            self.hold(by, held, now);
         }
-        for span in &mut self.0 {
+    }
+
+    fn hold(&mut self, by: usize, mut held: BTreeSet<(usize, Verdict)>, now: Instant) {
+        for span in &mut self.spans {
             if span.by == by && span.end.is_none() && !held.remove(&(span.about, span.verdict)) {
                 span.end = Some(now);
             }
@@ -80,11 +138,13 @@ impl Verdicts {
             start: now,
             end: None,
         });
-        self.0.extend(new);
+        self.spans.extend(new);
     }
 
     pub(crate) fn of(&self, verdict: Verdict) -> impl DoubleEndedIterator<Item = &Span> {
-        self.0.iter().filter(move |span| span.verdict == verdict)
+        self.spans
+            .iter()
+            .filter(move |span| span.verdict == verdict)
     }
 
     /// When the first and the last of `stations` reached a verdict about a node; none unless each of
@@ -111,8 +171,21 @@ impl World {
     pub(super) fn note_verdicts(&mut self, station: usize) {
         if let Some(process) = self.hosts[station].awake_ref() {
             let grace = self.mode.grace(station);
-            self.verdicts
-                .note(station, &process.speaker.agent, grace, self.now);
+            self.verdicts.note(
+                (station, process.start),
+                &process.speaker.agent,
+                grace,
+                self.now,
+            );
         }
+    }
+
+    pub(super) fn note_marks(&mut self) {
+        let Verdicts {
+            controller, site, ..
+        } = &mut self.verdicts;
+        let marked = controller.marked(site, |station| self.hosts[station].kernel_runs(), self.now);
+        let held = marked.into_iter().map(|about| (about, Verdict::Mark));
+        self.verdicts.hold(CONTROLLER, held.collect(), self.now);
     }
 }

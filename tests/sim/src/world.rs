@@ -135,7 +135,7 @@ impl World {
             taken: Vec::new(),
             frames: vec![0; size.stations],
             announced: Vec::new(),
-            verdicts: Verdicts::default(),
+            verdicts: Verdicts::new(size.stations),
             probes: ProbeMeter::default(),
             log: Vec::new(),
             digest: Digest::new(seed, now),
@@ -218,6 +218,7 @@ impl World {
             Event::Flush(station, start) => self.flush(station, start),
             Event::Look => {
                 self.look();
+                self.note_marks();
                 self.schedule(self.now + LOOK, Event::Look);
             }
         }
