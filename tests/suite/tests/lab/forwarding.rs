@@ -5,10 +5,12 @@ mod documented;
 pub(crate) mod faults;
 mod flows;
 pub(crate) mod keep;
+mod outage;
 pub(crate) mod pauses;
 pub(crate) mod pods;
 pub(crate) mod released;
 mod reload;
+mod site;
 mod source_filter;
 pub(crate) mod spread;
 
@@ -86,6 +88,7 @@ pub(crate) const TESTS: &[Test] = &[
         detour::without_passing,
         servers::one_server,
     ),
+    in_own_lab("whole_outage", outage::to_its_end, pauses::nodes::<3>),
     in_own_lab("previous_release", released::both_ways, Options::default),
 ];
 

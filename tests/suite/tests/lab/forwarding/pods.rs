@@ -1,35 +1,24 @@
-//! The pods on node 2 avoid the pods of a failed node. The workload `echo` plays the proxy, and the test
-//! opens connections in the pods' network namespaces.
+//! The pods on node 2 avoid the pods of a failed node.
 
-use std::collections::BTreeSet;
 use std::io::ErrorKind;
-use std::net::{IpAddr, SocketAddr, TcpStream};
+use std::net::{IpAddr, SocketAddr};
 use std::time::{Duration, Instant};
 
 use ferrolb_lab::connections::{self, Connections, Traffic};
 use ferrolb_lab::failed_nodes::marks;
-use ferrolb_lab::forwarding::{expect_pod_detours, expect_ready_for_pauses};
+use ferrolb_lab::forwarding::{exclude, expect_pod_detours, expect_ready_for_pauses};
 use ferrolb_lab::lab::{ControlPlane, FailureMode, Options, ProxyMode};
-use ferrolb_lab::pod::Pod;
 use ferrolb_lab::udp_flow::UdpFlow;
-use ferrolb_lab::{files, netns, run};
-use serde_json::json;
+use ferrolb_lab::{netns, observe};
 
 use super::documented::rules_are_documented;
+use super::expose;
+use super::site::{
+    ANSWER, FAILING, HERE, MEMBER, RESET, SESSION, Site, all_survive, answers, connects, reaches,
+};
 use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, NAMESPACE, checkout, note, service};
+use crate::fixture::{Fixture, NAMESPACE, note};
 use crate::servers;
-
-const FAILING: u8 = 1;
-const HERE: u8 = 2;
-const HTTP: u16 = 8080;
-/// A Service for the failing node's pod alone lists this port too.
-const MEMBER: u16 = 8081;
-/// A UDP port that is not DNS.
-const SESSION: u16 = 8082;
-/// TCP repeats a segment after 6.5 s, and again after 13 s.
-const RESET: Duration = Duration::from_secs(16);
-const ANSWER: Duration = Duration::from_millis(900);
 
 pub(crate) fn one_server_with_iptables() -> Options {
     Options {
@@ -39,81 +28,16 @@ pub(crate) fn one_server_with_iptables() -> Options {
 }
 
 pub(crate) fn avoid_a_failed_server(fixture: &Fixture) -> Result<(), Failure> {
+    // The failing node owns no address, so only a reset ends an external client's connection.
+    exclude(&fixture.lab, FAILING, true)?;
+    let external = expose(fixture, "cluster", "echo", "Cluster")?;
     let site = Site::create(fixture)?;
     site.survives_a_pause()?;
-    site.survives_a_death()
+    site.survives_a_death(&external)?;
+    fixture.unexpose()
 }
 
-struct Site<'a> {
-    fixture: &'a Fixture,
-    proxy: Pod,
-    /// The application's pod beside the proxy.
-    app: Pod,
-    /// The application's pod on the failing node, in both families.
-    lost: Vec<SocketAddr>,
-    cluster_ips: Vec<SocketAddr>,
-}
-
-impl<'a> Site<'a> {
-    fn create(fixture: &'a Fixture) -> Result<Self, Failure> {
-        let lab = &fixture.lab;
-        fixture.kubectl("label service echo --overwrite app.kubernetes.io/name=traefik")?;
-        fixture
-            .kubectl(r#"patch service echo -p {"spec":{"ipFamilyPolicy":"RequireDualStack"}}"#)?;
-        let workload = files::read(checkout("config/samples/echo.yaml").as_ref())?
-            .replace("name: echo", "name: app");
-        run::with_input(lab.kubectl_command().args(["apply", "-f-"]), &workload)?;
-        let mut app = service("app", "app", "");
-        app["spec"]["type"] = json!("ClusterIP");
-        app["spec"]["ipFamilyPolicy"] = json!("RequireDualStack");
-        app["spec"]["ports"] = json!([
-            {"name": "http", "port": 53, "targetPort": "http"},
-            {"name": "dns", "port": 53, "targetPort": "udp", "protocol": "UDP"},
-            {"name": "session", "port": SESSION, "protocol": "UDP"},
-            {"name": "member", "port": MEMBER},
-        ]);
-        fixture.apply(&app)?;
-        fixture.kubectl("rollout status daemonset/app --timeout=90s")?;
-        let pod = |name, node| {
-            Pod::find(
-                lab,
-                NAMESPACE,
-                &format!("app.kubernetes.io/name={name}"),
-                node,
-            )
-        };
-        let lost = pod("app", FAILING)?;
-        fixture.kubectl(&format!("label pod {} member=first", lost.name))?;
-        fixture.kubectl(&format!(
-            "expose pod {} --name=member --cluster-ip=None --port={MEMBER}",
-            lost.name
-        ))?;
-        fixture.shows(
-            "get endpointslices -l kubernetes.io/service-name=member -oyaml",
-            &lost.name,
-        )?;
-        let cluster_ips = fixture.kubectl("get service app -ojsonpath={.spec.clusterIPs[*]}")?;
-        let cluster_ips = cluster_ips
-            .split(' ')
-            .map(|ip| Ok(SocketAddr::new(ip.parse()?, 53)));
-        let site = Self {
-            fixture,
-            proxy: pod("echo", HERE)?,
-            app: pod("app", HERE)?,
-            lost: lost
-                .ips
-                .iter()
-                .map(|ip| SocketAddr::new(*ip, HTTP))
-                .collect(),
-            cluster_ips: cluster_ips.collect::<Result<_, Failure>>()?,
-        };
-        for address in &site.cluster_ips {
-            fixture.wait("answers from all nodes", || reaches(&site.app, *address, 3))?;
-        }
-        expect_ready_for_pauses(lab)?;
-        Ok(site)
-    }
-
+impl Site<'_> {
     fn survives_a_pause(&self) -> Result<(), Failure> {
         let lab = &self.fixture.lab;
         let earlier = self.connections(&self.proxy, Traffic::BUSY)?;
@@ -135,9 +59,10 @@ impl<'a> Site<'a> {
         ensure(marks.is_empty(), || format!("{marks:?}"))
     }
 
-    fn survives_a_death(&self) -> Result<(), Failure> {
+    fn survives_a_death(&self, external: &[IpAddr]) -> Result<(), Failure> {
         let lab = &self.fixture.lab;
-        let of_proxy = self.connections(&self.proxy, Traffic::BUSY)?;
+        let of_local_service = observe::external_ips(lab, NAMESPACE, "echo")?;
+        let busy = self.busy_clients(external)?;
         let of_app = self.connections(&self.app, Traffic::Idle)?;
         let flow =
             |address: &SocketAddr| UdpFlow::from_namespace(&self.app.network, *address, FAILING);
@@ -154,6 +79,9 @@ impl<'a> Site<'a> {
                 format!("{flow:?} is stuck")
             })?;
         }
+        for ip in of_local_service {
+            reaches(&self.app, (ip, 80).into(), 2)?;
+        }
         self.new_connections_succeed()?;
         ensure(!connects(&self.app, self.lost[0])?, || {
             "a pod that is no proxy got a substitute".into()
@@ -163,21 +91,50 @@ impl<'a> Site<'a> {
             || "a single member got a substitute".into(),
         )?;
         rules_are_documented(self.fixture, "ferrolb-detour-pods", &["entry"])?;
-        for connections in of_proxy {
+        for connections in busy {
             let stuck = connections.on(FAILING);
             let outcome = connections.finish();
             let waited = outcome.last_break.map(|at| at - start).unwrap_or_default();
             note(&format!(
                 "{stuck} stuck connections ended after {waited:.1?}"
             ));
-            ensure(outcome.broken == stuck && waited < RESET, || {
-                format!("{outcome:?}")
-            })?;
+            ensure(
+                stuck > 0 && outcome.broken == stuck && waited < RESET,
+                || format!("{outcome:?}"),
+            )?;
         }
+        rules_are_documented(
+            self.fixture,
+            "ferrolb-reset",
+            &["entry", "from_client", "from_endpoint"],
+        )?;
+        let counted = "curl -s 127.0.0.1:9617/metrics | grep 'action=.rejected.} [1-9]'";
+        self.fixture
+            .wait("the counter", || self.fixture.on("node-2", counted))?;
         self.substitutes_end_with_the_return()?;
         self.fixture
             .wait("the API server", || self.fixture.kubectl("get service app"))?;
         all_survive(of_app)
+    }
+
+    /// A proxy, another pod and an external client. Of thirty connections, some lead to the failing node.
+    fn busy_clients(&self, external: &[IpAddr]) -> Result<Vec<Connections>, Failure> {
+        let client = self.fixture.lab.client_namespace();
+        let of_proxy = self
+            .lost
+            .iter()
+            .map(|address| (&self.proxy.network, *address));
+        let of_app = self
+            .cluster_ips
+            .iter()
+            .map(|address| (&self.app.network, *address));
+        let of_client = external
+            .iter()
+            .map(|ip| (&client, SocketAddr::new(*ip, 80)));
+        let traffic = Traffic::Requests(Duration::from_millis(500));
+        (of_proxy.chain(of_app).chain(of_client))
+            .map(|(from, to)| Ok(Connections::open_with(from, to, 30, traffic)?))
+            .collect()
     }
 
     fn new_connections_succeed(&self) -> Result<(), Failure> {
@@ -219,46 +176,8 @@ impl<'a> Site<'a> {
             })?;
         }
         self.fixture.wait("the end of the tables", || {
-            self.fixture.on_nodes("! nft list tables | grep ferrolb-")
+            self.fixture
+                .on_nodes("! nft list tables | grep ferrolb-detour")
         })
     }
-
-    /// Connections to the failing node's pod and to the ClusterIPs.
-    fn connections(&self, from: &Pod, traffic: Traffic) -> Result<Vec<Connections>, Failure> {
-        let addresses = self.lost.iter().chain(&self.cluster_ips);
-        addresses
-            .map(|address| Ok(Connections::open_with(&from.network, *address, 9, traffic)?))
-            .collect()
-    }
-}
-
-fn all_survive(all: Vec<Connections>) -> Result<(), Failure> {
-    let mut outcomes = all.into_iter().map(Connections::finish);
-    outcomes.try_for_each(|outcome| ensure(outcome.broken == 0, || format!("{outcome:?}")))
-}
-
-fn connects(from: &Pod, to: SocketAddr) -> Result<bool, Failure> {
-    Ok(netns::enter(&from.network, || {
-        TcpStream::connect_timeout(&to, ANSWER).is_ok()
-    })?)
-}
-
-fn reaches(from: &Pod, to: SocketAddr, pods: usize) -> Result<(), Failure> {
-    let found = answers(from, to, "")?;
-    ensure(found.len() == pods, || format!("{to}: {found:?}"))
-}
-
-/// The different answers to forty new connections, which must all succeed.
-fn answers(from: &Pod, to: SocketAddr, path: &str) -> Result<BTreeSet<String>, Failure> {
-    let url = format!("http://{to}/{path}?[1-40]");
-    let curl = [
-        "curl",
-        "-sSm3",
-        "--fail-early",
-        "-H",
-        "Connection: close",
-        &url,
-    ];
-    let lines = run::output(&mut netns::exec(&from.network, curl))?;
-    Ok(lines.lines().map(str::to_owned).collect())
 }
