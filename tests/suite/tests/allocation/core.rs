@@ -2,14 +2,14 @@
 //! in memory.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use ferrolb_api::reason::Reason;
-use ferrolb_api::tenure::condition_type;
 use ferrolb_controller::config::{
     AcceptedWrite, ConfigMapView, ConfigObject, ConfigOutput, ConfigSources,
     Namespaces as SourceNamespaces, SourceEvent,
 };
-use ferrolb_controller::decide::{ConditionChange, Namespaces};
+use ferrolb_controller::decide::Namespaces;
 use ferrolb_controller::k8s::view;
 use ferrolb_controller::reconcile::{
     Action, ClusterChange, EndpointsView, NodeView, Reconciler, StatusWrite, WriteOutcome,
@@ -18,10 +18,11 @@ use ferrolb_controller::service::{ConditionStatus, ObservedCondition, ServiceVie
 use ferrolb_core::change::Change;
 use ferrolb_core::config::{Kind, Object};
 use ferrolb_core::key::ObjectKey;
-use ferrolb_core::names::{ALLOCATED, ANNOUNCED, CONFIG_KEY, NAMESPACE};
+use ferrolb_core::names::{CONFIG_KEY, NAMESPACE};
 use ferrolb_runtime::kube::objects::Service;
 use serde_json::{Value, json};
 
+use crate::status::{self, managed_by};
 use crate::table::{Backend, Expected, Observed, merge};
 
 type Place = (String, String);
@@ -31,6 +32,7 @@ const POOL: Kind = Kind::IpAddressPool;
 /// The objects as an API server stores them, and the leader.
 pub(crate) struct Core {
     clock: u64,
+    now: Duration,
     services: BTreeMap<Place, Value>,
     namespaces: Namespaces,
     nodes: BTreeMap<String, NodeView>,
@@ -46,6 +48,7 @@ impl Core {
     pub(crate) fn new() -> Self {
         Self {
             clock: 0,
+            now: Duration::ZERO,
             services: BTreeMap::new(),
             namespaces: Namespaces::new(),
             nodes: BTreeMap::new(),
@@ -60,6 +63,7 @@ impl Core {
 
     fn lead(&mut self) {
         self.reconciler = Reconciler::default();
+        self.reconciler.tick(self.now);
         self.reconciler.set_leading(true);
         let namespaces = self.namespaces.clone().into_iter().collect();
         self.reconciler
@@ -148,31 +152,7 @@ impl Core {
     fn write(&mut self, write: &StatusWrite) {
         let place = (write.key.namespace.to_string(), write.key.name.to_string());
         let mut object = self.services[&place].clone();
-        if let Some(addresses) = &write.addresses {
-            let entry = |ip: &std::net::IpAddr| json!({"ip": ip, "ipMode": "VIP"});
-            let ingress: Vec<Value> = addresses.iter().map(entry).collect();
-            object["status"]["loadBalancer"] = json!({"ingress": ingress});
-            object["metadata"]["managedFields"] = managed_by("ferrolb-controller");
-        }
-        let shown = object["status"]["conditions"].as_array();
-        let mut conditions = shown.cloned().unwrap_or_default();
-        for (kind, change) in [(ALLOCATED, &write.allocated), (ANNOUNCED, &write.announced)] {
-            conditions
-                .retain(|condition| *change == ConditionChange::Keep || condition["type"] != kind);
-            if let ConditionChange::Set(condition) = change {
-                conditions.push(json!({
-                    "type": kind, "status": condition.status.as_str(),
-                    "reason": condition.reason.as_str(), "message": condition.message,
-                    "lastTransitionTime": "2001-01-01T00:00:00Z",
-                }));
-            }
-        }
-        for (ip, tenure) in &write.tenures {
-            let kind = condition_type(*ip);
-            conditions.retain(|shown| shown["type"] != kind);
-            conditions.extend(tenure.map(|tenure| json!({"type": kind, "status": "True", "reason": tenure.texts().0, "message": "", "lastTransitionTime": "2001-01-01T00:00:00Z"})));
-        }
-        object["status"]["conditions"] = json!(conditions);
+        status::apply(write, &mut object);
         self.store(place.clone(), object);
         let view = self.view(&self.services[&place]);
         self.reconciler
@@ -193,14 +173,6 @@ fn stored(write: &AcceptedWrite) -> ConfigMapView {
 fn has_finalizers(object: &Value) -> bool {
     let finalizers = object["metadata"]["finalizers"].as_array();
     finalizers.is_some_and(|finalizers| !finalizers.is_empty())
-}
-
-/// What the API server notes about the last write of the addresses.
-fn managed_by(manager: &str) -> Value {
-    json!([{
-        "manager": manager, "operation": "Update", "subresource": "status",
-        "fieldsV1": {"f:status": {"f:loadBalancer": {"f:ingress": {}}}},
-    }])
 }
 
 fn parse(object: &Value) -> Result<Service, String> {
@@ -368,6 +340,12 @@ impl Backend for Core {
     async fn restart(&mut self) -> Result<(), String> {
         self.lead();
         Ok(())
+    }
+
+    async fn wait(&mut self, time: Duration) {
+        self.now += time;
+        self.reconciler.tick(self.now);
+        self.act();
     }
 
     async fn expect(&mut self, place: (&str, &str), what: &Expected) -> Result<(), String> {

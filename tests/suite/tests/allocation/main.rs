@@ -2,6 +2,7 @@
 //! same files on a real API server.
 
 mod core;
+mod status;
 mod table;
 
 use futures::executor::block_on;

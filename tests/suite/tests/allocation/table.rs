@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::net::IpAddr;
 use std::path::Path;
+use std::time::Duration;
 
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -50,6 +51,8 @@ enum Step {
     /// Stops the controller, as before a migration.
     Stop,
     Restart,
+    /// Lets so many seconds pass.
+    Wait(u64),
     Expect(BTreeMap<String, Expected>),
 }
 
@@ -167,6 +170,7 @@ pub(crate) trait Backend {
     async fn stop(&mut self) -> Result<(), Self::Error>;
     /// Starts the controller, after it has stopped if it runs.
     async fn restart(&mut self) -> Result<(), Self::Error>;
+    async fn wait(&mut self, time: Duration);
     async fn expect(&mut self, place: (&str, &str), what: &Expected) -> Result<(), Self::Error>;
 }
 
@@ -225,6 +229,10 @@ async fn apply<S: Backend>(backend: &mut S, step: &Step) -> Result<(), S::Error>
         Step::Label(namespaces) => label(backend, namespaces).await,
         Step::Stop => backend.stop().await,
         Step::Restart => backend.restart().await,
+        Step::Wait(seconds) => {
+            backend.wait(Duration::from_secs(*seconds)).await;
+            Ok(())
+        }
         Step::Expect(all) => {
             for (name, expected) in all {
                 backend.expect(place(name), expected).await?;

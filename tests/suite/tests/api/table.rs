@@ -1,6 +1,8 @@
 //! The backend on a real API server: the table's cases with a controller that is
 //! restarted where a case says so.
 
+use std::time::Duration;
+
 use ferrolb_api::pool::IPAddressPool;
 use k8s_openapi::api::core::v1::{LoadBalancerIngress, Namespace, Node, Service};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
@@ -235,6 +237,10 @@ impl Backend for Server<'_> {
         self.stop().await?;
         self.controller = Some(self.cluster.controller().await?);
         Ok(())
+    }
+
+    async fn wait(&mut self, time: Duration) {
+        tokio::time::sleep(time).await;
     }
 
     async fn expect(&mut self, place: (&str, &str), what: &Expected) -> Result<(), Problem> {
