@@ -196,6 +196,19 @@ impl ServiceView {
         (are_same && shown.reason != Some(Reason::NoConfiguration)).then_some(shown)
     }
 
+    #[must_use]
+    pub fn precedence(&self) -> Precedence {
+        let hint = self.hint.as_ref().map(|hint| &hint.value);
+        match (&self.request, hint, &self.pool) {
+            (Request::These(_), ..) => Precedence::Address,
+            (_, Some(HintValue::Addresses(_) | HintValue::ExternalIps), _) => {
+                Precedence::HintedAddress
+            }
+            (_, _, Some(_)) | (_, Some(HintValue::Pool(_)), _) => Precedence::Pool,
+            _ => Precedence::Automatic,
+        }
+    }
+
     /// Orders Services by age; the older one goes first.
     #[must_use]
     pub fn seniority(&self) -> (i64, &ObjectKey) {
@@ -289,6 +302,15 @@ pub enum Request {
     Malformed(String),
     /// Unknown, because the Service has more than [`MOST_TEXT`].
     TooLarge,
+}
+
+/// What a Service asks for. The Service with the narrowest choice is served first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Precedence {
+    Address,
+    HintedAddress,
+    Pool,
+    Automatic,
 }
 
 /// A request in another provider's annotation, or in `spec.externalIPs`. Both are often left over, so a

@@ -87,21 +87,21 @@ impl Assignments {
         if assignees.is_empty() {
             self.by_ip.remove(&ip);
         }
-        remove(&mut self.by_service, key, ip);
+        remove(&mut self.by_service, key, &ip);
         if let Some(terms) = &terms {
             let shares = |other: &Terms| other.key == terms.key;
             if !self.of(ip).any(|(_, other)| other.is_some_and(shares)) {
-                remove(&mut self.by_sharing_key, &terms.key, ip);
+                remove(&mut self.by_sharing_key, &terms.key, &ip);
             }
         }
         Some(terms)
     }
 }
 
-/// Removes an address from a set, and the set if nothing is left.
-fn remove<K: Ord>(sets: &mut BTreeMap<K, BTreeSet<IpAddr>>, key: &K, ip: IpAddr) {
+/// Removes a member from a set, and the set if nothing is left.
+pub(super) fn remove<K: Ord, T: Ord>(sets: &mut BTreeMap<K, BTreeSet<T>>, key: &K, member: &T) {
     if let Some(set) = sets.get_mut(key) {
-        set.remove(&ip);
+        set.remove(member);
         if set.is_empty() {
             sets.remove(key);
         }

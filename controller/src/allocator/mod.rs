@@ -12,6 +12,7 @@ mod named;
 mod pool;
 mod quarantine;
 mod refusal;
+mod requests;
 mod reserved;
 mod role;
 mod sharing;
@@ -32,6 +33,7 @@ use assignments::Assignments;
 use former::Former;
 use index::Index;
 use pool::PoolState;
+use requests::Requests;
 use reserved::{Availability, Reserved};
 
 pub use pool::Usage;
@@ -47,6 +49,7 @@ pub struct Allocator {
     index: Index,
     assignments: Assignments,
     former: Former,
+    pub(crate) requests: Requests,
     /// Addresses that another host uses or tests, with that host.
     quarantine: BTreeMap<IpAddr, ForeignHost>,
     /// Addresses that have another role.
@@ -78,6 +81,7 @@ impl Allocator {
         self.reserved = reserved;
         self.openings = before.openings;
         self.former = before.former;
+        self.requests = before.requests;
         self.revision = before.revision + 1;
         for (ip, host) in before.quarantine {
             self.quarantine(ip, host);
@@ -86,7 +90,7 @@ impl Allocator {
             let _outside = self.claim(claimant, ip);
         }
         self.update_all_named();
-        for ip in self.former.addresses() {
+        for ip in [self.former.addresses(), self.requests.addresses()].concat() {
             self.update_free(ip);
         }
     }

@@ -182,10 +182,11 @@ fn list(named: &[WithheldAddresses], count: u128) -> String {
 pub enum Opening {
     /// A free address of the family in the pool.
     Free(String, Family),
-    /// The address, which a Service released or holds on other terms.
-    Address(IpAddr),
     /// Quota of a namespace in a pool.
     Quota(String, Arc<str>, Family),
     /// Something that is assigned under a sharing key.
     Key(String),
+    /// The address, which a Service released or holds on other terms. This variant sorts last, so that
+    /// the allocator can split it off.
+    Address(IpAddr),
 }

@@ -62,6 +62,8 @@ pub(super) enum Availability {
     Free,
     /// After those, because a Service released it lately.
     Recent,
+    /// After those, because a Service requests it.
+    Requested,
     /// When no other is free.
     Last,
     /// To a Service that would have none, since another host uses or tests it.
@@ -310,6 +312,8 @@ impl Allocator {
             Availability::Disputed
         } else if self.reserved.named.contains(ip) {
             Availability::Last
+        } else if self.requests.contains(ip) {
+            Availability::Requested
         } else if self.former.contains(ip) {
             Availability::Recent
         } else {

@@ -90,6 +90,18 @@ pub fn is_ours(view: &ServiceView, installation: &Installation) -> bool {
     view.load_balancer && installation.serves(&view.key, view.class.as_deref())
 }
 
+/// The addresses that a Service requests from this controller, and that its status lacks.
+#[must_use]
+pub fn unmet_request(view: &ServiceView, installation: &Installation) -> Vec<IpAddr> {
+    match &view.request {
+        Request::These(ips) if is_ours(view, installation) && !view.deleting => {
+            let unmet = ips.iter().filter(|ip| !view.status.contains(ip));
+            unmet.copied().collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
 /// Before any address is chosen, claims the addresses that a Service's status shows, or may show after
 /// an unconfirmed write. [`decide`] releases the addresses that the Service may not keep.
 pub fn replay(view: &ServiceView, unconfirmed: &[IpAddr], allocator: &mut Allocator) {

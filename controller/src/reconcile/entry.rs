@@ -9,7 +9,7 @@ use ferrolb_core::announcement::ForeignHost;
 
 use super::action::{Action, Notice, PoolAnnotation, ServiceNotice, StatusWrite};
 use super::condition_events::EventFlags;
-use super::waits::Seniority;
+use super::waits::Turn;
 use crate::allocator::Allocator;
 use crate::decide::{ConditionChange, Decision, Refusal, Released};
 use crate::service::{ConditionStatus, ServiceView};
@@ -96,9 +96,12 @@ impl Entry {
         self.view.uid == view.uid && versions.is_some_and(|(known, other)| known > other)
     }
 
-    /// The key that orders Services by age.
-    pub(super) fn seniority(&self) -> Seniority {
-        (self.view.created, self.view.key.clone())
+    pub(super) fn turn(&self) -> Turn {
+        (
+            self.view.precedence(),
+            self.view.created,
+            self.view.key.clone(),
+        )
     }
 
     /// Whether no status write is in flight.

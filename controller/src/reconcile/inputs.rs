@@ -16,7 +16,7 @@ use super::pools::PoolObject;
 use super::role::List;
 use super::{Gauges, Reconciler};
 use crate::allocator::Source;
-use crate::decide::assigned;
+use crate::decide::{assigned, unmet_request};
 use crate::service::ServiceView;
 
 impl Reconciler {
@@ -45,7 +45,7 @@ impl Reconciler {
         match change {
             Change::Apply(view) => self.service_changed(view),
             Change::Delete(key) => self.service_deleted(&key),
-            Change::Reset(views) => {
+            Change::Reset(mut views) => {
                 // Delete the Services that the list lacks, also Services that only reserve addresses.
                 let listed: BTreeSet<&ObjectKey> = views.iter().map(|view| &view.key).collect();
                 let mut missing = self.services.missing_from(&listed);
@@ -54,6 +54,7 @@ impl Reconciler {
                 );
                 missing.extend(gone.into_iter().filter_map(Source::service));
                 missing.iter().for_each(|key| self.service_deleted(key));
+                views.sort_by_key(ServiceView::precedence);
                 views
                     .into_iter()
                     .for_each(|view| self.service_changed(view));
@@ -106,6 +107,8 @@ impl Reconciler {
         let events = self
             .services
             .condition_events(&view, self.scope.context().installation);
+        let unmet = unmet_request(&view, self.scope.context().installation);
+        self.allocator.set_request(&key, &unmet);
         // The Event about new addresses waits until the API server shows them.
         if let Some(entry) = self.services.update(view) {
             let view = &entry.view;
@@ -129,7 +132,8 @@ impl Reconciler {
     fn entry_deleted(&mut self, key: &ObjectKey) {
         self.scope.forget(key);
         if let Some(entry) = self.services.remove(key) {
-            self.waits.set(&entry.seniority(), BTreeSet::new());
+            self.waits.set(&entry.turn(), BTreeSet::new());
+            self.allocator.set_request(key, &[]);
             for heir in self.allocator.fellow_heirs(key) {
                 self.deferred.set(&heir, true);
             }
@@ -145,8 +149,7 @@ impl Reconciler {
         for name in self.scope.apply(change) {
             let labels = self.scope.context().namespaces.get(&name);
             self.allocator.label_namespace(&name, labels);
-            let keys = self.services.in_namespace(&name);
-            keys.iter().for_each(|key| self.reconcile(key));
+            self.reconcile_in_turn(&self.services.in_namespace(&name));
         }
         if is_list {
             self.list_arrived(List::Namespaces);

@@ -35,7 +35,7 @@ mod tests;
 mod waits;
 mod withheld;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use ferrolb_api::reason::Reason;
@@ -44,6 +44,7 @@ use ferrolb_core::key::ObjectKey;
 
 use crate::allocator::{Allocator, Usage};
 use crate::decide::{Context, decide, is_ours, replay, without_configuration};
+use crate::service::Precedence;
 use announcements::Announcements;
 use configuration::Configuration;
 use deferred::Deferred;
@@ -240,8 +241,7 @@ impl Reconciler {
         orphaned.into_iter().for_each(|key| self.reconcile(key));
     }
 
-    /// First claims every address that a status shows, then chooses; the older Service
-    /// comes first in both.
+    /// First claims every address that a status shows, then chooses.
     fn reconcile_all(&mut self) {
         self.services.reset_moves();
         let order = self.services.by_age();
@@ -249,7 +249,47 @@ impl Reconciler {
             replay(&entry.view, entry.unconfirmed(), &mut self.allocator);
         }
         let keys: Vec<_> = order.iter().map(|entry| entry.view.key.clone()).collect();
-        keys.iter().for_each(|key| self.reconcile(key));
+        self.reconcile_in_turn(&keys);
+    }
+
+    /// Decides about several Services, requests first.
+    fn reconcile_in_turn(&mut self, keys: &[ObjectKey]) {
+        let entries = keys.iter().filter_map(|key| self.services.get(key));
+        let turns: BTreeSet<_> = entries.map(|entry| entry.turn()).collect();
+        turns.iter().for_each(|(.., key)| self.reconcile(key));
+    }
+
+    /// Offers released addresses to the Services that request them.
+    fn serve_requests(&mut self) {
+        loop {
+            let openings = self.allocator.take_address_openings();
+            if openings.is_empty() {
+                break;
+            }
+            let mut pass = Pass::new(openings, &self.waits);
+            while let Some(key) = pass.next(&self.waits, &mut self.allocator) {
+                self.reconcile_one(&key, false);
+            }
+        }
+    }
+
+    /// Claims what a Service asks for while its write is in flight, so that the Service does not lose its
+    /// turn. The decision after that write puts the addresses into the status.
+    fn claim_ahead(&mut self, key: &ObjectKey) {
+        let Some(entry) = self.services.get(key).filter(|entry| !entry.is_idle()) else {
+            return;
+        };
+        let asks = match entry.view.precedence() {
+            Precedence::Address => true,
+            Precedence::HintedAddress | Precedence::Pool => {
+                self.allocator.addresses_of(key).is_empty()
+            }
+            Precedence::Automatic => false,
+        };
+        if asks && self.configuration.missing(key).is_none() {
+            let decision = decide(&entry.view, &self.scope.context(), &mut self.allocator);
+            self.waits.set(&entry.turn(), decision.waits);
+        }
     }
 
     /// Decides about a Service. To be called for a failed write too, after its pause.
@@ -257,6 +297,7 @@ impl Reconciler {
         if !self.role.is_ready() {
             return;
         }
+        self.serve_requests();
         // Quarantine the addresses that a foreign host uses, and move the Services that share them.
         if let Some(entry) = self.services.get(key) {
             let conflicts = self.announcements.movable_conflicts(&entry.view);
@@ -274,6 +315,7 @@ impl Reconciler {
     /// Decides about a Service. Writes that are not urgent need `is_writer_idle`.
     fn reconcile_one(&mut self, key: &ObjectKey, is_writer_idle: bool) {
         self.services.decisions += 1;
+        self.claim_ahead(key);
         let dispute = self.services.disputes.paused(key, self.now).cloned();
         if let Some(entry) = self.services.get_mut(key).filter(|entry| entry.is_idle()) {
             let context = Context {
@@ -291,7 +333,7 @@ impl Reconciler {
             let gained = decision.write.as_deref().unwrap_or_default();
             let keep = [&entry.addresses(), gained].concat();
             self.allocator.retain(key, &keep);
-            self.waits.set(&entry.seniority(), decision.waits.clone());
+            self.waits.set(&entry.turn(), decision.waits.clone());
             if let Some(dispute) = dispute.filter(|_| decision.write.is_some()) {
                 decision = dispute.postpone(decision, &entry.view);
             }

@@ -7,28 +7,29 @@ use std::ops::Bound;
 use ferrolb_core::key::ObjectKey;
 
 use crate::allocator::{Allocator, Opening};
+use crate::service::Precedence;
 
-/// A Service's creation time and key, which sort the older Service first.
-pub(super) type Seniority = (i64, ObjectKey);
+/// A Service's place in the queue: by what it asks for, then by creation time and key.
+pub(super) type Turn = (Precedence, i64, ObjectKey);
 
 /// Waiting Services by what they wait for.
 #[derive(Debug, Default)]
 pub(super) struct Waits {
-    by_opening: BTreeMap<Opening, BTreeSet<Seniority>>,
-    by_service: BTreeMap<Seniority, BTreeSet<Opening>>,
+    by_opening: BTreeMap<Opening, BTreeSet<Turn>>,
+    by_service: BTreeMap<ObjectKey, (Turn, BTreeSet<Opening>)>,
 }
 
 impl Waits {
     /// Sets what a Service waits for.
-    pub(super) fn set(&mut self, service: &Seniority, openings: BTreeSet<Opening>) {
-        if self.by_service.get(service).unwrap_or(&BTreeSet::new()) == &openings {
-            return;
-        }
-        for opening in self.by_service.remove(service).unwrap_or_default() {
-            if let Some(services) = self.by_opening.get_mut(&opening) {
-                services.remove(service);
-                if services.is_empty() {
-                    self.by_opening.remove(&opening);
+    pub(super) fn set(&mut self, service: &Turn, openings: BTreeSet<Opening>) {
+        let (.., key) = service;
+        if let Some((turn, before)) = self.by_service.remove(key) {
+            for opening in before {
+                if let Some(services) = self.by_opening.get_mut(&opening) {
+                    services.remove(&turn);
+                    if services.is_empty() {
+                        self.by_opening.remove(&opening);
+                    }
                 }
             }
         }
@@ -37,12 +38,13 @@ impl Waits {
             services.insert(service.clone());
         }
         if !openings.is_empty() {
-            self.by_service.insert(service.clone(), openings);
+            self.by_service
+                .insert(key.clone(), (service.clone(), openings));
         }
     }
 
-    /// The oldest Service that waits for this, or the next after `last`.
-    pub(super) fn next(&self, opening: &Opening, last: Option<&Seniority>) -> Option<Seniority> {
+    /// The first Service that waits for this, or the next after `last`.
+    pub(super) fn next(&self, opening: &Opening, last: Option<&Turn>) -> Option<Turn> {
         let services = self.by_opening.get(opening)?;
         let start = last.map_or(Bound::Unbounded, Bound::Excluded);
         services.range((start, Bound::Unbounded)).next().cloned()
@@ -53,12 +55,12 @@ impl Waits {
     }
 }
 
-/// One pass over the Services that wait for something that may be available now, the
-/// oldest first, as long as anything is left.
+/// One pass over the Services that wait for something that may be available now, each
+/// in its turn, as long as anything is left.
 #[derive(Debug)]
 pub(super) struct Pass {
     openings: Vec<Opening>,
-    last: Option<Seniority>,
+    last: Option<Turn>,
 }
 
 impl Pass {
@@ -77,7 +79,7 @@ impl Pass {
         let next = |opening| waits.next(opening, self.last.as_ref());
         let service = self.openings.iter().filter_map(next).min()?;
         self.last = Some(service.clone());
-        Some(service.1)
+        Some(service.2)
     }
 }
 
@@ -87,12 +89,12 @@ mod tests {
 
     use ferrolb_core::key::ObjectKey;
 
-    use super::{Seniority, Waits};
+    use super::{Precedence, Turn, Waits};
     use crate::allocator::Opening;
 
-    fn aged(age: i64) -> Seniority {
+    fn aged(age: i64) -> Turn {
         let key = ObjectKey::new("n", age.to_string());
-        (age, key)
+        (Precedence::Automatic, age, key)
     }
 
     fn key(name: &str) -> Opening {

@@ -97,7 +97,9 @@
         w: {reason: NoAddressAvailable, message: [10.9.0.1 is an endpoint in EndpointSlice default/db]}
         z: {reason: RequestedAddressUnavailable, message: [10.9.0.1 is an endpoint in EndpointSlice default/db]}
     - endpoints: {db: []}
-    - expect: {x: [10.9.0.2], w: [10.9.0.1]}
+    - expect: {x: [10.9.0.2], z: [10.9.0.1]}
+    - delete: z
+    - expect: {w: [10.9.0.1]}
 - test: the IPv6 address of an endpoint outside of the cluster is not assigned
   config: {pools: [{name: a, addresses: ["fd09::5-fd09::6"]}]}
   endpoints: {db: ["fd09::5"]}

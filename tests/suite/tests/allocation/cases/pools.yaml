@@ -139,7 +139,9 @@
     - create: {name: later, spec: {loadBalancerIP: 10.9.0.99}}
     - expect: {shop/a: [10.9.0.0], shop/b: [10.9.0.1], shop/c: {reason: NoAddressAvailable}}
     - delete: shop/a
-    - expect: {shop/c: [10.9.0.3], shop/d: {reason: RequestedAddressUnavailable}}
+    - expect: {shop/d: [10.9.0.9], shop/c: {reason: NoAddressAvailable}}
+    - delete: shop/d
+    - expect: {shop/c: [10.9.0.3]}
 # A pin without names and selectors is still a pin: it comes before general pools.
 - test: a pool with a priority alone is for everyone and comes before the general pools
   config:

@@ -96,6 +96,8 @@
         w: {reason: NoAddressAvailable, message: [10.9.0.1 is an external IP of Service default/x]}
         z: {reason: RequestedAddressUnavailable, message: [10.9.0.1 is an external IP of Service default/x]}
     - change: {name: x, spec: {externalIPs: null}}
+    - expect: {z: [10.9.0.1]}
+    - delete: z
     - expect: {w: [10.9.0.1]}
 - test: a Service may request the address that it lists as its external IP
   config: {pools: [{name: a, addresses: [10.9.0.1/32]}]}

@@ -21,7 +21,7 @@
         w: {reason: NoAddressAvailable, message: ["10.9.0.1 is held by Service default/x with the same port TCP 80"]}
         web: {reason: RequestedAddressUnavailable, message: ["10.9.0.1 is held by Service default/x with the same port TCP 80"]}
     - change: {name: x, spec: {ports: [{port: 443}]}}
-    - expect: {x: [10.9.0.1], w: [10.9.0.1], web: {reason: RequestedAddressUnavailable, message: [default/w]}}
+    - expect: {x: [10.9.0.1], web: [10.9.0.1], w: {reason: NoAddressAvailable, message: [default/web]}}
 - test: another key or none does not share
   config: {pools: [{name: a, addresses: [10.9.0.1/32]}]}
   steps:

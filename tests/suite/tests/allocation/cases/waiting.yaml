@@ -37,7 +37,7 @@
         w: {reason: NoAddressAvailable, message: [Service default/x is being deleted, until its finalizers are removed]}
         z: {reason: RequestedAddressUnavailable, message: [10.9.0.1 is held by Service default/x, until its finalizers are removed]}
     - change: {name: x, finalizers: []}
-    - expect: {w: [10.9.0.1]}
+    - expect: {z: [10.9.0.1], w: {reason: NoAddressAvailable}}
 - test: whoever waits for the address of another tenant's Service does not see the text of its finalizers
   config: {pools: [{name: a, addresses: [10.9.0.1/32]}]}
   namespaces: {mallory: {}}
