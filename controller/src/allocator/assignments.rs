@@ -11,11 +11,22 @@ use crate::service::{Claimant, Terms};
 
 type Assignees = BTreeMap<ObjectKey, Option<Arc<Terms>>>;
 
+/// What a Service is to an address.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Standing {
+    Newcomer,
+    /// An assignee by the sharing rules.
+    Member,
+    /// An assignee that was edited against those rules, and waits for the members to follow.
+    Guest,
+}
+
 #[derive(Debug, Clone, Default)]
 pub(super) struct Assignments {
     by_ip: BTreeMap<IpAddr, Assignees>,
     by_service: BTreeMap<ObjectKey, BTreeSet<IpAddr>>,
     by_sharing_key: BTreeMap<String, BTreeSet<IpAddr>>,
+    guests: BTreeMap<IpAddr, BTreeSet<ObjectKey>>,
 }
 
 impl Assignments {
@@ -68,6 +79,30 @@ impl Assignments {
         addresses.into_iter().flatten().copied()
     }
 
+    pub(super) fn standing(&self, key: &ObjectKey, ip: IpAddr) -> Standing {
+        if self.is_guest(key, ip) {
+            Standing::Guest
+        } else if self.terms(key, ip).is_some() {
+            Standing::Member
+        } else {
+            Standing::Newcomer
+        }
+    }
+
+    pub(super) fn is_guest(&self, key: &ObjectKey, ip: IpAddr) -> bool {
+        self.guests
+            .get(&ip)
+            .is_some_and(|guests| guests.contains(key))
+    }
+
+    pub(super) fn set_guest(&mut self, key: &ObjectKey, ip: IpAddr, is_guest: bool) {
+        if is_guest {
+            self.guests.entry(ip).or_default().insert(key.clone());
+        } else {
+            remove(&mut self.guests, &ip, key);
+        }
+    }
+
     /// Adds an assignee of an address.
     pub(super) fn insert(&mut self, claimant: Claimant<'_>, ip: IpAddr) {
         let key = claimant.key.clone();
@@ -88,6 +123,7 @@ impl Assignments {
             self.by_ip.remove(&ip);
         }
         remove(&mut self.by_service, key, &ip);
+        self.set_guest(key, ip, false);
         if let Some(terms) = &terms {
             let shares = |other: &Terms| other.key == terms.key;
             if !self.of(ip).any(|(_, other)| other.is_some_and(shares)) {

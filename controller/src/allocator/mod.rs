@@ -6,6 +6,7 @@
 
 mod assignments;
 mod former;
+mod guests;
 mod index;
 mod intervals;
 mod named;
@@ -21,7 +22,6 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
-use std::sync::Arc;
 
 use ferrolb_core::announcement::ForeignHost;
 use ferrolb_core::config::{Config, Pool};
@@ -87,7 +87,14 @@ impl Allocator {
             self.quarantine(ip, host);
         }
         for (ip, claimant) in before.assignments.claims() {
-            let _outside = self.claim(claimant, ip);
+            if self
+                .pool_of(ip)
+                .is_some_and(|pool| !self.pools[pool].avoids(ip))
+            {
+                self.assign(claimant, ip);
+                let is_guest = before.assignments.is_guest(claimant.key, ip);
+                self.assignments.set_guest(claimant.key, ip, is_guest);
+            }
         }
         self.update_all_named();
         for ip in [self.former.addresses(), self.requests.addresses()].concat() {
@@ -108,22 +115,14 @@ impl Allocator {
             let pool = pool.config.name.clone();
             return Err(ClaimRefusal::Avoided { ip, pool });
         }
-        for (assignee, terms) in self.assignments.of(ip) {
-            let theirs = (assignee, terms);
-            let ours = (claimant.key, claimant.terms.map(Arc::as_ref));
-            if assignee == claimant.key || sharing::is_inherited(ours, theirs, ip) {
-                continue;
-            }
-            if let Some(conflict) = sharing::conflict(ours, theirs) {
-                let assignee = assignee.clone();
-                return Err(ClaimRefusal::InUse {
-                    ip,
-                    assignee,
-                    conflict,
-                });
-            }
+        match self.obstacles(claimant, ip).next() {
+            None => Ok(()),
+            Some((assignee, conflict)) => Err(ClaimRefusal::InUse {
+                ip,
+                assignee: assignee.clone(),
+                conflict,
+            }),
         }
-        Ok(())
     }
 
     /// Gives a Service a certain address, on its present terms.
@@ -133,6 +132,7 @@ impl Allocator {
     pub fn claim(&mut self, claimant: Claimant<'_>, ip: IpAddr) -> Result<(), ClaimRefusal> {
         self.check(claimant, ip)?;
         self.assign(claimant, ip);
+        self.assignments.set_guest(claimant.key, ip, false);
         Ok(())
     }
 
@@ -322,6 +322,10 @@ impl Allocator {
         let sharing = terms.map(|terms| Opening::Key(terms.key.clone()));
         self.openings.extend(sharing);
         self.openings.insert(Opening::Address(ip));
+        // Beside a guest, the remaining assignees can have another key.
+        if let Some((_, Some(remaining))) = self.assignments.of(ip).next() {
+            self.openings.insert(Opening::Key(remaining.key.clone()));
+        }
         let Some(pool) = self.index.pool_of(ip) else {
             return;
         };
@@ -342,37 +346,6 @@ impl Allocator {
             pool.give_back(ip, availability);
         }
         self.update_named(&key.namespace);
-    }
-
-    /// The first address assigned under the Service's sharing key that it may have too and that is not
-    /// withheld, else why the first candidate cannot be shared.
-    fn first_shared(
-        &self,
-        claimant: Claimant<'_>,
-        pool: usize,
-        family: Family,
-        more: bool,
-        withheld: fn(&Allocator, IpAddr) -> bool,
-    ) -> (Option<IpAddr>, Option<ClaimRefusal>) {
-        let here = |ip: &IpAddr| Family::of(*ip) == family && self.pool_of(*ip) == Some(pool);
-        let usable = |ip: &IpAddr| here(ip) && !withheld(self, *ip);
-        let namespace = &claimant.key.namespace;
-        let counted = |ip: &IpAddr| more || self.assignments.in_namespace(namespace, *ip);
-        let state = &self.pools[pool];
-        let mut refusal = None;
-        let mut best: Option<IpAddr> = None;
-        let addresses = claimant
-            .terms
-            .map(|terms| self.assignments.shared(&terms.key));
-        let addresses = addresses.into_iter().flatten();
-        for ip in addresses.filter(usable).filter(counted) {
-            match self.check(claimant, ip) {
-                Ok(()) if best.is_none_or(|b| state.place(ip) < state.place(b)) => best = Some(ip),
-                Ok(()) => {}
-                Err(error) => refusal = refusal.or(Some(error)),
-            }
-        }
-        (best, refusal)
     }
 }
 

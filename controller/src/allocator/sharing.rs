@@ -5,8 +5,10 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use ferrolb_core::key::ObjectKey;
+use ferrolb_core::range::Family;
 
-use super::Allocator;
+use super::assignments::Standing;
+use super::{Allocator, ClaimRefusal};
 use crate::service::{Claimant, Protocol, Terms};
 
 /// Why two Services may not share one address.
@@ -16,6 +18,8 @@ pub enum Conflict {
     Unshared,
     Key,
     Port(Protocol, u16),
+    /// Only one of the Services has `externalTrafficPolicy: Local`.
+    Policy,
     /// With `externalTrafficPolicy: Local` they select different pods.
     Pods,
     /// The Services are in different namespaces, and do not both list the other namespace.
@@ -29,11 +33,8 @@ impl fmt::Display for Conflict {
             Self::Unshared => Ok(()),
             Self::Key => f.write_str(" with another sharing key"),
             Self::Port(protocol, port) => write!(f, " with the same port {protocol} {port}"),
-            Self::Pods => {
-                f.write_str(
-                ", which selects other pods, and externalTrafficPolicy is Local for one of them",
-            )
-            }
+            Self::Policy => f.write_str(" with another externalTrafficPolicy"),
+            Self::Pods => f.write_str(", which selects other pods, and externalTrafficPolicy is Local"),
             Self::Namespace => f.write_str(
                 " in another namespace; each must list the other's namespace in allow-shared-ip-namespaces",
             ),
@@ -57,17 +58,25 @@ pub(super) fn conflict(a: Party<'_>, b: Party<'_>) -> Option<Conflict> {
     if apart && !named {
         return Some(Conflict::Namespace);
     }
-    if let Some((protocol, port)) = ours.ports.intersection(&theirs.ports).next() {
-        return Some(Conflict::Port(*protocol, *port));
+    if let Some(port) = common_port(ours, theirs) {
+        return Some(port);
+    }
+    if ours.local.is_some() != theirs.local.is_some() {
+        return Some(Conflict::Policy);
     }
     // Equal labels select different pods in different namespaces.
-    let local = ours.local.is_some() || theirs.local.is_some();
+    let local = ours.local.is_some();
     (ours.local != theirs.local || (apart && local)).then_some(Conflict::Pods)
+}
+
+pub(super) fn common_port(ours: &Terms, theirs: &Terms) -> Option<Conflict> {
+    let (protocol, port) = ours.ports.intersection(&theirs.ports).next()?;
+    Some(Conflict::Port(*protocol, *port))
 }
 
 /// Whether both Services shared this address under the previous load balancer and can go on.
 /// MetalLB lets Services of any namespaces share.
-pub(super) fn is_inherited(a: Party<'_>, b: Party<'_>, ip: IpAddr) -> bool {
+fn is_inherited(a: Party<'_>, b: Party<'_>, ip: IpAddr) -> bool {
     a.1.zip(b.1).is_some_and(|(ours, theirs)| {
         let both = ours.inherited.contains(&ip) && theirs.inherited.contains(&ip);
         both && ours.key == theirs.key && ours.ports.is_disjoint(&theirs.ports)
@@ -75,6 +84,62 @@ pub(super) fn is_inherited(a: Party<'_>, b: Party<'_>, ip: IpAddr) -> bool {
 }
 
 impl Allocator {
+    /// The other assignees that keep a Service from an address, each with the broken rule. A guest
+    /// displaces no member.
+    pub fn obstacles<'a>(
+        &'a self,
+        claimant: Claimant<'a>,
+        ip: IpAddr,
+    ) -> impl Iterator<Item = (&'a ObjectKey, Conflict)> {
+        let ours = (claimant.key, claimant.terms.map(Arc::as_ref));
+        let standing = self.assignments.standing(claimant.key, ip);
+        self.assignments
+            .of(ip)
+            .filter_map(move |theirs @ (other, terms)| {
+                if other == claimant.key || is_inherited(ours, theirs, ip) {
+                    return None;
+                }
+                let is_guest = self.assignments.is_guest(other, ip);
+                let conflict = match standing {
+                    Standing::Member if is_guest => None,
+                    Standing::Guest if is_guest => common_port(claimant.terms?, terms?),
+                    _ => conflict(ours, theirs),
+                };
+                Some((other, conflict?))
+            })
+    }
+
+    /// The first address assigned under the Service's sharing key that it may have too and that is not
+    /// withheld, else why the first candidate cannot be shared.
+    pub(super) fn first_shared(
+        &self,
+        claimant: Claimant<'_>,
+        pool: usize,
+        family: Family,
+        more: bool,
+        withheld: fn(&Allocator, IpAddr) -> bool,
+    ) -> (Option<IpAddr>, Option<ClaimRefusal>) {
+        let here = |ip: &IpAddr| Family::of(*ip) == family && self.pool_of(*ip) == Some(pool);
+        let usable = |ip: &IpAddr| here(ip) && !withheld(self, *ip);
+        let namespace = &claimant.key.namespace;
+        let counted = |ip: &IpAddr| more || self.assignments.in_namespace(namespace, *ip);
+        let state = &self.pools[pool];
+        let mut refusal = None;
+        let mut best: Option<IpAddr> = None;
+        let addresses = claimant
+            .terms
+            .map(|terms| self.assignments.shared(&terms.key));
+        let addresses = addresses.into_iter().flatten();
+        for ip in addresses.filter(usable).filter(counted) {
+            match self.check(claimant, ip) {
+                Ok(()) if best.is_none_or(|b| state.place(ip) < state.place(b)) => best = Some(ip),
+                Ok(()) => {}
+                Err(error) => refusal = refusal.or(Some(error)),
+            }
+        }
+        (best, refusal)
+    }
+
     /// Another assignee of the address with which the Service shares only by inheritance, and the rule
     /// that they break.
     #[must_use]
@@ -83,7 +148,7 @@ impl Allocator {
         let mut others = self
             .assignments
             .of(ip)
-            .filter(|(key, _)| *key != claimant.key);
+            .filter(|theirs| theirs.0 != claimant.key && is_inherited(ours, *theirs, ip));
         others.find_map(|theirs| Some((theirs.0, conflict(ours, theirs)?)))
     }
 
@@ -161,7 +226,7 @@ mod tests {
             within(&local("a", 80), &local("b", 81)),
             Some(Conflict::Pods)
         );
-        assert_eq!(within(&local("a", 80), &terms(81)), Some(Conflict::Pods));
+        assert_eq!(within(&local("a", 80), &terms(81)), Some(Conflict::Policy));
         let none = conflict((&key("x"), None), (&key("x"), Some(&terms(1))));
         assert_eq!(none, Some(Conflict::Unshared));
     }

@@ -25,6 +25,26 @@ pub struct Context<'a> {
     pub leaving: &'a Leaving,
     /// How often a conflict has already taken an address from this Service.
     pub moves: u8,
+    /// The Service has waited in vain for its sharing partners to follow an edit.
+    pub is_overdue: bool,
+}
+
+impl<'a> Context<'a> {
+    /// The context of a Service without a history.
+    #[must_use]
+    pub fn new(
+        installation: &'a Installation,
+        namespaces: &'a Namespaces,
+        leaving: &'a Leaving,
+    ) -> Self {
+        Self {
+            installation,
+            namespaces,
+            leaving,
+            moves: 0,
+            is_overdue: false,
+        }
+    }
 }
 
 /// A pool by its index, and why it is not tried.

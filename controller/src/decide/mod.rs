@@ -25,7 +25,7 @@ use crate::service::{
 pub use admit::{Context, Namespaces};
 pub use condition::{Caveats, assigned};
 pub(crate) use refusal::list;
-pub use refusal::{Leaving, Missing, REASONS, Refusal, ReleaseReason, Released};
+pub use refusal::{Leaving, Missing, PARTNER_WAIT, REASONS, Refusal, ReleaseReason, Released};
 
 /// After so many moves a Service keeps an address that turns up on a node: some tool copies each
 /// of the Service's addresses to an interface.
@@ -43,6 +43,8 @@ pub struct Decision {
     pub write: Option<Vec<IpAddr>>,
     /// Addresses in the status that the Service must release, and why.
     pub released: Vec<Released>,
+    /// Addresses that stay claimed although the status must not show them.
+    pub suspended: Vec<IpAddr>,
     /// Why the Service does not get what it requests.
     pub refusal: Option<Refusal>,
     /// What to do with the condition `Allocated`.
@@ -106,7 +108,7 @@ pub fn unmet_request(view: &ServiceView, installation: &Installation) -> Vec<IpA
 /// an unconfirmed write. [`decide`] releases the addresses that the Service may not keep.
 pub fn replay(view: &ServiceView, unconfirmed: &[IpAddr], allocator: &mut Allocator) {
     for &ip in view.status.iter().chain(unconfirmed) {
-        let _refused = allocator.claim(view.claimant(), ip);
+        let _refused = allocator.hold(view.claimant(), ip);
     }
 }
 
@@ -123,9 +125,10 @@ pub fn decide(view: &ServiceView, context: &Context<'_>, allocator: &mut Allocat
     if !is_ours(view, context.installation) {
         return Decision::default();
     }
-    let (kept, released) = keep(view, allocator, context);
+    let (kept, mut released) = keep(view, allocator, context);
     let mut choice = choose::choose(view, kept, allocator, context);
     stay_in_dispute(view, &released, &mut choice, allocator, context);
+    let suspended = wait_for_partners(view, &mut choice, &mut released, allocator);
     choice.addresses = in_family_order(view, choice.addresses);
     choice.refusal = choice
         .refusal
@@ -144,6 +147,7 @@ pub fn decide(view: &ServiceView, context: &Context<'_>, allocator: &mut Allocat
     Decision {
         write: (!right).then_some(addresses),
         released,
+        suspended,
         refusal: choice.refusal,
         condition: ConditionChange::to(condition, view.allocated.as_ref()),
         caveats,
@@ -239,7 +243,11 @@ fn may_keep(
     if kept.iter().any(|other| Family::of(*other) == family) {
         return Err(ReleaseReason::Surplus(family));
     }
-    let claim = allocator.claim(view.claimant(), ip);
+    let claim = if context.is_overdue {
+        allocator.claim(view.claimant(), ip)
+    } else {
+        allocator.hold(view.claimant(), ip)
+    };
     claim.map_err(|refusal| match refusal {
         ClaimRefusal::Uncovered(_) => ReleaseReason::Uncovered,
         other => ReleaseReason::Claim(other),
@@ -266,6 +274,33 @@ fn may_keep(
         }
         _ => Ok(()),
     }
+}
+
+/// Lets a guest wait for its sharing partners. Returns the addresses that leave the status meanwhile,
+/// because a partner has the same port.
+fn wait_for_partners(
+    view: &ServiceView,
+    choice: &mut choose::Choice,
+    released: &mut Vec<Released>,
+    allocator: &Allocator,
+) -> Vec<IpAddr> {
+    let mut suspended = Vec::new();
+    for ip in allocator.guest_addresses(&view.key) {
+        if !choice.addresses.contains(&ip) {
+            continue;
+        }
+        choice.waits.insert(Opening::Address(ip));
+        if let Err(refusal) = allocator.check(view.claimant(), ip) {
+            choice.refusal = Some(Refusal::Partner(refusal));
+        }
+        if let Some(refusal) = allocator.port_in_use(view.claimant(), ip) {
+            choice.addresses.retain(|chosen| *chosen != ip);
+            suspended.push(ip);
+            let why = ReleaseReason::Claim(refusal);
+            released.extend(view.status.contains(&ip).then_some(Released { ip, why }));
+        }
+    }
+    suspended
 }
 
 /// Keeps addresses that another host uses or tests if there are no others: it may be an attacker,

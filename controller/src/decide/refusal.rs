@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 use std::net::IpAddr;
+use std::time::Duration;
 
 use ferrolb_api::reason::Reason;
 use ferrolb_core::announcement::ForeignHost;
@@ -17,6 +18,9 @@ use crate::service::MOST_TEXT;
 /// Services that are being deleted. Other tenants see their names, so not what keeps them: the
 /// finalizers are free text.
 pub type Leaving = BTreeSet<ObjectKey>;
+
+/// How long an edited Service waits for its sharing partners to follow.
+pub const PARTNER_WAIT: Duration = Duration::from_secs(30);
 
 /// Why a Service does not get what it requests.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,6 +37,8 @@ pub enum Refusal {
     },
     /// Requested addresses are unavailable; the reason of each.
     Requested(Vec<ClaimRefusal>),
+    /// The Service no longer fits a sharing partner, and waits for that partner's edit.
+    Partner(ClaimRefusal),
     /// The requested pool does not exist.
     UnknownPool {
         requested: String,
@@ -73,7 +79,7 @@ impl Refusal {
         match self {
             Self::Malformed(_) | Self::TooLarge => Reason::InvalidRequest,
             Self::RequestedFamilies { .. } => Reason::FamilyMismatch,
-            Self::Requested(_) => Reason::RequestedAddressUnavailable,
+            Self::Requested(_) | Self::Partner(_) => Reason::RequestedAddressUnavailable,
             Self::UnknownPool { .. } => Reason::UnknownPool,
             Self::NotDual => Reason::NotDualStack,
             Self::NoFamily => Reason::NoIPFamily,
@@ -95,6 +101,7 @@ impl Refusal {
                 "Request another address, or list this address alone in a pool"
             }
             Self::Requested(_) => "Request another address, or remove the request",
+            Self::Partner(_) => "Make the Services agree, or this Service gives the address up",
             Self::UnknownPool { .. } => {
                 "Request one of these pools, or remove the request; an IPAddressPool in another namespace needs --metallb-namespace"
             }
@@ -160,6 +167,13 @@ impl fmt::Display for Refusal {
             ),
             Self::Requested(reasons) => {
                 write!(f, "Cannot assign the requested address: {}", list(reasons))
+            }
+            Self::Partner(reason) => {
+                let seconds = PARTNER_WAIT.as_secs();
+                write!(
+                    f,
+                    "Waiting up to {seconds} s for a sharing partner: {reason}"
+                )
             }
             Self::UnknownPool { requested, known } => write!(
                 f,

@@ -39,12 +39,8 @@ fn decided(view: &ServiceView, allocator: &mut Allocator) -> Decision {
 fn decide(view: &ServiceView, class: Option<&str>, allocator: &mut Allocator) -> Decision {
     let namespaces = Namespaces::new();
     let classes = Classes::new(class.unwrap_or_default(), false);
-    let context = Context {
-        moves: 0,
-        installation: &Installation::new("lb", classes),
-        namespaces: &namespaces,
-        leaving: &Leaving::new(),
-    };
+    let (installation, leaving) = (Installation::new("lb", classes), Leaving::new());
+    let context = Context::new(&installation, &namespaces, &leaving);
     super::decide(view, &context, allocator)
 }
 

@@ -104,6 +104,12 @@ impl Entry {
         )
     }
 
+    /// Whether the status is that of a Service that waits for its sharing partners.
+    pub(super) fn may_be_guest(&self) -> bool {
+        let reason = self.view.allocated.as_ref().and_then(|shown| shown.reason);
+        self.view.terms.is_some() && reason == Some(Reason::RequestedAddressUnavailable)
+    }
+
     /// Whether no status write is in flight.
     pub(super) fn is_idle(&self) -> bool {
         !self.writing

@@ -131,6 +131,7 @@ impl Reconciler {
         self.quarantine.end_due(&mut self.allocator, now);
         let mut due = self.announcements.debounce.take_due(now);
         due.extend(self.services.disputes.take_due(now));
+        due.extend(self.services.guests.take_due(now));
         due.extend(
             self.services
                 .with_addresses(&self.announcements.bgp.expire(now)),
@@ -244,7 +245,9 @@ impl Reconciler {
     /// First claims every address that a status shows, then chooses.
     fn reconcile_all(&mut self) {
         self.services.reset_moves();
-        let order = self.services.by_age();
+        let mut order = self.services.by_age();
+        // A guest of the last leader must not displace the partners that nobody has edited.
+        order.sort_by_key(|entry| entry.may_be_guest());
         for entry in &order {
             replay(&entry.view, entry.unconfirmed(), &mut self.allocator);
         }
@@ -316,10 +319,12 @@ impl Reconciler {
     fn reconcile_one(&mut self, key: &ObjectKey, is_writer_idle: bool) {
         self.services.decisions += 1;
         self.claim_ahead(key);
+        let is_overdue = self.services.time_guest(key, &self.allocator, self.now);
         let dispute = self.services.disputes.paused(key, self.now).cloned();
         if let Some(entry) = self.services.get_mut(key).filter(|entry| entry.is_idle()) {
             let context = Context {
                 moves: entry.moves,
+                is_overdue,
                 ..self.scope.context()
             };
             let is_other_class =
@@ -331,7 +336,7 @@ impl Reconciler {
                 None => decide(&entry.view, &context, &mut self.allocator),
             };
             let gained = decision.write.as_deref().unwrap_or_default();
-            let keep = [&entry.addresses(), gained].concat();
+            let keep = [&entry.addresses(), gained, &decision.suspended].concat();
             self.allocator.retain(key, &keep);
             self.waits.set(&entry.turn(), decision.waits.clone());
             if let Some(dispute) = dispute.filter(|_| decision.write.is_some()) {
@@ -358,6 +363,7 @@ impl Reconciler {
             self.actions.extend(actions);
             self.deferred.set(key, deferred);
         }
+        self.services.time_guest(key, &self.allocator, self.now);
         let entry = self.services.get(key);
         let addresses = entry.map(|entry| entry.addresses()).unwrap_or_default();
         self.announcements

@@ -50,12 +50,7 @@ impl Scope {
 
     /// The context of a decision.
     pub(super) fn context(&self) -> Context<'_> {
-        Context {
-            installation: &self.installation,
-            namespaces: &self.namespaces,
-            leaving: &self.leaving,
-            moves: 0,
-        }
+        Context::new(&self.installation, &self.namespaces, &self.leaving)
     }
 
     /// Stores a change, and returns the namespaces whose labels have changed.

@@ -15,7 +15,8 @@ use super::condition_events::{self, REMINDER, warnings};
 use super::debounce::Debounce;
 use super::disputes::{Disputes, known_provider};
 use super::entry::Entry;
-use crate::decide::{is_ours, list};
+use crate::allocator::Allocator;
+use crate::decide::{PARTNER_WAIT, is_ours, list};
 use crate::service::ServiceView;
 
 #[derive(Debug)]
@@ -28,6 +29,8 @@ pub(super) struct Services {
     pub(super) disputes: Disputes,
     /// Services of another class that have no address.
     unserved: Debounce,
+    /// Services that wait for their sharing partners to follow an edit.
+    pub(super) guests: Debounce,
     /// When the warnings about a Service are repeated.
     reminders: Deadlines<ObjectKey, Duration>,
 }
@@ -44,6 +47,7 @@ impl Default for Services {
             refused: BTreeMap::new(),
             disputes: Disputes::default(),
             unserved: Debounce::new(UNSERVED),
+            guests: Debounce::new(PARTNER_WAIT),
             reminders: Deadlines::default(),
         }
     }
@@ -126,6 +130,7 @@ impl Services {
         self.count_refusal(entry.refused_for(), None);
         self.disputes.end(key);
         self.unserved.end(key);
+        self.guests.end(key);
         self.reminders.remove(key);
         Some(entry)
     }
@@ -137,6 +142,20 @@ impl Services {
         let dispute = self.disputes.overwritten(&view.key, writer, now)?;
         let text = dispute.text(&list(&entry.view.status), &list(&view.status));
         Some(entry.notice(Notice::OtherProvider(text)))
+    }
+
+    /// Starts, continues or ends a Service's wait for its sharing partners. Returns whether the time is up.
+    pub(super) fn time_guest(
+        &mut self,
+        key: &ObjectKey,
+        allocator: &Allocator,
+        now: Duration,
+    ) -> bool {
+        if allocator.guest_addresses(key).is_empty() {
+            self.guests.end(key);
+            return false;
+        }
+        self.guests.has_expired(key, &[], now)
     }
 
     /// Notes whether a Service waits for a controller of another class.
@@ -224,6 +243,7 @@ impl Services {
         let timeouts = [
             self.disputes.next_timeout(),
             self.unserved.next_timeout(),
+            self.guests.next_timeout(),
             self.reminders.next_timeout(),
         ];
         timeouts.into_iter().flatten().min()

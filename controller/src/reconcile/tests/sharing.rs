@@ -11,6 +11,7 @@ use std::sync::Arc;
 use proptest::prelude::*;
 
 use super::server::World;
+use crate::decide::PARTNER_WAIT;
 use crate::service::{ConditionStatus, Protocol, ServiceView, Terms, hash};
 
 const POOLS: [&str; 3] = [
@@ -174,6 +175,8 @@ proptest! {
             take(&mut world, step);
         }
         world.rest();
+        world.pass(PARTNER_WAIT.as_secs());
+        world.rest();
         check(&world);
     }
     #[test]
@@ -185,6 +188,8 @@ proptest! {
         for step in others {
             take(&mut world, step);
         }
+        world.rest();
+        world.pass(PARTNER_WAIT.as_secs());
         world.rest();
         check(&world);
         check_quota(&world);

@@ -30,6 +30,8 @@
     - overwrite: {name: web, by: controller, addresses: [10.9.0.5]}
     - overwrite: {name: shop/web, by: controller, addresses: [10.9.0.5]}
     - restart
+    - expect: {web: [10.9.0.5], shop/web: {reason: RequestedAddressUnavailable}}
+    - wait: 30
     - expect: {web: [10.9.0.5], shop/web: [10.9.0.1]}
 - test: a Service keeps an address that FerroLB would not assign, with a warning
   config: {pools: [{name: a, addresses: [10.9.0.1-10.9.0.9, "fd09::/124"]}]}

@@ -100,13 +100,15 @@
     - create: {name: w, annotations: {metallb.io/allow-shared-ip: k}, spec: {ports: [{port: 81}]}}
     - expect: {x: [10.9.0.0], w: [10.9.0.0]}
     - change: {name: w, spec: {ports: [{port: 80}]}}
+    - expect: {x: [10.9.0.0], w: {reason: RequestedAddressUnavailable}}
+    - wait: 30
     - expect: {x: [10.9.0.0], w: [10.9.0.1]}
 - test: a Service that changes from Local to Cluster traffic may share with other pods again
   config: {pools: [{name: a, addresses: [10.9.0.1/32]}]}
   steps:
     - create: {name: x, annotations: {metallb.io/allow-shared-ip: k}, spec: {externalTrafficPolicy: Local}}
     - create: {name: w, annotations: {metallb.io/allow-shared-ip: k}, spec: {selector: {app: other}, ports: [{port: 81}]}}
-    - expect: {x: [10.9.0.1], w: {reason: NoAddressAvailable, message: [selects other pods]}}
+    - expect: {x: [10.9.0.1], w: {reason: NoAddressAvailable, message: [another externalTrafficPolicy]}}
     - change: {name: x, spec: {externalTrafficPolicy: Cluster}}
     - expect: {x: [10.9.0.1], w: [10.9.0.1]}
 - test: a Service that gives up its sharing key leaves a shared address and keeps one of its own

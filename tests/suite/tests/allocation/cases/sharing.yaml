@@ -51,6 +51,7 @@
     - create: {name: w, annotations: {metallb.io/allow-shared-ip: k}, spec: {ports: [{port: 443}]}}
     - expect: {x: [10.9.0.0], w: [10.9.0.0]}
     - change: {name: w, annotations: {metallb.io/allow-shared-ip: other}}
+    - wait: 30
     - expect: {x: [10.9.0.0], w: [10.9.0.1]}
 - test: the sole user may change its key and ports in place
   config: {pools: [{name: a, addresses: [10.9.0.0/24]}]}
@@ -70,7 +71,7 @@
     - expect:
         x: [10.9.0.1]
         w: [10.9.0.1]
-        z: {reason: NoAddressAvailable, message: [selects other pods]}
+        z: {reason: NoAddressAvailable, message: [another externalTrafficPolicy]}
 - test: namespaces share only if each lists the other
   config: {pools: [{name: a, addresses: [10.9.0.1/32]}]}
   namespaces: {shop: {}}
@@ -162,6 +163,7 @@
     - create: {name: w, annotations: {metallb.io/allow-shared-ip: k}, spec: {selector: {app: other}, ports: [{port: 81}]}}
     - expect: {x: [10.9.0.0], w: [10.9.0.0]}
     - change: {name: w, spec: {externalTrafficPolicy: Local}}
+    - wait: 30
     - expect: {x: [10.9.0.0], w: [10.9.0.1]}
 - test: a shared address with another role by now stays with neither of its Services
   config: {pools: [{name: a, addresses: [10.9.0.5-10.9.0.6]}]}
