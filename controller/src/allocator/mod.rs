@@ -6,6 +6,7 @@
 
 mod assignments;
 mod former;
+mod groups;
 mod guests;
 mod index;
 mod intervals;
@@ -31,6 +32,7 @@ use ferrolb_core::range::Family;
 use crate::service::Claimant;
 use assignments::Assignments;
 use former::Former;
+use groups::Groups;
 use index::Index;
 use pool::PoolState;
 use requests::Requests;
@@ -49,6 +51,7 @@ pub struct Allocator {
     index: Index,
     assignments: Assignments,
     former: Former,
+    pub(crate) groups: Groups,
     pub(crate) requests: Requests,
     /// Addresses that another host uses or tests, with that host.
     quarantine: BTreeMap<IpAddr, ForeignHost>,
@@ -309,6 +312,7 @@ impl Allocator {
             }
         }
         self.assignments.insert(claimant, ip);
+        self.groups.insert(claimant, ip);
         self.update_named(&key.namespace);
         let sharing = claimant.terms.map(|terms| Opening::Key(terms.key.clone()));
         self.openings.extend(sharing);
@@ -319,6 +323,8 @@ impl Allocator {
             return;
         };
         self.revision += 1;
+        let terms = terms.as_ref();
+        self.groups.remove(Claimant { key, terms }, ip);
         let sharing = terms.map(|terms| Opening::Key(terms.key.clone()));
         self.openings.extend(sharing);
         self.openings.insert(Opening::Address(ip));

@@ -12,7 +12,7 @@ use super::choose::Choice;
 use super::refusal::{list, shortened};
 use crate::allocator::{Allocator, Role};
 use crate::service::ConditionStatus::{False, True};
-use crate::service::{Condition, Hint, HintValue, ServiceView, hash};
+use crate::service::{Condition, Hint, HintValue, Request, ServiceView, hash};
 
 /// What the condition says beyond its reason.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -37,6 +37,7 @@ pub(super) fn of(
     let hint = unmet_hint(view, &choice.addresses, allocator);
     caveats.extend(hint.into_iter().chain([ignored(view)]));
     caveats.extend(unprotected(view, &choice.addresses));
+    caveats.extend(apart(view, &choice.addresses, allocator));
     let summary = Caveats {
         exceptions,
         needs_warning: !caveats.is_empty() || choice.missing.is_some(),
@@ -128,6 +129,16 @@ fn unprotected(view: &ServiceView, addresses: &[IpAddr]) -> Option<String> {
     Some(format!("; but {ip} {BYPASS}. {CURE}"))
 }
 
+/// Warns a Service that has not asked to be apart from the others with its sharing key.
+fn apart(view: &ServiceView, addresses: &[IpAddr], allocator: &Allocator) -> Option<String> {
+    let is_apart = |ip: &IpAddr| allocator.groups.is_apart(view.claimant(), *ip);
+    (view.request == Request::Any && addresses.iter().any(is_apart)).then(|| {
+        format!(
+            "; a Service of this namespace has the same sharing key and another address: request one address for both with ferrolb.io/{LOAD_BALANCER_IPS}, or use different keys"
+        )
+    })
+}
+
 /// Names annotations that have our prefix and mean nothing.
 fn ignored(view: &ServiceView) -> String {
     match &view.unknown_annotations[..] {
@@ -154,7 +165,7 @@ pub fn assigned(
         .map(|(ip, pool)| format!("{ip} from pool {}", pool.name))
         .collect();
     let general = each.iter().any(|(_, p)| p.service_allocation.is_none());
-    let requested_pool = view.pool.is_some() || view.request != crate::service::Request::Any;
+    let requested_pool = view.pool.is_some() || view.request != Request::Any;
     let pinned = pinned_to(view, allocator, context).filter(|_| general && !requested_pool);
     let fallback = pinned.map(|pool| format!(", falling back from pool {}", pool.name));
     format!(

@@ -174,6 +174,9 @@ impl Reconciler {
             }
         }
         if self.role.is_active() {
+            for key in self.allocator.groups.take_changed() {
+                self.deferred.set(&key, true);
+            }
             for (mac, ips) in self.quarantine.take_proxies() {
                 let warning = self.pools.proxy_arp_warning(&mac, &ips, &self.allocator);
                 self.actions.push(warning);
