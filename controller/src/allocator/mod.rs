@@ -42,7 +42,7 @@ pub use pool::Usage;
 pub use refusal::{ClaimRefusal, Opening, PoolRefusal, WithheldAddresses};
 pub use reserved::{Reservation, Source};
 pub use role::Role;
-pub use sharing::Conflict;
+pub use sharing::{Conflict, may_share};
 
 /// The pools and the assignees of their addresses.
 #[derive(Debug, Clone, Default)]
@@ -179,6 +179,18 @@ impl Allocator {
             return Ok(());
         }
         quota(&self.pools[pool], key, Family::of(ip))
+    }
+
+    /// Whether the namespaces can have all these addresses besides their present ones.
+    #[must_use]
+    pub fn within_quotas(&self, addresses: BTreeSet<(&str, IpAddr)>) -> bool {
+        let mut gains = BTreeMap::new();
+        addresses.into_iter().all(|(namespace, ip)| {
+            let (pool, family) = (self.pool_of(ip), Family::of(ip));
+            let gain = gains.entry((pool, namespace, family)).or_insert(0);
+            *gain += u32::from(!self.assignments.in_namespace(namespace, ip));
+            pool.is_some_and(|pool| self.pools[pool].allows(namespace, family, *gain))
+        })
     }
 
     fn first(

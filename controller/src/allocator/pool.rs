@@ -123,6 +123,13 @@ impl PoolState {
         Some(most.saturating_sub(used.copied().unwrap_or_default()))
     }
 
+    /// Whether a namespace is within its quota with so many more addresses.
+    pub(super) fn allows(&self, namespace: &str, family: Family, more: u32) -> bool {
+        let used = self.quotas.get(&(namespace.to_owned(), family));
+        self.quota()
+            .is_none_or(|most| used.copied().unwrap_or_default() + more <= most)
+    }
+
     /// `maxPerNamespace`
     fn quota(&self) -> Option<u32> {
         let allocation = self.config.service_allocation.as_ref()?;

@@ -20,14 +20,24 @@ impl Requests {
         self.by_ip.contains_key(&ip)
     }
 
+    /// The Services that wait for an address.
+    pub(crate) fn of(&self, ip: IpAddr) -> impl Iterator<Item = &ObjectKey> {
+        self.by_ip.get(&ip).into_iter().flatten()
+    }
+
+    pub(crate) fn is_waiting(&self, key: &ObjectKey) -> bool {
+        self.by_service.contains_key(key)
+    }
+
     pub(super) fn addresses(&self) -> Vec<IpAddr> {
         self.by_ip.keys().copied().collect()
     }
 }
 
 impl Allocator {
-    /// Sets the addresses that a Service requests and lacks.
-    pub fn set_request(&mut self, key: &ObjectKey, ips: &[IpAddr]) {
+    /// Sets the addresses that a Service requests and lacks. Returns the Services whose swap its last
+    /// request may have prevented.
+    pub fn set_request(&mut self, key: &ObjectKey, ips: &[IpAddr]) -> Vec<ObjectKey> {
         let requests = &mut self.requests;
         let before = requests.by_service.remove(key).unwrap_or_default();
         for ip in &before {
@@ -45,6 +55,13 @@ impl Allocator {
                 self.pools[pool].set(ip, availability);
             }
         }
+        let is_waiting = |holder: &&ObjectKey| *holder != key && self.requests.is_waiting(holder);
+        let holders = before.iter().flat_map(|ip| self.assignments.of(*ip));
+        holders
+            .map(|(holder, _)| holder)
+            .filter(is_waiting)
+            .cloned()
+            .collect()
     }
 
     /// The part of [`Allocator::take_openings`] that only requests wait for.

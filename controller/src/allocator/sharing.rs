@@ -69,6 +69,16 @@ pub(super) fn conflict(a: Party<'_>, b: Party<'_>) -> Option<Conflict> {
     (ours.local != theirs.local || (apart && local)).then_some(Conflict::Pods)
 }
 
+/// Whether both Services may get one address.
+#[must_use]
+pub fn may_share(a: Claimant<'_>, b: Claimant<'_>) -> bool {
+    conflict(
+        (a.key, a.terms.map(Arc::as_ref)),
+        (b.key, b.terms.map(Arc::as_ref)),
+    )
+    .is_none()
+}
+
 pub(super) fn common_port(ours: &Terms, theirs: &Terms) -> Option<Conflict> {
     let (protocol, port) = ours.ports.intersection(&theirs.ports).next()?;
     Some(Conflict::Port(*protocol, *port))

@@ -2,6 +2,7 @@
 //! others do not. Pure.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::num::NonZeroU32;
 
 use ferrolb_core::class::Installation;
@@ -27,6 +28,8 @@ pub struct Context<'a> {
     pub moves: u8,
     /// The Service has waited in vain for its sharing partners to follow an edit.
     pub is_overdue: bool,
+    /// The addresses that the Service gives up to begin a swap.
+    pub vacated: &'a [IpAddr],
 }
 
 impl<'a> Context<'a> {
@@ -43,6 +46,7 @@ impl<'a> Context<'a> {
             leaving,
             moves: 0,
             is_overdue: false,
+            vacated: &[],
         }
     }
 }

@@ -12,7 +12,8 @@ use ferrolb_core::range::Family;
 use super::admit::{self, Candidate, Context};
 use super::families;
 use super::refusal::{Missing, Refusal};
-use crate::allocator::{Allocator, ClaimRefusal, Opening, PoolRefusal, Role};
+use super::request::{families_fit, permits, requested_pool};
+use crate::allocator::{Allocator, ClaimRefusal, Opening, PoolRefusal};
 use crate::service::{FamilyPolicy, HintValue, Request, ServiceView, hash};
 
 /// The addresses of a Service, why it does not get more, and what would help.
@@ -76,23 +77,6 @@ pub(super) fn choose(
         Request::Any if kept.is_empty() => chooser.hinted().unwrap_or_else(|| chooser.fill(kept)),
         Request::Any => chooser.fill(kept),
     }
-}
-
-/// The index of the pool that the user requests.
-fn requested_pool(view: &ServiceView, allocator: &Allocator) -> Result<Option<usize>, Refusal> {
-    let Some(name) = &view.pool else {
-        return Ok(None);
-    };
-    let index = allocator.pools().position(|pool| pool.name == *name);
-    let unknown = || Refusal::UnknownPool {
-        requested: name.clone(),
-        known: allocator
-            .pools()
-            .filter(|pool| !pool.is_for_api_address())
-            .map(|pool| pool.name.clone())
-            .collect(),
-    };
-    index.map(Some).ok_or_else(unknown)
 }
 
 type Reasons = Vec<(String, PoolRefusal)>;
@@ -166,41 +150,10 @@ impl Chooser<'_> {
         self.fill(ips)
     }
 
-    /// Whether the Service may have an address. A `kept` address stays even if the address has got
-    /// another role.
+    /// Whether the Service may have an address.
     fn check(&self, ip: IpAddr, kept: bool) -> Result<(), ClaimRefusal> {
         self.allocator.check(self.view.claimant(), ip)?;
-        let role = self
-            .allocator
-            .reserved
-            .role(ip, Some(&self.view.key))
-            .filter(|_| !kept && !self.allocator.offers(ip));
-        if let Some(role) = role.filter(|role| !role.allows_requests()) {
-            return Err(ClaimRefusal::Reserved { ip, role });
-        }
-        let index = self.allocator.pool_of(ip);
-        let index = index.ok_or(ClaimRefusal::Uncovered(ip))?;
-        let pool = self.allocator.pool(index);
-        if let Some(requested) = self.pool.filter(|requested| *requested != index) {
-            return Err(ClaimRefusal::OtherPool {
-                ip,
-                pool: pool.name.clone(),
-                requested: self.allocator.pool(requested).name.clone(),
-            });
-        }
-        let admitted = admit::admits(self.view, pool, self.context);
-        if admitted.is_err() && pool.is_for_api_address() {
-            let role = Role::ApiAddress;
-            return Err(ClaimRefusal::Reserved { ip, role });
-        }
-        let key = &self.view.key;
-        admitted
-            .and_then(|()| self.allocator.within_quota(key, index, ip))
-            .map_err(|why| ClaimRefusal::Barred {
-                ip,
-                pool: pool.name.clone(),
-                why,
-            })
+        permits(self.view, ip, kept, self.pool, self.allocator, self.context)
     }
 
     /// What would help against the refusal of a certain address.
@@ -360,14 +313,4 @@ impl Chooser<'_> {
         }
         Err(reasons)
     }
-}
-
-/// Whether there is one address for each family; for a preference for two one is
-/// enough.
-fn families_fit(view: &ServiceView, ips: &[IpAddr]) -> bool {
-    let needed = families(view);
-    let once = |family: &Family| ips.iter().filter(|ip| Family::of(**ip) == *family).count() == 1;
-    let covered = needed.iter().filter(|family| once(family)).count();
-    let enough = covered == needed.len() || view.policy == FamilyPolicy::PreferDual;
-    covered == ips.len() && enough
 }

@@ -8,6 +8,7 @@ mod admit;
 mod choose;
 mod condition;
 mod refusal;
+mod request;
 #[cfg(test)]
 mod tests;
 
@@ -26,6 +27,7 @@ pub use admit::{Context, Namespaces};
 pub use condition::{Caveats, assigned};
 pub(crate) use refusal::list;
 pub use refusal::{Leaving, Missing, PARTNER_WAIT, REASONS, Refusal, ReleaseReason, Released};
+pub use request::{grantable, unmet_request};
 
 /// After so many moves a Service keeps an address that turns up on a node: some tool copies each
 /// of the Service's addresses to an interface.
@@ -90,18 +92,6 @@ impl ConditionChange {
 #[must_use]
 pub fn is_ours(view: &ServiceView, installation: &Installation) -> bool {
     view.load_balancer && installation.serves(&view.key, view.class.as_deref())
-}
-
-/// The addresses that a Service requests from this controller, and that its status lacks.
-#[must_use]
-pub fn unmet_request(view: &ServiceView, installation: &Installation) -> Vec<IpAddr> {
-    match &view.request {
-        Request::These(ips) if is_ours(view, installation) && !view.deleting => {
-            let unmet = ips.iter().filter(|ip| !view.status.contains(ip));
-            unmet.copied().collect()
-        }
-        _ => Vec::new(),
-    }
 }
 
 /// Before any address is chosen, claims the addresses that a Service's status shows, or may show after
@@ -242,6 +232,9 @@ fn may_keep(
     }
     if kept.iter().any(|other| Family::of(*other) == family) {
         return Err(ReleaseReason::Surplus(family));
+    }
+    if context.vacated.contains(&ip) {
+        return Err(ReleaseReason::Swap);
     }
     let claim = if context.is_overdue {
         allocator.claim(view.claimant(), ip)

@@ -262,6 +262,8 @@ pub enum ReleaseReason {
     Family(Family),
     /// The Service has another address of this family.
     Surplus(Family),
+    /// The Service makes way, so that it and others get the addresses that they request.
+    Swap,
 }
 
 impl ReleaseReason {
@@ -292,6 +294,10 @@ impl fmt::Display for Released {
             ReleaseReason::Family(family) => {
                 write!(f, "Released {ip}: the Service has no IP family {family}")
             }
+            ReleaseReason::Swap => write!(
+                f,
+                "Released {ip}: Services swap their addresses, as they request"
+            ),
             ReleaseReason::Surplus(family) => {
                 write!(f, "Released {ip}: the Service has another {family} address")
             }

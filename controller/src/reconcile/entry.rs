@@ -11,7 +11,7 @@ use super::action::{Action, Notice, PoolAnnotation, ServiceNotice, StatusWrite};
 use super::condition_events::EventFlags;
 use super::waits::Turn;
 use crate::allocator::Allocator;
-use crate::decide::{ConditionChange, Decision, Refusal, Released};
+use crate::decide::{ConditionChange, Decision, Refusal, ReleaseReason, Released};
 use crate::service::{ConditionStatus, ServiceView};
 
 /// One Service of type `LoadBalancer`, or one whose status still has addresses.
@@ -108,6 +108,13 @@ impl Entry {
     pub(super) fn may_be_guest(&self) -> bool {
         let reason = self.view.allocated.as_ref().and_then(|shown| shown.reason);
         self.view.terms.is_some() && reason == Some(Reason::RequestedAddressUnavailable)
+    }
+
+    /// Whether the last decision gives an address up to begin a swap.
+    pub(super) fn is_making_way(&self) -> bool {
+        self.released
+            .iter()
+            .any(|released| released.why == ReleaseReason::Swap)
     }
 
     /// Whether no status write is in flight.

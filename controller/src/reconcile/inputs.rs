@@ -108,7 +108,7 @@ impl Reconciler {
             .services
             .condition_events(&view, self.scope.context().installation);
         let unmet = unmet_request(&view, self.scope.context().installation);
-        self.allocator.set_request(&key, &unmet);
+        let holders = self.allocator.set_request(&key, &unmet);
         // The Event about new addresses waits until the API server shows them.
         if let Some(entry) = self.services.update(view) {
             let view = &entry.view;
@@ -118,6 +118,7 @@ impl Reconciler {
         }
         self.actions.extend(events);
         self.reconcile(&key);
+        self.reconcile_in_turn(&holders);
     }
 
     fn service_deleted(&mut self, key: &ObjectKey) {
@@ -133,7 +134,7 @@ impl Reconciler {
         self.scope.forget(key);
         if let Some(entry) = self.services.remove(key) {
             self.waits.set(&entry.turn(), BTreeSet::new());
-            self.allocator.set_request(key, &[]);
+            let holders = self.allocator.set_request(key, &[]);
             for heir in self.allocator.fellow_heirs(key) {
                 self.deferred.set(&heir, true);
             }
@@ -141,6 +142,7 @@ impl Reconciler {
             self.deferred.set(key, false);
             self.announcements.debounce.end(key);
             self.reconcile(key);
+            self.reconcile_in_turn(&holders);
         }
     }
 

@@ -30,6 +30,7 @@ mod role;
 mod scope;
 mod services;
 mod state;
+mod swaps;
 #[cfg(test)]
 mod tests;
 mod waits;
@@ -53,6 +54,7 @@ use quarantine::Quarantine;
 use role::{List, Role};
 use scope::Scope;
 use services::Services;
+use swaps::Swaps;
 use waits::{Pass, Waits};
 
 pub use action::{
@@ -323,11 +325,14 @@ impl Reconciler {
         self.services.decisions += 1;
         self.claim_ahead(key);
         let is_overdue = self.services.time_guest(key, &self.allocator, self.now);
+        let swaps = Swaps::new(&self.services, &self.allocator, self.scope.context());
+        let vacated = swaps.to_vacate(key).unwrap_or_default();
         let dispute = self.services.disputes.paused(key, self.now).cloned();
         if let Some(entry) = self.services.get_mut(key).filter(|entry| entry.is_idle()) {
             let context = Context {
                 moves: entry.moves,
                 is_overdue,
+                vacated: &vacated,
                 ..self.scope.context()
             };
             let is_other_class =
