@@ -52,7 +52,7 @@ pub(crate) fn check(snapshot: &Snapshot, api: &ApiAddress) -> Option<Outcome> {
             .into_iter()
             .map(|finding| finding.see(book::API_ADDRESS)),
     );
-    let verdict = services::by_conditions(service, snapshot.install.classes().as_ref());
+    let verdict = services::by_conditions(service, snapshot.install.served().as_ref());
     findings.extend(Some(verdict).filter(|verdict| verdict.level >= Warning));
     let summary = format!(
         "{address}, {} of {} API servers ready",

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use ferrolb_api::reason::Reason;
-use ferrolb_core::class::Classes;
+use ferrolb_core::class::{API_CLASS, Installation};
 use ferrolb_core::config::Protocols;
 use ferrolb_core::ineligible::Unannounced;
 use ferrolb_core::names::{ALLOCATED, ANNOUNCED};
@@ -53,7 +53,7 @@ pub(crate) fn services(snapshot: &Snapshot) -> Option<Outcome> {
 /// What the verdicts about all Services have in common.
 pub(crate) struct Judge<'a> {
     snapshot: &'a Snapshot,
-    classes: Option<Classes>,
+    served: Option<Installation>,
     lacks_speakers: bool,
     lacks_leader: bool,
 }
@@ -64,7 +64,7 @@ impl<'a> Judge<'a> {
         let knows_pods = install.pods.is_some();
         Self {
             snapshot,
-            classes: install.classes(),
+            served: install.served(),
             lacks_speakers: knows_pods && !install.pods(Component::Speaker).any(is_ready),
             lacks_leader: knows_pods && install.lease.is_some() && install.leader().is_none(),
         }
@@ -72,7 +72,7 @@ impl<'a> Judge<'a> {
 
     /// The state of a Service; a healthy Service has the level `Ok`.
     pub(crate) fn verdict(&self, service: &Service) -> Finding {
-        let shown = by_conditions(service, self.classes.as_ref());
+        let shown = by_conditions(service, self.served.as_ref());
         if matches!(shown.level, Note | Problem) {
             return shown;
         }
@@ -125,7 +125,7 @@ pub(crate) fn unconfirmed(service: &Service, cause: &str) -> Finding {
     finding.next("kubectl ferrolb status").see(book::PODS)
 }
 
-pub(crate) fn by_conditions(service: &Service, classes: Option<&Classes>) -> Finding {
+pub(crate) fn by_conditions(service: &Service, served: Option<&Installation>) -> Finding {
     let key = service.key();
     if service.spec.kind != "LoadBalancer" {
         let message = format!(
@@ -139,18 +139,19 @@ pub(crate) fn by_conditions(service: &Service, classes: Option<&Classes>) -> Fin
     }
     let class = service.spec.load_balancer_class.as_deref();
     let allocated = service.condition(ALLOCATED);
-    if !classes.map_or(class.is_none() || allocated.is_some(), |classes| {
-        classes.serve(class)
+    let seems_served = class.is_none() || allocated.is_some();
+    if !served.map_or(seems_served, |installation| {
+        service.is_served_by(installation)
     }) {
-        let which = class.map_or("without a loadBalancerClass".to_owned(), |name| {
-            format!("of class {name}")
-        });
+        let message = match class {
+            None => "FerroLB does not serve Services without a loadBalancerClass.".to_owned(),
+            Some(API_CLASS) => {
+                format!("Of class {API_CLASS}, each installation serves only its own Service.")
+            }
+            Some(name) => format!("FerroLB does not serve Services of class {name}."),
+        };
         return Note
-            .finding(
-                "OtherLoadBalancerClass",
-                &key,
-                format!("FerroLB does not serve Services {which}."),
-            )
+            .finding("OtherLoadBalancerClass", &key, message)
             .see(book::PENDING);
     }
     let of = |level: Level, shown: &Condition, place| {

@@ -16,10 +16,10 @@ pub(crate) async fn read(reader: &Reader<'_>, snapshot: &Snapshot) -> Option<Vec
     let dns = labelled
         .iter()
         .filter(|service| service.spec.ports.iter().any(|port| port.port == 53));
-    let classes = snapshot.install.classes();
+    let served = snapshot.install.served();
     let proxies = snapshot.services.as_ref()?.iter().filter(|service| {
         service
-            .proxy_sign(classes.as_ref())
+            .proxy_sign(served.as_ref())
             .is_some_and(ProxySign::is_proxy)
     });
     let mut wanted = Vec::from_iter(proxies.map(|service| (service, SiteRole::Proxy)));

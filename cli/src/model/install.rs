@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use ferrolb_api::settings::{SETTINGS, SETTINGS_OF, Settings};
-use ferrolb_core::class::Classes;
+use ferrolb_core::class::{Classes, Installation};
 use ferrolb_core::ineligible::Ineligible;
 use ferrolb_eligibility::{DRAIN_TAINTS, NodeFilter, NodeView};
 use jiff::Timestamp;
@@ -151,6 +151,11 @@ impl Install {
             Some((.., settings)) => settings.clone(),
             None => self.template_settings(component),
         }
+    }
+
+    /// Which Services the controller serves, if its classes are known.
+    pub(crate) fn served(&self) -> Option<Installation> {
+        Some(Installation::new(&self.namespace, self.classes()?))
     }
 
     /// The classes that the controller serves, if they are known.

@@ -4,8 +4,9 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use ferrolb_core::class::Classes;
+use ferrolb_core::class::Installation;
 use ferrolb_core::ingress::ProxySign;
+use ferrolb_core::key::ObjectKey;
 use ferrolb_core::names::{ANNOTATION_PREFIXES, LOAD_BALANCER_IPS};
 use serde::Deserialize;
 
@@ -119,11 +120,15 @@ impl Service {
             .or(self.spec.load_balancer_ip.as_deref())
     }
 
-    /// Whether the speakers take the Service's pods for a proxy. `classes` is none if it is unknown.
-    pub(crate) fn proxy_sign(&self, classes: Option<&Classes>) -> Option<ProxySign<'_>> {
-        let class = self.spec.load_balancer_class.as_deref();
-        let is_served =
-            self.spec.kind == "LoadBalancer" && classes.is_none_or(|classes| classes.serve(class));
+    pub(crate) fn is_served_by(&self, installation: &Installation) -> bool {
+        let key = ObjectKey::new(&*self.metadata.namespace, &*self.metadata.name);
+        installation.serves(&key, self.spec.load_balancer_class.as_deref())
+    }
+
+    /// Whether the speakers take the Service's pods for a proxy. `served` is none if it is unknown.
+    pub(crate) fn proxy_sign(&self, served: Option<&Installation>) -> Option<ProxySign<'_>> {
+        let is_served = self.spec.kind == "LoadBalancer"
+            && served.is_none_or(|installation| self.is_served_by(installation));
         let labelled = ProxySign::labelled(&self.metadata.labels, &self.spec.selector);
         ProxySign::annotated(&self.metadata.annotations)
             .or(labelled.filter(|_| is_served))

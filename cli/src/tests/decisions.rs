@@ -1,6 +1,6 @@
 //! Conclusions from `/state`, reports, flags and probes.
 
-use ferrolb_core::class::Classes;
+use ferrolb_core::class::{Classes, Installation};
 use serde_json::{Value, from_value, json};
 
 use crate::checks::{network, services};
@@ -108,8 +108,8 @@ fn flag_is_read_in_each_spelling() {
 
 #[test]
 fn service_without_conditions_is_judged_by_type_and_class() {
-    let own = Classes::Only("own".to_owned());
-    for (kind, class, classes, reason) in [
+    let own = Installation::new("lb", Classes::Only("own".to_owned()));
+    for (kind, class, served, reason) in [
         ("ClusterIP", None, None, "NotLoadBalancer"),
         ("LoadBalancer", None, None, "Pending"),
         (
@@ -123,7 +123,7 @@ fn service_without_conditions_is_judged_by_type_and_class() {
     ] {
         let service =
             from_value(json!({"spec": {"type": kind, "loadBalancerClass": class}})).unwrap();
-        assert_eq!(services::by_conditions(&service, classes).reason, reason);
+        assert_eq!(services::by_conditions(&service, served).reason, reason);
     }
 }
 

@@ -199,7 +199,7 @@ fn summary(snapshot: &Snapshot, service: &Service, verdict: &Finding) -> Record 
 }
 
 fn proxy(snapshot: &Snapshot, service: &Service) -> Cell {
-    let Some(sign) = service.proxy_sign(snapshot.install.classes().as_ref()) else {
+    let Some(sign) = service.proxy_sign(snapshot.install.served().as_ref()) else {
         return Cell::default();
     };
     let answer = if sign.is_proxy() { "yes" } else { "no" };

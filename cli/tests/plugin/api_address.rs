@@ -63,3 +63,18 @@ fn check_finds_each_obstacle_to_the_address() {
         mock.expect("check", exit, &[part]);
     }
 }
+
+#[test]
+fn status_judges_only_the_api_service_of_its_own_installation() {
+    for (namespace, exit, part) in [
+        ("lb", 4, "1 with a problem"),
+        ("other", 0, "1 of another class"),
+    ] {
+        let mock = Mock::start();
+        let mut api = service(namespace, ADDRESS, "False", "");
+        api["metadata"]["name"] = json!("ferrolb-api");
+        api["spec"]["loadBalancerClass"] = json!("ferrolb.io/api-server");
+        mock.list("services", &[api]);
+        mock.expect("status", exit, &[part]);
+    }
+}
