@@ -6,6 +6,7 @@ use ferrolb_api::settings::Settings;
 use serde_json::{Value, json};
 
 use super::outcome::Outcome;
+use super::sites::detours_pods;
 use crate::book;
 use crate::model::Snapshot;
 use crate::model::install::{Component, Install, node_of, version_of};
@@ -96,9 +97,14 @@ pub(crate) fn placement(snapshot: &Snapshot) -> Option<Finding> {
     nodes
         .iter()
         .find(|node| node.ready && node.view.name != *host)?;
-    let message = format!(
-        "All ready controllers run on {host}. If that node fails, its pods go on getting requests until Kubernetes notices."
-    );
+    let survivors = snapshot.speakers.values();
+    let mut survivors = survivors.filter(|speaker| speaker.settled && *speaker.node != **host);
+    let effect = if survivors.all(detours_pods) {
+        "new Services wait for an address, and only a detour keeps requests from its pods"
+    } else {
+        "its pods go on getting requests until Kubernetes notices"
+    };
+    let message = format!("All ready controllers run on {host}. If that node fails, {effect}.");
     let step =
         "Run two replicas, and check the Deployment's nodeSelector, affinity and tolerations.";
     let (_, replicas) = install.readiness(Component::Controller)?;

@@ -77,7 +77,7 @@ fn without_detour(snapshot: &Snapshot) -> Option<Finding> {
 }
 
 /// Cilium handles the pods' packets in eBPF, even beside kube-proxy.
-fn detours_pods(speaker: &SpeakerState) -> bool {
+pub(super) fn detours_pods(speaker: &SpeakerState) -> bool {
     let has_cilium = speaker.links.iter().any(|link| link.name == "cilium_host");
     !has_cilium
         && speaker

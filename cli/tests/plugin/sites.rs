@@ -94,3 +94,19 @@ fn explain_says_why_a_service_is_a_proxy() {
         &["no, by the annotation ferrolb.io/proxy=false"],
     );
 }
+
+#[test]
+fn controllers_on_one_node_cost_requests_only_without_a_detour() {
+    let able = json!({"active": true, "abilities": ["detour"]});
+    for (forwarding, loses_requests) in [(able, false), (Value::Null, true)] {
+        let mock = with_nodes(&["a", "b"]);
+        let mut speaker = component("speaker");
+        speaker["spec"]["nodeName"] = json!("b");
+        mock.list("lb/pods", &[component("controller"), speaker]);
+        let mut survivor = state("b");
+        survivor["forwarding"] = forwarding;
+        mock.set(SPEAKER, Reply::State(survivor));
+        let text = mock.expect("check", 0, &["ControllersOnOneNode"]);
+        assert_eq!(text.contains("notices"), loses_requests, "{text}");
+    }
+}
