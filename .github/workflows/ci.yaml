@@ -106,7 +106,7 @@ jobs:
       - uses: actions/checkout@v5
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - run: tools/plugin.sh build ${{ matrix.targets }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with:
           name: plugin-${{ matrix.runner }}
           path: target/plugin
@@ -131,7 +131,7 @@ jobs:
         with:
           cache: release
       - uses: mamba-org/setup-micromamba@v2
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v7
         with:
           pattern: plugin-*
           merge-multiple: true

@@ -22,7 +22,7 @@ runs:
         go-version: "1.26"
         cache: false
     - id: cache
-      uses: actions/cache@v4
+      uses: actions/cache@v5
       with:
         path: |
           ~/.cache/go-build
