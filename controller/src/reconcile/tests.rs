@@ -6,6 +6,7 @@ mod cases;
 mod conflicts;
 mod events;
 mod nodes;
+mod orders;
 mod others;
 mod pools;
 mod random;

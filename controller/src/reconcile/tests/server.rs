@@ -267,9 +267,13 @@ impl World {
         self.act();
     }
 
+    pub(super) fn is_at_rest(&self) -> bool {
+        self.watch_events.is_empty() && self.writes.is_empty() && self.retries.is_empty()
+    }
+
     /// Everything in flight comes to rest.
     pub(super) fn rest(&mut self) {
-        while !(self.watch_events.is_empty() && self.writes.is_empty() && self.retries.is_empty()) {
+        while !self.is_at_rest() {
             self.show();
             self.write(true);
             self.retry();
