@@ -39,10 +39,10 @@ use requests::Requests;
 use reserved::{Availability, Reserved};
 
 pub use pool::Usage;
-pub use refusal::{ClaimRefusal, Opening, PoolRefusal, WithheldAddresses};
+pub use refusal::{ClaimRefusal, Conflict, Opening, PoolRefusal, WithheldAddresses};
 pub use reserved::{Reservation, Source};
 pub use role::Role;
-pub use sharing::{Conflict, may_share};
+pub use sharing::may_share;
 
 /// The pools and the assignees of their addresses.
 #[derive(Debug, Clone, Default)]

@@ -10,7 +10,7 @@ use ferrolb_core::range::{Family, IpRange};
 use thiserror::Error;
 
 use super::role::Role;
-use super::sharing::Conflict;
+use crate::service::Protocol;
 
 /// Why a certain address is unavailable.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
@@ -47,6 +47,37 @@ pub enum ClaimRefusal {
         /// Why the pool does not serve it.
         why: PoolRefusal,
     },
+}
+
+/// Why two Services may not share one address.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Conflict {
+    /// One of the Services has no sharing key.
+    Unshared,
+    Key,
+    Port(Protocol, u16),
+    /// Only one of the Services has `externalTrafficPolicy: Local`.
+    Policy,
+    /// With `externalTrafficPolicy: Local` they select different pods.
+    Pods,
+    /// The Services are in different namespaces, and do not both list the other namespace.
+    Namespace,
+}
+
+impl fmt::Display for Conflict {
+    /// Follows the name of the other Service.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Unshared => Ok(()),
+            Self::Key => f.write_str(" with another sharing key"),
+            Self::Port(protocol, port) => write!(f, " with the same port {protocol} {port}"),
+            Self::Policy => f.write_str(" with another externalTrafficPolicy"),
+            Self::Pods => f.write_str(", which selects other pods, and externalTrafficPolicy is Local"),
+            Self::Namespace => f.write_str(
+                " in another namespace; each must list the other's namespace in allow-shared-ip-namespaces",
+            ),
+        }
+    }
 }
 
 /// Why a pool has no address for a Service.

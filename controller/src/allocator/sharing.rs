@@ -1,46 +1,15 @@
 //! When two Services may share one address. Pure.
 
-use std::fmt;
 use std::net::IpAddr;
 use std::sync::Arc;
 
 use ferrolb_core::key::ObjectKey;
 use ferrolb_core::range::Family;
 
+use super::Allocator;
 use super::assignments::Standing;
-use super::{Allocator, ClaimRefusal};
-use crate::service::{Claimant, Protocol, Terms};
-
-/// Why two Services may not share one address.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Conflict {
-    /// One of the Services has no sharing key.
-    Unshared,
-    Key,
-    Port(Protocol, u16),
-    /// Only one of the Services has `externalTrafficPolicy: Local`.
-    Policy,
-    /// With `externalTrafficPolicy: Local` they select different pods.
-    Pods,
-    /// The Services are in different namespaces, and do not both list the other namespace.
-    Namespace,
-}
-
-impl fmt::Display for Conflict {
-    /// Follows the name of the other Service.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Unshared => Ok(()),
-            Self::Key => f.write_str(" with another sharing key"),
-            Self::Port(protocol, port) => write!(f, " with the same port {protocol} {port}"),
-            Self::Policy => f.write_str(" with another externalTrafficPolicy"),
-            Self::Pods => f.write_str(", which selects other pods, and externalTrafficPolicy is Local"),
-            Self::Namespace => f.write_str(
-                " in another namespace; each must list the other's namespace in allow-shared-ip-namespaces",
-            ),
-        }
-    }
-}
+use super::refusal::{ClaimRefusal, Conflict};
+use crate::service::{Claimant, Terms};
 
 /// A Service and its terms.
 pub(super) type Party<'a> = (&'a ObjectKey, Option<&'a Terms>);

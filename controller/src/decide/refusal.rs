@@ -188,22 +188,7 @@ impl fmt::Display for Refusal {
             Self::NoPool(pools) if pools.is_empty() => {
                 f.write_str("No address available: no pools are configured")
             }
-            Self::NoPool(pools) => {
-                let reasons = pools
-                    .iter()
-                    .map(|(pool, why)| format!("pool {pool}: {why}"));
-                write!(f, "No address available: {}", shortened(reasons, "; "))?;
-                let lacks = |family| {
-                    pools
-                        .iter()
-                        .any(|(_, why)| *why == PoolRefusal::Without(family))
-                };
-                if lacks(Family::V4) && lacks(Family::V6) {
-                    f.write_str("; one pool must have both families")
-                } else {
-                    Ok(())
-                }
-            }
+            Self::NoPool(pools) => write_pools(f, pools),
             Self::NoConfiguration(why) => write!(f, "No address available: {why}"),
             Self::Leaving { refusal, by } => {
                 refusal.fmt(f)?;
@@ -212,6 +197,24 @@ impl fmt::Display for Refusal {
                 })
             }
         }
+    }
+}
+
+/// Says why each pool has no address.
+fn write_pools(f: &mut fmt::Formatter<'_>, pools: &[(String, PoolRefusal)]) -> fmt::Result {
+    let reasons = pools
+        .iter()
+        .map(|(pool, why)| format!("pool {pool}: {why}"));
+    write!(f, "No address available: {}", shortened(reasons, "; "))?;
+    let lacks = |family| {
+        pools
+            .iter()
+            .any(|(_, why)| *why == PoolRefusal::Without(family))
+    };
+    if lacks(Family::V4) && lacks(Family::V6) {
+        f.write_str("; one pool must have both families")
+    } else {
+        Ok(())
     }
 }
 
