@@ -372,6 +372,7 @@ const CLI: &[Test] = &[
         "the_dashboard_works_in_chromium",
         cli::dashboard::works_in_chromium,
     ),
+    once("no_page_hangs_in_chromium", cli::visitor::no_page_hangs),
     once(
         "the_shipped_roles_are_enough",
         cli::rights::roles_are_enough,
