@@ -202,6 +202,21 @@ pub(super) const EXTERNAL_DNS: Part = Part {
     takes: "5 to 10 minutes",
 };
 
+/// The clients of the Ingress bench, and their application.
+pub(super) const VISITORS: Part = Part {
+    name: "visitors",
+    module: "tests/visitors",
+    sources: &["http.go", "main.go", "server.go", "websocket.go"],
+    verb: "build",
+    packages: &["."],
+    into: "bin",
+    programs: &["visitors"],
+    tags: "",
+    ldflags: "-s -w",
+    cgo: false,
+    takes: "20 seconds",
+};
+
 /// Whether the part is built from the current sources.
 pub(super) fn is_fresh(tools: &Tools, part: &Part) -> Result<bool, LabError> {
     let built = part
@@ -336,6 +351,7 @@ mod tests {
             &SPECS,
             &SPEC_PROGRAMS,
             &EXTERNAL_DNS,
+            &VISITORS,
         ] {
             assert_eq!(fingerprint(part).unwrap().len(), 64, "{}", part.name);
         }

@@ -43,6 +43,8 @@ pub enum Need {
     ExternalDns,
     Traefik,
     CoreDns,
+    /// The clients of the Ingress bench, and their application.
+    Visitors,
     Routers,
 }
 
@@ -127,6 +129,7 @@ impl Tools {
             }
             Need::Routers => debian::ensure(self, progress),
             Need::MetalLb => go::ensure(self, &go::METALLB, progress),
+            Need::Visitors => go::ensure(self, &go::VISITORS, progress),
             Need::Conformance => {
                 go::ensure(self, &go::SPECS, progress)?;
                 go::ensure(self, &go::SPEC_PROGRAMS, progress)

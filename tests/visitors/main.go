@@ -1,0 +1,83 @@
+// Visitors runs clients of one kind until it is killed, and prints a line of JSON for each of their
+// requests. With the kind "server" it is their application.
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"flag"
+	"log"
+	"net"
+	"os"
+	"sync"
+	"time"
+)
+
+var (
+	kind    = flag.String("kind", "server", "server, new, http2, websocket or idle")
+	address = flag.String("address", "127.0.0.1:8080", "where to listen or connect")
+	host    = flag.String("host", "", "the host that requests name")
+	count   = flag.Int("count", 1, "the number of clients")
+	every   = flag.Duration("every", time.Second, "the time between two requests of a client")
+	timeout = flag.Duration("timeout", time.Second, "the time that a request may take")
+)
+
+func main() {
+	flag.Parse()
+	if *kind == "server" {
+		log.Fatal(serve())
+	}
+	visit, known := map[string]func(client int){
+		"new":       visitOnNewConnections,
+		"http2":     visitOverHTTP2,
+		"websocket": visitOverWebSocket,
+		"idle":      waitForNews,
+	}[*kind]
+	if !known {
+		log.Fatalf("unknown kind %q", *kind)
+	}
+	var clients sync.WaitGroup
+	for client := range *count {
+		clients.Go(func() {
+			time.Sleep(*every * time.Duration(client) / time.Duration(*count))
+			visit(client)
+		})
+	}
+	clients.Wait()
+}
+
+// A request is one line of the output. Its times are seconds since 1970.
+type request struct {
+	Client int `json:"client"`
+	// The local address; absent if the client got no connection.
+	Connection string  `json:"connection,omitempty"`
+	Began      float64 `json:"began"`
+	Ended      float64 `json:"ended"`
+	Outcome    string  `json:"outcome"`
+	Error      string  `json:"error,omitempty"`
+}
+
+// record runs one request, which returns the local address of its connection, and prints the result.
+func record(client int, send func() (string, error)) {
+	line := request{Client: client, Began: now(), Outcome: "answered"}
+	connection, err := send()
+	line.Connection, line.Ended = connection, now()
+	if err != nil {
+		line.Outcome, line.Error = "error", err.Error()
+	}
+	if isTimeout(err) {
+		line.Outcome = "timeout"
+	}
+	if err := json.NewEncoder(os.Stdout).Encode(line); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func isTimeout(err error) bool {
+	var cause net.Error
+	return errors.As(err, &cause) && cause.Timeout()
+}
+
+func now() float64 {
+	return float64(time.Now().UnixMicro()) / 1e6
+}

@@ -1,0 +1,103 @@
+// Clients with a WebSocket. A request is a message that the server must echo.
+
+package main
+
+import (
+	"errors"
+	"net"
+	"net/http"
+	"os"
+	"strconv"
+	"time"
+
+	"github.com/gorilla/websocket"
+)
+
+// A socket connects on its first use, and again after an error. Like a browser's, it stays open when an
+// answer is late.
+type socket struct {
+	connection *websocket.Conn
+	// Closed when the connection has ended.
+	messages chan string
+	sent     int
+}
+
+func visitOverWebSocket(client int) {
+	var kept socket
+	for ticks := time.Tick(*every); ; <-ticks {
+		record(client, kept.request)
+	}
+}
+
+// waitForNews sends one request at once, and a second only after the server has sent a message.
+func waitForNews(client int) {
+	var kept socket
+	record(client, kept.request)
+	if kept.connection != nil && <-kept.messages == news {
+		record(client, kept.request)
+	}
+}
+
+func (s *socket) request() (string, error) {
+	deadline := time.After(*timeout)
+	if s.connection == nil {
+		if err := s.connect(); err != nil {
+			return "", err
+		}
+	}
+	local := s.connection.LocalAddr().String()
+	err := s.echo(deadline)
+	if err != nil && !isTimeout(err) {
+		s.connection.Close()
+		s.connection = nil
+	}
+	return local, err
+}
+
+func (s *socket) connect() error {
+	// TCP keep-alive would make an idle client the first to send.
+	tcp := net.Dialer{KeepAlive: -1}
+	dialer := websocket.Dialer{NetDialContext: tcp.DialContext, HandshakeTimeout: *timeout}
+	connection, _, err := dialer.Dial("ws://"+*address+"/socket", http.Header{"Host": {*host}})
+	if err == nil {
+		s.connection, s.messages = connection, receive(connection)
+	}
+	return err
+}
+
+func (s *socket) echo(deadline <-chan time.Time) error {
+	s.sent++
+	text := strconv.Itoa(s.sent)
+	if err := s.connection.WriteMessage(websocket.TextMessage, []byte(text)); err != nil {
+		return err
+	}
+	for {
+		select {
+		case message, open := <-s.messages:
+			if !open {
+				return errors.New("the WebSocket has ended")
+			}
+			if message == text {
+				return nil
+			}
+		case <-deadline:
+			return os.ErrDeadlineExceeded
+		}
+	}
+}
+
+// receive delivers the messages of a connection, and closes the channel at its end.
+func receive(connection *websocket.Conn) chan string {
+	messages := make(chan string)
+	go func() {
+		defer close(messages)
+		for {
+			_, message, err := connection.ReadMessage()
+			if err != nil {
+				return
+			}
+			messages <- string(message)
+		}
+	}()
+	return messages
+}
