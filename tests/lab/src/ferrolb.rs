@@ -171,17 +171,22 @@ pub(crate) fn add_images(
 /// Imports these archives into every running node; the others import them when they
 /// are powered on.
 fn import_copied(dirs: &Dirs, options: &Options, names: &[String]) -> Result<(), LabError> {
-    for number in (1..=options.nodes).filter(|number| node::is_on(dirs, *number)) {
-        for name in names {
+    let import = |number| {
+        names.iter().try_for_each(|name| {
             let archive = dirs.file("images").join(name).display().to_string();
-            run::output(&mut node::exec(
-                dirs,
-                number,
-                ["ctr", "-n", "k8s.io", "images", "import", &archive],
-            )?)?;
-        }
-    }
-    Ok(())
+            let ctr = ["ctr", "-n", "k8s.io", "images", "import", &archive];
+            run::output(&mut node::exec(dirs, number, ctr)?).map(drop)
+        })
+    };
+    std::thread::scope(|scope| {
+        let running = (1..=options.nodes).filter(|number| node::is_on(dirs, *number));
+        let threads = Vec::from_iter(running.map(|number| scope.spawn(move || import(number))));
+        threads.into_iter().try_for_each(|thread| {
+            thread
+                .join()
+                .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+        })
+    })
 }
 
 /// Creates MetalLB's CRDs unless they exist.
