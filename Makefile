@@ -189,7 +189,7 @@ fuzz: packages ## Fuzz the readers of annotations, configuration, datagrams, fra
 bench: bench-$(or $(NAME),help) ## Run the benchmark NAME with the options in BENCH; without NAME, list them (root)
 
 .PHONY: figures
-figures: packages ## Measure what the README claims, beside MetalLB, and draw its chart; takes 25 minutes (root)
+figures: packages ## Measure what the README claims, beside MetalLB, and draw its chart; takes 35 minutes (root)
 	cargo build --release --locked -p ferrolb-bench
 	tools/figures.sh target/release/ferrolb-bench
 
@@ -335,6 +335,7 @@ conformance: packages
 # Not a part of `lint`: vet has to compile Kubernetes' test packages, as `conformance` does.
 go-vet: packages
 	cd tests/control-plane && CGO_ENABLED=0 go vet -trimpath ./*/
+	cd tests/visitors && CGO_ENABLED=0 go vet -trimpath .
 
 docs: book
 	RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --locked --quiet

@@ -55,7 +55,7 @@ enum What {
     Failover(failover::FailoverArgs),
     /// Failed requests to a default Service when a node fails.
     Requests(requests::RequestsArgs),
-    /// Failed requests to a site behind Traefik when a node dies or pauses, beside MetalLB.
+    /// New and kept connections to sites behind Traefik through a power cut or a pause, beside MetalLB.
     Ingress(ingress::IngressArgs),
     /// The detour of an external address and the pod's memory, by the number of ClusterIP Services.
     ClusterIps(cluster_ips::ClusterIpsArgs),

@@ -12,6 +12,7 @@ use ferrolb_lab::probe::{Probe, Responder, Target};
 use ferrolb_lab::{plan, wait};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
+const EVERY: Duration = Duration::from_millis(100);
 const WIKI: &str = SITES[1];
 
 pub(super) struct Session {
@@ -39,22 +40,25 @@ impl Session {
         };
         let probe = Probe::start_with(
             &lab.client_namespace(),
-            Target::http((ip, 80)),
+            Target {
+                every: EVERY,
+                ..Target::http((ip, 80))
+            },
             Arc::new(fetch),
         )?;
         probe.expect("an answer of the wiki", TIMEOUT, |_| true)?;
         Ok(Self { probe, strays })
     }
 
-    /// For each request since the node's return that reached a wrong pod, the time since the return.
-    pub(super) fn finish(self, returned: Instant) -> Result<Vec<Duration>> {
+    /// The number of requests since the node's return that reached a wrong pod.
+    pub(super) fn finish(self, returned: Instant) -> Result<usize> {
         self.probe.expect_further(10, TIMEOUT)?;
         self.probe.finish()?;
         Ok(self
             .strays
             .try_iter()
-            .filter_map(|began| began.checked_duration_since(returned))
-            .collect())
+            .filter(|began| *began >= returned)
+            .count())
     }
 }
 

@@ -1,30 +1,46 @@
 //! One copy of `deploy/examples/ingress` for each load balancer. For each request, the shop asks CoreDNS
 //! for the wiki's ClusterIP, and calls the wiki. The wiki's own visitors get a sticky cookie.
+//! A third site, the chat, serves the clients that keep their connections.
 
+use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
+use std::time::Duration;
 
 use anyhow::Result;
 use ferrolb_core::names::{MARK_PODS, STICKY_COOKIE};
 use ferrolb_lab::demo::ingress::{NAMESPACE, example, load_image};
 use ferrolb_lab::lab::Lab;
+use ferrolb_lab::pod::Pod;
 use ferrolb_lab::progress::Stderr;
 use ferrolb_lab::tools::{Need, Tools};
-use ferrolb_lab::{files, observe, run};
+use ferrolb_lab::{files, netns, plan, run, wait};
 use serde_json::json;
 
-use crate::client::apply;
-use crate::requests::workloads::{METALLB_CLASS, announced_by_metallb, install_metallb, service};
+use crate::requests::workloads::install_metallb;
+
+pub(super) const CHAT: &str = "chat.example.test";
+const BOOT_TIMEOUT: Duration = Duration::from_secs(300);
+/// Each kubectl takes CPU time from the cluster that is being measured.
+const POLL_PAUSE: Duration = Duration::from_secs(1);
 
 /// FerroLB's copy, and MetalLB's.
 pub(super) const NAMESPACES: [&str; 2] = ["ours", "theirs"];
 
+pub(super) fn build_programs() -> Result<()> {
+    for need in [Need::Traefik, Need::CoreDns, Need::Visitors, Need::MetalLb] {
+        Tools::standard().ensure(need, &Stderr::new())?;
+    }
+    Ok(())
+}
+
 /// MetalLB's copy opts out of detours and marks, so that FerroLB does not help it.
 pub(super) fn deploy(lab: &Lab) -> Result<()> {
-    for (need, program) in [(Need::Traefik, "traefik"), (Need::CoreDns, "coredns")] {
-        Tools::standard().ensure(need, &Stderr::new())?;
+    for program in ["traefik", "coredns", "visitors"] {
         load_image(lab, program)?;
     }
     install_metallb(lab)?;
+    // The nodes' disks have the images. Each boot would import half a gigabyte again before its kubelet starts.
+    files::remove_dir(&lab.dirs().file("images"))?;
     NAMESPACES
         .into_iter()
         .try_for_each(|namespace| copy(lab, namespace))?;
@@ -50,17 +66,47 @@ pub(super) fn wait_until_ready(lab: &Lab) -> Result<()> {
     Ok(())
 }
 
-/// FerroLB's address, and an address that MetalLB announces from `node`.
-pub(super) fn addresses(lab: &Lab, node: u8) -> Result<[Ipv4Addr; 2]> {
-    let [ours, theirs] = NAMESPACES;
-    let of_metallb = announced_by_metallb(lab, node, |number| {
-        let name = format!("metallb-{number}");
-        let mut service = service(theirs, &name, "traefik");
-        service["spec"]["loadBalancerClass"] = json!(METALLB_CLASS);
-        apply(lab, &service)?;
-        Ok(observe::wait_for_ip(lab, theirs, &name)?)
-    })?;
-    Ok([observe::wait_for_ip(lab, ours, "traefik")?, of_metallb])
+/// The ids of the containers in both copies' ready pods on a node.
+pub(super) fn ready_containers(lab: &Lab, node: u8) -> Result<BTreeSet<String>> {
+    let on_node = format!("--field-selector=spec.nodeName={}", plan::node_name(node));
+    let path = r#"-ojsonpath={range .items[*]}{.metadata.namespace} {.status.conditions[?(@.type=="Ready")].status} {.status.containerStatuses[0].containerID}{"\n"}{end}"#;
+    let pods = lab.kubectl(["get", "pods", "-A", "--request-timeout=10s", &on_node, path])?;
+    let ready = pods.lines().filter_map(|pod| pod.split_once(" True "));
+    Ok(ready
+        .filter(|(namespace, _)| NAMESPACES.contains(namespace))
+        .map(|(_, id)| id.to_owned())
+        .collect())
+}
+
+/// Waits until a node's pods are ready with new containers. After a short power cut, the old ones still look ready.
+pub(super) fn wait_until_replaced(lab: &Lab, node: u8, old: &BTreeSet<String>) -> Result<()> {
+    Ok(wait::until("the node's pods", BOOT_TIMEOUT, || {
+        std::thread::sleep(POLL_PAUSE);
+        let ready = ready_containers(lab, node).map_err(|error| format!("{error:#}"))?;
+        let back = ready.difference(old).count();
+        (back >= old.len())
+            .then_some(())
+            .ok_or_else(|| format!("{back} of {} are back", old.len()))
+    })?)
+}
+
+pub(super) fn cluster_ip(lab: &Lab, namespace: &str, service: &str) -> Result<Ipv4Addr> {
+    let get = format!("-n {namespace} get service {service} -ojsonpath={{.spec.clusterIP}}");
+    Ok(lab.kubectl(get.split(' '))?.trim().parse()?)
+}
+
+/// The chat's pods in both copies.
+pub(super) fn chats(lab: &Lab) -> Result<Vec<Pod>> {
+    let on_node =
+        |node| NAMESPACES.map(|namespace| Ok(Pod::find(lab, namespace, "site=chat", node)?));
+    (1..=lab.nodes()).flat_map(on_node).collect()
+}
+
+/// Makes a pod of the chat send a message on each of its WebSockets.
+pub(super) fn send_news(chat: &Pod) -> Result<()> {
+    let post = ["curl", "-fsSm5", "-XPOST", "http://127.0.0.1:8080/news"];
+    run::output(&mut netns::exec(&chat.network, post))?;
+    Ok(())
 }
 
 fn copy(lab: &Lab, namespace: &str) -> Result<()> {
@@ -69,6 +115,7 @@ fn copy(lab: &Lab, namespace: &str) -> Result<()> {
         &files::read(&example("sites.yaml"))?,
         &files::read(&example("proxy.yaml"))?,
         include_str!("dns.yaml"),
+        include_str!("chat.yaml"),
     ] {
         run::with_input(
             lab.kubectl_command().args(["apply", "-f-"]),
@@ -78,7 +125,7 @@ fn copy(lab: &Lab, namespace: &str) -> Result<()> {
     let upstream = format!("wiki.{namespace}.svc.cluster.local:80");
     let pod = json!({
         "dnsPolicy": "None",
-        "dnsConfig": {"nameservers": [kubectl("get service dns -ojsonpath={.spec.clusterIP}")?]},
+        "dnsConfig": {"nameservers": [cluster_ip(lab, namespace, "dns")?]},
         "containers": [{"name": "site", "env": [{"name": "ECHO_UPSTREAM", "value": upstream}]}],
     });
     let all_at_once = json!({"rollingUpdate": {"maxUnavailable": "100%"}});

@@ -16,18 +16,24 @@ use crate::pause::pause;
 pub(crate) fn announce_from(lab: &Lab, owner: u8, ips: &[Ipv4Addr]) -> Result<()> {
     configure(lab, Some(owner))?;
     for &ip in ips {
-        wait::until(
-            &format!("{} to announce {ip}", plan::node_name(owner)),
-            TIMEOUT,
-            || {
-                let owners = observe::owners(lab, ip).map_err(|error| error.sentence())?;
-                (owners == [owner])
-                    .then_some(())
-                    .ok_or(format!("nodes {owners:?} answer"))
-            },
-        )?;
+        wait_for_owner(lab, owner, ip)?;
     }
     configure(lab, None)
+}
+
+/// Waits until `owner` alone answers for `ip`.
+pub(crate) fn wait_for_owner(lab: &Lab, owner: u8, ip: Ipv4Addr) -> Result<()> {
+    wait::until(
+        &format!("{} to announce {ip}", plan::node_name(owner)),
+        TIMEOUT,
+        || {
+            let owners = observe::owners(lab, ip).map_err(|error| error.sentence())?;
+            (owners == [owner])
+                .then_some(())
+                .ok_or(format!("nodes {owners:?} answer"))
+        },
+    )?;
+    Ok(())
 }
 
 /// Waits until all nodes serve, and a second passes without a failed request.

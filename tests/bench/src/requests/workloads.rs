@@ -125,14 +125,22 @@ fn wait_for_deployments(lab: &Lab) -> Result<()> {
 
 /// Sets FerroLB's pools. With `only`, no other node may announce.
 pub(crate) fn configure(lab: &Lab, only: Option<u8>) -> Result<()> {
-    let node =
-        only.map(|node| json!({"matchLabels": {"kubernetes.io/hostname": plan::node_name(node)}}));
+    configure_pools(lab, [only; 2])
+}
+
+/// Like [`configure`], with a choice for each of the two pools.
+pub(crate) fn configure_pools(lab: &Lab, [lan, tenants]: [Option<u8>; 2]) -> Result<()> {
+    let advertise = |pool: &str, only: Option<u8>| {
+        let node = only
+            .map(|node| json!({"matchLabels": {"kubernetes.io/hostname": plan::node_name(node)}}));
+        json!({"name": pool, "ipAddressPools": [pool], "nodeSelectors": Vec::from_iter(node)})
+    };
     let config = json!({
         "pools": [
             {"name": "lan", "addresses": ["10.77.0.240-10.77.0.250", "fd77::f0-fd77::ff"]},
             {"name": "tenants", "addresses": ["10.77.0.100-10.77.0.119"], "autoAssign": false},
         ],
-        "l2Advertisements": [{"name": "all", "nodeSelectors": Vec::from_iter(node)}],
+        "l2Advertisements": [advertise("lan", lan), advertise("tenants", tenants)],
     });
     let patch = json!({"data": {"config.yaml": config.to_string()}}).to_string();
     lab.kubectl([

@@ -1,0 +1,219 @@
+//! From the clients' requests to figures. Pure: all times are seconds of the clients' clock.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+/// A WebSocket hangs if this many messages in a row get no echo in time.
+const HANGING: usize = 3;
+
+/// A line of the clients' log.
+#[derive(Debug, Deserialize)]
+pub(super) struct Request {
+    client: usize,
+    connection: Option<String>,
+    began: f64,
+    pub(super) ended: f64,
+    outcome: Outcome,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum Outcome {
+    Answered,
+    Timeout,
+    Error,
+}
+
+/// The moments of a trial.
+#[derive(Debug, Clone, Copy, Serialize)]
+pub(super) struct Times {
+    pub(super) fault: f64,
+    /// The node's kernel answers again.
+    pub(super) returned: f64,
+    pub(super) pods_back: f64,
+    pub(super) end: f64,
+}
+
+/// The failed requests of a group of clients. Times count from the fault, and are 0 without a failure.
+#[derive(Debug, Default, PartialEq)]
+pub(super) struct Failures {
+    pub(super) count: usize,
+    pub(super) after_return: usize,
+    /// The latest start and the latest end of the requests that failed while the node was away.
+    pub(super) last_sent: f64,
+    pub(super) last_failed: f64,
+    pub(super) last_of_all: f64,
+    /// By the second in which the requests began.
+    pub(super) per_second: Vec<usize>,
+}
+
+impl Failures {
+    pub(super) fn of(requests: &[Request], times: Times) -> Self {
+        let mut failures = Self {
+            per_second: vec![0; (times.end - times.fault).ceil() as usize],
+            ..Self::default()
+        };
+        for request in requests {
+            let (began, ended) = (request.began - times.fault, request.ended - times.fault);
+            if request.outcome == Outcome::Answered || ended < 0.0 {
+                continue;
+            }
+            failures.count += 1;
+            failures.last_of_all = failures.last_of_all.max(ended);
+            if request.ended < times.returned {
+                failures.last_sent = failures.last_sent.max(began);
+                failures.last_failed = failures.last_failed.max(ended);
+            } else {
+                failures.after_return += 1;
+            }
+            if let Some(count) = failures.per_second.get_mut(began.max(0.0) as usize) {
+                *count += 1;
+            }
+        }
+        failures
+    }
+}
+
+/// What became of the WebSockets that were opened while the node was dead.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct Sockets {
+    pub(super) opened: usize,
+    pub(super) lost_while_dead: usize,
+    pub(super) reset_later: usize,
+    pub(super) hanging_later: usize,
+}
+
+impl Sockets {
+    pub(super) fn of(requests: &[Request], returned: f64) -> Self {
+        let mut sockets = Self::default();
+        for messages in by_connection(requests).values() {
+            if messages[0].began >= returned {
+                continue;
+            }
+            sockets.opened += 1;
+            let hang = messages.windows(HANGING).find(|run| {
+                run.iter()
+                    .all(|message| message.outcome == Outcome::Timeout)
+            });
+            let reset = messages
+                .iter()
+                .find(|message| message.outcome == Outcome::Error);
+            match hang.map(|run| &run[0]).or(reset) {
+                Some(first) if first.ended < returned => sockets.lost_while_dead += 1,
+                Some(_) if hang.is_some() => sockets.hanging_later += 1,
+                Some(_) => sockets.reset_later += 1,
+                None => {}
+            }
+        }
+        sockets
+    }
+}
+
+/// The number of clients with an answer to a request that began at this time or later.
+pub(super) fn served_since(requests: &[Request], time: f64) -> usize {
+    let answered = requests
+        .iter()
+        .filter(|request| request.outcome == Outcome::Answered && request.began >= time);
+    BTreeSet::from_iter(answered.map(|request| request.client)).len()
+}
+
+/// The number of connections from before the fault that had an answer in the last three seconds.
+pub(super) fn survivors(requests: &[Request], times: Times) -> usize {
+    let works = |request: &&Request| {
+        request.outcome == Outcome::Answered && request.ended > times.end - 3.0
+    };
+    by_connection(requests)
+        .values()
+        .filter(|sent| sent[0].ended < times.fault && sent.iter().any(works))
+        .count()
+}
+
+fn by_connection(requests: &[Request]) -> BTreeMap<(usize, &str), Vec<&Request>> {
+    let mut connections = BTreeMap::<_, Vec<_>>::new();
+    for request in requests {
+        if let Some(connection) = request.connection.as_deref() {
+            connections
+                .entry((request.client, connection))
+                .or_default()
+                .push(request);
+        }
+    }
+    connections
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TIMES: Times = Times {
+        fault: 1.0,
+        returned: 5.0,
+        pods_back: 6.0,
+        end: 9.0,
+    };
+
+    /// One text for each connection, with a sign for each second: answered, timeout, error or no request.
+    fn requests(connections: &[&str]) -> Vec<Request> {
+        let mut requests = Vec::new();
+        for (client, signs) in connections.iter().enumerate() {
+            for (second, sign) in signs.char_indices() {
+                let outcome = match sign {
+                    '.' => Outcome::Answered,
+                    't' => Outcome::Timeout,
+                    'e' => Outcome::Error,
+                    _ => continue,
+                };
+                requests.push(Request {
+                    client,
+                    connection: Some(client.to_string()),
+                    began: second as f64,
+                    ended: second as f64 + 0.5,
+                    outcome,
+                });
+            }
+        }
+        requests
+    }
+
+    #[test]
+    fn failures_count_from_the_fault_and_apart_after_the_return() {
+        let expected = Failures {
+            count: 4,
+            after_return: 1,
+            last_sent: 1.0,
+            last_failed: 1.5,
+            last_of_all: 6.5,
+            per_second: vec![2, 1, 0, 0, 0, 0, 1, 0],
+        };
+        assert_eq!(
+            Failures::of(&requests(&["tte", ".t.....t."]), TIMES),
+            expected
+        );
+    }
+
+    #[test]
+    fn a_websocket_counts_once_by_its_first_trouble() {
+        let all = requests(&[
+            "..t.t.t..",
+            "....ttte",
+            "..e",
+            "......e",
+            ".....ttte",
+            "      .e",
+        ]);
+        let expected = Sockets {
+            opened: 5,
+            lost_while_dead: 2,
+            reset_later: 1,
+            hanging_later: 1,
+        };
+        assert_eq!(Sockets::of(&all, TIMES.returned), expected);
+    }
+
+    #[test]
+    fn a_connection_survives_a_wait_but_no_reset_or_hang() {
+        let all = requests(&[".tttt....", ".te", "   ......", ".tttttttt"]);
+        assert_eq!(survivors(&all, TIMES), 1);
+    }
+}
