@@ -123,14 +123,22 @@ fn copy(lab: &Lab, namespace: &str) -> Result<()> {
         )?;
     }
     let upstream = format!("wiki.{namespace}.svc.cluster.local:80");
-    let pod = json!({
+    let shop = json!({
         "dnsPolicy": "None",
         "dnsConfig": {"nameservers": [cluster_ip(lab, namespace, "dns")?]},
         "containers": [{"name": "site", "env": [{"name": "ECHO_UPSTREAM", "value": upstream}]}],
     });
+    // Traefik does most of the work, and is the first to fall behind while a node boots on the same CPUs.
+    let proxy = json!({"containers": [{
+        "name": "traefik",
+        "env": [{"name": "GOMAXPROCS", "value": "1"}, {"name": "GOGC", "value": "400"}],
+        "resources": {"requests": {"cpu": "300m"}},
+    }]});
     let all_at_once = json!({"rollingUpdate": {"maxUnavailable": "100%"}});
-    let patch = json!({"spec": {"template": {"spec": pod}, "updateStrategy": all_at_once}});
-    kubectl(&format!("patch daemonset shop --patch {patch}"))?;
+    for (name, pod) in [("shop", shop), ("traefik", proxy)] {
+        let patch = json!({"spec": {"template": {"spec": pod}, "updateStrategy": all_at_once}});
+        kubectl(&format!("patch daemonset {name} --patch {patch}"))?;
+    }
     kubectl(&format!("annotate service wiki {STICKY_COOKIE}=true"))?;
     Ok(())
 }
