@@ -87,7 +87,8 @@ impl Site<'_> {
             .kubectl("delete pods --force --field-selector=spec.nodeName=node-1")?;
         expect_pod_detours(lab, HERE, false)?;
         is_reset(&mut idle, "a connection to the deleted pod")?;
-        all_survive(vec![substituted])
+        all_survive(vec![substituted])?;
+        Ok(lab.heal(FAILING)?)
     }
 
     fn failing_pod(&self) -> Result<Pod, Failure> {
