@@ -203,7 +203,7 @@ impl ForwardingMetrics {
             )?,
             packets: metrics.counters(
                 "ferrolb_speaker_forwarding_packets_total",
-                "Packets passed to another node, dropped to wait for an absent node, sent on a detour as the first of their connection, or answered with a reset",
+                "Packets passed to another node, held for an absent node, detoured as the first of a connection, or rejected with a reset",
                 "action",
                 &Action::ALL.map(Action::label),
             )?,
