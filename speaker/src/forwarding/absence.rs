@@ -66,20 +66,8 @@ impl Absence {
         now: Instant,
     ) -> Option<Self> {
         use Absence::{Away, Booting, Dead, Forgotten, Rebooted, Suspect};
-        let rebooted = Rebooted {
-            until: now + POD_START,
-        };
         let Some(evidence) = evidence else {
-            return match state? {
-                Suspect { .. } | Away { .. } => None,
-                Dead { generation } => Some(Forgotten {
-                    generation,
-                    until: now + MEMORY,
-                }),
-                // The node runs no speaker any more.
-                Booting { .. } => Some(rebooted),
-                Forgotten { until, .. } | Rebooted { until } => state.filter(|_| now < until),
-            };
+            return state?.without_gossip(now);
         };
         let away = |grace_ends, silence| {
             if silence >= Silence::Long && now >= grace_ends {
@@ -103,7 +91,7 @@ impl Absence {
                     (Some(_), _) => Some(Dead { generation }),
                     // The same speaker shows that the node was only paused.
                     (None, Speaker::Up { .. }) => {
-                        (evidence.generation != generation).then_some(rebooted)
+                        (evidence.generation != generation).then_some(Self::rebooted(now))
                     }
                     (None, _) => Some(Booting { generation }),
                 }
@@ -120,6 +108,27 @@ impl Absence {
             (None | Some(Rebooted { .. }), None, _) => Some(Suspect {
                 grace_ends: now + grace,
             }),
+        }
+    }
+
+    fn without_gossip(self, now: Instant) -> Option<Self> {
+        match self {
+            Self::Suspect { .. } | Self::Away { .. } => None,
+            Self::Dead { generation } => Some(Self::Forgotten {
+                generation,
+                until: now + MEMORY,
+            }),
+            // The node runs no speaker any more.
+            Self::Booting { .. } => Some(Self::rebooted(now)),
+            Self::Forgotten { until, .. } | Self::Rebooted { until } => {
+                (now < until).then_some(self)
+            }
+        }
+    }
+
+    fn rebooted(now: Instant) -> Self {
+        Self::Rebooted {
+            until: now + POD_START,
         }
     }
 
