@@ -17,7 +17,11 @@ const SCHEMAS: [&str; 4] = ["Args", "CustomResource", "JsonSchema", "Parser"];
 
 /// Types that may exceed the limits for fields and methods, each with its reason. Add a type here if it
 /// has no natural seam; do not turn its methods into free functions.
-const LARGE: [(&str, &str); 11] = [
+const LARGE: [(&str, &str); 12] = [
+    (
+        "ferrolb_forwarder::nft::batch::Batch",
+        "a builder of one transaction; the file of each table adds the changes of that table",
+    ),
     (
         "ferrolb_forwarder::nft::expressions::Rule",
         "a builder with one method for each expression of nftables",
