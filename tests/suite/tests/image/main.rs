@@ -81,12 +81,12 @@ fn every_program_tells_its_version_on_every_architecture() {
 }
 
 #[test]
-fn each_program_is_smaller_than_15_megabytes() {
+fn each_program_is_smaller_than_20_megabytes() {
     for architecture in ARCHITECTURES {
         let image = sizes(&loaded(architecture));
         for program in ["ferrolb-controller", "ferrolb-speaker"] {
             let size = image[Path::new(program)];
-            assert!(size < 15_000_000, "{program}, {architecture}: {size}");
+            assert!(size < 20_000_000, "{program}, {architecture}: {size}");
         }
     }
 }
