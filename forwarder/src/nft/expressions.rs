@@ -154,7 +154,7 @@ impl Rule {
     }
 
     /// `ct direction reply`
-    pub(super) fn is_reply(self) -> Self {
+    pub(super) fn in_reply(self) -> Self {
         const DIRECTION: u32 = 1;
         self.other("ct", [number(1, VALUE), number(2, DIRECTION)])
             .is(&[1])

@@ -163,7 +163,7 @@ fn chains(family: Family, ending: Ending) -> Vec<Chain> {
         .iter()
         .map(|kind| kind.load(family).delete_from(kind.set()));
     let entry = vec![
-        Rule::default().is_reply().goto("from_endpoint"),
+        Rule::default().in_reply().goto("from_endpoint"),
         leased()
             .conntrack(Conntrack::Established)
             .goto("from_client"),
