@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
+use ferrolb_lab::connections::{Connections, Traffic};
 use ferrolb_lab::forwarding::{self, exclude, expect_detours, expect_owner, expect_serving};
 use ferrolb_lab::lab::FailureMode;
 use ferrolb_lab::udp_flow::UdpFlow;
@@ -11,8 +12,9 @@ use ferrolb_lab::{observe, plan};
 use serde_json::{Value, json};
 
 use super::documented::rules_are_documented;
+use super::site::all_survive;
 use super::spread::answers;
-use super::{ALL, breaks_nothing, expose, ping, refuse_trials};
+use super::{ALL, expose, ping, refuse_trials};
 use crate::cli::shell;
 use crate::failure::{Failure, ensure};
 use crate::fixture::{Fixture, NAMESPACE, configuration, note, service};
@@ -82,19 +84,23 @@ pub(crate) fn all_kinds(fixture: &Fixture) -> Result<(), Failure> {
     fixture.read_logs()?;
     lab.kill("api")?;
     let flows = flows_to(fixture, plain, SILENT)?;
-    breaks_nothing(fixture, "a wrong verdict", plain, || {
-        with_unanswered_syns(fixture, plain[0], || {
-            Ok(lab.fail(SILENT, FailureMode::Partition)?)
-        })?;
-        (1..SILENT).try_for_each(|node| expect_detours(lab, node, Services::DETOURS))?;
-        are_freed(&flows, SILENT)?;
-        services.avoid_the_silent_node(fixture)?;
-        services.stay_closed(fixture)?;
-        only_stranded_clients_move(fixture, sticky, &before)?;
-        rules_are_documented(fixture, "ferrolb-detour", &["entry"])?;
-        lab.heal(SILENT)?;
-        have_ended(fixture)
+    // The partition outlasts the grace time, which only idle connections survive.
+    let open = |ip: &IpAddr| {
+        Connections::open_with(&lab.client_namespace(), (*ip, 80).into(), 30, Traffic::Idle)
+    };
+    let idle = plain.iter().map(open).collect::<Result<_, _>>()?;
+    with_unanswered_syns(fixture, plain[0], || {
+        Ok(lab.fail(SILENT, FailureMode::Partition)?)
     })?;
+    (1..SILENT).try_for_each(|node| expect_detours(lab, node, Services::DETOURS))?;
+    are_freed(&flows, SILENT)?;
+    services.avoid_the_silent_node(fixture)?;
+    services.stay_closed(fixture)?;
+    only_stranded_clients_move(fixture, sticky, &before)?;
+    rules_are_documented(fixture, "ferrolb-detour", &["entry"])?;
+    lab.heal(SILENT)?;
+    have_ended(fixture)?;
+    all_survive(idle)?;
     lab.restart("api")?;
     fixture.settle()?;
     fixture.ignore_denials_so_far()?;
