@@ -57,7 +57,8 @@ impl Site<'_> {
 
     fn a_reboot_fails_no_request(&self) -> Result<(), Failure> {
         let lab = &self.fixture.lab;
-        let [mut busy, mut idle] = [self.connect(self.lost[0])?, self.connect(self.lost[0])?];
+        // The busy connection has the other family, because a request that reused its port would be refused.
+        let [mut busy, mut idle] = [self.connect(self.lost[1])?, self.connect(self.lost[0])?];
         lab.fail(FAILING, FailureMode::Power)?;
         is_reset(&mut busy, "a busy connection")?;
         thread::scope(|scope| {
