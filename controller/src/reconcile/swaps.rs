@@ -34,7 +34,7 @@ impl<'a> Swaps<'a> {
         }
     }
 
-    /// The addresses that a Service must give up before it can get those that it requests. `None` unless
+    /// The addresses that a Service must give up before it can get its requested addresses. `None` unless
     /// every Service in its way, directly or not, will get its request too.
     pub(super) fn to_vacate(&self, first: &ObjectKey) -> Option<Vec<IpAddr>> {
         let requests = &self.allocator.requests;
