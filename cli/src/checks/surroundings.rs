@@ -184,7 +184,7 @@ pub(crate) fn finalizers(snapshot: &Snapshot, around: &Surroundings) -> Option<O
     let is_ours = snapshot
         .install
         .classes()
-        .is_none_or(|classes| classes.serve(None));
+        .is_none_or(|classes| classes.includes_unset());
     let services = snapshot.services.as_ref()?.iter();
     let services = services
         .filter(|service| is_ours && !has_provider && service.spec.load_balancer_class.is_none());

@@ -262,7 +262,7 @@ impl Services {
             }
         }
         let warning = Action::NotifyOtherProviders(counts);
-        installation.classes.serve(None).then_some(warning)
+        installation.classes.includes_unset().then_some(warning)
     }
 
     /// Moves one Service from the count of its old refusal to the count of its new one.

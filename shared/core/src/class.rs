@@ -29,12 +29,10 @@ impl Classes {
         }
     }
 
-    /// Whether any Service with this `spec.loadBalancerClass` is served. [`Installation::serves`]
-    /// decides about one Service.
+    /// Whether Services without a class are served.
     #[must_use]
-    pub fn serve(&self, class: Option<&str>) -> bool {
-        let is_default = class.is_none() && matches!(self, Self::AndUnset(_));
-        is_default || class == self.name() || class == Some(API_CLASS)
+    pub const fn includes_unset(&self) -> bool {
+        matches!(self, Self::Unset | Self::AndUnset(_))
     }
 
     /// The name of the installation's class.
@@ -69,8 +67,10 @@ impl Installation {
     #[must_use]
     pub fn serves(&self, service: &ObjectKey, class: Option<&str>) -> bool {
         match class {
-            Some(API_CLASS) if class != self.classes.name() => *service == self.api_service,
-            _ => self.classes.serve(class),
+            None => self.classes.includes_unset(),
+            Some(_) if class == self.classes.name() => true,
+            Some(API_CLASS) => *service == self.api_service,
+            Some(_) => false,
         }
     }
 }
@@ -111,8 +111,10 @@ mod tests {
 
     #[test]
     fn default_class_adds_services_without_a_class() {
-        let served = |classes: Classes| {
-            [None, Some("ours"), Some("other")].map(|class| classes.serve(class))
+        let web = ObjectKey::new("shop", "web");
+        let served = |classes| {
+            let installation = Installation::new("own", classes);
+            [None, Some("ours"), Some("other")].map(|class| installation.serves(&web, class))
         };
         assert_eq!(served(Classes::Unset), [true, false, false]);
         assert_eq!(served(Classes::Only("ours".into())), [false, true, false]);
