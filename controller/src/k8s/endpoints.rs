@@ -1,4 +1,4 @@
-//! Watches the endpoints that are no pods: manually entered hosts outside of the cluster, and the API
+//! Watches the endpoints that are not pods: manually entered hosts outside the cluster, and the API
 //! servers.
 
 use ferrolb_core::range::address;
@@ -12,26 +12,30 @@ use crate::reconcile::{ClusterChange, EndpointsView};
 
 /// Leaves out what Kubernetes makes from pods, which is nearly everything. Endpoints objects
 /// written by hand come as EndpointSlices of another controller.
-const OTHERS: &str = "endpointslice.kubernetes.io/managed-by!=endpointslice-controller.k8s.io";
+const NOT_FROM_PODS: &str =
+    "endpointslice.kubernetes.io/managed-by!=endpointslice-controller.k8s.io";
 
-/// Watches them in all namespaces.
+/// Watches external endpoints in all namespaces.
 pub(super) async fn endpoints(client: Client, sinks: Sinks) {
     let api: Api<EndpointSlice> = Api::all(client);
-    let only = Selection::all().labels(OTHERS);
+    let only = Selection::all().labels(NOT_FROM_PODS);
     let answers = sinks.answers.of("EndpointSlices");
-    watch(api, only, answers, outside, |change| {
+    watch(api, only, answers, external_addresses, |change| {
         sinks.input(Input::Cluster(ClusterChange::Endpoints(change)))
     })
     .await;
 }
 
 /// The addresses in an EndpointSlice that belong to no pod and no node, if there are any.
-fn outside(slice: EndpointSlice) -> Option<EndpointsView> {
-    let endpoints = slice.endpoints.iter();
-    let endpoints = endpoints.filter(|one| one.target_ref.is_none() && one.node_name.is_none());
-    let addresses = endpoints.flat_map(|one| &one.addresses);
-    let addresses = addresses.filter_map(|text| address(text).ok());
-    let addresses: Vec<_> = addresses.take(MOST_ADDRESSES).collect();
+fn external_addresses(slice: EndpointSlice) -> Option<EndpointsView> {
+    let addresses: Vec<_> = slice
+        .endpoints
+        .iter()
+        .filter(|endpoint| endpoint.target_ref.is_none() && endpoint.node_name.is_none())
+        .flat_map(|endpoint| &endpoint.addresses)
+        .filter_map(|text| address(text).ok())
+        .take(MOST_ADDRESSES)
+        .collect();
     (!addresses.is_empty()).then(|| EndpointsView {
         key: object_key(&slice),
         addresses,
@@ -42,14 +46,14 @@ fn outside(slice: EndpointSlice) -> Option<EndpointsView> {
 mod tests {
     use serde_json::{Value, json};
 
-    use super::{MOST_ADDRESSES, outside};
+    use super::{MOST_ADDRESSES, external_addresses};
 
     fn addresses(endpoints: &Value) -> Option<Vec<String>> {
         let slice = json!({
             "metadata": {"namespace": "shop", "name": "db"},
             "addressType": "IPv4", "endpoints": endpoints,
         });
-        let view = outside(serde_json::from_value(slice).unwrap())?;
+        let view = external_addresses(serde_json::from_value(slice).unwrap())?;
         assert_eq!(view.key.to_string(), "shop/db");
         Some(view.addresses.iter().map(ToString::to_string).collect())
     }
