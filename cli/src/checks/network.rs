@@ -52,13 +52,13 @@ pub(crate) fn nodes(snapshot: &Snapshot) -> Option<Outcome> {
             .finding("NodeNotReady", &node.view.name, "The Node is not Ready.")
             .next(format!("kubectl describe node {}", node.view.name))
     }));
-    findings.extend(unable_to_forward(snapshot, nodes));
+    findings.extend(unhealthy_nodes(snapshot, nodes));
     findings.extend(inert_forwarding(snapshot));
     Some(Outcome::new(summary, findings))
 }
 
 /// The nodes that get addresses last, because their network plugin or their proxy is down.
-fn unable_to_forward(snapshot: &Snapshot, nodes: &[Node]) -> Vec<Finding> {
+fn unhealthy_nodes(snapshot: &Snapshot, nodes: &[Node]) -> Vec<Finding> {
     let speakers = snapshot.speakers.iter();
     let proxies = speakers.filter_map(|(node, speaker)| Some((node, speaker.proxy?)));
     let failing = proxy::failing(&proxies.collect());
