@@ -114,41 +114,84 @@ pub(crate) fn placement(snapshot: &Snapshot) -> Option<Finding> {
     Some(finding.next(step).see(book::FAILOVER))
 }
 
-/// The settings that must agree. A difference in class leaves Services unannounced.
-fn common(settings: &Settings) -> [(Level, &'static str, Value); 5] {
-    let class = &settings.load_balancer_class;
-    let is_ignoring = settings.ignore_exclude_label;
-    [
-        (Problem, "--load-balancer-class", json!(class)),
-        (Problem, "--default-class", json!(settings.default_class)),
-        (Warning, "--gossip-port", json!(settings.gossip_port)),
-        (Warning, "--drain-taints", json!(settings.drain_taints)),
-        (Warning, "--ignore-exclude-label", json!(is_ignoring)),
-    ]
+/// A flag that must have the same value in all pods.
+struct CommonFlag {
+    name: &'static str,
+    /// The severity of a difference.
+    level: Level,
+    /// Reads the flag's value; null if the program does not have the flag.
+    value: fn(&Settings) -> Value,
+}
+
+/// A difference in class leaves Services unannounced.
+const COMMON_FLAGS: [CommonFlag; 5] = [
+    CommonFlag {
+        name: "--drain-taints",
+        level: Warning,
+        value: |settings| json!(settings.drain_taints),
+    },
+    CommonFlag {
+        name: "--gossip-port",
+        level: Warning,
+        value: |settings| json!(settings.gossip_port),
+    },
+    CommonFlag {
+        name: "--ignore-exclude-label",
+        level: Warning,
+        value: |settings| json!(settings.ignore_exclude_label),
+    },
+    CommonFlag {
+        name: "--default-class",
+        level: Problem,
+        value: |settings| json!(settings.default_class),
+    },
+    CommonFlag {
+        name: "--load-balancer-class",
+        level: Problem,
+        value: |settings| json!(settings.load_balancer_class),
+    },
+];
+
+impl CommonFlag {
+    /// Says which place has which value, unless all places agree.
+    fn difference(&self, places: &[(&str, &Settings)]) -> Option<String> {
+        let mut places_by_value: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+        for (place, settings) in places {
+            let value = (self.value)(settings);
+            if !value.is_null() {
+                places_by_value
+                    .entry(value.to_string())
+                    .or_default()
+                    .push(place);
+            }
+        }
+        let values: Vec<_> = places_by_value
+            .iter()
+            .map(|(value, places)| format!("{value} on {}", names(places)))
+            .collect();
+        (values.len() > 1).then(|| format!("{} is {}.", self.name, values.join(", but ")))
+    }
 }
 
 /// Compares the pods of a component with each other and with the controller.
 fn differences(install: &Install, component: Component) -> Vec<Finding> {
     let leader = install.leader_settings();
-    let leader = leader.iter().map(|settings| ("the controller", settings));
-    let pods = install.reported.iter().filter(|(of, ..)| *of == component);
-    let mut flags: BTreeMap<_, BTreeMap<String, Vec<&str>>> = BTreeMap::new();
-    for (place, settings) in leader.chain(pods.map(|(_, node, settings)| (&**node, settings))) {
-        for (level, flag, value) in common(settings) {
-            if !value.is_null() {
-                let values = flags.entry((level, flag)).or_default();
-                values.entry(value.to_string()).or_default().push(place);
-            }
-        }
-    }
-    flags.retain(|_, values| values.len() > 1);
-    let findings = flags.into_iter().map(|((level, flag), values)| {
-        let each = values
-            .iter()
-            .map(|(value, places)| format!("{value} on {}", names(places)));
-        let message = format!("{flag} is {}.", Vec::from_iter(each).join(", but "));
-        let finding = level.finding("SettingsDiffer", component.label(), message);
-        finding.next("Give all pods the same value, or wait for the rollout to end.")
+    let pods = install
+        .reported
+        .iter()
+        .filter(|(of, ..)| *of == component)
+        .map(|(_, node, settings)| (node.as_str(), settings));
+    let places: Vec<_> = leader
+        .iter()
+        .map(|settings| ("the controller", settings))
+        .chain(pods)
+        .collect();
+    let findings = COMMON_FLAGS.iter().filter_map(|flag| {
+        let message = flag.difference(&places)?;
+        let finding = flag
+            .level
+            .finding("SettingsDiffer", component.label(), message);
+        Some(finding.next("Give all pods the same value, or wait for the rollout to end."))
     });
     findings.collect()
 }
