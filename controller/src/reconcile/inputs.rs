@@ -10,9 +10,9 @@ use ferrolb_core::selector::Labels;
 
 use super::action::{Action, BackgroundWrite, ConfigState, Notice, StatusWrite, WriteOutcome};
 use super::announcements::Announcement;
-use super::bgp::BgpReport;
-use super::cluster::{self, ClusterChange};
+use super::announcements::bgp::BgpReport;
 use super::pools::PoolObject;
+use super::pools::cluster::{self, ClusterChange};
 use super::role::List;
 use super::{Gauges, Reconciler};
 use crate::allocator::Source;

@@ -11,30 +11,17 @@
 //! decided only then, on what is known by then.
 
 mod action;
-mod announced;
 mod announcements;
-mod bgp;
-mod cluster;
-mod condition_events;
 mod configuration;
-mod debounce;
-mod deferred;
-mod disputes;
-mod entry;
 mod inputs;
-mod nodes;
-mod orphans;
 mod pools;
-mod quarantine;
 mod role;
 mod scope;
 mod services;
 mod state;
-mod swaps;
 #[cfg(test)]
 mod tests;
-mod waits;
-mod withheld;
+mod waiting;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -48,24 +35,24 @@ use crate::decide::{Context, decide, is_ours, replay, without_configuration};
 use crate::service::Precedence;
 use announcements::Announcements;
 use configuration::Configuration;
-use deferred::Deferred;
 use pools::Pools;
-use quarantine::Quarantine;
+use pools::quarantine::Quarantine;
 use role::{List, Role};
 use scope::Scope;
 use services::Services;
-use swaps::Swaps;
-use waits::{Pass, Waits};
+use services::swaps::Swaps;
+use waiting::deferred::Deferred;
+use waiting::waits::{Pass, Waits};
 
 pub use action::{
     Action, BackgroundWrite, ConfigState, InvalidConfig, Notice, PoolAnnotation, PoolNotice,
     ServiceNotice, StatusWrite, WriteOutcome,
 };
 pub use announcements::Announcement;
-pub use bgp::BgpReport;
-pub use cluster::{ClusterChange, EndpointsView, NodeView, ServiceCidrView};
+pub use announcements::bgp::BgpReport;
 pub use configuration::ApiAddress;
 pub use pools::PoolObject;
+pub use pools::cluster::{ClusterChange, EndpointsView, NodeView, ServiceCidrView};
 
 /// The state of one controller.
 #[derive(Debug, Default)]

@@ -25,9 +25,9 @@ const DISPUTE_TIMEOUT: Duration = Duration::from_secs(1200);
 
 /// One Service that two controllers write.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Dispute {
+pub(in crate::reconcile) struct Dispute {
     /// The field manager of the other controller's write.
-    pub(super) writer: String,
+    pub(in crate::reconcile) writer: String,
     /// How often the other controller has replaced our addresses, and when it last did.
     rounds: u32,
     last: Duration,
@@ -36,7 +36,7 @@ pub(super) struct Dispute {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Disputes {
+pub(in crate::reconcile) struct Disputes {
     by_service: BTreeMap<ObjectKey, Dispute>,
     due: Deadlines<ObjectKey, Duration>,
 }
@@ -44,7 +44,7 @@ pub(super) struct Disputes {
 impl Disputes {
     /// Another controller has replaced addresses that this one wrote. Returns the
     /// dispute when its first pause begins.
-    pub(super) fn overwritten(
+    pub(in crate::reconcile) fn overwritten(
         &mut self,
         key: &ObjectKey,
         writer: Option<&str>,
@@ -76,23 +76,23 @@ impl Disputes {
     }
 
     /// The dispute about a Service whose status is left as it is for now.
-    pub(super) fn paused(&self, key: &ObjectKey, now: Duration) -> Option<&Dispute> {
+    pub(in crate::reconcile) fn paused(&self, key: &ObjectKey, now: Duration) -> Option<&Dispute> {
         let dispute = self.by_service.get(key);
         dispute.filter(|dispute| dispute.until > now)
     }
 
-    pub(super) fn end(&mut self, key: &ObjectKey) {
+    pub(in crate::reconcile) fn end(&mut self, key: &ObjectKey) {
         self.by_service.remove(key);
         self.due.remove(key);
     }
 
     /// The Services whose pause is over, each once.
-    pub(super) fn take_due(&mut self, now: Duration) -> Vec<ObjectKey> {
+    pub(in crate::reconcile) fn take_due(&mut self, now: Duration) -> Vec<ObjectKey> {
         self.due.take_due(now)
     }
 
     /// When the next pause ends.
-    pub(super) fn next_timeout(&self) -> Option<Duration> {
+    pub(in crate::reconcile) fn next_timeout(&self) -> Option<Duration> {
         self.due.next_timeout()
     }
 }
@@ -100,7 +100,11 @@ impl Disputes {
 impl Dispute {
     /// The decision without its write of addresses, and with a condition that names the
     /// other controller.
-    pub(super) fn postpone(&self, decision: Decision, view: &ServiceView) -> Decision {
+    pub(in crate::reconcile) fn postpone(
+        &self,
+        decision: Decision,
+        view: &ServiceView,
+    ) -> Decision {
         let ours = decision.write.as_deref().unwrap_or_default();
         let text = self.text(&list(ours), &list(&view.status));
         let condition = Condition::new(ConditionStatus::False, Reason::OtherProvider, text);
@@ -114,7 +118,7 @@ impl Dispute {
     }
 
     /// The message of the condition and of the Event.
-    pub(super) fn text(&self, ours: &str, theirs: &str) -> String {
+    pub(in crate::reconcile) fn text(&self, ours: &str, theirs: &str) -> String {
         let or_nothing = |list: &str| {
             if list.is_empty() {
                 "nothing".to_owned()
@@ -145,7 +149,7 @@ const PROVIDERS: [(&str, &str); 8] = [
 ];
 
 /// The provider that writes under this name, if it is a known one.
-pub(super) fn known_provider(writer: &str) -> Option<&'static str> {
+pub(in crate::reconcile) fn known_provider(writer: &str) -> Option<&'static str> {
     let mut providers = PROVIDERS.iter();
     let known = providers.find(|(prefix, _)| writer.starts_with(prefix))?;
     Some(known.1)

@@ -8,14 +8,14 @@ use ferrolb_core::key::ObjectKey;
 
 /// The deferred Services, and the round-robin cursor.
 #[derive(Debug, Default)]
-pub(super) struct Deferred {
+pub(in crate::reconcile) struct Deferred {
     keys: BTreeSet<ObjectKey>,
     last: Option<ObjectKey>,
 }
 
 impl Deferred {
     /// Adds or removes a Service.
-    pub(super) fn set(&mut self, key: &ObjectKey, deferred: bool) {
+    pub(in crate::reconcile) fn set(&mut self, key: &ObjectKey, deferred: bool) {
         if deferred {
             self.keys.insert(key.clone())
         } else {
@@ -25,7 +25,7 @@ impl Deferred {
 
     /// Removes the next one, round robin, so that a Service that changes often does
     /// not keep others waiting.
-    pub(super) fn next(&mut self) -> Option<ObjectKey> {
+    pub(in crate::reconcile) fn next(&mut self) -> Option<ObjectKey> {
         let after = self.last.take().map_or(Bound::Unbounded, Bound::Excluded);
         let next = self.keys.range((after, Bound::Unbounded)).next();
         let key = next.or_else(|| self.keys.first())?.clone();

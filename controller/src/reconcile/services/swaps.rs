@@ -7,7 +7,7 @@ use std::net::IpAddr;
 
 use ferrolb_core::key::ObjectKey;
 
-use super::services::Services;
+use super::Services;
 use crate::allocator::{Allocator, may_share};
 use crate::decide::{Context, grantable};
 use crate::service::ServiceView;
@@ -15,14 +15,14 @@ use crate::service::ServiceView;
 /// The most Services in one swap, which bounds the work of a decision.
 const MOST: usize = 256;
 
-pub(super) struct Swaps<'a> {
+pub(in crate::reconcile) struct Swaps<'a> {
     services: &'a Services,
     allocator: &'a Allocator,
     context: Context<'a>,
 }
 
 impl<'a> Swaps<'a> {
-    pub(super) fn new(
+    pub(in crate::reconcile) fn new(
         services: &'a Services,
         allocator: &'a Allocator,
         context: Context<'a>,
@@ -36,7 +36,7 @@ impl<'a> Swaps<'a> {
 
     /// The addresses that a Service must give up before it can get its requested addresses. `None` unless
     /// every Service in its way, directly or not, will get its request too.
-    pub(super) fn to_vacate(&self, first: &ObjectKey) -> Option<Vec<IpAddr>> {
+    pub(in crate::reconcile) fn to_vacate(&self, first: &ObjectKey) -> Option<Vec<IpAddr>> {
         let requests = &self.allocator.requests;
         let is_requested = |ip: &IpAddr| requests.contains(*ip);
         if !requests.is_waiting(first)

@@ -10,11 +10,11 @@ use ferrolb_core::key::ObjectKey;
 /// How long an address must be unannounced before the condition reports it: a
 /// fresh one is not announced yet, and a new owner may report a moment after the
 /// last one stopped.
-pub(super) const DEBOUNCE_TIME: Duration = Duration::from_secs(10);
+pub(in crate::reconcile) const DEBOUNCE_TIME: Duration = Duration::from_secs(10);
 
 /// One period for each Service with a fault, such as an address that is not announced.
 #[derive(Debug)]
-pub(super) struct Debounce {
+pub(in crate::reconcile) struct Debounce {
     length: Duration,
     periods: BTreeMap<ObjectKey, Period>,
     /// The deadlines of running periods.
@@ -37,7 +37,7 @@ impl Default for Debounce {
 
 impl Debounce {
     /// `length` is the default length of a period.
-    pub(super) fn new(length: Duration) -> Self {
+    pub(in crate::reconcile) fn new(length: Duration) -> Self {
         Self {
             length,
             periods: BTreeMap::new(),
@@ -47,12 +47,17 @@ impl Debounce {
 
     /// Starts or continues the period, and returns whether the period is over. A change of
     /// addresses restarts the period.
-    pub(super) fn has_expired(&mut self, key: &ObjectKey, ips: &[IpAddr], now: Duration) -> bool {
+    pub(in crate::reconcile) fn has_expired(
+        &mut self,
+        key: &ObjectKey,
+        ips: &[IpAddr],
+        now: Duration,
+    ) -> bool {
         self.has_lasted(self.length, key, ips, now)
     }
 
     /// Like [`Self::has_expired`], with another length. A running period keeps its start.
-    pub(super) fn has_lasted(
+    pub(in crate::reconcile) fn has_lasted(
         &mut self,
         length: Duration,
         key: &ObjectKey,
@@ -74,17 +79,17 @@ impl Debounce {
     }
 
     /// Cancels the Service's period.
-    pub(super) fn end(&mut self, key: &ObjectKey) {
+    pub(in crate::reconcile) fn end(&mut self, key: &ObjectKey) {
         self.periods.remove(key);
         self.due.remove(key);
     }
 
     /// The Services whose period has ended, each once.
-    pub(super) fn take_due(&mut self, now: Duration) -> Vec<ObjectKey> {
+    pub(in crate::reconcile) fn take_due(&mut self, now: Duration) -> Vec<ObjectKey> {
         self.due.take_due(now)
     }
 
-    pub(super) fn next_timeout(&self) -> Option<Duration> {
+    pub(in crate::reconcile) fn next_timeout(&self) -> Option<Duration> {
         self.due.next_timeout()
     }
 }

@@ -7,17 +7,17 @@ use ferrolb_api::reason::Reason;
 use ferrolb_api::tenure::Tenure;
 use ferrolb_core::announcement::ForeignHost;
 
-use super::action::{Action, Notice, PoolAnnotation, ServiceNotice, StatusWrite};
 use super::condition_events::EventFlags;
-use super::waits::Turn;
 use crate::allocator::Allocator;
 use crate::decide::{ConditionChange, Decision, Refusal, ReleaseReason, Released};
+use crate::reconcile::action::{Action, Notice, PoolAnnotation, ServiceNotice, StatusWrite};
+use crate::reconcile::waiting::waits::Turn;
 use crate::service::{ConditionStatus, ServiceView};
 
 /// One Service of type `LoadBalancer`, or one whose status still has addresses.
 #[derive(Debug)]
-pub(super) struct Entry {
-    pub(super) view: ServiceView,
+pub(in crate::reconcile) struct Entry {
+    pub(in crate::reconcile) view: ServiceView,
     /// A status write is in flight. The next decision waits for the result.
     writing: bool,
     /// Addresses in writes with an unknown result, which stay reserved for this Service. The next
@@ -31,7 +31,7 @@ pub(super) struct Entry {
     /// Failed writes in a row.
     failures: u32,
     /// How often a conflict has taken an address away under the present configuration.
-    pub(super) moves: u8,
+    pub(in crate::reconcile) moves: u8,
     /// Whether no write of this leader has succeeded yet. What an earlier controller left is corrected
     /// only then, so that two controllers never answer each other without end.
     is_unwritten: bool,
@@ -39,24 +39,24 @@ pub(super) struct Entry {
     refused: Option<Refusal>,
     released: Vec<Released>,
     conflicts: BTreeMap<IpAddr, ForeignHost>,
-    pub(super) event_flags: EventFlags,
+    pub(in crate::reconcile) event_flags: EventFlags,
 }
 
 /// What the status of a Service should be, and what to report.
 #[derive(Debug)]
-pub(super) struct Desired {
-    pub(super) decision: Decision,
-    pub(super) announced: ConditionChange,
-    pub(super) pool: PoolAnnotation,
-    pub(super) tenures: Vec<(IpAddr, Tenure)>,
+pub(in crate::reconcile) struct Desired {
+    pub(in crate::reconcile) decision: Decision,
+    pub(in crate::reconcile) announced: ConditionChange,
+    pub(in crate::reconcile) pool: PoolAnnotation,
+    pub(in crate::reconcile) tenures: Vec<(IpAddr, Tenure)>,
     /// A BGP advertisement selects an address.
-    pub(super) is_routed: bool,
+    pub(in crate::reconcile) is_routed: bool,
     /// The addresses that the user requests and another host uses or tests, with that host.
-    pub(super) conflicts: BTreeMap<IpAddr, ForeignHost>,
+    pub(in crate::reconcile) conflicts: BTreeMap<IpAddr, ForeignHost>,
 }
 
 impl Entry {
-    pub(super) fn new(view: ServiceView) -> Self {
+    pub(in crate::reconcile) fn new(view: ServiceView) -> Self {
         Self {
             view,
             writing: false,
@@ -74,7 +74,7 @@ impl Entry {
     }
 
     /// Stores a newer version. Returns true for the first version that shows the pending addresses.
-    pub(super) fn update(&mut self, view: ServiceView) -> bool {
+    pub(in crate::reconcile) fn update(&mut self, view: ServiceView) -> bool {
         if self.view.version != view.version {
             self.unconfirmed.clear();
         }
@@ -84,19 +84,19 @@ impl Entry {
     }
 
     /// Whether another client has replaced the addresses that were written.
-    pub(super) fn is_overwritten_by(&self, view: &ServiceView) -> bool {
+    pub(in crate::reconcile) fn is_overwritten_by(&self, view: &ServiceView) -> bool {
         let was_shown = self.written.as_ref() == Some(&self.view.status);
         was_shown && self.view.uid == view.uid && self.view.status != view.status
     }
 
     /// Whether `view` is an older version of the same Service. The answer to a
     /// write may overtake the watch, which must not undo it.
-    pub(super) fn is_newer_than(&self, view: &ServiceView) -> bool {
+    pub(in crate::reconcile) fn is_newer_than(&self, view: &ServiceView) -> bool {
         let versions = self.view.version_number().zip(view.version_number());
         self.view.uid == view.uid && versions.is_some_and(|(known, other)| known > other)
     }
 
-    pub(super) fn turn(&self) -> Turn {
+    pub(in crate::reconcile) fn turn(&self) -> Turn {
         (
             self.view.precedence(),
             self.view.created,
@@ -105,53 +105,57 @@ impl Entry {
     }
 
     /// Whether the status is that of a Service that waits for its sharing partners.
-    pub(super) fn may_be_guest(&self) -> bool {
+    pub(in crate::reconcile) fn may_be_guest(&self) -> bool {
         let reason = self.view.allocated.as_ref().and_then(|shown| shown.reason);
         self.view.terms.is_some() && reason == Some(Reason::RequestedAddressUnavailable)
     }
 
     /// Whether the last decision gives an address up to begin a swap.
-    pub(super) fn is_making_way(&self) -> bool {
+    pub(in crate::reconcile) fn is_making_way(&self) -> bool {
         self.released
             .iter()
             .any(|released| released.why == ReleaseReason::Swap)
     }
 
     /// Whether no status write is in flight.
-    pub(super) fn is_idle(&self) -> bool {
+    pub(in crate::reconcile) fn is_idle(&self) -> bool {
         !self.writing
     }
 
     /// The addresses that the status shows or may show.
-    pub(super) fn addresses(&self) -> Vec<IpAddr> {
+    pub(in crate::reconcile) fn addresses(&self) -> Vec<IpAddr> {
         [&self.view.status[..], &self.unconfirmed].concat()
     }
 
     /// Addresses that the status may show after a write with an unknown outcome.
-    pub(super) fn unconfirmed(&self) -> &[IpAddr] {
+    pub(in crate::reconcile) fn unconfirmed(&self) -> &[IpAddr] {
         &self.unconfirmed
     }
 
     /// Notes that the write in flight has ended.
-    pub(super) fn write_ended(&mut self) {
+    pub(in crate::reconcile) fn write_ended(&mut self) {
         self.writing = false;
     }
 
     /// Records a successful write.
-    pub(super) fn write_succeeded(&mut self) {
+    pub(in crate::reconcile) fn write_succeeded(&mut self) {
         self.failures = 0;
         self.is_unwritten = false;
     }
 
     /// Records a failed write, and returns the number of consecutive failures.
-    pub(super) fn write_failed(&mut self) -> u32 {
+    pub(in crate::reconcile) fn write_failed(&mut self) -> u32 {
         self.failures = self.failures.saturating_add(1);
         self.failures
     }
 
     /// Returns the status write and the new Events, and whether the write was deferred. A write
     /// that is not urgent is deferred unless `is_writer_idle`.
-    pub(super) fn apply(&mut self, desired: Desired, is_writer_idle: bool) -> (Vec<Action>, bool) {
+    pub(in crate::reconcile) fn apply(
+        &mut self,
+        desired: Desired,
+        is_writer_idle: bool,
+    ) -> (Vec<Action>, bool) {
         let mut actions = self.notices(&desired);
         let Desired {
             decision,
@@ -191,7 +195,7 @@ impl Entry {
     }
 
     /// Removes FerroLB's conditions from a Service of a class that FerroLB does not serve.
-    pub(super) fn abandon(&mut self, allocator: &Allocator) -> Vec<Action> {
+    pub(in crate::reconcile) fn abandon(&mut self, allocator: &Allocator) -> Vec<Action> {
         // Conditions belong to another installation if they appear later, or if no address is in our pools.
         self.is_unwritten &= self.view.has_condition();
         let is_foreign = |ip: &IpAddr| allocator.pool_of(*ip).is_none();
@@ -255,11 +259,11 @@ impl Entry {
     }
 
     /// The reason of the present refusal.
-    pub(super) fn refused_for(&self) -> Option<Reason> {
+    pub(in crate::reconcile) fn refused_for(&self) -> Option<Reason> {
         self.refused.as_ref().map(Refusal::reason)
     }
 
-    pub(super) fn refusal(&self) -> Option<&Refusal> {
+    pub(in crate::reconcile) fn refusal(&self) -> Option<&Refusal> {
         self.refused.as_ref()
     }
 
@@ -292,7 +296,7 @@ impl Entry {
     }
 
     /// An Event about the Service.
-    pub(super) fn notice(&self, notice: Notice) -> Action {
+    pub(in crate::reconcile) fn notice(&self, notice: Notice) -> Action {
         Action::NotifyService(ServiceNotice {
             key: self.view.key.clone(),
             uid: self.view.uid.clone(),

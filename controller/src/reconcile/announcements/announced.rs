@@ -11,12 +11,11 @@ use ferrolb_core::announcement::ForeignHost;
 use ferrolb_core::class::Installation;
 use ferrolb_core::config::Protocols;
 
-use super::Announcements;
-use super::action::PoolAnnotation;
-use super::announcements::status_of;
-use super::entry::Desired;
+use super::{Announcements, status_of};
 use crate::allocator::Allocator;
 use crate::decide::{ConditionChange, Decision, is_ours, list, requests};
+use crate::reconcile::action::PoolAnnotation;
+use crate::reconcile::services::entry::Desired;
 use crate::service::ConditionStatus::{False, True};
 use crate::service::{Condition, ServiceView};
 
@@ -31,7 +30,7 @@ const REPORT_SKEW: Duration = Duration::from_secs(1);
 impl Announcements {
     /// Adds the rest of the status to the decision about a Service's addresses. `unconfigured` says
     /// why no configuration is active.
-    pub(super) fn desired(
+    pub(in crate::reconcile) fn desired(
         &mut self,
         view: &ServiceView,
         installation: &Installation,
@@ -135,7 +134,10 @@ impl Announcements {
     }
 
     /// The addresses that another host uses or is probing, and that the Service may give up.
-    pub(super) fn movable_conflicts(&self, view: &ServiceView) -> BTreeMap<IpAddr, ForeignHost> {
+    pub(in crate::reconcile) fn movable_conflicts(
+        &self,
+        view: &ServiceView,
+    ) -> BTreeMap<IpAddr, ForeignHost> {
         self.conflicts(view, |ip| !must_keep(view, ip))
     }
 

@@ -5,25 +5,25 @@ use std::time::Duration;
 
 use ferrolb_api::reason::Reason::{AddressConflict, Announced};
 
-use super::action::Notice;
+use crate::reconcile::action::Notice;
 use crate::service::ConditionStatus::True;
 use crate::service::{ObservedCondition, ServiceView};
 
 /// How often a lasting warning is repeated. The API server deletes an Event after an hour.
-pub(super) const REMINDER: Duration = Duration::from_secs(1800);
+pub(in crate::reconcile) const REMINDER: Duration = Duration::from_secs(1800);
 
 /// Facts from the last decision that choose a Service's Events, and that its conditions do not show.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct EventFlags {
+pub(in crate::reconcile) struct EventFlags {
     /// `Allocated` is true, but its message asks the user to change something.
-    pub(super) has_caveat: bool,
+    pub(in crate::reconcile) has_caveat: bool,
     /// A BGP advertisement selects an address.
-    pub(super) is_routed: bool,
+    pub(in crate::reconcile) is_routed: bool,
 }
 
 /// The Events for conditions that have changed. Refusals, conflicts, new addresses and the speakers'
 /// announcements have Events of their own.
-pub(super) fn changed(
+pub(in crate::reconcile) fn changed(
     before: &ServiceView,
     now: &ServiceView,
     event_flags: EventFlags,
@@ -49,7 +49,7 @@ pub(super) fn changed(
 }
 
 /// The Events for all conditions that report a problem.
-pub(super) fn warnings(
+pub(in crate::reconcile) fn warnings(
     view: &ServiceView,
     event_flags: EventFlags,
 ) -> impl Iterator<Item = Notice> {

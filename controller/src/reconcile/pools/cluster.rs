@@ -63,7 +63,10 @@ pub enum ClusterChange {
 }
 
 /// The new reservations of each source that a change affects.
-pub(super) fn reserved(change: ClusterChange, allocator: &Allocator) -> Vec<Reserved> {
+pub(in crate::reconcile) fn reserved(
+    change: ClusterChange,
+    allocator: &Allocator,
+) -> Vec<Reserved> {
     match change {
         ClusterChange::Nodes(Change::Apply(node)) => vec![of_node(&node)],
         ClusterChange::Nodes(Change::Delete(name)) => {
@@ -117,7 +120,11 @@ pub(super) fn reserved(change: ClusterChange, allocator: &Allocator) -> Vec<Rese
 }
 
 /// Puts a configuration into force: its pools, without the addresses of its BGP peers and of the API server.
-pub(super) fn configure(allocator: &mut Allocator, config: &Config, api_address: Option<IpAddr>) {
+pub(in crate::reconcile) fn configure(
+    allocator: &mut Allocator,
+    config: &Config,
+    api_address: Option<IpAddr>,
+) {
     let in_users_pool =
         api_address.filter(|ip| !config.pool_of(*ip).is_some_and(Pool::is_for_api_address));
     let api = single_addresses(in_users_pool.into_iter().map(|ip| (ip, Role::ApiAddress)));
@@ -137,7 +144,7 @@ fn of_peers(bgp: &Bgp) -> Reserved {
 }
 
 /// Ends all reservations of a source.
-pub(super) fn no_reservation(source: Source) -> Reserved {
+pub(in crate::reconcile) fn no_reservation(source: Source) -> Reserved {
     (source, Vec::new())
 }
 
@@ -190,7 +197,10 @@ fn of_endpoints(slice: EndpointsView) -> Reserved {
 
 /// The addresses to which a Service's fields give a role, and the addresses that the Service requests
 /// from another load balancer.
-pub(super) fn of_service(view: &ServiceView, installation: &Installation) -> Reserved {
+pub(in crate::reconcile) fn of_service(
+    view: &ServiceView,
+    installation: &Installation,
+) -> Reserved {
     let key = || view.key.clone();
     let cluster = view
         .cluster_ips

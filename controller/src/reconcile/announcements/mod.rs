@@ -1,5 +1,10 @@
 //! The speakers' reports, one per Service and node, and the resulting state of each address. Pure.
 
+mod announced;
+pub(super) mod bgp;
+mod nodes;
+mod orphans;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -15,12 +20,12 @@ use ferrolb_core::ineligible::{Unannounced, UnannouncedReason};
 use ferrolb_core::key::ObjectKey;
 
 use super::action::BackgroundWrite;
-use super::bgp::{BgpReports, BgpState};
-use super::debounce::Debounce;
-use super::nodes::Nodes;
-use super::orphans::Orphans;
+use super::waiting::debounce::Debounce;
 use crate::allocator::{Allocator, Role};
 use crate::service::{ConditionStatus, ServiceView};
+use bgp::{BgpReports, BgpState};
+use nodes::Nodes;
+use orphans::Orphans;
 
 /// The status of the condition `Announced` with this reason. The status is `False` unless some node
 /// claims to serve the addresses.

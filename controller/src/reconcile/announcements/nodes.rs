@@ -7,16 +7,19 @@ use ferrolb_core::change::Change;
 
 /// The Nodes that are Ready.
 #[derive(Debug, Default)]
-pub(super) struct Nodes(BTreeSet<String>);
+pub(in crate::reconcile) struct Nodes(BTreeSet<String>);
 
 impl Nodes {
     /// Whether a Node exists and is Ready.
-    pub(super) fn is_ready(&self, name: &str) -> bool {
+    pub(in crate::reconcile) fn is_ready(&self, name: &str) -> bool {
         self.0.contains(name)
     }
 
     /// Stores a change, and returns the Nodes whose readiness has changed.
-    pub(super) fn apply(&mut self, change: Change<(String, bool), String>) -> BTreeSet<String> {
+    pub(in crate::reconcile) fn apply(
+        &mut self,
+        change: Change<(String, bool), String>,
+    ) -> BTreeSet<String> {
         match change {
             Change::Apply((name, true)) => {
                 let became_ready = self.0.insert(name.clone());

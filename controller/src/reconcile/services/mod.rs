@@ -1,5 +1,10 @@
 //! The cache of Services, with counts of refusals and the timers for Events. Pure.
 
+mod condition_events;
+mod disputes;
+pub(super) mod entry;
+pub(super) mod swaps;
+
 use std::collections::btree_map::Entry as Slot;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -11,13 +16,13 @@ use ferrolb_core::deadlines::Deadlines;
 use ferrolb_core::key::ObjectKey;
 
 use super::action::{Action, Notice};
-use super::condition_events::{self, REMINDER, warnings};
-use super::debounce::Debounce;
-use super::disputes::{Disputes, known_provider};
-use super::entry::Entry;
+use super::waiting::debounce::Debounce;
 use crate::allocator::Allocator;
 use crate::decide::{PARTNER_WAIT, is_ours, list};
 use crate::service::ServiceView;
+use condition_events::{self, REMINDER, warnings};
+use disputes::{Disputes, known_provider};
+use entry::Entry;
 
 #[derive(Debug)]
 pub(super) struct Services {

@@ -1,5 +1,9 @@
 //! The status of each `IPAddressPool`, and a warning when a pool fills up. Pure.
 
+pub(super) mod cluster;
+pub(super) mod quarantine;
+mod withheld;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::Duration;
@@ -10,9 +14,9 @@ use ferrolb_core::names::API_SERVICE;
 use ferrolb_core::range::Family;
 
 use super::action::{Action, BackgroundWrite, PoolNotice};
-use super::withheld::WithheldWarnings;
 use crate::allocator::{Allocator, Usage};
 use crate::decide::list;
+use withheld::WithheldWarnings;
 
 /// The least time between two writes of one pool's status.
 const PAUSE: Duration = Duration::from_secs(1);

@@ -64,7 +64,7 @@ impl BgpReport {
 
 /// What BGP does for an address.
 #[derive(Debug)]
-pub(super) enum BgpState {
+pub(in crate::reconcile) enum BgpState {
     /// Some node exports a route. The text follows the address.
     Exported(String),
     /// No node exports a route: the condition's reason, and the cause with the next step.
@@ -73,28 +73,28 @@ pub(super) enum BgpState {
 
 /// The reports of all nodes.
 #[derive(Debug, Default)]
-pub(super) struct BgpReports {
+pub(in crate::reconcile) struct BgpReports {
     /// The active configuration, if it has BGP advertisements.
     config: Option<Config>,
     by_node: BTreeMap<NodeName, BgpReport>,
     deleted: Deadlines<NodeName, Duration>,
     /// The warnings that still need an Event, each with the node that has reported it.
-    pub(super) new_warnings: Vec<(NodeName, BgpWarning)>,
+    pub(in crate::reconcile) new_warnings: Vec<(NodeName, BgpWarning)>,
 }
 
 impl BgpReports {
-    pub(super) fn configure(&mut self, config: &Config) {
+    pub(in crate::reconcile) fn configure(&mut self, config: &Config) {
         self.config = (!config.bgp.advertisements.is_empty()).then(|| config.clone());
     }
 
-    pub(super) fn protocols(&self, view: &ServiceView, ip: IpAddr) -> Protocols {
+    pub(in crate::reconcile) fn protocols(&self, view: &ServiceView, ip: IpAddr) -> Protocols {
         self.config.as_ref().map_or(Protocols::Layer2, |config| {
             config.protocols(ip, &view.labels.unpack())
         })
     }
 
     /// Stores a change, and returns the addresses whose outcome has changed.
-    pub(super) fn apply(
+    pub(in crate::reconcile) fn apply(
         &mut self,
         change: Change<BgpReport, String>,
         now: Duration,
@@ -141,7 +141,11 @@ impl BgpReports {
     }
 
     /// Another host that answers for an address, and the Ready node that saw the host.
-    pub(super) fn foreign_host(&self, ip: IpAddr, nodes: &Nodes) -> Option<(ForeignHost, &str)> {
+    pub(in crate::reconcile) fn foreign_host(
+        &self,
+        ip: IpAddr,
+        nodes: &Nodes,
+    ) -> Option<(ForeignHost, &str)> {
         let reports = self.by_node.values();
         let mut live = reports.filter(|report| !report.is_failed && nodes.is_ready(&report.node));
         live.find_map(|report| match report.outcome(ip)?.obstacle {
@@ -151,7 +155,7 @@ impl BgpReports {
     }
 
     /// The addresses in the reports of these nodes.
-    pub(super) fn addresses_of<'a>(
+    pub(in crate::reconcile) fn addresses_of<'a>(
         &self,
         nodes: impl IntoIterator<Item = &'a NodeName>,
     ) -> BTreeSet<IpAddr> {
@@ -164,7 +168,7 @@ impl BgpReports {
     }
 
     /// Forgets deleted reports that no new pod has replaced, and returns their addresses.
-    pub(super) fn expire(&mut self, now: Duration) -> BTreeSet<IpAddr> {
+    pub(in crate::reconcile) fn expire(&mut self, now: Duration) -> BTreeSet<IpAddr> {
         let nodes = self.deleted.take_due(now);
         let addresses = self.addresses_of(&nodes);
         for node in &nodes {
@@ -173,12 +177,12 @@ impl BgpReports {
         addresses
     }
 
-    pub(super) fn next_timeout(&self) -> Option<Duration> {
+    pub(in crate::reconcile) fn next_timeout(&self) -> Option<Duration> {
         self.deleted.next_timeout()
     }
 
     /// Joins the outcomes of all nodes.
-    pub(super) fn state_of(&self, ip: IpAddr, nodes: &Nodes) -> BgpState {
+    pub(in crate::reconcile) fn state_of(&self, ip: IpAddr, nodes: &Nodes) -> BgpState {
         let mut exporters: BTreeMap<&BTreeSet<Export>, Vec<&str>> = BTreeMap::new();
         let mut obstacles: BTreeMap<&Obstacle, Vec<&str>> = BTreeMap::new();
         for (node, report) in &self.by_node {

@@ -7,18 +7,18 @@ use ferrolb_core::deadlines::Deadlines;
 
 /// How long an object may be outdated before it is considered left behind by its
 /// speaker. A live speaker updates its objects in seconds.
-pub(super) const ORPHAN_TIMEOUT: Duration = Duration::from_secs(30);
+pub(in crate::reconcile) const ORPHAN_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// When each outdated object is considered left behind.
 #[derive(Debug, Default)]
-pub(super) struct Orphans {
+pub(in crate::reconcile) struct Orphans {
     outdated: BTreeSet<String>,
     due: Deadlines<String, Duration>,
 }
 
 impl Orphans {
     /// Notes whether an object is outdated now.
-    pub(super) fn set(&mut self, name: &str, outdated: bool, now: Duration) {
+    pub(in crate::reconcile) fn set(&mut self, name: &str, outdated: bool, now: Duration) {
         if !outdated {
             self.outdated.remove(name);
             self.due.remove(name);
@@ -28,18 +28,18 @@ impl Orphans {
     }
 
     /// Returns each orphaned report once, until [`Orphans::done`].
-    pub(super) fn take_due(&mut self, now: Duration) -> Vec<String> {
+    pub(in crate::reconcile) fn take_due(&mut self, now: Duration) -> Vec<String> {
         self.due.take_due(now)
     }
 
     /// Ends the attempt to delete a report. A report that still exists becomes due again.
-    pub(super) fn done(&mut self, name: &str, now: Duration) {
+    pub(in crate::reconcile) fn done(&mut self, name: &str, now: Duration) {
         if self.outdated.contains(name) {
             self.due.set(name.to_owned(), now + ORPHAN_TIMEOUT);
         }
     }
 
-    pub(super) fn next_timeout(&self) -> Option<Duration> {
+    pub(in crate::reconcile) fn next_timeout(&self) -> Option<Duration> {
         self.due.next_timeout()
     }
 }

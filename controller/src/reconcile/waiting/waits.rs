@@ -10,18 +10,18 @@ use crate::allocator::{Allocator, Opening};
 use crate::service::Precedence;
 
 /// A Service's place in the queue: by what it asks for, then by creation time and key.
-pub(super) type Turn = (Precedence, i64, ObjectKey);
+pub(in crate::reconcile) type Turn = (Precedence, i64, ObjectKey);
 
 /// Waiting Services by what they wait for.
 #[derive(Debug, Default)]
-pub(super) struct Waits {
+pub(in crate::reconcile) struct Waits {
     by_opening: BTreeMap<Opening, BTreeSet<Turn>>,
     by_service: BTreeMap<ObjectKey, (Turn, BTreeSet<Opening>)>,
 }
 
 impl Waits {
     /// Sets what a Service waits for.
-    pub(super) fn set(&mut self, service: &Turn, openings: BTreeSet<Opening>) {
+    pub(in crate::reconcile) fn set(&mut self, service: &Turn, openings: BTreeSet<Opening>) {
         let (.., key) = service;
         if let Some((turn, before)) = self.by_service.remove(key) {
             for opening in before {
@@ -44,13 +44,17 @@ impl Waits {
     }
 
     /// The first Service that waits for this, or the next after `last`.
-    pub(super) fn next(&self, opening: &Opening, last: Option<&Turn>) -> Option<Turn> {
+    pub(in crate::reconcile) fn next(
+        &self,
+        opening: &Opening,
+        last: Option<&Turn>,
+    ) -> Option<Turn> {
         let services = self.by_opening.get(opening)?;
         let start = last.map_or(Bound::Unbounded, Bound::Excluded);
         services.range((start, Bound::Unbounded)).next().cloned()
     }
 
-    pub(super) fn len(&self) -> usize {
+    pub(in crate::reconcile) fn len(&self) -> usize {
         self.by_service.len()
     }
 }
@@ -58,13 +62,13 @@ impl Waits {
 /// One pass over the Services that wait for something that may be available now, each
 /// in its turn, as long as anything is left.
 #[derive(Debug)]
-pub(super) struct Pass {
+pub(in crate::reconcile) struct Pass {
     openings: Vec<Opening>,
     last: Option<Turn>,
 }
 
 impl Pass {
-    pub(super) fn new(openings: BTreeSet<Opening>, waits: &Waits) -> Self {
+    pub(in crate::reconcile) fn new(openings: BTreeSet<Opening>, waits: &Waits) -> Self {
         let openings = openings.into_iter();
         Self {
             openings: openings
@@ -74,7 +78,11 @@ impl Pass {
         }
     }
 
-    pub(super) fn next(&mut self, waits: &Waits, allocator: &mut Allocator) -> Option<ObjectKey> {
+    pub(in crate::reconcile) fn next(
+        &mut self,
+        waits: &Waits,
+        allocator: &mut Allocator,
+    ) -> Option<ObjectKey> {
         self.openings.retain(|opening| allocator.is_open(opening));
         let next = |opening| waits.next(opening, self.last.as_ref());
         let service = self.openings.iter().filter_map(next).min()?;

@@ -14,7 +14,7 @@ use ferrolb_core::key::ObjectKey;
 use crate::allocator::Allocator;
 
 /// How long a quarantine lasts.
-pub(super) const QUARANTINE: Duration = Duration::from_secs(600);
+pub(in crate::reconcile) const QUARANTINE: Duration = Duration::from_secs(600);
 
 /// A host that is reported for this many addresses at a time may be a proxy.
 const PROXY_THRESHOLD: usize = 3;
@@ -24,7 +24,7 @@ const PROXY_THRESHOLD: usize = 3;
 const MAX_PER_POOL: usize = 256;
 
 #[derive(Debug, Default)]
-pub(super) struct Quarantine {
+pub(in crate::reconcile) struct Quarantine {
     until: Deadlines<IpAddr, Duration>,
     /// The addresses by the hardware address of the host that uses them.
     hosts: BTreeMap<String, BTreeSet<IpAddr>>,
@@ -35,7 +35,7 @@ pub(super) struct Quarantine {
 impl Quarantine {
     /// Quarantines addresses, and returns the Services that have them. A running quarantine is not
     /// extended.
-    pub(super) fn add(
+    pub(in crate::reconcile) fn add(
         &mut self,
         conflicts: BTreeMap<IpAddr, ForeignHost>,
         allocator: &mut Allocator,
@@ -67,7 +67,7 @@ impl Quarantine {
     }
 
     /// The hosts that turned out to answer for many addresses, each once.
-    pub(super) fn take_proxies(&mut self) -> Vec<(String, BTreeSet<IpAddr>)> {
+    pub(in crate::reconcile) fn take_proxies(&mut self) -> Vec<(String, BTreeSet<IpAddr>)> {
         std::mem::take(&mut self.new_proxies)
     }
 
@@ -84,18 +84,18 @@ impl Quarantine {
         allocator.readmit(ip);
     }
 
-    pub(super) fn end_due(&mut self, allocator: &mut Allocator, now: Duration) {
+    pub(in crate::reconcile) fn end_due(&mut self, allocator: &mut Allocator, now: Duration) {
         for ip in self.until.take_due(now) {
             self.end(ip, allocator);
         }
     }
 
-    pub(super) fn next_timeout(&self) -> Option<Duration> {
+    pub(in crate::reconcile) fn next_timeout(&self) -> Option<Duration> {
         self.until.next_timeout()
     }
 
     /// The addresses, and until when each is in quarantine.
-    pub(super) fn iter(&self) -> impl Iterator<Item = (IpAddr, Duration)> {
+    pub(in crate::reconcile) fn iter(&self) -> impl Iterator<Item = (IpAddr, Duration)> {
         self.until.iter().map(|(ip, until)| (*ip, until))
     }
 }
