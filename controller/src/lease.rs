@@ -1,5 +1,5 @@
 //! Which replica may write: one holder of a Lease at a time. Pure; time is passed in,
-//! requests are made in `k8s::lease`.
+//! requests are made in `k8s::leadership::lease`.
 //!
 //! Clocks of different processes are never compared. A follower takes the lease
 //! when it has seen the same version of it for the whole duration. The

@@ -16,12 +16,12 @@ use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
 use self::retries::Retries;
-use crate::k8s::background_writer::BackgroundWriter;
-use crate::k8s::events::EventSender;
 use crate::k8s::input::Input;
 use crate::k8s::leadership::Leadership;
-use crate::k8s::status::StatusWriter;
 use crate::k8s::watches::{Sources, WatchEnded, Watches};
+use crate::k8s::writers::background::BackgroundWriter;
+use crate::k8s::writers::events::EventSender;
+use crate::k8s::writers::status::StatusWriter;
 use crate::metrics::ControllerMetrics;
 use crate::reconcile::{BackgroundWrite, ConfigState, Reconciler, StatusWrite, WriteOutcome};
 

@@ -20,10 +20,11 @@ use tokio::sync::{mpsc, watch as latest};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
+use super::cluster::service_cidrs;
 use super::input::{Input, Sinks};
 use super::leadership::Leadership;
 use super::status_objects;
-use super::{accepted_writer, cluster_ranges};
+use super::writers::accepted_config;
 use crate::config::{
     ConfigLog, ConfigMapView, ConfigObject, ConfigOutput, ConfigSources, Crd, LEGACY_CONFIG_MAP,
     Namespaces, Peers, ROUTING_KINDS, SourceEvent, decode,
@@ -67,8 +68,8 @@ pub(super) async fn run(
         let about = SourceEvent::Accepted;
         let map = config_map(maps.clone(), ACCEPTED_CONFIG_MAP, about, sinks.clone());
         set.spawn(map);
-        set.spawn(accepted_writer::run(maps, leadership, writes));
-        set.spawn(cluster_ranges::service_cidrs(client.clone(), sinks.clone()));
+        set.spawn(accepted_config::run(maps, leadership, writes));
+        set.spawn(service_cidrs::service_cidrs(client.clone(), sinks.clone()));
         set.spawn(pool_crd(client.clone(), sinks.clone()));
     }
     if let Some(namespace) = &role.namespaces.legacy {

@@ -9,7 +9,7 @@ use kube::api::ListParams;
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use kube::{Api, Client};
 
-use super::events::EventSender;
+use super::writers::events::EventSender;
 
 /// Reports the running providers and the providers in `written`, each with the number of Services whose
 /// addresses that provider wrote.

@@ -11,10 +11,11 @@ use kube::{Api, Client, ResourceExt};
 use tokio::sync::{mpsc, watch};
 use tokio::task::{JoinError, JoinSet};
 
+use super::cluster::nodes::NodeStore;
+use super::cluster::{api_server, endpoints};
 use super::input::{Input, Sinks};
 use super::leadership::Leadership;
-use super::nodes::NodeStore;
-use super::{api_server, bgp, config_sources, endpoints, reports, view};
+use super::{bgp, config_sources, reports, view};
 use crate::config::{Namespaces, Peers};
 
 /// Changes not yet taken; beyond it the watch waits.

@@ -12,8 +12,8 @@ use kube::{Api, ResourceExt};
 use tokio::sync::watch;
 
 use crate::failed_nodes::anti_affinity::{ReadyNodes, Replica, Spread};
+use crate::k8s::cluster::nodes::Nodes;
 use crate::k8s::leadership::Leadership;
-use crate::k8s::nodes::Nodes;
 use crate::k8s::watches::Sources;
 
 const REPLICAS: &str = "app.kubernetes.io/name=ferrolb,app.kubernetes.io/component=controller";

@@ -29,9 +29,9 @@ use crate::failed_nodes::marks::{
 };
 use crate::failed_nodes::rollouts::outdated;
 use crate::failed_nodes::steps::Step;
-use crate::k8s::events::EventSender;
 use crate::k8s::leadership::Leadership;
 use crate::k8s::view;
+use crate::k8s::writers::events::EventSender;
 use crate::metrics::{ControllerMetrics, WriteResult};
 
 /// The most namespaces that have requests in flight, and the most writes in flight in each.

@@ -16,7 +16,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::failed_nodes::kubelet_probe::{KubeletReply, Reply};
-use crate::k8s::nodes::Nodes;
+use crate::k8s::cluster::nodes::Nodes;
 
 const KUBELET_PORT: u16 = 10250;
 /// One probe opens a connection after each of these delays, because TCP repeats a lost SYN only

@@ -108,7 +108,7 @@ const PLAIN: [(&str, &str); 7] = [
         "makes a key of an object",
     ),
     (
-        "ferrolb_controller::k8s::cluster_ranges::ranges",
+        "ferrolb_controller::k8s::cluster::service_cidrs::ranges",
         "makes values of an object",
     ),
     (

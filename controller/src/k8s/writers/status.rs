@@ -18,10 +18,10 @@ use serde_json::{Value, json};
 use tokio::sync::watch;
 
 use super::failure::{Failure, FailureLog};
-use super::leadership::{Leadership, NoAnswer, while_leading};
 use super::queue::Queue;
-use super::view::{self, POOL_ANNOTATION};
 use crate::decide::ConditionChange;
+use crate::k8s::leadership::{Leadership, NoAnswer, while_leading};
+use crate::k8s::view::{self, POOL_ANNOTATION};
 use crate::reconcile::{PoolAnnotation, StatusWrite, WriteOutcome};
 use crate::service::{Condition, ObservedCondition};
 

@@ -9,14 +9,14 @@ use k8s_openapi::api::networking::v1::ServiceCIDR;
 use kube::core::ApiResource;
 use kube::{Api, Client, ResourceExt};
 
-use super::input::{Input, Sinks};
+use crate::k8s::input::{Input, Sinks};
 use crate::reconcile::{ClusterChange, ServiceCidrView};
 
 /// Interval between requests whether the kind is served, while it is not.
 const DISCOVERY: Duration = Duration::from_secs(60);
 
 /// Watches from the moment the kind is served.
-pub(super) async fn service_cidrs(client: Client, sinks: Sinks) {
+pub(in crate::k8s) async fn service_cidrs(client: Client, sinks: Sinks) {
     let kind = ApiResource::erase::<ServiceCIDR>(&());
     let mut discovery = Discovery::new(client.clone(), [((), kind)], DISCOVERY);
     while discovery.next().await.is_empty() {}
@@ -39,7 +39,7 @@ fn service_cidr(object: ServiceCIDR) -> ServiceCidrView {
 }
 
 /// The ranges of a list; what cannot be read reserves nothing.
-pub(super) fn ranges(texts: Option<Vec<String>>) -> Vec<IpRange> {
+pub(in crate::k8s) fn ranges(texts: Option<Vec<String>>) -> Vec<IpRange> {
     let texts = texts.into_iter().flatten();
     texts.filter_map(|text| text.parse().ok()).collect()
 }

@@ -6,8 +6,8 @@ use ferrolb_runtime::kube::{Selection, object_key, watch};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::{Api, Client};
 
-use super::input::{Input, Sinks};
-use super::view::MOST_ADDRESSES;
+use crate::k8s::input::{Input, Sinks};
+use crate::k8s::view::MOST_ADDRESSES;
 use crate::reconcile::{ClusterChange, EndpointsView};
 
 /// Leaves out what Kubernetes makes from pods, which is nearly everything. Endpoints objects
@@ -16,7 +16,7 @@ const NOT_FROM_PODS: &str =
     "endpointslice.kubernetes.io/managed-by!=endpointslice-controller.k8s.io";
 
 /// Watches external endpoints in all namespaces.
-pub(super) async fn endpoints(client: Client, sinks: Sinks) {
+pub(in crate::k8s) async fn endpoints(client: Client, sinks: Sinks) {
     let api: Api<EndpointSlice> = Api::all(client);
     let only = Selection::all().labels(NOT_FROM_PODS);
     let answers = sinks.answers.of("EndpointSlices");

@@ -2,6 +2,8 @@
 //! passwords. All of this runs only while the configuration has BGP resources, and once `ferrolb-bgp` is
 //! installed.
 
+mod passwords;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -17,8 +19,8 @@ use kube::core::DynamicObject;
 use kube::{Api, Client, ResourceExt};
 use tokio::sync::watch;
 
+use super::config_sources;
 use super::input::{Input, Sinks};
-use super::{bgp_passwords, config_sources};
 use crate::config::{Namespaces, Peers};
 use crate::failed_nodes::verdicts::with_verdict;
 use crate::reconcile::BgpReport;
@@ -68,7 +70,7 @@ async fn serve(
     tokio::select! {
         () = runtime::watch(api.clone(), Selection::all(), answers, report, sink) => {}
         () = flag_failed_nodes(&api, flags, verdicts.clone()) => {}
-        () = bgp_passwords::keep(client, namespaces, sinks, configured) => {}
+        () = passwords::keep(client, namespaces, sinks, configured) => {}
     }
 }
 

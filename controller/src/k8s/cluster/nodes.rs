@@ -13,8 +13,8 @@ use kube::{Api, Client, ResourceExt};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use super::cluster_ranges::ranges;
-use super::input::{Input, Sinks};
+use super::service_cidrs::ranges;
+use crate::k8s::input::{Input, Sinks};
 use crate::reconcile::{ClusterChange, NodeView};
 
 /// All Nodes by name; empty before the first list.
@@ -64,7 +64,7 @@ impl NodeStore {
     }
 
     /// Gives a new leader's engine a fresh list, and then every change, until dropped.
-    pub(super) async fn feed(mut self, sinks: Sinks) {
+    pub(in crate::k8s) async fn feed(mut self, sinks: Sinks) {
         let send = |change| sinks.input(Input::Cluster(ClusterChange::Nodes(change)));
         self.relister.relist().await;
         let mut known = self.nodes.borrow_and_update().clone();

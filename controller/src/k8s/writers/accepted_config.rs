@@ -12,8 +12,8 @@ use kube::Api;
 use kube::api::PostParams;
 use tokio::sync::watch;
 
-use super::leadership::{Leadership, while_leading};
 use crate::config::AcceptedWrite;
+use crate::k8s::leadership::{Leadership, while_leading};
 
 /// The longest a write is waited for.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
@@ -23,7 +23,7 @@ const RETRY: Duration = Duration::from_secs(2);
 
 /// Carries out the latest wanted write, until aborted. The API server refuses a write for an outdated
 /// version, and the watch then leads to a new write.
-pub(super) async fn run(
+pub(in crate::k8s) async fn run(
     maps: Api<ConfigMap>,
     leadership: watch::Receiver<Leadership>,
     mut wanted: watch::Receiver<Option<AcceptedWrite>>,

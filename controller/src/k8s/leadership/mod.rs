@@ -1,6 +1,8 @@
 //! Whether this process may write, and the rule for all its writes: only while
 //! leading, and waited for no longer than until the lease or the timeout ends.
 
+pub mod lease;
+
 use std::pin::pin;
 use std::time::{Duration, Instant};
 

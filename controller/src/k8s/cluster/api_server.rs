@@ -8,14 +8,14 @@ use ferrolb_runtime::kube::{Selection, watch};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::{Api, Client};
 
-use super::input::{Input, Sinks};
+use crate::k8s::input::{Input, Sinks};
 use crate::reconcile::ClusterChange;
 
 /// The ConfigMap by which new nodes find the API server, and its namespace.
 const CLUSTER_INFO: (&str, &str) = ("kube-public", "cluster-info");
 
 /// Watches the published address.
-pub(super) async fn cluster_info(client: Client, sinks: Sinks) {
+pub(in crate::k8s) async fn cluster_info(client: Client, sinks: Sinks) {
     let (namespace, name) = CLUSTER_INFO;
     let api: Api<ConfigMap> = Api::namespaced(client, namespace);
     let only = Selection::all().fields(&format!("metadata.name={name}"));

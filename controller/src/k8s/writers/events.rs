@@ -162,7 +162,7 @@ impl EventSender {
         });
     }
 
-    pub(super) fn send(&self, note: EventNote) {
+    pub(in crate::k8s) fn send(&self, note: EventNote) {
         self.sender.send(note);
     }
 }

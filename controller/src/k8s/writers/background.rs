@@ -14,10 +14,10 @@ use serde_json::json;
 use tokio::sync::watch;
 
 use super::failure::{Failure, FailureLog};
-use super::leadership::{Leadership, NoAnswer, while_leading};
 use super::queue::Queue;
-use super::status_objects::address_pools;
 use crate::config::Namespaces;
+use crate::k8s::leadership::{Leadership, NoAnswer, while_leading};
+use crate::k8s::status_objects::address_pools;
 use crate::reconcile::BackgroundWrite;
 
 /// Writes in flight at once.

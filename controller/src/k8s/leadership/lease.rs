@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use super::leadership::Leadership;
+use super::Leadership;
 use crate::lease::{Election, Record, Step, Timing};
 
 /// The task that takes part in the election.

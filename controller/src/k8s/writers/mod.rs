@@ -1,0 +1,9 @@
+//! Writes statuses, Events, the accepted configuration and the gossip Secret.
+
+pub(super) mod accepted_config;
+pub mod background;
+pub mod events;
+mod failure;
+mod queue;
+pub mod secret;
+pub mod status;
