@@ -2,7 +2,7 @@
 //! LoadBalancer and writes them to their status.
 //!
 //! Decisions are pure and in `allocator`, `decide`, `reconcile`, `failed_nodes`, `api_address`,
-//! `lease` and `gossip_keys`; `k8s` talks to the API server, `engine` joins the two.
+//! `lease` and `key_rotation`; `k8s` talks to the API server, `engine` joins the two.
 
 pub mod allocator;
 pub mod api_address;
@@ -13,8 +13,8 @@ pub mod decide;
 pub mod engine;
 pub mod error;
 pub mod failed_nodes;
-pub mod gossip_keys;
 pub mod k8s;
+pub mod key_rotation;
 pub mod lease;
 pub mod metrics;
 pub mod reconcile;

@@ -1,5 +1,5 @@
 //! Maintains the Secret with the gossip keys: creates the Secret whenever it is missing, and writes what
-//! `gossip_keys` decides.
+//! `key_rotation` decides.
 
 use std::time::{Duration, Instant};
 
@@ -17,7 +17,7 @@ use thiserror::Error;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use crate::gossip_keys::{GossipKeys, age_limit};
+use crate::key_rotation::{GossipKeys, age_limit};
 
 /// How often the Secret is looked at.
 const INTERVAL: Duration = Duration::from_secs(10);
