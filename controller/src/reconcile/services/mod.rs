@@ -20,7 +20,7 @@ use super::waiting::debounce::Debounce;
 use crate::allocator::Allocator;
 use crate::decide::{PARTNER_WAIT, is_ours, list};
 use crate::service::ServiceView;
-use condition_events::{self, REMINDER, warnings};
+use condition_events::{REMINDER, warnings};
 use disputes::{Disputes, known_provider};
 use entry::Entry;
 
