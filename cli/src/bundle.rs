@@ -13,6 +13,7 @@ use ferrolb_core::names::{CONTROLLER, SPEAKER};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use futures::{StreamExt, stream};
+use k8s_openapi::api::core::v1::Pod;
 use serde_json::{Value, json};
 
 use crate::cluster::collect::{self, HEALTH};
@@ -21,7 +22,7 @@ use crate::cluster::pods::{self, PARALLEL_PODS};
 use crate::cluster::reader::{Query, Reader};
 use crate::cluster::surroundings;
 use crate::model::Snapshot;
-use crate::model::objects::{items, name, namespace, text};
+use crate::model::objects::{name, namespace};
 use crate::redact::{is_ours, redact};
 use crate::report::cell::Cell;
 use crate::report::text::{Options, render};
@@ -93,15 +94,21 @@ async fn objects(reader: &Reader<'_>, snapshot: &Snapshot) -> Files {
     let own = |api, plural| (plural, Query::new(api, plural).within(&install.namespace));
     let [controller, speaker] =
         [CONTROLLER, SPEAKER].map(|program| format!("reportingComponent={program}"));
+    // The snapshot's typed objects lack the fields that the plugin does not know.
+    let (workloads, pods, lease) = tokio::join!(
+        collect::workloads::<Value>(reader, &install.namespace),
+        collect::own_pods::<Value>(reader, &install.namespace),
+        collect::lease::<Value>(reader, &install.namespace)
+    );
     let resources = snapshot
         .sources
         .iter()
         .flat_map(|sources| &sources.objects)
         .map(|(_, object)| object.clone());
     let mut lists = vec![
-        ("workloads", json!(install.workloads)),
-        ("pods", json!(install.pods)),
-        ("lease", json!(install.lease)),
+        ("workloads", json!(workloads)),
+        ("pods", json!(pods)),
+        ("lease", json!(lease)),
         ("configuration", resources.collect()),
     ];
     for (name, query) in [
@@ -119,7 +126,7 @@ async fn objects(reader: &Reader<'_>, snapshot: &Snapshot) -> Files {
     ] {
         lists.extend(
             reader
-                .list(query)
+                .list::<Value>(query)
                 .await
                 .map(|objects| (name, objects.into())),
         );
@@ -131,7 +138,7 @@ async fn objects(reader: &Reader<'_>, snapshot: &Snapshot) -> Files {
     files.collect()
 }
 
-async fn of_pod(reader: &Reader<'_>, pod: &Value, since: Duration) -> Files {
+async fn of_pod(reader: &Reader<'_>, pod: &Pod, since: Duration) -> Files {
     let name = name(pod);
     let mut files = Files::new();
     for (path, file) in [("/state", "state.json"), ("/metrics", "metrics.txt")] {
@@ -143,22 +150,8 @@ async fn of_pod(reader: &Reader<'_>, pod: &Value, since: Duration) -> Files {
         Query::core("pods").within(namespace(pod)).path(),
         since.as_secs().max(1)
     );
-    let containers = items(pod, "/spec/containers")
-        .iter()
-        .chain(items(pod, "/spec/initContainers"));
-    let statuses = [
-        items(pod, "/status/containerStatuses"),
-        items(pod, "/status/initContainerStatuses"),
-    ]
-    .concat();
-    for container in containers
-        .filter(|container| is_ours(container))
-        .map(|container| text(container, "/name"))
-    {
-        let has_restarted = statuses
-            .iter()
-            .any(|status| status["name"] == container && status["restartCount"] != 0);
-        let previous = has_restarted.then_some(("&previous=true", "previous.log"));
+    for container in own_containers(pod) {
+        let previous = has_restarted(pod, container).then_some(("&previous=true", "previous.log"));
         for (option, ending) in previous.into_iter().chain([("", "log")]) {
             let log = reader
                 .text(&format!("{url}&container={container}{option}"))
@@ -170,6 +163,32 @@ async fn of_pod(reader: &Reader<'_>, pod: &Value, since: Duration) -> Files {
         }
     }
     files
+}
+
+/// The names of FerroLB's containers in a pod.
+fn own_containers(pod: &Pod) -> impl Iterator<Item = &str> {
+    pod.spec
+        .iter()
+        .flat_map(|spec| {
+            spec.containers
+                .iter()
+                .chain(spec.init_containers.iter().flatten())
+        })
+        .filter(|container| is_ours(&json!(container)))
+        .map(|container| container.name.as_str())
+}
+
+fn has_restarted(pod: &Pod, container: &str) -> bool {
+    pod.status
+        .iter()
+        .flat_map(|status| {
+            status
+                .container_statuses
+                .iter()
+                .chain(&status.init_container_statuses)
+        })
+        .flatten()
+        .any(|status| status.name == container && status.restart_count != 0)
 }
 
 fn write(file: File, files: &Files, time: u64) -> Result<()> {

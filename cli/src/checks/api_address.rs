@@ -1,11 +1,12 @@
 //! Whether clients can use the API server's address, and whether the cluster starts without it.
 
 use ferrolb_core::names::UNCERTIFIED_NODES;
+use kube::ResourceExt;
 
 use super::outcome::Outcome;
 use super::services;
 use crate::book;
-use crate::model::objects::{items, text};
+use crate::model::objects::{endpoint_node, is_endpoint_ready};
 use crate::model::{ApiAddress, Snapshot};
 use crate::report::cell::names;
 use crate::report::finding::Level::{Problem, Warning};
@@ -15,9 +16,9 @@ pub(crate) fn check(snapshot: &Snapshot, api: &ApiAddress) -> Option<Outcome> {
     let slices = api.slices.as_ref()?;
     let key = service.key();
     let address = service.requested_ips()?;
-    let endpoints = slices.iter().flat_map(|slice| items(slice, "/endpoints"));
+    let endpoints = slices.iter().flat_map(|slice| &slice.endpoints);
     let (ready, unready): (Vec<_>, Vec<_>) =
-        endpoints.partition(|endpoint| endpoint["conditions"]["ready"] != false);
+        endpoints.partition(|endpoint| is_endpoint_ready(endpoint));
     let mut findings = Vec::new();
     for dependent in api.dependents.as_ref()? {
         let message = format!(
@@ -28,7 +29,7 @@ pub(crate) fn check(snapshot: &Snapshot, api: &ApiAddress) -> Option<Outcome> {
     }
     let uncertified = slices
         .iter()
-        .filter_map(|slice| slice["metadata"]["annotations"][UNCERTIFIED_NODES].as_str());
+        .filter_map(|slice| slice.annotations().get(UNCERTIFIED_NODES));
     for nodes in uncertified.filter(|nodes| !nodes.is_empty()) {
         let message = format!(
             "The API server's certificate is not valid for {address}, so clients refuse the connection."
@@ -45,7 +46,7 @@ pub(crate) fn check(snapshot: &Snapshot, api: &ApiAddress) -> Option<Outcome> {
     }
     findings.extend(unready.iter().map(|endpoint| {
         let message = "The node's API server is down or not ready, and gets no connections.";
-        Warning.finding("APIServerNotReady", text(endpoint, "/nodeName"), message)
+        Warning.finding("APIServerNotReady", endpoint_node(endpoint), message)
     }));
     let mut findings = Vec::from_iter(
         findings

@@ -5,7 +5,7 @@ use ferrolb_core::config::{Bgp, Faults, Loaded};
 
 use super::outcome::Outcome;
 use crate::book;
-use crate::model::objects::{name, namespace};
+use crate::model::manifest::{name, namespace};
 use crate::model::{Accepted, Snapshot};
 use crate::report::cell::{age, names, plural};
 use crate::report::finding::Finding;

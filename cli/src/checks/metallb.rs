@@ -6,13 +6,15 @@ use ferrolb_core::config::{BgpPeer, Config, IMPLIED_ADVERTISEMENT, Pool};
 use ferrolb_core::names::ALLOW_SHARED_IP_NAMESPACES;
 use ferrolb_core::range::Family;
 use ferrolb_core::special_use::special_use;
+use serde::Deserialize;
 use serde_json::Value;
 
 use super::config::of_reader;
 use super::outcome::Outcome;
 use crate::book;
-use crate::model::objects::{flag, name};
+use crate::model::manifest::name;
 use crate::model::service::Service;
+use crate::model::workload::Workload;
 use crate::model::{Snapshot, Surroundings};
 use crate::report::cell::{names, plural};
 use crate::report::finding::Finding;
@@ -28,16 +30,12 @@ pub(crate) fn differences(snapshot: &Snapshot, around: &Surroundings) -> Option<
     let legacy = map("config").filter(|_| !sources.has_pool_in(namespace));
     let loaded = sources.load(legacy.unwrap_or(&Value::Null), namespace);
     let mut findings = of_reader(&loaded);
-    let class = around
-        .providers
-        .iter()
-        .flatten()
-        .find_map(|(_, workload)| flag(workload, "lb-class"));
+    let class = served_class(around);
     if let Ok(loaded) = &loaded {
         findings.extend(announcements(&loaded.config));
         findings.extend(lost_families(&loaded.config));
         for (ip, mut services) in snapshot.services_by_ip() {
-            services.retain(|service| service.spec.load_balancer_class.as_deref() == class);
+            services.retain(|service| service.spec.load_balancer_class == class);
             findings.extend(address(snapshot, &loaded.config, ip, &services));
         }
     }
@@ -75,6 +73,14 @@ pub(crate) fn differences(snapshot: &Snapshot, around: &Surroundings) -> Option<
             .see(book::MIGRATE),
     );
     Some(Outcome::new(plural(findings.len(), "difference"), findings))
+}
+
+/// The value of MetalLB's `--lb-class`.
+fn served_class(around: &Surroundings) -> Option<String> {
+    around.providers.iter().flatten().find_map(|(_, object)| {
+        let workload = Workload::deserialize(object).ok()?;
+        workload.flag("lb-class").map(str::to_owned)
+    })
 }
 
 fn announcements(config: &Config) -> impl Iterator<Item = Finding> {

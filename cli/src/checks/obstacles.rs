@@ -1,10 +1,11 @@
 //! What may drop the connections to an address although the address is announced.
 
-use ferrolb_core::selector::{Expression, LabelSelector, Operator};
-use serde_json::Value;
+use ferrolb_core::selector::{Expression, LabelSelector, Labels, Operator};
+use k8s_openapi::api::networking::v1::{NetworkPolicyIngressRule, NetworkPolicySpec};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1 as meta;
 
 use crate::book;
-use crate::model::objects::{items, name, text};
+use crate::model::objects::name;
 use crate::model::service::Service;
 use crate::model::{Policies, Snapshot};
 use crate::report::cell::names;
@@ -29,15 +30,16 @@ pub(crate) fn find(
 
 fn network_policies(service: &Service, policies: &Policies) -> Option<Finding> {
     let selecting = policies.all.iter().filter(|policy| {
-        let selector = selector(&policy["spec"]["podSelector"]);
-        items(policy, "/spec/policyTypes").contains(&"Ingress".into())
-            && policies.pods.iter().any(|labels| selector.matches(labels))
+        policy
+            .spec
+            .as_ref()
+            .is_some_and(|spec| restricts_ingress(spec, &policies.pods))
     });
-    let mut rules = selecting
+    let admits_all = selecting
         .clone()
-        .flat_map(|policy| items(policy, "/spec/ingress"));
-    let admits_all =
-        rules.any(|rule| items(rule, "/from").is_empty() && items(rule, "/ports").is_empty());
+        .filter_map(|policy| policy.spec.as_ref()?.ingress.as_ref())
+        .flatten()
+        .any(admits_everything);
     let selecting =
         Some(names(selecting.map(name))).filter(|names| !names.is_empty() && !admits_all)?;
     let source = if service.is_local() {
@@ -55,22 +57,35 @@ fn network_policies(service: &Service, policies: &Policies) -> Option<Finding> {
     )))
 }
 
+fn restricts_ingress(policy: &NetworkPolicySpec, pods: &[Labels]) -> bool {
+    let selector = selector(policy.pod_selector.clone().unwrap_or_default());
+    let mut directions = policy.policy_types.iter().flatten();
+    directions.any(|direction| direction == "Ingress")
+        && pods.iter().any(|labels| selector.matches(labels))
+}
+
+fn admits_everything(rule: &NetworkPolicyIngressRule) -> bool {
+    rule.from.as_ref().is_none_or(Vec::is_empty) && rule.ports.as_ref().is_none_or(Vec::is_empty)
+}
+
 /// Reads a selector that the API server has validated.
-fn selector(object: &Value) -> LabelSelector {
-    let expressions = items(object, "/matchExpressions")
-        .iter()
+fn selector(selector: meta::LabelSelector) -> LabelSelector {
+    let expressions = selector
+        .match_expressions
+        .into_iter()
+        .flatten()
         .map(|expression| Expression {
-            key: text(expression, "/key").to_owned(),
-            operator: match text(expression, "/operator") {
+            key: expression.key,
+            operator: match expression.operator.as_str() {
                 "In" => Operator::In,
                 "NotIn" => Operator::NotIn,
                 "Exists" => Operator::Exists,
                 _ => Operator::DoesNotExist,
             },
-            values: serde_json::from_value(expression["values"].clone()).unwrap_or_default(),
+            values: expression.values.into_iter().flatten().collect(),
         });
     LabelSelector {
-        match_labels: serde_json::from_value(object["matchLabels"].clone()).unwrap_or_default(),
+        match_labels: selector.match_labels.unwrap_or_default(),
         match_expressions: expressions.collect(),
     }
 }

@@ -3,14 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ferrolb_api::settings::Settings;
+use k8s_openapi::api::core::v1::Pod;
 use serde_json::{Value, json};
 
 use super::outcome::Outcome;
 use super::sites::detours_pods;
 use crate::book;
 use crate::model::Snapshot;
-use crate::model::install::{Component, Install, node_of, version_of};
-use crate::model::objects::{is_ready, items, name, text};
+use crate::model::install::{Component, Install, is_ready, node_of, version_of};
+use crate::model::objects::name;
 use crate::report::cell::names;
 use crate::report::finding::Level::{Note, Problem, Warning};
 use crate::report::finding::{Finding, Level};
@@ -28,7 +29,7 @@ pub(crate) fn component(install: &Install, component: Component) -> Option<Outco
     if ready == 0 || (ready < desired && findings.is_empty()) {
         findings.push(pods_missing(
             component,
-            name(workload),
+            workload.name(),
             namespace,
             ready,
             desired,
@@ -196,10 +197,12 @@ fn differences(install: &Install, component: Component) -> Vec<Finding> {
     findings.collect()
 }
 
-fn not_ready(pod: &Value, namespace: &str) -> Finding {
-    let containers = items(pod, "/status/containerStatuses").iter();
-    let waiting = containers
-        .map(|container| text(container, "/state/waiting/reason"))
+fn not_ready(pod: &Pod, namespace: &str) -> Finding {
+    let waiting = pod
+        .status
+        .iter()
+        .flat_map(|status| status.container_statuses.iter().flatten())
+        .filter_map(|container| container.state.as_ref()?.waiting.as_ref()?.reason.as_ref())
         .find(|reason| !reason.is_empty());
     let message = match (node_of(pod), waiting) {
         ("", _) => "The pod is not scheduled.".to_owned(),

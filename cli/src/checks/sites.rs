@@ -7,7 +7,7 @@ use ferrolb_core::forwarding::Feature;
 
 use super::outcome::Outcome;
 use crate::book;
-use crate::model::objects::{items, text};
+use crate::model::objects::{endpoint_node, is_endpoint_ready};
 use crate::model::{SiteRole, SiteService, Snapshot, Surroundings};
 use crate::report::cell::{names, plural};
 use crate::report::finding::Finding;
@@ -32,9 +32,9 @@ fn on_one_node(service: &SiteService) -> Option<Finding> {
     let nodes: BTreeSet<&str> = service
         .slices
         .iter()
-        .flat_map(|slice| items(slice, "/endpoints"))
-        .filter(|endpoint| endpoint["conditions"]["ready"] != false)
-        .map(|endpoint| text(endpoint, "/nodeName"))
+        .flat_map(|slice| &slice.endpoints)
+        .filter(|endpoint| is_endpoint_ready(endpoint))
+        .map(endpoint_node)
         .collect();
     let node = nodes
         .first()

@@ -5,11 +5,13 @@ use std::collections::BTreeMap;
 use ferrolb_core::class::Classes;
 use ferrolb_core::providers::assigns;
 use ferrolb_core::proxy::ProxyHealth;
-use serde_json::{Value, json};
+use kube::ResourceExt;
+use serde_json::json;
 
 use super::outcome::Outcome;
 use crate::book;
-use crate::model::objects::{Node, name, namespace, text};
+use crate::model::manifest::{name, namespace};
+use crate::model::objects::{Node, yaml_files};
 use crate::model::service::Metadata;
 use crate::model::{Snapshot, Surroundings};
 use crate::report::cell::names;
@@ -22,7 +24,7 @@ const CLEANUP: &str = "service.kubernetes.io/load-balancer-cleanup";
 const ENFORCE: &str = "pod-security.kubernetes.io/enforce";
 
 pub(crate) fn kubernetes(around: &Surroundings) -> Option<Outcome> {
-    let version = text(around.version.as_ref()?, "/gitVersion");
+    let version = around.version.as_ref()?.git_version.as_str();
     let minor = version
         .strip_prefix("v1.")
         .and_then(|rest| rest.split('.').next()?.parse::<u32>().ok());
@@ -95,11 +97,7 @@ pub(crate) fn kube_proxy(snapshot: &Snapshot, around: &Surroundings) -> Option<O
         );
         return Some(Outcome::new(summary, [finding.see(book::UNANNOUNCED)]));
     }
-    let files = around.proxy.as_ref()?["data"]
-        .as_object()
-        .into_iter()
-        .flat_map(|data| data.values());
-    let mut files = files.filter_map(|yaml| serde_saphyr::from_str::<Value>(yaml.as_str()?).ok());
+    let mut files = around.proxy.as_ref()?.iter().flat_map(yaml_files);
     let Some(config) = files.find(|file| file["kind"] == "KubeProxyConfiguration") else {
         // The speakers report IPVS without strict ARP themselves.
         let summary = if seen.is_empty() {
@@ -109,7 +107,8 @@ pub(crate) fn kube_proxy(snapshot: &Snapshot, around: &Surroundings) -> Option<O
         };
         return Some(Outcome::new(summary, []));
     };
-    let mode = Some(text(&config, "/mode"))
+    let mode = config["mode"]
+        .as_str()
         .filter(|mode| !mode.is_empty())
         .unwrap_or("iptables");
     let loose = (mode == "ipvs" && config["ipvs"]["strictARP"] != true).then(|| {
@@ -121,17 +120,16 @@ pub(crate) fn kube_proxy(snapshot: &Snapshot, around: &Surroundings) -> Option<O
 }
 
 pub(crate) fn pod_security(snapshot: &Snapshot, around: &Surroundings) -> Option<Outcome> {
-    let object = around.namespace.as_ref()?;
+    let Some(object) = around.namespace.as_ref()? else {
+        return Some(Outcome::new(
+            "no namespace yet; with Helm, label it privileged",
+            [],
+        ));
+    };
     let namespace = &snapshot.install.namespace;
-    let (level, summary) = match object["metadata"]["labels"][ENFORCE].as_str() {
+    let (level, summary) = match object.labels().get(ENFORCE).map(String::as_str) {
         Some("privileged") => return Some(Outcome::new("privileged", [])),
         Some(other) => (Problem, other),
-        None if object.is_null() => {
-            return Some(Outcome::new(
-                "no namespace yet; with Helm, label it privileged",
-                [],
-            ));
-        }
         None => (Note, "the cluster's default"),
     };
     let message = format!(

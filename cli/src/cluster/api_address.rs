@@ -4,14 +4,18 @@ use std::net::IpAddr;
 
 use ferrolb_core::names::API_SERVICE;
 use futures::future::join_all;
-use serde_json::Value;
+use k8s_openapi::api::core::v1::ConfigMap;
 
 use super::reader::{Query, Reader};
 use super::subject;
 use crate::model::install::Component;
-use crate::model::objects::{items, name, namespace, text};
+use crate::model::objects::{name, namespace, yaml_files};
 use crate::model::service::Service;
+use crate::model::workload::Workload;
 use crate::model::{ApiAddress, Snapshot, Surroundings};
+
+/// Network plugins and other pods that cannot use the Service `kubernetes` set this variable.
+const HOST_VARIABLE: &str = "KUBERNETES_SERVICE_HOST";
 
 pub(crate) async fn read(
     reader: &Reader<'_>,
@@ -19,7 +23,7 @@ pub(crate) async fn read(
     around: &Surroundings,
 ) -> Option<ApiAddress> {
     let services = Query::core("services").within(&snapshot.install.namespace);
-    let service: Service = serde_json::from_value(reader.get(services, API_SERVICE).await?).ok()?;
+    let service: Service = reader.get(services, API_SERVICE).await??;
     let (slices, dependents) = tokio::join!(
         subject::slices(reader, &service),
         dependents(reader, snapshot, around, &service)
@@ -39,51 +43,47 @@ async fn dependents(
 ) -> Option<Vec<String>> {
     let address: IpAddr = service.requested_ips()?.parse().ok()?;
     let (info, sets) = tokio::join!(
-        reader.get(
+        reader.get::<ConfigMap>(
             Query::core("configmaps").within("kube-public"),
             "cluster-info"
         ),
-        reader.list(Query::new("apps/v1", "daemonsets")),
+        reader.list::<Workload>(Query::new("apps/v1", "daemonsets")),
     );
     let info = info?;
     let sets = sets?;
-    let maps = [&info, around.proxy.as_ref()?].into_iter();
-    let maps = maps.flat_map(|map| kubeconfig_hosts(map).map(move |host| ("ConfigMap", map, host)));
+
+    // Collect the hosts at which kubeconfigs and workloads reach the API server.
+    let mut hosts = Vec::new();
+    for map in info.iter().chain(around.proxy.as_ref()?) {
+        let object = format!("ConfigMap {}/{}", namespace(map), name(map));
+        hosts.extend(kubeconfig_hosts(map).map(|host| (object.clone(), host)));
+    }
     let controller = snapshot.install.workload(Component::Controller);
     let workloads = sets
         .iter()
         .map(|set| ("DaemonSet", set))
         .chain(controller.map(|workload| ("Deployment", workload)));
-    let workloads =
-        workloads.filter_map(|(kind, workload)| Some((kind, workload, variable_host(workload)?)));
-    let found = maps
-        .chain(workloads)
-        .map(|(kind, object, host)| async move {
-            let is_dependent = leads_to(reader, &host, address).await;
-            is_dependent.then(|| format!("{kind} {}/{}", namespace(object), name(object)))
-        });
+    for (kind, workload) in workloads {
+        if let Some(host) = workload.variable(HOST_VARIABLE) {
+            let object = format!("{kind} {}/{}", workload.namespace(), workload.name());
+            hosts.push((object, host.to_owned()));
+        }
+    }
+
+    // Keep the objects whose host resolves to the address.
+    let found = hosts.into_iter().map(|(object, host)| async move {
+        leads_to(reader, &host, address).await.then_some(object)
+    });
     Some(join_all(found).await.into_iter().flatten().collect())
 }
 
 /// The hosts of the servers in the kubeconfigs of a ConfigMap.
-fn kubeconfig_hosts(map: &Value) -> impl Iterator<Item = String> {
-    let files = map["data"]
-        .as_object()
-        .into_iter()
-        .flat_map(|data| data.values());
-    files.filter_map(|file| {
-        let config: Value = serde_saphyr::from_str(file.as_str()?).ok()?;
-        let url: hyper::Uri = text(&config, "/clusters/0/cluster/server").parse().ok()?;
+fn kubeconfig_hosts(map: &ConfigMap) -> impl Iterator<Item = String> {
+    yaml_files(map).filter_map(|kubeconfig| {
+        let server = kubeconfig["clusters"][0]["cluster"]["server"].as_str()?;
+        let url: hyper::Uri = server.parse().ok()?;
         Some(url.host()?.trim_matches(['[', ']']).to_owned())
     })
-}
-
-/// Network plugins and other pods that cannot use the Service `kubernetes` set this variable.
-fn variable_host(workload: &Value) -> Option<String> {
-    let containers = items(workload, "/spec/template/spec/containers").iter();
-    let mut variables = containers.flat_map(|container| items(container, "/env"));
-    let variable = variables.find(|variable| variable["name"] == "KUBERNETES_SERVICE_HOST")?;
-    variable["value"].as_str().map(str::to_owned)
 }
 
 /// Resolves a name on this machine; the nodes' resolver may know more.

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Result, bail};
-use ferrolb_api::settings::Settings;
 use ferrolb_core::announcement::SERVICE_NAME_LABEL;
 use ferrolb_core::config::{Config, Kind};
 use ferrolb_core::names::{
@@ -11,14 +10,16 @@ use ferrolb_core::names::{
 };
 use futures::future::join_all;
 use jiff::Timestamp;
-use serde::Deserialize;
-use serde_json::Value;
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::ResourceExt;
+use serde::de::DeserializeOwned;
 
 use super::pods;
 use super::reader::{Query, Reader, cause, status_of};
 use crate::model::install::{Component, Install};
-use crate::model::objects::{self, Node};
+use crate::model::objects::{self, Node, NodeSettings};
 use crate::model::sources::ConfigObjects;
+use crate::model::workload::Workload;
 use crate::model::{Accepted, Snapshot};
 use crate::report::cell::names;
 
@@ -54,14 +55,14 @@ pub(crate) async fn snapshot(
     let namespace = find_namespace(reader).await?;
     let (mut snapshot, services) =
         tokio::join!(Box::pin(installation(reader, &namespace, parts)), async {
-            reader.list_as(services?).await
+            reader.list(services?).await
         });
     snapshot.services = services;
     Ok(snapshot)
 }
 
 async fn find_namespace(reader: &Reader<'_>) -> Result<String> {
-    let deployments: Vec<Value> = match reader
+    let deployments: Vec<Workload> = match reader
         .try_list(Query::new("apps/v1", "deployments").labels(OURS))
         .await
     {
@@ -73,7 +74,7 @@ async fn find_namespace(reader: &Reader<'_>) -> Result<String> {
             cause(&error)
         ),
     };
-    let found: BTreeSet<_> = deployments.iter().map(objects::namespace).collect();
+    let found: BTreeSet<_> = deployments.iter().map(Workload::namespace).collect();
     match &reader.session.ferrolb_namespace {
         Some(chosen) => Ok(chosen.clone()),
         None if found.len() > 1 => bail!(
@@ -113,8 +114,7 @@ async fn installation(reader: &Reader<'_>, namespace: &str, parts: &[Part]) -> S
     );
     for (component, reports) in [(Component::Speaker, &reports), (Component::Bgp, &bgp)] {
         for report in reports.iter().flatten() {
-            let node = objects::text(report, "/status/node").to_owned();
-            if let Ok(settings) = Settings::deserialize(&report["status"]["settings"])
+            if let Some(NodeSettings { node, settings }) = NodeSettings::read(report)
                 && objects::is_node_ready(nodes.as_deref(), &node)
             {
                 install.reported.push((component, node, settings));
@@ -138,20 +138,12 @@ async fn installation(reader: &Reader<'_>, namespace: &str, parts: &[Part]) -> S
 }
 
 async fn install(reader: &Reader<'_>, namespace: &str) -> Install {
-    let ours = |api, plural| reader.list(Query::new(api, plural).within(namespace).labels(OURS));
-    let (deployments, daemon_sets, pods, lease, server_time) = tokio::join!(
-        ours("apps/v1", "deployments"),
-        ours("apps/v1", "daemonsets"),
-        ours("v1", "pods"),
-        reader.get(
-            Query::new("coordination.k8s.io/v1", "leases").within(namespace),
-            LEASE
-        ),
-        reader.server_time(),
+    let (workloads, pods, lease, server_time) = tokio::join!(
+        workloads(reader, namespace),
+        own_pods(reader, namespace),
+        lease(reader, namespace),
+        reader.server_time()
     );
-    let workloads = deployments
-        .zip(daemon_sets)
-        .map(|(one, other)| [one, other].concat());
     Install {
         namespace: namespace.to_owned(),
         workloads,
@@ -162,24 +154,53 @@ async fn install(reader: &Reader<'_>, namespace: &str) -> Install {
     }
 }
 
+/// FerroLB's Deployment and DaemonSets.
+pub(crate) async fn workloads<T: DeserializeOwned>(
+    reader: &Reader<'_>,
+    namespace: &str,
+) -> Option<Vec<T>> {
+    let list =
+        |plural| reader.list::<T>(Query::new("apps/v1", plural).within(namespace).labels(OURS));
+    let (deployments, daemon_sets) = tokio::join!(list("deployments"), list("daemonsets"));
+    Some(deployments?.into_iter().chain(daemon_sets?).collect())
+}
+
+pub(crate) async fn own_pods<T: DeserializeOwned>(
+    reader: &Reader<'_>,
+    namespace: &str,
+) -> Option<Vec<T>> {
+    let pods = Query::core("pods").within(namespace);
+    reader.list(pods.labels(OURS)).await
+}
+
+pub(crate) async fn lease<T: DeserializeOwned>(
+    reader: &Reader<'_>,
+    namespace: &str,
+) -> Option<Option<T>> {
+    let leases = Query::new("coordination.k8s.io/v1", "leases");
+    reader.get(leases.within(namespace), LEASE).await
+}
+
 async fn accepted(reader: &Reader<'_>, namespace: &str) -> Option<Accepted> {
-    let map = reader
+    let map: ConfigMap = reader
         .get(
             Query::core("configmaps").within(namespace),
             ACCEPTED_CONFIG_MAP,
         )
-        .await?;
-    let Some(text) = map["data"][CONFIG_KEY].as_str() else {
+        .await?
+        .unwrap_or_default();
+    let Some(text) = map.data.as_ref().and_then(|data| data.get(CONFIG_KEY)) else {
         return Some(Accepted::Absent);
     };
     let config = reader.or_gap(
         "read the configuration in force",
         Config::from_accepted(text).map_err(Into::into),
     )?;
-    let made_from = map["metadata"]["annotations"][MADE_FROM]
-        .as_str()
-        .unwrap_or_default()
-        .to_owned();
+    let made_from = map
+        .annotations()
+        .get(MADE_FROM)
+        .cloned()
+        .unwrap_or_default();
     Some(Accepted::InForce { config, made_from })
 }
 
@@ -198,7 +219,7 @@ async fn sources(
         join_all(lists)
     );
     let mut sources = ConfigObjects {
-        map: map?,
+        map: map?.unwrap_or_default(),
         objects: Vec::new(),
     };
     for (kind, list) in Kind::ALL.into_iter().zip(lists) {
@@ -220,14 +241,17 @@ async fn sources(
     if let Some(namespace) = &legacy
         && sources.map.is_null()
     {
-        sources.map = reader.get(maps.within(namespace), "config").await?;
+        sources.map = reader
+            .get(maps.within(namespace), "config")
+            .await?
+            .unwrap_or_default();
     }
     Some(sources)
 }
 
 pub(super) async fn nodes(reader: &Reader<'_>) -> Option<Vec<Node>> {
     let nodes = reader.list(Query::core("nodes")).await?;
-    Some(nodes.iter().map(Node::read).collect())
+    Some(nodes.into_iter().map(Node::read).collect())
 }
 
 pub(super) fn l2_statuses(namespace: &str) -> Query<'_> {

@@ -4,13 +4,14 @@
 use ferrolb_core::names::API_SERVICE;
 use futures::future::join_all;
 use hyper::Request;
+use k8s_openapi::api::authentication::v1::SelfSubjectReview;
 use serde_json::{Value, json};
 use tokio::sync::OnceCell;
 
 use super::reader::{Query, Reader, status_of};
 use crate::model::guards::{Guard, Method, Rules, Tested};
 use crate::model::install::{Component, Install};
-use crate::model::objects::{items, name, text};
+use crate::model::objects::name;
 
 const CHECK: &str = "ferrolb-check";
 const IDENTITY: &str = "/apis/authentication.k8s.io/v1/selfsubjectreviews";
@@ -65,7 +66,8 @@ async fn read_rules(reader: &Reader<'_>, namespace: &str) -> Option<Rules> {
         reader.list(admission("validatingadmissionpolicybindings")),
     );
     Some(Rules {
-        roles: [cluster_roles?, roles?].concat(),
+        cluster_roles: cluster_roles?,
+        roles: roles?,
         policies: policies?,
         bindings: bindings?,
     })
@@ -96,14 +98,12 @@ async fn dry_run(reader: &Reader<'_>, install: &Install, guard: Guard) -> Option
     };
     // Behind a proxy that impersonates too, the write would arrive with other rights.
     let review = send("POST", IDENTITY, json!({"kind": "SelfSubjectReview"})).await;
-    let review: Value = serde_json::from_str(&review.ok()?).ok()?;
-    let mut groups = items(&review, "/status/userInfo/groups")
-        .iter()
-        .filter_map(Value::as_str);
-    let has_own_groups = groups.all(|group| {
+    let review: SelfSubjectReview = serde_json::from_str(&review.ok()?).ok()?;
+    let identity = review.status?.user_info?;
+    let has_own_groups = identity.groups.iter().flatten().all(|group| {
         group == "system:authenticated" || group.starts_with("system:serviceaccounts")
     });
-    if text(&review, "/status/userInfo/username") != user || !has_own_groups {
+    if identity.username? != user || !has_own_groups {
         return None;
     }
     let (method, path, body) = forbidden_write(guard, install)?;

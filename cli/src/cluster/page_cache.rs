@@ -5,10 +5,10 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use axum::body::Bytes;
-use serde_json::Value;
+use k8s_openapi::api::core::v1::Pod;
 use tokio::time::Instant;
 
-use crate::model::objects::{name, text};
+use crate::model::objects::name;
 
 /// The default keeps nothing.
 #[derive(Default)]
@@ -18,18 +18,19 @@ pub(crate) struct PageCache {
 }
 
 /// Any change of the pod, such as a restart or a loss of readiness, invalidates its page.
-fn key(pod: &Value) -> String {
-    format!("{}@{}", name(pod), text(pod, "/metadata/resourceVersion"))
+fn key(pod: &Pod) -> String {
+    let version = pod.metadata.resource_version.as_deref().unwrap_or_default();
+    format!("{}@{version}", name(pod))
 }
 
 impl PageCache {
-    pub(super) fn get(&self, pod: &Value) -> Option<Bytes> {
+    pub(super) fn get(&self, pod: &Pod) -> Option<Bytes> {
         let mut pages = self.pages.lock().ok()?;
         pages.retain(|_, (read_at, _)| read_at.elapsed() < self.lifetime);
         pages.get(&key(pod)).map(|(_, page)| page.clone())
     }
 
-    pub(super) fn insert(&self, pod: &Value, page: Bytes) {
+    pub(super) fn insert(&self, pod: &Pod, page: Bytes) {
         if let Ok(mut pages) = self.pages.lock() {
             pages.insert(key(pod), (Instant::now(), page));
         }
@@ -42,8 +43,11 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn page_expires_with_time_or_a_change_of_the_pod() {
-        let pod =
-            |version| serde_json::json!({"metadata": {"name": "a", "resourceVersion": version}});
+        let pod = |version: &str| {
+            let mut pod = Pod::default();
+            pod.metadata.resource_version = Some(version.to_owned());
+            pod
+        };
         let cache = PageCache {
             lifetime: Duration::from_secs(1),
             ..PageCache::default()

@@ -13,12 +13,11 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::Api;
 use kube::api::Portforwarder;
 use serde::de::DeserializeOwned;
-use serde_json::Value;
 
 use super::reader::{Reader, status_of};
 use crate::model::drop_failed_candidates;
-use crate::model::install::{Install, http_port, node_of};
-use crate::model::objects::{name, namespace, text};
+use crate::model::install::{Component, Install, http_port, node_of, phase};
+use crate::model::objects::{name, namespace};
 
 pub(crate) const PARALLEL_PODS: usize = 32;
 const MAX_PAGE: usize = 64 << 20;
@@ -38,11 +37,8 @@ pub(crate) fn excerpt(ips: impl IntoIterator<Item = IpAddr>) -> String {
     format!("/state?ips={}", ips.join(","))
 }
 
-async fn fetch(reader: &Reader<'_>, pod: &Value, path: &str) -> Result<Bytes> {
-    ensure!(
-        text(pod, "/status/phase") == "Running",
-        "the pod does not run"
-    );
+async fn fetch(reader: &Reader<'_>, pod: &Pod, path: &str) -> Result<Bytes> {
+    ensure!(phase(pod) == Some("Running"), "the pod does not run");
     let port = http_port(pod).context("the pod has no port named http")?;
     let api: Api<Pod> = Api::namespaced(reader.session.client.clone(), namespace(pod));
     let mut forward = Forward(api.portforward(name(pod), &[port]).await?);
@@ -64,11 +60,10 @@ async fn fetch(reader: &Reader<'_>, pod: &Value, path: &str) -> Result<Bytes> {
     Ok(to_bytes(Body::new(response.into_body()), MAX_PAGE).await?)
 }
 
-pub(crate) async fn page(reader: &Reader<'_>, pod: &Value, path: &str) -> Option<Bytes> {
+pub(crate) async fn page(reader: &Reader<'_>, pod: &Pod, path: &str) -> Option<Bytes> {
     let cache = &reader.session.summaries;
     let limit = reader.session.pod_timeout;
-    let is_summary = path == excerpt([])
-        && pod["metadata"]["labels"]["app.kubernetes.io/component"] == "speaker";
+    let is_summary = path == excerpt([]) && Component::Speaker.owns(&pod.metadata);
     if is_summary && let Some(page) = cache.get(pod) {
         return Some(page);
     }
@@ -84,7 +79,7 @@ pub(crate) async fn page(reader: &Reader<'_>, pod: &Value, path: &str) -> Option
     reader.or_gap(&action, reply)
 }
 
-async fn state<T: DeserializeOwned>(reader: &Reader<'_>, pod: &Value, path: &str) -> Option<T> {
+async fn state<T: DeserializeOwned>(reader: &Reader<'_>, pod: &Pod, path: &str) -> Option<T> {
     let parsed = serde_json::from_slice(&page(reader, pod, path).await?);
     reader.or_gap(
         &format!("parse /state of pod {}", name(pod)),
@@ -94,7 +89,7 @@ async fn state<T: DeserializeOwned>(reader: &Reader<'_>, pod: &Value, path: &str
 
 pub(crate) async fn speakers(
     reader: &Reader<'_>,
-    pods: Vec<&Value>,
+    pods: Vec<&Pod>,
     path: &str,
 ) -> BTreeMap<String, SpeakerState> {
     let requests: Vec<_> = pods

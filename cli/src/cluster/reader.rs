@@ -154,16 +154,20 @@ impl<'a> Reader<'a> {
         DateTimeParser::new().parse_timestamp(date).ok()
     }
 
-    /// The JSON at a path; null if there is no such object.
-    pub(crate) async fn json(&self, path: &str) -> Result<Value> {
+    /// The object at a path; `None` if there is no such object.
+    pub(crate) async fn json<T: DeserializeOwned>(&self, path: &str) -> Result<Option<T>> {
         match self.text(path).await {
-            Err(error) if status_of(&error) == Some(404) => Ok(Value::Null),
-            text => Ok(serde_json::from_str(&text?)?),
+            Err(error) if status_of(&error) == Some(404) => Ok(None),
+            text => Ok(parse(&text?)?),
         }
     }
 
-    /// One object; null if it does not exist.
-    pub(crate) async fn get(&self, query: Query<'_>, name: &str) -> Option<Value> {
+    /// One object; `Some(None)` if it does not exist.
+    pub(crate) async fn get<T: DeserializeOwned>(
+        &self,
+        query: Query<'_>,
+        name: &str,
+    ) -> Option<Option<T>> {
         let object = self.json(&format!("{}/{name}", query.path())).await;
         self.or_gap(
             &format!("get {}/{name}{}", query.plural, query.scope()),
@@ -179,18 +183,41 @@ impl<'a> Reader<'a> {
         let request = kube::core::Request::new(query.path()).list(&selectors)?;
         match self.send(request).await {
             Err(error) if status_of(&error) == Some(404) => Ok(Vec::new()),
-            text => Ok(serde_json::from_str::<List<T>>(&text?)?
-                .items
-                .unwrap_or_default()),
+            text => Ok(parse::<List<T>>(&text?)?.items.unwrap_or_default()),
         }
     }
 
-    pub(crate) async fn list_as<T: DeserializeOwned>(&self, query: Query<'_>) -> Option<Vec<T>> {
+    pub(crate) async fn list<T: DeserializeOwned>(&self, query: Query<'_>) -> Option<Vec<T>> {
         let items = self.try_list(query).await;
         self.or_gap(&format!("list {}{}", query.plural, query.scope()), items)
     }
+}
 
-    pub(crate) async fn list(&self, query: Query<'_>) -> Option<Vec<Value>> {
-        self.list_as(query).await
+/// Kubernetes accepts times beyond the range of [`Timestamp`], such as 9999-12-31. Such a time reads as
+/// unset, so that one object cannot make a whole list unreadable.
+fn parse<T: DeserializeOwned>(text: &str) -> serde_json::Result<T> {
+    serde_json::from_str(text).or_else(|_| {
+        let mut value = serde_json::from_str(text)?;
+        drop_times_out_of_range(&mut value);
+        serde_json::from_str(&value.to_string())
+    })
+}
+
+fn drop_times_out_of_range(value: &mut Value) {
+    match value {
+        Value::Array(items) => items.iter_mut().for_each(drop_times_out_of_range),
+        Value::Object(fields) => {
+            fields.retain(|_, field| !field.as_str().is_some_and(is_time_out_of_range));
+            fields.values_mut().for_each(drop_times_out_of_range);
+        }
+        _ => {}
     }
+}
+
+fn is_time_out_of_range(text: &str) -> bool {
+    let Some((date, _)) = text.split_once('T') else {
+        return false;
+    };
+    let is_date = date.contains('-') && date.replace('-', "").parse::<u64>().is_ok();
+    is_date && text.ends_with('Z') && text.parse::<Timestamp>().is_err()
 }

@@ -2,16 +2,19 @@
 
 use std::net::IpAddr;
 
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Context, Result, anyhow};
 use ferrolb_core::announcement::{SERVICE_NAME_LABEL, SERVICE_NAMESPACE_LABEL};
 use ferrolb_core::config::Protocols;
-use serde_json::Value;
+use k8s_openapi::api::core::v1::{Event, Pod};
+use k8s_openapi::api::discovery::v1::EndpointSlice;
+use k8s_openapi::api::networking::v1::NetworkPolicy;
+use kube::ResourceExt;
 
 use super::reader::{Query, Reader, cause};
 use super::{collect, pods};
 use crate::args::Target;
-use crate::model::install::{Component, node_of};
-use crate::model::objects::{self, Owners, is_ready};
+use crate::model::install::{Component, is_ready, node_of};
+use crate::model::objects::{self, L2Status, Owners};
 use crate::model::service::Service;
 use crate::model::{Policies, Snapshot};
 
@@ -61,11 +64,11 @@ async fn named(reader: &Reader<'_>, namespace: &str, name: &str) -> Result<Servi
             cause(&error)
         )
     })?;
-    ensure!(
-        !object.is_null(),
-        "namespace {namespace} has no Service {name}; `kubectl ferrolb services -A` lists all"
-    );
-    Ok(serde_json::from_value(object)?)
+    object.with_context(|| {
+        format!(
+            "namespace {namespace} has no Service {name}; `kubectl ferrolb services -A` lists all"
+        )
+    })
 }
 
 /// Asks the controller. The list of all Services is the fallback, because the API server cannot
@@ -86,7 +89,7 @@ async fn service_with_ip(
     {
         return named(reader, namespace, name).await.map(Some);
     }
-    let all = reader.list_as::<Service>(Query::load_balancers()).await;
+    let all = reader.list::<Service>(Query::load_balancers()).await;
     let all = all
         .with_context(|| format!("cannot list services to find {ip}; name the Service instead"))?;
     Ok(all
@@ -135,7 +138,11 @@ pub(crate) async fn owners(
     Some(objects::owners(&statuses, None))
 }
 
-async fn statuses(reader: &Reader<'_>, namespace: &str, service: &Service) -> Option<Vec<Value>> {
+async fn statuses(
+    reader: &Reader<'_>,
+    namespace: &str,
+    service: &Service,
+) -> Option<Vec<L2Status>> {
     let labels = format!(
         "{SERVICE_NAMESPACE_LABEL}={},{SERVICE_NAME_LABEL}={}",
         service.metadata.namespace, service.metadata.name
@@ -144,7 +151,7 @@ async fn statuses(reader: &Reader<'_>, namespace: &str, service: &Service) -> Op
     reader.list(query).await
 }
 
-pub(crate) async fn slices(reader: &Reader<'_>, service: &Service) -> Option<Vec<Value>> {
+pub(crate) async fn slices(reader: &Reader<'_>, service: &Service) -> Option<Vec<EndpointSlice>> {
     let action = format!(
         "list endpointslices in namespace {}",
         service.metadata.namespace
@@ -152,7 +159,10 @@ pub(crate) async fn slices(reader: &Reader<'_>, service: &Service) -> Option<Vec
     reader.or_gap(&action, try_slices(reader, service).await)
 }
 
-pub(super) async fn try_slices(reader: &Reader<'_>, service: &Service) -> Result<Vec<Value>> {
+pub(super) async fn try_slices(
+    reader: &Reader<'_>,
+    service: &Service,
+) -> Result<Vec<EndpointSlice>> {
     let label = format!("kubernetes.io/service-name={}", service.metadata.name);
     let query = Query::new("discovery.k8s.io/v1", "endpointslices");
     reader
@@ -169,24 +179,24 @@ pub(crate) async fn policies(reader: &Reader<'_>, service: &Service) -> Policies
         return Policies::default();
     }
     let query = Query::new("networking.k8s.io/v1", "networkpolicies").within(namespace);
-    let all: Vec<Value> = reader.try_list(query).await.unwrap_or_default();
+    let all: Vec<NetworkPolicy> = reader.try_list(query).await.unwrap_or_default();
     if all.is_empty() {
         return Policies::default();
     }
     let labels =
         Vec::from_iter(selector.iter().map(|(key, value)| format!("{key}={value}"))).join(",");
     let pods = reader
-        .try_list(Query::core("pods").within(namespace).labels(&labels))
+        .try_list::<Pod>(Query::core("pods").within(namespace).labels(&labels))
         .await;
     let pods = pods.map_or_else(
         |_| vec![selector.clone()],
-        |pods| pods.iter().map(objects::labels).collect(),
+        |pods| pods.iter().map(|pod| pod.labels().clone()).collect(),
     );
     Policies { all, pods }
 }
 
 /// The API server scans all Events of the namespace for this, so `explain` asks only on request.
-pub(crate) async fn events(reader: &Reader<'_>, service: &Service) -> Option<Vec<Value>> {
+pub(crate) async fn events(reader: &Reader<'_>, service: &Service) -> Option<Vec<Event>> {
     let field = format!("involvedObject.uid={}", service.metadata.uid);
     reader
         .list(

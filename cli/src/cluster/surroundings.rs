@@ -5,7 +5,7 @@ use futures::future::join_all;
 use serde_json::Value;
 
 use super::reader::{Query, Reader};
-use crate::model::objects::namespace;
+use crate::model::manifest::namespace;
 use crate::model::{MetalLb, Snapshot, Surroundings};
 
 /// MetalLB under any Helm release name. The controller may list Deployments only by name.
@@ -32,7 +32,7 @@ pub(crate) async fn read(reader: &Reader<'_>, snapshot: &Snapshot) -> Surroundin
         reader.get(Query::core("namespaces"), &snapshot.install.namespace),
     );
     Surroundings {
-        version: reader.or_gap("get /version", version),
+        version: reader.or_gap("get /version", version.map(Option::unwrap_or_default)),
         providers: providers
             .into_iter()
             .collect::<Option<Vec<_>>>()

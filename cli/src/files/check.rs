@@ -8,7 +8,7 @@ use super::documents::{self, Document, File, Form, invalid};
 use super::positions::{Index, join};
 use super::schema;
 use super::select::{self, Namespaces, Source, Sourced};
-use crate::model::objects::name;
+use crate::model::manifest::name;
 use crate::model::sources::{map_text, object};
 use crate::report::cell::{Cell, names, plural};
 use crate::report::finding::Level::{Problem, Warning};

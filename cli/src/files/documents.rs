@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::positions::{Index, Position, Positions, join};
-use crate::model::objects::{items, text};
+use crate::model::manifest::kind;
 use crate::report::finding::Finding;
 use crate::report::finding::Level::{Problem, Warning};
 
@@ -49,10 +49,14 @@ impl Document<'_> {
 
     /// The items of a List, or else the document itself.
     fn flatten(self) -> Vec<Self> {
-        if !text(&self.value, "/kind").ends_with("List") {
+        if !kind(&self.value).ends_with("List") {
             return vec![self];
         }
-        let items = items(&self.value, "/items").iter().enumerate();
+        let items = self.value["items"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .enumerate();
         let items = items.map(|(index, item)| Self {
             value: item.clone(),
             path: join(&self.path, &format!("items[{index}]")),

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::documents::{Document, Form, invalid};
 use crate::checks::config::ignored_namespace;
-use crate::model::objects::{name, namespace, text};
+use crate::model::manifest::{api_version, kind, name, namespace};
 use crate::model::sources::map_text;
 use crate::report::finding::Finding;
 use crate::report::finding::Level::Warning;
@@ -47,8 +47,8 @@ pub(super) fn source(document: &Document<'_>, findings: &mut Vec<Finding>) -> Op
         }
         Form::Manifest => {}
     }
-    let kind = text(value, "/kind");
-    let version = text(value, "/apiVersion");
+    let kind = kind(value);
+    let version = api_version(value);
     // Calico, for example, also has a BGPPeer.
     let group = version.split_once('/').map(|(group, _)| group);
     let is_metallb =

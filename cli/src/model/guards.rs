@@ -1,9 +1,13 @@
 //! Each right of FerroLB that an admission policy must limit, and whether the policy does.
 
-use serde_json::Value;
+use k8s_openapi::api::admissionregistration::v1::{
+    ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding,
+};
+use k8s_openapi::api::rbac::v1::{ClusterRole, Role};
+use kube::Resource;
 
 use super::install::Component;
-use super::objects::{items, name, text};
+use super::objects::name;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Guard {
@@ -33,9 +37,10 @@ pub(crate) struct Tested {
 
 /// The roles of the cluster and of FerroLB's namespace, and all admission policies with their bindings.
 pub(crate) struct Rules {
-    pub(crate) roles: Vec<Value>,
-    pub(crate) policies: Vec<Value>,
-    pub(crate) bindings: Vec<Value>,
+    pub(crate) cluster_roles: Vec<ClusterRole>,
+    pub(crate) roles: Vec<Role>,
+    pub(crate) policies: Vec<ValidatingAdmissionPolicy>,
+    pub(crate) bindings: Vec<ValidatingAdmissionPolicyBinding>,
 }
 
 impl Guard {
@@ -111,17 +116,21 @@ impl Guard {
 }
 
 /// kustomize may have added a prefix or a suffix to each name.
-fn named<'a>(objects: &'a [Value], part: &'a str) -> impl Iterator<Item = &'a Value> {
+fn named<'a, K: Resource>(objects: &'a [K], part: &'a str) -> impl Iterator<Item = &'a K> {
     objects
         .iter()
-        .filter(move |object| name(object).contains(part))
+        .filter(move |object| name(*object).contains(part))
 }
 
 impl Rules {
     pub(crate) fn grant(&self, guard: Guard) -> bool {
         let (.., role, resource) = guard.parts();
-        let mut rules = named(&self.roles, role).flat_map(|role| items(role, "/rules"));
-        rules.any(|rule| items(rule, "/resources").contains(&resource.into()))
+        named(&self.cluster_roles, role)
+            .flat_map(|role| &role.rules)
+            .chain(named(&self.roles, role).flat_map(|role| &role.rules))
+            .flatten()
+            .flat_map(|rule| rule.resources.iter().flatten())
+            .any(|granted| granted == resource)
     }
 
     /// Whether the policy is bound, denies, and matches the accounts of `namespace`. Only a dry run shows
@@ -130,12 +139,23 @@ impl Rules {
         let accounts =
             ["[^:]+", namespace].map(|namespace| format!("system:serviceaccount:{namespace}:"));
         named(&self.policies, guard.policy()).any(|policy| {
-            let condition = text(policy, "/spec/matchConditions/0/expression");
-            let is_bound = self.bindings.iter().any(|binding| {
-                binding["spec"]["policyName"] == name(policy)
-                    && items(binding, "/spec/validationActions").contains(&"Deny".into())
-            });
-            is_bound && accounts.iter().any(|accounts| condition.contains(accounts))
+            let condition = first_condition(policy).unwrap_or_default();
+            self.is_bound_to_deny(name(policy))
+                && accounts.iter().any(|accounts| condition.contains(accounts))
         })
     }
+
+    fn is_bound_to_deny(&self, policy: &str) -> bool {
+        self.bindings
+            .iter()
+            .flat_map(|binding| &binding.spec)
+            .filter(|spec| spec.policy_name.as_deref() == Some(policy))
+            .flat_map(|spec| spec.validation_actions.iter().flatten())
+            .any(|action| action == "Deny")
+    }
+}
+
+fn first_condition(policy: &ValidatingAdmissionPolicy) -> Option<&str> {
+    let conditions = policy.spec.as_ref()?.match_conditions.as_ref()?;
+    Some(&conditions.first()?.expression)
 }

@@ -7,10 +7,14 @@ use ferrolb_core::class::{Classes, Installation};
 use ferrolb_core::ineligible::Ineligible;
 use ferrolb_eligibility::{DRAIN_TAINTS, NodeFilter, NodeView};
 use jiff::Timestamp;
-use serde_json::Value;
+use k8s_openapi::api::coordination::v1::Lease;
+use k8s_openapi::api::core::v1::Pod;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use kube::ResourceExt;
 
 use super::migration;
-use super::objects::{is_ready, items, name, text};
+use super::objects::name;
+use super::workload::Workload;
 
 /// The seconds by which the clocks of the controller and the API server may differ.
 const CLOCK_SKEW: i64 = 10;
@@ -31,8 +35,12 @@ impl Component {
         }
     }
 
-    fn owns(self, object: &Value) -> bool {
-        object["metadata"]["labels"]["app.kubernetes.io/component"] == self.label()
+    pub(crate) fn owns(self, object: &ObjectMeta) -> bool {
+        object
+            .labels
+            .as_ref()
+            .and_then(|labels| labels.get("app.kubernetes.io/component"))
+            .is_some_and(|label| label == self.label())
     }
 }
 
@@ -40,10 +48,10 @@ impl Component {
 pub(crate) struct Install {
     pub(crate) namespace: String,
     /// The Deployment and the DaemonSets.
-    pub(crate) workloads: Option<Vec<Value>>,
-    pub(crate) pods: Option<Vec<Value>>,
-    /// Null if there is no Lease.
-    pub(crate) lease: Option<Value>,
+    pub(crate) workloads: Option<Vec<Workload>>,
+    pub(crate) pods: Option<Vec<Pod>>,
+    /// `Some(None)` if there is no Lease.
+    pub(crate) lease: Option<Option<Lease>>,
     /// The API server's clock, because the clock of a workstation may be wrong.
     pub(crate) server_time: Timestamp,
     /// The settings in the reports, each with its node.
@@ -51,26 +59,24 @@ pub(crate) struct Install {
 }
 
 impl Install {
-    pub(crate) fn workload(&self, component: Component) -> Option<&Value> {
+    pub(crate) fn workload(&self, component: Component) -> Option<&Workload> {
         self.workloads
             .as_ref()?
             .iter()
-            .find(|workload| component.owns(workload))
+            .find(|workload| component.owns(&workload.metadata))
     }
 
     /// The pods of a component that have neither ended nor been deleted.
-    pub(crate) fn pods(&self, component: Component) -> impl Iterator<Item = &Value> {
+    pub(crate) fn pods(&self, component: Component) -> impl Iterator<Item = &Pod> {
         self.pods.iter().flatten().filter(move |pod| {
-            let has_ended = matches!(text(pod, "/status/phase"), "Failed" | "Succeeded");
-            component.owns(pod) && !has_ended && pod["metadata"]["deletionTimestamp"].is_null()
+            let has_ended = matches!(phase(pod), Some("Failed" | "Succeeded"));
+            component.owns(&pod.metadata) && !has_ended && pod.metadata.deletion_timestamp.is_none()
         })
     }
 
     /// The user name of a component's service account.
     pub(crate) fn account(&self, component: Component) -> String {
-        let named = self.workload(component).and_then(|workload| {
-            workload["spec"]["template"]["spec"]["serviceAccountName"].as_str()
-        });
+        let named = self.workload(component).and_then(Workload::service_account);
         let account = named.map_or_else(|| format!("ferrolb-{}", component.label()), str::to_owned);
         format!("system:serviceaccount:{}:{account}", self.namespace)
     }
@@ -81,7 +87,7 @@ impl Install {
             .filter(|node| !node.is_empty())
     }
 
-    pub(crate) fn speaker_on(&self, node: &str) -> Option<&Value> {
+    pub(crate) fn speaker_on(&self, node: &str) -> Option<&Pod> {
         self.pods(Component::Speaker)
             .find(|pod| node_of(pod) == node)
     }
@@ -91,7 +97,9 @@ impl Install {
         let Some(pods) = self.workloads.as_ref().and(self.pods.as_ref()) else {
             return true;
         };
-        let speakers = pods.iter().filter(|pod| Component::Speaker.owns(pod));
+        let speakers = pods
+            .iter()
+            .filter(|pod| Component::Speaker.owns(&pod.metadata));
         let hosts: BTreeSet<_> = speakers
             .map(node_of)
             .filter(|host| !host.is_empty())
@@ -103,34 +111,35 @@ impl Install {
     /// The numbers of ready and of desired pods.
     pub(crate) fn readiness(&self, component: Component) -> Option<(u64, u64)> {
         self.pods.as_ref()?;
-        let workload = self.workload(component)?;
-        let replicas = workload["spec"]["replicas"].as_u64();
-        let desired = replicas.or(workload["status"]["desiredNumberScheduled"].as_u64());
+        let desired = self.workload(component)?.desired_pods();
         let ready = self
             .pods(component)
             .map(|pod| u64::from(is_ready(pod)))
             .sum();
-        Some((ready, desired.unwrap_or_default()))
+        Some((ready, desired))
     }
 
     /// The pod that holds the Lease, unless the Lease has expired.
-    pub(crate) fn leader(&self) -> Option<&Value> {
-        let lease = self.lease.as_ref()?;
-        let (holder, _) = text(lease, "/spec/holderIdentity").rsplit_once('_')?;
-        let renewed: Timestamp = text(lease, "/spec/renewTime").parse().ok()?;
+    pub(crate) fn leader(&self) -> Option<&Pod> {
+        let spec = self.lease.as_ref()?.as_ref()?.spec.as_ref()?;
+        let (holder, _) = spec.holder_identity.as_ref()?.rsplit_once('_')?;
+        let renewed = spec.renew_time.as_ref()?.0;
         let age = self.server_time.duration_since(renewed).as_secs();
-        let is_valid = age - CLOCK_SKEW <= lease["spec"]["leaseDurationSeconds"].as_i64()?;
+        let is_valid = age - CLOCK_SKEW <= i64::from(spec.lease_duration_seconds?);
         self.pods(Component::Controller)
-            .find(|pod| is_valid && name(pod) == holder)
+            .find(|pod| is_valid && name(*pod) == holder)
     }
 
     /// The settings that the last leader has published.
     pub(crate) fn leader_settings(&self) -> Option<Settings> {
-        let lease = self.lease.as_ref()?;
-        let annotations = &lease["metadata"]["annotations"];
-        let holder = &lease["spec"]["holderIdentity"];
-        let is_current = holder.is_null() || *holder == annotations[SETTINGS_OF];
-        serde_json::from_str(annotations[SETTINGS].as_str().filter(|_| is_current)?).ok()
+        let lease = self.lease.as_ref()?.as_ref()?;
+        let annotations = lease.annotations();
+        let holder = lease
+            .spec
+            .as_ref()
+            .and_then(|spec| spec.holder_identity.as_ref());
+        let is_current = holder.is_none() || holder == annotations.get(SETTINGS_OF);
+        serde_json::from_str(annotations.get(SETTINGS).filter(|_| is_current)?).ok()
     }
 
     fn template_settings(&self, component: Component) -> Settings {
@@ -190,13 +199,31 @@ impl Install {
     }
 }
 
-pub(crate) fn node_of(pod: &Value) -> &str {
-    text(pod, "/spec/nodeName")
+pub(crate) fn phase(pod: &Pod) -> Option<&str> {
+    pod.status.as_ref()?.phase.as_deref()
+}
+
+pub(crate) fn is_ready(pod: &Pod) -> bool {
+    pod.status
+        .iter()
+        .flat_map(|status| status.conditions.iter().flatten())
+        .any(|condition| condition.type_ == "Ready" && condition.status == "True")
+}
+
+pub(crate) fn node_of(pod: &Pod) -> &str {
+    pod.spec
+        .as_ref()
+        .and_then(|spec| spec.node_name.as_deref())
+        .unwrap_or_default()
 }
 
 /// The tag of a pod's image, or else the start of the image's digest.
-pub(crate) fn version_of(pod: &Value) -> &str {
-    let image = text(pod, "/spec/containers/0/image")
+pub(crate) fn version_of(pod: &Pod) -> &str {
+    let image = pod
+        .spec
+        .as_ref()
+        .and_then(|spec| spec.containers.first()?.image.as_deref())
+        .unwrap_or_default()
         .rsplit('/')
         .next()
         .unwrap_or_default();
@@ -209,12 +236,11 @@ pub(crate) fn version_of(pod: &Value) -> &str {
 }
 
 /// The port of `/state` and `/metrics`.
-pub(crate) fn http_port(pod: &Value) -> Option<u16> {
-    let mut ports = items(pod, "/spec/containers")
+pub(crate) fn http_port(pod: &Pod) -> Option<u16> {
+    let containers = &pod.spec.as_ref()?.containers;
+    let port = containers
         .iter()
-        .flat_map(|container| items(container, "/ports"));
-    ports.find(|port| port["name"] == "http")?["containerPort"]
-        .as_u64()?
-        .try_into()
-        .ok()
+        .flat_map(|container| container.ports.iter().flatten())
+        .find(|port| port.name.as_deref() == Some("http"))?;
+    port.container_port.try_into().ok()
 }

@@ -2,12 +2,11 @@
 
 use ferrolb_api::settings::Settings;
 use ferrolb_core::class::Classes;
-use serde_json::Value;
 
-use super::objects::{flag, items};
+use super::workload::Workload;
 
-pub(super) fn settings(workload: &Value) -> Settings {
-    let flag = |name| flag(workload, name);
+pub(super) fn settings(workload: &Workload) -> Settings {
+    let flag = |name| workload.flag(name);
     let taints = flag("drain-taints").map(|list| list.split(',').map(str::to_owned));
     Settings {
         load_balancer_class: flag("load-balancer-class").unwrap_or_default().to_owned(),
@@ -21,8 +20,9 @@ pub(super) fn settings(workload: &Value) -> Settings {
 }
 
 /// Returns `None` if `envFrom` may set the class.
-pub(super) fn classes(workload: &Value) -> Option<Classes> {
-    let mut containers = items(workload, "/spec/template/spec/containers").iter();
-    let is_complete = containers.all(|container| container["envFrom"].is_null());
+pub(super) fn classes(workload: &Workload) -> Option<Classes> {
+    let is_complete = workload
+        .containers()
+        .all(|container| container.env_from.is_none());
     is_complete.then(|| settings(workload).classes())
 }

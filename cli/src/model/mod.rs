@@ -5,10 +5,12 @@
 
 pub(crate) mod guards;
 pub(crate) mod install;
+pub(crate) mod manifest;
 mod migration;
 pub(crate) mod objects;
 pub(crate) mod service;
 pub(crate) mod sources;
+pub(crate) mod workload;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -19,6 +21,10 @@ use ferrolb_core::bgp::Outcome;
 use ferrolb_core::config::{Config, Pool};
 use ferrolb_core::selector::Labels;
 use jiff::Timestamp;
+use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
+use k8s_openapi::api::discovery::v1::EndpointSlice;
+use k8s_openapi::api::networking::v1::NetworkPolicy;
+use k8s_openapi::apimachinery::pkg::version::Info;
 use serde_json::Value;
 
 use guards::Tested;
@@ -53,13 +59,13 @@ pub(crate) enum Accepted {
 #[derive(Default)]
 pub(crate) struct Surroundings {
     /// The API server's `/version`.
-    pub(crate) version: Option<Value>,
+    pub(crate) version: Option<Info>,
     /// Objects of other load balancers, each with the provider's name.
     pub(crate) providers: Option<Vec<(&'static str, Value)>>,
-    /// kube-proxy's ConfigMap; null if there is none.
-    pub(crate) proxy: Option<Value>,
-    /// FerroLB's Namespace; null if there is none.
-    pub(crate) namespace: Option<Value>,
+    /// kube-proxy's ConfigMap; `Some(None)` if there is none.
+    pub(crate) proxy: Option<Option<ConfigMap>>,
+    /// FerroLB's Namespace; `Some(None)` if there is none.
+    pub(crate) namespace: Option<Option<Namespace>>,
     pub(crate) metallb: Option<MetalLb>,
     /// None if the option is off.
     pub(crate) api_address: Option<ApiAddress>,
@@ -72,7 +78,7 @@ pub(crate) struct Surroundings {
 pub(crate) struct SiteService {
     pub(crate) key: String,
     pub(crate) role: SiteRole,
-    pub(crate) slices: Vec<Value>,
+    pub(crate) slices: Vec<EndpointSlice>,
 }
 
 #[derive(Clone, Copy)]
@@ -84,7 +90,7 @@ pub(crate) enum SiteRole {
 /// The API server's address.
 pub(crate) struct ApiAddress {
     pub(crate) service: Service,
-    pub(crate) slices: Option<Vec<Value>>,
+    pub(crate) slices: Option<Vec<EndpointSlice>>,
     /// The objects that tell nodes or their DaemonSets to reach the API server at the address.
     pub(crate) dependents: Option<Vec<String>>,
 }
@@ -92,7 +98,7 @@ pub(crate) struct ApiAddress {
 /// The NetworkPolicies in a Service's namespace, and the labels of the Service's pods.
 #[derive(Default)]
 pub(crate) struct Policies {
-    pub(crate) all: Vec<Value>,
+    pub(crate) all: Vec<NetworkPolicy>,
     pub(crate) pods: Vec<Labels>,
 }
 

@@ -1,54 +1,37 @@
-//! Reads Nodes, reports, EndpointSlices and Events from their JSON.
+//! Reads Nodes, reports, EndpointSlices and Events.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use ferrolb_api::announcers::{self, Reporter};
 use ferrolb_api::bgp_status::{BgpState, Connection, ReportBody, SessionState};
+use ferrolb_api::l2_status::ServiceL2StatusStatus;
+use ferrolb_api::settings::Settings;
 use ferrolb_core::announcement::{ANNOUNCES, read_announces};
 use ferrolb_core::bgp::Obstacle;
-use ferrolb_core::selector::Labels;
 use ferrolb_eligibility::{NodeView, PLUGIN_DOWN_TAINT, Trouble};
 use jiff::Timestamp;
+use k8s_openapi::api::core::v1::{self as core, ConfigMap, Event};
+use k8s_openapi::api::discovery::v1::{Endpoint, EndpointSlice};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use kube::Resource;
 use serde::Deserialize;
 use serde_json::Value;
 
-/// The string at a JSON pointer; empty if there is none.
-pub(crate) fn text<'a>(object: &'a Value, pointer: &str) -> &'a str {
-    object
-        .pointer(pointer)
-        .and_then(Value::as_str)
-        .unwrap_or_default()
+pub(crate) fn name(object: &impl Resource) -> &str {
+    object.meta().name.as_deref().unwrap_or_default()
 }
 
-/// The items of the list at a JSON pointer.
-pub(crate) fn items<'a>(object: &'a Value, pointer: &str) -> &'a [Value] {
-    object
-        .pointer(pointer)
-        .and_then(Value::as_array)
-        .map_or(&[], Vec::as_slice)
+pub(crate) fn namespace(object: &impl Resource) -> &str {
+    object.meta().namespace.as_deref().unwrap_or_default()
 }
 
-pub(crate) fn name(object: &Value) -> &str {
-    text(object, "/metadata/name")
-}
-
-pub(crate) fn namespace(object: &Value) -> &str {
-    text(object, "/metadata/namespace")
-}
-
-pub(crate) fn labels(object: &Value) -> Labels {
-    Labels::deserialize(&object["metadata"]["labels"]).unwrap_or_default()
-}
-
-/// Whether a Pod or a Node is Ready.
-pub(crate) fn is_ready(object: &Value) -> bool {
-    has_condition(object, "Ready")
-}
-
-fn has_condition(object: &Value, kind: &str) -> bool {
-    let mut conditions = items(object, "/status/conditions").iter();
-    conditions.any(|condition| condition["type"] == kind && condition["status"] == "True")
+/// The files in a ConfigMap that are valid YAML.
+pub(crate) fn yaml_files(map: &ConfigMap) -> impl Iterator<Item = Value> {
+    map.data
+        .iter()
+        .flatten()
+        .filter_map(|(_, text)| serde_saphyr::from_str(text).ok())
 }
 
 pub(crate) struct Node {
@@ -60,25 +43,36 @@ pub(crate) struct Node {
 }
 
 impl Node {
-    pub(crate) fn read(object: &Value) -> Self {
-        let taints = items(object, "/spec/taints").iter();
-        let addresses = items(object, "/status/addresses").iter();
-        let is_plugin_down = taints
-            .clone()
-            .any(|taint| taint["key"] == PLUGIN_DOWN_TAINT)
-            || has_condition(object, "NetworkUnavailable");
+    pub(crate) fn read(node: core::Node) -> Self {
+        let spec = node.spec.unwrap_or_default();
+        let status = node.status.unwrap_or_default();
+        let has_condition = |kind: &str| {
+            let mut conditions = status.conditions.iter().flatten();
+            conditions.any(|condition| condition.type_ == kind && condition.status == "True")
+        };
+        let taints: BTreeSet<_> = spec
+            .taints
+            .into_iter()
+            .flatten()
+            .map(|taint| taint.key)
+            .collect();
+        let is_plugin_down =
+            taints.contains(PLUGIN_DOWN_TAINT) || has_condition("NetworkUnavailable");
         Self {
             view: NodeView {
-                name: name(object).to_owned(),
-                labels: labels(object),
-                taints: taints.map(|taint| text(taint, "/key").to_owned()).collect(),
+                name: node.metadata.name.unwrap_or_default(),
+                labels: node.metadata.labels.unwrap_or_default(),
+                taints,
                 trouble: is_plugin_down.then_some(Trouble::NetworkUnavailable),
                 shutting_down: false,
             },
-            ready: is_ready(object),
-            provider_id: text(object, "/spec/providerID").to_owned(),
-            addresses: addresses
-                .filter_map(|address| text(address, "/address").parse().ok())
+            ready: has_condition("Ready"),
+            provider_id: spec.provider_id.unwrap_or_default(),
+            addresses: status
+                .addresses
+                .iter()
+                .flatten()
+                .filter_map(|entry| entry.address.parse().ok())
                 .collect(),
         }
     }
@@ -97,26 +91,56 @@ pub(crate) fn is_node_ready(nodes: Option<&[Node]>, name: &str) -> bool {
     nodes.is_none_or(|all| all.iter().any(|node| node.ready && node.view.name == name))
 }
 
-/// Reads ServiceL2Status objects.
-pub(crate) fn owners(statuses: &[Value], nodes: Option<&[Node]>) -> Owners {
+/// A ServiceL2Status. Its CRD does not require the empty `spec`.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct L2Status {
+    metadata: ObjectMeta,
+    status: ServiceL2StatusStatus,
+}
+
+pub(crate) fn owners(reports: &[L2Status], nodes: Option<&[Node]>) -> Owners {
     let mut claims: BTreeMap<IpAddr, Vec<_>> = BTreeMap::new();
-    for status in statuses {
+    for report in reports {
         // A speaker creates the object first, and writes the status with a second request.
-        let Some(node) = status["status"]["node"].as_str() else {
+        let Some(node) = report.status.node.as_deref() else {
             continue;
         };
-        let announces = status["metadata"]["annotations"][ANNOUNCES].as_str();
-        for (ip, epoch) in read_announces(announces.unwrap_or_default()) {
-            claims.entry(ip).or_default().push((node, epoch, status));
+        let announces = report
+            .metadata
+            .annotations
+            .as_ref()
+            .and_then(|annotations| annotations.get(ANNOUNCES));
+        for (ip, epoch) in read_announces(announces.map_or("", String::as_str)) {
+            claims.entry(ip).or_default().push((node, epoch, report));
         }
     }
     let owners = claims.into_iter().filter_map(|(ip, claims)| {
-        let status = announcers::owner(claims, |node| is_node_ready(nodes, node))?;
-        let node = text(status, "/status/node").to_owned();
-        let since = text(status, "/metadata/creationTimestamp").parse().ok();
+        let report = announcers::owner(claims, |node| is_node_ready(nodes, node))?;
+        let node = report.status.node.clone()?;
+        let since = report
+            .metadata
+            .creation_timestamp
+            .as_ref()
+            .map(|time| time.0);
         Some((ip, Owner { node, since }))
     });
     owners.collect()
+}
+
+/// The part of the status that a SpeakerReport and a BGPReport have in common.
+#[derive(Deserialize)]
+pub(crate) struct NodeSettings {
+    #[serde(default)]
+    pub(crate) node: String,
+    pub(crate) settings: Settings,
+}
+
+impl NodeSettings {
+    /// Reports are parsed one by one, so that a malformed report does not hide the others.
+    pub(crate) fn read(report: &Value) -> Option<Self> {
+        Self::deserialize(&report["status"]).ok()
+    }
 }
 
 /// Reads BGPReports, without the routes and sessions that dead nodes have left behind.
@@ -155,51 +179,40 @@ fn bgp_state(report: &Value, nodes: Option<&[Node]>) -> Option<BgpState> {
 
 /// The ready and the total endpoints on each node, in one IP family. Endpoints outside the cluster
 /// have the empty name.
-pub(crate) fn endpoints(slices: &[Value], ip: IpAddr) -> BTreeMap<&str, (usize, usize)> {
+pub(crate) fn endpoints(slices: &[EndpointSlice], ip: IpAddr) -> BTreeMap<&str, (usize, usize)> {
     let family = if ip.is_ipv4() { "IPv4" } else { "IPv6" };
-    let slices = slices.iter().filter(|slice| slice["addressType"] == family);
+    let slices = slices.iter().filter(|slice| slice.address_type == family);
     let mut counts: BTreeMap<_, (usize, usize)> = BTreeMap::new();
-    for endpoint in slices.flat_map(|slice| items(slice, "/endpoints")) {
-        let (ready, total) = counts.entry(text(endpoint, "/nodeName")).or_default();
-        *ready += usize::from(endpoint["conditions"]["ready"] != false);
+    for endpoint in slices.flat_map(|slice| &slice.endpoints) {
+        let (ready, total) = counts.entry(endpoint_node(endpoint)).or_default();
+        *ready += usize::from(is_endpoint_ready(endpoint));
         *total += 1;
     }
     counts
 }
 
-/// When an Event last happened.
-pub(crate) fn event_time(event: &Value) -> Option<Timestamp> {
-    let fields = ["/series/lastObservedTime", "/lastTimestamp", "/eventTime"];
-    fields
-        .iter()
-        .find_map(|field| text(event, field).parse().ok())
+/// Kubernetes counts an endpoint without the condition as ready.
+pub(crate) fn is_endpoint_ready(endpoint: &Endpoint) -> bool {
+    endpoint
+        .conditions
+        .as_ref()
+        .and_then(|conditions| conditions.ready)
+        .unwrap_or(true)
 }
 
-/// The value of a workload's flag, or of the variable for that flag. A switch has the value `true`.
-pub(crate) fn flag<'a>(workload: &'a Value, name: &str) -> Option<&'a str> {
-    let containers = || items(workload, "/spec/template/spec/containers").iter();
-    let words = containers().flat_map(|container| {
-        items(container, "/command")
-            .iter()
-            .chain(items(container, "/args"))
-    });
-    let mut words = words.filter_map(Value::as_str);
-    let option = format!("--{name}");
-    while let Some(word) = words.next() {
-        match word.split_once('=') {
-            Some((key, value)) if key == option => return Some(value),
-            None if word == option => {
-                return words
-                    .next()
-                    .filter(|value| !value.starts_with('-'))
-                    .or(Some("true"));
-            }
-            _ => {}
-        }
-    }
-    let variable = format!("FERROLB_{}", name.to_uppercase().replace('-', "_"));
-    containers()
-        .flat_map(|container| items(container, "/env"))
-        .find(|entry| entry["name"] == *variable)?["value"]
-        .as_str()
+/// Empty for an endpoint outside the cluster.
+pub(crate) fn endpoint_node(endpoint: &Endpoint) -> &str {
+    endpoint.node_name.as_deref().unwrap_or_default()
+}
+
+/// When an Event last happened.
+pub(crate) fn event_time(event: &Event) -> Option<Timestamp> {
+    let repeated = event
+        .series
+        .as_ref()
+        .and_then(|series| series.last_observed_time.as_ref());
+    repeated
+        .map(|time| time.0)
+        .or(event.last_timestamp.as_ref().map(|time| time.0))
+        .or(event.event_time.as_ref().map(|time| time.0))
 }

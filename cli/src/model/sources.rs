@@ -7,7 +7,7 @@ use k8s_openapi::ByteString;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::objects::{labels, name, namespace};
+use super::manifest::{labels, name, namespace};
 
 /// What administrators have written, whether or not the controller has accepted it.
 #[derive(Default)]

@@ -4,6 +4,7 @@ use ferrolb_core::class::{Classes, Installation};
 use serde_json::{Value, from_value, json};
 
 use crate::checks::{network, services};
+use crate::model::workload::Workload;
 use crate::model::{Snapshot, drop_failed_candidates, objects};
 use crate::views::{drain, drill};
 
@@ -18,7 +19,7 @@ fn speaker(node: &str, hears: &[&str]) -> Value {
 fn snapshot(speakers: &[Value]) -> Snapshot {
     let speakers = speakers.iter().map(|speaker| {
         (
-            objects::text(speaker, "/node").to_owned(),
+            speaker["node"].as_str().unwrap().to_owned(),
             from_value(speaker.clone()).unwrap(),
         )
     });
@@ -90,7 +91,8 @@ fn outage_is_the_longest_run_of_failures() {
 #[test]
 fn highest_epoch_owns_the_address() {
     let status = |(node, epoch)| json!({"metadata": {"annotations": {"ferrolb.io/announces": format!("192.0.2.1={epoch}")}}, "status": {"node": node}});
-    let owners = objects::owners(&[("a", 1), ("b", 3), ("c", 2)].map(status), None);
+    let reports = [("a", 1), ("b", 3), ("c", 2)].map(|claim| from_value(status(claim)).unwrap());
+    let owners = objects::owners(&reports, None);
     assert_eq!(owners[&[192, 0, 2, 1].into()].node, "b");
 }
 
@@ -98,8 +100,9 @@ fn highest_epoch_owns_the_address() {
 fn flag_is_read_in_each_spelling() {
     let env = json!([{"name": "FERROLB_A", "value": "env"}, {"name": "FERROLB_D_E", "value": "4"}]);
     let container = json!({"args": ["--a=1", "--c", "--b", "2"], "env": env});
-    let workload = json!({"spec": {"template": {"spec": {"containers": [container]}}}});
-    let values = ["a", "b", "c", "d-e", "f"].map(|name| objects::flag(&workload, name));
+    let object = json!({"spec": {"template": {"spec": {"containers": [container]}}}});
+    let workload: Workload = from_value(object).unwrap();
+    let values = ["a", "b", "c", "d-e", "f"].map(|name| workload.flag(name));
     assert_eq!(
         values,
         [Some("1"), Some("2"), Some("true"), Some("4"), None]

@@ -3,25 +3,26 @@
 use std::cmp::Reverse;
 
 use jiff::Timestamp;
-use serde_json::Value;
+use k8s_openapi::api::core::v1::Event;
 
-use crate::model::objects::{event_time, text};
+use crate::model::objects::event_time;
 use crate::report::Section;
 use crate::report::cell::Cell;
 use crate::report::finding::Level;
 
 const MAX_EVENTS: usize = 100;
 
-pub(crate) fn table(events: &[Value], now: Timestamp) -> Section {
+pub(crate) fn table(events: &[Event], now: Timestamp) -> Section {
     let mut events: Vec<_> = events.iter().collect();
     events.sort_by_cached_key(|event| Reverse(event_time(event)));
     let rows = events.into_iter().take(MAX_EVENTS).map(|event| {
+        let object = &event.involved_object;
         let service = format!(
             "{}/{}",
-            text(event, "/involvedObject/namespace"),
-            text(event, "/involvedObject/name")
+            object.namespace.as_deref().unwrap_or_default(),
+            object.name.as_deref().unwrap_or_default()
         );
-        let level = if event["type"] == "Warning" {
+        let level = if event.type_.as_deref() == Some("Warning") {
             Level::Warning
         } else {
             Level::Note
@@ -29,8 +30,8 @@ pub(crate) fn table(events: &[Value], now: Timestamp) -> Section {
         [
             Cell::since(event_time(event), now),
             Cell::text(&service).linked(service),
-            Cell::text(text(event, "/reason")).at(level),
-            Cell::text(text(event, "/message")),
+            Cell::text(event.reason.as_deref().unwrap_or_default()).at(level),
+            Cell::text(event.message.as_deref().unwrap_or_default()),
         ]
     });
     Section::table(

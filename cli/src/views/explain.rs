@@ -8,7 +8,8 @@ use ferrolb_api::views::Ownership;
 use ferrolb_core::config::Pool;
 use ferrolb_core::forwarding::Feature;
 use ferrolb_core::names::{ADDRESS_POOL, ALLOCATED, ALLOW_SHARED_IP, ANNOUNCED, AVOID_NODE};
-use serde_json::{Value, json};
+use k8s_openapi::api::discovery::v1::EndpointSlice;
+use serde_json::json;
 
 use super::{lists, node_roles, source_ranges};
 use crate::book;
@@ -25,7 +26,7 @@ type Record = Vec<(&'static str, Cell)>;
 pub(crate) fn service(
     snapshot: &Snapshot,
     service: &Service,
-    slices: Option<&[Value]>,
+    slices: Option<&[EndpointSlice]>,
     policies: &Policies,
 ) -> Report {
     let verdict = services::Judge::new(snapshot).verdict(service);

@@ -7,7 +7,8 @@ use ferrolb_api::views::IpView;
 use ferrolb_core::bgp::Outcome;
 use ferrolb_core::config::Protocols;
 use ferrolb_core::ineligible::Ineligible;
-use serde_json::{Value, json};
+use k8s_openapi::api::discovery::v1::EndpointSlice;
+use serde_json::json;
 
 use crate::model::Snapshot;
 use crate::model::objects::endpoints;
@@ -26,7 +27,11 @@ pub(super) fn is_on_layer_2(snapshot: &Snapshot, service: &Service, ip: IpAddr) 
     })
 }
 
-pub(super) fn table(snapshot: &Snapshot, service: &Service, slices: Option<&[Value]>) -> Section {
+pub(super) fn table(
+    snapshot: &Snapshot,
+    service: &Service,
+    slices: Option<&[EndpointSlice]>,
+) -> Section {
     let mut rows = Vec::new();
     for ip in service.ips() {
         let view = snapshot.view_of(ip);

@@ -10,6 +10,7 @@ mod drill;
 mod evidence;
 mod mock;
 mod obstacles;
+mod odd_objects;
 mod output;
 mod port_forward;
 mod released;
