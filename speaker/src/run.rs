@@ -161,7 +161,7 @@ async fn start(
         settings: args.agent(generation(), checkpoint.former.as_ref(), has_bond),
         checkpoint,
         relist,
-        gossip_port: args.gossip_port,
+        gossip_address: (args.gossip_address, args.gossip_port).into(),
         forwarding: args.forwarding(),
         gossip,
         wire,

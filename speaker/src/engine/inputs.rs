@@ -75,7 +75,13 @@ impl Engine {
         let down_before = self.links.down().to_vec();
         let dropping_before = self.links.dropping_clients();
         let left_out_before = self.links.over_limit();
-        let flapped = self.links.update(links);
+        let lost_before = self.links.own_address.lost_on();
+        let flapped = self.links.update(links, now);
+        if lost_before.is_none() && self.links.own_address.lost_on().is_some() {
+            tracing::warn!(
+                "this node has lost its own address, and gives up the IPs on that interface; check its DHCP lease"
+            );
+        }
         self.forwarding.links_changed(links);
         let over_limit = self.links.over_limit();
         if over_limit > left_out_before {

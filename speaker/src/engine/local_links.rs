@@ -1,12 +1,15 @@
 //! This node's links: which links may carry announcements, and why the other links may not. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+use std::time::Instant;
 
 use ferrolb_api::views::LinkView;
 use ferrolb_core::mac::Mac;
 use ipnet::IpNet;
 
 use crate::host::interfaces::{Link, Links, Patterns, Unsuitable, flapped, own_networks, suitable};
+use crate::host::own_address::OwnAddress;
 use crate::layer2::links::LanLink;
 
 /// The most links in use, and the most addresses on all links together. The node's published links must
@@ -17,6 +20,7 @@ const ADDRESSES: usize = 384;
 /// The links, as the kernel last reported them.
 pub(super) struct LocalLinks {
     exclude: Patterns,
+    pub(super) own_address: OwnAddress,
     suitable: Vec<Link>,
     /// How many more are suitable than can be used.
     over_limit: usize,
@@ -31,9 +35,10 @@ pub(super) struct LocalLinks {
 
 impl LocalLinks {
     /// Starts without links. Links that match `exclude` are never used.
-    pub(super) const fn new(exclude: Patterns) -> Self {
+    pub(super) const fn new(exclude: Patterns, own_address: IpAddr) -> Self {
         Self {
             exclude,
+            own_address: OwnAddress::new(own_address),
             suitable: Vec::new(),
             over_limit: 0,
             down: Vec::new(),
@@ -45,13 +50,20 @@ impl LocalLinks {
 
     /// Takes all links of the node. True if the carrier of one of the suitable
     /// ones was lost and came back in between.
-    pub(super) fn update(&mut self, links: &Links) -> bool {
+    pub(super) fn update(&mut self, links: &Links, now: Instant) -> bool {
+        let mut links = links.clone();
+        self.own_address.update(&mut links, now);
         let before = std::mem::take(&mut self.suitable);
         let mut down = Vec::new();
         self.over_limit = 0;
         self.views.clear();
         for link in links.values() {
-            let result = suitable(link, &self.exclude);
+            let result = match suitable(link, &self.exclude) {
+                Ok(()) if self.own_address.lost_on() == Some(link.index) => {
+                    Err(Unsuitable::AddressLost)
+                }
+                result => result,
+            };
             let mut unsuitable = result.as_ref().err().map(ToString::to_string);
             match result {
                 Ok(()) if self.suitable.len() == LINKS => {
@@ -59,7 +71,9 @@ impl LocalLinks {
                     unsuitable = Some(format!("{LINKS} others are used"));
                 }
                 Ok(()) => self.suitable.push(link.clone()),
-                Err(Unsuitable::Down | Unsuitable::NoCarrier) if !link.addresses.is_empty() => {
+                Err(Unsuitable::Down | Unsuitable::NoCarrier | Unsuitable::AddressLost)
+                    if !link.addresses.is_empty() =>
+                {
                     down.push(link.clone());
                 }
                 Err(_) => {}
@@ -162,6 +176,7 @@ pub(super) fn addresses(links: &Links) -> BTreeSet<IpNet> {
 #[cfg(test)]
 mod tests {
     use std::net::Ipv6Addr;
+    use std::time::Instant;
 
     use ferrolb_core::mac::Mac;
     use ipnet::{IpNet, Ipv6Net};
@@ -197,8 +212,8 @@ mod tests {
     #[test]
     fn what_a_node_publishes_about_its_links_fits_into_gossip_however_many_there_are() {
         for (count, addresses) in [(1, 5_000), (5, 300), (600, 1), (600, 50)] {
-            let mut local = LocalLinks::new(Patterns::default());
-            local.update(&links(count, addresses));
+            let mut local = LocalLinks::new(Patterns::default(), [192, 0, 2, 1].into());
+            local.update(&links(count, addresses), Instant::now());
             let used = local.lan_links();
             let value = gossip_keys::links(&used).1.unwrap();
             assert!(value.len() <= VALUE_MAX, "{} bytes", value.len());
@@ -246,11 +261,11 @@ mod tests {
         links
             .entry(port)
             .and_modify(|link| (link.master, link.mac) = (Some(bond), mac));
-        let mut local = LocalLinks::new(Patterns::default());
-        local.update(&links);
+        let mut local = LocalLinks::new(Patterns::default(), [192, 0, 2, 1].into());
+        local.update(&links, Instant::now());
         assert!(local.bond_macs.is_empty(), "a bridge rewrites nothing");
         links.entry(bond).and_modify(|link| link.bond = true);
-        local.update(&links);
+        local.update(&links, Instant::now());
         assert_eq!(local.bond_macs, [mac].into());
     }
 }

@@ -91,9 +91,9 @@ impl Engine {
                 parts.settings.restart_limit,
             ),
             agent: Agent::new(parts.settings, Instant::now()),
-            cluster: ClusterState::new(parts.node_filter, parts.gossip_port),
+            cluster: ClusterState::new(parts.node_filter, parts.gossip_address.port()),
             relist: parts.relist,
-            links: LocalLinks::new(parts.exclude),
+            links: LocalLinks::new(parts.exclude, parts.gossip_address.ip()),
             gossip: parts.gossip,
             wire: parts.wire,
             port_checks: parts.port_checks,
@@ -119,6 +119,9 @@ impl Engine {
     ) -> Result<(), EngineError> {
         self.carry_out(Instant::now()).await;
         while !self.agent.has_left(Instant::now()) {
+            if self.links.own_address.is_due(Instant::now()) {
+                inputs.links.mark_changed();
+            }
             self.next_input(&mut inputs, &leave).await?;
             self.turn(Instant::now()).await;
         }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -28,8 +29,8 @@ use ferrolb_eligibility::NodeFilter;
 pub struct Parts {
     /// The settings of the agent, this node's name among them.
     pub settings: Settings,
-    /// The UDP port of gossip, to turn pods into peers.
-    pub gossip_port: u16,
+    /// Where peers reach this speaker. All speakers have the same port.
+    pub gossip_address: SocketAddr,
     /// None if the pod has no forwarder.
     pub forwarding: Option<crate::forwarding::Settings>,
     /// Asks the watches for new lists.

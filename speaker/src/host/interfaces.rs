@@ -66,6 +66,8 @@ pub enum Unsuitable {
     /// The cable is not connected, or the other end is down.
     #[error("it has no carrier")]
     NoCarrier,
+    #[error("it has lost the node's address")]
+    AddressLost,
 }
 
 /// Patterns for names of links: `docker*` matches a prefix, a pattern without `*`

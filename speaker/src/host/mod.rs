@@ -1,11 +1,12 @@
 //! The node this speaker runs on: the kernel's links and settings.
 //!
-//! `interfaces` and `strict_arp` are pure. `links` follows rtnetlink events, `neighbours`
+//! `interfaces`, `own_address` and `strict_arp` are pure. `links` follows rtnetlink events, `neighbours`
 //! asks once, and the other modules read `/proc`.
 
 pub mod interfaces;
 pub mod links;
 pub mod neighbours;
+pub mod own_address;
 mod reverse_path;
 pub mod strict_arp;
 pub mod strict_arp_watch;

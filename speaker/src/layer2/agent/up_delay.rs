@@ -17,9 +17,9 @@ use ferrolb_core::special_use::special_use;
 
 use crate::layer2::links::LanLink;
 
-/// Linux reports a carrier change up to a second late, when gossip may already have lost the peers
-/// on that link. So peers that we heard within this time count as earlier peers.
-pub(super) const REPORTED_WITHIN: Duration = Duration::from_secs(2);
+/// Linux reports a carrier change up to a second late, and a lost address counts only after two seconds. By
+/// then gossip has lost the peers on that link. So peers that we heard within this time count as earlier peers.
+pub(super) const REPORTED_WITHIN: Duration = Duration::from_secs(3);
 /// How long we wait for earlier peers after carrier returns, if the port forwards.
 const UP_DELAY: Duration = Duration::from_secs(2);
 /// How long the port must have forwarded by then, so that gossip has had time to arrive.
