@@ -15,7 +15,9 @@ use ferrolb_eligibility::{NodeFilter, ServiceView};
 /// The state of the watches.
 pub(super) struct ClusterState {
     pub(super) policy: Policy,
-    gossip_port: u16,
+    gossip_address: SocketAddr,
+    /// The pod that has had our gossip address. There is none if the user has chosen another address.
+    own_pod: Option<ObjectKey>,
     pods: BTreeMap<ObjectKey, SpeakerPod>,
     synced: Synced,
 }
@@ -32,10 +34,11 @@ struct Synced {
 
 impl ClusterState {
     /// Nothing is known yet.
-    pub(super) fn new(node_filter: NodeFilter, gossip_port: u16) -> Self {
+    pub(super) fn new(node_filter: NodeFilter, gossip_address: SocketAddr) -> Self {
         Self {
             policy: Policy::new(node_filter),
-            gossip_port,
+            gossip_address,
+            own_pod: None,
             pods: BTreeMap::new(),
             synced: Synced::default(),
         }
@@ -73,8 +76,24 @@ impl ClusterState {
     /// The addresses of the speaker pods.
     pub(super) fn peers(&self) -> BTreeSet<SocketAddr> {
         let pods = self.pods.values();
-        pods.map(|pod| SocketAddr::new(pod.ip, self.gossip_port))
+        pods.map(|pod| SocketAddr::new(pod.ip, self.gossip_address.port()))
             .collect()
+    }
+
+    /// Finds the pod of this speaker, which runs on `node`.
+    pub(super) fn find_own_pod(&mut self, node: &NodeName) {
+        let is_own = |pod: &SpeakerPod| {
+            pod.ip == self.gossip_address.ip() && pod.node.as_ref() == Some(node)
+        };
+        if let Some((key, _)) = self.pods.iter().find(|(_, pod)| is_own(pod)) {
+            self.own_pod = Some(key.clone());
+        }
+    }
+
+    /// The address of this speaker's pod, if the kubelet has changed it since the speaker started.
+    pub(super) fn new_own_address(&self) -> Option<IpAddr> {
+        let pod = self.pods.get(self.own_pod.as_ref()?)?;
+        (pod.ip != self.gossip_address.ip()).then_some(pod.ip)
     }
 
     /// The gossip addresses of the speakers that have ended, according to their kubelets.
@@ -92,7 +111,7 @@ impl ClusterState {
         let is_up = |node: &NodeName| self.policy.eligibility.why_node_goes(node).is_none();
         let pods = self.pods.values().filter(|pod| !pod.has_ended);
         let pods = pods.filter(|pod| pod.node.as_ref().is_none_or(is_up));
-        pods.map(|pod| SocketAddr::new(pod.ip, self.gossip_port))
+        pods.map(|pod| SocketAddr::new(pod.ip, self.gossip_address.port()))
             .collect()
     }
 
@@ -100,7 +119,7 @@ impl ClusterState {
     pub(super) fn speakers(&self) -> BTreeMap<SocketAddr, NodeName> {
         let pods = self.pods.values();
         let speaker = |pod: &SpeakerPod| {
-            let address = SocketAddr::new(pod.ip, self.gossip_port);
+            let address = SocketAddr::new(pod.ip, self.gossip_address.port());
             Some((address, pod.node.clone()?))
         };
         pods.filter_map(speaker).collect()
@@ -195,8 +214,28 @@ mod tests {
     use ferrolb_eligibility::NodeView;
 
     #[test]
+    fn only_a_pod_that_had_the_gossip_address_can_get_a_new_one() {
+        let mut cluster = ClusterState::new(NodeFilter::default(), ([192, 0, 2, 1], 9618).into());
+        let steps = [("a", 9), ("b", 1), ("b", 2), ("a", 1), ("a", 101)];
+        let has_new = steps.map(|(node, host)| {
+            let pod = SpeakerPod {
+                ip: IpAddr::from([192, 0, 2, host]),
+                node: Some(node.to_owned()),
+                has_ended: false,
+            };
+            cluster.apply(Update::Pod(Change::Apply((
+                ObjectKey::new("ferrolb-system", node),
+                pod,
+            ))));
+            cluster.find_own_pod(&"a".to_owned());
+            cluster.new_own_address().is_some()
+        });
+        assert_eq!(has_new, [false, false, false, false, true]);
+    }
+
+    #[test]
     fn a_speaker_on_a_node_that_is_down_is_not_expected_to_be_heard() {
-        let mut cluster = ClusterState::new(NodeFilter::default(), 9618);
+        let mut cluster = ClusterState::new(NodeFilter::default(), ([192, 0, 2, 1], 9618).into());
         for (name, last, taint) in [("a", 1, None), ("b", 2, Some("unreachable"))] {
             let taint = taint.map(|taint| format!("node.kubernetes.io/{taint}"));
             let node = NodeView {

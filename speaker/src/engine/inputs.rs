@@ -49,6 +49,7 @@ impl Engine {
                 .pools_changed(|| self.cluster.policy.networks());
         }
         if concerns_peers {
+            self.cluster.find_own_pod(self.reporter.node());
             self.gossip.set_peers(self.cluster.peers());
             self.agent.speakers_exited(self.cluster.ended_speakers());
         }

@@ -91,7 +91,7 @@ impl Engine {
                 parts.settings.restart_limit,
             ),
             agent: Agent::new(parts.settings, Instant::now()),
-            cluster: ClusterState::new(parts.node_filter, parts.gossip_address.port()),
+            cluster: ClusterState::new(parts.node_filter, parts.gossip_address),
             relist: parts.relist,
             links: LocalLinks::new(parts.exclude, parts.gossip_address.ip()),
             gossip: parts.gossip,
@@ -124,6 +124,14 @@ impl Engine {
             }
             self.next_input(&mut inputs, &leave).await?;
             self.turn(Instant::now()).await;
+            // The kubelet passes the new address only to a new container.
+            if !self.links.own_address.is_present()
+                && !leave.is_cancelled()
+                && let Some(address) = self.cluster.new_own_address()
+            {
+                tracing::info!(%address, "this node has a new address; restarting to rejoin the other speakers");
+                leave.cancel();
+            }
         }
         self.retire().await;
         Ok(())
