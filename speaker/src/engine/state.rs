@@ -90,7 +90,7 @@ impl Engine {
             MemberView {
                 node: node.clone(),
                 alive: member.alive,
-                hellos_dropped: session.is_some_and(Session::are_hellos_dropped),
+                hellos_dropped: session.is_some_and(Session::is_behind_filter),
                 lan: session.map(lan_view),
             }
         });

@@ -118,6 +118,13 @@ impl Session {
         !self.fallback.uses_hellos() && self.last_reply.is_some()
     }
 
+    /// Whether the network drops plain hellos to a running speaker. On a node without a speaker, the kernel
+    /// replies to requests too.
+    #[must_use]
+    pub fn is_behind_filter(&self) -> bool {
+        self.are_hellos_dropped() && (self.fallback.is_filtered || self.fallback.uses_arp_hellos())
+    }
+
     /// Whether neither gossip nor plain hellos reach the peer. Only then do we test its paths with
     /// hellos in ARP; doing that for all peers would send too much ARP.
     pub(super) fn has_only_arp(&self) -> bool {

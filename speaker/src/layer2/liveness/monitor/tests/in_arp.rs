@@ -84,3 +84,16 @@ fn claims_of_down_peer_trigger_rate_limited_arp_hellos() {
     assert_eq!(claim(&mut scene), 1);
     assert_eq!(scene.b(), Reachability::Reachable);
 }
+
+#[test]
+fn replies_for_a_speaker_that_has_exited_show_no_filter() {
+    for (role, is_filter) in [(Role::Restarting, false), (Role::Watched, true)] {
+        let mut scene = Scene::new(Role::Watched);
+        scene.pass(1_000);
+        scene.set(role);
+        scene.hellos.remove("b");
+        scene.pass(15_000);
+        scene.monitor.request_replied("b", LINK, scene.now);
+        assert_eq!(scene.session().is_behind_filter(), is_filter, "{role:?}");
+    }
+}
