@@ -101,19 +101,7 @@ pub(crate) fn proxy(nft: &mut Nft, samples: &[ServicePort]) -> io::Result<Option
     if sent.is_empty() {
         return Ok(None);
     }
-    if !sent.is_subset(&nft.seen_samples()?) {
-        return Ok(Some(ProbeResult::Intercepted));
-    }
-    let translated = nft.translated_samples()?;
-    Ok(Some(
-        if translated != sent && !nft.untracked_samples()?.is_empty() {
-            ProbeResult::Untracked
-        } else if translated.is_empty() {
-            ProbeResult::Untranslated(sent)
-        } else {
-            ProbeResult::Translated(translated)
-        },
-    ))
+    Ok(nft.probe_trace()?.result(&sent))
 }
 
 /// Sends one SYN, or one empty datagram.

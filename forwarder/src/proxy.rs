@@ -31,6 +31,33 @@ pub(crate) enum ProbeResult {
     Translated(BTreeSet<IpAddr>),
 }
 
+/// The addresses whose probes have reached each stage in netfilter.
+#[derive(Debug)]
+pub(crate) struct ProbeTrace {
+    pub(crate) seen: BTreeSet<IpAddr>,
+    pub(crate) untracked: BTreeSet<IpAddr>,
+    pub(crate) tracked: BTreeSet<IpAddr>,
+    pub(crate) translated: BTreeSet<IpAddr>,
+}
+
+impl ProbeTrace {
+    /// None if the probes were dropped before NAT, as by a full conntrack table. That says nothing about
+    /// kube-proxy.
+    pub(crate) fn result(self, sent: &BTreeSet<IpAddr>) -> Option<ProbeResult> {
+        if !sent.is_subset(&self.seen) {
+            Some(ProbeResult::Intercepted)
+        } else if self.translated != *sent && !self.untracked.is_empty() {
+            Some(ProbeResult::Untracked)
+        } else if !self.translated.is_empty() {
+            Some(ProbeResult::Translated(self.translated))
+        } else if !self.tracked.is_empty() {
+            Some(ProbeResult::Untranslated(self.tracked))
+        } else {
+            None
+        }
+    }
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Proxy {
     /// The addresses of the last round in which netfilter translated any. kube-proxy may lag behind a new

@@ -11,7 +11,7 @@ use super::chain::Chain;
 use super::expressions::{Conntrack, Rule};
 use super::family::{from_octets, octets};
 use super::field::{DESTINATION_PORT, End, Field, SOURCE_PORT, destination, source, ttl};
-use super::sets::{ADDRESSES, HEARD, PROBED, SAMPLES, SEEN, TRANSLATED, UNTRACKED};
+use super::sets::{ADDRESSES, HEARD, PROBED, SAMPLES, SEEN, TRACKED, TRANSLATED, UNTRACKED};
 use crate::plan::SPREAD_TTL;
 use crate::source_filter::{Datagram, Kind, foreign_source};
 
@@ -63,7 +63,7 @@ pub(super) fn of_this_node(family: Family) -> [Chain; 3] {
     let translated = sample(original).conntrack(Conntrack::Translated);
     let nat = vec![
         translated.load(original).record_in(TRANSLATED),
-        sample(original).discard(),
+        sample(original).load(original).record_in(TRACKED).discard(),
         // Only a packet without a conntrack entry has no original destination.
         sample(current).load(current).record_in(UNTRACKED).discard(),
     ];

@@ -20,6 +20,8 @@ pub(super) const SAMPLES: &str = "samples";
 pub(super) const SEEN: &str = "seen";
 /// The probed addresses that netfilter translated to an endpoint in the last 1.5 s.
 pub(super) const TRANSLATED: &str = "translated";
+/// The probed addresses that conntrack took in the last 1.5 s.
+pub(super) const TRACKED: &str = "tracked_samples";
 /// The probed addresses that conntrack ignored in the last 1.5 s.
 pub(super) const UNTRACKED: &str = "untracked_samples";
 /// The interfaces through which a probe passed the firewall in the last 1.5 s.
@@ -130,6 +132,7 @@ pub(super) fn fixed(family: Family, dup_method: DupMethod) -> Vec<Declaration> {
         (SAMPLES, addresses()),
         (SEEN, recent(addresses())),
         (TRANSLATED, recent(addresses())),
+        (TRACKED, recent(addresses())),
         (UNTRACKED, recent(addresses())),
         (HEARD, heard),
         (ADDRESSES, addresses()),

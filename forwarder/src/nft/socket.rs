@@ -29,10 +29,11 @@ use super::probes::datagram_of_key;
 use super::reset::{Kind, selector_of_key};
 use super::sets::{
     self, BUCKETS_MAP, HEARD, LEASE, OWNERS, PROBED, PROXIES, SEEN, SPREAD, STRANDED, SUBSTITUTES,
-    TRANSLATED, UNTRACKED,
+    TRACKED, TRANSLATED, UNTRACKED,
 };
 use super::table::Table;
 use crate::plan::Element;
+use crate::proxy::ProbeTrace;
 use crate::source_filter::Datagram;
 
 /// A transaction is one datagram. This is a limit, and reserves no memory.
@@ -66,16 +67,15 @@ impl Nft {
         Ok(leased)
     }
 
-    pub(crate) fn seen_samples(&mut self) -> io::Result<BTreeSet<IpAddr>> {
-        self.keys(Table::Main, SEEN, from_octets)
-    }
-
-    pub(crate) fn translated_samples(&mut self) -> io::Result<BTreeSet<IpAddr>> {
-        self.keys(Table::Main, TRANSLATED, from_octets)
-    }
-
-    pub(crate) fn untracked_samples(&mut self) -> io::Result<BTreeSet<IpAddr>> {
-        self.keys(Table::Main, UNTRACKED, from_octets)
+    /// What the rules have recorded of the last probes to Services.
+    pub(crate) fn probe_trace(&mut self) -> io::Result<ProbeTrace> {
+        // Records expire, so the later stages are read first: a stall must not look like lost rules.
+        Ok(ProbeTrace {
+            translated: self.keys(Table::Main, TRANSLATED, from_octets)?,
+            tracked: self.keys(Table::Main, TRACKED, from_octets)?,
+            untracked: self.keys(Table::Main, UNTRACKED, from_octets)?,
+            seen: self.keys(Table::Main, SEEN, from_octets)?,
+        })
     }
 
     /// The datagrams that other forwarders have sent in the last seconds.

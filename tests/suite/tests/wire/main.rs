@@ -213,6 +213,10 @@ const TESTS: [(&str, Test); 64] = [
         forwarding::checks::lost_rules_are_reported_and_leave_no_flow_without_an_endpoint,
     ),
     (
+        "a_full_conntrack_table_is_no_loss_of_rules",
+        forwarding::checks::a_full_conntrack_table_is_no_loss_of_rules,
+    ),
+    (
         "a_source_filter_stops_only_the_node_behind_it",
         forwarding::checks::a_source_filter_stops_only_the_node_behind_it,
     ),

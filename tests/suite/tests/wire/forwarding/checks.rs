@@ -252,3 +252,30 @@ pub(crate) fn a_flow_without_an_endpoint_is_passed_and_counted() {
     });
     assert_eq!(passed.0, 1);
 }
+
+/// The limit of conntrack is the whole machine's, so a rule drops new flows in its place.
+pub(crate) fn a_full_conntrack_table_is_no_loss_of_rules() {
+    for sample in [port(KEPT, Protocol::Tcp), port(KEPT, Protocol::Udp)] {
+        let lan = Lan::new();
+        let mut node = Node::new(lan.speaker());
+        node.update.samples = vec![sample];
+        nft(
+            &lan,
+            &output_rule(sample, "nat", -100, "dnat to 192.0.2.20"),
+        );
+        node.round();
+        nft(
+            &lan,
+            &output_rule(sample, "filter", -199, "ct state new counter drop"),
+        );
+        // The records of the first round expire in real time.
+        until("the records to expire", || {
+            (!nft(&lan, "list table ip ferrolb\n").contains(&format!("{KEPT} expires")))
+                .then_some(())
+        });
+        for _ in 0..6 {
+            assert_eq!(missing(node.round()), BTreeMap::new());
+        }
+        assert!(nft(&lan, "list table ip filter\n").contains("packets 6 "));
+    }
+}
