@@ -15,38 +15,49 @@ use nix::sys::socket::{
     socket, sockopt,
 };
 
-use crate::nft::{Nft, PEER_TTL, PROBE_PORT, PROBE_TTL, SAMPLE_TTL};
+use crate::nft::{Nft, PEER_TTL, PROBE_TTL, SAMPLE_TTL};
 use crate::problem::Problem;
 use crate::proxy::ProbeResult;
 use crate::source_filter::{Kind, Outgoing, foreign_source};
 
+const DISCARD_PORT: u16 = 9;
 const TCP_LOOSE: &str = "netfilter/nf_conntrack_tcp_loose";
 /// Every node of OVN-Kubernetes has this interface.
 const OVN_LINK: &str = "ovn-k8s-mp0";
 /// The copies of a question with a foreign source. A lost frame must not look like a filter.
 const FOREIGN_COPIES: usize = 3;
 
-/// Why this node must not pass packets on; `ips` has one Service address of each family.
+/// Why this node must not pass packets on. `ips` has one Service address of each family, and `tcp_ports` a few
+/// ports of Services.
 pub(crate) fn passing(
     nft: &mut Nft,
     ips: impl Iterator<Item = IpAddr>,
+    tcp_ports: impl Iterator<Item = ServicePort>,
 ) -> io::Result<Option<Problem>> {
     if sysctl(TCP_LOOSE) == Some(0) {
         return Ok(Some(Problem::StrictConntrack));
     }
-    for ip in ips {
-        // The datagram crosses the firewall as a passed packet does: untracked, through the output hook.
-        let discard = ServicePort {
-            address: SocketAddr::new(ip, PROBE_PORT),
-            protocol: Protocol::Udp,
-        };
-        // Any other result, such as a missing route, says nothing about the firewall.
-        let was_dropped = probe(discard, PROBE_TTL) == Err(Errno::EPERM);
-        if was_dropped && !nft.has_probe_passed(Family::of(ip))? {
+    let udp_ports = ips.map(|ip| ServicePort {
+        address: SocketAddr::new(ip, DISCARD_PORT),
+        protocol: Protocol::Udp,
+    });
+    for port in udp_ports.chain(tcp_ports) {
+        // Twice, because the record of one probe can expire while the node is paused.
+        if is_filtered(nft, port)? && is_filtered(nft, port)? {
             return Ok(Some(Problem::Firewall));
         }
     }
     Ok(None)
+}
+
+/// The probe crosses the firewall as a passed packet does: untracked, through the output hook.
+fn is_filtered(nft: &mut Nft, port: ServicePort) -> io::Result<bool> {
+    // Any other result, such as a missing route, says nothing about the firewall.
+    let was_sent = matches!(
+        (port.protocol, probe(port, PROBE_TTL)),
+        (Protocol::Udp, Err(Errno::EPERM)) | (Protocol::Tcp, Err(Errno::EINPROGRESS))
+    );
+    Ok(was_sent && !nft.has_probe_passed(port)?)
 }
 
 /// A strict filter drops a client's packet that arrives on a link which does not lead back to the client.

@@ -17,7 +17,8 @@ pub(crate) enum Problem {
     #[error("the kernel refused the rules for {purpose}: {1}. They need NET_ADMIN and the modules {modules}. {LOAD}", purpose = purpose(*.0), modules = modules(*.0))]
     Rules(Feature, String),
     #[error(
-        "the node's firewall drops untracked packets. Accept `ct state untracked` in its output chain"
+        "the node's firewall drops untracked packets. Accept `ct state untracked` in its output chain; in a \
+        Calico host policy, allow egress to the ranges of the pools"
     )]
     Firewall,
     #[error(

@@ -97,6 +97,11 @@ impl Proxy {
         }
     }
 
+    /// Whether netfilter has translated a probe to this address, and no eBPF proxy has taken one since.
+    pub(crate) fn reaches_netfilter(&self, ip: IpAddr) -> bool {
+        self.served.contains(&ip) && !matches!(self.streak, Some((ProbeResult::Intercepted, _)))
+    }
+
     /// Whether the last round was the first with an interception. Damaged rules would look the same.
     pub(crate) const fn is_suspect(&self) -> bool {
         matches!(self.streak, Some((ProbeResult::Intercepted, 1)))

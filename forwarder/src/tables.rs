@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::time::{Duration, Instant};
 
-use ferrolb_core::forwarding::{Feature, ProbePeers, ServicePort};
+use ferrolb_core::forwarding::{Feature, ProbePeers, Protocol, ServicePort};
 use ferrolb_core::range::Family;
 
 use crate::checks;
@@ -159,8 +159,8 @@ impl Writer<'_> {
             for family in &self.families {
                 self.nft.expect_table(Table::Main, *family)?;
             }
-            applied.problem = self.check_passing()?;
             self.proxy.observe(checks::proxy(self.nft, &self.samples)?);
+            applied.problem = self.check_passing()?;
             applied.next_check = self.now + CHECK_INTERVAL;
         }
         let mut features = self.supported.clone();
@@ -194,12 +194,18 @@ impl Writer<'_> {
         }
         let ips = self.plan.first_and_last();
         let ips = ips.filter(|ip| self.families.contains(&Family::of(*ip)));
+        let tcp_ports = self.samples.iter().copied().filter(|sample| {
+            let ip = sample.address.ip();
+            sample.protocol == Protocol::Tcp
+                && self.plan.has_address(ip)
+                && self.proxy.reaches_netfilter(ip)
+        });
         let reverse_path = || {
             self.plan
                 .passes_across_links()
                 .then(|| checks::reverse_path(lan))?
         };
-        Ok(checks::passing(self.nft, ips)?
+        Ok(checks::passing(self.nft, ips, tcp_ports)?
             .or_else(reverse_path)
             .or_else(|| self.source_filter.filtered().map(Problem::SourceFilter)))
     }

@@ -29,7 +29,7 @@ pub(crate) use conntrack::{Flow, Replies};
 pub(crate) use counters::Counter;
 pub(crate) use detour::Clients;
 pub(crate) use dup_method::DupMethod;
-pub(crate) use probes::{PEER_TTL, PROBE_PORT, PROBE_TTL, SAMPLE_TTL};
+pub(crate) use probes::{PEER_TTL, PROBE_TTL, SAMPLE_TTL};
 pub(crate) use reset::{Ending, Kind, Selector};
 pub(crate) use socket::Nft;
 pub(crate) use table::Table;

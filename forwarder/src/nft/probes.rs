@@ -10,13 +10,11 @@ use netlink_packet_netfilter::nftables::MetaKey;
 use super::chain::Chain;
 use super::expressions::{Conntrack, Rule};
 use super::family::{from_octets, octets};
-use super::field::{DESTINATION_PORT, End, Field, SOURCE_PORT, destination, source, ttl};
+use super::field::{DESTINATION_PORT, End, Field, PROTOCOL, SOURCE_PORT, destination, source, ttl};
 use super::sets::{ADDRESSES, HEARD, PROBED, SAMPLES, SEEN, TRACKED, TRANSLATED, UNTRACKED};
 use crate::plan::SPREAD_TTL;
 use crate::source_filter::{Datagram, Kind, foreign_source};
 
-/// The UDP port of the firewall probe: discard.
-pub(crate) const PROBE_PORT: u16 = 9;
 /// The TTL of the firewall probe. A passed packet has a lower TTL.
 pub(crate) const PROBE_TTL: u8 = SPREAD_TTL + 1;
 /// The TTL of a probe to a Service.
@@ -39,9 +37,6 @@ const AFTER_FIREWALLS: i32 = 1000;
 /// packets out. The other goes to a Service, and shows whether netfilter sees and translates it.
 pub(super) fn of_this_node(family: Family) -> [Chain; 3] {
     let probe = with_ttl(family, PROBE_TTL)
-        .protocol(UDP)
-        .load(DESTINATION_PORT)
-        .is(&PROBE_PORT.to_be_bytes())
         .load(destination(family))
         .member_of(ADDRESSES);
     let sample = |address| {
@@ -69,7 +64,7 @@ pub(super) fn of_this_node(family: Family) -> [Chain; 3] {
     ];
     let end = vec![
         probe
-            .load(Field::Meta(MetaKey::Oif))
+            .load_all(&[current, PROTOCOL, DESTINATION_PORT])
             .record_in(PROBED)
             .discard(),
     ];

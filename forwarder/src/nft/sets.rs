@@ -24,7 +24,7 @@ pub(super) const TRANSLATED: &str = "translated";
 pub(super) const TRACKED: &str = "tracked_samples";
 /// The probed addresses that conntrack ignored in the last 1.5 s.
 pub(super) const UNTRACKED: &str = "untracked_samples";
-/// The interfaces through which a probe passed the firewall in the last 1.5 s.
+/// The ports to which a probe passed the firewall in the last 1.5 s.
 pub(super) const PROBED: &str = "probed";
 /// The timeout of the elements that a probe adds.
 const PROBED_MS: u64 = 1_500;
@@ -128,7 +128,7 @@ pub(super) fn fixed(family: Family, dup_method: DupMethod) -> Vec<Declaration> {
         (LEASE, with(interfaces(), SetFlags::Timeout)),
         (PING_LEASE, with(interfaces(), SetFlags::Timeout)),
         (ICMP_LEASE, protocols()),
-        (PROBED, recent(interfaces())),
+        (PROBED, recent(key(&port(family)))),
         (SAMPLES, addresses()),
         (SEEN, recent(addresses())),
         (TRANSLATED, recent(addresses())),

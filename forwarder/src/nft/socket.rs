@@ -144,10 +144,9 @@ impl Nft {
         deleted
     }
 
-    pub(crate) fn has_probe_passed(&mut self, family: Family) -> io::Result<bool> {
-        Ok(!self
-            .read(Table::Main, family, PROBED, |_| Some(()))?
-            .is_empty())
+    pub(crate) fn has_probe_passed(&mut self, port: ServicePort) -> io::Result<bool> {
+        let passed = self.keys(Table::Main, PROBED, port_of_key)?;
+        Ok(passed.contains(&port))
     }
 
     pub(crate) fn maps(&mut self) -> io::Result<Vec<Element>> {

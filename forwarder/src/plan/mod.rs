@@ -245,6 +245,10 @@ impl Plan {
         self.addresses.keys().copied().collect()
     }
 
+    pub(crate) fn has_address(&self, ip: IpAddr) -> bool {
+        self.addresses.contains_key(&ip)
+    }
+
     pub(crate) fn has_spread(&self) -> bool {
         !self.groups.is_empty()
     }

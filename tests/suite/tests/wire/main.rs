@@ -217,6 +217,10 @@ const TESTS: [(&str, Test); 64] = [
         forwarding::checks::a_full_conntrack_table_is_no_loss_of_rules,
     ),
     (
+        "a_firewall_that_stops_only_one_protocol_is_found",
+        forwarding::checks::a_firewall_that_stops_only_one_protocol_is_found,
+    ),
+    (
         "a_source_filter_stops_only_the_node_behind_it",
         forwarding::checks::a_source_filter_stops_only_the_node_behind_it,
     ),

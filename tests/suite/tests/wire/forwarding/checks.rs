@@ -279,3 +279,30 @@ pub(crate) fn a_full_conntrack_table_is_no_loss_of_rules() {
         assert!(nft(&lan, "list table ip filter\n").contains("packets 6 "));
     }
 }
+
+pub(crate) fn a_firewall_that_stops_only_one_protocol_is_found() {
+    for (address, pod) in [(KEPT, "192.0.2.20"), (SPREAD[1], "2001:db8::20")] {
+        for (rule, is_found) in [
+            ("meta l4proto tcp drop", true),
+            ("reject with tcp reset", true),
+            ("meta l4proto udp drop", true),
+            ("tcp dport != 80 drop", false),
+        ] {
+            let lan = Lan::new();
+            configure(&lan.speaker(), "link set lo up");
+            let mut node = Node::new(lan.speaker());
+            let sample = port(address, Protocol::Tcp);
+            node.update.samples = vec![sample];
+            nft(
+                &lan,
+                &output_rule(sample, "nat", -100, &format!("dnat to {pod}")),
+            );
+            nft(&lan, &output_rule(sample, "filter", 0, rule));
+            let cause = missing(node.round()).remove(&Feature::Forward);
+            assert_eq!(cause.is_some(), is_found, "{address}, {rule}: {cause:?}");
+            assert!(
+                cause.is_none_or(|cause| cause.contains("allow egress to the ranges of the pools"))
+            );
+        }
+    }
+}
