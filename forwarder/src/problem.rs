@@ -1,8 +1,11 @@
 //! Why this node lacks a feature. Pure.
 
 use ferrolb_core::forwarding::Feature;
+use ferrolb_core::range::Family;
 use ipnet::IpNet;
 use thiserror::Error;
+
+use crate::source_filter::foreign_source;
 
 const LOAD: &str =
     "Load missing modules on the node; SELinux can keep the forwarder from loading them";
@@ -52,7 +55,9 @@ pub(crate) enum Problem {
     Untracked,
     #[error(
         "the network {0} drops packets with a foreign source address, as port security and IP source guard \
-        do. To keep connections in a move or a pause, allow any source on the nodes' ports"
+        do. To keep connections in a move or a pause, allow any source on the nodes' ports. A firewall \
+        between the nodes must admit UDP from {source} to the gossip port",
+        source = foreign_source(Family::of(.0.addr()))
     )]
     SourceFilter(IpNet),
     #[error(

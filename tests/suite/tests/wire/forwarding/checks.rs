@@ -123,9 +123,9 @@ pub(crate) fn lost_rules_are_reported_and_leave_no_flow_without_an_endpoint() {
 }
 
 pub(crate) fn a_source_filter_stops_only_the_node_behind_it() {
-    for (family, own) in [
-        ("ip", "192.0.2.10"),
-        ("ip6", "{ 2001:db8::10, fe80::/10, :: }"),
+    for (family, own, advice) in [
+        ("ip", "192.0.2.10", "UDP from 192.0.0.8"),
+        ("ip6", "{ 2001:db8::10, fe80::/10, :: }", "UDP from 100::1"),
     ] {
         let lan = Lan::new();
         let addresses =
@@ -144,7 +144,7 @@ pub(crate) fn a_source_filter_stops_only_the_node_behind_it() {
                 let causes = nodes
                     .each_mut()
                     .map(|node| missing(node.round()).into_values().collect::<String>());
-                (causes.map(|cause| cause.contains("foreign source")) == stopped).then_some(())
+                (causes.map(|cause| cause.contains(advice)) == stopped).then_some(())
             });
         };
         let hook = "type filter hook prerouting priority 0";
