@@ -13,6 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 const INTERVAL: Duration = Duration::from_secs(2);
 const TIMEOUT: Duration = Duration::from_secs(5);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 const LONGEST_RESPONSE: u64 = 4096;
 
 /// Sends the first result and each change, until cancelled.
@@ -20,11 +21,7 @@ pub async fn watch(port: u16, changes: mpsc::Sender<ProxyHealth>, cancel: Cancel
     let poll = async {
         let mut last = None;
         loop {
-            let health = match timeout(TIMEOUT, request(port)).await {
-                Ok(Ok(response)) => ProxyHealth::of_response(&response),
-                Ok(Err(_)) => ProxyHealth::Absent,
-                Err(_) => ProxyHealth::Unhealthy,
-            };
+            let health = check(port).await.or(last).unwrap_or(ProxyHealth::Unhealthy);
             if last.replace(health) != Some(health) {
                 tracing::info!(port, health = health.label(), "checked kube-proxy");
                 // The engine is gone only during shutdown.
@@ -34,6 +31,17 @@ pub async fn watch(port: u16, changes: mpsc::Sender<ProxyHealth>, cancel: Cancel
         }
     };
     cancel.run_until_cancelled(poll).await;
+}
+
+/// None if the kernel drops the connection, as it does while its conntrack table is full. The kernel would
+/// accept a connection to a kube-proxy that hangs.
+async fn check(port: u16) -> Option<ProxyHealth> {
+    match timeout(TIMEOUT, request(port)).await {
+        Ok(Ok(response)) => Some(ProxyHealth::of_response(&response)),
+        Ok(Err(error)) if error.kind() == io::ErrorKind::TimedOut => None,
+        Ok(Err(_)) => Some(ProxyHealth::Absent),
+        Err(_) => Some(ProxyHealth::Unhealthy),
+    }
 }
 
 /// kube-proxy's `/healthz` also fails on a working node that an autoscaler is about to delete. Cilium's
@@ -57,7 +65,7 @@ pub async fn get_livez(addresses: &[SocketAddr]) -> io::Result<String> {
 }
 
 async fn get(addresses: &[SocketAddr], path: &str) -> io::Result<String> {
-    let mut stream = TcpStream::connect(addresses).await?;
+    let mut stream = timeout(CONNECT_TIMEOUT, TcpStream::connect(addresses)).await??;
     let request = format!("GET {path} HTTP/1.0\r\n\r\n");
     stream.write_all(request.as_bytes()).await?;
     let mut response = String::new();
@@ -70,9 +78,20 @@ async fn get(addresses: &[SocketAddr], path: &str) -> io::Result<String> {
 
 #[cfg(test)]
 mod tests {
-    use tokio::net::TcpListener;
+    use tokio::net::{TcpListener, TcpSocket};
 
     use super::*;
+
+    /// A full backlog drops a SYN as a full conntrack table does.
+    #[tokio::test]
+    async fn a_dropped_connection_is_no_verdict_but_a_hanging_proxy_is() {
+        let socket = TcpSocket::new_v4().unwrap();
+        socket.bind((Ipv4Addr::LOCALHOST, 0).into()).unwrap();
+        let listener = socket.listen(0).unwrap();
+        let port = listener.local_addr().unwrap().port();
+        assert_eq!(check(port).await, Some(ProxyHealth::Unhealthy));
+        assert_eq!(check(port).await, None);
+    }
 
     #[tokio::test]
     async fn a_proxy_without_livez_is_judged_by_healthz() {
