@@ -65,6 +65,11 @@ pub struct Args {
     #[arg(long, env = "FERROLB_PROXY_HEALTH_PORT", default_value_t = 10_256)]
     pub proxy_health_port: u16,
 
+    /// The port of the speaker's `--http-listen` on loopback. The node withdraws its routes while that speaker
+    /// reports that kube-proxy's rules are gone. 0 turns the check off.
+    #[arg(long, env = "FERROLB_SPEAKER_HTTP_PORT", default_value_t = 9617)]
+    pub speaker_http_port: u16,
+
     /// Without a command, the program keeps BIRD's configuration up to date.
     #[command(subcommand)]
     pub command: Option<Command>,

@@ -12,6 +12,7 @@ mod health_checks;
 mod history;
 mod host;
 mod k8s;
+mod lost_rules;
 pub mod metrics;
 mod phase;
 mod plan;

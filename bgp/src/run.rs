@@ -23,6 +23,7 @@ use crate::bird::Bird;
 use crate::engine::{Engine, Inputs, Outputs};
 use crate::host::Host;
 use crate::k8s::{self, ReportWriter};
+use crate::lost_rules;
 use crate::metrics::BgpMetrics;
 use crate::plan::{Proxy, Update};
 use crate::render;
@@ -52,7 +53,7 @@ pub async fn run(args: Args) -> Result<()> {
     let (sender, updates) = mpsc::channel(BACKLOG);
     let watcher = Watcher {
         client: &client,
-        updates: sender,
+        updates: sender.clone(),
         answers: &LastAnswers::register(BGP, &registry, &readiness)?,
         ignored: &metrics.ignored,
         readiness: &readiness,
@@ -65,14 +66,7 @@ pub async fn run(args: Args) -> Result<()> {
     if let Some(Command::Print) = args.command {
         return print(&args, updates).await;
     }
-    let (health, proxy) = mpsc::channel(1);
-    match args.proxy_health_port {
-        0 => health.send(ProxyHealth::Healthy).await?,
-        port => tasks.spawn_infallible(
-            "kube-proxy",
-            proxy_watch::watch(port, health, cancel.clone()),
-        ),
-    }
+    let proxy = watch_proxy(&args, sender, &mut tasks, &cancel).await?;
     let unready = readiness.expect("BIRD and its sessions");
     let outputs = Outputs::new(metrics, needs_successors, unready);
     let (state, requests) = state_page::channel();
@@ -94,6 +88,30 @@ pub async fn run(args: Args) -> Result<()> {
         result = announce(ReportWriter { client, args }, inputs, outputs) => result,
         result = tasks.run(&cancel) => Ok(result?),
     }
+}
+
+/// Starts the checks of kube-proxy's health port and of its rules.
+async fn watch_proxy(
+    args: &Args,
+    updates: mpsc::Sender<Update>,
+    tasks: &mut Tasks,
+    cancel: &CancellationToken,
+) -> Result<mpsc::Receiver<ProxyHealth>> {
+    let (health, changes) = mpsc::channel(1);
+    if args.proxy_health_port == 0 {
+        health.send(ProxyHealth::Healthy).await?;
+        return Ok(changes);
+    }
+    let polling = proxy_watch::watch(args.proxy_health_port, health, cancel.clone());
+    tasks.spawn_infallible("kube-proxy", polling);
+    if args.speaker_http_port != 0 {
+        let polling = lost_rules::watch(args.speaker_http_port, updates);
+        let polling = cancel.clone().run_until_cancelled_owned(polling);
+        tasks.spawn_infallible("kube-proxy's rules", async {
+            polling.await.unwrap_or_default()
+        });
+    }
+    Ok(changes)
 }
 
 /// Runs the engine and the writers until the engine ends.

@@ -17,7 +17,7 @@ pub(crate) use self::writers::{Handover, ReportWriter};
 use crate::args::Args;
 use crate::plan::Update;
 
-/// Starts one watch for each variant of [`Update`].
+/// Starts the watches of the API server.
 pub(crate) fn watch(
     mut watcher: Watcher<'_, Update>,
     args: &Args,

@@ -1,4 +1,4 @@
-//! What the API server last reported.
+//! What the API server and the node's speaker last reported.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
@@ -21,6 +21,8 @@ pub(crate) enum Update {
     Report(Change<OwnReport>),
     /// The reports of all nodes, which are watched only while this node looks for successors.
     Exports(Change<(NodeName, Vec<Group>)>),
+    /// Whether this node has lost kube-proxy's rules.
+    RulesLost(bool),
 }
 
 /// What only BGP needs of a Service.
@@ -70,7 +72,7 @@ impl Listed {
             Update::Config(_) => self.config = true,
             Update::Passwords(_) => self.passwords = true,
             Update::Report(_) => self.report = true,
-            Update::Exports(_) => {}
+            Update::Exports(_) | Update::RulesLost(_) => {}
         }
     }
 
@@ -89,6 +91,7 @@ pub(crate) struct Cluster {
     /// The last passwords; deleting their Secret resets no session.
     pub(crate) passwords: Passwords,
     pub(crate) report: OwnReport,
+    pub(super) has_lost_rules: bool,
     /// What each node reports, without the nodes that have failed.
     pub(super) exports: BTreeMap<NodeName, Vec<Group>>,
     pub(super) nodes: BTreeMap<NodeName, NodeDetails>,
@@ -145,6 +148,7 @@ impl Cluster {
         match update {
             Update::Service(change) => self.apply_service(change),
             Update::Slice(change) => self.eligibility.slices_changed(change),
+            Update::RulesLost(lost) => self.has_lost_rules = lost,
             Update::Node(change) => return self.apply_node(change),
             Update::Config(change) => {
                 if let Some(Ok(config)) = change.single() {

@@ -172,9 +172,10 @@ impl Plan {
             .map_or(Some(Ineligible::NoNode), |node| self.filter.check(node));
         let drain_reason =
             drain_reason.or((self.exit == Some(Exit::Drain)).then_some(Ineligible::ShuttingDown));
-        // The network plugin says that it cannot forward; the other troubles are mere signs.
+        // Without a network plugin or kube-proxy's rules, the node cannot forward; the other troubles are mere signs.
         let fitness = match self.cluster.own_node().and_then(|own| own.trouble) {
             Some(trouble @ Trouble::NetworkUnavailable) => Fitness::Unfit(trouble),
+            _ if self.cluster.has_lost_rules => Fitness::Unfit(Trouble::ProxyUnhealthy),
             _ => self.troubles.fitness(node),
         };
         let node_state = self.node_state.next(drain_reason, fitness, self.drain, now);

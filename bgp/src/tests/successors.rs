@@ -143,3 +143,18 @@ fn a_drain_adds_no_route() {
     world.node("a", "drain");
     assert_eq!(world.routes_after(0), "");
 }
+
+#[test]
+fn a_node_without_kube_proxys_rules_withdraws_unless_all_nodes_have_lost_them() {
+    let mut world = serving(SMALLEST);
+    export(&mut world, "router", None);
+    world.plan.apply(Update::RulesLost(true));
+    assert_eq!(
+        [0, 5].map(|seconds| world.routes_after(seconds)),
+        [LAST_RESORT, ""]
+    );
+    export(&mut world, "router", Some(Ineligible::ProxyUnhealthy));
+    assert_eq!(world.routes_after(0), LAST_RESORT);
+    world.plan.apply(Update::RulesLost(false));
+    assert_eq!(world.routes_after(0), ROUTE);
+}

@@ -14,7 +14,8 @@ use tokio_util::sync::CancellationToken;
 const INTERVAL: Duration = Duration::from_secs(2);
 const TIMEOUT: Duration = Duration::from_secs(5);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-const LONGEST_RESPONSE: u64 = 4096;
+/// Enough for the state of a speaker with a thousand peers.
+const LONGEST_RESPONSE: u64 = 1 << 20;
 
 /// Sends the first result and each change, until cancelled.
 pub async fn watch(port: u16, changes: mpsc::Sender<ProxyHealth>, cancel: CancellationToken) {
@@ -64,7 +65,11 @@ pub async fn get_livez(addresses: &[SocketAddr]) -> io::Result<String> {
     get(addresses, "/livez").await
 }
 
-async fn get(addresses: &[SocketAddr], path: &str) -> io::Result<String> {
+/// The response to a `GET` of `path`, with its header.
+///
+/// # Errors
+/// When the connection fails.
+pub async fn get(addresses: &[SocketAddr], path: &str) -> io::Result<String> {
     let mut stream = timeout(CONNECT_TIMEOUT, TcpStream::connect(addresses)).await??;
     let request = format!("GET {path} HTTP/1.0\r\n\r\n");
     stream.write_all(request.as_bytes()).await?;

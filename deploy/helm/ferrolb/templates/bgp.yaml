@@ -34,6 +34,9 @@
 {{- end }}
 
 {{- $flags := deepCopy ($bgp.flags | default dict) }}
+{{- if and (hasKey .Values.speaker.flags "http-listen") (not (hasKey $flags "speaker-http-port")) }}
+{{- $_ := set $flags "speaker-http-port" (include "ferrolb.port" (list .Values.speaker.flags "http-listen" 9617) | int) }}
+{{- end }}
 {{- if .Values.defaultClass }}
 {{- $_ := set $flags "default-class" true }}
 {{- end }}

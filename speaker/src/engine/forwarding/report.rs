@@ -34,6 +34,7 @@ impl Forwarding {
             features,
             peers: enabled.routes.peers().cloned().collect(),
             defers_marks: self.published.detours && !enabled.grace.is_zero(),
+            proxy_rules_lost: self.published.has_lost_rules,
             active: self.status() == Status::Active,
             problem: self.problem().map(str::to_owned),
             inert: self.problem().is_some() && !self.is_needed(),

@@ -1,0 +1,57 @@
+//! Asks this node's speaker whether kube-proxy's rules are gone. kube-proxy does not notice that, and only the
+//! speaker's forwarder has the privilege to probe the rules.
+
+use std::net::Ipv4Addr;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use ferrolb_api::views::SpeakerState;
+use ferrolb_cluster::proxy_watch::get;
+use ferrolb_runtime::outage::Outage;
+use tokio::sync::mpsc;
+use tokio::time::{sleep, timeout};
+
+use crate::plan::Update;
+
+const INTERVAL: Duration = Duration::from_secs(2);
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Sends each change. Without an answer from the speaker, the rules count as present.
+pub(crate) async fn watch(port: u16, updates: mpsc::Sender<Update>) {
+    let mut were_lost = false;
+    let mut outage = Outage::default();
+    loop {
+        let answer = are_lost(port).await;
+        match &answer {
+            Ok(_) => outage = Outage::default(),
+            Err(error) if outage.failed(()) => tracing::info!(
+                port,
+                %error,
+                "no speaker answers on loopback, so a loss of kube-proxy's rules would withdraw no route"
+            ),
+            Err(_) => {}
+        }
+        let lost = answer.unwrap_or(false);
+        if std::mem::replace(&mut were_lost, lost) != lost {
+            tracing::info!(lost, "the speaker has checked kube-proxy's rules");
+            // The engine is gone only during shutdown.
+            updates
+                .send(Update::RulesLost(lost))
+                .await
+                .unwrap_or_default();
+        }
+        sleep(INTERVAL).await;
+    }
+}
+
+async fn are_lost(port: u16) -> Result<bool> {
+    let speaker = [(Ipv4Addr::LOCALHOST, port).into()];
+    let response = timeout(TIMEOUT, get(&speaker, "/state?ips=")).await??;
+    let (_, body) = response
+        .split_once("\r\n\r\n")
+        .context("the response has no body")?;
+    let state: SpeakerState = serde_json::from_str(body)?;
+    Ok(state
+        .forwarding
+        .is_some_and(|forwarding| forwarding.proxy_rules_lost))
+}
