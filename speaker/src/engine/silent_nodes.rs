@@ -18,7 +18,7 @@ pub(super) struct SilentNodes {
 impl Engine {
     /// Reports any change.
     pub(super) fn report_silent_nodes(&mut self) {
-        let nodes: BTreeSet<NodeName> = self.agent.state().silence.silent().cloned().collect();
+        let nodes: BTreeSet<NodeName> = self.agent.state().silence.to_report().cloned().collect();
         let grace = if nodes.is_empty() {
             Duration::ZERO
         } else {

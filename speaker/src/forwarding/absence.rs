@@ -176,7 +176,7 @@ impl Absences {
             .iter()
             .filter(|(_, member)| !member.alive)
             .map(|(node, _)| node);
-        let silent = state.silence.lost().map(|(node, _)| node);
+        let silent = state.silence.to_detour().map(|(node, _)| node);
         self.judge(
             dead.chain(silent).chain(state.lan.reachability.keys()),
             members.iter().count() + 1,

@@ -109,7 +109,7 @@ impl Members {
 
     /// Whether a peer gets packets although its kernel has turned out to be silent.
     pub(super) fn has_silent_suspect(&self, silence: &SilenceWatch) -> bool {
-        let mut silent = silence.unreachable();
+        let mut silent = silence.to_substitute();
         silent.any(|node| matches!(self.part(node), Some(Passing::Suspect)))
     }
 

@@ -109,7 +109,7 @@ impl Verdicts {
                 .detours
                 .update(&engine.absences, &self.site.index, now);
         }
-        let silent = BTreeSet::from_iter(state.silence.silent().cloned());
+        let silent = BTreeSet::from_iter(state.silence.to_report().cloned());
         let wait = grace.filter(|_| !silent.is_empty() && all_peers_detour(state.peers, &silent));
         let report = (silent, wait.map(|wait| wait.as_secs()));
         if engine.detours.has_changes() || engine.report.as_ref() != Some(&report) {

@@ -274,19 +274,21 @@ impl SilenceWatch {
     }
 
     /// All nodes whose kernel does not reply to us, each with the evidence.
-    pub fn lost(&self) -> impl Iterator<Item = (&NodeName, Silence)> {
+    pub fn to_detour(&self) -> impl Iterator<Item = (&NodeName, Silence)> {
         let kernels = self.kernels.iter();
         kernels.filter_map(|(node, kernel)| Some((node, kernel.silence?)))
     }
 
     /// The nodes whose kernel has been silent for the silence time.
-    pub fn unreachable(&self) -> impl Iterator<Item = &NodeName> {
-        let long = self.lost().filter(|(_, silence)| *silence >= Silence::Long);
+    pub fn to_substitute(&self) -> impl Iterator<Item = &NodeName> {
+        let long = self
+            .to_detour()
+            .filter(|(_, silence)| *silence >= Silence::Long);
         long.map(|(node, _)| node)
     }
 
     /// The nodes to report to the controller.
-    pub fn silent(&self) -> impl Iterator<Item = &NodeName> {
+    pub fn to_report(&self) -> impl Iterator<Item = &NodeName> {
         let watched = self.kernels.iter().filter(|(_, kernel)| kernel.is_watched);
         let confirmed = watched.filter(|(_, kernel)| kernel.silence == Some(Silence::Confirmed));
         confirmed.map(|(node, _)| node)

@@ -87,7 +87,7 @@ impl Scene {
                 }
                 sent.push(probe);
             }
-            if self.watch.silent().next().is_some() {
+            if self.watch.to_report().next().is_some() {
                 return (Some(self.now - start), sent);
             }
             self.now += STEP;
@@ -105,7 +105,7 @@ fn dead_kernel_is_silent_after_the_silence_time_until_it_replies() {
     let mut scene = Scene::new(2, 2);
     assert_eq!(scene.run(SILENCE * 9, |_| false).0, Some(SILENCE));
     scene.watch.heard("n1", scene.now);
-    assert_eq!(scene.watch.silent().count(), 0);
+    assert_eq!(scene.watch.to_report().count(), 0);
 }
 
 #[test]
@@ -187,7 +187,7 @@ fn with_forwarding_every_node_finds_a_silent_node_but_only_three_report_it() {
         let mut scene = Scene::new(me, 20);
         scene.watch.coverage = Coverage::All;
         reports += usize::from(scene.run(SILENCE * 2, |_| false).0.is_some());
-        assert!(scene.watch.unreachable().eq(["n1"]));
+        assert!(scene.watch.to_substitute().eq(["n1"]));
     }
     assert_eq!(reports, 3);
 }
