@@ -13,7 +13,7 @@ const SHORTEST_LEASE: Duration = Duration::from_secs(15);
 
 /// For how long after the last update the rules are certainly active. The forwarder renews its lease only now
 /// and then.
-pub(super) fn sure_part(lease: Duration) -> Duration {
+pub(super) fn guaranteed_lease(lease: Duration) -> Duration {
     lease * 4 / 5
 }
 
@@ -85,7 +85,7 @@ impl Health {
             }
             Reply::Applied { .. } if self.is_responsive(now) => Status::Active,
             // The peers must stop using this node before its lease ends.
-            _ if now < self.replied + sure_part(self.lease) => Status::Waiting,
+            _ if now < self.replied + guaranteed_lease(self.lease) => Status::Waiting,
             _ => Status::Failed(NO_ANSWER),
         }
     }

@@ -10,7 +10,7 @@ use ipnet::IpNet;
 
 use super::absence::Absences;
 use super::evidence::{Evidence, Speaker, is_live};
-use super::health::sure_part;
+use super::health::guaranteed_lease;
 use super::passing::{Limits, Passing};
 use crate::layer2::agent::AgentState;
 use crate::layer2::forwarder_key::ANSWERS_PROBES;
@@ -64,7 +64,7 @@ impl Members {
             let limits = Limits {
                 has_grace: !self.grace.is_zero(),
                 grace_ends: absences.grace_ends(node).unwrap_or(now),
-                lease: sure_part(lease),
+                lease: guaranteed_lease(lease),
             };
             let part = self.next_part(node, evidence, limits, now);
             let addresses = addresses(state, &self.lan, node, &peer.links);
