@@ -11,7 +11,7 @@ use crate::nft::{Batch, DupMethod, Ending, Flow, Nft, Replies};
 use crate::packets::Packets;
 use crate::plan::Plan;
 use crate::problem::Problem;
-use crate::proxy::Proxy;
+use crate::proxy::KubeProxyCheck;
 use crate::search::Searcher;
 use crate::source_filter::SourceFilter;
 use crate::tables::{RETRY_INTERVAL, Tables, Writer};
@@ -23,7 +23,7 @@ pub struct Forwarder {
     /// None until the speaker has sent all addresses.
     plan: Option<Plan>,
     kernel: Kernel,
-    proxy: Proxy,
+    proxy: KubeProxyCheck,
     source_filter: SourceFilter,
     tables: Tables,
     detours: Detours,

@@ -59,7 +59,7 @@ impl ProbeTrace {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Proxy {
+pub(crate) struct KubeProxyCheck {
     /// The addresses of the last round in which netfilter translated any. kube-proxy may lag behind a new
     /// Service, so only these addresses can show that its rules are gone.
     served: BTreeSet<IpAddr>,
@@ -67,7 +67,7 @@ pub(crate) struct Proxy {
     streak: Option<(ProbeResult, u8)>,
 }
 
-impl Proxy {
+impl KubeProxyCheck {
     /// Takes a round; it has no result if no Service could be probed.
     pub(crate) fn observe(&mut self, result: Option<ProbeResult>) {
         if let Some(ProbeResult::Translated(addresses)) = &result {
@@ -140,7 +140,7 @@ mod tests {
     /// Each letter is a round: `i` is intercepted; `A` and `B` are translated Services, `a` and `b` untranslated
     /// ones. Returns the numbers of the rounds after which the node has this problem.
     fn rounds_with(problem: &Problem, rounds: &str) -> Vec<usize> {
-        let mut proxy = Proxy::default();
+        let mut proxy = KubeProxyCheck::default();
         let has_problem = |(round, letter): (usize, u8)| {
             let addresses = [[10, 0, 0, letter.to_ascii_lowercase()].into()].into();
             proxy.observe(Some(match letter {
@@ -160,7 +160,7 @@ mod tests {
 
     #[test]
     fn probes_into_pods_end_with_the_verdict_unless_a_service_asks_for_spread() {
-        let mut proxy = Proxy::default();
+        let mut proxy = KubeProxyCheck::default();
         let needed = [(); 2].map(|()| {
             proxy.observe(Some(Intercepted));
             [false, true].map(|spread| proxy.needs_probes(spread))

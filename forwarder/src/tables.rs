@@ -11,7 +11,7 @@ use crate::checks;
 use crate::nft::{Batch, DupMethod, Nft, Table};
 use crate::plan::{Changes, Plan};
 use crate::problem::Problem;
-use crate::proxy::Proxy;
+use crate::proxy::KubeProxyCheck;
 use crate::source_filter::SourceFilter;
 
 /// How soon we notice a changed firewall or proxy, or a `flush ruleset`.
@@ -71,7 +71,7 @@ impl Tables {
 pub(crate) struct Writer<'a> {
     pub(crate) nft: &'a mut Nft,
     pub(crate) plan: &'a Plan,
-    pub(crate) proxy: &'a mut Proxy,
+    pub(crate) proxy: &'a mut KubeProxyCheck,
     pub(crate) source_filter: &'a mut SourceFilter,
     pub(crate) families: BTreeSet<Family>,
     /// The features whose rules the kernel accepts.
