@@ -81,6 +81,7 @@ impl Agent {
     /// Resumes the `kept` claims, then steps the election if an input has changed or a timer has
     /// expired.
     pub(super) fn decide(&mut self, kept: &KeptClaims, now: Instant) {
+        // Take the changes, and stop if nothing is due.
         let mut touched = std::mem::take(&mut self.changes.election);
         if touched.any() {
             self.outputs.note(Note::Counted {
@@ -93,11 +94,15 @@ impl Agent {
         if !self.membership.is_settled() || !(touched.any() || due) {
             return;
         }
+
+        // Note the IPs whose links may have changed, before the election adds new IPs.
         let relinked: BTreeSet<IpAddr> = if touched.nodes {
             self.published.answering().keys().copied().collect()
         } else {
             touched.ips.clone()
         };
+
+        // Run the election, and carry out its actions.
         let input = ElectionInput {
             members: self.peers.members(),
             candidates: self.candidates.candidates(),
@@ -115,8 +120,12 @@ impl Agent {
         // A helper can also take an IP that no input has touched, and must stop helping with that IP.
         touched.ips.extend(actions.iter().filter_map(taken_ip));
         self.apply(actions, now);
+
+        // Ask for new lists if a takeover waits for them.
         let after = self.election.needs_list_after();
         self.membership.access.relist(after, now, &mut self.outputs);
+
+        // Answer for the nodes whose speaker is restarting.
         let answers = Helping {
             node: &self.node,
             able: self.membership.is_running() && !self.monitoring.lan.isolated,
