@@ -147,13 +147,25 @@ fn every_place_that_the_plugin_names_is_in_the_book() {
     let places: Vec<_> = source.split('"').skip(1).step_by(2).collect();
     assert!(places.len() > 10, "{places:?}");
     for place in places {
-        let (file, anchor) = place.split_once('#').unwrap_or((place, ""));
-        let page = documents.get(Path::new(file)).expect(place);
-        assert!(
-            anchor.is_empty() || page.anchors.contains(anchor),
-            "{place}"
-        );
+        assert!(has_place(&documents, place), "{place}");
     }
+}
+
+/// Whether a place such as `docs/bgp.md#when-a-node-dies` exists.
+pub(crate) fn has_place(documents: &BTreeMap<PathBuf, Document>, place: &str) -> bool {
+    let (file, anchor) = place.split_once('#').unwrap_or((place, ""));
+    documents
+        .get(Path::new(file))
+        .is_some_and(|page| anchor.is_empty() || page.anchors.contains(anchor))
+}
+
+/// The pages that only point to their topic's new place. The HTML book has redirects for them.
+fn moved_pages() -> Vec<PathBuf> {
+    read(&checkout().join("docs/book.toml"))
+        .lines()
+        .filter_map(|line| line.strip_prefix("\"/")?.split_once(".html\" = "))
+        .map(|(page, _)| PathBuf::from(format!("docs/{page}.md")))
+        .collect()
 }
 
 /// Of a link out of the book, its HTML pages would lead nowhere.
@@ -169,6 +181,7 @@ fn the_book_lists_all_its_pages_and_links_only_to_them() {
     let listed = documents[summary].links.iter().map(|link| book.join(link));
     let mut listed: BTreeSet<_> = listed.collect();
     listed.insert(summary.to_owned());
+    listed.extend(moved_pages());
     assert_eq!(pages, listed.iter().collect());
     for path in pages {
         let links = documents[path].links.iter();

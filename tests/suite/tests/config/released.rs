@@ -10,6 +10,7 @@ use ferrolb_api::views::{ControllerState, SpeakerState};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use crate::documents::{documents, has_place};
 use crate::flags::programs;
 use crate::{checkout, metrics, read};
 
@@ -76,6 +77,13 @@ fn released_helm_values_still_exist() {
             .try_fold(&schema, |schema, name| schema["properties"].get(name))
             .is_some()
     });
+}
+
+/// Released programs, alerts and manifests send their users to these places.
+#[test]
+fn released_places_in_the_book_still_exist() {
+    let documents = documents();
+    assert_all_exist("page", |place| has_place(&documents, place));
 }
 
 /// The tests in `reasons` hold the reference to the code.
