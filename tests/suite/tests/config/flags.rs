@@ -46,6 +46,17 @@ pub(crate) fn programs() -> [(&'static str, Command); 3] {
     ]
 }
 
+/// The help of a flag, with its possible values.
+fn meaning(flag: &Arg) -> String {
+    let help = flag.get_help().map(ToString::to_string).unwrap_or_default();
+    let values = flag.get_possible_values();
+    if values.is_empty() || !flag.get_action().takes_values() {
+        return help;
+    }
+    let names = Vec::from_iter(values.iter().map(|value| format!("`{}`", value.get_name())));
+    format!("{help}. Values: {}", names.join(", "))
+}
+
 fn row(flag: &Arg) -> String {
     let name = flag.get_long().expect("a long name");
     let code = |text: &str| match text {
@@ -62,7 +73,7 @@ fn row(flag: &Arg) -> String {
     let defaults: Vec<_> = defaults
         .map(|value| code(&value.to_string_lossy()))
         .collect();
-    let help = flag.get_help().map(ToString::to_string).unwrap_or_default();
+    let help = meaning(flag);
     // A switch has `false` as default, which says nothing.
     let defaults = if flag.get_action().takes_values() {
         defaults.join(", ")
