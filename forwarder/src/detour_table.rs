@@ -22,6 +22,34 @@ pub(crate) struct DetourTable {
     next_renewal: Option<Instant>,
 }
 
+/// How a plan differs from the plan in the kernel.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Difference {
+    None,
+    /// The tables stay, but other conntrack entries are stale.
+    DeadEndpoints,
+    Rules,
+}
+
+impl Difference {
+    fn between(
+        written: Option<&(DetourPlan, Clients)>,
+        wanted: &DetourPlan,
+        clients: &Clients,
+    ) -> Self {
+        match written {
+            None => Self::Rules,
+            Some((plan, former_clients))
+                if plan.rules != wanted.rules || former_clients != clients =>
+            {
+                Self::Rules
+            }
+            Some((plan, _)) if plan.dead != wanted.dead => Self::DeadEndpoints,
+            Some(_) => Self::None,
+        }
+    }
+}
+
 impl DetourTable {
     /// The plan in the kernel.
     pub(crate) fn written(&self) -> Option<&DetourPlan> {
@@ -48,17 +76,19 @@ impl DetourTable {
             None if is_renewal_due => return renew_inherited(nft, table).map(|()| false),
             None => return Ok(false),
         };
+
+        // Compare the plan with the kernel. A firewall reload can delete the tables.
         let families = families(wanted.rules.all().map(|detour| detour.port));
-        let intact = self.written.as_ref().filter(|(plan, former_clients)| {
-            plan.rules == wanted.rules
-                && *former_clients == clients
-                && families
-                    .iter()
-                    .all(|family| nft.expect_table(table, *family).is_ok())
-        });
-        let has_changed = intact.is_none_or(|(plan, _)| plan.dead != wanted.dead);
+        let mut difference = Difference::between(self.written.as_ref(), wanted, &clients);
+        let is_missing = |family: &Family| nft.expect_table(table, *family).is_err();
+        if difference != Difference::Rules && families.iter().any(is_missing) {
+            difference = Difference::Rules;
+        }
+
+        // Write the difference in one transaction.
+        let has_changed = difference != Difference::None;
         let mut batch = Batch::new(table, families);
-        if intact.is_none() {
+        if difference == Difference::Rules {
             tracing::info!(
                 ?table,
                 ports = wanted.rules.all().count(),
@@ -88,4 +118,30 @@ fn renew_inherited(nft: &mut Nft, table: Table) -> io::Result<()> {
 
 pub(crate) fn families(ports: impl Iterator<Item = ServicePort>) -> BTreeSet<Family> {
     ports.map(|port| Family::of(port.address.ip())).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_other_rules_or_uplinks_replace_a_table() {
+        let pods = |uplink| Clients::Pods {
+            uplinks: [uplink].into(),
+        };
+        let written = (DetourPlan::default(), pods(1));
+        let difference =
+            |plan: &DetourPlan, uplink| Difference::between(Some(&written), plan, &pods(uplink));
+        let mut plan = DetourPlan::default();
+        assert_eq!(
+            Difference::between(None, &plan, &pods(1)),
+            Difference::Rules
+        );
+        assert_eq!(difference(&plan, 1), Difference::None);
+        assert_eq!(difference(&plan, 2), Difference::Rules);
+        plan.dead.insert([10, 0, 0, 1].into());
+        assert_eq!(difference(&plan, 1), Difference::DeadEndpoints);
+        plan.rules.proxies.insert([10, 0, 0, 2].into());
+        assert_eq!(difference(&plan, 1), Difference::Rules);
+    }
 }
