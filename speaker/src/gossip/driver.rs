@@ -11,13 +11,13 @@ use tokio::time::sleep_until;
 use tokio_util::sync::CancellationToken;
 use tracing::error;
 
-use super::cluster::{Cluster, TOMBSTONE_LIFETIME};
-use super::heartbeats::HeartbeatHistory;
-use super::interval::Interval;
-use super::link::Link;
-use super::roster::Roster;
-use super::signals::Signals;
-use super::view::View;
+use super::exchange::cluster::{Cluster, TOMBSTONE_LIFETIME};
+use super::exchange::link::Link;
+use super::exchange::signals::Signals;
+use super::membership::heartbeats::HeartbeatHistory;
+use super::membership::interval::Interval;
+use super::membership::roster::Roster;
+use super::membership::view::View;
 
 pub(super) struct Driver {
     pub(super) cluster: Arc<Cluster>,

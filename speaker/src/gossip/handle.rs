@@ -11,17 +11,17 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::error;
 
-use super::cluster::Cluster;
 use super::counters::{DropReason, GossipCounters};
+use super::datagram::seal::Keyring;
 use super::driver::Driver;
-use super::heartbeats::HeartbeatHistory;
-use super::interval::Interval;
-use super::link::{Filter, Link};
-use super::roster::{Incarnation, Roster};
-use super::seal::Keyring;
-use super::signals::Signals;
-use super::transport::SealedTransport;
-use super::view::View;
+use super::exchange::cluster::Cluster;
+use super::exchange::link::{Filter, Link};
+use super::exchange::signals::Signals;
+use super::exchange::transport::SealedTransport;
+use super::membership::heartbeats::HeartbeatHistory;
+use super::membership::interval::Interval;
+use super::membership::roster::{Incarnation, Roster};
+use super::membership::view::View;
 
 /// How to take part in gossip.
 #[derive(Debug, Clone)]

@@ -6,8 +6,8 @@
 
 use std::time::{Duration, Instant};
 
-use super::seal::{Key, KeyBytes, Keyring};
-use super::view::{Member, View};
+use super::datagram::seal::{Key, KeyBytes, Keyring};
+use super::membership::view::{Member, View};
 
 /// The key in gossip with the ids of the keys that a speaker has, separated by commas.
 pub(super) const SEALING_KEYS: &str = "sealing-keys";

@@ -8,9 +8,9 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 use tracing::info;
 
+use super::datagram::seal::Keyring;
 use super::handle::Publisher;
 use super::key_store::{KeyStore, SEALING_KEYS, SecretKeys};
-use super::seal::Keyring;
 
 /// How often the speaker checks which keys its peers have.
 const INTERVAL: Duration = Duration::from_secs(1);

@@ -3,8 +3,8 @@
 use tokio::sync::watch;
 
 use super::*;
+use crate::gossip::datagram::seal::Key;
 use crate::gossip::key_store::SEALING_KEYS;
-use crate::gossip::seal::Key;
 use crate::gossip::{KeyStore, SecretKeys, sync_keys};
 
 #[tokio::test(flavor = "multi_thread")]

@@ -5,12 +5,13 @@ use crate::rules::fences::{fences_are_not_out_of_date, only_named_files_touch_fe
 
 fn found_in(file: &str, code: &str) -> Vec<String> {
     let root = "//! S.\nmod gossip;\nmod other;";
-    let folder = "//! G.\nmod cluster;";
+    let folder = "//! G.\nmod exchange;";
     let text = format!("//! Planted.\n{code}");
     let mut files = vec![
         ("speaker/src/lib.rs", root),
         ("speaker/src/gossip/mod.rs", folder),
-        ("speaker/src/gossip/cluster.rs", "//! C."),
+        ("speaker/src/gossip/exchange/mod.rs", "//! E.\nmod cluster;"),
+        ("speaker/src/gossip/exchange/cluster.rs", "//! C."),
         ("speaker/src/other.rs", "//! O."),
     ];
     files.retain(|(name, _)| *name != file);
@@ -39,7 +40,7 @@ fn a_fenced_crate_is_caught_outside_in_each_form() {
 #[test]
 fn inside_of_its_fence_and_in_tests_a_crate_is_allowed() {
     let code = "use chitchat::ChitchatId;";
-    assert!(found_in("speaker/src/gossip/cluster.rs", code).is_empty());
+    assert!(found_in("speaker/src/gossip/exchange/cluster.rs", code).is_empty());
     let test = format!("#[cfg(test)] mod tests {{ {code} }}");
     assert!(found_in("speaker/src/other.rs", &test).is_empty());
     let words = "fn f(chitchat: u8) -> u8 { chitchat } // chitchat::spawn";
@@ -53,6 +54,6 @@ fn a_fence_around_nothing_is_caught() {
     assert!(
         found
             .iter()
-            .any(|found| found.place == "speaker/src/gossip/cluster.rs")
+            .any(|found| found.place == "speaker/src/gossip/exchange/cluster.rs")
     );
 }

@@ -9,8 +9,8 @@ pub(crate) const FENCED: [(&str, &[&str]); 6] = [
     (
         "chitchat",
         &[
-            "speaker/src/gossip/cluster.rs",
-            "speaker/src/gossip/transport.rs",
+            "speaker/src/gossip/exchange/cluster.rs",
+            "speaker/src/gossip/exchange/transport.rs",
         ],
     ),
     (
@@ -42,7 +42,7 @@ pub(crate) const FENCED: [(&str, &[&str]); 6] = [
         "socket2",
         &[
             "shared/runtime/src/listen.rs",
-            "speaker/src/gossip/udp.rs",
+            "speaker/src/gossip/exchange/udp.rs",
             "speaker/src/layer2/io/socket.rs",
             "tests/bench/src/wire/socket.rs",
         ],

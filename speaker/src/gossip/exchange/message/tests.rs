@@ -5,8 +5,8 @@ use proptest::prelude::*;
 
 use super::format::MalformedMessage;
 use super::{Change, DigestEntry, Message, NodeDelta, PARTS_MAX};
-use crate::gossip::fragments;
-use crate::gossip::roster::Incarnation;
+use crate::gossip::datagram::fragments;
+use crate::gossip::membership::roster::Incarnation;
 
 fn id(number: u8) -> Incarnation {
     Incarnation {

@@ -14,7 +14,7 @@ use tokio::io::unix::AsyncFd;
 const BUFFER: usize = 1 << 20;
 
 /// Binds a non-blocking socket with large buffers. `[::]` includes IPv4.
-pub(super) fn bind(listen: SocketAddr) -> io::Result<UdpSocket> {
+pub(in crate::gossip) fn bind(listen: SocketAddr) -> io::Result<UdpSocket> {
     open_any(listen, |address| {
         let socket = Socket::new(
             Domain::for_address(address),
@@ -38,6 +38,6 @@ pub(super) fn bind(listen: SocketAddr) -> io::Result<UdpSocket> {
     deprecated,
     reason = "unsound for types that close their file descriptor early, which UdpSocket does not"
 )]
-pub(super) fn register(socket: UdpSocket) -> io::Result<AsyncFd<UdpSocket>> {
+pub(in crate::gossip) fn register(socket: UdpSocket) -> io::Result<AsyncFd<UdpSocket>> {
     AsyncFd::with_interest(socket, Interest::READABLE)
 }

@@ -30,11 +30,11 @@ use thiserror::Error;
 mod tests;
 
 /// The name of the gossip cluster, sealed into every datagram.
-pub(super) const CLUSTER: &str = "ferrolb";
+pub(in crate::gossip) const CLUSTER: &str = "ferrolb";
 /// How many bytes sealing adds to a message.
 pub const OVERHEAD: usize = HEADER_LEN + TAG_LEN;
 /// Bytes of a nonce. At this length random ones do not collide in practice.
-pub(super) const NONCE_LEN: usize = 24;
+pub(in crate::gossip) const NONCE_LEN: usize = 24;
 
 const VERSION: u8 = 2;
 const KEY_LEN: usize = 32;
@@ -274,7 +274,7 @@ impl Keyring {
 }
 
 /// The nonce of a datagram that was opened.
-pub(super) fn nonce(datagram: &[u8]) -> Option<&[u8; NONCE_LEN]> {
+pub(in crate::gossip) fn nonce(datagram: &[u8]) -> Option<&[u8; NONCE_LEN]> {
     datagram.get(1 + ID_LEN..)?.first_chunk()
 }
 

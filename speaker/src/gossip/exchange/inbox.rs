@@ -13,13 +13,13 @@ const WAITING_MAX: usize = 256;
 
 /// The messages that have arrived, in order.
 #[derive(Debug, Default)]
-pub(super) struct Inbox {
+pub(in crate::gossip) struct Inbox {
     waiting: VecDeque<(SocketAddr, Message)>,
 }
 
 impl Inbox {
     /// Queues a message. Returns whether the queue overflowed.
-    pub(super) fn add(&mut self, from: SocketAddr, message: Message) -> bool {
+    pub(in crate::gossip) fn add(&mut self, from: SocketAddr, message: Message) -> bool {
         if let Message::Syn { .. } = message {
             let is_same =
                 |(sender, older): &(_, _)| *sender == from && matches!(older, Message::Syn { .. });
@@ -33,7 +33,7 @@ impl Inbox {
     }
 
     /// Takes out the oldest message.
-    pub(super) fn next(&mut self) -> Option<(SocketAddr, Message)> {
+    pub(in crate::gossip) fn next(&mut self) -> Option<(SocketAddr, Message)> {
         self.waiting.pop_front()
     }
 }

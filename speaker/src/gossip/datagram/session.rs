@@ -17,10 +17,10 @@ use std::time::{Duration, Instant};
 use super::seal::NONCE_LEN;
 
 /// A random number that identifies one speaker process.
-pub(super) type SessionId = u64;
+pub(in crate::gossip) type SessionId = u64;
 
 /// Bytes of the header in a datagram.
-pub(super) const HEADER_LEN: usize = 8 + 2 + 16;
+pub(in crate::gossip) const HEADER_LEN: usize = 8 + 2 + 16;
 /// Greetings in a second, at most.
 const GREETINGS_MAX: u32 = 1_000;
 const SECOND: Duration = Duration::from_secs(1);
@@ -29,18 +29,18 @@ const SESSIONS_MAX: usize = 4_096;
 
 /// The sessions and the sequence number of one datagram.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Stamp {
+pub(in crate::gossip) struct Stamp {
     /// The sender's session.
-    pub(super) by: SessionId,
+    pub(in crate::gossip) by: SessionId,
     /// The sequence number within that session.
-    pub(super) number: u64,
+    pub(in crate::gossip) number: u64,
     /// The receiver's session; 0 if unknown.
-    pub(super) to: SessionId,
+    pub(in crate::gossip) to: SessionId,
 }
 
 /// What to do with a datagram.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum ReplayCheck {
+pub(in crate::gossip) enum ReplayCheck {
     Accept,
     /// The sender must first learn this speaker's session id.
     Greet,
@@ -50,7 +50,7 @@ pub(super) enum ReplayCheck {
 
 /// This speaker's session, and the replay windows of its peers.
 #[derive(Debug)]
-pub(super) struct Sessions {
+pub(in crate::gossip) struct Sessions {
     /// The session id, and more random bytes that make nonces unique.
     own: [u8; 16],
     next: u64,
@@ -64,7 +64,7 @@ pub(super) struct Sessions {
 
 impl Sessions {
     /// Begins with 16 random bytes.
-    pub(super) fn new(own: [u8; 16]) -> Self {
+    pub(in crate::gossip) fn new(own: [u8; 16]) -> Self {
         Self {
             own,
             next: 1,
@@ -77,12 +77,16 @@ impl Sessions {
 
     /// Whether the table is full, so that the speaker must begin a new session. Evicting a window
     /// would allow replays.
-    pub(super) fn are_full(&self) -> bool {
+    pub(in crate::gossip) fn are_full(&self) -> bool {
         self.windows.len() > SESSIONS_MAX || self.by_address.len() > SESSIONS_MAX
     }
 
     /// The next stamp for `receiver`. The session defaults to the last one seen at that address.
-    pub(super) fn stamp(&mut self, receiver: SocketAddr, session: Option<SessionId>) -> Stamp {
+    pub(in crate::gossip) fn stamp(
+        &mut self,
+        receiver: SocketAddr,
+        session: Option<SessionId>,
+    ) -> Stamp {
         let number = self.next;
         self.next += 1;
         let to = session.or_else(|| self.by_address.get(&receiver).copied());
@@ -94,7 +98,7 @@ impl Sessions {
     }
 
     /// The nonce of a datagram with this stamp.
-    pub(super) fn nonce(&self, stamp: &Stamp) -> [u8; NONCE_LEN] {
+    pub(in crate::gossip) fn nonce(&self, stamp: &Stamp) -> [u8; NONCE_LEN] {
         let mut nonce = [0; NONCE_LEN];
         nonce[..16].copy_from_slice(&self.own);
         nonce[16..].copy_from_slice(&stamp.number.to_be_bytes());
@@ -102,7 +106,7 @@ impl Sessions {
     }
 
     /// Judges a datagram of the speaker that receives gossip at `sender`.
-    pub(super) fn receive(
+    pub(in crate::gossip) fn receive(
         &mut self,
         stamp: &Stamp,
         sender: SocketAddr,
@@ -174,7 +178,7 @@ impl Window {
 
 /// The header before a fragment: the receiver's session and the sender's gossip address. A greeting
 /// consists of the header alone.
-pub(super) fn write_header(to: SessionId, sender: SocketAddr) -> Vec<u8> {
+pub(in crate::gossip) fn write_header(to: SessionId, sender: SocketAddr) -> Vec<u8> {
     let mut header = to.to_be_bytes().to_vec();
     header.extend(sender.port().to_be_bytes());
     match sender.ip() {
@@ -186,7 +190,7 @@ pub(super) fn write_header(to: SessionId, sender: SocketAddr) -> Vec<u8> {
 }
 
 /// Reads what [`write_header`] wrote, and returns the rest.
-pub(super) fn read_header(datagram: &[u8]) -> Option<(SessionId, SocketAddr, &[u8])> {
+pub(in crate::gossip) fn read_header(datagram: &[u8]) -> Option<(SessionId, SocketAddr, &[u8])> {
     let (to, rest) = datagram.split_first_chunk()?;
     let (port, rest) = rest.split_first_chunk()?;
     let (ip, rest) = rest.split_first_chunk::<16>()?;

@@ -1,8 +1,8 @@
 //! Tests of a member that does not hear this speaker, and the gossip keys that both have.
 
 use super::*;
+use crate::gossip::datagram::seal::Key;
 use crate::gossip::key_store::SEALING_KEYS;
-use crate::gossip::seal::Key;
 
 /// Whether a member is alive, and whether it is deaf.
 type State = (bool, bool);

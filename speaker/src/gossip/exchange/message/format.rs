@@ -8,7 +8,7 @@
 use std::net::{IpAddr, SocketAddr};
 
 use super::{Change, DigestEntry, KEY_MAX, Message, NodeDelta, VALUE_MAX};
-use crate::gossip::roster::Incarnation;
+use crate::gossip::membership::roster::Incarnation;
 
 /// chitchat's magic number and the version of its format.
 const PREAMBLE: [u8; 3] = [0x53, 0xB0, 0];

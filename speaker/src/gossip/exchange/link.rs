@@ -17,12 +17,12 @@ use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 use tracing::warn;
 
-use super::counters::{DropReason, GossipCounters};
-use super::fragments;
 use super::message::Message;
-use super::seal::{self, Key, Keyring, NONCE_LEN, OpenError, Purpose, SealError};
-use super::session::{self, ReplayCheck, SessionId, Sessions, Stamp};
 use super::udp;
+use crate::gossip::counters::{DropReason, GossipCounters};
+use crate::gossip::datagram::fragments;
+use crate::gossip::datagram::seal::{self, Key, Keyring, NONCE_LEN, OpenError, Purpose, SealError};
+use crate::gossip::datagram::session::{self, ReplayCheck, SessionId, Sessions, Stamp};
 
 /// Whether datagrams to and from an address pass. In production all pass; tests
 /// partition the network with it, or lose some.
@@ -44,7 +44,7 @@ enum SendError {
 }
 
 /// What was read from the socket.
-pub(super) enum Received {
+pub(in crate::gossip) enum Received {
     Nothing,
     /// A datagram that is not used.
     Dropped,
@@ -58,7 +58,7 @@ pub(super) enum Received {
 }
 
 /// The socket, shared by chitchat and the handle.
-pub(super) struct Link {
+pub(in crate::gossip) struct Link {
     socket: AsyncFd<UdpSocket>,
     /// Where this speaker receives gossip.
     own: SocketAddr,
@@ -82,7 +82,7 @@ struct State {
 
 impl Link {
     /// Binds the socket. Others send to `advertise`; port 0 stands for the bound port.
-    pub(super) fn bind(
+    pub(in crate::gossip) fn bind(
         listen: SocketAddr,
         advertise: SocketAddr,
         keyring: Keyring,
@@ -112,23 +112,27 @@ impl Link {
     }
 
     /// Where this speaker receives gossip.
-    pub(super) const fn own(&self) -> SocketAddr {
+    pub(in crate::gossip) const fn own(&self) -> SocketAddr {
         self.own
     }
 
-    pub(super) fn seals_with(&self) -> Key {
+    pub(in crate::gossip) fn seals_with(&self) -> Key {
         self.keyring.load().send.clone()
     }
 
     /// Seals and opens with other keys from now on.
-    pub(super) fn set_keyring(&self, keyring: Keyring) {
+    pub(in crate::gossip) fn set_keyring(&self, keyring: Keyring) {
         let former = self.keyring.load_full();
         self.state().former_prefixes.extend(former.heads());
         self.keyring.store(Arc::new(keyring));
     }
 
     /// Sends a message to each of `receivers`, in as many datagrams as it takes.
-    pub(super) fn send(&self, receivers: impl IntoIterator<Item = SocketAddr>, message: Message) {
+    pub(in crate::gossip) fn send(
+        &self,
+        receivers: impl IntoIterator<Item = SocketAddr>,
+        message: Message,
+    ) {
         let parts = message.split();
         let parts: Vec<Vec<u8>> = parts.iter().map(Message::pack).collect();
         // This node's previous incarnation had the same address.
@@ -177,7 +181,7 @@ impl Link {
     ///
     /// # Errors
     /// When the socket reports an error.
-    pub(super) async fn readable(&self) -> io::Result<()> {
+    pub(in crate::gossip) async fn readable(&self) -> io::Result<()> {
         self.socket.readable().await.map(drop)
     }
 
@@ -185,7 +189,7 @@ impl Link {
     ///
     /// # Errors
     /// When the socket reports an error.
-    pub(super) fn receive(&self, buffer: &mut [u8]) -> io::Result<Received> {
+    pub(in crate::gossip) fn receive(&self, buffer: &mut [u8]) -> io::Result<Received> {
         let received = self
             .socket
             .try_io(Interest::READABLE, |socket| socket.recv_from(buffer));
@@ -250,7 +254,7 @@ impl Link {
     }
 
     /// Counts a datagram or a message that is not used.
-    pub(super) fn reject(&self, from: SocketAddr, reason: DropReason) {
+    pub(in crate::gossip) fn reject(&self, from: SocketAddr, reason: DropReason) {
         self.counters.count_dropped(reason);
         // Every speaker that starts makes others drop some stale datagrams.
         if reason != DropReason::Stale && self.may_log() {
@@ -259,17 +263,17 @@ impl Link {
     }
 
     /// Takes out the addresses from which datagrams with unknown keys have come.
-    pub(super) fn take_other_keys(&self) -> BTreeSet<IpAddr> {
+    pub(in crate::gossip) fn take_other_keys(&self) -> BTreeSet<IpAddr> {
         std::mem::take(&mut self.state().other_keys)
     }
 
     /// Takes the senders whose keys this process has never had.
-    pub(super) fn take_newer_keys(&self) -> BTreeSet<IpAddr> {
+    pub(in crate::gossip) fn take_newer_keys(&self) -> BTreeSet<IpAddr> {
         std::mem::take(&mut self.state().newer_keys)
     }
 
     /// Counts an error of the socket.
-    pub(super) fn receive_failed(&self, error: &io::Error) {
+    pub(in crate::gossip) fn receive_failed(&self, error: &io::Error) {
         self.counters.count_receive_error();
         if self.may_log() {
             warn!(%error, "cannot receive gossip datagrams");
@@ -277,7 +281,7 @@ impl Link {
     }
 
     /// Allows one log line per [`LOG_GAP`], because failures and successes alternate.
-    pub(super) fn may_log(&self) -> bool {
+    pub(in crate::gossip) fn may_log(&self) -> bool {
         let mut state = self.state();
         let now = Instant::now();
         let last = state.logged;

@@ -8,10 +8,10 @@
 use std::collections::BTreeMap;
 
 use super::message::{Change, Message, NodeDelta};
-use super::roster::Incarnation;
+use crate::gossip::membership::roster::Incarnation;
 
 /// The most keys that a speaker may publish.
-pub(super) const KEYS_MAX: usize = 16_384;
+pub(in crate::gossip) const KEYS_MAX: usize = 16_384;
 /// The longest digest, in bytes.
 const DIGEST_MAX: usize = 60_000;
 /// The memory overhead of a key in chitchat, the roster and this module.
@@ -25,7 +25,7 @@ type Keys = BTreeMap<String, String>;
 
 /// Filters incoming messages.
 #[derive(Debug)]
-pub(super) struct Admission {
+pub(in crate::gossip) struct Admission {
     own: Incarnation,
     /// The incarnations in chitchat, with their key counts.
     known: BTreeMap<Incarnation, usize>,
@@ -44,7 +44,7 @@ struct Usage {
 }
 
 impl Admission {
-    pub(super) fn new(own: Incarnation) -> Self {
+    pub(in crate::gossip) fn new(own: Incarnation) -> Self {
         let known = BTreeMap::from([(own.clone(), 0)]);
         Self {
             own,
@@ -54,7 +54,7 @@ impl Admission {
     }
 
     /// Records chitchat's current incarnations.
-    pub(super) fn update(&mut self, known: BTreeMap<Incarnation, usize>) {
+    pub(in crate::gossip) fn update(&mut self, known: BTreeMap<Incarnation, usize>) {
         self.usage.retain(|id, usage| {
             let had_seen_update = std::mem::replace(&mut usage.has_seen_update, true);
             known.contains_key(id) || !had_seen_update
@@ -64,7 +64,7 @@ impl Admission {
 
     /// Recounts the usage from the current keys. If this runs once per tombstone lifetime,
     /// chitchat stores at most twice the budget.
-    pub(super) fn recount<'a>(
+    pub(in crate::gossip) fn recount<'a>(
         &mut self,
         incarnations: impl IntoIterator<Item = (&'a Incarnation, &'a Keys)>,
     ) {
@@ -79,7 +79,7 @@ impl Admission {
     }
 
     /// Removes the entries that exceed a limit. Returns whether any entry did.
-    pub(super) fn restrict(&mut self, message: &mut Message) -> bool {
+    pub(in crate::gossip) fn restrict(&mut self, message: &mut Message) -> bool {
         let mut excessive = false;
         let mut length: usize = self.known.keys().map(Incarnation::digest_length).sum();
         if let Message::Syn { digest, .. } | Message::SynAck { digest, .. } = message {
@@ -159,7 +159,7 @@ fn cost(key: &str, value: &str) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::gossip::message::{DigestEntry, VALUE_MAX};
+    use crate::gossip::exchange::message::{DigestEntry, VALUE_MAX};
 
     fn id(number: u32) -> Incarnation {
         Incarnation {

@@ -12,9 +12,11 @@ use chitchat::{
 
 use super::admission::KEYS_MAX;
 use super::message::{Change, KEY_MAX, Message, NodeDelta, VALUE_MAX};
-use super::roster::{Incarnation, Observation, PACE_BY_SIZE, PACE_KEY, Version};
-use super::seal::CLUSTER;
 use super::transport::SealedTransport;
+use crate::gossip::datagram::seal::CLUSTER;
+use crate::gossip::membership::roster::{
+    Incarnation, Observation, PACE_BY_SIZE, PACE_KEY, Version,
+};
 
 /// The interval of chitchat's own rounds. The transport drops their messages, because the driver begins
 /// all exchanges. So these rounds only remove dead members and deleted keys.
@@ -26,7 +28,7 @@ const SAMPLES: usize = 100;
 /// stay short during a rollout.
 const DEAD_MEMBER_LIFETIME: Duration = Duration::from_secs(600);
 /// How long tombstones are kept. A peer that was cut off for longer gets the full state again.
-pub(super) const TOMBSTONE_LIFETIME: Duration = Duration::from_secs(3600);
+pub(in crate::gossip) const TOMBSTONE_LIFETIME: Duration = Duration::from_secs(3600);
 /// The last key of each change. Keys arrive in version order, so this key marks a complete state.
 const COMPLETE: &str = "complete";
 /// The first key, with the newest format that a speaker understands. Without it, older speakers
@@ -36,21 +38,21 @@ const FORMAT: &str = "2";
 
 /// The result of changing this speaker's keys.
 #[derive(Default)]
-pub(super) struct Published {
+pub(in crate::gossip) struct Published {
     /// How many changes were refused, because they are too long or there are too many keys.
-    pub(super) refused: usize,
+    pub(in crate::gossip) refused: usize,
     /// What changed, if anything did.
-    pub(super) deltas: Option<Message>,
+    pub(in crate::gossip) deltas: Option<Message>,
 }
 
 /// A running chitchat server.
-pub(super) struct Cluster {
+pub(in crate::gossip) struct Cluster {
     server: ChitchatHandle,
 }
 
 impl Cluster {
     /// Starts chitchat on the transport's socket.
-    pub(super) async fn start(
+    pub(in crate::gossip) async fn start(
         own: &Incarnation,
         transport: &SealedTransport,
     ) -> anyhow::Result<Self> {
@@ -61,7 +63,7 @@ impl Cluster {
 
     /// All node states, including this speaker's. Keys are copied only if their version differs from
     /// `known`.
-    pub(super) async fn observations(
+    pub(in crate::gossip) async fn observations(
         &self,
         known: impl Fn(&Incarnation) -> Option<Version>,
     ) -> Vec<Observation> {
@@ -79,7 +81,10 @@ impl Cluster {
     }
 
     /// Sets and deletes own keys in one step.
-    pub(super) async fn change(&self, changes: &[(String, Option<String>)]) -> Published {
+    pub(in crate::gossip) async fn change(
+        &self,
+        changes: &[(String, Option<String>)],
+    ) -> Published {
         let chitchat = self.server.chitchat();
         let mut chitchat = chitchat.lock().await;
         let state = chitchat.self_node_state();
@@ -113,19 +118,21 @@ impl Cluster {
     }
 
     /// Exchanges state with `addr` at once. Without effect once the server has ended.
-    pub(super) fn contact(&self, addr: SocketAddr) {
+    pub(in crate::gossip) fn contact(&self, addr: SocketAddr) {
         // The only failure is that the server has ended, which `ended` reports.
         let _ = self.server.gossip(addr);
     }
 
     /// Resolves when the server has ended, with the reason unless it was stopped.
-    pub(super) fn ended(&self) -> impl Future<Output = Result<(), String>> + Send + use<> {
+    pub(in crate::gossip) fn ended(
+        &self,
+    ) -> impl Future<Output = Result<(), String>> + Send + use<> {
         let watcher = self.server.termination_watcher();
         async move { watcher.await.map_err(|error| format!("{error:#}")) }
     }
 
     /// Stops the server and waits for its end.
-    pub(super) async fn stop(&self) {
+    pub(in crate::gossip) async fn stop(&self) {
         // An error means that the server has already ended.
         let _ = self.server.initiate_shutdown();
         let _ = self.ended().await;

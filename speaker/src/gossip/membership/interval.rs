@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 /// How many live members a speaker contacts in a round, unless the cluster is a full mesh.
-pub(super) const FANOUT: usize = 3;
+pub(in crate::gossip) const FANOUT: usize = 3;
 const SHORTEST: Duration = Duration::from_millis(50);
 const LONGEST: Duration = Duration::from_secs(1);
 /// What each member adds to the interval of a large cluster, so that a speaker's work stays the same.
@@ -15,11 +15,11 @@ const PER_MEMBER: Duration = Duration::from_millis(5);
 /// The most members that gossip at the shortest interval.
 const SMALL: usize = 5;
 /// The most members of a full mesh.
-pub(super) const MESH: usize = 10;
+pub(in crate::gossip) const MESH: usize = 10;
 /// Beyond this many members, a heartbeat needs a round more to reach all.
 const MEDIUM: usize = 50;
 /// The time between two exchanges at rest. An echo is stale after twice this time.
-pub(super) const AT_REST: Duration = Duration::from_millis(500);
+pub(in crate::gossip) const AT_REST: Duration = Duration::from_millis(500);
 
 /// The time between two rounds of gossip.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -55,7 +55,7 @@ impl Interval {
     }
 
     /// The extra delay between exchanges while at rest.
-    pub(super) fn rest(self, members: usize) -> Duration {
+    pub(in crate::gossip) fn rest(self, members: usize) -> Duration {
         if self.is_full_mesh(members) {
             AT_REST - self.of(members)
         } else {
@@ -64,7 +64,7 @@ impl Interval {
     }
 
     /// Whether every member contacts every peer in each round, often enough to skip some exchanges.
-    pub(super) fn is_full_mesh(self, members: usize) -> bool {
+    pub(in crate::gossip) fn is_full_mesh(self, members: usize) -> bool {
         match self {
             Self::BySize => members <= MESH,
             Self::Fixed(_) | Self::Compatible => {

@@ -6,10 +6,10 @@ use std::time::{Duration, Instant};
 
 use super::observation::{Incarnation, Observation, Version};
 use super::state::{Heartbeats, Keys, Path, State};
-use crate::gossip::echo::Hearing;
+use crate::gossip::datagram::seal::Key;
 use crate::gossip::key_store::has_key;
-use crate::gossip::seal::Key;
-use crate::gossip::view::Member;
+use crate::gossip::membership::echo::Hearing;
+use crate::gossip::membership::view::Member;
 
 /// The longest wait for a member's newer keys. With one-way loss, the keys never arrive.
 pub(super) const KEYS_TIMEOUT: Duration = Duration::from_secs(5);

@@ -6,12 +6,12 @@
 
 mod format;
 
-use super::roster::Incarnation;
+use crate::gossip::membership::roster::Incarnation;
 
 /// The longest key, in bytes.
-pub(super) const KEY_MAX: usize = 256;
+pub(in crate::gossip) const KEY_MAX: usize = 256;
 /// The longest value, in bytes.
-pub(super) const VALUE_MAX: usize = 32 * 1024;
+pub(in crate::gossip) const VALUE_MAX: usize = 32 * 1024;
 
 /// Bytes of a digest's entries and of operations in one part: what is left of a datagram.
 const PART_MAX: usize = 1_130;
@@ -21,7 +21,7 @@ const PARTS_MAX: usize = 16;
 /// The messages between speakers. A member opens an exchange with `Syn`; its partner replies with
 /// `SynAck`, and gets an `Ack`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Message {
+pub(in crate::gossip) enum Message {
     /// What the sender has.
     Syn {
         digest: Vec<DigestEntry>,
@@ -40,42 +40,42 @@ pub(super) enum Message {
 
 /// The sender's knowledge of one incarnation.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct DigestEntry {
-    pub(super) id: Incarnation,
-    pub(super) heartbeat: u64,
+pub(in crate::gossip) struct DigestEntry {
+    pub(in crate::gossip) id: Incarnation,
+    pub(in crate::gossip) heartbeat: u64,
     /// Deletions up to this version are forgotten.
-    pub(super) last_gc_version: u64,
+    pub(in crate::gossip) last_gc_version: u64,
     /// The version of the newest change.
-    pub(super) max_version: u64,
+    pub(in crate::gossip) max_version: u64,
 }
 
 /// Changes of one speaker's keys.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct NodeDelta {
-    pub(super) id: Incarnation,
+pub(in crate::gossip) struct NodeDelta {
+    pub(in crate::gossip) id: Incarnation,
     /// Deletions up to this version are forgotten.
-    pub(super) last_gc_version: u64,
+    pub(in crate::gossip) last_gc_version: u64,
     /// The version on which the changes build.
-    pub(super) from_version: u64,
+    pub(in crate::gossip) from_version: u64,
     /// In the order of their versions.
-    pub(super) changes: Vec<Change>,
+    pub(in crate::gossip) changes: Vec<Change>,
     /// The resulting version, if the delta has no changes.
-    pub(super) max_version: Option<u64>,
+    pub(in crate::gossip) max_version: Option<u64>,
 }
 
 /// A key that was set or deleted.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Change {
-    pub(super) key: String,
-    pub(super) value: String,
-    pub(super) version: u64,
-    pub(super) deleted: bool,
+pub(in crate::gossip) struct Change {
+    pub(in crate::gossip) key: String,
+    pub(in crate::gossip) value: String,
+    pub(in crate::gossip) version: u64,
+    pub(in crate::gossip) deleted: bool,
 }
 
 impl Message {
     /// Splits the deltas into parts of one datagram each, in the order in which they must be applied.
     /// Only a single long digest or value exceeds a datagram. Parts beyond [`PARTS_MAX`] are dropped.
-    pub(super) fn split(self) -> Vec<Self> {
+    pub(in crate::gossip) fn split(self) -> Vec<Self> {
         let (digest, deltas) = match self {
             Self::SynAck { digest, deltas } => (Some(digest), deltas),
             Self::Ack { deltas } => (None, deltas),
@@ -184,7 +184,7 @@ impl Incarnation {
     }
 
     /// Bytes of its entry in a digest.
-    pub(super) fn digest_length(&self) -> usize {
+    pub(in crate::gossip) fn digest_length(&self) -> usize {
         self.length() + 24
     }
 }

@@ -9,21 +9,21 @@ use tokio::sync::Notify;
 
 use super::admission::Admission;
 use super::message::Message;
-use super::roster::{Incarnation, Observation, Roster};
-use super::rounds::{Partners, Rounds};
+use crate::gossip::membership::roster::{Incarnation, Observation, Roster};
+use crate::gossip::membership::rounds::{Partners, Rounds};
 
 /// What a peer's message has brought.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Content {
+pub(in crate::gossip) enum Content {
     Heartbeats,
     Keys,
 }
 
 /// Carries events from the transport to the driver, and the driver's requests back.
 #[derive(Debug)]
-pub(super) struct Signals {
+pub(in crate::gossip) struct Signals {
     /// Notified when chitchat has handled a peer's message, or the next round may be due sooner.
-    pub(super) wake_driver: Notify,
+    pub(in crate::gossip) wake_driver: Notify,
     own: Incarnation,
     state: Mutex<State>,
 }
@@ -45,7 +45,7 @@ struct State {
 }
 
 impl Signals {
-    pub(super) fn new(own: Incarnation) -> Self {
+    pub(in crate::gossip) fn new(own: Incarnation) -> Self {
         let state = State {
             admission: Admission::new(own.clone()),
             rounds: Rounds::new(own.addr),
@@ -63,40 +63,40 @@ impl Signals {
     }
 
     /// The driver is about to contact a speaker.
-    pub(super) fn contact(&self, addr: SocketAddr) {
+    pub(in crate::gossip) fn contact(&self, addr: SocketAddr) {
         self.state().contacts.insert(addr);
     }
 
     /// Whether the driver has asked for an exchange with this speaker.
-    pub(super) fn take_contact(&self, to: SocketAddr) -> bool {
+    pub(in crate::gossip) fn take_contact(&self, to: SocketAddr) -> bool {
         self.state().contacts.remove(&to)
     }
 
     /// When the next round is due.
-    pub(super) fn next_round(&self, partners: &Partners) -> Instant {
+    pub(in crate::gossip) fn next_round(&self, partners: &Partners) -> Instant {
         self.state().rounds.next(partners, Instant::now())
     }
 
     /// Begins a round. Returns its number, and the live members to contact.
-    pub(super) fn begin_round(&self, partners: &Partners) -> (usize, Vec<SocketAddr>) {
+    pub(in crate::gossip) fn begin_round(&self, partners: &Partners) -> (usize, Vec<SocketAddr>) {
         let rounds = &mut self.state().rounds;
         (rounds.count(), rounds.begin(partners, Instant::now()))
     }
 
     /// Records a reply to a peer that is up to date.
-    pub(super) fn reply_sent(&self, member: SocketAddr) {
+    pub(in crate::gossip) fn reply_sent(&self, member: SocketAddr) {
         let now = Instant::now();
         self.state().rounds.reply_sent(member, now);
     }
 
     /// Records a reply from a peer that is up to date.
-    pub(super) fn reply_received(&self, member: SocketAddr) {
+    pub(in crate::gossip) fn reply_received(&self, member: SocketAddr) {
         let now = Instant::now();
         self.state().rounds.reply_received(member, now);
     }
 
     /// Own keys have changed, and were sent to the live members.
-    pub(super) fn published(&self) {
+    pub(in crate::gossip) fn published(&self) {
         let mut state = self.state();
         state.rounds.published();
         state.has_new_keys = true;
@@ -104,19 +104,19 @@ impl Signals {
     }
 
     /// Leaving the state of rest wakes the driver, because the next round is then due sooner.
-    pub(super) fn set_at_rest(&self, is_at_rest: bool) {
+    pub(in crate::gossip) fn set_at_rest(&self, is_at_rest: bool) {
         let was_at_rest = std::mem::replace(&mut self.state().rounds.is_at_rest, is_at_rest);
         if was_at_rest && !is_at_rest {
             self.wake_driver.notify_one();
         }
     }
 
-    pub(super) fn is_at_rest(&self) -> bool {
+    pub(in crate::gossip) fn is_at_rest(&self) -> bool {
         self.state().rounds.is_at_rest
     }
 
     /// Applies the admission limits, and records the digest. Returns whether a limit was exceeded.
-    pub(super) fn restrict(&self, from: SocketAddr, message: &mut Message) -> bool {
+    pub(in crate::gossip) fn restrict(&self, from: SocketAddr, message: &mut Message) -> bool {
         let mut state = self.state();
         let excessive = state.admission.restrict(message);
         if let Message::Syn { digest, .. } | Message::SynAck { digest, .. } = message {
@@ -133,23 +133,23 @@ impl Signals {
     }
 
     /// chitchat has handled a peer's message.
-    pub(super) fn handled(&self, content: Content) {
+    pub(in crate::gossip) fn handled(&self, content: Content) {
         self.state().has_new_keys |= content == Content::Keys;
         self.wake_driver.notify_one();
     }
 
     /// Whether keys have arrived or were published since the last call.
-    pub(super) fn take_new_keys(&self) -> bool {
+    pub(in crate::gossip) fn take_new_keys(&self) -> bool {
         std::mem::take(&mut self.state().has_new_keys)
     }
 
     /// Takes our latest heartbeat that each peer has echoed.
-    pub(super) fn take_echoes(&self) -> BTreeMap<SocketAddr, Option<u64>> {
+    pub(in crate::gossip) fn take_echoes(&self) -> BTreeMap<SocketAddr, Option<u64>> {
         std::mem::take(&mut self.state().echoes)
     }
 
     /// Marks the observations for which a digest has shown a newer version.
-    pub(super) fn mark_behind(&self, observations: &mut [Observation]) {
+    pub(in crate::gossip) fn mark_behind(&self, observations: &mut [Observation]) {
         let state = self.state();
         for seen in observations {
             let max_version = state.max_version.get(&seen.id);
@@ -158,7 +158,7 @@ impl Signals {
     }
 
     /// Records chitchat's incarnations and their key counts.
-    pub(super) fn set_incarnations(&self, incarnations: BTreeMap<Incarnation, usize>) {
+    pub(in crate::gossip) fn set_incarnations(&self, incarnations: BTreeMap<Incarnation, usize>) {
         let mut state = self.state();
         state
             .max_version
@@ -167,18 +167,18 @@ impl Signals {
     }
 
     /// Recounts the memory usage without deleted keys.
-    pub(super) fn recount_usage(&self, roster: &Roster) {
+    pub(in crate::gossip) fn recount_usage(&self, roster: &Roster) {
         self.state().admission.recount(roster.states());
     }
 
     /// Records a greeting: the member waits for a new exchange.
-    pub(super) fn greeted(&self, member: SocketAddr) {
+    pub(in crate::gossip) fn greeted(&self, member: SocketAddr) {
         self.state().greeted.insert(member);
         self.wake_driver.notify_one();
     }
 
     /// Takes the members that have sent a greeting.
-    pub(super) fn take_greeted(&self) -> BTreeSet<SocketAddr> {
+    pub(in crate::gossip) fn take_greeted(&self) -> BTreeSet<SocketAddr> {
         std::mem::take(&mut self.state().greeted)
     }
 

@@ -22,8 +22,8 @@ use self::state::Path;
 use super::echo::Echo;
 use super::interval::Interval;
 use super::rounds::Partners;
-use super::seal::Key;
 use super::view::View;
+use crate::gossip::datagram::seal::Key;
 
 /// A heartbeat stays fresh for this many intervals.
 const FRESH_INTERVALS: u32 = 3;
@@ -176,7 +176,7 @@ impl Roster {
     }
 
     /// Each incarnation with its key count.
-    pub(super) fn key_counts(&self) -> BTreeMap<Incarnation, usize> {
+    pub(in crate::gossip) fn key_counts(&self) -> BTreeMap<Incarnation, usize> {
         let records = self.records.iter();
         records
             .map(|(id, record)| (id.clone(), record.member.state.len()))
@@ -184,7 +184,9 @@ impl Roster {
     }
 
     /// The keys of each incarnation.
-    pub(super) fn states(&self) -> impl Iterator<Item = (&Incarnation, &BTreeMap<String, String>)> {
+    pub(in crate::gossip) fn states(
+        &self,
+    ) -> impl Iterator<Item = (&Incarnation, &BTreeMap<String, String>)> {
         let records = self.records.iter();
         records.map(|(id, record)| (id, &record.member.state))
     }

@@ -10,8 +10,8 @@ use std::time::{Duration, Instant};
 
 use super::record::KEYS_TIMEOUT;
 use super::{Incarnation, Observation, PACE_BY_SIZE, PACE_KEY, Roster};
-use crate::gossip::interval::Interval;
-use crate::gossip::view::View;
+use crate::gossip::membership::interval::Interval;
+use crate::gossip::membership::view::View;
 
 const QUIET: Duration = Duration::from_millis(150);
 

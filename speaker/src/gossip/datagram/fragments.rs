@@ -15,7 +15,7 @@ use super::session::HEADER_LEN;
 
 /// The longest UDP payload that is sent. With its headers it fits into the 1,280 bytes that every
 /// link carries on which there can be IPv6 (RFC 8200 §5), so that no MTU has to be set.
-pub(super) const DATAGRAM_MAX: usize = 1_232;
+pub(in crate::gossip) const DATAGRAM_MAX: usize = 1_232;
 const PREFIX_LEN: usize = 6;
 const FRAGMENT_MAX: usize = DATAGRAM_MAX - OVERHEAD - HEADER_LEN - PREFIX_LEN;
 /// The most senders for which an incomplete message is buffered.
@@ -23,7 +23,7 @@ const INCOMPLETE_MAX: usize = 64;
 
 /// Splits message number `number` into fragments that fit once they are sealed.
 /// `None` if there would be more than 255.
-pub(super) fn split(message: &[u8], number: u32) -> Option<Vec<Vec<u8>>> {
+pub(in crate::gossip) fn split(message: &[u8], number: u32) -> Option<Vec<Vec<u8>>> {
     let chunks: Vec<&[u8]> = if message.is_empty() {
         vec![message]
     } else {
@@ -42,12 +42,12 @@ pub(super) fn split(message: &[u8], number: u32) -> Option<Vec<Vec<u8>>> {
 
 /// Not a fragment as [`split`] makes it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct MalformedFragment;
+pub(in crate::gossip) struct MalformedFragment;
 
 /// Messages with fragments missing, one per sender: a new message from the same
 /// sender replaces the old one, which was lost or is late.
 #[derive(Debug, Default)]
-pub(super) struct Reassembler {
+pub(in crate::gossip) struct Reassembler {
     incomplete: BTreeMap<SocketAddr, Incomplete>,
     /// Counts the buffered fragments, to order the messages by age.
     begun: u64,
@@ -66,7 +66,7 @@ impl Reassembler {
     ///
     /// # Errors
     /// When `fragment` is malformed.
-    pub(super) fn add(
+    pub(in crate::gossip) fn add(
         &mut self,
         from: SocketAddr,
         fragment: &[u8],

@@ -13,13 +13,13 @@ use chitchat::{ChitchatMessage, Deserializable, Serializable};
 use tokio::task::yield_now;
 use tokio::time::sleep;
 
-use super::counters::DropReason;
-use super::fragments::Reassembler;
 use super::inbox::Inbox;
 use super::link::{Link, Received};
 use super::message::Message;
-use super::session::read_header;
 use super::signals::{Content, Signals};
+use crate::gossip::counters::DropReason;
+use crate::gossip::datagram::fragments::Reassembler;
+use crate::gossip::datagram::session::read_header;
 
 const DATAGRAM_MAX: usize = 65_535;
 /// Datagrams read before chitchat gets the next message, at most.
@@ -31,9 +31,9 @@ const EMPTY_DELTA_LEN: usize = 1;
 
 /// The transport from which chitchat opens its socket.
 #[derive(Clone)]
-pub(super) struct SealedTransport {
-    pub(super) link: Arc<Link>,
-    pub(super) signals: Arc<Signals>,
+pub(in crate::gossip) struct SealedTransport {
+    pub(in crate::gossip) link: Arc<Link>,
+    pub(in crate::gossip) signals: Arc<Signals>,
 }
 
 #[async_trait]
@@ -212,9 +212,9 @@ mod tests {
     use futures::poll;
 
     use super::*;
-    use crate::gossip::message::DigestEntry;
-    use crate::gossip::roster::Incarnation;
-    use crate::gossip::seal::Keyring;
+    use crate::gossip::datagram::seal::Keyring;
+    use crate::gossip::exchange::message::DigestEntry;
+    use crate::gossip::membership::roster::Incarnation;
 
     #[tokio::test]
     async fn a_flood_of_datagrams_lets_other_tasks_run() {
