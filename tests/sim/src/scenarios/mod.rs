@@ -1,0 +1,23 @@
+//! The tests, by kind of fault. `crowd` and `two_lans` bring their own simpler networks.
+
+mod access;
+mod arp_caches;
+mod arp_inspection;
+mod bonds;
+mod created;
+mod crowd;
+mod detours;
+mod endpoints;
+mod filters;
+mod moves;
+mod one_owner;
+mod outages;
+mod pair;
+mod partitions;
+mod ports;
+mod rest;
+mod restarts;
+mod sequences;
+mod stale_views;
+mod starved;
+mod two_lans;
