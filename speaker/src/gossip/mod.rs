@@ -4,7 +4,7 @@
 //! Modules:
 //! - `datagram` seals and opens datagrams, and `exchange` carries chitchat's messages in them;
 //! - `membership` turns the results into a [`View`];
-//! - `key_store` decides which key seals (pure), `sync_keys` follows the Secret;
+//! - `sync_keys` follows the Secret;
 //! - `driver` is the task that owns the roster and keeps the members in touch;
 //! - [`Gossip`] is the handle for the rest of the speaker.
 //!
@@ -16,7 +16,6 @@ mod datagram;
 mod driver;
 mod exchange;
 mod handle;
-mod key_store;
 mod membership;
 mod sync_keys;
 
@@ -29,9 +28,9 @@ pub use datagram::seal::{Purpose, SealError, cluster_key};
 pub use exchange::link::Filter;
 pub use exchange::transport::is_message;
 pub use handle::{Gossip, GossipError, GossipOptions, Publisher};
-pub use key_store::{KeyStore, SecretKeys};
 pub use membership::heartbeats::HeartbeatHistory;
 pub use membership::interval::Interval;
+pub use membership::key_store::{KeyStore, SecretKeys};
 pub use membership::roster::{
     Incarnation, LEAST_SILENCE, Observation, PACE_BY_SIZE, PACE_KEY, Roster, Version,
 };

@@ -10,7 +10,7 @@ use tracing::info;
 
 use super::datagram::seal::Keyring;
 use super::handle::Publisher;
-use super::key_store::{KeyStore, SEALING_KEYS, SecretKeys};
+use super::membership::key_store::{KeyStore, SEALING_KEYS, SecretKeys};
 
 /// How often the speaker checks which keys its peers have.
 const INTERVAL: Duration = Duration::from_secs(1);

@@ -26,7 +26,7 @@
 //! | `detours` | `1` while it can send new connections around a silent node |
 //! | `answers-probes` | `1` while its forwarder answers probes for a source filter |
 //! | `proxy-rules-lost` | `1` while kube-proxy's rules are gone; `proxy` is then `unhealthy` |
-//! | `sealing-keys` | ids of the keys it may seal with, comma-separated (`gossip/key_store.rs`) |
+//! | `sealing-keys` | ids of the keys it may seal with, comma-separated (`gossip/membership/key_store.rs`) |
 
 mod reading;
 

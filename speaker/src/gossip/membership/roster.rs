@@ -50,7 +50,7 @@ pub struct Roster {
     members: usize,
     /// Our latest heartbeat that any peer has echoed.
     echo: Echo,
-    /// Whether this speaker is at rest, as for its [`Rounds`](super::Rounds).
+    /// Whether this speaker is at rest, as for its [`Rounds`](crate::gossip::Rounds).
     pub is_at_rest: bool,
     /// The key with which this speaker seals, if it does.
     pub seals_with: Option<Key>,

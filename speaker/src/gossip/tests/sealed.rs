@@ -4,7 +4,7 @@ use tokio::sync::watch;
 
 use super::*;
 use crate::gossip::datagram::seal::Key;
-use crate::gossip::key_store::SEALING_KEYS;
+use crate::gossip::membership::key_store::SEALING_KEYS;
 use crate::gossip::{KeyStore, SecretKeys, sync_keys};
 
 #[tokio::test(flavor = "multi_thread")]

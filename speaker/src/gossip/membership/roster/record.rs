@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 use super::observation::{Incarnation, Observation, Version};
 use super::state::{Heartbeats, Keys, Path, State};
 use crate::gossip::datagram::seal::Key;
-use crate::gossip::key_store::has_key;
 use crate::gossip::membership::echo::Hearing;
+use crate::gossip::membership::key_store::has_key;
 use crate::gossip::membership::view::Member;
 
 /// The longest wait for a member's newer keys. With one-way loss, the keys never arrive.

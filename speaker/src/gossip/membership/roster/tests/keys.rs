@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::gossip::datagram::seal::Key;
-use crate::gossip::key_store::SEALING_KEYS;
+use crate::gossip::membership::key_store::SEALING_KEYS;
 
 /// Whether a member is alive, and whether it is deaf.
 type State = (bool, bool);

@@ -6,11 +6,11 @@
 
 use std::time::{Duration, Instant};
 
-use super::datagram::seal::{Key, KeyBytes, Keyring};
-use super::membership::view::{Member, View};
+use super::view::{Member, View};
+use crate::gossip::datagram::seal::{Key, KeyBytes, Keyring};
 
 /// The key in gossip with the ids of the keys that a speaker has, separated by commas.
-pub(super) const SEALING_KEYS: &str = "sealing-keys";
+pub(in crate::gossip) const SEALING_KEYS: &str = "sealing-keys";
 
 /// How long a removed key may still seal. By then, every speaker has read the next key, or has
 /// yielded its IPs because it cannot reach the API server.
@@ -111,7 +111,7 @@ impl KeyStore {
     }
 
     /// What is published under [`SEALING_KEYS`].
-    pub(super) fn ids(&self, now: Instant) -> String {
+    pub(in crate::gossip) fn ids(&self, now: Instant) -> String {
         let ids: Vec<String> = self.sealing_candidates(now).map(Key::id).collect();
         ids.join(",")
     }
@@ -125,7 +125,7 @@ impl KeyStore {
 
 /// Whether a member has a key. A speaker that has just started has not published its key ids yet,
 /// but has the Secret's keys.
-pub(super) fn has_key(member: &Member, key: &Key) -> bool {
+pub(in crate::gossip) fn has_key(member: &Member, key: &Key) -> bool {
     let ids = member.state.get(SEALING_KEYS);
     ids.is_none_or(|ids| ids.split(',').any(|id| id == key.id()))
 }
