@@ -137,7 +137,8 @@ pub(crate) fn reload(
     wait(dirs)
 }
 
-fn import(dirs: &Dirs, options: &Options) -> Result<(), LabError> {
+/// Imports the images of the last build into a running cluster.
+pub(crate) fn import(dirs: &Dirs, options: &Options) -> Result<(), LabError> {
     copy_images(dirs)?;
     import_copied(dirs, options, &files::list(&dirs.file("images"))?)
 }

@@ -107,10 +107,14 @@ fn bring_up(dirs: &Dirs, requested: &Options, progress: &dyn Progress) -> Result
         if !current.bare || requested.bare {
             return Ok(());
         }
-        ferrolb::load_images(dirs, requested, progress)?;
+        if is_prebuilt() {
+            ferrolb::import(dirs, requested)?;
+        } else {
+            ferrolb::load_images(dirs, requested, progress)?;
+        }
     } else {
         prepare_host(dirs, progress)?;
-        if std::env::var_os("LAB_PREBUILT").is_none() {
+        if !is_prebuilt() {
             build(requested.bare, progress)?;
         }
         down::remove_all(dirs)?;
@@ -128,6 +132,10 @@ fn bring_up(dirs: &Dirs, requested: &Options, progress: &dyn Progress) -> Result
         dirs.file("env").display()
     ));
     Ok(())
+}
+
+fn is_prebuilt() -> bool {
+    std::env::var_os("LAB_PREBUILT").is_some()
 }
 
 /// Checks the machine with the script that make runs before it compiles anything.
