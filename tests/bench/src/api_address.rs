@@ -138,7 +138,7 @@ impl Bench {
         let owner = self.settle()?;
         let probe = self.connect(&self.testbed.lab.client_namespace(), API_ADDRESS)?;
         pause(LEAD)?;
-        without_api_server(&self.testbed.lab, owner, || pause(WINDOW))?;
+        without_api_server(&self.testbed.lab, owner, || pause(WINDOW))??;
         self.record("API server killed, on the LAN", probe)
     }
 
@@ -162,7 +162,7 @@ impl Bench {
             history(lab)?,
             self.connect(&lab.client_namespace(), API_ADDRESS)?,
         );
-        with_stalled_etcd(lab, || pause(Duration::from_secs(30)))?;
+        with_stalled_etcd(lab, || pause(Duration::from_secs(30)))??;
         pause(WINDOW + WINDOW)?;
         let (seen, after) = (probe.finish()?, history(lab)?);
         say::print(&format!(

@@ -66,19 +66,20 @@ pub fn get_nodes(lab: &Lab) -> Result<String, LabError> {
 }
 
 /// Runs `work` while the API server of `node` is dead. The node's init would restart it, so it is paused.
-pub fn without_api_server<T>(lab: &Lab, node: u8, work: impl FnOnce() -> T) -> T {
-    signal(lab, node, "lab", Signal::SIGSTOP);
-    signal(lab, node, "kube-apiserver", Signal::SIGKILL);
+pub fn without_api_server<T>(lab: &Lab, node: u8, work: impl FnOnce() -> T) -> Result<T, LabError> {
+    signal(lab, node, "lab", Signal::SIGSTOP)?;
+    signal(lab, node, "kube-apiserver", Signal::SIGKILL)?;
     let result = work();
-    signal(lab, node, "lab", Signal::SIGCONT);
-    result
+    signal(lab, node, "lab", Signal::SIGCONT)?;
+    Ok(result)
 }
 
 /// Runs `work` while all members of etcd stand still.
-pub fn with_stalled_etcd<T>(lab: &Lab, work: impl FnOnce() -> T) -> T {
-    let signal_all = |which| (1..=lab.nodes()).for_each(|node| signal(lab, node, "etcd", which));
-    signal_all(Signal::SIGSTOP);
+pub fn with_stalled_etcd<T>(lab: &Lab, work: impl FnOnce() -> T) -> Result<T, LabError> {
+    let signal_all =
+        |which| (1..=lab.nodes()).try_for_each(|node| signal(lab, node, "etcd", which));
+    signal_all(Signal::SIGSTOP)?;
     let result = work();
-    signal_all(Signal::SIGCONT);
-    result
+    signal_all(Signal::SIGCONT)?;
+    Ok(result)
 }

@@ -93,6 +93,26 @@ pub(crate) fn signal(
     Ok(())
 }
 
+/// Sends a signal to a node's processes of these programs. At least one process must get it.
+pub(crate) fn signal_on(
+    dirs: &Dirs,
+    node: u8,
+    programs: &[&str],
+    signal: Signal,
+) -> Result<(), LabError> {
+    let pids = programs
+        .iter()
+        .flat_map(|program| pids_on(dirs, node, program));
+    let signalled = pids.filter(|pid| kill(Pid::from_raw(*pid), signal).is_ok());
+    if signalled.count() == 0 {
+        return Err(LabError::NoEffect {
+            fault: format!("{signal} for {}", programs.join(" or ")),
+            node: plan::node_name(node),
+        });
+    }
+    Ok(())
+}
+
 /// Restarts a component and waits until it is ready.
 pub(crate) fn restart(dirs: &Dirs, component: Component) -> Result<(), LabError> {
     match component {
@@ -180,7 +200,7 @@ pub(crate) fn pids_on(dirs: &Dirs, node: u8, program: &str) -> Vec<i32> {
     group
         .pids()
         .into_iter()
-        .filter(|pid| procs::program(*pid).as_deref() == Some(program))
+        .filter(|pid| procs::runs(*pid, program))
         .collect()
 }
 

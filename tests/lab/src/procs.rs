@@ -76,8 +76,16 @@ pub(crate) fn all(dirs: &Dirs) -> Result<Vec<Proc>, LabError> {
         .collect())
 }
 
-/// The name of the program that a process runs.
-pub(crate) fn program(pid: i32) -> Option<String> {
+/// Whether a process runs this program. The lab starts some programs through a link to a file of
+/// another name, such as etcd.
+pub(crate) fn runs(pid: i32, name: &str) -> bool {
+    let command = std::fs::read_to_string(format!("/proc/{pid}/cmdline")).unwrap_or_default();
+    let started_as = command.split('\0').next().unwrap_or_default();
+    Path::new(started_as).ends_with(name) || program(pid).as_deref() == Some(name)
+}
+
+/// The name of the file that a process runs.
+fn program(pid: i32) -> Option<String> {
     let exe = std::fs::read_link(format!("/proc/{pid}/exe")).ok()?;
     let name = exe.file_name()?.to_string_lossy().into_owned();
     Some(name.trim_end_matches(" (deleted)").to_owned())
@@ -106,6 +114,9 @@ fn parse(stat: &str) -> Option<(bool, u64)> {
 
 #[cfg(test)]
 mod tests {
+    use std::io::Read;
+    use std::process::{Command, Stdio};
+
     use super::*;
 
     #[test]
@@ -120,6 +131,24 @@ mod tests {
             let stat = format!("12 (a) Z 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 {threads} 0 7 0");
             assert_eq!(parse(&stat), Some((runs, 7)));
         }
+    }
+
+    #[test]
+    fn a_program_is_found_by_the_name_of_its_link() {
+        let folder = tempfile::tempdir().unwrap();
+        let link = folder.path().join("etcd");
+        files::link(Path::new("/bin/sh"), &link).unwrap();
+        let mut child = Command::new(link)
+            .args(["-c", "echo; read line"])
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+            .unwrap();
+        child.stdout.take().unwrap().read_exact(&mut [0]).unwrap();
+        let pid = i32::try_from(child.id()).unwrap();
+        let found = ["etcd", "kubelet"].map(|name| runs(pid, name));
+        child.wait().unwrap();
+        assert_eq!(found, [true, false]);
     }
 
     #[test]

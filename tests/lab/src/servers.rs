@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use nix::sys::signal::{Signal, kill};
-use nix::unistd::Pid;
+use nix::sys::signal::Signal;
 use serde_json::{Value, json};
 
 use crate::error::LabError;
@@ -70,8 +69,8 @@ pub fn wait_for_api_servers(lab: &Lab) -> Result<(), LabError> {
 
 /// Runs `work` while a server lacks all programs that k3s has in its one process. The pods go on. The
 /// node's init is paused meanwhile, and then starts the programs again.
-pub fn while_stopped<T>(lab: &Lab, node: u8, work: impl FnOnce() -> T) -> T {
-    signal(lab, node, "lab", Signal::SIGSTOP);
+pub fn while_stopped<T>(lab: &Lab, node: u8, work: impl FnOnce() -> T) -> Result<T, LabError> {
+    signal(lab, node, "lab", Signal::SIGSTOP)?;
     for program in [
         "etcd",
         "kube-apiserver",
@@ -80,18 +79,15 @@ pub fn while_stopped<T>(lab: &Lab, node: u8, work: impl FnOnce() -> T) -> T {
         "kubelet",
         "kube-proxy",
     ] {
-        signal(lab, node, program, Signal::SIGKILL);
+        signal(lab, node, program, Signal::SIGKILL)?;
     }
     let result = work();
-    signal(lab, node, "lab", Signal::SIGCONT);
-    result
+    signal(lab, node, "lab", Signal::SIGCONT)?;
+    Ok(result)
 }
 
-pub(crate) fn signal(lab: &Lab, node: u8, program: &str, signal: Signal) {
-    for pid in components::pids_on(lab.dirs(), node, program) {
-        // A process that has exited in the meantime needs no signal.
-        let _gone = kill(Pid::from_raw(pid), signal);
-    }
+pub(crate) fn signal(lab: &Lab, node: u8, program: &str, signal: Signal) -> Result<(), LabError> {
+    components::signal_on(lab.dirs(), node, &[program], signal)
 }
 
 /// Calls the maintenance API of a node's member.

@@ -118,7 +118,7 @@ fn upgrade(lab: &Lab, node: u8) -> Result<()> {
         &format!("drain {name} --ignore-daemonsets --delete-emptydir-data"),
     )?;
     let refuse = || starting::refuse_requests(lab, node, STARTING);
-    let refused = servers::while_stopped(lab, node, refuse)?;
+    let refused = servers::while_stopped(lab, node, refuse)??;
     // Only the new kubelet renews the Lease.
     let renewal = format!("-n kube-node-lease get lease/{name} -ojsonpath={{.spec.renewTime}}");
     let before = kubectl(lab, &renewal)?;

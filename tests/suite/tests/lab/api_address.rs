@@ -44,7 +44,7 @@ pub(crate) fn survives_every_failure(fixture: &Fixture) -> Result<(), Failure> {
     let owner = settle(lab, API_ADDRESS)?;
     without_api_server(lab, owner, || {
         kubectl_recovers(lab, &format!("the API server of node-{owner} dies"))
-    })?;
+    })??;
     returns_after_a_power_cut(fixture)?;
 
     fixture
@@ -102,7 +102,7 @@ fn rollout_and_stalled_etcd_move_nothing(fixture: &Fixture) -> Result<(), Failur
     with_stalled_etcd(lab, || {
         sleep(Duration::from_secs(30));
         stays("while etcd stands still")
-    })?;
+    })??;
     sleep(Duration::from_secs(20));
     let after = history(lab)?;
     note(&format!(
