@@ -24,7 +24,13 @@ pub enum FailureMode {
     ArpInspection,
 }
 
+/// Makes a node fail, and checks that it has.
 pub(crate) fn fail(dirs: &Dirs, number: u8, how: FailureMode) -> Result<(), LabError> {
+    inject(dirs, number, how)?;
+    confirm(dirs, number, how)
+}
+
+pub(crate) fn inject(dirs: &Dirs, number: u8, how: FailureMode) -> Result<(), LabError> {
     let port = plan::node_name(number);
     if !node::is_on(dirs, number) {
         return Err(LabError::PoweredOff { node: port });
@@ -37,6 +43,28 @@ pub(crate) fn fail(dirs: &Dirs, number: u8, how: FailureMode) -> Result<(), LabE
         FailureMode::ArpInspection => lan::inspect_arp(dirs, &port, true),
         FailureMode::Partition => lan::cut(dirs, &port, true),
     }
+}
+
+/// Reads the fault back from the kernel.
+pub(crate) fn confirm(dirs: &Dirs, number: u8, how: FailureMode) -> Result<(), LabError> {
+    let port = plan::node_name(number);
+    let took_effect = match how {
+        FailureMode::Link => lan::port_state(dirs, &port) == lan::LINK_DOWN,
+        FailureMode::Power | FailureMode::Shutdown => {
+            !lan::has_port(dirs, &port) && cgroup_records::read(dirs, &port)?.pids().is_empty()
+        }
+        FailureMode::Freeze => {
+            let group = cgroup_records::read(dirs, &port)?;
+            group.is_frozen() && !group.pids().is_empty()
+        }
+        // The switch's rules accept any name, also that of no port.
+        FailureMode::ArpInspection => lan::has_port(dirs, &port) && lan::is_inspected(dirs, &port),
+        FailureMode::Partition => lan::has_port(dirs, &port) && lan::is_cut(dirs, &port),
+    };
+    took_effect.then_some(()).ok_or_else(|| LabError::NoEffect {
+        fault: format!("the failure {how:?}"),
+        node: port,
+    })
 }
 
 /// Undoes every failure of a node; no effect on a healthy one.

@@ -7,6 +7,8 @@ use crate::plan::{self, Network};
 use crate::{netns, run};
 
 const LAN: &str = "lan";
+/// The [`port_state`] without a carrier.
+pub(crate) const LINK_DOWN: &str = "link down";
 
 #[derive(Debug, Clone)]
 pub(crate) struct Nic<'a> {
@@ -137,6 +139,10 @@ pub(crate) fn is_cut(dirs: &Dirs, port: &str) -> bool {
     is_in(dirs, "cut", port)
 }
 
+pub(crate) fn is_inspected(dirs: &Dirs, port: &str) -> bool {
+    is_in(dirs, "inspected", port)
+}
+
 fn is_in(dirs: &Dirs, set: &str, port: &str) -> bool {
     let list = ["nft", "list", "set", "bridge", "lab", set];
     run::output(&mut netns::exec(&namespace(dirs), list))
@@ -171,7 +177,7 @@ pub(crate) fn port_state(dirs: &Dirs, port: &str) -> &'static str {
     let shown = run::line(&format!("ip -n {} -o link show {port}", namespace(dirs)));
     match shown {
         Err(_) => "no link",
-        Ok(text) if !text.contains("LOWER_UP") => "link down",
+        Ok(text) if !text.contains("LOWER_UP") => LINK_DOWN,
         Ok(_) if is_cut(dirs, port) => "partitioned",
         Ok(_) => "connected",
     }

@@ -1,13 +1,13 @@
 //! The ways in which a node is away for a moment.
 
-use std::time::Duration;
+use std::thread;
+use std::time::{Duration, Instant};
 
-use nix::sys::signal::{Signal, kill};
-use nix::unistd::Pid;
+use nix::sys::signal::Signal;
 
-use crate::components;
 use crate::error::LabError;
 use crate::lab::{FailureMode, Lab};
+use crate::{components, faults};
 
 /// The speakers of FerroLB and of MetalLB.
 const SPEAKERS: [&str; 2] = ["ferrolb-speaker", "speaker"];
@@ -28,28 +28,58 @@ pub enum Pause {
 impl Pause {
     /// Pauses a node for this long.
     pub fn of(self, lab: &Lab, node: u8, time: Duration) -> Result<(), LabError> {
-        match self {
-            Self::Frames => lab.fail(node, FailureMode::Partition)?,
-            Self::Carrier => lab.fail(node, FailureMode::Link)?,
-            Self::Machine => {
-                lab.fail(node, FailureMode::Partition)?;
-                lab.fail(node, FailureMode::Freeze)?;
-            }
-            Self::Speaker => signal_speakers(lab, node, Signal::SIGSTOP),
-        }
-        std::thread::sleep(time);
-        match self {
-            Self::Speaker => signal_speakers(lab, node, Signal::SIGCONT),
-            _ => lab.heal(node)?,
-        }
-        Ok(())
+        self.during(lab, node, time, || ())
     }
-}
 
-fn signal_speakers(lab: &Lab, node: u8, signal: Signal) {
-    let pids = SPEAKERS.map(|program| components::pids_on(lab.dirs(), node, program));
-    for pid in pids.concat() {
-        // A speaker that has just exited needs no signal.
-        let _gone = kill(Pid::from_raw(pid), signal);
+    /// Starts `work` once the node is away. The pause ends after `time`, however long `work` takes.
+    pub fn during<T>(
+        self,
+        lab: &Lab,
+        node: u8,
+        time: Duration,
+        work: impl FnOnce() -> T,
+    ) -> Result<T, LabError> {
+        self.begin(lab, node)?;
+        let start = Instant::now();
+        thread::scope(|scope| {
+            let timer = scope.spawn(|| {
+                for how in self.failures() {
+                    faults::confirm(lab.dirs(), node, *how)?;
+                }
+                thread::sleep(time.saturating_sub(start.elapsed()));
+                self.end(lab, node)
+            });
+            let result = work();
+            let ended = timer
+                .join()
+                .unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+            ended.map(|()| result)
+        })
+    }
+
+    fn failures(self) -> &'static [FailureMode] {
+        match self {
+            Self::Frames => &[FailureMode::Partition],
+            Self::Carrier => &[FailureMode::Link],
+            Self::Machine => &[FailureMode::Partition, FailureMode::Freeze],
+            Self::Speaker => &[],
+        }
+    }
+
+    fn begin(self, lab: &Lab, node: u8) -> Result<(), LabError> {
+        match self {
+            Self::Speaker => components::signal_on(lab.dirs(), node, &SPEAKERS, Signal::SIGSTOP),
+            _ => self
+                .failures()
+                .iter()
+                .try_for_each(|how| faults::inject(lab.dirs(), node, *how)),
+        }
+    }
+
+    fn end(self, lab: &Lab, node: u8) -> Result<(), LabError> {
+        match self {
+            Self::Speaker => components::signal_on(lab.dirs(), node, &SPEAKERS, Signal::SIGCONT),
+            _ => lab.heal(node),
+        }
     }
 }
