@@ -97,7 +97,12 @@ pub(crate) fn a_pause_moves_no_udp_session(fixture: &Fixture) -> Result<(), Fail
     };
     // Linux takes a flow for a session once it has been in use for two seconds.
     stay(Duration::from_millis(2_200))?;
-    Pause::Carrier.of(lab, FAILING, Duration::from_secs(2))?;
+    Pause::Carrier.during(lab, FAILING, Duration::from_secs(3), || {
+        fixture.wait("the detour", || {
+            fixture.on("node-1", "nft list table ip ferrolb-detour")
+        })?;
+        stay(Duration::from_millis(500))
+    })??;
     (1..FAILING).try_for_each(|node| expect_detours(lab, node, 0))?;
     stay(Duration::from_secs(1))?;
     lab.fail(FAILING, FailureMode::Link)?;

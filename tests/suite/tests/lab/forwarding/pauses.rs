@@ -90,21 +90,22 @@ fn survive(
     let mut clients = Clients::default();
     clients.open(fixture, ips, &MIXED)?;
     let time = Duration::from_millis(milliseconds);
-    std::thread::scope(|scope| {
-        let paused = scope.spawn(|| pause.of(lab, owner, time));
-        if time > Duration::from_secs(1) {
-            // Only the successor can answer by then.
-            std::thread::sleep(time / 2);
-            clients.open(fixture, &ips[..1], &MIXED[..1])?;
+    let must_move = time > Duration::from_secs(1);
+    pause.during(lab, owner, time, || {
+        if !must_move {
+            return Ok(());
         }
-        let paused = paused
-            .join()
-            .map_err(|_| Failure::new("the pause panicked"))?;
-        Ok::<_, Failure>(paused?)
-    })?;
+        // Only the successor can answer by then.
+        std::thread::sleep(time / 2);
+        clients.open(fixture, &ips[..1], &MIXED[..1])
+    })??;
     expect_ready_for_pauses(lab)?;
-    let moved = expect_owner(lab, ips[0], |_| true)?;
-    clients.all_work(&format!("{pause:?} for {time:?}, node {owner} to {moved}"))?;
+    let successor = expect_owner(lab, ips[0], |_| true)?;
+    let what = format!("{pause:?} for {time:?}, node {owner} to {successor}");
+    clients.all_work(&what)?;
+    ensure(!must_move || successor != owner, || {
+        format!("{what}: the address did not move")
+    })?;
     ensure(marks(lab)?.is_subset(&earlier_marks), || {
         "a pod was marked".into()
     })
@@ -149,6 +150,12 @@ pub(crate) fn with_tee(fixture: &Fixture) -> Result<(), Failure> {
 pub(crate) fn ten_in_a_row(fixture: &Fixture) -> Result<(), Failure> {
     let (lab, mut clients) = (&fixture.lab, Clients::default());
     let ips = expose_both_policies(fixture)?;
+    let owners = || -> Result<Vec<u8>, _> {
+        ips.iter()
+            .map(|ip| expect_owner(lab, *ip, |_| true))
+            .collect()
+    };
+    let first_owners = owners()?;
     let mut paused = Vec::new();
     for round in 0..10_u8 {
         expect_ready_for_pauses(lab)?;
@@ -163,8 +170,13 @@ pub(crate) fn ten_in_a_row(fixture: &Fixture) -> Result<(), Failure> {
         let node = round % lab.nodes() + 1;
         let pause = [Pause::Frames, Pause::Carrier, Pause::Machine][usize::from(round % 3)];
         pause.of(lab, node, Duration::from_millis(1_500))?;
-        let owners = ips.iter().map(|ip| expect_owner(lab, *ip, |_| true));
-        paused.push((node, owners.collect::<Result<Vec<_>, _>>()?));
+        paused.push((node, owners()?));
+    }
+    for (index, first) in first_owners.iter().enumerate() {
+        let has_moved = paused.iter().any(|(_, owners)| owners[index] != *first);
+        ensure(has_moved, || {
+            format!("{} never left node {first}", ips[index])
+        })?;
     }
     expect_ready_for_pauses(lab)?;
     clients.all_work(&format!(
