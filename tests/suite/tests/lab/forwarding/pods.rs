@@ -1,15 +1,16 @@
 //! The pods on node 2 avoid the pods of a failed node.
 
 use std::io::ErrorKind;
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, SocketAddr, TcpStream};
 use std::time::{Duration, Instant};
 
 use ferrolb_lab::connections::{self, Connections, Traffic};
 use ferrolb_lab::failed_nodes::marks;
 use ferrolb_lab::forwarding::{exclude, expect_pod_detours, expect_ready_for_pauses};
 use ferrolb_lab::lab::{ControlPlane, FailureMode, Options, ProxyMode};
+use ferrolb_lab::pauses::Pause;
 use ferrolb_lab::udp_flow::UdpFlow;
-use ferrolb_lab::{netns, observe};
+use ferrolb_lab::{netns, observe, plan};
 
 use super::documented::rules_are_documented;
 use super::expose;
@@ -19,6 +20,9 @@ use super::site::{
 use crate::failure::{Failure, ensure};
 use crate::fixture::{Fixture, NAMESPACE, note};
 use crate::servers;
+
+/// Shorter than the grace time.
+const PAUSE: Duration = Duration::from_secs(3);
 
 pub(crate) fn one_server_with_iptables() -> Options {
     Options {
@@ -49,10 +53,12 @@ impl Site<'_> {
             })
         };
         stays(ANSWER * 3)?;
-        lab.fail(FAILING, FailureMode::Partition)?;
-        expect_pod_detours(lab, HERE, true)?;
-        stays(ANSWER / 2)?;
-        self.substitutes_end_with_the_return()?;
+        let substituted = Pause::Frames.during(lab, FAILING, PAUSE, || {
+            expect_pod_detours(lab, HERE, true)?;
+            let substituted = self.connect_to_substitutes()?;
+            stays(ANSWER / 2).map(|()| substituted)
+        })??;
+        self.end_with_the_detour(substituted)?;
         all_survive(earlier)?;
         expect_ready_for_pauses(lab)?;
         let marks = marks(lab)?;
@@ -91,18 +97,7 @@ impl Site<'_> {
             || "a single member got a substitute".into(),
         )?;
         rules_are_documented(self.fixture, "ferrolb-detour-pods", &["entry"])?;
-        for connections in busy {
-            let stuck = connections.on(FAILING);
-            let outcome = connections.finish();
-            let waited = outcome.last_break.map(|at| at - start).unwrap_or_default();
-            note(&format!(
-                "{stuck} stuck connections ended after {waited:.1?}"
-            ));
-            ensure(
-                stuck > 0 && outcome.broken == stuck && waited < RESET,
-                || format!("{outcome:?}"),
-            )?;
-        }
+        are_reset(busy, start)?;
         rules_are_documented(
             self.fixture,
             "ferrolb-reset",
@@ -111,7 +106,9 @@ impl Site<'_> {
         let counted = "curl -s 127.0.0.1:9617/metrics | grep 'action=.rejected.} [1-9]'";
         self.fixture
             .wait("the counter", || self.fixture.on("node-2", counted))?;
-        self.substitutes_end_with_the_return()?;
+        let substituted = self.connect_to_substitutes()?;
+        lab.heal(FAILING)?;
+        self.end_with_the_detour(substituted)?;
         self.fixture
             .wait("the API server", || self.fixture.kubectl("get service app"))?;
         all_survive(of_app)
@@ -160,16 +157,22 @@ impl Site<'_> {
             .try_for_each(|address| reaches(&self.app, *address, 2))
     }
 
-    fn substitutes_end_with_the_return(&self) -> Result<(), Failure> {
+    fn connect_to_substitutes(&self) -> Result<Vec<TcpStream>, Failure> {
         let mut substituted = Vec::new();
         for address in &self.lost {
-            substituted.push(netns::enter(&self.proxy.network, || {
-                connections::connect(*address)
-            })??);
+            let (node, stream) =
+                netns::enter(&self.proxy.network, || connections::connect(*address))??;
+            ensure(node != plan::node_name(FAILING), || {
+                format!("{address} had no substitute")
+            })?;
+            substituted.push(stream);
         }
-        self.fixture.lab.heal(FAILING)?;
+        Ok(substituted)
+    }
+
+    fn end_with_the_detour(&self, substituted: Vec<TcpStream>) -> Result<(), Failure> {
         expect_pod_detours(&self.fixture.lab, HERE, false)?;
-        for (_, mut stream) in substituted {
+        for mut stream in substituted {
             let answer = connections::ask(&mut stream).map_err(|error| error.kind());
             ensure(answer == Err(ErrorKind::ConnectionReset), || {
                 format!("a substituted connection got {answer:?}")
@@ -180,4 +183,21 @@ impl Site<'_> {
                 .on_nodes("! nft list tables | grep ferrolb-detour")
         })
     }
+}
+
+/// Exactly the connections to the node that failed at `start` must end.
+fn are_reset(busy: Vec<Connections>, start: Instant) -> Result<(), Failure> {
+    for connections in busy {
+        let stuck = connections.on(FAILING);
+        let outcome = connections.finish();
+        let waited = outcome.last_break.map(|at| at - start).unwrap_or_default();
+        note(&format!(
+            "{stuck} stuck connections ended after {waited:.1?}"
+        ));
+        ensure(
+            stuck > 0 && outcome.broken == stuck && waited < RESET,
+            || format!("{outcome:?}"),
+        )?;
+    }
+    Ok(())
 }
