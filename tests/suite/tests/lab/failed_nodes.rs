@@ -6,27 +6,40 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use ferrolb_api::report::Report;
-use ferrolb_lab::failed_nodes::{active_controller, readiness, verdicts, wait_for_pods};
+use ferrolb_lab::failed_nodes::{active_controller, marks, readiness, verdicts, wait_for_pods};
+use ferrolb_lab::forwarding::expect_ready_for_pauses;
 use ferrolb_lab::lab::FailureMode;
 use ferrolb_lab::probe::{Probe, Target};
-use ferrolb_lab::{netns, observe, plan, run};
+use ferrolb_lab::{netns, observe, plan, run, wait};
 use kube::core::{DynamicObject, ObjectList};
 
 use crate::failover::TIMEOUT;
 use crate::failure::{Failure, ensure};
 use crate::fixture::{Fixture, NAMESPACE, SYSTEM, checkout, note};
 
-/// In this lab, neither Kubernetes nor a new holder of the Lease can mark a pod within this time.
-const BOUND: Duration = Duration::from_secs(3);
-/// kube-proxy updates its rules at most once a second.
-const PROXY_LAG: Duration = Duration::from_secs(1);
+/// The default of `--grace-seconds`. Kubernetes, too, marks no pod within this time.
+const GRACE: Duration = Duration::from_secs(5);
+/// For how long requests may fail with immediate marks. kube-proxy updates its rules at most once a second.
+const MARK_BOUND: Duration = Duration::from_secs(4);
+/// For how long requests may fail with a detour.
+const DETOUR_BOUND: Duration = Duration::from_secs(2);
+/// Longer than [`DETOUR_BOUND`], and shorter than [`GRACE`].
+const BEFORE_MARKS: Duration = Duration::from_millis(3_500);
 /// Several times as long as a verdict takes.
 pub(crate) const OBSERVATION: Duration = Duration::from_secs(4);
 
-/// Runs `test` while the sample Service with the default policy exists and every node serves it. Its
-/// annotation keeps the marks from waiting for the grace time.
-pub(crate) fn with_default_service(
+/// When the controller marks the pods of a Service on a failed node.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Marks {
+    /// The default.
+    AfterGraceTime,
+    Immediate,
+}
+
+/// Runs `test` while the sample Service with the default policy exists and every node serves it.
+pub(crate) fn with_cluster_service(
     fixture: &Fixture,
+    marks: Marks,
     test: impl FnOnce(Probe) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
     let (lab, file) = (
@@ -34,7 +47,9 @@ pub(crate) fn with_default_service(
         checkout("config/samples/service-cluster.yaml"),
     );
     lab.kubectl(["apply", "-f", &file])?;
-    fixture.kubectl("annotate service echo-cluster ferrolb.io/mark-pods=true")?;
+    if marks == Marks::Immediate {
+        fixture.kubectl("annotate service echo-cluster ferrolb.io/mark-pods=true")?;
+    }
     let ip = observe::wait_for_ip(lab, NAMESPACE, "echo-cluster")?;
     observe::wait_for_answer(lab, ip)?;
     let probe = Probe::start(&lab.client_namespace(), Target::http((ip, 80)))?;
@@ -70,27 +85,52 @@ fn is_marked(fixture: &Fixture, node: u8) -> Result<(), Failure> {
     })
 }
 
-/// The node of the active controller fails, so the other replica has to act without the Lease.
-fn survives(fixture: &Fixture, how: FailureMode) -> Result<(), Failure> {
+/// The requests end before any mark, so only the detour can keep them from the failed node's pod.
+pub(crate) fn a_default_service_survives_a_pulled_plug(fixture: &Fixture) -> Result<(), Failure> {
     let lab = &fixture.lab;
-    with_default_service(fixture, |probe| {
+    with_cluster_service(fixture, Marks::AfterGraceTime, |probe| {
+        expect_ready_for_pauses(lab)?;
+        let ip = observe::wait_for_ip(lab, NAMESPACE, "echo-cluster")?;
+        let owner = observe::wait_for_one_owner(lab, ip, TIMEOUT)?;
+        let earlier_marks = marks(lab)?;
+        lab.fail(owner, FailureMode::Link)?;
+        sleep(BEFORE_MARKS);
+        ensure(marks(lab)?.is_subset(&earlier_marks), || {
+            "a pod was marked within the grace time".into()
+        })?;
+        recovered_within(probe, DETOUR_BOUND)?;
+        wait_for_pods(lab, NAMESPACE, owner, false)?;
+        lab.heal(owner)?;
+        Ok(wait_for_pods(lab, NAMESPACE, owner, true)?)
+    })
+}
+
+/// The node of the active controller fails, so the other replica has to act without the Lease.
+fn is_marked_at_once(fixture: &Fixture, how: FailureMode) -> Result<(), Failure> {
+    let lab = &fixture.lab;
+    with_cluster_service(fixture, Marks::Immediate, |probe| {
         let node = active_controller(lab)?;
         lab.fail(node, how)?;
-        sleep(BOUND);
-        is_marked(fixture, node)?;
-        sleep(BOUND);
-        recovered_within(probe, BOUND + PROXY_LAG)?;
+        let start = Instant::now();
+        wait::until("the mark", GRACE, || {
+            is_marked(fixture, node).map_err(|failure| failure.to_string())
+        })?;
+        ensure(active_controller(lab)? == node, || {
+            "the mark waited for the Lease".into()
+        })?;
+        sleep(GRACE.saturating_sub(start.elapsed()));
+        recovered_within(probe, MARK_BOUND)?;
         lab.heal(node)?;
         Ok(wait_for_pods(lab, NAMESPACE, node, true)?)
     })
 }
 
-pub(crate) fn survives_a_pulled_plug(fixture: &Fixture) -> Result<(), Failure> {
-    survives(fixture, FailureMode::Link)
+pub(crate) fn marks_follow_a_pulled_plug(fixture: &Fixture) -> Result<(), Failure> {
+    is_marked_at_once(fixture, FailureMode::Link)
 }
 
-pub(crate) fn survives_power_loss(fixture: &Fixture) -> Result<(), Failure> {
-    survives(fixture, FailureMode::Power)
+pub(crate) fn marks_follow_power_loss(fixture: &Fixture) -> Result<(), Failure> {
+    is_marked_at_once(fixture, FailureMode::Power)
 }
 
 /// Runs `test` while the switch drops the frames that match any of `rules`.
@@ -184,7 +224,7 @@ pub(crate) fn a_rejected_probe_acquits_no_node(fixture: &Fixture) -> Result<(), 
         "nft 'table inet deny { chain egress { type filter hook forward priority 0; \
          tcp dport 10250 reject with tcp reset; }; }'",
     )?;
-    survives(fixture, FailureMode::Link)?;
+    is_marked_at_once(fixture, FailureMode::Link)?;
     fixture.on_nodes("nft delete table inet deny")
 }
 

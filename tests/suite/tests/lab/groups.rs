@@ -38,7 +38,11 @@ const SHORT: &[Test] = &[
     ),
     once(
         "a_default_service_survives_a_pulled_plug",
-        failed_nodes::survives_a_pulled_plug,
+        failed_nodes::a_default_service_survives_a_pulled_plug,
+    ),
+    once(
+        "immediate_marks_follow_a_pulled_plug",
+        failed_nodes::marks_follow_a_pulled_plug,
     ),
     once("survives_a_frozen_node", failover::survives_a_frozen_node),
     unless_stalled(
@@ -78,8 +82,8 @@ const SHORT: &[Test] = &[
         bgp::spreads_and_fails_over,
     ),
     in_own_lab(
-        "a_default_service_survives_the_leading_server",
-        servers::a_default_service_survives_the_leading_server,
+        "marks_withdraw_the_endpoints_of_the_leading_server",
+        servers::marks_withdraw_the_endpoints_of_the_leading_server,
         servers::three_servers,
     ),
     in_own_lab(
@@ -97,8 +101,8 @@ const SHORT: &[Test] = &[
 /// `make lab-long`.
 const LONG: &[Test] = &[
     once(
-        "a_default_service_survives_power_loss",
-        failed_nodes::survives_power_loss,
+        "immediate_marks_follow_power_loss",
+        failed_nodes::marks_follow_power_loss,
     ),
     once(
         "a_rejected_probe_acquits_no_node",

@@ -8,7 +8,7 @@ use ferrolb_lab::lab::{ControlPlane, FailureMode, Options, Timing};
 use ferrolb_lab::observe;
 use ferrolb_lab::servers::{active_manager, move_etcd_leader, wait_for_api_servers};
 
-use crate::failed_nodes::{OBSERVATION, recovered_within, with_default_service};
+use crate::failed_nodes::{Marks, OBSERVATION, recovered_within, with_cluster_service};
 use crate::failure::{Failure, ensure};
 use crate::fixture::{Fixture, NAMESPACE, service};
 use crate::speakers::wait_for_full_membership;
@@ -32,7 +32,7 @@ pub(crate) fn one_server() -> Options {
 }
 
 /// The failed node ran an API server, the leader of etcd and the active controller manager.
-pub(crate) fn a_default_service_survives_the_leading_server(
+pub(crate) fn marks_withdraw_the_endpoints_of_the_leading_server(
     fixture: &Fixture,
 ) -> Result<(), Failure> {
     let (lab, slices) = (&fixture.lab, format!("-n {NAMESPACE}"));
@@ -40,7 +40,7 @@ pub(crate) fn a_default_service_survives_the_leading_server(
     wait_for_full_membership(fixture)?;
     wait_for_api_servers(lab)?;
     move_etcd_leader(lab, node)?;
-    with_default_service(fixture, |probe| {
+    with_cluster_service(fixture, Marks::Immediate, |probe| {
         lab.fail(node, FailureMode::Link)?;
         sleep(BOUND);
         wait_for_endpoints(lab, &slices, node, false)?;
