@@ -233,21 +233,22 @@ pub(crate) fn survives_a_port_down_on_the_bridge(fixture: &Fixture) -> Result<()
     )
 }
 
-/// A deleted pod receives SIGTERM, so the speaker can hand over before it exits.
+/// A deleted pod receives SIGTERM. Without a restart limit, its speaker hands over before it exits.
 pub(crate) fn hands_over_gracefully(fixture: &Fixture) -> Result<(), Failure> {
+    let no_limit = "FERROLB_RESTART_LIMIT_SECONDS=0";
+    fixture.kubectl(&format!(
+        "-n {SYSTEM} set env daemonset/ferrolb-speaker {no_limit}"
+    ))?;
+    fixture.delete_speakers()?;
+    wait_for_full_membership(fixture)?;
     let settled = SettledService::of(fixture)?;
     fixture.read_logs()?;
-    let probe = settled.probe()?;
-    for pod in fixture.pods("speaker", Some(settled.owner))? {
-        settled
-            .lab
-            .kubectl(["-n", SYSTEM, "delete", &pod, "--timeout=60s"])?;
-    }
-    fixture.settle()?;
-    observe::wait_for_one_owner(settled.lab, settled.ip, TIMEOUT)?;
-    let silence = probe.finish()?;
-    note(&summary(&silence));
-    bounded(&silence, GRACEFUL_BOUND)
+
+    let silence = settled.disturb(|lab, owner| Ok(lab.restart(&format!("speaker-{owner}"))?))?;
+    bounded(&silence, GRACEFUL_BOUND)?;
+    // A failover would be within that bound too.
+    let cause = format!("{}, handed over by node-{}", settled.ip, settled.owner);
+    fixture.shows("get events --field-selector=reason=Announced", &cause)
 }
 
 pub(crate) fn works_without_the_api_server(fixture: &Fixture) -> Result<(), Failure> {

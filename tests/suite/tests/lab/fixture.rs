@@ -75,14 +75,20 @@ impl Fixture {
     /// damping, the back-off before a restart).
     pub(crate) fn reset(&self) -> Result<(), Failure> {
         self.apply(&configuration(""))?;
-        let speakers = "--selector=app.kubernetes.io/component=speaker";
-        self.lab
-            .kubectl(["-n", SYSTEM, "delete", "pods", speakers])?;
+        self.delete_speakers()?;
         // One request: `kubectl delete --all` sends five a second.
         let events = format!("/api/v1/namespaces/{NAMESPACE}/events");
         self.lab.kubectl(["delete", "--raw", &events])?;
         self.settle()?;
         crate::speakers::wait_for_full_membership(self)
+    }
+
+    /// Deletes all speakers' pods at once, which is three times as fast as a rollout.
+    pub(crate) fn delete_speakers(&self) -> Result<(), Failure> {
+        let speakers = "--selector=app.kubernetes.io/component=speaker";
+        self.lab
+            .kubectl(["-n", SYSTEM, "delete", "pods", speakers])?;
+        Ok(())
     }
 
     /// Checks that no Service of a test is left to hold an address.

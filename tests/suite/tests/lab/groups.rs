@@ -62,10 +62,6 @@ const SHORT: &[Test] = &[
         restarts::two_rollouts_break_no_connection,
     ),
     once(
-        "a_stopped_speaker_hands_over_gracefully",
-        failover::hands_over_gracefully,
-    ),
-    once(
         "fails_over_while_the_api_server_is_down",
         failover::works_without_the_api_server,
     ),
@@ -80,6 +76,11 @@ const SHORT: &[Test] = &[
     once(
         "a_router_spreads_an_address_and_drops_a_failed_node",
         bgp::spreads_and_fails_over,
+    ),
+    in_own_lab(
+        "a_stopped_speaker_hands_over_gracefully",
+        failover::hands_over_gracefully,
+        Options::default,
     ),
     in_own_lab(
         "marks_withdraw_the_endpoints_of_the_leading_server",
