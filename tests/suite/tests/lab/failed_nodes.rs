@@ -143,13 +143,16 @@ fn while_dropping(
         let mut nft = netns::exec(&fixture.lab.lan_namespace(), ["nft", "-f", "-"]);
         run::with_input(&mut nft, text)
     };
-    let rules = rules.join(" drop; ");
+    let rules = rules.join(" counter drop; ");
     nft(&format!(
-        "table bridge cut {{ chain forward {{ type filter hook forward priority 0; {rules} drop; }}; }}\n"
+        "table bridge cut {{ chain forward {{ type filter hook forward priority 0; {rules} counter drop; }}; }}\n"
     ))?;
     test()?;
+    let table = fixture.on("lan", "nft list table bridge cut")?;
     nft("delete table bridge cut\n")?;
-    Ok(())
+    ensure(!table.contains("packets 0 "), || {
+        format!("a rule dropped nothing: {table}")
+    })
 }
 
 /// The node still reaches the API server, so its kubelet undoes the mark while the verdict holds.
@@ -222,9 +225,14 @@ pub(crate) fn a_node_that_replies_to_arp_is_not_reported(fixture: &Fixture) -> R
 pub(crate) fn a_rejected_probe_acquits_no_node(fixture: &Fixture) -> Result<(), Failure> {
     fixture.on_nodes(
         "nft 'table inet deny { chain egress { type filter hook forward priority 0; \
-         tcp dport 10250 reject with tcp reset; }; }'",
+         tcp dport 10250 counter reject with tcp reset; }; }'",
     )?;
     is_marked_at_once(fixture, FailureMode::Link)?;
+    let counted = "nft list table inet deny | grep 'packets [1-9]'";
+    let mut nodes = (1..=fixture.lab.nodes()).map(plan::node_name);
+    ensure(nodes.any(|node| fixture.on(&node, counted).is_ok()), || {
+        "no probe was rejected".into()
+    })?;
     fixture.on_nodes("nft delete table inet deny")
 }
 

@@ -90,7 +90,13 @@ pub(crate) fn a_restart_of_the_network_plugin_moves_nothing(
         ))
     };
     set("True")?;
-    fixture.expose(1)?;
+    // New addresses avoid the node, so the speakers have seen its condition.
+    for new in fixture.expose(4)? {
+        let owners = observe::owners(&fixture.lab, new)?;
+        ensure(!owners.contains(&owner), || {
+            format!("node {owner} got {new}")
+        })?;
+    }
     let owners = observe::owners(&fixture.lab, ip)?;
     set("False")?;
     ensure(owners == [owner], || format!("{ip} moved to {owners:?}"))?;

@@ -12,9 +12,11 @@ const NICE: usize = 16;
 pub(crate) fn engine_and_responder_come_first(fixture: &Fixture) -> Result<(), Failure> {
     let pids = fixture.lab.pids("speaker-1")?;
     ensure(!pids.is_empty(), || "no speaker runs on node-1".to_owned())?;
+    let mut unseen = vec!["engine", "wire", "ferrolb-speaker"];
     for pid in pids {
         for thread in read_dir(format!("/proc/{pid}/task"))? {
             let (name, nice) = name_and_nice(&thread?.path())?;
+            unseen.retain(|expected| *expected != name);
             let is_right = match name.as_str() {
                 "engine" | "wire" => nice <= 0,
                 "ferrolb-speaker" => nice > 0,
@@ -25,7 +27,9 @@ pub(crate) fn engine_and_responder_come_first(fixture: &Fixture) -> Result<(), F
             })?;
         }
     }
-    Ok(())
+    ensure(unseen.is_empty(), || {
+        format!("no thread is named {unseen:?}")
+    })
 }
 
 fn name_and_nice(thread: &Path) -> Result<(String, i32), Failure> {

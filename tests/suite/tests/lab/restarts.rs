@@ -55,8 +55,13 @@ pub(crate) fn two_rollouts_break_no_connection(fixture: &Fixture) -> Result<(), 
     undisturbed(fixture, |settled| {
         (0..2).try_for_each(|_| {
             fixture.read_logs()?;
+            let before = fixture.pods("speaker", None)?;
             roll_out(settled.lab)?;
-            fixture.settle()
+            fixture.settle()?;
+            let after = fixture.pods("speaker", None)?;
+            ensure(!after.iter().any(|pod| before.contains(pod)), || {
+                format!("the rollout turned {before:?} into {after:?}")
+            })
         })
     })
 }

@@ -4,6 +4,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use ferrolb_lab::failed_nodes::{readiness, verdicts, wait_for_endpoints};
+use ferrolb_lab::forwarding::{expect_pod_detours, expect_ready_for_pauses};
 use ferrolb_lab::lab::{ControlPlane, FailureMode, Options, Timing};
 use ferrolb_lab::observe;
 use ferrolb_lab::servers::{active_manager, move_etcd_leader, wait_for_api_servers};
@@ -74,8 +75,10 @@ pub(crate) fn late_reports_mark_no_pod_of_the_only_server(
 ) -> Result<(), Failure> {
     let lab = &fixture.lab;
     let ip = observe::wait_for_ip(lab, NAMESPACE, "echo")?;
-    wait_for_full_membership(fixture)?;
+    expect_ready_for_pauses(lab)?;
     lab.fail(1, FailureMode::Link)?;
+    // The detour shows that the speakers have something to report.
+    expect_pod_detours(lab, 2, true)?;
     sleep(OBSERVATION);
     observe::wait_for_answer(lab, ip)?;
     lab.heal(1)?;

@@ -129,7 +129,7 @@ fn failure(fixture: &Fixture, ips: &[IpAddr], node: u8) -> Result<(), Failure> {
     let broken = all.map(|connections| connections.finish().broken);
     let line = format!("node {node} fails: it had {own:?}, and {broken:?} broke");
     note(&line);
-    ensure(broken == own, || line)?;
+    ensure(broken == own && !own.contains(&0), || line)?;
     // An old entry would catch a connection that reuses its port, which is a documented limit.
     fixture.on(&format!("node-{node}"), "conntrack -F")?;
     breaks_nothing(fixture, "the node returns", ips, || {
