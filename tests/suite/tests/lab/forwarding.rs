@@ -72,7 +72,11 @@ pub(crate) const TESTS: &[Test] = &[
     in_own_lab("pauses_of_six", pauses::ten_in_a_row, pauses::nodes::<6>),
     once("detour_ends", detour::ends_by_itself),
     once("spread", spread::works),
-    in_own_lab("keep", keep::all_moves, Options::default),
+    in_own_lab(
+        "planned_moves_break_no_connection",
+        keep::all_moves,
+        Options::default,
+    ),
     in_own_lab("fails_safe", faults::all, Options::default),
     in_own_lab("detour", detour::all_kinds, Options::default),
     in_own_lab("detour_iptables", detour::all_kinds, iptables),
