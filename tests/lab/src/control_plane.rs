@@ -64,11 +64,10 @@ pub(crate) fn prepare(dirs: &Dirs, options: &Options) -> Result<(), LabError> {
     for (node, &host) in (1..=options.nodes).zip(hosts.iter().cycle()) {
         let kubelet = format!("system:node:{}", plan::node_name(node));
         let components = COMPONENTS.map(|(file, name)| (file, name, None));
-        for (file, name, group) in
-            components
-                .into_iter()
-                .chain([("kubelet", &*kubelet, Some("system:nodes"))])
-        {
+        for (file, name, group) in components.into_iter().chain([
+            ("kubelet", &*kubelet, Some("system:nodes")),
+            ("flannel", "flannel", Some("system:masters")),
+        ]) {
             let (file, user) = (node_kubeconfig(dirs, node, file), User::fresh(name, group)?);
             credentials::write_kubeconfig(&file, &url(host), &pki.ca(), &user)?;
             users.push(user);

@@ -12,8 +12,9 @@ const MARKER: &str = "exited";
 /// After so many exits, a service of a node has failed. A service may exit before that because
 /// another one is still starting.
 const CRASH_LOOP: u32 = 3;
-/// These services exit again and again until the API server is ready.
-const AFTER_API_SERVER: [&str; 2] = ["kube-controller-manager", "kube-scheduler"];
+/// These services exit again and again until the API server is ready, and flanneld until its Node
+/// has pod ranges.
+const AFTER_API_SERVER: [&str; 3] = ["flanneld", "kube-controller-manager", "kube-scheduler"];
 /// How many lines of a log an error shows.
 const LINES: usize = 15;
 

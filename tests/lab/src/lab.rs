@@ -11,7 +11,9 @@ pub use crate::components::Component;
 use crate::dirs::Dirs;
 use crate::error::LabError;
 pub use crate::faults::FailureMode;
-pub use crate::options::{ControlPlane, NodeAddresses, Options, ProxyMode, Timing, Uplink};
+pub use crate::options::{
+    ControlPlane, Dns, NodeAddresses, Options, PodNetwork, ProxyMode, Timing, Uplink,
+};
 use crate::progress::Progress;
 use crate::tools::Release;
 use crate::{

@@ -17,7 +17,7 @@ const CONTROL_PLANE: [(&str, &str); 5] = [
     ("relay", "relay"),
 ];
 /// Programs of a node that have a log.
-const NODE_PROGRAMS: [&str; 4] = ["kubelet", "containerd", "kube-proxy", "init"];
+const NODE_PROGRAMS: [&str; 5] = ["kubelet", "containerd", "kube-proxy", "flanneld", "init"];
 
 /// The text of a log. In FerroLB's logs a line names pod and container.
 pub(crate) fn read(dirs: &Dirs, nodes: u8, name: &str) -> Result<String, LabError> {

@@ -24,6 +24,10 @@ pub struct Options {
     /// Where the control plane runs.
     #[serde(default)]
     pub control_plane: ControlPlane,
+    #[serde(default)]
+    pub pod_network: PodNetwork,
+    #[serde(default)]
+    pub dns: Dns,
 }
 
 impl Default for Options {
@@ -36,6 +40,8 @@ impl Default for Options {
             node_addresses: NodeAddresses::default(),
             uplink: Uplink::default(),
             control_plane: ControlPlane::default(),
+            pod_network: PodNetwork::default(),
+            dns: Dns::default(),
         }
     }
 }
@@ -71,6 +77,28 @@ impl ControlPlane {
             Self::OneNode | Self::ThreeNodes => (1..=self.servers()).map(plan::node_host).collect(),
         }
     }
+}
+
+/// How packets travel between the pods of different nodes.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
+#[serde(rename_all = "lowercase")]
+pub enum PodNetwork {
+    /// Static routes over the LAN.
+    #[default]
+    Routes,
+    /// flannel with VXLAN.
+    Flannel,
+}
+
+/// The cluster's DNS server.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
+#[serde(rename_all = "lowercase")]
+pub enum Dns {
+    /// Pods cannot resolve names.
+    #[default]
+    None,
+    /// CoreDNS, with a pod on each node.
+    Coredns,
 }
 
 /// The kubelet's `--node-ip`.

@@ -20,6 +20,8 @@ pub const SERVICES_V6: &str = "fd96::/108";
 pub const API_SERVICE: &str = "10.96.0.1";
 /// The API server's cluster IP in a cluster without IPv4.
 pub const API_SERVICE_V6: &str = "fd96::1";
+/// The cluster IP of CoreDNS.
+pub const DNS_SERVICE: &str = "10.96.0.10";
 pub const PODS_V4: &str = "10.78.0.0/16";
 pub const PODS_V6: &str = "fd78::/16";
 pub const API_PORT: u16 = 6443;

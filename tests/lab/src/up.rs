@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use crate::dirs::Dirs;
 use crate::error::LabError;
-use crate::options::{Options, ProxyMode};
+use crate::options::{Dns, Options, PodNetwork, ProxyMode};
 use crate::plan;
 use crate::progress::Progress;
 use crate::tools::{self, Need, Tools};
 use crate::{
-    control_plane, down, env_file, exits, ferrolb, files, interrupt, lan, logs, netns, node, procs,
-    run, wait,
+    control_plane, coredns, down, env_file, exits, ferrolb, files, flannel, interrupt, lan, logs,
+    netns, node, procs, run, wait,
 };
 
 /// How long a node may take to become Ready on a loaded machine.
@@ -71,7 +71,7 @@ pub(crate) fn run(dirs: &Dirs, options: &Options, progress: &dyn Progress) -> Re
 fn check(dirs: &Dirs, options: &Options) -> Result<(), LabError> {
     tools::require_root()?;
     tools::require(&REQUIRED)?;
-    if options.proxy_mode == ProxyMode::Iptables {
+    if options.proxy_mode == ProxyMode::Iptables || options.pod_network == PodNetwork::Flannel {
         tools::require(&["iptables"])?;
     }
     let min = options.control_plane.servers().max(1);
@@ -117,6 +117,7 @@ fn bring_up(dirs: &Dirs, requested: &Options, progress: &dyn Progress) -> Result
         if !is_prebuilt() {
             build(requested.bare, progress)?;
         }
+        ensure_add_ons(requested, progress)?;
         down::remove_all(dirs)?;
         start(dirs, &cluster, progress)?;
     }
@@ -158,6 +159,17 @@ pub fn build(bare: bool, progress: &dyn Progress) -> Result<(), LabError> {
     ferrolb::make_images(bare, &programs?)
 }
 
+/// Builds or downloads the programs that only some labs run.
+fn ensure_add_ons(options: &Options, progress: &dyn Progress) -> Result<(), LabError> {
+    if options.pod_network == PodNetwork::Flannel {
+        Tools::standard().ensure(Need::Flannel, progress)?;
+    }
+    if options.dns == Dns::Coredns {
+        Tools::standard().ensure(Need::CoreDns, progress)?;
+    }
+    Ok(())
+}
+
 fn start(dirs: &Dirs, options: &Options, progress: &dyn Progress) -> Result<(), LabError> {
     files::write_json(&dirs.file("lab.json"), options)?;
     files::copy(&tools::lab_binary(progress)?, &dirs.lab_binary())?;
@@ -181,6 +193,15 @@ fn start(dirs: &Dirs, options: &Options, progress: &dyn Progress) -> Result<(), 
     control_plane::start_controllers(dirs, options)?;
     progress.step("waiting for the nodes to be Ready");
     wait_for_nodes(dirs, options)?;
+    if options.pod_network == PodNetwork::Flannel {
+        wait_for(dirs, "flannel's routes", || {
+            flannel::readiness(dirs, options.nodes)
+        })?;
+    }
+    if options.dns == Dns::Coredns {
+        progress.step("starting CoreDNS");
+        coredns::install(dirs, options)?;
+    }
     env_file::write(dirs, options.nodes)
 }
 

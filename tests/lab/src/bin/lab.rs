@@ -9,7 +9,9 @@ use std::process::{Command, ExitCode};
 use clap::{Args, Parser, Subcommand};
 use ferrolb_lab::demo::{self, Topic};
 use ferrolb_lab::dirs::Dirs;
-use ferrolb_lab::lab::{ControlPlane, FailureMode, Lab, Options, ProxyMode, Timing};
+use ferrolb_lab::lab::{
+    ControlPlane, Dns, FailureMode, Lab, Options, PodNetwork, ProxyMode, Timing,
+};
 use ferrolb_lab::probe::command::ProbeArgs;
 use ferrolb_lab::progress::Stderr;
 use ferrolb_lab::router::{Router, Software};
@@ -149,6 +151,12 @@ struct UpArgs {
     /// Where the control plane runs.
     #[arg(long, value_enum, default_value = "apart")]
     control_plane: ControlPlane,
+    /// How packets travel between the pods of different nodes.
+    #[arg(long, value_enum, default_value = "routes")]
+    pod_network: PodNetwork,
+    /// The cluster's DNS server.
+    #[arg(long, value_enum, default_value = "none")]
+    dns: Dns,
     /// Add ferrolb-bgp, the machine `router` with this software, and the client `remote` behind it.
     #[arg(long, value_enum, conflicts_with = "bare")]
     router: Option<Software>,
@@ -162,6 +170,8 @@ impl UpArgs {
             proxy_mode: self.proxy_mode,
             timing: self.kubernetes_timing,
             control_plane: self.control_plane,
+            pod_network: self.pod_network,
+            dns: self.dns,
             ..Options::default()
         }
     }

@@ -9,11 +9,11 @@ use super::init::{NodeOrder, Service};
 use crate::dirs::Dirs;
 use crate::error::LabError;
 use crate::flags;
-use crate::options::{Clocks, NodeAddresses, Options};
+use crate::options::{Dns, Options, PodNetwork};
 use crate::pki::Pki;
 use crate::plan;
 use crate::tools::Tools;
-use crate::{control_plane, files};
+use crate::{control_plane, files, flannel};
 
 /// The sandbox image of pods.
 pub(crate) const PAUSE_IMAGE: &str = "ferrolb.local/pause:1";
@@ -23,21 +23,24 @@ pub(super) fn write(dirs: &Dirs, node: u8, options: &Options) -> Result<PathBuf,
     let dir = dirs.node(node);
     let tools = Tools::standard();
     let pki = Pki::at(&dirs.file("pki"));
-    files::write_json(
-        &dir.join("kubelet.yaml"),
-        &kubelet(&pki.ca(), options.timing.clocks()),
-    )?;
+    files::write_json(&dir.join("kubelet.yaml"), &kubelet(&pki.ca(), options))?;
     files::write(
         &dir.join("containerd.toml"),
         containerd(&tools, &dir.join("cni")),
     )?;
-    files::write_json(
-        &dir.join("cni/10-lab.conflist"),
-        &cni(node, options.node_addresses),
-    )?;
-    let order = dir.join("order.json");
-    files::write_json(&order, &order_for(dirs, node, options, &tools))?;
-    Ok(order)
+    files::write_json(&dir.join("cni/10-lab.conflist"), &cni(node, options))?;
+    let mut order = order_for(dirs, node, options, &tools);
+    if options.pod_network == PodNetwork::Flannel {
+        order.services.push(Service {
+            name: flannel::PROGRAM.to_owned(),
+            program: "env".into(),
+            args: flannel::prepare(dirs, node)?,
+            log: dirs.node_log(node, flannel::PROGRAM),
+        });
+    }
+    let file = dir.join("order.json");
+    files::write_json(&file, &order)?;
+    Ok(file)
 }
 
 fn order_for(dirs: &Dirs, node: u8, options: &Options, tools: &Tools) -> NodeOrder {
@@ -84,7 +87,13 @@ fn order_for(dirs: &Dirs, node: u8, options: &Options, tools: &Tools) -> NodeOrd
 
 /// KubeletConfiguration where it differs from the defaults. Images cannot be pulled
 /// again, so a full disk must not delete them; iptables and swap belong to the host.
-fn kubelet(ca: &Path, clocks: Clocks) -> Value {
+fn kubelet(ca: &Path, options: &Options) -> Value {
+    let clocks = options.timing.clocks();
+    let name_server = match options.dns {
+        // Only the conformance suite starts a server there.
+        Dns::None => plan::Network::Lan.v4(plan::GATEWAY),
+        Dns::Coredns => plan::DNS_SERVICE.to_owned(),
+    };
     json!({
         "apiVersion": "kubelet.config.k8s.io/v1beta1",
         "kind": "KubeletConfiguration",
@@ -98,8 +107,7 @@ fn kubelet(ca: &Path, clocks: Clocks) -> Value {
         },
         "authorization": {"mode": "Webhook"},
         "resolvConf": "",
-        // Only the conformance suite starts a server there.
-        "clusterDNS": [plan::Network::Lan.v4(plan::GATEWAY)],
+        "clusterDNS": [name_server],
         "clusterDomain": "cluster.local",
         "failSwapOn": false,
         "makeIPTablesUtilChains": false,
@@ -141,7 +149,12 @@ fn containerd(tools: &Tools, cni: &Path) -> String {
 }
 
 /// The CNI configuration: a bridge for the node's pods.
-fn cni(node: u8, addresses: NodeAddresses) -> Value {
+fn cni(node: u8, options: &Options) -> Value {
+    let addresses = options.node_addresses;
+    let mtu = match options.pod_network {
+        PodNetwork::Routes => 1500,
+        PodNetwork::Flannel => flannel::MTU,
+    };
     let range = |subnet: String| json!([{"subnet": subnet}]);
     json!({
         "cniVersion": "1.0.0",
@@ -149,6 +162,7 @@ fn cni(node: u8, addresses: NodeAddresses) -> Value {
         "plugins": [{
             "type": "bridge",
             "bridge": "cni0",
+            "mtu": mtu,
             "isGateway": true,
             "hairpinMode": true,
             "ipam": {

@@ -15,7 +15,7 @@ pub(crate) use nics::{plug, ports, unplug};
 
 use crate::dirs::Dirs;
 use crate::error::LabError;
-use crate::options::{NodeAddresses, Options, Uplink};
+use crate::options::{NodeAddresses, Options, PodNetwork, Uplink};
 use crate::plan::{self, Network};
 use crate::spawn::{self, SpawnOrder};
 use crate::tools::Tools;
@@ -160,7 +160,7 @@ fn node_path() -> String {
 /// Creates the node's namespace, NICs, routes to the other nodes' pods, and the rule that
 /// masquerades pods when they leave the pod network. The default route to the bridge is
 /// needed to reach Service addresses: the route is looked up before kube-proxy's rules
-/// apply.
+/// apply. flannel writes its own routes and rule for the pods.
 fn set_up_network(dirs: &Dirs, node: u8, options: &Options) -> Result<(), LabError> {
     let netns = dirs.node_name(node);
     netns::create(&netns)?;
@@ -173,12 +173,15 @@ fn set_up_network(dirs: &Dirs, node: u8, options: &Options) -> Result<(), LabErr
             "vmbr0"
         }
     };
-    lan::batch(&netns, &routes(node, options.nodes))?;
+    lan::batch(&netns, &routes())?;
+    if options.pod_network == PodNetwork::Routes {
+        lan::batch(&netns, &pod_routes(node, options.nodes))?;
+        let mut nft = netns::exec(&netns, ["nft", "-f", "-"]);
+        crate::run::with_input(&mut nft, &masquerade(node, uplink))?;
+    }
     if options.node_addresses == NodeAddresses::Ipv6Only {
         crate::run::line(&format!("ip -n {netns} -4 address flush dev {uplink}"))?;
     }
-    let mut nft = netns::exec(&netns, ["nft", "-f", "-"]);
-    crate::run::with_input(&mut nft, &masquerade(node, uplink))?;
     Ok(())
 }
 
@@ -206,7 +209,7 @@ fn set_sysctls() -> Result<(), LabError> {
     Ok(())
 }
 
-fn routes(node: u8, nodes: u8) -> String {
+fn routes() -> String {
     let (v4, v6) = (
         Network::Lan.v4(plan::GATEWAY),
         Network::Lan.v6(plan::GATEWAY),
@@ -217,6 +220,11 @@ fn routes(node: u8, nodes: u8) -> String {
         lines +=
             &format!("route add 10.{behind}.0.0/24 via {v4}\nroute add fd{behind}::/64 via {v6}\n");
     }
+    lines
+}
+
+fn pod_routes(node: u8, nodes: u8) -> String {
+    let mut lines = String::new();
     for other in (1..=nodes).filter(|other| *other != node) {
         let host = plan::node_host(other);
         lines += &format!(
@@ -251,15 +259,12 @@ mod tests {
 
     #[test]
     fn a_node_has_routes_to_every_other_node_and_none_to_itself() {
-        let lines = routes(2, 3);
+        let lines = pod_routes(2, 3);
         assert!(
             lines.contains("10.78.1.0/24 via 10.77.0.11")
                 && lines.contains("10.78.3.0/24 via 10.77.0.13")
         );
         assert!(!lines.contains("10.78.2.0/24"));
-        assert_eq!(
-            lines.lines().count(),
-            2 + 2 * super::plan::ROUTERS.len() + 2 * 2
-        );
+        assert_eq!(lines.lines().count(), 2 * 2);
     }
 }

@@ -217,6 +217,21 @@ pub(super) const VISITORS: Part = Part {
     takes: "20 seconds",
 };
 
+/// flanneld, from the main file that [`super::flannel`] writes.
+pub(super) const FLANNEL: Part = Part {
+    name: "flannel",
+    module: "tests/flannel",
+    sources: &[],
+    verb: "build",
+    packages: &["../../target/lab-tools/flannel/flanneld.go"],
+    into: "bin",
+    programs: &["flanneld"],
+    tags: "",
+    ldflags: "-s -w",
+    cgo: false,
+    takes: "2 to 4 minutes",
+};
+
 /// Whether the part is built from the current sources.
 pub(super) fn is_fresh(tools: &Tools, part: &Part) -> Result<bool, LabError> {
     let built = part
@@ -277,6 +292,8 @@ fn command(tools: &Tools, part: &Part) -> Command {
 fn compiler_flags(part: &Part) -> [&'static str; 2] {
     let all = match part.module {
         "tests/node-runtime" => "-gcflags=all=-dwarf=false -l",
+        // No packet passes flanneld.
+        "tests/flannel" => "-gcflags=all=-dwarf=false -N -l",
         _ => "-gcflags=all=-dwarf=false",
     };
     [all, "-gcflags=std=-dwarf=false"]
@@ -293,7 +310,7 @@ fn count(part: &Part) -> Result<usize, LabError> {
 }
 
 /// A command of Go for the module of a part.
-fn go(words: &str, part: &Part) -> Command {
+pub(super) fn go(words: &str, part: &Part) -> Command {
     let mut command = run::command(compiler(), words.split(' '));
     command
         // git refuses to describe a checkout that belongs to another user.
@@ -305,7 +322,7 @@ fn go(words: &str, part: &Part) -> Command {
 }
 
 /// The Go that `tools/go.sh` has downloaded, else the Go on PATH.
-fn compiler() -> String {
+pub(super) fn compiler() -> String {
     let downloaded = checkout().join("target/go/bin/go");
     if downloaded.exists() {
         downloaded.display().to_string()
@@ -352,6 +369,7 @@ mod tests {
             &SPEC_PROGRAMS,
             &EXTERNAL_DNS,
             &VISITORS,
+            &FLANNEL,
         ] {
             assert_eq!(fingerprint(part).unwrap().len(), 64, "{}", part.name);
         }

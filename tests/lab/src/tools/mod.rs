@@ -5,6 +5,7 @@
 mod cargo;
 mod conda;
 mod debian;
+mod flannel;
 mod go;
 mod installed;
 mod libraries;
@@ -43,6 +44,7 @@ pub enum Need {
     ExternalDns,
     Traefik,
     CoreDns,
+    Flannel,
     /// The clients of the Ingress bench, and their application.
     Visitors,
     Routers,
@@ -128,6 +130,7 @@ impl Tools {
                 self.ensure_runtime(progress)
             }
             Need::Routers => debian::ensure(self, progress),
+            Need::Flannel => flannel::ensure(self, progress),
             Need::MetalLb => go::ensure(self, &go::METALLB, progress),
             Need::Visitors => go::ensure(self, &go::VISITORS, progress),
             Need::Conformance => {
