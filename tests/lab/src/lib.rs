@@ -45,6 +45,7 @@ pub mod pauses;
 mod pki;
 pub mod plan;
 pub mod pod;
+pub mod policies;
 pub mod probe;
 mod procs;
 pub mod progress;
