@@ -1,6 +1,7 @@
 //! A running pod, for tests that send packets as that pod.
 
 use std::net::IpAddr;
+use std::path::PathBuf;
 
 use crate::error::LabError;
 use crate::lab::Lab;
@@ -13,6 +14,8 @@ pub struct Pod {
     pub ips: Vec<IpAddr>,
     /// The file of the pod's network namespace. [`netns`](crate::netns) accepts the file in place of a name.
     pub network: String,
+    /// The container's file system.
+    pub root: PathBuf,
 }
 
 impl Pod {
@@ -37,6 +40,7 @@ impl Pod {
             name,
             ips: words.filter_map(|ip| ip.parse().ok()).collect(),
             network: format!("/proc/{pid}/ns/net"),
+            root: format!("/proc/{pid}/root").into(),
         })
     }
 }

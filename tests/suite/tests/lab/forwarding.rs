@@ -3,6 +3,7 @@
 pub(crate) mod detour;
 mod documented;
 pub(crate) mod faults;
+mod flannel;
 mod flows;
 pub(crate) mod keep;
 mod outage;
@@ -83,9 +84,9 @@ pub(crate) const TESTS: &[Test] = &[
     in_own_lab("iptables", both_policies, iptables),
     in_own_lab("bridge", policy_local, layouts::bridged),
     in_own_lab(
-        "pods_without_api_server",
-        pods::avoid_a_failed_server,
-        pods::one_server_with_iptables,
+        "flannel_pods_and_dns_avoid_the_only_server",
+        flannel::pods_and_dns_avoid_the_only_server,
+        flannel::layout,
     ),
     in_own_lab(
         "without_passing",

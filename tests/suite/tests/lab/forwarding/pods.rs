@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use ferrolb_lab::connections::{self, Connections, Traffic};
 use ferrolb_lab::failed_nodes::marks;
 use ferrolb_lab::forwarding::{exclude, expect_pod_detours, expect_ready_for_pauses};
-use ferrolb_lab::lab::{ControlPlane, FailureMode, Options, ProxyMode};
+use ferrolb_lab::lab::FailureMode;
 use ferrolb_lab::pauses::Pause;
 use ferrolb_lab::udp_flow::UdpFlow;
 use ferrolb_lab::{netns, observe, plan};
@@ -19,30 +19,26 @@ use super::site::{
 };
 use crate::failure::{Failure, ensure};
 use crate::fixture::{Fixture, NAMESPACE, note};
-use crate::servers;
 
 /// Shorter than the grace time.
 const PAUSE: Duration = Duration::from_secs(3);
 
-pub(crate) fn one_server_with_iptables() -> Options {
-    Options {
-        proxy_mode: ProxyMode::Iptables,
-        ..servers::one_server()
-    }
-}
-
 pub(crate) fn avoid_a_failed_server(fixture: &Fixture) -> Result<(), Failure> {
-    // The failing node owns no address, so only a reset ends an external client's connection.
-    exclude(&fixture.lab, FAILING, true)?;
-    let external = expose(fixture, "cluster", "echo", "Cluster")?;
+    let external = expose_on_other_nodes(fixture)?;
     let site = Site::create(fixture)?;
     site.survives_a_pause()?;
-    site.survives_a_death(&external)?;
+    site.survives_a_death(&external, || site.reaches_an_api_server())?;
     fixture.unexpose()
 }
 
+/// The failing node owns no address, so only a reset ends an external client's connection.
+pub(super) fn expose_on_other_nodes(fixture: &Fixture) -> Result<Vec<IpAddr>, Failure> {
+    exclude(&fixture.lab, FAILING, true)?;
+    expose(fixture, "cluster", "echo", "Cluster")
+}
+
 impl Site<'_> {
-    fn survives_a_pause(&self) -> Result<(), Failure> {
+    pub(super) fn survives_a_pause(&self) -> Result<(), Failure> {
         let lab = &self.fixture.lab;
         let earlier = self.connections(&self.proxy, Traffic::BUSY)?;
         let address = (self.cluster_ips[0].ip(), SESSION).into();
@@ -65,7 +61,12 @@ impl Site<'_> {
         ensure(marks.is_empty(), || format!("{marks:?}"))
     }
 
-    fn survives_a_death(&self, external: &[IpAddr]) -> Result<(), Failure> {
+    /// Runs `meanwhile` during the detour.
+    pub(super) fn survives_a_death(
+        &self,
+        external: &[IpAddr],
+        meanwhile: impl FnOnce() -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
         let lab = &self.fixture.lab;
         let of_local_service = observe::external_ips(lab, NAMESPACE, "echo")?;
         let busy = self.busy_clients(external)?;
@@ -88,6 +89,7 @@ impl Site<'_> {
         for ip in of_local_service {
             reaches(&self.app, (ip, 80).into(), 2)?;
         }
+        meanwhile()?;
         self.new_connections_succeed()?;
         ensure(!connects(&self.app, self.lost[0])?, || {
             "a pod that is no proxy got a substitute".into()
@@ -134,15 +136,16 @@ impl Site<'_> {
             .collect()
     }
 
+    fn reaches_an_api_server(&self) -> Result<(), Failure> {
+        let api_server = SocketAddr::from(([10, 96, 0, 1], 443));
+        (0..20).try_for_each(|_| {
+            ensure(connects(&self.app, api_server)?, || {
+                "no API server answered".into()
+            })
+        })
+    }
+
     fn new_connections_succeed(&self) -> Result<(), Failure> {
-        if self.fixture.lab.options()?.control_plane == ControlPlane::ThreeNodes {
-            for _ in 0..20 {
-                let api_server = SocketAddr::from(([10, 96, 0, 1], 443));
-                ensure(connects(&self.app, api_server)?, || {
-                    "no API server answered".into()
-                })?;
-            }
-        }
         for address in self.lost.iter().chain(&self.cluster_ips) {
             reaches(&self.proxy, *address, 2)?;
             for caller in answers(&self.proxy, *address, "client")? {
