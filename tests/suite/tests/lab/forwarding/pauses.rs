@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use ferrolb_lab::connections::{Connections, Traffic};
 use ferrolb_lab::failed_nodes::{marks, readiness, wait_for_pods};
 use ferrolb_lab::forwarding::{expect_owner, expect_ready_for_pauses, expect_serving};
-use ferrolb_lab::lab::{FailureMode, Options, ProxyMode, Timing};
+use ferrolb_lab::lab::{FailureMode, Options, Timing};
 use ferrolb_lab::pauses::Pause;
 
 use super::{expose, expose_both_policies, refuse_trials};
@@ -33,13 +33,6 @@ pub(crate) fn nodes<const COUNT: u8>() -> Options {
         nodes: COUNT,
         timing: Timing::Default,
         ..Options::default()
-    }
-}
-
-pub(crate) fn iptables() -> Options {
-    Options {
-        proxy_mode: ProxyMode::Iptables,
-        ..nodes::<3>()
     }
 }
 
@@ -121,14 +114,32 @@ pub(crate) fn one_pause(fixture: &Fixture) -> Result<(), Failure> {
 }
 
 pub(crate) fn all_kinds(fixture: &Fixture) -> Result<(), Failure> {
+    survive_each(fixture, &KINDS, &KINDS[1..4])
+}
+
+/// For variants of the cluster: one pause with a carrier, and one without.
+pub(crate) fn two_kinds(fixture: &Fixture) -> Result<(), Failure> {
+    survive_each(
+        fixture,
+        &[(Pause::Machine, 2_000)],
+        &[(Pause::Carrier, 3_000)],
+    )
+}
+
+/// Pauses the owners of plain addresses, and then those of spread addresses.
+fn survive_each(
+    fixture: &Fixture,
+    plain: &[(Pause, u64)],
+    spread: &[(Pause, u64)],
+) -> Result<(), Failure> {
     let mut ips = expose_both_policies(fixture)?;
-    for kind in KINDS {
-        survive(fixture, &ips, kind)?;
+    for kind in plain {
+        survive(fixture, &ips, *kind)?;
         ips.rotate_left(1);
     }
     fixture.kubectl("annotate services -l exposed ferrolb.io/spread=true")?;
     let nodes = Vec::from_iter(1..=fixture.lab.nodes());
-    for kind in &KINDS[1..4] {
+    for kind in spread {
         ips.iter()
             .try_for_each(|ip| expect_serving(&fixture.lab, *ip, &nodes).map(drop))?;
         survive(fixture, &ips, *kind)?;
@@ -139,7 +150,7 @@ pub(crate) fn all_kinds(fixture: &Fixture) -> Result<(), Failure> {
 /// As on Talos, the kernel refuses `dup`.
 pub(crate) fn with_tee(fixture: &Fixture) -> Result<(), Failure> {
     let owners = refuse_trials(fixture, &["passing"])?;
-    all_kinds(fixture)?;
+    two_kinds(fixture)?;
     fixture.on_nodes("nft list chain ip ferrolb keep | grep 'vmap @owners'")?;
     owners
         .into_iter()
