@@ -29,7 +29,7 @@ const SHORT: &[Test] = &[
         service::gets_an_ip_and_answers,
     ),
     once(
-        "only_the_owner_answers_arping",
+        "only_the_owner_answers_arping_and_no_interface_has_the_ip",
         service::only_the_owner_answers,
     ),
     once(
@@ -122,11 +122,7 @@ const LONG: &[Test] = &[
         failed_nodes::a_node_that_replies_to_arp_is_not_reported,
     ),
     once(
-        "an_external_ip_is_on_no_interface",
-        service::is_on_no_interface,
-    ),
-    once(
-        "a_service_without_ready_endpoints_is_not_announced",
+        "a_service_without_ready_endpoints_is_not_announced_and_says_why",
         service::without_endpoints_it_is_not_announced,
     ),
     once(
@@ -224,10 +220,6 @@ const LONG: &[Test] = &[
     once(
         "excluded_nodes_are_named_as_the_reason",
         reasons::excluded_nodes_are_named,
-    ),
-    once(
-        "a_service_without_endpoints_has_that_reason",
-        reasons::a_service_without_endpoints_has_that_reason,
     ),
     once(
         "announced_is_unknown_when_the_only_node_has_failed",

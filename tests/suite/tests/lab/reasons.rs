@@ -3,13 +3,13 @@
 
 use std::net::Ipv4Addr;
 
-use ferrolb_lab::{netns, observe, plan, run};
+use ferrolb_lab::{netns, plan, run};
 use serde_json::Value;
 
 use crate::advertisements::settled_service;
 use crate::announced::announced;
 use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, NAMESPACE, service};
+use crate::fixture::Fixture;
 
 pub(crate) const EXCLUDE_LABEL: &str = "node.kubernetes.io/exclude-from-external-load-balancers";
 
@@ -36,21 +36,8 @@ pub(crate) fn excluded_nodes_are_named(fixture: &Fixture) -> Result<(), Failure>
     wait_until_announced()
 }
 
-pub(crate) fn a_service_without_endpoints_has_that_reason(
-    fixture: &Fixture,
-) -> Result<(), Failure> {
-    fixture.settle()?;
-    fixture.apply(&service("idle", "nothing-has-this-name", "Cluster"))?;
-    let ip = observe::wait_for_ip(&fixture.lab, NAMESPACE, "idle")?;
-    let phrase = "not announced: no endpoint on";
-    let named = wait_for_reason(fixture, "idle", "NoEndpoint", phrase, ip);
-    let delete = ["-n", NAMESPACE, "delete", "service", "idle"];
-    fixture.lab.kubectl(delete)?;
-    named
-}
-
 /// Waits until the condition has a reason and names all nodes, or the first three.
-fn wait_for_reason(
+pub(crate) fn wait_for_reason(
     fixture: &Fixture,
     service: &str,
     reason: &str,

@@ -8,6 +8,7 @@ use ferrolb_lab::probe::arp;
 
 use crate::failure::{Failure, ensure};
 use crate::fixture::{Fixture, NAMESPACE, service};
+use crate::reasons::wait_for_reason;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -33,15 +34,6 @@ pub(crate) fn gets_an_ip_and_answers(fixture: &Fixture) -> Result<(), Failure> {
     Ok(())
 }
 
-pub(crate) fn is_on_no_interface(fixture: &Fixture) -> Result<(), Failure> {
-    let ip = observe::wait_for_ip(&fixture.lab, NAMESPACE, "echo")?;
-    observe::wait_for_answer(&fixture.lab, ip)?;
-    let carriers = observe::carriers(&fixture.lab, ip.into())?;
-    ensure(carriers.is_empty(), || {
-        format!("{ip} is on an interface of {carriers:?}")
-    })
-}
-
 /// With policy Local the answering pod's node is the node the request came in
 /// through, so the owner can be determined in two ways.
 pub(crate) fn only_the_owner_answers(fixture: &Fixture) -> Result<(), Failure> {
@@ -50,6 +42,10 @@ pub(crate) fn only_the_owner_answers(fixture: &Fixture) -> Result<(), Failure> {
     let responder = observe::curl(&fixture.lab, ip)?;
     ensure(responder.node == owner, || {
         format!("{owner} answers ARP, but curl reached {responder}")
+    })?;
+    let carriers = observe::carriers(&fixture.lab, ip.into())?;
+    ensure(carriers.is_empty(), || {
+        format!("{ip} is on an interface of {carriers:?}")
     })
 }
 
@@ -57,6 +53,13 @@ pub(crate) fn without_endpoints_it_is_not_announced(fixture: &Fixture) -> Result
     let lab = &fixture.lab;
     fixture.apply(&service("idle", "nothing-has-this-name", "Cluster"))?;
     let ip = observe::wait_for_ip(lab, NAMESPACE, "idle")?;
+    wait_for_reason(
+        fixture,
+        "idle",
+        "NoEndpoint",
+        "not announced: no endpoint on",
+        ip,
+    )?;
     let owners = observe::owners(lab, ip)?;
     ensure(owners.is_empty(), || {
         format!("{ip} has no endpoints, but nodes {owners:?} answer for it")
