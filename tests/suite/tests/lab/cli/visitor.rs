@@ -18,7 +18,8 @@ use crate::fixture::{Fixture, NAMESPACE, note, service};
 const PORTS: RangeInclusive<u16> = 8001..=8008;
 /// The grace time, and TCP's next repetition after it.
 const BOUND: Duration = Duration::from_secs(10);
-const OUTAGE: Duration = Duration::from_secs(20);
+/// A page that hangs has exceeded the bound by then.
+const OUTAGE: Duration = Duration::from_secs(12);
 /// Fetches without a timeout, as most pages do, and notes the longest time between two answers.
 const VISIT: &str = "void (async () => {
     window.visit = {answer: '', at: Date.now(), longest: 0};
