@@ -86,7 +86,21 @@ pub(crate) fn node_of(mac: &str, ip: Ipv4Addr) -> Result<u8, LabError> {
         })
 }
 
-/// Waits until exactly one node answers ARP for an address, and returns it.
+/// Waits until exactly one node answers ARP for an address, and returns that node. This takes 0.3 s, which
+/// is too short to show that the owner stays.
+pub fn current_owner(lab: &Lab, ip: Ipv4Addr) -> Result<u8, LabError> {
+    let what = format!("exactly one node to answer ARP for {ip}");
+    wait::until(&what, Duration::from_secs(30), || {
+        let macs =
+            arp::quick_answerers(&lab.client_namespace(), ip).map_err(|error| error.sentence())?;
+        match Vec::from_iter(macs).as_slice() {
+            [mac] => node_of(mac, ip).map_err(|error| error.sentence()),
+            several => Err(format!("{several:?} answer")),
+        }
+    })
+}
+
+/// Waits until exactly one node has answered ARP for an address for two seconds, and returns that node.
 pub fn wait_for_one_owner(lab: &Lab, ip: Ipv4Addr, within: Duration) -> Result<u8, LabError> {
     wait::until(
         &format!("exactly one node to answer ARP for {ip}"),

@@ -9,6 +9,7 @@
 
 pub mod arp;
 pub mod command;
+pub(crate) mod frames;
 mod http;
 mod log;
 mod report;

@@ -2,23 +2,20 @@
 //! with claims.
 
 use std::net::Ipv4Addr;
-use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::fd::AsRawFd;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use ferrolb_core::mac::Mac;
-use nix::errno::Errno;
-use nix::ifaddrs::getifaddrs;
-use nix::sys::socket::{
-    AddressFamily, MsgFlags, SockFlag, SockProtocol, SockType, bind, recv, send, socket,
-};
+use nix::sys::socket::{MsgFlags, recv};
 
 use super::record::{Owners, Record};
 use crate::error::LabError;
 use crate::lab::Lab;
+use crate::observe;
 use crate::plan::{self, Network};
-use crate::{netns, observe};
+use crate::probe::frames::{REPLY, REQUEST, frame, header, open, put, reply_to};
 
 /// The time between two questions for an IP, unless there are many.
 const EVERY: Duration = Duration::from_millis(50);
@@ -26,9 +23,6 @@ const EVERY: Duration = Duration::from_millis(50);
 const GAP: Duration = Duration::from_millis(1);
 /// The address from which they come, that of the LAN's bridge.
 const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 77, 0, plan::GATEWAY);
-/// The operations of RFC 826.
-const REQUEST: u8 = 1;
-const REPLY: u8 = 2;
 
 /// Asks for some IPs in turn, until it is dropped.
 #[derive(Debug)]
@@ -125,50 +119,10 @@ pub fn flood(lab: &Lab) -> Result<(), LabError> {
     Ok(())
 }
 
-/// A socket for all frames of a NIC, and the NIC's hardware address.
-fn open(namespace: &str, nic: &str) -> Result<(OwnedFd, Mac), LabError> {
-    let open = || -> nix::Result<(OwnedFd, Mac)> {
-        let mut addresses = getifaddrs()?.filter(|interface| interface.interface_name == nic);
-        let address = addresses.find_map(|interface| interface.address?.as_link_addr().copied());
-        let address = address.ok_or(Errno::ENODEV)?;
-        let (flags, all) = (SockFlag::SOCK_CLOEXEC, SockProtocol::EthAll);
-        let socket = socket(AddressFamily::Packet, SockType::Raw, flags, all)?;
-        bind(socket.as_raw_fd(), &address)?;
-        Ok((socket, Mac(address.addr().ok_or(Errno::ENODEV)?)))
-    };
-    netns::enter(namespace, open)?.map_err(|source| LabError::System {
-        doing: format!("open a packet socket on {nic}"),
-        source,
-    })
-}
-
-/// What the kernel has no room for is lost, as on a LAN.
-fn put(socket: &OwnedFd, frame: &[u8]) {
-    let _lost = send(socket.as_raw_fd(), frame, MsgFlags::empty());
-}
-
-/// An ARP frame to all stations.
-fn frame(operation: u8, (mac, ip): (Mac, Ipv4Addr), target: Ipv4Addr) -> Vec<u8> {
-    let (header, ip, target) = (header(operation), ip.octets(), target.octets());
-    let parts: [&[u8]; 7] = [&[0xff; 6], &mac.0, &header, &mac.0, &ip, &[0; 6], &target];
-    parts.concat()
-}
-
-/// ARP for IPv4 over Ethernet.
-const fn header(operation: u8) -> [u8; 10] {
-    [8, 6, 0, 1, 8, 0, 6, 4, 0, operation]
-}
-
 /// The IP and the node of an answer to this station; none if another host gave it.
 fn answer(frame: &[u8]) -> Option<(Ipv4Addr, u8)> {
-    let frame: &[u8; 42] = frame.first_chunk()?;
-    if frame[12..22] != header(REPLY) || frame[38..] != ADDRESS.octets() {
-        return None;
-    }
-    let mac: [u8; 6] = frame[22..28].try_into().ok()?;
-    let ip: [u8; 4] = frame[28..32].try_into().ok()?;
-    let node = observe::node_of(&Mac(mac).to_string(), ip.into()).ok()?;
-    Some((ip.into(), node))
+    let (mac, ip) = reply_to(ADDRESS, frame)?;
+    Some((ip, observe::node_of(&mac.to_string(), ip).ok()?))
 }
 
 /// The IP that a host announces.

@@ -1,16 +1,48 @@
-//! Finds who answers ARP for an address, by `arping` (package iputils-arping) in
-//! a namespace whose NIC is `eth0`.
+//! Finds who answers ARP for an address, by `arping` (package iputils-arping) or by a packet
+//! socket, in a namespace whose NIC is `eth0`.
 
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
+use std::os::fd::AsRawFd;
+use std::time::{Duration, Instant};
 
+use nix::sys::socket::{MsgFlags, recv};
+
+use super::frames::{self, REQUEST};
 use crate::error::LabError;
-use crate::{netns, run};
+use crate::{netns, plan, run};
+
+const CLIENT: Ipv4Addr = Ipv4Addr::new(10, 77, 0, plan::CLIENT);
+/// The time between the requests of [`quick_answerers`]. `arping` needs at least a second.
+const GAP: Duration = Duration::from_millis(100);
 
 /// The MACs, in lower case, that answered three ARP requests, one second apart.
 /// Every request is a broadcast, so that a second owner is detected too.
 pub fn answerers(namespace: &str, ip: Ipv4Addr) -> Result<BTreeSet<String>, LabError> {
     request(namespace, ip, "3")
+}
+
+/// Like [`answerers`] in the client's namespace, with a tenth of the time between the requests.
+pub(crate) fn quick_answerers(namespace: &str, ip: Ipv4Addr) -> Result<BTreeSet<String>, LabError> {
+    let (socket, own_mac) = frames::open(namespace, "eth0")?;
+    let mut macs = BTreeSet::new();
+    let mut buffer = [0; 64];
+    for _ in 0..3 {
+        frames::put(&socket, &frames::frame(REQUEST, (own_mac, CLIENT), ip));
+        let asked = Instant::now();
+        while asked.elapsed() < GAP {
+            let Ok(length) = recv(socket.as_raw_fd(), &mut buffer, MsgFlags::MSG_DONTWAIT) else {
+                std::thread::sleep(GAP / 20);
+                continue;
+            };
+            if let Some((mac, answered)) = frames::reply_to(CLIENT, &buffer[..length])
+                && answered == ip
+            {
+                macs.insert(mac.to_string());
+            }
+        }
+    }
+    Ok(macs)
 }
 
 /// Whether one broadcast ARP request is answered within a second.

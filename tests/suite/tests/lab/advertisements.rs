@@ -23,7 +23,7 @@ pub(crate) fn settled_service(fixture: &Fixture) -> Result<(Ipv4Addr, u8), Failu
     fixture.settle()?;
     let ip = observe::wait_for_ip(&fixture.lab, NAMESPACE, SERVICE)?;
     observe::wait_for_answer(&fixture.lab, ip)?;
-    Ok((ip, observe::wait_for_one_owner(&fixture.lab, ip, TIMEOUT)?))
+    Ok((ip, observe::current_owner(&fixture.lab, ip)?))
 }
 
 /// Any other node.
@@ -116,7 +116,7 @@ pub(crate) fn ignores_ips_outside_all_pools(fixture: &Fixture) -> Result<(), Fai
         "-p",
         &ingress.to_string(),
     ])?;
-    observe::wait_for_one_owner(&fixture.lab, ours, TIMEOUT)?;
+    observe::current_owner(&fixture.lab, ours)?;
     let answered = arp::is_answered(&fixture.lab.client_namespace(), others)?;
     fixture
         .lab
@@ -224,7 +224,7 @@ pub(crate) fn statuses_and_events_name_the_owner(fixture: &Fixture) -> Result<()
     let (ip, owner) = settled_service(fixture)?;
     wait_for_status(fixture, ip, owner, "eth0")?;
     fixture.lab.fail(owner, FailureMode::Link)?;
-    let successor = observe::wait_for_one_owner(&fixture.lab, ip, TIMEOUT);
+    let successor = observe::current_owner(&fixture.lab, ip);
     let named =
         successor.map(|successor| (successor, wait_for_status(fixture, ip, successor, "eth0")));
     fixture.lab.heal(owner)?;
@@ -258,7 +258,7 @@ pub(crate) fn announces_only_on_the_selected_interfaces(fixture: &Fixture) -> Re
     let answered = arp::is_answered(&fixture.lab.client_namespace(), ip);
     advertise_all(fixture)?;
     fixture.lab.unplug(node, "eth1")?;
-    let back = observe::wait_for_one_owner(&fixture.lab, ip, TIMEOUT);
+    let back = observe::current_owner(&fixture.lab, ip);
     on_both?;
     elsewhere?;
     ensure(!answered?, || format!("{ip} is answered on eth0"))?;

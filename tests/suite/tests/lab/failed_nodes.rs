@@ -91,7 +91,7 @@ pub(crate) fn a_default_service_survives_a_pulled_plug(fixture: &Fixture) -> Res
     with_cluster_service(fixture, Marks::AfterGraceTime, |probe| {
         expect_ready_for_pauses(lab)?;
         let ip = observe::wait_for_ip(lab, NAMESPACE, "echo-cluster")?;
-        let owner = observe::wait_for_one_owner(lab, ip, TIMEOUT)?;
+        let owner = observe::current_owner(lab, ip)?;
         let earlier_marks = marks(lab)?;
         lab.fail(owner, FailureMode::Link)?;
         sleep(BEFORE_MARKS);

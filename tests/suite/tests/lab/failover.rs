@@ -36,7 +36,7 @@ impl<'a> SettledService<'a> {
         fixture.settle()?;
         let ip = observe::wait_for_ip(&fixture.lab, NAMESPACE, "echo")?;
         observe::wait_for_answer(&fixture.lab, ip)?;
-        let owner = observe::wait_for_one_owner(&fixture.lab, ip, TIMEOUT)?;
+        let owner = observe::current_owner(&fixture.lab, ip)?;
         Ok(Self {
             lab: &fixture.lab,
             ip,

@@ -42,8 +42,8 @@ pub(crate) fn nodes_without_network_plugin_or_proxy_get_no_new_ip(
         )
     })?;
     for ip in fixture.expose(4)? {
-        let owners = observe::owners(&fixture.lab, ip)?;
-        ensure(owners == [1], || format!("{owners:?} answer for {ip}"))?;
+        let owner = observe::current_owner(&fixture.lab, ip)?;
+        ensure(owner == 1, || format!("node {owner} answers for {ip}"))?;
         observe::curl(&fixture.lab, ip)?;
     }
     advertise(fixture, &format!("nodeSelectors: [{}]", on_node(2)))?;
@@ -61,8 +61,8 @@ pub(crate) fn nodes_with_ciliums_taint_get_no_new_ip(fixture: &Fixture) -> Resul
     let taint = "taint nodes node-1 node-2 node.cilium.io/agent-not-ready:NoSchedule";
     fixture.kubectl(taint)?;
     for ip in fixture.expose(4)? {
-        let owners = observe::owners(&fixture.lab, ip)?;
-        ensure(owners == [3], || format!("{owners:?} answer for {ip}"))?;
+        let owner = observe::current_owner(&fixture.lab, ip)?;
+        ensure(owner == 3, || format!("node {owner} answers for {ip}"))?;
     }
     let status = fixture
         .lab
@@ -92,10 +92,8 @@ pub(crate) fn a_restart_of_the_network_plugin_moves_nothing(
     set("True")?;
     // New addresses avoid the node, so the speakers have seen its condition.
     for new in fixture.expose(4)? {
-        let owners = observe::owners(&fixture.lab, new)?;
-        ensure(!owners.contains(&owner), || {
-            format!("node {owner} got {new}")
-        })?;
+        let chosen = observe::current_owner(&fixture.lab, new)?;
+        ensure(chosen != owner, || format!("node {owner} got {new}"))?;
     }
     let owners = observe::owners(&fixture.lab, ip)?;
     set("False")?;

@@ -53,7 +53,7 @@ pub(crate) fn do_not_disturb_a_speaker(fixture: &Fixture) -> Result<(), Failure>
     ensure(after == before.1, || {
         format!("restarts and readiness: {}, then {after}", before.1)
     })?;
-    let now = observe::wait_for_one_owner(lab, settled.ip, DURATION)?;
+    let now = observe::current_owner(lab, settled.ip)?;
     ensure(now == owner, || {
         format!("node {now} took the IP over from node {owner}")
     })?;

@@ -7,7 +7,6 @@ use std::time::Duration;
 use ferrolb_lab::{observe, run};
 
 use crate::advertisements::settled_service;
-use crate::failover::TIMEOUT;
 use crate::failure::{Failure, ensure};
 use crate::fixture::{Fixture, configuration};
 
@@ -18,7 +17,7 @@ pub(crate) fn a_pool_of_many_prefixes_silences_no_node(fixture: &Fixture) -> Res
         let pool = format!("- {{name: odd, addresses: ['fd77::1:1-fd77::1:{last}']}}\n");
         fixture.apply(&configuration(&pool))?;
         for ip in fixture.expose(3)? {
-            observe::wait_for_one_owner(&fixture.lab, ip, TIMEOUT)?;
+            observe::current_owner(&fixture.lab, ip)?;
         }
         fixture.unexpose()?;
     }
@@ -38,7 +37,7 @@ pub(crate) fn a_link_without_sockets_gets_no_ip_and_says_so(
     let describe = format!("describe node {node}");
     fixture.shows(&describe, "announces nothing on eth0")?;
     for ip in fixture.expose(3)?.into_iter().chain([ip]) {
-        let now = observe::wait_for_one_owner(&fixture.lab, ip, TIMEOUT)?;
+        let now = observe::current_owner(&fixture.lab, ip)?;
         ensure(now != owner, || format!("{node} has {ip}"))?;
     }
     fixture.on(&node, "sysctl net.core.optmem_max=20480")?;

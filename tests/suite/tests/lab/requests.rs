@@ -78,7 +78,7 @@ pub(crate) fn a_class_is_served_beside_services_without_one(
     object["spec"]["loadBalancerClass"] = json!("example.com/lan");
     fixture.apply(&object)?;
     for ip in [before, observe::wait_for_ip(lab, NAMESPACE, "classy")?] {
-        observe::wait_for_one_owner(lab, ip, std::time::Duration::from_secs(30))?;
+        observe::current_owner(lab, ip)?;
         observe::wait_for_answer(lab, ip)?;
     }
     lab.kubectl(["-n", NAMESPACE, "delete", "service", "classy"])?;

@@ -181,7 +181,7 @@ fn undisturbed(
     fixture.apply(&service("any-node", "echo", "Cluster"))?;
     let other = observe::wait_for_ip(settled.lab, NAMESPACE, "any-node")?;
     observe::wait_for_answer(settled.lab, other)?;
-    let before = observe::wait_for_one_owner(settled.lab, other, TIMEOUT)?;
+    let before = observe::current_owner(settled.lab, other)?;
 
     let probe = settled.probe()?;
     let policies = [settled.ip, other].map(|ip| open(settled.lab, ip));

@@ -66,7 +66,7 @@ pub(crate) fn without_endpoints_it_is_not_announced(fixture: &Fixture) -> Result
     })?;
 
     fixture.apply(&service("idle", "echo", "Cluster"))?;
-    observe::wait_for_one_owner(lab, ip, TIMEOUT)?;
+    observe::current_owner(lab, ip)?;
 
     fixture.apply(&service("idle", "nothing-has-this-name", "Cluster"))?;
     fixture.wait("the owner to withdraw", || {

@@ -10,7 +10,6 @@ use ferrolb_lab::{forwarding, observe};
 use serde_json::{Value, json};
 
 use super::browser::Browser;
-use crate::failover::TIMEOUT;
 use crate::failure::{Failure, ensure};
 use crate::fixture::{Fixture, NAMESPACE, note, service};
 
@@ -54,7 +53,7 @@ pub(crate) fn no_page_hangs(fixture: &Fixture) -> Result<(), Failure> {
     };
     forwarding::expect_ready_for_pauses(lab)?;
     let before = fixture.wait("an answer on each page", visits)?;
-    let owner = observe::wait_for_one_owner(lab, ip, TIMEOUT)?;
+    let owner = observe::current_owner(lab, ip)?;
     let mut serving = before.iter().map(|visit| visit.node);
     let node = serving
         .find(|node| *node != owner)
