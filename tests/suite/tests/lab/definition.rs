@@ -12,16 +12,51 @@ pub(crate) struct Test {
     pub(crate) check: Check,
     pub(crate) repeat: Repeat,
     pub(crate) layout: fn() -> Options,
-    pub(crate) sharing: Sharing,
+    pub(crate) needs: Needs,
+    pub(crate) leaves: Leaves,
 }
 
-/// Whether other tests use the same lab.
+/// The lab in which a test can start.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Sharing {
-    /// Consecutive tests with the same layout share a lab.
-    Shared,
-    /// The test changes what a reset does not restore, or reads counters that a reset keeps.
-    Exclusive,
+pub(crate) enum Needs {
+    /// Any lab with the test's layout.
+    AnyLab,
+    /// The test reads counters or logs that a reset keeps.
+    NewLab,
+}
+
+/// What a test leaves behind, apart from its Events and its configuration.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Leaves {
+    Nothing,
+    /// Speakers and kubelets remember faults: by a longer failure timeout, by flap damping, or by the
+    /// back-off before a restart. The next test gets new speakers.
+    FaultHistory,
+    /// A reset does not undo the test's changes. The next test gets a new lab.
+    SpoiledLab,
+}
+
+impl Test {
+    pub(crate) const fn without_fault(self) -> Self {
+        Self {
+            leaves: Leaves::Nothing,
+            ..self
+        }
+    }
+
+    pub(crate) const fn needs_new_lab(self) -> Self {
+        Self {
+            needs: Needs::NewLab,
+            ..self
+        }
+    }
+
+    pub(crate) const fn spoils_lab(self) -> Self {
+        Self {
+            leaves: Leaves::SpoiledLab,
+            ..self
+        }
+    }
 }
 
 type Check = fn(&Fixture) -> Result<(), Failure>;
@@ -42,7 +77,8 @@ pub(crate) const fn once(name: &'static str, check: Check) -> Test {
         check,
         repeat: Repeat::Never,
         layout: Options::default,
-        sharing: Sharing::Shared,
+        needs: Needs::AnyLab,
+        leaves: Leaves::FaultHistory,
     }
 }
 
@@ -61,8 +97,5 @@ pub(crate) const fn in_layout(name: &'static str, check: Check, layout: fn() -> 
 }
 
 pub(crate) const fn in_own_lab(name: &'static str, check: Check, layout: fn() -> Options) -> Test {
-    Test {
-        sharing: Sharing::Exclusive,
-        ..in_layout(name, check, layout)
-    }
+    in_layout(name, check, layout).needs_new_lab().spoils_lab()
 }

@@ -11,6 +11,7 @@ use ferrolb_lab::lab::{Lab, Options};
 use ferrolb_lab::{files, interrupt, plan, progress, run, tools, wait};
 use serde_json::{Value, json};
 
+use crate::definition::Leaves;
 use crate::failure::{Failure, ensure};
 use crate::logs;
 
@@ -70,12 +71,12 @@ impl Fixture {
         Ok(fixture)
     }
 
-    /// Removes what an earlier test leaves in a healthy cluster: its Events, its configuration,
-    /// and what speakers and kubelets remember of its faults (a longer failure timeout, flap
-    /// damping, the back-off before a restart).
-    pub(crate) fn reset(&self) -> Result<(), Failure> {
+    /// Removes what an earlier test has left in a healthy cluster.
+    pub(crate) fn reset(&self, left: Leaves) -> Result<(), Failure> {
         self.apply(&configuration(""))?;
-        self.delete_speakers()?;
+        if left == Leaves::FaultHistory {
+            self.delete_speakers()?;
+        }
         // One request: `kubectl delete --all` sends five a second.
         let events = format!("/api/v1/namespaces/{NAMESPACE}/events");
         self.lab.kubectl(["delete", "--raw", &events])?;
@@ -83,7 +84,7 @@ impl Fixture {
         crate::speakers::wait_for_full_membership(self)
     }
 
-    /// Deletes all speakers' pods at once, which is three times as fast as a rollout.
+    /// Deletes all speakers' pods at once, which is faster than a rollout.
     pub(crate) fn delete_speakers(&self) -> Result<(), Failure> {
         let speakers = "--selector=app.kubernetes.io/component=speaker";
         self.lab

@@ -52,48 +52,48 @@ pub(crate) const TESTS: &[Test] = &[
         pauses::after_the_grace_time,
         pauses::nodes::<3>,
     ),
-    in_own_lab(
+    in_layout("pauses_tee", pauses::with_tee, pauses::nodes::<3>).spoils_lab(),
+    in_layout(
         "source_filter",
         source_filter::resets_and_recovers,
         pauses::nodes::<3>,
-    ),
-    in_own_lab(
-        "reused_port_move_back",
-        flows::a_reused_port_survives_a_move_back,
-        pauses::nodes::<3>,
-    ),
-    in_own_lab(
+    )
+    .needs_new_lab(),
+    in_layout(
         "firewall_reload",
         reload::moves_the_addresses,
         pauses::nodes::<3>,
-    ),
-    in_own_lab("pauses_tee", pauses::with_tee, pauses::nodes::<3>),
+    )
+    .spoils_lab(),
+    in_layout(
+        "reused_port_move_back",
+        flows::a_reused_port_survives_a_move_back,
+        pauses::nodes::<3>,
+    )
+    .needs_new_lab(),
+    in_layout("whole_outage", outage::to_its_end, pauses::nodes::<3>).spoils_lab(),
     in_own_lab("pauses_of_two", pauses::two_kinds, pauses::nodes::<2>),
-    in_own_lab("flannel_pauses", pauses::two_kinds, flannel::layout),
     in_own_lab("pauses_of_six", pauses::ten_in_a_row, pauses::nodes::<6>),
     once("detour_ends", detour::ends_by_itself),
     once("spread", spread::works),
-    in_own_lab(
-        "planned_moves_break_no_connection",
-        keep::all_moves,
-        Options::default,
-    ),
+    once("planned_moves_break_no_connection", keep::all_moves).spoils_lab(),
     in_own_lab("fails_safe", faults::all, Options::default),
     in_own_lab("detour", detour::all_kinds, Options::default),
-    in_own_lab("detour_iptables", detour::all_kinds, iptables),
-    in_own_lab("iptables", both_policies, iptables),
+    in_layout("iptables", both_policies, iptables),
+    in_layout("detour_iptables", detour::all_kinds, iptables).spoils_lab(),
     in_own_lab("bridge", policy_local, layouts::bridged),
-    in_own_lab(
+    in_layout("flannel_pauses", pauses::two_kinds, flannel::layout),
+    in_layout(
         "flannel_pods_and_dns_avoid_the_only_server",
         flannel::pods_and_dns_avoid_the_only_server,
         flannel::layout,
-    ),
+    )
+    .spoils_lab(),
     in_own_lab(
         "without_passing",
         detour::without_passing,
         servers::one_server,
     ),
-    in_own_lab("whole_outage", outage::to_its_end, pauses::nodes::<3>),
     in_own_lab("previous_release", released::both_ways, Options::default),
 ];
 

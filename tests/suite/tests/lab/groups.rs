@@ -27,11 +27,13 @@ const SHORT: &[Test] = &[
     once(
         "a_plain_service_gets_an_ip_and_answers",
         service::gets_an_ip_and_answers,
-    ),
+    )
+    .without_fault(),
     once(
         "only_the_owner_answers_arping_and_no_interface_has_the_ip",
         service::only_the_owner_answers,
-    ),
+    )
+    .without_fault(),
     once(
         "survives_a_link_that_goes_down",
         failover::survives_a_port_down_on_the_bridge,
@@ -48,7 +50,8 @@ const SHORT: &[Test] = &[
     unless_stalled(
         "forwarding_keeps_connections_in_a_move",
         forwarding::keep::one_move,
-    ),
+    )
+    .without_fault(),
     once(
         "a_pause_breaks_no_connection_and_marks_no_pod",
         forwarding::pauses::one_pause,
@@ -68,7 +71,8 @@ const SHORT: &[Test] = &[
     once(
         "the_documented_installation_leads_to_a_service_that_answers",
         install::the_page_leads_to_a_service_that_answers,
-    ),
+    )
+    .without_fault(),
     unless_stalled(
         "no_address_moves_while_a_hundred_services_are_created",
         many::none_moves_between_healthy_nodes,
@@ -77,11 +81,11 @@ const SHORT: &[Test] = &[
         "a_router_spreads_an_address_and_drops_a_failed_node",
         bgp::spreads_and_fails_over,
     ),
-    in_own_lab(
+    once(
         "a_stopped_speaker_hands_over_gracefully",
         failover::hands_over_gracefully,
-        Options::default,
-    ),
+    )
+    .spoils_lab(),
     in_own_lab(
         "marks_withdraw_the_endpoints_of_the_leading_server",
         servers::marks_withdraw_the_endpoints_of_the_leading_server,
@@ -112,7 +116,8 @@ const LONG: &[Test] = &[
     once(
         "controllers_on_one_node_spread_again",
         failed_nodes::controllers_spread_again,
-    ),
+    )
+    .without_fault(),
     once(
         "a_mark_that_the_kubelet_undoes_is_not_repeated",
         failed_nodes::the_kubelet_has_the_last_word,
@@ -124,23 +129,28 @@ const LONG: &[Test] = &[
     once(
         "a_service_without_ready_endpoints_is_not_announced_and_says_why",
         service::without_endpoints_it_is_not_announced,
-    ),
+    )
+    .without_fault(),
     once(
         "an_ip_outside_all_pools_is_not_announced",
         advertisements::ignores_ips_outside_all_pools,
-    ),
+    )
+    .without_fault(),
     once(
         "a_service_serves_on_the_address_of_a_node",
         requests::a_service_serves_on_the_address_of_a_node,
-    ),
+    )
+    .without_fault(),
     once(
         "a_replaced_service_keeps_its_address",
         requests::a_replaced_service_keeps_its_address,
-    ),
+    )
+    .without_fault(),
     once(
         "a_class_is_served_beside_services_without_one",
         requests::a_class_is_served_beside_services_without_one,
-    ),
+    )
+    .without_fault(),
     once(
         "an_address_in_use_on_the_lan_is_replaced",
         foreign_hosts::an_address_in_use_is_replaced,
@@ -152,15 +162,18 @@ const LONG: &[Test] = &[
     once(
         "a_node_selector_moves_the_ip_to_the_selected_node",
         advertisements::moves_to_the_selected_node,
-    ),
+    )
+    .without_fault(),
     once(
         "a_preferred_node_gets_the_ip",
         advertisements::moves_to_the_preferred_node,
-    ),
+    )
+    .without_fault(),
     once(
         "a_drain_taint_moves_the_ip_without_loss",
         advertisements::moves_without_loss_when_drained,
-    ),
+    )
+    .without_fault(),
     once(
         "a_deleted_node_hands_over_its_ip",
         advertisements::moves_when_the_node_is_deleted,
@@ -192,7 +205,8 @@ const LONG: &[Test] = &[
     once(
         "where_the_processor_is_scarce_engine_and_responder_come_first",
         priority::engine_and_responder_come_first,
-    ),
+    )
+    .without_fault(),
     unless_stalled(
         "a_speaker_that_is_killed_again_and_again_breaks_no_connection",
         restarts::repeated_kills_break_no_connection,
@@ -212,15 +226,18 @@ const LONG: &[Test] = &[
     once(
         "controller_and_speakers_work_on_a_kernel_without_ipv6",
         without_ipv6::controller_and_speakers_work,
-    ),
+    )
+    .without_fault(),
     once(
         "a_service_names_its_owner_before_and_after_a_move",
         announced::a_service_names_its_owner_before_and_after_a_move,
-    ),
+    )
+    .without_fault(),
     once(
         "excluded_nodes_are_named_as_the_reason",
         reasons::excluded_nodes_are_named,
-    ),
+    )
+    .without_fault(),
     once(
         "announced_is_unknown_when_the_only_node_has_failed",
         announced::announced_is_unknown_when_the_only_node_has_failed,
@@ -244,7 +261,8 @@ const LONG: &[Test] = &[
     once(
         "a_helm_release_is_upgraded_under_traffic_and_leaves_nothing",
         helm::a_release_is_upgraded_under_traffic_and_leaves_nothing,
-    ),
+    )
+    .without_fault(),
     unless_stalled(
         "of_a_thousand_services_each_has_one_owner_also_when_a_node_fails",
         many::each_has_one_owner,
@@ -266,7 +284,8 @@ const HOSTS: &[Test] = &[
     once(
         "a_pool_of_many_prefixes_silences_no_node",
         kernels::a_pool_of_many_prefixes_silences_no_node,
-    ),
+    )
+    .without_fault(),
     once(
         "a_link_without_sockets_gets_no_ip_and_says_so",
         kernels::a_link_without_sockets_gets_no_ip_and_says_so,
@@ -278,7 +297,8 @@ const HOSTS: &[Test] = &[
     once(
         "curl_works_as_soon_as_a_service_is_announced",
         fitness::curl_works_as_soon_as_a_service_is_announced,
-    ),
+    )
+    .without_fault(),
     once(
         "nodes_without_network_plugin_or_proxy_get_no_new_ip",
         fitness::nodes_without_network_plugin_or_proxy_get_no_new_ip,
@@ -306,7 +326,13 @@ const HOSTS: &[Test] = &[
     once(
         "a_release_works_in_another_namespace_with_proxy_variables",
         helm::a_release_works_in_another_namespace_with_proxy_variables,
-    ),
+    )
+    .without_fault(),
+    once(
+        "both_programs_follow_a_restored_etcd",
+        restore::both_programs_follow_a_restored_etcd,
+    )
+    .spoils_lab(),
     in_own_lab(
         "two_nodes_without_ipv4_fail_over",
         layouts::two_nodes_without_ipv4_fail_over,
@@ -316,11 +342,6 @@ const HOSTS: &[Test] = &[
         "bridged_nodes_with_iptables_and_mixed_addresses_fail_over",
         layouts::bridged_nodes_with_iptables_and_mixed_addresses_fail_over,
         layouts::bridged,
-    ),
-    in_own_lab(
-        "both_programs_follow_a_restored_etcd",
-        restore::both_programs_follow_a_restored_etcd,
-        Options::default,
     ),
 ];
 
@@ -341,12 +362,13 @@ const BGP: &[Test] = &[
         "neighbours_keep_their_traffic",
         bgp::neighbours::keep_their_traffic,
     ),
-    once("mistakes_are_named", bgp::mistakes::are_named),
-    once("a_bad_rollout_stops", bgp::mistakes::a_bad_rollout_stops),
+    once("mistakes_are_named", bgp::mistakes::are_named).without_fault(),
+    once("a_bad_rollout_stops", bgp::mistakes::a_bad_rollout_stops).without_fault(),
     once(
         "the_fields_of_peers_and_advertisements_reach_the_router",
         bgp::fields::reach_the_router,
-    ),
+    )
+    .without_fault(),
     once(
         "the_migration_and_the_samples_of_metallb_work",
         bgp::metallb::migrates_and_reads_samples,
@@ -389,5 +411,6 @@ const CLI: &[Test] = &[
     once(
         "bgp_sessions_and_routes_are_shown",
         bgp::plugin_shows_sessions_and_routes,
-    ),
+    )
+    .without_fault(),
 ];

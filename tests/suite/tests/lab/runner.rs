@@ -4,10 +4,10 @@
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
-use ferrolb_lab::lab::{Lab, Options};
+use ferrolb_lab::lab::Lab;
 use ferrolb_lab::{interrupt, progress};
 
-use crate::definition::{Repeat, Sharing, Test};
+use crate::definition::{Leaves, Needs, Repeat, Test};
 use crate::failure::Failure;
 use crate::fixture::{Fixture, directory, note};
 use crate::{logs, speakers};
@@ -20,9 +20,9 @@ static STATE: Mutex<State> = Mutex::new(State::NotStarted);
 /// The suite's lab between two tests.
 enum State {
     NotStarted,
-    /// The last test passed, so a reset is enough for a test with this layout.
-    Reusable(Fixture, Options),
-    /// The last test failed, or had a lab of its own; the next test gets a new lab.
+    /// This test passed, so a reset is enough for a test with the same layout.
+    Reusable(Fixture, Test),
+    /// The last test failed, or changed the lab for good; the next test gets a new lab.
     Spoiled,
     /// The remaining tests fail at once, for this reason.
     Unavailable(&'static str),
@@ -42,8 +42,8 @@ pub(crate) fn check(test: Test) -> Result<(), Failure> {
         };
         match result {
             Ok(()) => {
-                if test.sharing == Sharing::Shared {
-                    *state = State::Reusable(fixture, (test.layout)());
+                if test.leaves != Leaves::SpoiledLab {
+                    *state = State::Reusable(fixture, test);
                 }
                 note(&format!("{} s", start.elapsed().as_secs()));
                 return Ok(());
@@ -53,6 +53,7 @@ pub(crate) fn check(test: Test) -> Result<(), Failure> {
                 repeats += 1;
             }
             Err(failure) => {
+                note(&format!("{} s", start.elapsed().as_secs()));
                 if is_kept() {
                     *state = State::Unavailable("LAB_KEEP keeps the lab of the first failure");
                 }
@@ -74,10 +75,10 @@ impl State {
         interrupt::check()?;
         let options = (test.layout)();
         match std::mem::replace(self, Self::Spoiled) {
-            Self::Reusable(fixture, layout)
-                if test.sharing == Sharing::Shared && layout == options =>
+            Self::Reusable(fixture, last)
+                if test.needs == Needs::AnyLab && (last.layout)() == options =>
             {
-                fixture.reset().map(|()| fixture)
+                fixture.reset(last.leaves).map(|()| fixture)
             }
             Self::Reusable(..) | Self::NotStarted | Self::Spoiled => Fixture::up(&options)
                 .inspect_err(|_| {

@@ -53,6 +53,7 @@ pub(crate) fn resets_and_recovers(fixture: &Fixture) -> Result<(), Failure> {
         let successor = expect_owner(lab, ips[0], |_| true)?;
         fixture.wait("the count", || count_on(fixture, successor, "passed"))
     })?;
+    exclude(lab, owner, false)?;
     fixture.unexpose()
 }
 
