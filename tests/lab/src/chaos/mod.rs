@@ -45,6 +45,8 @@ pub struct Outcome {
     pub moved: usize,
     /// The promises that were broken.
     pub broken: Vec<String>,
+    /// The faults whose rules in the switch dropped no frame. In a pair, one fault can hide the other.
+    pub without_effect: Vec<String>,
 }
 
 /// The cluster when nothing happens.
@@ -92,7 +94,7 @@ impl Chaos {
     pub fn play(&self, cell: &Cell) -> Result<Outcome, LabError> {
         let before = self.settle()?;
         let _earlier = self.watch.take_worst();
-        let twice = self.happen(cell, &before.owners)?;
+        let (twice, without_effect) = self.happen(cell, &before.owners)?;
         let after = self.settle()?;
         let (silence, overlap) = self.watch.take_worst();
         let moved = before.moved_from(&after);
@@ -119,17 +121,19 @@ impl Chaos {
             silence,
             overlap,
             moved: moved.len(),
+            without_effect,
             broken: broken.map(|(_, what)| what).collect(),
         })
     }
 
     /// Begins the faults one after the other, the first at the owner of an IP and each at
-    /// another node, and ends them. Returns the addresses that two Services had meanwhile.
-    fn happen(&self, cell: &Cell, owners: &Owners) -> Result<String, LabError> {
+    /// another node, and ends them. Returns the addresses that two Services had meanwhile, and
+    /// the faults without an effect.
+    fn happen(&self, cell: &Cell, owners: &Owners) -> Result<(String, Vec<String>), LabError> {
         let pick = |what: &str, end| pick(cell.seed, what, end);
         let pause = |what: &str, end| sleep(Duration::from_millis(pick(what, end) as u64));
         let Some((ip, owner)) = owners.iter().nth(pick("IP", owners.len())) else {
-            return Ok(String::new());
+            return Ok(Default::default());
         };
         let nodes = (1..=self.lab.nodes()).cycle().skip(usize::from(*owner) - 1);
         let places: Vec<(&Fault, u8)> = cell.faults.iter().zip(nodes).collect();
@@ -150,13 +154,20 @@ impl Chaos {
         self.outlast(cell);
         // An API server that is down shows nothing.
         let twice = run::output(&mut script(Some(&self.lab), &["twice"]));
+        let mut without_effect = Vec::new();
         for place in places[..begun].iter().rev() {
             result = result.and(act("end", place));
+            if result
+                .as_ref()
+                .is_ok_and(|output| output.contains("dropped nothing"))
+            {
+                without_effect.push(place.0.name.clone());
+            }
             if place.0.splits {
                 self.watch.forgive_overlap();
             }
         }
-        result.map(|_| twice.unwrap_or_default())
+        result.map(|_| (twice.unwrap_or_default(), without_effect))
     }
 
     /// Lets the faults go on until the speakers have coped with them, or are too late. Otherwise an

@@ -56,6 +56,14 @@ fn play(fixture: &Fixture, cells: &[&str]) -> Result<Vec<String>, Failure> {
     for (seed, names) in (1..).zip(cells) {
         let outcome = chaos.play(&faults.named(names, seed)?)?;
         note(&format!("{names}: {outcome:?}"));
+        // Gossip at rest may have no large datagram.
+        ensure(
+            outcome
+                .without_effect
+                .iter()
+                .all(|fault| fault == "gossip-large"),
+            || format!("{:?} dropped no frame", outcome.without_effect),
+        )?;
         let found = outcome.broken.iter();
         broken.extend(found.map(|what| format!("{names}, seed {seed}: {what}")));
     }
