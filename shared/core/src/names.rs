@@ -74,7 +74,8 @@ pub const ADDRESS_POOL: &str = "address-pool";
 /// share an address if their ports differ.
 pub const ALLOW_SHARED_IP: &str = "allow-shared-ip";
 
-/// Annotation (after a prefix) that MetalLB writes for information; ignored.
+/// Annotation (after a prefix) with the pool of a Service's address. The controller writes it, as MetalLB
+/// does; it is no request.
 pub const IP_ALLOCATED_FROM_POOL: &str = "ip-allocated-from-pool";
 
 /// Annotation with other namespaces, separated by commas, whose Services may
