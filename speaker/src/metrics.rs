@@ -320,7 +320,12 @@ pub fn ignored_objects(metrics: &Metrics) -> Result<IntGaugeVec, MetricsError> {
         "Objects that this speaker ignores because they exceed its memory budget, by watch",
         &["watch"],
     )?;
-    for watch in ["endpointslices", "services"] {
+    for watch in [
+        "endpoint addresses",
+        "endpointslices",
+        "service ports",
+        "services",
+    ] {
         ignored.with_label_values(&[watch]).set(0);
     }
     Ok(ignored)
