@@ -1,6 +1,7 @@
 //! The ports of Services and the addresses of their endpoints. Only a speaker with forwarding keeps them.
 //! Pure.
 
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::net::{IpAddr, SocketAddr};
 
 use ferrolb_core::class::Installation;
@@ -10,7 +11,6 @@ use ferrolb_core::key::ObjectKey;
 use ferrolb_core::names::{MARK_PODS, STICKY_COOKIE};
 use ferrolb_core::range::Family;
 use ferrolb_core::switch;
-use ferrolb_eligibility::Endpoint;
 use ferrolb_runtime::kube::object_key;
 use ferrolb_runtime::kube::objects::{AddressSlice, Service};
 use ipnet::IpNet;
@@ -93,16 +93,24 @@ pub struct Backends {
 pub struct Backend {
     /// The endpoint's first address, which kube-proxy uses.
     pub ip: IpAddr,
-    /// The value of [`node`] for its node.
-    pub node: Endpoint,
+    pub node: NodeId,
     /// Whether it may get new connections.
     pub is_ready: bool,
 }
 
-/// Stands for the name of a node, in eight bytes.
-#[must_use]
-pub fn node(name: Option<&str>) -> Endpoint {
-    Endpoint::new(name, false)
+/// A hash of a node's name, because a slice may have a thousand endpoints with node names of any length.
+/// The hash is valid only within one process.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct NodeId(u64);
+
+impl NodeId {
+    /// All endpoints without `nodeName` share one id.
+    #[must_use]
+    pub fn new(name: Option<&str>) -> Self {
+        let mut hasher = DefaultHasher::new();
+        name.hash(&mut hasher);
+        Self(hasher.finish())
+    }
 }
 
 impl Frontend {
@@ -191,7 +199,7 @@ impl Backends {
         let all = slice.endpoints.iter().flatten().filter_map(|endpoint| {
             Some(Backend {
                 ip: endpoint.addresses.first()?.parse().ok()?,
-                node: node(endpoint.node_name.as_deref()),
+                node: NodeId::new(endpoint.node_name.as_deref()),
                 is_ready: endpoint.conditions.ready.unwrap_or(true),
             })
         });

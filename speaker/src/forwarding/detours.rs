@@ -12,10 +12,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use ferrolb_api::views::{DetourView, PodDetoursView};
-use ferrolb_cluster::backends;
+use ferrolb_cluster::backends::NodeId;
 use ferrolb_core::forwarding::{Detour, DetourPlan, DetourRules, ResetPlan};
 use ferrolb_core::key::{NodeName, ObjectKey};
-use ferrolb_eligibility::Endpoint;
 
 use self::affected::Affected;
 use self::outage::Outage;
@@ -41,7 +40,7 @@ pub(crate) const MAX_RULES: usize = 10_000;
 /// The detours of this node.
 #[derive(Debug)]
 pub struct Detours {
-    me: Endpoint,
+    me: NodeId,
     outage: Outage,
     /// For the clients of external addresses.
     pub(crate) external: Table,
@@ -147,7 +146,7 @@ impl Detours {
     #[must_use]
     pub fn new(me: &str) -> Self {
         Self {
-            me: backends::node(Some(me)),
+            me: NodeId::new(Some(me)),
             outage: Outage::new(),
             external: Table::default(),
             pods: Table::default(),

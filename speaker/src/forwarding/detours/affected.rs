@@ -3,9 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use ferrolb_cluster::backends;
+use ferrolb_cluster::backends::NodeId;
 use ferrolb_core::key::{NodeName, ObjectKey};
-use ferrolb_eligibility::Endpoint;
 
 use super::outage::{AbsentNode, Outage};
 use crate::forwarding::endpoint_index::{Entries, Entry};
@@ -20,7 +19,7 @@ const REPLACEMENT: Duration = Duration::from_secs(15 * 60);
 
 /// Until when the clients of each Service may be sent to each silent node.
 #[derive(Debug, Default)]
-pub(super) struct Affected(BTreeMap<Endpoint, BTreeMap<ObjectKey, Instant>>);
+pub(super) struct Affected(BTreeMap<NodeId, BTreeMap<ObjectKey, Instant>>);
 
 impl Affected {
     /// An endpoint that is not ready counts too, because the marks can be faster than our verdict.
@@ -35,7 +34,7 @@ impl Affected {
                     continue;
                 };
                 let until = if backend.is_ready { now } else { node.since } + PROXY_SYNC_TIME;
-                let services = self.0.entry(backends::node(Some(&node.name))).or_default();
+                let services = self.0.entry(NodeId::new(Some(&node.name))).or_default();
                 let known = services.entry((*key).clone()).or_insert(until);
                 *known = until.max(*known);
             }

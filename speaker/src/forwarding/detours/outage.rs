@@ -7,10 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::Instant;
 
-use ferrolb_cluster::backends::{self, Backend, Backends, Frontend};
+use ferrolb_cluster::backends::{Backend, Backends, Frontend, NodeId};
 use ferrolb_core::forwarding::ServicePort;
 use ferrolb_core::key::{NodeName, ObjectKey};
-use ferrolb_eligibility::Endpoint;
 
 use crate::forwarding::absence::{Absences, MEMORY, Pods};
 use crate::forwarding::endpoint_index::Entries;
@@ -21,10 +20,10 @@ const MAX_LISTINGS: usize = 10_000;
 
 #[derive(Debug)]
 pub(super) struct Outage {
-    nodes: BTreeMap<Endpoint, AbsentNode>,
+    nodes: BTreeMap<NodeId, AbsentNode>,
     lost: BTreeMap<IpAddr, LostEndpoint>,
     /// What an endpoint without `nodeName` has in place of a node.
-    no_node: Endpoint,
+    no_node: NodeId,
     is_majority: bool,
 }
 
@@ -38,7 +37,7 @@ pub(super) struct AbsentNode {
 
 #[derive(Debug)]
 pub(super) struct LostEndpoint {
-    pub(super) node: Endpoint,
+    pub(super) node: NodeId,
     fate: Fate,
     /// The Services that have listed each port during this outage. A Service that drops the endpoint still
     /// counts, because its connections remain, and a proxy's watch can lag behind ours.
@@ -114,7 +113,7 @@ impl Outage {
         Self {
             nodes: BTreeMap::new(),
             lost: BTreeMap::new(),
-            no_node: backends::node(None),
+            no_node: NodeId::new(None),
             is_majority: false,
         }
     }
@@ -127,7 +126,7 @@ impl Outage {
         self.is_majority
     }
 
-    pub(super) fn node(&self, node: Endpoint) -> Option<&AbsentNode> {
+    pub(super) fn node(&self, node: NodeId) -> Option<&AbsentNode> {
         self.nodes.get(&node)
     }
 
@@ -141,7 +140,7 @@ impl Outage {
         let mut has_changed = self.is_majority != absences.is_majority();
         self.is_majority = absences.is_majority();
         for (name, pods, addresses) in absences.with_lost_pods() {
-            let key = backends::node(Some(name));
+            let key = NodeId::new(Some(name));
             let known = former.remove(&key);
             has_changed |= known.as_ref().is_none_or(|node| node.pods != pods);
             // A failure after a reboot is another outage.
@@ -265,7 +264,7 @@ impl Outage {
     }
 
     /// The endpoint's node. The endpoints of `default/kubernetes` name no node, but have a node's address.
-    fn place(&self, backend: &Backend) -> Endpoint {
+    fn place(&self, backend: &Backend) -> NodeId {
         if backend.node != self.no_node {
             return backend.node;
         }

@@ -7,9 +7,8 @@
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 
-use ferrolb_cluster::backends::Backend;
+use ferrolb_cluster::backends::{Backend, NodeId};
 use ferrolb_core::forwarding::{Detour, ServicePort, SpreadBy};
-use ferrolb_eligibility::Endpoint;
 
 use super::outage::{AbsentNode, Listing, Outage};
 use super::planner::Planner;
@@ -31,7 +30,7 @@ pub(super) fn plan(entries: &Entries<'_>, planner: &mut Planner<'_>) -> Vec<Deto
 }
 
 /// The proxies' pods on a node. If the Services of a pod disagree, the pod is no proxy.
-pub(super) fn proxies(entries: &Entries<'_>, node: Endpoint) -> BTreeSet<IpAddr> {
+pub(super) fn proxies(entries: &Entries<'_>, node: NodeId) -> BTreeSet<IpAddr> {
     let pods_where = |is_proxy| -> BTreeSet<IpAddr> {
         entries
             .values()
