@@ -10,7 +10,7 @@ use crate::failure::{Failure, ensure};
 use crate::fixture::{Fixture, note};
 
 /// The fixture's pools, as values of the chart.
-const INSTALL: &str = "helm install ferrolb deploy/helm/ferrolb \
+pub(crate) const INSTALL: &str = "helm install ferrolb deploy/helm/ferrolb \
     --namespace ferrolb-system --create-namespace --wait --timeout 3m \
     --set 'config.pools[0].name=lan' \
     --set 'config.pools[0].addresses={10.77.0.240-10.77.0.250,fd77::f0-fd77::ff}'";
@@ -22,7 +22,7 @@ const UPGRADE: &str = "helm upgrade ferrolb deploy/helm/ferrolb \
     --set 'config.pools[0].addresses={10.77.0.240-10.77.0.250,fd77::f0-fd77::ff}' \
     --set 'config.pools[1].name=more' --set 'config.pools[1].addresses={10.77.0.100/32}'";
 const TEST: &str = "helm test ferrolb --namespace ferrolb-system --timeout 1m";
-const UNINSTALL: &str = "helm uninstall ferrolb --namespace ferrolb-system --wait
+pub(crate) const UNINSTALL: &str = "helm uninstall ferrolb --namespace ferrolb-system --wait
     kubectl delete namespace ferrolb-system
     kubectl delete crd --selector app.kubernetes.io/instance=ferrolb";
 /// What is left of FerroLB outside of namespaces.
