@@ -3,16 +3,16 @@
 pub(crate) mod detour;
 mod documented;
 pub(crate) mod faults;
-mod flannel;
-mod flows;
+pub(crate) mod flannel;
+pub(crate) mod flows;
 pub(crate) mod keep;
-mod outage;
+pub(crate) mod outage;
 pub(crate) mod pauses;
 pub(crate) mod pods;
 pub(crate) mod released;
-mod reload;
+pub(crate) mod reload;
 mod site;
-mod source_filter;
+pub(crate) mod source_filter;
 pub(crate) mod spread;
 
 use std::io::Write;
@@ -26,85 +26,20 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::json;
 
-use crate::definition::{Test, in_layout, in_own_lab, once};
 use crate::failure::{Failure, ensure};
 use crate::fixture::{Fixture, NAMESPACE, note, service};
-use crate::{layouts, servers};
 
 const ALL: [u8; 3] = [1, 2, 3];
 const SPEAKERS: &str = "-n ferrolb-system daemonset/ferrolb-speaker";
 
-/// `make lab-forwarding`.
-pub(crate) const TESTS: &[Test] = &[
-    in_layout("pauses", pauses::all_kinds, pauses::nodes::<3>),
-    in_layout(
-        "reused_port_replaced_pod",
-        flows::a_reused_port_reaches_a_replaced_pod,
-        pauses::nodes::<3>,
-    ),
-    in_layout(
-        "udp_sessions",
-        flows::a_pause_moves_no_udp_session,
-        pauses::nodes::<3>,
-    ),
-    in_layout(
-        "long_absence",
-        pauses::after_the_grace_time,
-        pauses::nodes::<3>,
-    ),
-    in_layout("pauses_tee", pauses::with_tee, pauses::nodes::<3>).spoils_lab(),
-    in_layout(
-        "source_filter",
-        source_filter::resets_and_recovers,
-        pauses::nodes::<3>,
-    )
-    .needs_new_lab(),
-    in_layout(
-        "firewall_reload",
-        reload::moves_the_addresses,
-        pauses::nodes::<3>,
-    )
-    .spoils_lab(),
-    in_layout(
-        "reused_port_move_back",
-        flows::a_reused_port_survives_a_move_back,
-        pauses::nodes::<3>,
-    )
-    .needs_new_lab(),
-    in_layout("whole_outage", outage::to_its_end, pauses::nodes::<3>).spoils_lab(),
-    in_own_lab("pauses_of_two", pauses::two_kinds, pauses::nodes::<2>),
-    in_own_lab("pauses_of_six", pauses::ten_in_a_row, pauses::nodes::<6>),
-    once("detour_ends", detour::ends_by_itself),
-    once("spread", spread::works),
-    once("planned_moves_break_no_connection", keep::all_moves).spoils_lab(),
-    in_own_lab("fails_safe", faults::all, Options::default),
-    in_own_lab("detour", detour::all_kinds, Options::default),
-    in_layout("iptables", both_policies, iptables),
-    in_layout("detour_iptables", detour::all_kinds, iptables).spoils_lab(),
-    in_own_lab("bridge", policy_local, layouts::bridged),
-    in_layout("flannel_pauses", pauses::two_kinds, flannel::layout),
-    in_layout(
-        "flannel_pods_and_dns_avoid_the_only_server",
-        flannel::pods_and_dns_avoid_the_only_server,
-        flannel::layout,
-    )
-    .spoils_lab(),
-    in_own_lab(
-        "without_passing",
-        detour::without_passing,
-        servers::one_server,
-    ),
-    in_own_lab("previous_release", released::both_ways, Options::default),
-];
-
-fn iptables() -> Options {
+pub(crate) fn iptables() -> Options {
     Options {
         proxy_mode: ProxyMode::Iptables,
         ..Options::default()
     }
 }
 
-fn both_policies(fixture: &Fixture) -> Result<(), Failure> {
+pub(crate) fn both_policies(fixture: &Fixture) -> Result<(), Failure> {
     forwarding::expect_active(&fixture.lab)?;
     let ips = expose_both_policies(fixture)?;
     keep::label_and_taint(fixture, &ips)?;
@@ -113,7 +48,7 @@ fn both_policies(fixture: &Fixture) -> Result<(), Failure> {
 }
 
 /// For nodes on a bridge, where `br_netfilter` keeps kube-proxy from reaching the pods of other nodes.
-fn policy_local(fixture: &Fixture) -> Result<(), Failure> {
+pub(crate) fn policy_local(fixture: &Fixture) -> Result<(), Failure> {
     forwarding::expect_active(&fixture.lab)?;
     spread::turn_on_drain_and_join(fixture, &expose(fixture, "local", "echo", "Local")?)?;
     fixture.unexpose()

@@ -1,0 +1,45 @@
+//! The tests of `make lab-cli`, which needs Chromium.
+
+use ferrolb_lab::lab::Options;
+
+use crate::definition::{Test, in_own_lab, once, unless_stalled};
+use crate::{bgp, cli};
+
+pub(super) const TESTS: &[Test] = &[
+    in_own_lab(
+        "fifteen_questions_are_answered",
+        cli::questions::are_answered,
+        Options::default,
+    ),
+    in_own_lab(
+        "verdicts_agree_with_curl",
+        cli::verdicts::agree_with_curl,
+        Options::default,
+    ),
+    once(
+        "the_dashboard_works_in_chromium",
+        cli::dashboard::works_in_chromium,
+    ),
+    once("no_page_hangs_in_chromium", cli::visitor::no_page_hangs),
+    once(
+        "the_shipped_roles_are_enough",
+        cli::rights::roles_are_enough,
+    ),
+    unless_stalled(
+        "drain_forecasts_the_new_owners",
+        cli::moves::drain_forecasts_the_new_owners,
+    ),
+    unless_stalled(
+        "drill_moves_one_address_and_cleans_up",
+        cli::moves::drill_moves_one_address,
+    ),
+    once(
+        "a_failed_node_leaves_a_footnote",
+        cli::rights::failed_node_leaves_a_footnote,
+    ),
+    once(
+        "bgp_sessions_and_routes_are_shown",
+        bgp::plugin_shows_sessions_and_routes,
+    )
+    .without_fault(),
+];

@@ -1,0 +1,72 @@
+//! The tests of `make lab-forwarding`, which compiles flannel.
+
+use ferrolb_lab::lab::Options;
+
+use crate::definition::{Test, in_layout, in_own_lab, once};
+use crate::forwarding::{
+    both_policies, detour, faults, flannel, flows, iptables, keep, outage, pauses, policy_local,
+    released, reload, source_filter, spread,
+};
+use crate::{layouts, servers};
+
+pub(super) const TESTS: &[Test] = &[
+    in_layout("pauses", pauses::all_kinds, pauses::nodes::<3>),
+    in_layout(
+        "reused_port_replaced_pod",
+        flows::a_reused_port_reaches_a_replaced_pod,
+        pauses::nodes::<3>,
+    ),
+    in_layout(
+        "udp_sessions",
+        flows::a_pause_moves_no_udp_session,
+        pauses::nodes::<3>,
+    ),
+    in_layout(
+        "long_absence",
+        pauses::after_the_grace_time,
+        pauses::nodes::<3>,
+    ),
+    in_layout("pauses_tee", pauses::with_tee, pauses::nodes::<3>).spoils_lab(),
+    in_layout(
+        "source_filter",
+        source_filter::resets_and_recovers,
+        pauses::nodes::<3>,
+    )
+    .needs_new_lab(),
+    in_layout(
+        "firewall_reload",
+        reload::moves_the_addresses,
+        pauses::nodes::<3>,
+    )
+    .spoils_lab(),
+    in_layout(
+        "reused_port_move_back",
+        flows::a_reused_port_survives_a_move_back,
+        pauses::nodes::<3>,
+    )
+    .needs_new_lab(),
+    in_layout("whole_outage", outage::to_its_end, pauses::nodes::<3>).spoils_lab(),
+    in_own_lab("pauses_of_two", pauses::two_kinds, pauses::nodes::<2>),
+    in_own_lab("pauses_of_six", pauses::ten_in_a_row, pauses::nodes::<6>),
+    once("detour_ends", detour::ends_by_itself),
+    once("spread", spread::works),
+    once("planned_moves_break_no_connection", keep::all_moves).spoils_lab(),
+    in_own_lab("fails_safe", faults::all, Options::default),
+    in_own_lab("detour", detour::all_kinds, Options::default),
+    in_layout("iptables", both_policies, iptables),
+    in_layout("detour_iptables", detour::all_kinds, iptables).spoils_lab(),
+    in_own_lab("bridge", policy_local, layouts::bridged),
+    in_layout("flannel_pauses", pauses::two_kinds, flannel::layout),
+    in_layout(
+        "flannel_pods_and_dns_avoid_the_only_server",
+        flannel::pods_and_dns_avoid_the_only_server,
+        flannel::layout,
+    )
+    .spoils_lab(),
+    in_own_lab(
+        "without_passing",
+        detour::without_passing,
+        servers::one_server,
+    ),
+    in_own_lab("previous_release", released::both_ways, Options::default),
+];
