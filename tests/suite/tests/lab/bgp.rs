@@ -17,8 +17,8 @@ use nix::unistd::Pid;
 use serde_json::json;
 
 use crate::cli::shell::answers;
-use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, configuration, note, service};
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::{Fixture, configuration, note, service};
 
 const ALL: [u8; 3] = [1, 2, 3];
 const SOON: Duration = Duration::from_secs(10);

@@ -26,8 +26,8 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::json;
 
-use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, NAMESPACE, note, service};
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::{Fixture, NAMESPACE, note, service};
 
 const ALL: [u8; 3] = [1, 2, 3];
 const SPEAKERS: &str = "-n ferrolb-system daemonset/ferrolb-speaker";

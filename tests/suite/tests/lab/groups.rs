@@ -8,7 +8,7 @@ mod long;
 mod migration;
 mod short;
 
-use crate::definition::Test;
+use crate::harness::definition::Test;
 
 /// Each group with the prefix of its test names, by which the Makefile selects the group.
 pub(crate) const GROUPS: [(&str, &[Test]); 7] = [

@@ -2,45 +2,17 @@
 //! the tests one after another, and removes the lab at the end. Needs root; an error names
 //! missing programs. `LAB_SHUFFLE=SEED` checks the tests in a random order.
 
-mod advertisements;
-mod announced;
-mod api_address;
-mod arp_inspection;
+mod addresses;
+mod announcing;
 mod bgp;
-mod chaos;
 mod cli;
-mod commands;
-mod controller;
-mod definition;
-mod dropped_hellos;
-mod failed_nodes;
-mod failover;
-mod failure;
-mod fitness;
-mod fixture;
-mod foreign_hosts;
+mod control_plane;
 mod forwarding;
 mod groups;
-mod helm;
-mod idle_connections;
-mod install;
-mod kernels;
-mod layouts;
-mod logs;
-mod many;
-mod migration;
-mod nics;
-mod priority;
-mod reasons;
-mod requests;
-mod restarts;
-mod restore;
-mod runner;
-mod servers;
-mod service;
-mod speakers;
-mod stale_view;
-mod without_ipv6;
+mod harness;
+mod hosts;
+mod installation;
+mod outages;
 
 use std::error::Error;
 use std::process::ExitCode;
@@ -50,8 +22,9 @@ use rand::SeedableRng;
 use rand::seq::SliceRandom;
 use rand_xorshift::XorShiftRng;
 
-use crate::definition::Test;
 use crate::groups::GROUPS;
+use crate::harness::definition::Test;
+use crate::harness::runner;
 
 fn main() -> Result<ExitCode, Box<dyn Error>> {
     let mut arguments = Arguments::from_args();

@@ -4,8 +4,8 @@ use ferrolb_lab::bgp::{self, IP, kubectl};
 use ferrolb_lab::router::{Router, gobgp_table};
 
 use super::{ALL, CONDITION, PEER, configure, received, smallest_setup, with_bgp};
-use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, configuration};
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::{Fixture, configuration};
 
 const PASSWORD: &str = "open-sesame";
 

@@ -9,8 +9,8 @@ use serde_json::json;
 
 use super::{ALL, CLUSTER_IP, SOON, smallest_setup, with_plain_routers, within};
 use crate::cli::shell::answers;
-use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, configuration, note};
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::{Fixture, configuration, note};
 
 /// What `peers` says of the smallest setup, and a second for the router and for polling it.
 const STATED: (&str, Duration) = ("9s-29s", Duration::from_secs(30));

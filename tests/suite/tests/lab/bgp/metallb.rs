@@ -7,9 +7,9 @@ use ferrolb_lab::router::{Router, Software};
 use serde_json::json;
 
 use super::{ALL, CONDITION, expose, received, requests};
-use crate::commands::{commands, folder, run_all, shell};
-use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, note};
+use crate::harness::commands::{commands, folder, run_all, shell};
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::{Fixture, note};
 
 const DOCUMENT: &str = "docs/migrate.md";
 const REQUEST: &str = "metallb.io/loadBalancerIPs";

@@ -5,8 +5,8 @@ use ferrolb_lab::router::{Router, Software};
 
 use super::{ALL, CONDITION, PEER, SOON, configure, installed, with_bgp, within};
 use crate::cli::shell::answers;
-use crate::failure::{Failure, ensure};
-use crate::fixture::Fixture;
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::Fixture;
 
 const DAEMON_SET: &str = "-n ferrolb-system daemonset/ferrolb-bgp";
 

@@ -3,10 +3,10 @@
 use ferrolb_lab::router::Router;
 
 use super::{ALL, expose, smallest_setup, with_bgp};
-use crate::announced::announced;
+use crate::announcing::announced::announced;
 use crate::cli::shell::answers;
-use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, configuration};
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::{Fixture, configuration};
 
 const TAKEN: &str = "10.77.0.200";
 const FREE: &str = "10.77.0.201";

@@ -5,8 +5,8 @@ use ferrolb_lab::{files, tools};
 use k8s_openapi::ByteString;
 use serde_json::{Value, json};
 
-use crate::failure::{Failure, ensure};
-use crate::fixture::Fixture;
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::Fixture;
 
 const DRIVER: &str = "http://127.0.0.1:9515";
 

@@ -9,8 +9,8 @@ use serde_json::json;
 
 use super::browser::Browser;
 use super::shell::{self, answers, run};
-use crate::failure::{Failure, ensure};
-use crate::fixture::Fixture;
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::Fixture;
 
 const MARKUP: &str = "<img src=x><b>pool</b>";
 const SERVICES: &str = r#"

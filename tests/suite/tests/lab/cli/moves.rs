@@ -6,8 +6,8 @@ use std::time::Duration;
 use ferrolb_lab::{observe, plan};
 
 use super::shell::{answers, json, outcome, run};
-use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, note};
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::{Fixture, note};
 
 const EXCLUDE: &str = "node.kubernetes.io/exclude-from-external-load-balancers";
 

@@ -3,9 +3,9 @@
 use serde::Deserialize;
 
 use super::shell::{answers, outcome, run};
-use crate::commands::commands;
-use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, note};
+use crate::harness::commands::commands;
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::{Fixture, note};
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -3,9 +3,9 @@
 use ferrolb_lab::lab::FailureMode;
 
 use super::shell::{answers, json, run};
-use crate::commands::commands;
-use crate::failure::{Failure, ensure};
-use crate::fixture::Fixture;
+use crate::harness::commands::commands;
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::Fixture;
 
 const AS: &str = "--as=someone --as-group=network";
 const READING: [&str; 9] = [

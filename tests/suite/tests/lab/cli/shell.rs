@@ -2,9 +2,9 @@
 
 use serde_json::Value;
 
-use crate::commands;
-use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, note};
+use crate::harness::commands;
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::{Fixture, note};
 
 pub(super) fn run(fixture: &Fixture, script: &str) -> Result<String, Failure> {
     let script = format!("{}\n{script}", include_str!("helpers.sh"));

@@ -4,8 +4,8 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::shell::{outcome, run};
-use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, note};
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::{Fixture, note};
 
 /// A client without a cached reply, which would hide that no speaker answers.
 const CURL: &str = "client ip neighbour flush all; curl --fail --max-time 2 http://10.77.0.245/";

@@ -10,8 +10,8 @@ use ferrolb_lab::{forwarding, observe};
 use serde_json::{Value, json};
 
 use super::browser::Browser;
-use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, NAMESPACE, note, service};
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::{Fixture, NAMESPACE, note, service};
 
 /// One port for each page, because the pages of one origin would share their connections.
 const PORTS: RangeInclusive<u16> = 8001..=8008;

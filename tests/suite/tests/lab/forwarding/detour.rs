@@ -16,9 +16,9 @@ use super::site::all_survive;
 use super::spread::answers;
 use super::{ALL, expose, ping, refuse_trials};
 use crate::cli::shell;
-use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, NAMESPACE, configuration, note, service};
-use crate::speakers::wait_for_full_membership;
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::{Fixture, NAMESPACE, configuration, note, service};
+use crate::harness::speakers::wait_for_full_membership;
 
 /// The node that fails in the tests with several Services. It has a pod, and owns no address.
 const SILENT: u8 = 3;

@@ -2,8 +2,8 @@
 
 use ferrolb_lab::files;
 
-use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, checkout};
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::{Fixture, checkout};
 
 /// The lines inside the block that begins with `head`.
 fn block<'a>(lines: &[&'a str], head: &str) -> Vec<&'a str> {

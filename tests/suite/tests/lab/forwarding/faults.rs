@@ -8,8 +8,8 @@ use ferrolb_lab::{bgp, observe};
 use super::spread::are_served_by;
 use super::{ALL, SPEAKERS, own_table, ping};
 use crate::cli::shell;
-use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, NAMESPACE, note};
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::{Fixture, NAMESPACE, note};
 
 pub(crate) fn all(fixture: &Fixture) -> Result<(), Failure> {
     let ip = observe::wait_for_ip(&fixture.lab, NAMESPACE, "echo")?.into();

@@ -9,9 +9,9 @@ use ferrolb_lab::{files, netns, policies, run};
 
 use super::pods::expose_on_other_nodes;
 use super::site::{ANSWER, FAILING, HTTP, MEMBER, SESSION, Site, reaches};
-use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, NAMESPACE};
-use crate::servers;
+use crate::control_plane::servers;
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::{Fixture, NAMESPACE};
 
 /// The switch counts VXLAN, and passes no bare packet to a pod.
 const ONLY_VXLAN: &str =

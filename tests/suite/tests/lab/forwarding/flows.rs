@@ -20,8 +20,8 @@ use serde_json::{Value, json};
 
 use super::source_filter::count_on;
 use super::{ALL, expose, keep};
-use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, NAMESPACE};
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::{Fixture, NAMESPACE};
 
 /// The node that fails in the tests in which the owner lives.
 const FAILING: u8 = 3;

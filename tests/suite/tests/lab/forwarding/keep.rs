@@ -11,8 +11,8 @@ use super::documented::rules_are_documented;
 use super::{
     ALL, SPEAKERS, breaks_nothing, expose, expose_both_policies, ping, restart_everything,
 };
-use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, NAMESPACE, configuration};
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::{Fixture, NAMESPACE, configuration};
 
 pub(crate) fn one_move(fixture: &Fixture) -> Result<(), Failure> {
     let lab = &fixture.lab;

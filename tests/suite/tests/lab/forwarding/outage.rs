@@ -14,8 +14,8 @@ use ferrolb_lab::pauses::Pause;
 use ferrolb_lab::pod::Pod;
 
 use super::site::{FAILING, HERE, HTTP, Site, all_survive, answers, reaches};
-use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, NAMESPACE};
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::{Fixture, NAMESPACE};
 
 const PAUSE: Duration = Duration::from_secs(30);
 

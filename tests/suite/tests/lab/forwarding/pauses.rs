@@ -10,8 +10,8 @@ use ferrolb_lab::lab::{FailureMode, Options, Timing};
 use ferrolb_lab::pauses::Pause;
 
 use super::{expose, expose_both_policies, refuse_trials};
-use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, NAMESPACE, note};
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::{Fixture, NAMESPACE, note};
 
 const KINDS: [(Pause, u64); 5] = [
     (Pause::Frames, 300),

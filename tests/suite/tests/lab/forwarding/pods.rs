@@ -17,8 +17,8 @@ use super::expose;
 use super::site::{
     ANSWER, FAILING, HERE, MEMBER, RESET, SESSION, Site, all_survive, answers, connects, reaches,
 };
-use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, NAMESPACE, note};
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::{Fixture, NAMESPACE, note};
 
 /// Shorter than the grace time.
 const PAUSE: Duration = Duration::from_secs(3);

@@ -7,8 +7,8 @@ use ferrolb_lab::progress::Stderr;
 use ferrolb_lab::tools;
 
 use super::{ALL, breaks_nothing, expose_both_policies};
-use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, checkout};
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::{Fixture, checkout};
 
 /// Each release's forwarder must find the trails of the other.
 pub(crate) fn both_ways(fixture: &Fixture) -> Result<(), Failure> {

@@ -8,8 +8,8 @@ use ferrolb_lab::plan;
 
 use super::{breaks_nothing, expose, keep};
 use crate::cli::shell;
-use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, note};
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::{Fixture, note};
 
 /// Like a stateful `/etc/nftables.conf` of Debian.
 const RELOAD: &str = "nft 'flush ruleset

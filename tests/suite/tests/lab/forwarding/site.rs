@@ -11,8 +11,8 @@ use ferrolb_lab::pod::Pod;
 use ferrolb_lab::{files, netns, run};
 use serde_json::json;
 
-use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, NAMESPACE, checkout, service};
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::{Fixture, NAMESPACE, checkout, service};
 
 pub(super) const FAILING: u8 = 1;
 pub(super) const HERE: u8 = 2;

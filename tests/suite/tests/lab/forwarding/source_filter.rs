@@ -8,8 +8,8 @@ use ferrolb_lab::lab::FailureMode;
 
 use super::{breaks_nothing, expose, keep, open, ping};
 use crate::cli::shell;
-use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, note};
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::{Fixture, note};
 
 const FILTER: &str = "nft 'table bridge guard { chain from { type filter hook prerouting priority 0
     iifname \"node-*\" ip saddr != { 10.77.0.11-10.77.0.13, 10.77.0.240/28, 10.78.0.0/16 } drop

@@ -11,8 +11,8 @@ use ferrolb_lab::netns;
 
 use super::{ALL, breaks_nothing, expose_both_policies, open, ping, restart_everything};
 use crate::cli::shell;
-use crate::failure::{Failure, ensure};
-use crate::fixture::{Fixture, note};
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::{Fixture, note};
 
 pub(crate) fn works(fixture: &Fixture) -> Result<(), Failure> {
     forwarding::expect_active(&fixture.lab)?;

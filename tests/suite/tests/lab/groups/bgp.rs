@@ -1,7 +1,7 @@
 //! The tests of `make lab-bgp`, which compiles MetalLB.
 
 use crate::bgp;
-use crate::definition::{Test, once};
+use crate::harness::definition::{Test, once};
 
 pub(super) const TESTS: &[Test] = &[
     once(

@@ -2,7 +2,7 @@
 
 use ferrolb_lab::lab::Options;
 
-use crate::definition::{Test, in_own_lab, once, unless_stalled};
+use crate::harness::definition::{Test, in_own_lab, once, unless_stalled};
 use crate::{bgp, cli};
 
 pub(super) const TESTS: &[Test] = &[

@@ -2,12 +2,13 @@
 
 use ferrolb_lab::lab::Options;
 
-use crate::definition::{Test, in_layout, in_own_lab, once};
+use crate::control_plane::servers;
 use crate::forwarding::{
     both_policies, detour, faults, flannel, flows, iptables, keep, outage, pauses, policy_local,
     released, reload, source_filter, spread,
 };
-use crate::{layouts, servers};
+use crate::harness::definition::{Test, in_layout, in_own_lab, once};
+use crate::hosts::layouts;
 
 pub(super) const TESTS: &[Test] = &[
     in_layout("pauses", pauses::all_kinds, pauses::nodes::<3>),

@@ -1,7 +1,10 @@
 //! The tests of `make lab-hosts`: the kernels, NICs and switches of real machines.
 
-use crate::definition::{Test, in_own_lab, once, unless_stalled};
-use crate::{api_address, arp_inspection, fitness, helm, kernels, layouts, nics, restore, servers};
+use crate::announcing::fitness;
+use crate::control_plane::{api_address, restore, servers};
+use crate::harness::definition::{Test, in_own_lab, once, unless_stalled};
+use crate::hosts::{arp_inspection, kernels, layouts, nics};
+use crate::installation::helm;
 
 pub(super) const TESTS: &[Test] = &[
     in_own_lab(

@@ -1,11 +1,12 @@
 //! The tests of `make lab-long`.
 
-use crate::definition::{Test, once, unless_stalled};
-use crate::{
-    advertisements, announced, chaos, controller, dropped_hellos, failed_nodes, failover,
-    foreign_hosts, helm, idle_connections, many, priority, reasons, requests, restarts, service,
-    stale_view, without_ipv6,
-};
+use crate::addresses::{controller, foreign_hosts, many, requests, service};
+use crate::announcing::{advertisements, announced, dropped_hellos, reasons};
+use crate::control_plane::stale_view;
+use crate::harness::definition::{Test, once, unless_stalled};
+use crate::hosts::{priority, without_ipv6};
+use crate::installation::helm;
+use crate::outages::{chaos, failed_nodes, failover, idle_connections, restarts};
 
 pub(super) const TESTS: &[Test] = &[
     once(

@@ -1,7 +1,7 @@
 //! The tests of `make migration`, which compiles MetalLB.
 
-use crate::definition::{Test, once};
-use crate::migration;
+use crate::harness::definition::{Test, once};
+use crate::installation::migration;
 
 pub(super) const TESTS: &[Test] = &[once(
     "the_documented_migration_from_metallb_keeps_every_address",

@@ -1,7 +1,11 @@
 //! The tests of `make lab`, a step of `make test`.
 
-use crate::definition::{Test, in_own_lab, once, unless_stalled};
-use crate::{bgp, failed_nodes, failover, forwarding, install, many, restarts, servers, service};
+use crate::addresses::{many, service};
+use crate::control_plane::servers;
+use crate::harness::definition::{Test, in_own_lab, once, unless_stalled};
+use crate::installation::install;
+use crate::outages::{failed_nodes, failover, restarts};
+use crate::{bgp, forwarding};
 
 pub(super) const TESTS: &[Test] = &[
     once(

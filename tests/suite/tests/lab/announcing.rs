@@ -1,0 +1,7 @@
+//! Tests of which node announces an address, and of what FerroLB reports about that.
+
+pub(crate) mod advertisements;
+pub(crate) mod announced;
+pub(crate) mod dropped_hellos;
+pub(crate) mod fitness;
+pub(crate) mod reasons;

@@ -1,0 +1,9 @@
+//! What all tests stand on: a lab in a known state, and the checks after each test.
+
+pub(crate) mod commands;
+pub(crate) mod definition;
+pub(crate) mod failure;
+pub(crate) mod fixture;
+pub(crate) mod logs;
+pub(crate) mod runner;
+pub(crate) mod speakers;

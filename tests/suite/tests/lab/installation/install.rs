@@ -1,0 +1,45 @@
+//! A test of the book's page on installing: its commands lead to a Service that answers, and
+//! remove everything. `make install-check` follows the whole page from an empty machine.
+
+use ferrolb_lab::observe;
+
+use crate::harness::commands::{commands, folder, shell};
+use crate::harness::failure::Failure;
+use crate::harness::fixture::{Fixture, note};
+
+const PAGE: &str = "docs/install.md";
+/// Addresses are the reader's own, and the lab reaches no registry with nginx.
+const REPLACED: [(&str, &str); 3] = [
+    ("192.168.1.", "10.77.0."),
+    (
+        "--image=nginx",
+        concat!(
+            "--image=ferrolb.local/ferrolb-echo:",
+            env!("CARGO_PKG_VERSION")
+        ),
+    ),
+    ("--port 80", "--port 80 --target-port 8080"),
+];
+
+pub(crate) fn the_page_leads_to_a_service_that_answers(fixture: &Fixture) -> Result<(), Failure> {
+    fixture.remove_ferrolb()?;
+    let (lab, folder) = (&fixture.lab, folder()?);
+    let follow = |heading: &str| -> Result<(), Failure> {
+        for block in commands(PAGE, heading)? {
+            let replace = |text: String, (from, to): &(&str, &str)| text.replace(from, to);
+            let block = REPLACED.iter().fold(block, replace);
+            note(block.lines().next().unwrap_or_default());
+            shell(lab, folder.path(), &block)?;
+        }
+        Ok(())
+    };
+    follow("With kubectl")?;
+    follow("3. A pool of addresses")?;
+    follow("4. The first Service")?;
+    let ip = observe::wait_for_ip(lab, "default", "web")?;
+    observe::wait_for_answer(lab, ip)?;
+    lab.kubectl(["delete", "service/web", "deployment/web"])?;
+    fixture.read_logs()?;
+    follow("Remove it")?;
+    fixture.install_ferrolb()
+}

@@ -1,0 +1,111 @@
+//! A test of replacing MetalLB: the commands of docs/migrate.md on a cluster that runs
+//! the real MetalLB, forth and back.
+
+use ferrolb_lab::probe::{Probe, Target};
+use ferrolb_lab::progress::Silent;
+use ferrolb_lab::{metallb, observe};
+use serde_json::{Value, json};
+
+use crate::cli::shell::answers;
+use crate::harness::commands::{folder, run_all, shell};
+use crate::harness::failure::{Failure, ensure};
+use crate::harness::fixture::{Fixture, NAMESPACE, note, service};
+use crate::outages::failover::summary;
+
+const DOCUMENT: &str = "docs/migrate.md";
+const REMOVE: &str = "kubectl delete -f metallb-native.yaml";
+const ADDRESSES: &str = "kubectl get services -A -o jsonpath='{range .items[?(@.spec.type==\"LoadBalancer\")]}\
+    {.metadata.name}={.status.loadBalancer.ingress[*].ip} {end}'";
+
+pub(crate) fn every_service_keeps_its_address(fixture: &Fixture) -> Result<(), Failure> {
+    fixture.remove_ferrolb()?;
+    let lab = &fixture.lab;
+    let folder = folder()?;
+    let manifest = folder.path().join(metallb::MANIFEST);
+    metallb::install(lab, &manifest, &pools(), &Silent)?;
+    fixture.apply(&services())?;
+    let addresses = || shell(lab, folder.path(), ADDRESSES);
+    fixture.wait("MetalLB to assign every address", || {
+        let now = addresses()?;
+        let well = now.contains("old-wish=10.77.0.249 ") && now.contains("other-pool=10.77.0.100 ");
+        ensure(well && !now.contains("= "), || now)
+    })?;
+    let before = addresses()?;
+    note(&before);
+    let differences = [
+        "OtherProvider",
+        "SharedAcrossNamespaces",
+        "belongs to node node-1",
+    ];
+    answers(fixture, "kubectl ferrolb check --pre", 4, &differences)?;
+    let ip = observe::wait_for_ip(lab, NAMESPACE, "echo")?;
+    observe::wait_for_answer(lab, ip)?;
+    for direction in ["Step by step", "The way back"] {
+        let probe = Probe::start(&lab.client_namespace(), Target::udp((ip, 82)))?;
+        run_all(lab, folder.path(), DOCUMENT, direction)?;
+        observe::wait_for_answer(lab, ip)?;
+        note(&format!("{direction}: {}", summary(&probe.finish()?)));
+        for last in [11, 248] {
+            observe::wait_for_answer(lab, [10, 77, 0, last].into())?;
+        }
+        let after = addresses()?;
+        ensure(after == before, || {
+            format!("before {before}; after {after}")
+        })?;
+    }
+    shell(lab, folder.path(), REMOVE)?;
+    lab.kubectl([
+        "-n",
+        NAMESPACE,
+        "delete",
+        "service",
+        "old-wish",
+        "other-pool",
+        "on-node",
+        "front",
+    ])?;
+    lab.kubectl(["-n", "default", "delete", "service", "front"])?;
+    fixture.install_ferrolb()
+}
+
+fn pools() -> [(&'static str, Value); 3] {
+    [
+        (
+            "node",
+            json!({ "addresses": ["10.77.0.11/32"], "autoAssign": false }),
+        ),
+        ("lan", json!({ "addresses": ["10.77.0.240-10.77.0.250"] })),
+        (
+            "wide",
+            json!({ "addresses": ["10.77.0.100-10.77.0.180"], "autoAssign": false }),
+        ),
+    ]
+}
+
+/// Services that ask for their address as MetalLB's users do.
+fn services() -> Value {
+    let with = |name: &str, annotation: &str, value: &str| {
+        let mut one = service(name, "echo", "Cluster");
+        one["metadata"]["annotations"] = json!({ annotation: value });
+        one
+    };
+    let front = with("front", "metallb.universe.tf/allow-shared-ip", "front");
+    let [mut web, mut ssh] = [front.clone(), front];
+    ssh["metadata"]["namespace"] = json!("default");
+    ssh["spec"]["ports"] = json!([{"port": 22}]);
+    for one in [&mut web, &mut ssh] {
+        one["spec"]["loadBalancerIP"] = json!("10.77.0.248");
+    }
+    let items = [
+        web,
+        ssh,
+        with("on-node", "metallb.io/address-pool", "node"),
+        with(
+            "old-wish",
+            "metallb.universe.tf/loadBalancerIPs",
+            "10.77.0.249",
+        ),
+        with("other-pool", "metallb.io/address-pool", "wide"),
+    ];
+    json!({ "apiVersion": "v1", "kind": "List", "items": items })
+}
