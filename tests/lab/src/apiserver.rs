@@ -8,15 +8,16 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use crate::child::ChildGuard;
-use crate::credentials::{self, User};
+use crate::cluster::credentials::{self, User};
+use crate::cluster::flags::{ApiFlags, EtcdFlags};
+use crate::cluster::pki::Pki;
 use crate::error::LabError;
-use crate::flags::{ApiFlags, EtcdFlags};
+use crate::host::child::ChildGuard;
+use crate::host::progress::Progress;
+use crate::host::{files, run, wait};
 use crate::options::NodeAddresses;
-use crate::pki::Pki;
-use crate::progress::Progress;
+use crate::processes::exits;
 use crate::tools::{Need, Tools};
-use crate::{exits, files, run, wait};
 
 /// Timeout of a start, for a loaded machine.
 const DEADLINE: Duration = Duration::from_secs(90);
@@ -42,7 +43,7 @@ impl ApiServer {
     /// Starts both in `dir` (created if missing) and waits until the API is ready. Finds
     /// or builds the programs first; the error names a missing tool.
     pub fn start(dir: &Path) -> Result<Self, LabError> {
-        Self::start_with(dir, &crate::progress::Silent)
+        Self::start_with(dir, &crate::host::progress::Silent)
     }
 
     /// Like [`ApiServer::start`], but shows the progress of a first build.

@@ -16,11 +16,11 @@ use thiserror::Error;
 
 use self::printer::Printer;
 use self::samples::Samples;
+use crate::clients::probe::ProbeError;
 use crate::error::LabError;
+use crate::host::progress::Progress;
 use crate::lab::{Lab, Options};
 use crate::options::Timing;
-use crate::probe::ProbeError;
-use crate::progress::Progress;
 
 /// What to demonstrate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]

@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 
 use sha2::{Digest, Sha256};
 
-use crate::{files, plan, tools};
+use crate::host::files;
+use crate::{plan, tools};
 
 /// The state directory of one lab.
 ///

@@ -7,19 +7,19 @@ use std::time::Duration;
 
 use ferrolb_image::product::Image;
 
-pub use crate::components::Component;
+use crate::cluster::{control_plane, ferrolb, lan, node};
+pub use crate::commands::components::Component;
+pub use crate::commands::faults::FailureMode;
+use crate::commands::{components, down, env_file, faults, up};
 use crate::dirs::Dirs;
 use crate::error::LabError;
-pub use crate::faults::FailureMode;
+use crate::host::progress::Progress;
+use crate::host::{files, netns, run};
 pub use crate::options::{
     ControlPlane, Dns, NodeAddresses, Options, PodNetwork, ProxyMode, Timing, Uplink,
 };
-use crate::progress::Progress;
+use crate::plan;
 use crate::tools::Release;
-use crate::{
-    components, control_plane, down, env_file, faults, ferrolb, files, lan, netns, node, plan, run,
-    up,
-};
 
 /// One lab, up or not.
 #[derive(Debug, Clone)]
@@ -255,7 +255,7 @@ impl Lab {
 
     /// The text of a log; the names are in `logs.rs`.
     pub fn logs(&self, name: &str) -> Result<String, LabError> {
-        crate::logs::read(&self.dirs, self.nodes(), name)
+        crate::commands::logs::read(&self.dirs, self.nodes(), name)
     }
 
     /// Whether the state directory contains a lab, complete or not.

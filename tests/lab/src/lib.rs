@@ -3,62 +3,32 @@
 //! each node is a tree of namespaces with containerd, kubelet and kube-proxy in it.
 //!
 //! The program `lab` is a thin command line around this library; the test suites use
-//! the same functions, mostly through [`lab::Lab`]. This file only declares the modules.
+//! the same functions, mostly through [`lab::Lab`]. Callers name a public module without its folder.
 
-pub mod api_address;
 pub mod apiserver;
-pub mod bgp;
-mod cgroup;
-mod cgroup_records;
 pub mod chaos;
-pub mod child;
-mod components;
-pub mod conformance;
-pub mod connections;
-mod control_plane;
-mod coredns;
-mod credentials;
+mod clients;
+mod cluster;
+mod commands;
 pub mod demo;
 pub mod dirs;
-mod down;
-mod env_file;
 pub mod error;
-mod exits;
-pub mod failed_nodes;
-mod faults;
-mod ferrolb;
-pub mod files;
-mod flags;
-mod flannel;
-pub mod forwarding;
-pub mod interrupt;
+mod host;
 pub mod lab;
-mod lan;
-mod logs;
-pub mod metallb;
-pub mod netns;
-pub mod node;
-pub mod observe;
 mod options;
-mod packages;
-pub mod pauses;
-mod pki;
 pub mod plan;
-pub mod pod;
-pub mod policies;
-pub mod probe;
-mod procs;
-pub mod progress;
-pub mod relay;
-pub mod router;
-pub mod run;
-pub mod servers;
-pub mod spawn;
+mod processes;
+mod scenarios;
 pub mod status;
 pub mod tools;
-pub mod udp_flow;
-mod up;
-pub mod wait;
 
+pub use clients::{connections, observe, pod, probe, udp_flow};
+pub use cluster::{node, relay};
+pub use commands::up::build;
 pub use error::LabError;
-pub use up::build;
+pub use host::{child, files, interrupt, netns, progress, run, wait};
+pub use processes::spawn;
+pub use scenarios::{
+    api_address, bgp, conformance, failed_nodes, forwarding, metallb, pauses, policies, router,
+    servers,
+};

@@ -1,10 +1,10 @@
 //! `lab status`: the state of the lab in a few lines. Read-only.
 
-use crate::control_plane;
-use crate::faults;
+use crate::cluster::control_plane;
+use crate::commands::faults;
+use crate::host::run;
 use crate::lab::Lab;
 use crate::plan::{self, Network};
-use crate::run;
 
 /// The state of the lab as text.
 #[must_use]

@@ -8,8 +8,9 @@ use std::time::Duration;
 use sha2::{Digest, Sha256};
 
 use crate::error::LabError;
+use crate::host::run;
 use crate::lab::Lab;
-use crate::{run, tools};
+use crate::tools;
 
 /// All faults, in the order in which several begin.
 #[derive(Debug)]

@@ -14,9 +14,13 @@ pub use self::cells::{Cell, Faults};
 use self::cells::{Fault, pick, script};
 use self::record::Owners;
 pub use self::station::{Watch, flood};
+use crate::clients::observe;
+use crate::cluster::ferrolb;
 use crate::error::LabError;
+use crate::host::{run, wait};
 use crate::lab::Lab;
-use crate::{failed_nodes, ferrolb, observe, plan, run, wait};
+use crate::plan;
+use crate::scenarios::failed_nodes;
 
 /// The namespace of the Services.
 pub const NAMESPACE: &str = "chaos";

@@ -11,11 +11,11 @@ use ferrolb_core::mac::Mac;
 use nix::sys::socket::{MsgFlags, recv};
 
 use super::record::{Owners, Record};
+use crate::clients::observe;
+use crate::clients::probe::frames::{REPLY, REQUEST, frame, header, open, put, reply_to};
 use crate::error::LabError;
 use crate::lab::Lab;
-use crate::observe;
 use crate::plan::{self, Network};
-use crate::probe::frames::{REPLY, REQUEST, frame, header, open, put, reply_to};
 
 /// The time between two questions for an IP, unless there are many.
 const EVERY: Duration = Duration::from_millis(50);

@@ -15,12 +15,15 @@ use serde_json::json;
 use super::StepError;
 use super::printer::Printer;
 use super::steps::{disconnect, summary};
+use crate::clients::observe;
+use crate::clients::probe::{Probe, Responder, Silence, Target};
+use crate::cluster::ferrolb;
 use crate::error::LabError;
+use crate::host::progress::Progress;
+use crate::host::{run, wait};
 use crate::lab::Lab;
-use crate::probe::{Probe, Responder, Silence, Target};
-use crate::progress::Progress;
+use crate::scenarios::forwarding;
 use crate::tools::{self, Need, Tools};
-use crate::{ferrolb, forwarding, observe, run, wait};
 
 /// The folder of the example.
 const EXAMPLE: &str = "deploy/examples/ingress";
@@ -225,7 +228,7 @@ mod tests {
     use ferrolb_image::product::Image;
 
     use super::*;
-    use crate::files;
+    use crate::host::files;
 
     #[test]
     fn the_lab_has_every_image_and_name_of_the_example() {

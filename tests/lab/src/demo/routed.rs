@@ -5,11 +5,12 @@ use std::time::Duration;
 use super::StepError;
 use super::printer::Printer;
 use super::steps::summary;
-use crate::bgp::{self, HTTP, IP};
+use crate::clients::observe;
+use crate::clients::probe::{Probe, Target};
+use crate::host::{netns, run, wait};
 use crate::lab::{FailureMode, Lab};
-use crate::probe::{Probe, Target};
-use crate::router::{Router, Software};
-use crate::{netns, observe, run, wait};
+use crate::scenarios::bgp::{self, HTTP, IP};
+use crate::scenarios::router::{Router, Software};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 

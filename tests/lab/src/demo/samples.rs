@@ -3,8 +3,9 @@
 use serde_json::Value;
 
 use crate::error::LabError;
+use crate::host::wait;
 use crate::lab::Lab;
-use crate::{tools, wait};
+use crate::tools;
 
 const POOL: &str = "pool.yaml";
 const WORKLOAD: &str = "echo.yaml";

@@ -7,11 +7,14 @@ use std::time::Duration;
 use super::StepError;
 use super::printer::Printer;
 use super::samples::{NAME, NAMESPACE, SERVICE, Samples};
-use crate::connections::Connections;
+use crate::clients::connections::Connections;
+use crate::clients::observe;
+use crate::clients::probe::{Probe, Silence, Target};
+use crate::host::wait;
 use crate::lab::{FailureMode, Lab};
-use crate::pauses::Pause;
-use crate::probe::{Probe, Silence, Target};
-use crate::{failed_nodes, forwarding, observe, plan, wait};
+use crate::plan;
+use crate::scenarios::pauses::Pause;
+use crate::scenarios::{failed_nodes, forwarding};
 
 /// How long to wait for an owner before the demo fails.
 const TIMEOUT: Duration = Duration::from_secs(30);

@@ -8,9 +8,9 @@ use ferrolb_image::product::{self, Profile, target_dir};
 
 use super::{Tools, missing};
 use crate::error::LabError;
-use crate::packages::Packages;
-use crate::progress::Progress;
-use crate::{files, run};
+use crate::host::packages::Packages;
+use crate::host::progress::Progress;
+use crate::host::{files, run};
 
 /// Whether a lab runs the static, optimised programs that users install. A lab that is optimised
 /// itself measures them. Any other lab runs the programs that `cargo test` builds anyway, which

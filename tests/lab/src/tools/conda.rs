@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use super::{Tools, missing};
 use crate::error::LabError;
-use crate::progress::Progress;
-use crate::{files, run};
+use crate::host::progress::Progress;
+use crate::host::{files, run};
 
 pub(super) const KUBERNETES: &str = "kubernetes-server=1.34 kubernetes-client=1.34";
 

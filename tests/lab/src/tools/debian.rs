@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use super::{Tools, missing};
 use crate::error::LabError;
-use crate::progress::Progress;
-use crate::{files, run};
+use crate::host::progress::Progress;
+use crate::host::{files, run};
 
 /// A DNS server, three routers, and jq for the routes of GoBGP.
 const PACKAGES: &str = "bind9 bird2 frr gobgpd jq";

@@ -4,8 +4,8 @@ use std::path::Path;
 
 use super::{Tools, go, missing};
 use crate::error::LabError;
-use crate::progress::Progress;
-use crate::{files, run};
+use crate::host::progress::Progress;
+use crate::host::{files, run};
 
 const MODULE: &str = "github.com/flannel-io/flannel";
 

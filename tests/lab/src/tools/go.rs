@@ -7,9 +7,9 @@ use sha2::{Digest, Sha256};
 
 use super::{Tools, checkout, missing};
 use crate::error::LabError;
-use crate::packages::Packages;
-use crate::progress::Progress;
-use crate::{files, run};
+use crate::host::packages::Packages;
+use crate::host::progress::Progress;
+use crate::host::{files, run};
 
 /// Packages of one module that are built with the same flags.
 #[derive(Debug)]

@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::run;
+use crate::host::run;
 
 /// A program, the arguments that print its version, and the texts that identify a suitable
 /// version; an empty list means any version.

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use super::missing;
 use crate::error::LabError;
-use crate::run;
+use crate::host::run;
 
 pub(crate) fn installed_file(program: &str) -> Result<PathBuf, LabError> {
     missing::on_path(program).ok_or_else(|| LabError::MissingPrograms(vec![program.to_owned()]))

@@ -6,7 +6,7 @@ use std::path::Path;
 use nix::fcntl::{Flock, FlockArg};
 
 use crate::error::LabError;
-use crate::files;
+use crate::host::files;
 
 /// Held until dropped, or until the process exits in any way.
 pub(crate) type Lock = Flock<File>;

@@ -26,8 +26,8 @@ pub use missing::{require, require_root};
 pub use release::{PREVIOUS_RELEASE, Release, release};
 
 use crate::error::LabError;
-use crate::files;
-use crate::progress::Progress;
+use crate::host::files;
+use crate::host::progress::Progress;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Need {

@@ -7,8 +7,8 @@ use ferrolb_image::product::Image;
 
 use super::{cargo, checkout, lock, missing};
 use crate::error::LabError;
-use crate::progress::Progress;
-use crate::{files, run};
+use crate::host::progress::Progress;
+use crate::host::{files, run};
 
 /// The last commit of 0.4.0, which stores format 5.
 pub const PREVIOUS_RELEASE: &str = "bfcc207db69da162783630dfe115f10b6088be6a";

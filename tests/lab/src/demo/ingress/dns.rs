@@ -6,9 +6,11 @@ use std::path::Path;
 use std::time::Duration;
 
 use crate::error::LabError;
+use crate::host::{files, wait};
 use crate::lab::Lab;
-use crate::spawn::{self, SpawnOrder};
-use crate::{cgroup_records, files, plan, procs, tools, wait};
+use crate::processes::spawn::{self, SpawnOrder};
+use crate::processes::{cgroup_records, procs};
+use crate::{plan, tools};
 
 /// The address of the server.
 pub(super) const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 77, 0, plan::GATEWAY);

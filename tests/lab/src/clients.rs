@@ -1,0 +1,7 @@
+//! Traffic to a lab, and what its clients observe.
+
+pub mod connections;
+pub mod observe;
+pub mod pod;
+pub mod probe;
+pub mod udp_flow;
