@@ -5,7 +5,7 @@ use crate::announcing::{advertisements, announced, dropped_hellos, reasons};
 use crate::control_plane::stale_view;
 use crate::harness::definition::{Test, once, unless_stalled};
 use crate::hosts::{priority, without_ipv6};
-use crate::installation::helm;
+use crate::installation::{announce_only, helm};
 use crate::outages::{chaos, failed_nodes, failover, idle_connections, restarts};
 
 pub(super) const TESTS: &[Test] = &[
@@ -167,6 +167,10 @@ pub(super) const TESTS: &[Test] = &[
         helm::a_release_is_upgraded_under_traffic_and_leaves_nothing,
     )
     .without_fault(),
+    once(
+        "announce_only",
+        announce_only::fails_over_without_tables_or_marks,
+    ),
     unless_stalled(
         "of_a_thousand_services_each_has_one_owner_also_when_a_node_fails",
         many::each_has_one_owner,
