@@ -4,5 +4,6 @@ pub(crate) mod arp_inspection;
 pub(crate) mod kernels;
 pub(crate) mod layouts;
 pub(crate) mod nics;
+pub(crate) mod own_address;
 pub(crate) mod priority;
 pub(crate) mod without_ipv6;

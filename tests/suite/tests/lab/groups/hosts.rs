@@ -3,7 +3,7 @@
 use crate::announcing::fitness;
 use crate::control_plane::{api_address, restore, servers};
 use crate::harness::definition::{Test, in_own_lab, once, unless_stalled};
-use crate::hosts::{arp_inspection, kernels, layouts, nics};
+use crate::hosts::{arp_inspection, kernels, layouts, nics, own_address};
 use crate::installation::helm;
 
 pub(super) const TESTS: &[Test] = &[
@@ -64,6 +64,15 @@ pub(super) const TESTS: &[Test] = &[
         helm::a_release_works_in_another_namespace_with_proxy_variables,
     )
     .without_fault(),
+    once(
+        "dhcp_a_lost_lease_moves_the_addresses",
+        own_address::a_lost_lease_moves_the_addresses,
+    ),
+    once(
+        "dhcp_a_node_with_a_new_address_rejoins",
+        own_address::a_node_with_a_new_address_rejoins,
+    )
+    .spoils_lab(),
     once(
         "both_programs_follow_a_restored_etcd",
         restore::both_programs_follow_a_restored_etcd,
