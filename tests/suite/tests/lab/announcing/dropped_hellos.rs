@@ -1,12 +1,14 @@
 //! A test of a LAN that drops the speakers' own frames: the administrator can see that.
 
+use std::time::{Duration, Instant};
+
 use ferrolb_lab::{netns, plan, run};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::announcing::advertisements::settled_service;
 use crate::announcing::reasons::pages;
 use crate::harness::failure::{Failure, ensure};
-use crate::harness::fixture::Fixture;
+use crate::harness::fixture::{Fixture, SYSTEM};
 
 const DROP: &str = "table bridge no_hellos { chain forward { \
     type filter hook forward priority 0; ether type 0x88b5 drop; }; }\n";
@@ -20,6 +22,45 @@ pub(crate) fn are_shown_while_it_lasts(fixture: &Fixture) -> Result<(), Failure>
     filter(fixture, PASS)?;
     shown?;
     wait_until_shown(fixture, owner, false)
+}
+
+/// The kernels of the other nodes still reply, and the owner keeps its address as in a restart.
+pub(crate) fn are_not_shown_for_removed_speakers(fixture: &Fixture) -> Result<(), Failure> {
+    let (_, owner) = settled_service(fixture)?;
+    let stays = plan::node_name(owner % fixture.lab.nodes() + 1);
+    let select = |node: Option<&str>| {
+        let patch = json!({"spec": {"template": {"spec": {"nodeSelector": {"kubernetes.io/hostname": node}}}}});
+        fixture.kubectl(&format!(
+            "-n {SYSTEM} patch daemonset ferrolb-speaker -p {patch}"
+        ))
+    };
+    let set_strategy = |strategy: &str| {
+        let patch = json!({"spec": {"updateStrategy": {"type": strategy}}});
+        fixture.kubectl(&format!(
+            "-n {SYSTEM} patch daemonset ferrolb-speaker -p {patch}"
+        ))
+    };
+    set_strategy("OnDelete")?;
+    select(Some(&stays))?;
+    fixture.wait("one speaker", || {
+        ensure(fixture.pods("speaker", None)?.len() == 1, String::new)
+    })?;
+    let start = Instant::now();
+    while start.elapsed() < Duration::from_secs(15) {
+        let status = fixture
+            .lab
+            .kubectl_command()
+            .args(["ferrolb", "status"])
+            .output()?;
+        let status = String::from_utf8_lossy(&status.stdout).into_owned();
+        ensure(
+            status.contains(&stays) && !status.contains("HellosDropped"),
+            || status,
+        )?;
+        std::thread::sleep(Duration::from_secs(2));
+    }
+    select(None)?;
+    set_strategy("RollingUpdate").map(drop)
 }
 
 fn filter(fixture: &Fixture, rules: &str) -> Result<(), Failure> {

@@ -151,6 +151,10 @@ pub(super) const TESTS: &[Test] = &[
         dropped_hellos::are_shown_while_it_lasts,
     ),
     once(
+        "removed_speakers_are_no_sign_of_dropped_hellos",
+        dropped_hellos::are_not_shown_for_removed_speakers,
+    ),
+    once(
         "a_node_that_shuts_down_hands_over_first",
         chaos::a_node_that_shuts_down_hands_over_first,
     ),
