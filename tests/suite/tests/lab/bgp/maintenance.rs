@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use ferrolb_lab::bgp;
 use ferrolb_lab::bgp::power::{self, Notice};
+use ferrolb_lab::forwarding::expect_ready_for_pauses;
 use ferrolb_lab::router::Router;
 use serde_json::json;
 
@@ -21,6 +22,31 @@ pub(crate) fn loses_nothing(fixture: &Fixture) -> Result<(), Failure> {
         the_only_route_stays(fixture, routers)?;
         a_drained_node_loses_its_power(fixture, routers)?;
         fixture.settle()
+    })
+}
+
+/// A firewall reload removes kube-proxy's rules, while its health port goes on answering.
+pub(crate) fn lost_rules_withdraw_routes(fixture: &Fixture) -> Result<(), Failure> {
+    const RELOAD: &str = "nft delete table ip kube-proxy; nft delete table ip6 kube-proxy";
+    with_plain_routers(fixture, |routers| {
+        expect_ready_for_pauses(&fixture.lab)?;
+        bgp::expect(routers, CLUSTER_IP, &ALL)?;
+        fixture.on("node-1", RELOAD)?;
+        within(SOON, || bgp::expect(routers, CLUSTER_IP, &[2, 3]))?;
+        holds(fixture, routers, &[2, 3])?;
+
+        // Without any node that serves, all routes stay.
+        fixture.on("node-2", RELOAD)?;
+        fixture.on("node-3", RELOAD)?;
+        holds(fixture, routers, &ALL)?;
+        std::thread::sleep(SOON);
+        let paths = routers[0].paths(CLUSTER_IP)?;
+        ensure(paths == ALL, || format!("{paths:?}"))?;
+
+        fixture.on("node-1", "kill $(pidof kube-proxy)")?;
+        holds(fixture, routers, &[1])?;
+        fixture.on_nodes("kill $(pidof kube-proxy)")?;
+        Ok(bgp::expect(routers, CLUSTER_IP, &ALL)?)
     })
 }
 

@@ -10,6 +10,10 @@ pub(super) const TESTS: &[Test] = &[
     ),
     once("maintenance_loses_nothing", bgp::maintenance::loses_nothing),
     once(
+        "lost_rules_withdraw_routes",
+        bgp::maintenance::lost_rules_withdraw_routes,
+    ),
+    once(
         "neighbours_keep_their_traffic",
         bgp::neighbours::keep_their_traffic,
     ),
