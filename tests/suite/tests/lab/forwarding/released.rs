@@ -3,12 +3,14 @@
 use std::net::IpAddr;
 
 use ferrolb_lab::forwarding::{self, exclude, expect_owner, expect_serving};
+use ferrolb_lab::lab::FailureMode;
 use ferrolb_lab::progress::Stderr;
-use ferrolb_lab::tools;
+use ferrolb_lab::{connections, netns, plan, tools};
 
+use super::site::{FAILING, HERE, Site, answers, reaches};
 use super::{ALL, breaks_nothing, expose_both_policies};
 use crate::harness::failure::{Failure, ensure};
-use crate::harness::fixture::{Fixture, checkout};
+use crate::harness::fixture::{Fixture, SYSTEM, checkout};
 
 /// Each release's forwarder must find the trails of the other.
 pub(crate) fn both_ways(fixture: &Fixture) -> Result<(), Failure> {
@@ -50,4 +52,57 @@ fn there_and_back(fixture: &Fixture, ips: &[IpAddr], earlier: &str) -> Result<()
         })?;
     }
     Ok(forwarding::expect_active(lab)?)
+}
+
+/// The previous release does not know the table of resets, so that table must expire by itself.
+pub(crate) fn both_ways_during_a_detour(fixture: &Fixture) -> Result<(), Failure> {
+    let lab = &fixture.lab;
+    let release = tools::release(tools::PREVIOUS_RELEASE, &Stderr::new())?;
+    lab.add_release(&release)?;
+    let site = Site::create(fixture)?;
+    for (manifests, last_table) in [
+        (&*release.manifests.to_string_lossy(), "ferrolb-reset"),
+        (&checkout("deploy"), "ferrolb-detour-pods"),
+    ] {
+        // Fail a node, and wait for the last table that the running release writes.
+        forwarding::expect_ready_for_pauses(lab)?;
+        let _idle = netns::enter(&site.proxy.network, || connections::connect(site.lost[0]))??;
+        lab.fail(FAILING, FailureMode::Link)?;
+        fixture.wait(last_table, || {
+            let tables = active_tables(fixture)?;
+            ensure(tables.contains(last_table), || tables)
+        })?;
+
+        // Replace one speaker at once, so that the detour cannot end first.
+        lab.kubectl(["apply", "-k", manifests])?;
+        let pod = format!(
+            "-n {SYSTEM} pods -l app.kubernetes.io/component=speaker --field-selector=spec.nodeName=node-{HERE}"
+        );
+        fixture.kubectl(&format!("delete {pod}"))?;
+        fixture.wait("the new speaker", || {
+            fixture.kubectl(&format!("wait {pod} --for=condition=Ready"))
+        })?;
+        answers(&site.app, site.cluster_ips[0], "")?;
+
+        // After the node's return, no rule acts any more.
+        lab.heal(FAILING)?;
+        fixture.settle()?;
+        fixture.wait("the tables to go or to expire", || {
+            let tables = active_tables(fixture)?;
+            ensure(tables.is_empty(), || tables)
+        })?;
+        fixture.wait("answers from all nodes", || {
+            reaches(&site.app, site.cluster_ips[0], 3)
+        })?;
+        reaches(&site.proxy, site.lost[0], 1)?;
+    }
+    Ok(())
+}
+
+/// The tables of detours and resets that have a lease.
+fn active_tables(fixture: &Fixture) -> Result<String, Failure> {
+    let script = "nft list tables | grep ferrolb- | while read -r _ table; do
+        if nft list set $table lease | grep -q expires; then echo $table; fi
+    done";
+    fixture.on(&plan::node_name(HERE), script)
 }

@@ -70,4 +70,9 @@ pub(super) const TESTS: &[Test] = &[
         servers::one_server,
     ),
     in_own_lab("previous_release", released::both_ways, Options::default),
+    in_own_lab(
+        "previous_release_during_a_detour",
+        released::both_ways_during_a_detour,
+        Options::default,
+    ),
 ];
