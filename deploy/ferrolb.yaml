@@ -7,7 +7,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-controller-objects
 spec:
   failurePolicy: Fail
@@ -41,7 +41,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-failed-endpoints
 spec:
   failurePolicy: Fail
@@ -92,7 +92,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-failed-nodes
 spec:
   failurePolicy: Fail
@@ -139,7 +139,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-gossip-port
 spec:
   failurePolicy: Fail
@@ -169,7 +169,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-speaker-events
 spec:
   failurePolicy: Fail
@@ -211,7 +211,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-speaker-statuses
 spec:
   failurePolicy: Fail
@@ -276,7 +276,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-spread-controllers
 spec:
   failurePolicy: Fail
@@ -303,7 +303,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-controller-objects
 spec:
   policyName: ferrolb-controller-objects
@@ -316,7 +316,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-failed-endpoints
 spec:
   policyName: ferrolb-failed-endpoints
@@ -329,7 +329,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-failed-nodes
 spec:
   policyName: ferrolb-failed-nodes
@@ -342,7 +342,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-gossip-port
 spec:
   policyName: ferrolb-gossip-port
@@ -355,7 +355,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-speaker-events
 spec:
   policyName: ferrolb-speaker-events
@@ -368,7 +368,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-speaker-statuses
 spec:
   policyName: ferrolb-speaker-statuses
@@ -381,7 +381,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-spread-controllers
 spec:
   policyName: ferrolb-spread-controllers
@@ -395,7 +395,7 @@ metadata:
     app.kubernetes.io/component: crd
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: bfdprofiles.metallb.io
 spec:
   group: metallb.io
@@ -476,7 +476,7 @@ metadata:
     app.kubernetes.io/component: crd
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: bgpadvertisements.metallb.io
 spec:
   group: metallb.io
@@ -657,7 +657,7 @@ metadata:
     app.kubernetes.io/component: crd
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: bgppeers.metallb.io
 spec:
   group: metallb.io
@@ -1010,7 +1010,7 @@ metadata:
     app.kubernetes.io/component: crd
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: communities.metallb.io
 spec:
   group: metallb.io
@@ -1060,7 +1060,7 @@ metadata:
     app.kubernetes.io/component: crd
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ipaddresspools.metallb.io
 spec:
   group: metallb.io
@@ -1265,7 +1265,7 @@ metadata:
     app.kubernetes.io/component: crd
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: l2advertisements.metallb.io
 spec:
   group: metallb.io
@@ -1484,7 +1484,7 @@ metadata:
     app.kubernetes.io/component: crd
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: servicel2statuses.metallb.io
 spec:
   group: metallb.io
@@ -1554,7 +1554,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
     pod-security.kubernetes.io/audit: privileged
     pod-security.kubernetes.io/enforce: privileged
     pod-security.kubernetes.io/warn: privileged
@@ -1566,7 +1566,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: speakerreports.ferrolb.io
 spec:
   group: ferrolb.io
@@ -1705,7 +1705,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-controller
   namespace: ferrolb-system
 ---
@@ -1715,7 +1715,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-speaker
   namespace: ferrolb-system
 ---
@@ -1725,7 +1725,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-controller
   namespace: ferrolb-system
 rules:
@@ -1803,7 +1803,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-inspector
   namespace: ferrolb-system
 rules:
@@ -1821,7 +1821,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-speaker
   namespace: ferrolb-system
 rules:
@@ -1890,7 +1890,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-spread-controllers
   namespace: ferrolb-system
 rules:
@@ -1907,7 +1907,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-viewer
   namespace: ferrolb-system
 rules:
@@ -1949,7 +1949,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-controller
 rules:
 - apiGroups:
@@ -2073,7 +2073,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-failed-nodes
 rules:
 - apiGroups:
@@ -2101,7 +2101,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-speaker
 rules:
 - apiGroups:
@@ -2145,7 +2145,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-state-reader
 rules:
 - nonResourceURLs:
@@ -2160,7 +2160,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-viewer
 rules:
 - apiGroups:
@@ -2246,7 +2246,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-controller
   namespace: ferrolb-system
 roleRef:
@@ -2264,7 +2264,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-speaker
   namespace: ferrolb-system
 roleRef:
@@ -2282,7 +2282,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-spread-controllers
   namespace: ferrolb-system
 roleRef:
@@ -2300,7 +2300,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-controller
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -2317,7 +2317,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-failed-nodes
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -2334,7 +2334,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-speaker
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -2352,7 +2352,7 @@ metadata:
     app.kubernetes.io/component: speaker
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-speaker
   namespace: ferrolb-system
 spec:
@@ -2370,7 +2370,7 @@ spec:
         app.kubernetes.io/component: speaker
         app.kubernetes.io/name: ferrolb
         app.kubernetes.io/part-of: ferrolb
-        app.kubernetes.io/version: 0.4.0
+        app.kubernetes.io/version: 0.5.0
     spec:
       affinity:
         nodeAffinity:
@@ -2409,7 +2409,7 @@ spec:
           value: /run/ferrolb
         - name: FERROLB_FORWARDER_SOCKET
           value: /run/forwarder/socket
-        image: ferrolb.local/ferrolb:0.4.0
+        image: ferrolb.local/ferrolb:0.5.0
         imagePullPolicy: IfNotPresent
         livenessProbe:
           failureThreshold: 3
@@ -2464,7 +2464,7 @@ spec:
         env:
         - name: FERROLB_FORWARDER_SOCKET
           value: /run/forwarder/socket
-        image: ferrolb.local/ferrolb:0.4.0
+        image: ferrolb.local/ferrolb:0.5.0
         imagePullPolicy: IfNotPresent
         name: forwarder
         resources:
@@ -2518,7 +2518,7 @@ metadata:
     app.kubernetes.io/component: controller
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-controller
   namespace: ferrolb-system
 spec:
@@ -2533,7 +2533,7 @@ spec:
         app.kubernetes.io/component: controller
         app.kubernetes.io/name: ferrolb
         app.kubernetes.io/part-of: ferrolb
-        app.kubernetes.io/version: 0.4.0
+        app.kubernetes.io/version: 0.5.0
     spec:
       containers:
       - command:
@@ -2547,7 +2547,7 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.namespace
-        image: ferrolb.local/ferrolb:0.4.0
+        image: ferrolb.local/ferrolb:0.5.0
         imagePullPolicy: IfNotPresent
         livenessProbe:
           exec:
@@ -2628,7 +2628,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-failed-nodes
 spec:
   distinguisherMethod:
@@ -2682,7 +2682,7 @@ metadata:
     app.kubernetes.io/component: controller
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.4.0
+    app.kubernetes.io/version: 0.5.0
   name: ferrolb-controller
   namespace: ferrolb-system
 spec:
