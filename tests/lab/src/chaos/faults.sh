@@ -13,10 +13,13 @@ ferrolb() { lab kubectl "$@" --namespace=ferrolb-system; }
 
 # Makes the switch drop frames: at this hook, if any of the conditions holds.
 drop() {
-  echo "table bridge $name { chain $1 { type filter hook $1 priority 0; $(printf '%s drop; ' "${@:2}")}; }" |
+  echo "table bridge $name { chain $1 { type filter hook $1 priority 0; $(printf '%s counter drop; ' "${@:2}")}; }" |
     on lan nft -f -
 }
-pass() { on lan nft delete table bridge "$name"; }
+pass() {
+  [[ $(on lan nft list table bridge "$name") == *'packets '[1-9]* ]] || echo 'dropped nothing'
+  on lan nft delete table bridge "$name"
+}
 
 # Cuts the node off from the LAN, but for IP packets such as gossip, and ARP for the addresses of hosts. The station stays on
 # the other side: on both it would take the owner of each side for two owners.
