@@ -7,7 +7,7 @@ use ferrolb_core::text::is_plain;
 use serde_json::{Value, json};
 
 use super::positions::join;
-use crate::model::objects::{items, name, text};
+use crate::model::manifest::{self, name};
 
 const CHART_SCHEMA: &str = include_str!("../../../deploy/helm/ferrolb/values.schema.json");
 
@@ -78,7 +78,7 @@ fn unserved(manifest: &Value, served: &str) -> Violations {
     let cause = format!(
         "{} is not served for {}; write {served}",
         manifest["apiVersion"],
-        text(manifest, "/kind")
+        manifest::kind(manifest)
     );
     vec![("apiVersion".to_owned(), cause)]
 }
@@ -151,7 +151,11 @@ fn validate(schema: &Value, value: &Value, path: &str) -> Violations {
     if let Some(cause) = wrong_type(schema, value).or_else(|| out_of_range(schema, value)) {
         return vec![(path.to_owned(), cause)];
     }
-    let required = items(schema, "/required").iter().filter_map(Value::as_str);
+    let required = schema["required"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter_map(Value::as_str);
     let missing = required.filter(|field| value[field].is_null());
     let mut violations: Violations = missing
         .map(|field| (join(path, field), "is missing".to_owned()))
