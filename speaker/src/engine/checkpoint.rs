@@ -166,7 +166,10 @@ mod tests {
             former: Some(Checkpoint::default()),
             keep: watch::channel(None).0,
         });
-        (checkpoint, ClusterState::new(NodeFilter::default(), 9618))
+        (
+            checkpoint,
+            ClusterState::new(NodeFilter::default(), ([192, 0, 2, 1], 9618).into()),
+        )
     }
 
     #[test]

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Instant;
 

@@ -22,7 +22,7 @@ use crate::layer2::forwarder_key::{DETOURS, Forwarder};
 use crate::layer2::links::LanLink;
 
 /// What a speaker promises that does not say it.
-const USUAL_MUTE_AFTER: Duration = Duration::from_millis(125);
+pub(super) const USUAL_MUTE_AFTER: Duration = Duration::from_millis(125);
 
 /// The longest mute time that a speaker can be configured with. A longer one is cut to this, or a
 /// dead peer could keep its IPs for any length of time.

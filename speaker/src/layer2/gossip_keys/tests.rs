@@ -146,7 +146,7 @@ fn a_value_that_cannot_be_read_counts_as_absent() {
     ]);
     let (state, peer) = read(&member(state));
     assert!(state.forced_takeovers.is_empty() && peer.links.is_empty());
-    assert_eq!(peer.mute_after, super::USUAL_MUTE_AFTER);
+    assert_eq!(peer.mute_after, super::reading::USUAL_MUTE_AFTER);
     assert!(read_claims("claims/nowhere", "1=1").is_empty());
 }
 
