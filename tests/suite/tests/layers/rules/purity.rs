@@ -94,7 +94,7 @@ const BEYOND_CORE: [&str; 6] = [
 /// Plain values that live beside input and output.
 const PLAIN: [(&str, &str); 7] = [
     ("ferrolb_lab::options", "settings as values"),
-    ("ferrolb_lab::pki::Pki", "names of files as values"),
+    ("ferrolb_lab::cluster::pki::Pki", "names of files as values"),
     (
         "ferrolb_runtime::kube::events::EventNote",
         "an Event as a value",
