@@ -90,7 +90,7 @@ impl Engine {
             MemberView {
                 node: node.clone(),
                 alive: member.alive,
-                hellos_dropped: session.is_some_and(Session::is_behind_filter),
+                hellos_dropped: session.is_some_and(|session| session.fallback.is_behind_filter()),
                 lan: session.map(lan_view),
             }
         });

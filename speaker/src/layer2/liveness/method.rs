@@ -60,7 +60,7 @@ impl Method {
 
 /// The method for one peer, and the history that decides when to change it.
 #[derive(Debug, Default, Clone, Copy)]
-pub(super) struct Fallback {
+pub struct Fallback {
     pub(super) method: Method,
     /// When the peer last replied to a plain hello.
     pub(super) last_hello_reply: Option<Instant>,
@@ -78,6 +78,13 @@ impl Fallback {
 
     pub(super) const fn uses_arp_hellos(&self) -> bool {
         matches!(self.method, Method::ArpHello { .. })
+    }
+
+    /// Whether the network drops plain hellos to a running speaker. Replies to requests alone do not show that,
+    /// because they go on after a speaker has exited.
+    #[must_use]
+    pub const fn is_behind_filter(&self) -> bool {
+        self.is_filtered || self.uses_arp_hellos()
     }
 
     /// The missed probes that make the peer suspect.

@@ -27,7 +27,7 @@ pub struct Session {
     pub misses: Misses,
     /// The missed probes that included ARP or NDP.
     arp: ArpProbes,
-    pub(super) fallback: Fallback,
+    pub fallback: Fallback,
     pub(super) paths: Paths,
     pub(super) gossip_loss: GossipLoss,
     /// The longest recent silence that ended with a reply, and when it ended.
@@ -116,13 +116,6 @@ impl Session {
     #[must_use]
     pub fn are_hellos_dropped(&self) -> bool {
         !self.fallback.uses_hellos() && self.last_reply.is_some()
-    }
-
-    /// Whether the network drops plain hellos to a running speaker. On a node without a speaker, the kernel
-    /// replies to requests too.
-    #[must_use]
-    pub fn is_behind_filter(&self) -> bool {
-        self.are_hellos_dropped() && (self.fallback.is_filtered || self.fallback.uses_arp_hellos())
     }
 
     /// Whether neither gossip nor plain hellos reach the peer. Only then do we test its paths with

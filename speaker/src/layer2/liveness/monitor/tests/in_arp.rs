@@ -94,6 +94,10 @@ fn replies_for_a_speaker_that_has_exited_show_no_filter() {
         scene.hellos.remove("b");
         scene.pass(15_000);
         scene.monitor.request_replied("b", LINK, scene.now);
-        assert_eq!(scene.session().is_behind_filter(), is_filter, "{role:?}");
+        assert_eq!(
+            scene.session().fallback.is_behind_filter(),
+            is_filter,
+            "{role:?}"
+        );
     }
 }
