@@ -72,7 +72,7 @@ pub(crate) fn only_a_proxy_in_netfilter_lets_a_node_forward() {
             nft(&lan, &rules);
             nft(
                 &lan,
-                &output_rule(sample, "route", 100, "th dport 80 counter"),
+                "table inet exit { chain last { type filter hook postrouting priority 2000; th dport 80 counter; }; }\n",
             );
             let missing = apply(&lan, &update, 6);
             let is_named = |text: &&String| cause.is_some_and(|cause| text.starts_with(cause));
@@ -81,7 +81,7 @@ pub(crate) fn only_a_proxy_in_netfilter_lets_a_node_forward() {
             assert_eq!((named, missing.len()), (expected, expected), "{missing:?}");
             let is_active = nft(&lan, "list ruleset\n").contains("timeout 5m");
             assert_eq!(is_active, cause.is_none());
-            let escaped = nft(&lan, &format!("list table {family} route\n"));
+            let escaped = nft(&lan, "list table inet exit\n");
             assert!(escaped.contains("packets 0 "), "{cause:?}: {escaped}");
         }
     }
