@@ -14,11 +14,14 @@ use tokio::time::{sleep, timeout};
 use crate::plan::Update;
 
 const INTERVAL: Duration = Duration::from_secs(2);
+/// After a firewall reload on all nodes, some nodes notice the loss one round later than others.
+const ROUNDS: u8 = 2;
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Sends each change. Without an answer from the speaker, the rules count as present.
 pub(crate) async fn watch(port: u16, updates: mpsc::Sender<Update>) {
     let mut were_lost = false;
+    let mut rounds = 0;
     let mut outage = Outage::default();
     loop {
         let answer = are_lost(port).await;
@@ -31,7 +34,11 @@ pub(crate) async fn watch(port: u16, updates: mpsc::Sender<Update>) {
             ),
             Err(_) => {}
         }
-        let lost = answer.unwrap_or(false);
+        rounds = match answer {
+            Ok(true) => ROUNDS.min(rounds + 1),
+            Ok(false) | Err(_) => 0,
+        };
+        let lost = rounds == ROUNDS;
         if std::mem::replace(&mut were_lost, lost) != lost {
             tracing::info!(lost, "the speaker has checked kube-proxy's rules");
             // The engine is gone only during shutdown.
@@ -44,6 +51,8 @@ pub(crate) async fn watch(port: u16, updates: mpsc::Sender<Update>) {
     }
 }
 
+/// False if all nodes have lost their rules. Only gossip shows that, because such nodes cannot reach the API
+/// server's ClusterIP to update their reports.
 async fn are_lost(port: u16) -> Result<bool> {
     let speaker = [(Ipv4Addr::LOCALHOST, port).into()];
     let response = timeout(TIMEOUT, get(&speaker, "/state?ips=")).await??;
@@ -51,7 +60,11 @@ async fn are_lost(port: u16) -> Result<bool> {
         .split_once("\r\n\r\n")
         .context("the response has no body")?;
     let state: SpeakerState = serde_json::from_str(body)?;
-    Ok(state
-        .forwarding
-        .is_some_and(|forwarding| forwarding.proxy_rules_lost))
+    Ok(state.forwarding.as_ref().is_some_and(|forwarding| {
+        let lost = &forwarding.proxy_rules_lost;
+        lost.contains(&state.node)
+            && state
+                .live_members()
+                .any(|member| !lost.contains(&member.node))
+    }))
 }

@@ -21,7 +21,7 @@ pub(crate) enum Update {
     Report(Change<OwnReport>),
     /// The reports of all nodes, which are watched only while this node looks for successors.
     Exports(Change<(NodeName, Vec<Group>)>),
-    /// Whether this node has lost kube-proxy's rules.
+    /// Whether this node has lost kube-proxy's rules while another node has them.
     RulesLost(bool),
 }
 

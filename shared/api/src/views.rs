@@ -159,13 +159,13 @@ pub struct ForwardingView {
     /// Whether this node's detours are known to work, so that marks can wait for the grace time.
     #[serde(default, rename = "defersMarks")]
     pub defers_marks: bool,
-    /// Whether the probes show that kube-proxy's rules are gone.
+    /// The live nodes, including this one, whose probes show that kube-proxy's rules are gone.
     #[serde(
         default,
         rename = "proxyRulesLost",
-        skip_serializing_if = "std::ops::Not::not"
+        skip_serializing_if = "Vec::is_empty"
     )]
-    pub proxy_rules_lost: bool,
+    pub proxy_rules_lost: Vec<NodeName>,
     /// The addresses whose new connections this node sends around silent nodes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub detours: Vec<DetourView>,

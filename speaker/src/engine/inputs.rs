@@ -8,7 +8,7 @@ use crate::gossip::View;
 use crate::host::interfaces::Links;
 use crate::k8s::Update;
 use crate::layer2::election::Touched;
-use crate::layer2::forwarder_key::PROXY_RULES_LOST;
+use crate::layer2::forwarder_key::without_proxy_rules;
 use crate::layer2::gossip_keys;
 use crate::layer2::io::responder::WireEvent;
 use crate::layer2::wire::frame::FrameKind;
@@ -62,11 +62,9 @@ impl Engine {
         let live = || view.members.values().filter(|member| member.alive);
         let proxies = live()
             .filter_map(|member| Some((&member.node, gossip_keys::read_proxy(&member.state)?)));
-        let without_rules = live().filter(|member| member.state.contains_key(PROXY_RULES_LOST));
-        let without_rules = without_rules.map(|member| member.node.clone()).collect();
         let troubles = &mut self.cluster.policy.troubles;
         troubles.set_failing_proxies(proxy::failing(&proxies.collect()));
-        troubles.set_lost_rules(without_rules, live().count());
+        troubles.set_lost_rules(without_proxy_rules(&view).collect(), live().count());
         self.agent.view_changed(view);
     }
 

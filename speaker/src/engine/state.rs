@@ -105,7 +105,7 @@ impl Engine {
         SpeakerState {
             node: self.reporter.node().clone(),
             settled: shown.settled,
-            forwarding: self.forwarding.view(),
+            forwarding: self.forwarding.view(shown.peers.view()),
             kept_seconds: self.checkpoint.age(),
             members: members.collect(),
             links,

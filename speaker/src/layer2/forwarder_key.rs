@@ -2,6 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use ferrolb_core::key::NodeName;
+
+use crate::gossip::View;
+
 /// The key with the forwarder's state.
 pub const KEY: &str = "forwarder";
 /// The key that a node has while it can send new connections around a silent node.
@@ -51,4 +55,12 @@ impl Forwarder {
             .into_iter()
             .find(|state| state.label() == label)
     }
+}
+
+/// The live nodes that have lost kube-proxy's rules.
+pub fn without_proxy_rules(view: &View) -> impl Iterator<Item = NodeName> {
+    view.members
+        .values()
+        .filter(|member| member.alive && member.state.contains_key(PROXY_RULES_LOST))
+        .map(|member| member.node.clone())
 }

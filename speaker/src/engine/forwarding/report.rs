@@ -16,7 +16,9 @@ use crate::forwarding::detours::MAX_RULES;
 use crate::forwarding::health::Status;
 use crate::forwarding::pauses::Pause;
 use crate::forwarding::warnings::Subject;
+use crate::gossip::View;
 use crate::layer2::agent::AgentState;
+use crate::layer2::forwarder_key::without_proxy_rules;
 use crate::report::events;
 
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
@@ -25,7 +27,7 @@ const MAX_WITHOUT_DETOUR: usize = 100;
 const IPVS: &str = "kube-proxy runs in IPVS mode, which takes the packets that the node passes on. Use the mode nftables or iptables, or remove the annotation";
 
 impl Forwarding {
-    pub(in crate::engine) fn view(&self) -> Option<ForwardingView> {
+    pub(in crate::engine) fn view(&self, gossip: &View) -> Option<ForwardingView> {
         let enabled = self.enabled.as_ref()?;
         // The plugin of 0.4.0 cannot read a list with another ability.
         let mut features = enabled.health.features(Instant::now());
@@ -34,7 +36,7 @@ impl Forwarding {
             features,
             peers: enabled.routes.peers().cloned().collect(),
             defers_marks: self.published.detours && !enabled.grace.is_zero(),
-            proxy_rules_lost: self.published.has_lost_rules,
+            proxy_rules_lost: without_proxy_rules(gossip).collect(),
             active: self.status() == Status::Active,
             problem: self.problem().map(str::to_owned),
             inert: self.problem().is_some() && !self.is_needed(),

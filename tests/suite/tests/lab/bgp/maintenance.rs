@@ -44,7 +44,7 @@ pub(crate) fn lost_rules_withdraw_routes(fixture: &Fixture) -> Result<(), Failur
         ensure(paths == ALL, || format!("{paths:?}"))?;
 
         fixture.on("node-1", "kill $(pidof kube-proxy)")?;
-        holds(fixture, routers, &[1])?;
+        bgp::expect(routers, CLUSTER_IP, &[1])?;
         fixture.on_nodes("kill $(pidof kube-proxy)")?;
         Ok(bgp::expect(routers, CLUSTER_IP, &ALL)?)
     })
