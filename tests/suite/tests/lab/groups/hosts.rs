@@ -2,7 +2,8 @@
 
 use crate::announcing::fitness;
 use crate::control_plane::{api_address, restore, servers};
-use crate::harness::definition::{Test, in_own_lab, once, unless_stalled};
+use crate::forwarding::pauses;
+use crate::harness::definition::{Test, in_layout, in_own_lab, once, unless_stalled};
 use crate::hosts::{arp_inspection, kernels, layouts, nics, own_address};
 use crate::installation::helm;
 
@@ -64,13 +65,15 @@ pub(super) const TESTS: &[Test] = &[
         helm::a_release_works_in_another_namespace_with_proxy_variables,
     )
     .without_fault(),
-    once(
+    in_layout(
         "dhcp_a_lost_lease_moves_the_addresses",
         own_address::a_lost_lease_moves_the_addresses,
+        pauses::nodes::<3>,
     ),
-    once(
+    in_layout(
         "dhcp_a_node_with_a_new_address_rejoins",
         own_address::a_node_with_a_new_address_rejoins,
+        pauses::nodes::<3>,
     )
     .spoils_lab(),
     once(
