@@ -61,7 +61,10 @@ pub(crate) fn a_lost_lease_moves_the_addresses(fixture: &Fixture) -> Result<(), 
     sleep(HAND_OVER);
     is_owned_by(&[], "without any lease")?;
     fixture.on(&plan::node_name(successor), RENEW)?;
-    observe::wait_for_answer(lab, ip)?;
+    fixture.wait("the first node with a lease", || {
+        is_owned_by(&[successor], "with one lease")
+    })?;
+    observe::curl(lab, ip)?;
     for node in (1..=lab.nodes()).filter(|node| *node != successor) {
         fixture.on(&plan::node_name(node), RENEW)?;
     }
@@ -75,7 +78,7 @@ pub(crate) fn a_node_with_a_new_address_rejoins(fixture: &Fixture) -> Result<(),
     // The lab's kubelets have a fixed address, so a wrapper in the node's own mounts replaces that flag.
     let restart_kubelet = format!(
         r#"program=$(readlink /proc/$(pidof kubelet)/exe)
-        touch /run/kubelet && mount --bind $program /run/kubelet
+        cp $program /run/kubelet
         printf '#!/bin/sh\nexec /run/kubelet $(echo "$@" | sed s/={old}/={NEW_ADDRESS}/)\n' >/run/wrapper
         chmod +x /run/wrapper && mount --bind /run/wrapper $program
         kill $(pidof kubelet)"#
