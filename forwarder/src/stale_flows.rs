@@ -174,7 +174,9 @@ mod tests {
         ]
         .map(|(plan, kind)| {
             let selector = kind.with((port(LOST), address(PROXY).ip()));
-            StaleFlows::new([&plan].into_iter(), [selector].into(), ending).contains(flow)
+            let stale = StaleFlows::new([&plan].into_iter(), [selector].into(), ending);
+            assert!(!stale.is_empty());
+            stale.contains(flow)
         })
     }
 
@@ -215,6 +217,21 @@ mod tests {
                 [moves_in_a_pause, true, false]
             );
         }
+    }
+
+    #[test]
+    fn no_search_is_needed_without_a_detour_or_a_selector() {
+        let plans = [DetourPlan::default()];
+        assert!(StaleFlows::new(plans.iter(), [].into(), Ending::Reject).is_empty());
+    }
+
+    #[test]
+    fn an_answered_udp_flow_stays_with_an_endpoint_that_has_left_its_service() {
+        let hosts = [POD, CLUSTER_IP, PROXY];
+        assert_eq!(
+            fates(Ending::Reject, Protocol::Udp, hosts, Replies::Seen),
+            [false; 3]
+        );
     }
 
     #[test]

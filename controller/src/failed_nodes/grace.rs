@@ -37,3 +37,39 @@ impl Grace {
         self.0.is_some_and(|end| end <= now)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use ferrolb_api::views::Verdict;
+
+    use super::*;
+
+    fn begin(grace_seconds: Option<u64>, now: Instant) -> Grace {
+        let failed = SilentNode {
+            node: "b".to_owned(),
+            verdict: Verdict::Failed,
+            reported_by: Vec::new(),
+            grace_seconds,
+        };
+        Grace::begin(&failed, now)
+    }
+
+    #[test]
+    fn only_pods_behind_a_detour_wait_for_the_end_of_the_grace_time() {
+        let start = Instant::now();
+        let end = start + Duration::from_secs(5);
+        let grace = begin(Some(5), start);
+        assert_eq!(grace.detours(), Detours::Everywhere);
+        assert_eq!(grace.wait_of(Priority::AfterGrace), Some(end));
+        assert_eq!(grace.wait_of(Priority::Served), None);
+        assert!(!grace.is_over(end - Duration::from_millis(1)));
+        assert!(grace.is_over(end));
+    }
+
+    #[test]
+    fn no_mark_waits_if_the_reports_name_no_grace_time() {
+        let grace = begin(None, Instant::now());
+        assert_eq!(grace.detours(), Detours::Lacking);
+        assert_eq!(grace.wait_of(Priority::AfterGrace), None);
+    }
+}

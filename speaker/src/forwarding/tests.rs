@@ -1,5 +1,7 @@
 //! Tests of the node's status, its routes and its warnings.
 
+mod absence;
+
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;

@@ -180,3 +180,30 @@ fn a_node_that_was_shut_down_does_not_count_towards_a_silent_majority() {
         ["192.0.2.1:80 to [10.0.1.1:8080] not [10.0.3.1:8080]"]
     );
 }
+
+#[test]
+fn a_failure_soon_after_a_reboot_gets_a_detour_of_the_full_length() {
+    let mut node = site(app(), &[]).with_booting_b();
+    node.start_speaker_of_b();
+    node.list_app("aBc");
+    node.after(POD_START / 2, "b");
+    assert_eq!(
+        node.for_pods(PROXY_SYNC_TIME - REFRESH, "b"),
+        [CLUSTER_IP, SUBSTITUTE]
+    );
+}
+
+#[test]
+fn an_endpoint_with_too_many_listings_is_left_out_and_leaves_the_room_to_others() {
+    let slices = [(1, 5_000), (2, 5_001), (3, 5_001), (4, 2)].map(|(host, ports)| {
+        let mut pod = slice(&format!("web-{host}"), "b");
+        pod["ports"] = (1..=ports).map(|port| json!({"port": port})).collect();
+        with_first_address(pod, &format!("10.0.2.{host}"))
+    });
+    let mut node = Node::new(&[service("web")], &slices);
+    node.after(REFRESH, "b");
+    assert_eq!(
+        format!("{:?}", node.detours.resets.unused),
+        "{10.0.2.1, 10.0.2.4}"
+    );
+}

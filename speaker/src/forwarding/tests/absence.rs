@@ -1,0 +1,113 @@
+//! The grace time of peer `b`, and what counts as a silent majority.
+
+use super::*;
+use crate::forwarding::absence::{POD_START, Pods};
+use crate::forwarding::evidence::{Evidence, Speaker};
+use crate::layer2::liveness::silence::{KernelSign, Silence};
+
+const GRACE: Duration = Duration::from_secs(5);
+const SILENT: Evidence = Evidence {
+    speaker: Speaker::Down,
+    generation: 1,
+    kernel: KernelSign::Silent,
+    silence: Some(Silence::Long),
+    silent_since: None,
+};
+
+/// An agent whose only peer has this link, and is dead in gossip.
+fn with_dead_peer(link: LanLink) -> Node {
+    let mut node = Node::new();
+    let dead = peer("b", false, link, forwarder_key::keys(None, false));
+    node.agent.view_changed(Arc::new(View {
+        members: [("b".to_owned(), Arc::new(dead))].into(),
+        ..View::default()
+    }));
+    node
+}
+
+fn judge(absences: &mut Absences, evidence: Option<Evidence>, now: Instant) -> Option<Pods> {
+    absences.judge(
+        ["b".to_owned()].iter(),
+        3,
+        |_| evidence,
+        |_| Vec::new(),
+        now,
+    );
+    absences.with_lost_pods().next().map(|(_, pods, _)| pods)
+}
+
+fn with_dead_b(now: Instant) -> Absences {
+    let mut absences = Absences::new(Duration::ZERO);
+    assert_eq!(judge(&mut absences, Some(SILENT), now), Some(Pods::Dead));
+    absences
+}
+
+#[test]
+fn gossip_alone_begins_the_grace_time_of_a_peer_on_another_lan() {
+    let mut node = with_dead_peer(LanLink {
+        subnets: Vec::new(),
+        ..link(2)
+    });
+    node.agent.poll(node.start);
+    let mut absences = Absences::new(GRACE);
+    for now in [node.start, node.start + SECOND] {
+        absences.update(&node.agent.state(), now);
+        assert_eq!(absences.grace_ends("b"), Some(node.start + GRACE));
+    }
+    assert_eq!(absences.with_lost_pods().count(), 0);
+}
+
+#[test]
+fn the_silent_peer_of_a_pair_dies_with_its_addresses_on_the_lan_and_in_gossip() {
+    let mut node = with_dead_peer(link(7));
+    let mut absences = Absences::new(GRACE);
+    for step in 0..500 {
+        let now = node.start + step * Duration::from_millis(20);
+        node.agent.poll(now);
+        absences.update(&node.agent.state(), now);
+    }
+    let (_, pods, addresses) = absences.with_lost_pods().next().unwrap();
+    assert_eq!(pods, Pods::Dead);
+    assert_eq!(addresses, [[192, 0, 2, 7].into(), PEER]);
+}
+
+#[test]
+fn two_silent_nodes_of_four_are_a_majority_if_a_third_was_shut_down() {
+    let peers = ["b", "c", "d"].map(str::to_owned);
+    let evidence = |node: &str| {
+        Some(match node {
+            "d" => Evidence {
+                speaker: Speaker::Stopped,
+                ..SILENT
+            },
+            _ => SILENT,
+        })
+    };
+    let mut absences = Absences::new(GRACE);
+    absences.judge(peers.iter(), 4, evidence, |_| Vec::new(), Instant::now());
+    assert!(absences.is_majority());
+}
+
+#[test]
+fn a_rebooted_peer_is_present_once_its_pods_have_had_time_to_start() {
+    let start = Instant::now();
+    let mut absences = with_dead_b(start);
+    let rebooted = Evidence {
+        speaker: Speaker::Up { is_ready: true },
+        generation: 2,
+        silence: None,
+        ..SILENT
+    };
+    let pods = [Duration::ZERO, POD_START - SECOND, POD_START]
+        .map(|time| judge(&mut absences, Some(rebooted), start + time));
+    assert_eq!(pods, [Some(Pods::Replaced), Some(Pods::Replaced), None]);
+}
+
+#[test]
+fn a_death_matters_for_a_day_after_gossip_has_forgotten_the_peer() {
+    let start = Instant::now();
+    let mut absences = with_dead_b(start);
+    let pods =
+        [0, 23, 24].map(|hours| judge(&mut absences, None, start + Duration::from_hours(hours)));
+    assert_eq!(pods, [Some(Pods::Unproven), Some(Pods::Unproven), None]);
+}
