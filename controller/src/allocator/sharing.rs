@@ -152,7 +152,8 @@ mod tests {
     use ferrolb_core::key::ObjectKey;
 
     use super::{Conflict, conflict};
-    use crate::service::{Protocol, Terms, hash};
+    use crate::service::{Protocol, ServiceView, Terms, hash};
+    use crate::tests::{allocator, ip, service};
 
     fn key(namespace: &str) -> ObjectKey {
         ObjectKey::new(namespace, "web")
@@ -184,6 +185,38 @@ mod tests {
 
     fn within(a: &Terms, b: &Terms) -> Option<Conflict> {
         conflict((&key("x"), Some(a)), (&key("x"), Some(b)))
+    }
+
+    fn sharing(name: &str, terms: Terms) -> ServiceView {
+        ServiceView {
+            terms: Some(terms.into()),
+            ..service(name)
+        }
+    }
+
+    #[test]
+    fn a_guest_obstructs_another_guest_only_with_a_common_port() {
+        let mut allocator = allocator("[{name: lan, addresses: [10.0.0.1/32]}]");
+        let address = ip("10.0.0.1");
+        for guest in [sharing("a", terms(80)), sharing("b", terms(81))] {
+            allocator.claim(guest.claimant(), address).unwrap();
+            allocator.assignments.set_guest(&guest.key, address, true);
+        }
+        for (port, expected) in [(81, 0), (80, 1)] {
+            let edited = sharing("b", local("b", port));
+            let obstacles = allocator.obstacles(edited.claimant(), address);
+            assert_eq!(obstacles.count(), expected, "{port}");
+        }
+    }
+
+    #[test]
+    fn an_ordinary_partner_is_no_heir() {
+        let mut allocator = allocator("[{name: lan, addresses: [10.0.0.1/32]}]");
+        let partners = [sharing("a", terms(80)), sharing("b", terms(81))];
+        for partner in &partners {
+            allocator.claim(partner.claimant(), ip("10.0.0.1")).unwrap();
+        }
+        assert_eq!(allocator.fellow_heirs(&partners[0].key), []);
     }
 
     #[test]

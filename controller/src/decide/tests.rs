@@ -1,5 +1,7 @@
 //! What a Service gets, keeps and must release, and which reason is reported.
 
+mod requests;
+
 use ferrolb_core::class::{Classes, Installation};
 use ferrolb_core::range::Family::{V4, V6};
 

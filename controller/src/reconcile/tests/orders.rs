@@ -246,3 +246,22 @@ fn the_next_leader_finishes_a_swap_after_any_write() {
         assert_eq!(shown, ["10.0.0.2", "10.0.0.3", "10.0.0.1"]);
     }
 }
+
+#[test]
+fn at_most_256_services_take_part_in_one_swap() {
+    let nth = |number: u32| IpAddr::V4((0x0a00_0000 + number * 256 + 1).into());
+    for (count, expected) in [(256, nth(1)), (257, nth(0))] {
+        let mut world = World::new("[{name: lan, addresses: [10.0.0.0/15]}]");
+        for number in 0..count {
+            let own = Request::These(vec![nth(number)]);
+            world.create_as(&format!("s{number}"), |view| view.request = own);
+        }
+        world.rest();
+        for number in 0..count {
+            let next = Request::These(vec![nth((number + 1) % count)]);
+            world.change(&format!("s{number}"), |view| view.request = next);
+        }
+        world.rest();
+        assert_eq!(world.services[&key("s0")].status, [expected], "{count}");
+    }
+}

@@ -229,3 +229,12 @@
     - expect: {shop/a: [10.9.1.0]}
     - label: {shop: {team: red}}
     - expect: {shop/a: [10.9.1.0]}
+- test: a Service does not fall back from a pool that it could not have used
+  config:
+    pools:
+      - {name: other, addresses: [10.9.1.1/32], serviceAllocation: {namespaces: [shop]}}
+      - {name: manual, addresses: [10.9.2.1/32], autoAssign: false, serviceAllocation: {namespaces: [default]}}
+      - {name: general, addresses: [10.9.0.1/32]}
+  steps:
+    - create: {name: a}
+    - expect: {a: {has: [10.9.0.1], reason: Assigned, without: [falling back]}}

@@ -173,3 +173,10 @@
     - expect: {x: [10.9.0.5], w: [10.9.0.5]}
     - nodes: {n1: [10.9.0.5]}
     - expect: {x: [10.9.0.6], w: [10.9.0.6]}
+- test: of several addresses with its key, a Service joins the first in the order of the pool
+  config: {pools: [{name: a, addresses: [10.9.0.5/32, 10.9.0.1/32]}]}
+  steps:
+    - create: {name: a, annotations: {metallb.io/allow-shared-ip: k}}
+    - create: {name: b, annotations: {metallb.io/allow-shared-ip: k}}
+    - create: {name: c, annotations: {metallb.io/allow-shared-ip: k}, spec: {ports: [{port: 81}]}}
+    - expect: {a: [10.9.0.5], b: [10.9.0.1], c: [10.9.0.5]}
