@@ -72,7 +72,11 @@ pub(crate) fn only_a_proxy_in_netfilter_lets_a_node_forward() {
             nft(&lan, &rules);
             nft(
                 &lan,
-                "table inet exit { chain last { type filter hook postrouting priority 2000; th dport 80 counter; }; }\n",
+                &format!(
+                    "table inet exit {{ chain last {{ type filter hook postrouting priority 2000
+                    {family} daddr {} th dport 80 counter; }}; }}\n",
+                    sample.address.ip()
+                ),
             );
             let missing = apply(&lan, &update, 6);
             let is_named = |text: &&String| cause.is_some_and(|cause| text.starts_with(cause));
