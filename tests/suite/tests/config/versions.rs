@@ -28,7 +28,11 @@ const NAMED: [(&str, &str, usize); 13] = [
     ("Dockerfile", "image.version=\"", 1),
     ("config/samples/echo.yaml", "ferrolb-echo:", 1),
     ("deploy/examples/ingress/sites.yaml", "ferrolb-echo:", 2),
-    ("tests/suite/tests/lab/addresses/service.rs", "ferrolb-echo:", 1),
+    (
+        "tests/suite/tests/lab/addresses/service.rs",
+        "ferrolb-echo:",
+        1,
+    ),
 ];
 
 #[test]
