@@ -53,6 +53,8 @@ pub(crate) fn check(test: Test) -> Result<(), Failure> {
                 repeats += 1;
             }
             Err(failure) => {
+                // The suite's own summary comes only after its last test.
+                note(&format!("failed: {failure}"));
                 note(&format!("{} s", start.elapsed().as_secs()));
                 if is_kept() {
                     *state = State::Unavailable("LAB_KEEP keeps the lab of the first failure");
