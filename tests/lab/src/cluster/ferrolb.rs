@@ -141,7 +141,7 @@ pub(crate) fn reload(
 /// Imports the images of the last build into a running cluster.
 pub(crate) fn import(dirs: &Dirs, options: &Options) -> Result<(), LabError> {
     copy_images(dirs)?;
-    import_copied(dirs, options, &files::list(&dirs.file("images"))?)
+    import_copied(dirs, options)
 }
 
 /// Makes an image of some programs and imports it into a running cluster.
@@ -161,24 +161,19 @@ pub(crate) fn add_images(
     options: &Options,
     specs: &[ImageSpec],
 ) -> Result<(), LabError> {
-    let mut names = Vec::new();
     for spec in specs {
         let name = spec.reference.replace(['/', ':'], "-") + ".tar";
         assemble(spec, &dirs.file("images").join(&name))?;
-        names.push(name);
     }
-    import_copied(dirs, options, &names)
+    import_copied(dirs, options)
 }
 
-/// Imports these archives into every running node; the others import them when they
+/// Imports the new archives into every running node; the others import them when they
 /// are powered on.
-fn import_copied(dirs: &Dirs, options: &Options, names: &[String]) -> Result<(), LabError> {
+fn import_copied(dirs: &Dirs, options: &Options) -> Result<(), LabError> {
     let import = |number| {
-        names.iter().try_for_each(|name| {
-            let archive = dirs.file("images").join(name).display().to_string();
-            let ctr = ["ctr", "-n", "k8s.io", "images", "import", &archive];
-            run::output(&mut node::exec(dirs, number, ctr)?).map(drop)
-        })
+        let ctr = || node::exec(dirs, number, ["ctr"]);
+        node::images::import(&dirs.file("images"), &dirs.node(number), ctr)
     };
     std::thread::scope(|scope| {
         let running = (1..=options.nodes).filter(|number| node::is_on(dirs, *number));

@@ -90,6 +90,26 @@ pub fn copy(from: &Path, to: &Path) -> Result<(), LabError> {
     fs::rename(&fresh, to).map_err(named("replace", to))
 }
 
+/// Does `work` unless it was done with the same inputs. `stamp` records their paths and modification times.
+pub(crate) fn unless_current(
+    stamp: &Path,
+    inputs: &[impl AsRef<Path>],
+    work: impl FnOnce() -> Result<(), LabError>,
+) -> Result<(), LabError> {
+    let mut current = String::new();
+    for input in inputs.iter().map(AsRef::as_ref) {
+        let modified = fs::metadata(input).and_then(|metadata| metadata.modified());
+        let modified = modified.map_err(named("read", input))?;
+        current += &format!("{} {modified:?}\n", input.display());
+    }
+    if read_if_there(stamp)?.as_ref() != Some(&current) {
+        remove(stamp)?;
+        work()?;
+        write(stamp, current)?;
+    }
+    Ok(())
+}
+
 /// The names in a directory, sorted; empty if the directory is missing.
 pub fn list(path: &Path) -> Result<Vec<String>, LabError> {
     let entries = match fs::read_dir(path) {

@@ -11,7 +11,7 @@ use std::time::Duration;
 use nix::sys::wait::{WaitStatus, wait};
 use serde::{Deserialize, Serialize};
 
-use super::logind;
+use super::{images, logind};
 use crate::error::LabError;
 use crate::host::{files, run, wait as waiting};
 use crate::processes::exits;
@@ -62,29 +62,11 @@ pub fn run_order(order: &Path) -> Result<(), LabError> {
         guard,
         || run::output(&mut ctr(&order.path, ["version"])).map_err(|error| error.sentence()),
     )?;
-    import(&order.images, &order.path)?;
+    images::import(&order.images, &order.disk, || Ok(ctr(&order.path, [])))?;
     for service in &order.services {
         running.push(start(service, &order.path)?);
     }
     reap(&mut running, &order.path)
-}
-
-/// Imports every image archive, in the order of the file names.
-fn import(images: &Path, path: &str) -> Result<(), LabError> {
-    for name in files::list(images)? {
-        let archive = images.join(&name).display().to_string();
-        run::output(&mut ctr(
-            path,
-            [
-                "--namespace",
-                "k8s.io",
-                "images",
-                "import",
-                archive.as_str(),
-            ],
-        ))?;
-    }
-    Ok(())
 }
 
 fn ctr<'a>(path: &str, args: impl IntoIterator<Item = &'a str>) -> Command {

@@ -2,6 +2,7 @@
 //! `files`, its init process in `init`, its end in order in `logind`, its NICs in `nics`.
 
 mod files;
+pub(crate) mod images;
 pub mod init;
 mod logind;
 mod nics;
