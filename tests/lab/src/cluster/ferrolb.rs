@@ -49,30 +49,43 @@ pub(crate) fn make_images(bare: bool, programs: &[PathBuf]) -> Result<(), LabErr
     let pause = Tools::standard().program("pause");
     let pause = ImageSpec::of_programs(PAUSE_IMAGE, [pause]);
     assemble(&pause, &archive("pause"))?;
-    let scratch = tempfile::tempdir().map_err(|source| LabError::File {
-        doing: "create a folder in",
-        path: std::env::temp_dir(),
-        source,
-    })?;
-    let mut programs = programs
-        .iter()
-        .map(|program| strip(program, scratch.path()));
+    let mut programs = programs.iter().cloned();
     for image in images(bare) {
         let own = programs.by_ref().take(image.products().len());
-        let mut spec = image.spec(own.collect::<Result<Vec<_>, _>>()?);
-        if !tools::IS_STATIC {
-            spec.files.extend(tools::libraries_of(&spec.files)?);
-        }
-        assemble(&spec, &archive(image.name()))?;
+        let spec = stripped_spec(*image, own)?;
+        let archive = archive(image.name());
+        // The running program decides the image's settings.
+        let mut inputs = vec![Path::new("/proc/self/exe")];
+        inputs.extend(spec.files.iter().map(|(file, _)| file.as_path()));
+        files::unless_current(&archive.with_extension("stamp"), &inputs, || {
+            assemble(&spec, &archive)
+        })?;
     }
     Ok(())
 }
 
-/// Copies a program into a folder without its symbols. They are more than half of a debug build,
-/// and every node imports the images each time it starts.
-fn strip(program: &Path, folder: &Path) -> Result<PathBuf, LabError> {
+/// An image of these programs and their libraries.
+pub(crate) fn stripped_spec(
+    image: Image,
+    programs: impl IntoIterator<Item = PathBuf>,
+) -> Result<ImageSpec, LabError> {
+    let programs = programs.into_iter().map(|program| strip(&program));
+    let mut spec = image.spec(programs.collect::<Result<Vec<_>, _>>()?);
+    if !tools::IS_STATIC {
+        spec.files.extend(tools::libraries_of(&spec.files)?);
+    }
+    Ok(spec)
+}
+
+/// Copies a program without its symbols, which are more than half of a debug build.
+fn strip(program: &Path) -> Result<PathBuf, LabError> {
+    let folder = program.with_file_name("stripped");
+    files::create_dir(&folder)?;
+    let _lock = tools::lock(&folder.join("lock"))?;
     let copy = folder.join(program.file_name().unwrap_or_default());
-    run::output(run::command("strip", [program]).arg("-o").arg(&copy))?;
+    files::unless_current(&copy.with_extension("stamp"), &[program], || {
+        run::output(run::command("strip", [program]).arg("-o").arg(&copy)).map(drop)
+    })?;
     Ok(copy)
 }
 

@@ -31,10 +31,8 @@ const AFTERWARDS: Duration = Duration::from_secs(3);
 
 /// Builds the image and imports it into every node.
 pub fn add_image(lab: &Lab) -> Result<(), LabError> {
-    let mut spec = Image::Bgp.spec(tools::build(Image::Bgp.products(), &Stderr::new())?);
-    if !tools::IS_STATIC {
-        spec.files.extend(tools::libraries_of(&spec.files)?);
-    }
+    let programs = tools::build(Image::Bgp.products(), &Stderr::new())?;
+    let mut spec = ferrolb::stripped_spec(Image::Bgp, programs)?;
     let path = bird::folder(bird::HOST);
     if !path.exists() {
         run::output(&mut bird::fetch_command(bird::HOST))?;
