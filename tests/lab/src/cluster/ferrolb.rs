@@ -54,12 +54,14 @@ pub(crate) fn make_images(bare: bool, programs: &[PathBuf]) -> Result<(), LabErr
         let own = programs.by_ref().take(image.products().len());
         let spec = stripped_spec(*image, own)?;
         let archive = archive(image.name());
+        let stamp = archive.with_extension("stamp");
+        if !archive.exists() {
+            files::remove(&stamp)?;
+        }
         // The running program decides the image's settings.
         let mut inputs = vec![Path::new("/proc/self/exe")];
         inputs.extend(spec.files.iter().map(|(file, _)| file.as_path()));
-        files::unless_current(&archive.with_extension("stamp"), &inputs, || {
-            assemble(&spec, &archive)
-        })?;
+        files::unless_current(&stamp, &inputs, || assemble(&spec, &archive))?;
     }
     Ok(())
 }

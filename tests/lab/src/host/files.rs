@@ -156,3 +156,23 @@ pub fn random_hex(bytes: usize) -> Result<String, LabError> {
 pub(crate) fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
+
+#[cfg(test)]
+mod tests {
+    use std::time::SystemTime;
+
+    use super::*;
+
+    #[test]
+    fn work_is_repeated_after_a_failure_and_after_a_change_of_its_input() {
+        let folder = tempfile::tempdir().unwrap();
+        let (stamp, input) = (folder.path().join("stamp"), folder.path().join("input"));
+        let file = fs::File::create(&input).unwrap();
+        let is_due = || unless_current(&stamp, &[&input], || Err(LabError::NotUp)).is_err();
+        assert_eq!([is_due(), is_due()], [true, true]);
+        unless_current(&stamp, &[&input], || Ok(())).unwrap();
+        assert!(!is_due());
+        file.set_modified(SystemTime::UNIX_EPOCH).unwrap();
+        assert!(is_due());
+    }
+}
