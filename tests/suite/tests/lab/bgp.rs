@@ -71,6 +71,13 @@ fn with_plain_routers(
     installed(fixture, &routers, || check(&routers))
 }
 
+/// The manifest has the CRDs before the roles, so a controller that finds the CRDs at once is denied for a moment.
+fn install(fixture: &Fixture) -> Result<(), Failure> {
+    fixture.read_logs()?;
+    bgp::install(&fixture.lab)?;
+    fixture.ignore_denials_so_far()
+}
+
 /// Removes BGP as the book says. The runner fails the test if the controller then misses a right.
 fn installed(
     fixture: &Fixture,
@@ -83,7 +90,7 @@ fn installed(
     dual["spec"]["ipFamilyPolicy"] = json!("RequireDualStack");
     dual["metadata"]["annotations"] = json!({"ferrolb.io/loadBalancerIPs": "10.90.0.2,fd90::2"});
     fixture.apply(&dual)?;
-    bgp::install(lab)?;
+    install(fixture)?;
     bgp::expect(routers, IP, &ALL)?;
     check()?;
     let log = lab.logs("bgp-2")?;
