@@ -1,5 +1,9 @@
 //! What FerroLB's logs must not show after any test: a denied permission, or a panic.
 
+use std::path::PathBuf;
+
+use ferrolb_lab::{files, tools};
+
 use crate::harness::failure::{Failure, ensure};
 use crate::harness::fixture::Fixture;
 
@@ -32,6 +36,16 @@ pub(crate) fn bad_lines_found(fixture: &Fixture) -> Result<Vec<String>, Failure>
         found.extend(bad_lines(&name, &fixture.lab.logs(&name)?));
     }
     Ok(found)
+}
+
+/// Copies the logs of a failed test out of its lab, which the next test replaces. Returns the folder.
+pub(crate) fn save(fixture: &Fixture, test: &str) -> Result<PathBuf, Failure> {
+    let folder = tools::checkout().join("target/lab-failures").join(test);
+    files::remove_dir(&folder)?;
+    for name in names(fixture) {
+        files::write(&folder.join(&name), fixture.lab.logs(&name)?)?;
+    }
+    Ok(folder)
 }
 
 /// The names of FerroLB's logs in the lab.

@@ -55,6 +55,10 @@ pub(crate) fn check(test: Test) -> Result<(), Failure> {
             Err(failure) => {
                 // The suite's own summary comes only after its last test.
                 note(&format!("failed: {failure}"));
+                match logs::save(&fixture, test.name) {
+                    Ok(folder) => note(&format!("the logs are in {}", folder.display())),
+                    Err(error) => note(&format!("cannot save the logs: {error}")),
+                }
                 note(&format!("{} s", start.elapsed().as_secs()));
                 if is_kept() {
                     *state = State::Unavailable("LAB_KEEP keeps the lab of the first failure");
