@@ -54,7 +54,7 @@ pub(crate) fn are_not_shown_for_removed_speakers(fixture: &Fixture) -> Result<()
             .output()?;
         let status = String::from_utf8_lossy(&status.stdout).into_owned();
         ensure(
-            status.contains(&stays) && !status.contains("HellosDropped"),
+            status.contains("1/1 ready") && !status.contains("HellosDropped"),
             || status,
         )?;
         std::thread::sleep(Duration::from_secs(2));
