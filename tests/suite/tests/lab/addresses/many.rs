@@ -28,11 +28,11 @@ pub(crate) fn none_moves_between_healthy_nodes(fixture: &Fixture) -> Result<(), 
     remove(fixture)
 }
 
+/// Leaves its Services behind: deleting them takes longer than starting a new lab.
 pub(crate) fn each_has_one_owner(fixture: &Fixture) -> Result<(), Failure> {
     let watch = prepare(fixture, 1_000)?;
     nothing_moves_while_they_are_created(fixture, &watch, 1_000)?;
-    others_take_over(fixture, &watch)?;
-    remove(fixture)
+    others_take_over(fixture, &watch)
 }
 
 /// Adds the pool and the namespace, and starts to request the IPs of so many Services.

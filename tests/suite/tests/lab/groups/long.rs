@@ -178,5 +178,6 @@ pub(super) const TESTS: &[Test] = &[
     unless_stalled(
         "of_a_thousand_services_each_has_one_owner_also_when_a_node_fails",
         many::each_has_one_owner,
-    ),
+    )
+    .spoils_lab(),
 ];

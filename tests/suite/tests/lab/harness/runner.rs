@@ -35,7 +35,7 @@ pub(crate) fn check(test: Test) -> Result<(), Failure> {
     let mut repeats = 0;
     loop {
         let fixture = state.take_fixture(test)?;
-        let run = || (test.check)(&fixture).and_then(|()| left_in_order(&fixture));
+        let run = || (test.check)(&fixture).and_then(|()| left_in_order(&fixture, test.leaves));
         let (result, stalled) = match test.repeat {
             Repeat::Never => (run(), false),
             Repeat::AfterStall => speakers::watch_for_stalls(&fixture.lab, run),
@@ -70,9 +70,12 @@ pub(crate) fn check(test: Test) -> Result<(), Failure> {
 }
 
 /// What must hold after every test.
-fn left_in_order(fixture: &Fixture) -> Result<(), Failure> {
+fn left_in_order(fixture: &Fixture, leaves: Leaves) -> Result<(), Failure> {
     logs::are_clean(fixture)?;
-    fixture.has_only_its_own_service()
+    match leaves {
+        Leaves::Nothing | Leaves::FaultHistory => fixture.has_only_its_own_service(),
+        Leaves::SpoiledLab => Ok(()),
+    }
 }
 
 impl State {
