@@ -51,9 +51,11 @@ fn fails_over(fixture: &Fixture, condition: &str) -> Result<(), Failure> {
         .ok_or_else(|| Failure::new(format!("{name} is no node")))?;
     lab.fail(owner, FailureMode::Link)?;
     probe.expect("another node's answer", TIMEOUT, |by| by.node != name)?;
+    // The switch floods frames for the failed node, so a bridged node may answer before the takeover.
+    fixture.shows("describe service echo", &format!("taken over from {name}"))?;
+    probe.expect_further(10, TIMEOUT)?;
     let silence = probe.finish()?;
     note(&summary(&silence));
-    fixture.shows("describe service echo", &format!("taken over from {name}"))?;
     fixture.shows(&format!("describe node {name}"), "NodeSilent")?;
     lab.heal(owner)?;
     bounded(&silence, OUTAGE_BOUND)
