@@ -60,7 +60,16 @@ fn owner_hands_over(fixture: &Fixture, ip: IpAddr) -> Result<(), Failure> {
         3,
         &["kube-proxy warning", cure],
     )?;
-    fixture.shows(&format!("describe node {name}"), cure)
+    // The reload may break the speaker's connections to the API server, whose ClusterIP is then unreachable.
+    fixture.wait("the advice in an Event, or in the log", || {
+        let log = fixture.lab.logs(&format!("speaker-{owner}"))?;
+        let text = if log.contains("tcp connect error") {
+            log
+        } else {
+            fixture.kubectl(&format!("describe node {name}"))?
+        };
+        ensure(text.contains(cure), || text)
+    })
 }
 
 fn nothing_moves_if_no_node_serves(fixture: &Fixture, ip: IpAddr) -> Result<(), Failure> {
