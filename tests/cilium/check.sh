@@ -59,9 +59,11 @@ check_failovers() {
 }
 
 # Requests the Local Service until it is ended, and reports on stderr how many connections each request has opened.
+# The source port is not an ephemeral one: a probe of the other Service from the same port could reach the same pod,
+# and Cilium would mix up the two connections.
 keep_connection() {
   exec "$LAB" exec client -- curl --silent --show-error --fail --fail-early --max-time 5 --rate 5/s \
-    --write-out '%{stderr}%{num_connects}\n' "http://$local_ip/?[1-100000]" >/dev/null
+    --local-port 20000-20009 --write-out '%{stderr}%{num_connects}\n' "http://$local_ip/?[1-100000]" >/dev/null
 }
 
 check_agent_restart() {
