@@ -234,8 +234,8 @@ impl Fixture {
     }
 
     /// Ignores the denials since the last [`Fixture::read_logs`]. An API server that has just started
-    /// denies requests until it has loaded its roles, and an uninstall removes the roles before the pods
-    /// have ended. Missing permissions are found at all other times.
+    /// denies requests until it has loaded its roles, an installation creates the CRDs before the roles, and
+    /// an uninstall removes the roles before the pods have ended. Missing permissions are found at all other times.
     pub(crate) fn ignore_denials_so_far(&self) -> Result<(), Failure> {
         let found = logs::bad_lines_found(self)?;
         let known = self.bad_lines_found();
