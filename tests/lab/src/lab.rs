@@ -58,6 +58,11 @@ impl Lab {
         ferrolb::reload(&self.dirs, &self.options()?, progress)
     }
 
+    /// Waits until the controllers and the speakers are rolled out, each within the deadline.
+    pub fn wait_for_ferrolb(&self, deadline: Duration) -> Result<(), LabError> {
+        ferrolb::wait_guarded(&self.dirs, deadline, || Ok(()))
+    }
+
     /// Makes an image of one program and imports it into every node.
     pub fn add_image(&self, reference: &str, program: PathBuf) -> Result<(), LabError> {
         ferrolb::add_image(&self.dirs, &self.options()?, reference, [program])

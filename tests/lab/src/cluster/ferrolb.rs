@@ -2,7 +2,7 @@
 //! `kubectl create -k config/crd` and `kubectl apply -k deploy`.
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use ferrolb_image::ImageSpec;
 use ferrolb_image::product::Image;
@@ -17,9 +17,10 @@ use crate::options::Options;
 use crate::tools::{self, Product, Tools};
 
 pub(crate) const NAMESPACE: &str = "ferrolb-system";
-const WORKLOADS: [&str; 2] = ["deployment/ferrolb-controller", "daemonset/ferrolb-speaker"];
+pub(crate) const SPEAKERS: &str = "daemonset/ferrolb-speaker";
+const WORKLOADS: [&str; 2] = ["deployment/ferrolb-controller", SPEAKERS];
 /// How long a rollout may take on a loaded machine.
-const ROLLOUT_SECONDS: u64 = 180;
+pub(crate) const ROLLOUT: Duration = Duration::from_secs(180);
 
 /// The images of this workspace that a lab needs.
 fn images(bare: bool) -> &'static [Image] {
@@ -258,33 +259,38 @@ fn apply(dirs: &Dirs) -> Result<(), LabError> {
 
 /// Waits until every pod of FerroLB is ready.
 pub(crate) fn wait(dirs: &Dirs) -> Result<(), LabError> {
-    WORKLOADS
-        .iter()
-        .try_for_each(|workload| rolled_out(dirs, workload))
+    wait_guarded(dirs, ROLLOUT, || Ok(()))
 }
 
-/// Like [`wait()`], but an error of `guard` ends the wait within seconds.
+/// Like [`wait()`], with a deadline for each workload. An error of `guard` ends the wait within seconds.
 pub(crate) fn wait_guarded(
     dirs: &Dirs,
+    deadline: Duration,
     guard: impl Fn() -> Result<(), LabError>,
 ) -> Result<(), LabError> {
     WORKLOADS.iter().try_for_each(|workload| {
-        wait::guarded(
-            workload,
-            Duration::from_secs(ROLLOUT_SECONDS),
-            &guard,
-            || rollout_status(dirs, workload, 2).map_err(|error| error.sentence()),
-        )
+        wait::guarded(workload, deadline, &guard, || check_rollout(dirs, workload))
     })
 }
 
 /// Waits until a workload is rolled out.
 pub(crate) fn rolled_out(dirs: &Dirs, workload: &str) -> Result<(), LabError> {
-    rollout_status(dirs, workload, ROLLOUT_SECONDS)
+    wait::until(workload, ROLLOUT, || check_rollout(dirs, workload))
 }
 
-fn rollout_status(dirs: &Dirs, workload: &str, seconds: u64) -> Result<(), LabError> {
-    let mut command = control_plane::kubectl(dirs);
-    command.args(["-n", NAMESPACE, "rollout", "status", workload]);
-    run::output(command.arg(wait::timeout_flag(seconds)?)).map(drop)
+/// Watches a rollout for a second. Kubernetes counts the available speakers only every `minReadySeconds`, and so
+/// often waits twice that time. A changed annotation makes it count at once.
+fn check_rollout(dirs: &Dirs, workload: &str) -> Result<(), String> {
+    let kubectl = |args: &[&str]| {
+        let mut command = control_plane::kubectl(dirs);
+        run::output(command.args(["-n", NAMESPACE]).args(args)).map_err(|error| error.sentence())
+    };
+    let timeout = wait::timeout_flag(1).map_err(|error| error.sentence())?;
+    let status = kubectl(&["rollout", "status", workload, &timeout]);
+    if status.is_err() && workload == SPEAKERS {
+        let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_millis();
+        let annotation = format!("ferrolb.local/counted={now}");
+        kubectl(&["annotate", "--overwrite", workload, &annotation])?;
+    }
+    status.map(drop)
 }

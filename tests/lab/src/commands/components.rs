@@ -147,7 +147,7 @@ fn restart_speaker(dirs: &Dirs, node: u8) -> Result<(), LabError> {
         speakers,
         &on_node,
     ]))?;
-    ferrolb::rolled_out(dirs, "daemonset/ferrolb-speaker")
+    ferrolb::rolled_out(dirs, ferrolb::SPEAKERS)
 }
 
 /// Restarts a program of the control plane, and waits until the API server is ready.

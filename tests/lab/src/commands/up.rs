@@ -124,7 +124,8 @@ fn bring_up(dirs: &Dirs, requested: &Options, progress: &dyn Progress) -> Result
     if !requested.bare {
         ferrolb::install(dirs, progress)?;
         progress.step("waiting for FerroLB to be ready");
-        ferrolb::wait_guarded(dirs, || logs::check_no_restart(dirs, requested.nodes))?;
+        let no_restart = || logs::check_no_restart(dirs, requested.nodes);
+        ferrolb::wait_guarded(dirs, ferrolb::ROLLOUT, no_restart)?;
         files::write_json(&dirs.file("lab.json"), requested)?;
     }
     interrupt::check()?;

@@ -185,15 +185,9 @@ impl Fixture {
         let timeout = format!("--timeout={}s", SETTLE.as_secs());
         self.lab
             .kubectl(["wait", "--for=condition=Ready", "nodes", "--all", &timeout])?;
-        for (namespace, what) in [
-            (SYSTEM, "deployment/ferrolb-controller"),
-            (SYSTEM, "daemonset/ferrolb-speaker"),
-            (NAMESPACE, "daemonset/echo"),
-        ] {
-            self.lab
-                .kubectl(["-n", namespace, "rollout", "status", what, &timeout])?;
-        }
-        Ok(())
+        self.lab.wait_for_ferrolb(SETTLE)?;
+        self.kubectl(&format!("rollout status daemonset/echo {timeout}"))
+            .map(drop)
     }
 
     /// Names of the pods of a component, optionally of one node only.
