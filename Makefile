@@ -52,10 +52,12 @@ TOOLS := target/tools
 BIRD := target/bird/$(HOST_ARCH)
 
 # The steps of `make check`, `make test`, `make test-full` and `make test-release`. Each is a target too.
-PURE := unit layers config allocation sim
+PURE := unit layers config allocation
 BESIDE_LAB := wire api kubectl manifests
-SHORT := lint $(PURE) $(BESIDE_LAB) lab
-FULL := docs sim-large api-cases lab-tool lab-long lab-hosts lab-bgp lab-forwarding lab-cli migration cilium-check
+SHORT := lint $(PURE) sim $(BESIDE_LAB) lab
+BESIDE_LONG_LABS := api-cases sim-large
+LONG_LABS := lab-tool lab-long lab-hosts lab-bgp lab-forwarding lab-cli migration cilium-check
+FULL := docs $(BESIDE_LONG_LABS) $(LONG_LABS)
 BEFORE_GUEST := image-check publish-check
 BESIDE_GUEST := conformance go-vet install-check kind-check
 RELEASE := $(BEFORE_GUEST) guest-check $(BESIDE_GUEST)
@@ -117,18 +119,19 @@ kind-down: ## Delete the kind cluster
 # Recent kernels let only root attach a filter to a TCP socket. `make test` runs that test.
 check: export UNIT_FILTER := --skip one_lost_probe_is_no_dead_server
 check: ## Check the formatting, and run the unit tests and the simulation; needs only Rust
-	@tests/steps.sh format $(PURE)
+	@tests/steps.sh format $(PURE) sim
 
-# The lab and the suites on an API server mostly wait, so they run side by side.
+# The lab and the suites on an API server mostly wait, so they run side by side. The simulation takes the CPU time
+# that they leave.
 .PHONY: test
 test: DISK := 16
 test: lab-host ## Lint and test, up to a real cluster; prints the time of each step (root)
-	@tests/steps.sh lint $(PURE) suite-programs --beside "$(BESIDE_LAB)" lab
+	@tests/steps.sh lint $(PURE) suite-programs --beside "$(BESIDE_LAB)" --beside sim lab
 
 .PHONY: test-full
 test-full: DISK := 40
 test-full: lab-host ## Run the long tests of behaviour; installs Chromium (root)
-	@tests/steps.sh --keep-going $(FULL)
+	@tests/steps.sh --keep-going docs suite-programs --beside "$(BESIDE_LONG_LABS)" $(LONG_LABS)
 
 # The guest needs the images, and without KVM it takes one core for half an hour. Its packages are installed
 # first, because two runs of apt cannot overlap.
@@ -284,10 +287,10 @@ unit:
 LARGE_SIMS := a_thousand_ips_of_a_dead_node a_node_at_rest_sends of_two_hundred_speakers in_a_large_cluster a_new_filter_for_hellos an_absence_of_an_hour
 
 sim:
-	$(CARGO_TEST) --test sim -- $(LARGE_SIMS:%=--skip %)
+	nice -n 19 $(CARGO_TEST) --test sim -- $(LARGE_SIMS:%=--skip %)
 
 sim-large:
-	$(CARGO_TEST) --test sim -- $(LARGE_SIMS)
+	nice -n 19 $(CARGO_TEST) --test sim -- $(LARGE_SIMS)
 
 api: $(TOOLS)/helm
 	$(CARGO_TEST) --test api -- --skip case::
@@ -379,7 +382,7 @@ target/guest/%/disk: tests/guest/system.sh | packages
 # Built in advance, so that no compiler runs beside a test of a failover.
 .PHONY: suite-programs
 suite-programs: $(TOOLS)/helm $(TOOLS)/kustomize $(TOOLS)/promtool $(BIRD)
-	$(CARGO_TEST) --no-run $(addprefix --test ,$(BESIDE_LAB) lab)
+	$(CARGO_TEST) --no-run $(addprefix --test ,$(BESIDE_LAB) sim lab)
 	cargo lab build
 
 # For CI, which builds once and then runs each long suite as a job.

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Usage: tests/steps.sh [--keep-going] STEP... [--beside "STEP..." STEP...]
+# Usage: tests/steps.sh [--keep-going] STEP... [--beside "STEP..."]... STEP...
 #
 # Runs make targets one after another, and prints how long each took. The first failure ends the run,
-# unless --keep-going is given. The steps in the argument of --beside run in the background, beside the
-# steps that follow; their output comes last.
+# unless --keep-going is given. The steps in the argument of each --beside run in the background, beside
+# the steps that follow; their output comes last.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 
@@ -15,7 +15,8 @@ fi
 
 scratch=$(mktemp -d) || exit
 trap 'rm -rf "$scratch"' EXIT
-touch "$scratch/report" "$scratch/beside"
+touch "$scratch/report"
+background=()
 
 record() { printf '%-15s %3d:%02d  %s\n' "$1" $(($2 / 60)) $(($2 % 60)) "$3" >>"$scratch/report"; }
 
@@ -33,20 +34,22 @@ run_step() {
 while (($#)); do
   if [ "$1" = --beside ]; then
     # A background job would ignore Ctrl-C; a process substitution does not.
-    exec 3< <(for step in $2; do run_step "$step"; done >"$scratch/beside" 2>&1 </dev/null)
-    background=$!
+    exec 3< <(for step in $2; do run_step "$step"; done >"$scratch/beside-${#background[@]}" 2>&1 </dev/null)
+    background+=($!)
     shift 2
   else
     run_step "$1"
     shift
   fi
 done
-if [ -n "${background-}" ]; then wait "$background"; fi
+for index in "${!background[@]}"; do
+  wait "${background[index]}"
+  cat "$scratch/beside-$index"
+done
 
 total=passed
 if [ -e "$scratch/failed" ]; then total=FAILED; fi
 record total "$SECONDS" "$total"
-cat "$scratch/beside"
 printf '\nstep            min:s\n'
 cat "$scratch/report"
 [ "$total" = passed ]
