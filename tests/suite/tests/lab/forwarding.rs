@@ -108,6 +108,16 @@ fn breaks_nothing(
     ensure(broken.iter().all(|count| *count == 0), || line)
 }
 
+/// Applies the speakers' part of a kustomization, so that only a deleted pod is replaced.
+fn apply_without_rollout(fixture: &Fixture, manifests: &str) -> Result<(), Failure> {
+    let objects = fixture.lab.kubectl(["kustomize", manifests])?;
+    let on_delete = objects.replace("    type: RollingUpdate\n", "    type: OnDelete\n");
+    let mut apply = fixture.lab.kubectl_command();
+    apply.args(["apply", "-lapp.kubernetes.io/component=speaker", "-f-"]);
+    ferrolb_lab::run::with_input(&mut apply, &on_delete)?;
+    Ok(())
+}
+
 /// Replaces all pods, then kills every forwarder and waits until its successor has written the tables.
 fn restart_everything(fixture: &Fixture) -> Result<(), Failure> {
     let lab = &fixture.lab;

@@ -6,10 +6,10 @@ use ferrolb_lab::forwarding::{self, expect_owner};
 use ferrolb_lab::{bgp, observe};
 
 use super::spread::are_served_by;
-use super::{ALL, SPEAKERS, own_table, ping};
+use super::{ALL, SPEAKERS, apply_without_rollout, own_table, ping};
 use crate::cli::shell;
 use crate::harness::failure::{Failure, ensure};
-use crate::harness::fixture::{Fixture, NAMESPACE, note};
+use crate::harness::fixture::{Fixture, NAMESPACE, checkout, note};
 
 pub(crate) fn all(fixture: &Fixture) -> Result<(), Failure> {
     let ip = observe::wait_for_ip(&fixture.lab, NAMESPACE, "echo")?.into();
@@ -35,13 +35,7 @@ fn owner_serves_alone(fixture: &Fixture, ip: IpAddr, cause: &str) -> Result<(), 
 /// The owner and one other node have the forwarder.
 fn unfinished_rollout(fixture: &Fixture, ip: IpAddr) -> Result<(), Failure> {
     let lab = &fixture.lab;
-    let overlay = bgp::kubectl(lab, "kustomize deploy")?;
-    let on_delete = overlay.replace("    type: RollingUpdate\n", "    type: OnDelete\n");
-    ferrolb_lab::run::with_input(
-        lab.kubectl_command()
-            .args(["apply", "-lapp.kubernetes.io/component=speaker", "-f-"]),
-        &on_delete,
-    )?;
+    apply_without_rollout(fixture, &checkout("deploy"))?;
     let old = expect_owner(lab, ip, |_| true)? % 3 + 1;
     let new: Vec<u8> = ALL.into_iter().filter(|node| *node != old).collect();
     for node in &new {

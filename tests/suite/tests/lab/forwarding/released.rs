@@ -8,7 +8,7 @@ use ferrolb_lab::progress::Stderr;
 use ferrolb_lab::{connections, netns, plan, tools};
 
 use super::site::{FAILING, HERE, Site, answers, reaches};
-use super::{ALL, breaks_nothing, expose_both_policies};
+use super::{ALL, apply_without_rollout, breaks_nothing, expose_both_policies};
 use crate::harness::failure::{Failure, ensure};
 use crate::harness::fixture::{Fixture, SYSTEM, checkout};
 
@@ -73,8 +73,9 @@ pub(crate) fn both_ways_during_a_detour(fixture: &Fixture) -> Result<(), Failure
             ensure(tables.contains(last_table), || tables)
         })?;
 
-        // Replace one speaker at once, so that the detour cannot end first.
-        lab.kubectl(["apply", "-k", manifests])?;
+        // Replace one speaker at once, so that the detour cannot end first. The other speaker stays
+        // for now, because only its gossip still knows the failed node.
+        apply_without_rollout(fixture, manifests)?;
         let pod = format!(
             "-n {SYSTEM} pods -l app.kubernetes.io/component=speaker --field-selector=spec.nodeName=node-{HERE}"
         );
@@ -83,6 +84,7 @@ pub(crate) fn both_ways_during_a_detour(fixture: &Fixture) -> Result<(), Failure
             fixture.kubectl(&format!("wait {pod} --for=condition=Ready"))
         })?;
         answers(&site.app, site.cluster_ips[0], "")?;
+        lab.kubectl(["apply", "-k", manifests])?;
 
         // After the node's return, no rule acts any more.
         lab.heal(FAILING)?;
