@@ -186,8 +186,52 @@ fn talk(mut stream: TcpStream, traffic: Traffic, stop: &AtomicBool) -> io::Resul
 pub fn ask(stream: &mut TcpStream) -> io::Result<String> {
     stream.write_all(b"GET / HTTP/1.1\r\nHost: echo\r\n\r\n")?;
     let mut answer = [0; 1024];
-    match stream.read(&mut answer)? {
-        0 => Err(io::ErrorKind::ConnectionReset.into()),
-        length => Ok(String::from_utf8_lossy(&answer[..length]).into_owned()),
+    let length = receive(stream, &mut answer)?;
+    Ok(String::from_utf8_lossy(&answer[..length]).into_owned())
+}
+
+/// Reads at least one byte, and returns the number of bytes. An error means that the connection is broken.
+fn receive(stream: &mut impl Read, buffer: &mut [u8]) -> io::Result<usize> {
+    loop {
+        match stream.read(buffer) {
+            // Linux does not restart a read that has a timeout. Even the ignored SIGCHLD interrupts
+            // that read, if the child exits while the spawning thread still blocks signals.
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            Ok(0) => return Err(io::ErrorKind::ConnectionReset.into()),
+            result => return result,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::ErrorKind::{ConnectionReset, Interrupted, WouldBlock};
+
+    use super::*;
+
+    /// A stream that fails once, and then ends.
+    struct FailsOnce(Option<io::ErrorKind>);
+
+    impl Read for FailsOnce {
+        fn read(&mut self, _: &mut [u8]) -> io::Result<usize> {
+            self.0.take().map_or(Ok(0), |kind| Err(kind.into()))
+        }
+    }
+
+    fn receive_after(error: io::ErrorKind, data: &[u8]) -> Result<usize, io::ErrorKind> {
+        let mut stream = FailsOnce(Some(error)).chain(data);
+        receive(&mut stream, &mut [0; 16]).map_err(|error| error.kind())
+    }
+
+    #[test]
+    fn a_signal_breaks_no_connection() {
+        assert_eq!(receive_after(Interrupted, b"ok"), Ok(2));
+    }
+
+    #[test]
+    fn a_reset_a_timeout_and_the_end_of_the_stream_break_a_connection() {
+        assert_eq!(receive_after(ConnectionReset, b"ok"), Err(ConnectionReset));
+        assert_eq!(receive_after(WouldBlock, b"ok"), Err(WouldBlock));
+        assert_eq!(receive_after(Interrupted, b""), Err(ConnectionReset));
     }
 }
