@@ -55,9 +55,9 @@ BIRD := target/bird/$(HOST_ARCH)
 PURE := unit layers config allocation
 BESIDE_LAB := wire api kubectl manifests
 SHORT := lint $(PURE) sim $(BESIDE_LAB) lab
-BESIDE_LONG_LABS := api-cases sim-large
+BESIDE_LONG_LABS := api-cases
 LONG_LABS := lab-tool lab-long lab-hosts lab-bgp lab-forwarding lab-cli migration cilium-check
-FULL := docs $(BESIDE_LONG_LABS) $(LONG_LABS)
+FULL := docs sim-large $(BESIDE_LONG_LABS) $(LONG_LABS)
 BEFORE_GUEST := image-check publish-check
 BESIDE_GUEST := conformance go-vet install-check kind-check
 RELEASE := $(BEFORE_GUEST) guest-check $(BESIDE_GUEST)
@@ -68,6 +68,7 @@ UNCHECKED_SCRIPTS := tests/engine.sh tests/image/check.sh tests/install/check.sh
 
 FILES := git ls-files -z --cached --others --exclude-standard
 CARGO_TEST := cargo test --workspace --locked
+SIM_TEST := cargo test --profile sim --package ferrolb-sim --locked
 
 # A fresh clone compiles everything just once.
 ifdef CI
@@ -121,17 +122,16 @@ check: export UNIT_FILTER := --skip one_lost_probe_is_no_dead_server
 check: ## Check the formatting, and run the unit tests and the simulation; needs only Rust
 	@tests/steps.sh format $(PURE) sim
 
-# The lab and the suites on an API server mostly wait, so they run side by side. The simulation takes the CPU time
-# that they leave.
+# The lab and the suites on an API server mostly wait, so they run side by side.
 .PHONY: test
 test: DISK := 16
 test: lab-host ## Lint and test, up to a real cluster; prints the time of each step (root)
-	@tests/steps.sh lint $(PURE) suite-programs --beside "$(BESIDE_LAB)" --beside sim lab
+	@tests/steps.sh lint $(PURE) sim suite-programs --beside "$(BESIDE_LAB)" lab
 
 .PHONY: test-full
 test-full: DISK := 40
 test-full: lab-host ## Run the long tests of behaviour; installs Chromium (root)
-	@tests/steps.sh --keep-going docs suite-programs --beside "$(BESIDE_LONG_LABS)" $(LONG_LABS)
+	@tests/steps.sh --keep-going docs sim-large suite-programs --beside "$(BESIDE_LONG_LABS)" $(LONG_LABS)
 
 # The guest needs the images, and without KVM it takes one core for half an hour. Its packages are installed
 # first, because two runs of apt cannot overlap.
@@ -173,7 +173,7 @@ oldest-api: $(TOOLS)/kube-apiserver $(TOOLS)/helm ## Test manifests and requests
 
 .PHONY: explore
 explore: ## Simulate every sequence of up to three faults on three nodes, for minutes
-	FERROLB_SIM_DEPTH=3 $(CARGO_TEST) --test sim sequences
+	FERROLB_SIM_DEPTH=3 $(SIM_TEST) sequences
 
 .PHONY: fuzz
 fuzz: PACKAGES += g++
@@ -292,10 +292,10 @@ unit:
 LARGE_SIMS := a_thousand_ips_of_a_dead_node a_node_at_rest_sends of_two_hundred_speakers in_a_large_cluster a_new_filter_for_hellos an_absence_of_an_hour
 
 sim:
-	nice -n 19 $(CARGO_TEST) --test sim -- $(LARGE_SIMS:%=--skip %)
+	$(SIM_TEST) -- $(LARGE_SIMS:%=--skip %)
 
 sim-large:
-	nice -n 19 $(CARGO_TEST) --test sim -- $(LARGE_SIMS)
+	$(SIM_TEST) -- $(LARGE_SIMS)
 
 api: $(TOOLS)/helm
 	$(CARGO_TEST) --test api -- --skip case::
@@ -387,7 +387,7 @@ target/guest/%/disk: tests/guest/system.sh | packages
 # Built in advance, so that no compiler runs beside a test of a failover.
 .PHONY: suite-programs
 suite-programs: $(TOOLS)/helm $(TOOLS)/kustomize $(TOOLS)/promtool $(BIRD)
-	$(CARGO_TEST) --no-run $(addprefix --test ,$(BESIDE_LAB) sim lab)
+	$(CARGO_TEST) --no-run $(addprefix --test ,$(BESIDE_LAB) lab)
 	cargo lab build
 
 # For CI, which builds once and then runs each long suite as a job.
