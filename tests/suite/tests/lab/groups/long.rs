@@ -42,10 +42,12 @@ pub(super) const TESTS: &[Test] = &[
         requests::a_class_is_served_beside_services_without_one,
     )
     .without_fault(),
+    // The controller goes on withholding the address, and a reset keeps the controller.
     once(
         "an_address_in_use_on_the_lan_is_replaced_or_reported",
         foreign_hosts::are_noticed,
-    ),
+    )
+    .spoils_lab(),
     once(
         "a_node_selector_moves_the_ip_to_the_selected_node",
         advertisements::moves_to_the_selected_node,
