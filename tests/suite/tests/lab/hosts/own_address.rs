@@ -9,7 +9,7 @@ use ferrolb_lab::{observe, plan};
 
 use crate::announcing::advertisements::settled_service;
 use crate::harness::failure::{Failure, ensure};
-use crate::harness::fixture::{Fixture, note};
+use crate::harness::fixture::{Fixture, SYSTEM, note};
 use crate::harness::speakers::{node_address, wait_for_full_membership};
 
 /// The kernel deletes the routes with the address.
@@ -112,6 +112,7 @@ pub(crate) fn a_node_with_a_new_address_rejoins(fixture: &Fixture) -> Result<(),
     )?;
     fixture.on("node-3", &restart_kubelet)?;
     let start = Instant::now();
+    let_the_kubelet_report(fixture, &pods.join(" "))?;
     fixture.wait("node-3 to rejoin", || fixture.on_nodes(&hears(3)))?;
     note(&format!("rejoined after {:.1?}", start.elapsed()));
     ensure(fixture.pods("speaker", Some(3))? == pods, || {
@@ -119,6 +120,16 @@ pub(crate) fn a_node_with_a_new_address_rejoins(fixture: &Fixture) -> Result<(),
     })?;
     fixture.unexpose()?;
     settled_service(fixture).map(drop)
+}
+
+/// A kubelet copies its Node's address to a pod when it syncs that pod. Its first sync can precede the Node's update,
+/// and the next one comes up to 90 s later, unless the pod changes.
+fn let_the_kubelet_report(fixture: &Fixture, pod: &str) -> Result<(), Failure> {
+    fixture.shows("get node node-3 -owide", NEW_ADDRESS)?;
+    fixture.kubectl(&format!("-n {SYSTEM} annotate {pod} sync=now"))?;
+    fixture
+        .shows(&format!("-n {SYSTEM} get {pod} -owide"), NEW_ADDRESS)
+        .map_err(|failure| Failure::missed_premise(failure.to_string()))
 }
 
 /// The address of a new Service with policy `Cluster`.
