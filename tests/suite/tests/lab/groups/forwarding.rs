@@ -54,7 +54,7 @@ pub(super) const TESTS: &[Test] = &[
     in_own_lab("pauses_of_two", pauses::two_kinds, pauses::nodes::<2>),
     in_own_lab("pauses_of_six", pauses::ten_in_a_row, pauses::nodes::<6>),
     once("detour_ends", detour::ends_by_itself),
-    once("spread", spread::works),
+    once("spread", spread::works).spoils_lab(),
     once("planned_moves_break_no_connection", keep::all_moves).spoils_lab(),
     in_own_lab("fails_safe", faults::all, Options::default),
     in_own_lab("detour", detour::all_kinds, Options::default),
