@@ -77,10 +77,8 @@ fn the_substitutes_follow_the_rollout_and_avoid_a_failed_node() {
     assert_eq!(format!("{:?}", substitutes[0].live), "[10.0.1.1:8080]");
     assert_eq!(
         node.rules(&[terminating("app-1", "Ae")], AT_ONCE),
-        [
-            "10.0.1.1:8080 to [10.0.5.1:8080]",
-            "10.0.2.1:8080 to [10.0.5.1:8080]"
-        ]
+        ["10.0.2.1:8080 to [10.0.5.1:8080]"],
+        "a pod on the proxy's own node"
     );
 }
 
@@ -212,7 +210,8 @@ fn a_cancelled_shutdown_keeps_the_connections_to_substitutes() {
 #[test]
 fn a_failure_a_shutdown_and_a_termination_are_counted_apart_and_once() {
     let mut node = site(app(), &[]);
-    node.list(&slices(&[terminating("app-1", "Abce")]));
+    node.list(&slices(&[terminating("app-1", "abcd")]));
+    node.list(&slices(&[terminating("app-1", "abcD")]));
     node.after(REFRESH, "c");
     node.shutting_down = "b";
     node.after(REFRESH, "");
