@@ -2,15 +2,14 @@
 //!
 //! This node's own evidence is enough, because a detour only avoids pods that this node cannot reach.
 
+mod addresses;
 mod affected;
 pub(crate) mod cause;
-mod departed;
 mod listings;
 mod outage;
 mod planner;
-mod recent;
+mod record;
 mod resets;
-mod substituted;
 mod substitutes;
 mod table;
 mod terminating;
@@ -27,7 +26,6 @@ use ferrolb_core::key::{NodeName, ObjectKey};
 use self::cause::DetourCause;
 use self::listings::{Step, steps};
 use self::outage::Outage;
-use self::substituted::Substituted;
 use self::substitutes::proxies;
 use self::table::{Table, one_per_port};
 use self::terminating::{Surroundings, Terminating};
@@ -52,7 +50,6 @@ pub(crate) struct Detours {
     me: NodeId,
     outage: Outage,
     terminating: Terminating,
-    substituted: Substituted,
     /// For the clients of external addresses.
     pub(crate) external: Table,
     /// For this node's pods.
@@ -80,7 +77,6 @@ impl Detours {
             me: NodeId::new(Some(me)),
             outage: Outage::new(),
             terminating: Terminating::default(),
-            substituted: Substituted::default(),
             external: Table::default(),
             pods: Table::default(),
             resets: ResetPlan::default(),
@@ -98,17 +94,10 @@ impl Detours {
         now: Instant,
     ) {
         for (step, slice, pod) in steps(change) {
-            match step {
-                Step::Appeared => {
-                    self.terminating.end(pod.ip);
-                    self.outage.departed.appeared(pod);
-                    self.pods.is_unsent |= self.substituted.appeared(pod.ip, now);
-                    if self.outage.lost().contains_key(&pod.ip) {
-                        self.pods.refresh_at(now);
-                    }
-                }
-                Step::Terminates => self.terminating.begin(pod, index, now),
-                Step::Left => self.outage.departed.left(slice, pod, index, now),
+            self.outage.addresses.follow((step, slice, pod), index, now);
+            let is_reused = step == Step::Appeared && self.outage.addresses.is_lost(pod.ip);
+            if is_reused || self.pods.has_substitute(pod.ip) {
+                self.pods.refresh_at(now);
             }
         }
     }
@@ -125,8 +114,11 @@ impl Detours {
         has_clients: &dyn Fn(IpAddr) -> bool,
         now: Instant,
     ) {
-        self.pods.is_unsent |= self.substituted.expire(now);
-        if !index.is_complete() || !self.terminating.begin_plan(index, now) {
+        if !index.is_complete()
+            || !self
+                .terminating
+                .begin_plan(index, &self.outage.addresses, now)
+        {
             return;
         }
         let around = Surroundings {
@@ -136,7 +128,13 @@ impl Detours {
             has_clients,
         };
         let before = std::mem::take(&mut self.terminating.avoided);
-        let [external, for_pods] = self.terminating.plan(&around, &mut self.substituted, now);
+        let [external, mut for_pods] = self.terminating.plan(&around, now);
+        self.outage.addresses.admit(&mut for_pods.substitutes, now);
+        let substituted = for_pods
+            .substitutes
+            .iter()
+            .map(|detour| detour.port.address.ip());
+        self.terminating.avoided.extend(substituted);
         *self.begun.entry(DetourCause::Termination).or_default() +=
             self.terminating.avoided.difference(&before).count();
         self.external.avoid_terminating(external);
@@ -145,6 +143,7 @@ impl Detours {
 
     /// Follows the absent nodes.
     pub(crate) fn update(&mut self, absences: &Absences, index: &EndpointIndex, now: Instant) {
+        self.outage.addresses.expire(now);
         if !index.is_complete() {
             return;
         }
@@ -153,7 +152,7 @@ impl Detours {
         } else {
             (Duration::ZERO, REFRESH)
         };
-        if self.outage.follow_nodes(absences, now) {
+        if self.outage.follow_nodes(absences, index, now) {
             for node in self.outage.nodes().filter(|node| node.since == now) {
                 *self.begun.entry(node.cause).or_default() += 1;
             }
@@ -177,20 +176,29 @@ impl Detours {
 
     /// The plans that have changed since the last call, or all plans if the forwarder `needs_all`.
     pub(crate) fn take(&mut self, needs_all: bool) -> Plans {
-        let pods = self.pods.take(needs_all);
+        let addresses = &mut self.outage.addresses;
+        self.pods.is_unsent |= std::mem::take(&mut addresses.is_unsent);
+        let mut pods = self.pods.take(needs_all);
+        let resets = pods.as_mut().map(|plan| {
+            // The plan can be older than an address's next pod.
+            let unused = BTreeSet::from_iter(addresses.unused());
+            plan.rules
+                .substitutes
+                .retain(|detour| unused.contains(&detour.port.address.ip()));
+            ResetPlan {
+                unused,
+                ..self.resets.clone()
+            }
+        });
         Plans {
             external: self.external.take(needs_all),
-            resets: pods.as_ref().map(|_| {
-                let mut plan = self.resets.clone();
-                plan.unused.extend(self.substituted.unused());
-                plan
-            }),
+            resets,
             pods,
         }
     }
 
     pub(crate) const fn has_changes(&self) -> bool {
-        self.external.is_unsent || self.pods.is_unsent
+        self.external.is_unsent || self.pods.is_unsent || self.outage.addresses.is_unsent
     }
 
     pub(crate) fn views(&self) -> &[DetourView] {
@@ -208,11 +216,10 @@ impl Detours {
 
     /// The Services with a terminating pod that this node avoids.
     pub(crate) fn with_terminating_pods(&self) -> Vec<String> {
-        self.terminating
-            .services()
-            .iter()
-            .map(ToString::to_string)
-            .collect()
+        let avoided = self.terminating.avoided.iter();
+        let pods = avoided.filter_map(|ip| self.outage.addresses.get(*ip));
+        let services = BTreeSet::from_iter(pods.flat_map(|pod| pod.listings.services()));
+        services.iter().map(ToString::to_string).collect()
     }
 
     pub(crate) fn pods_view(&self) -> Option<PodDetoursView> {
@@ -281,16 +288,17 @@ impl Detours {
                 .iter()
                 .flat_map(|entry| planner.for_pods(entry, index)),
         );
-        let substitutes = if proxies.is_empty() {
+        let mut substitutes = if proxies.is_empty() {
             Vec::new()
         } else {
-            substitutes::plan(&entries, &mut planner, &mut self.substituted, now)
+            substitutes::plan(&entries, &mut planner)
         };
         services.extend(
             others
                 .iter()
                 .flat_map(|entry| planner.for_pods(entry, index)),
         );
+        self.outage.addresses.admit(&mut substitutes, now);
         let rules = DetourRules {
             services: one_per_port(services),
             substitutes,

@@ -177,6 +177,12 @@ impl EndpointIndex {
             .flat_map(move |slices| slices.with_address(ip))
     }
 
+    /// What each slice says about an address.
+    pub(super) fn endpoints_at(&self, ip: IpAddr) -> impl Iterator<Item = &Backend> {
+        let all = self.slices_with(ip).flat_map(|slice| &slice.all);
+        all.filter(move |pod| pod.ip == ip)
+    }
+
     fn entries<'a>(&'a self, find: impl Fn(&ObjectKey) -> Option<&'a Frontend>) -> Entries<'a> {
         let mut entries = Entries::new();
         for slice in self.slices.iter().flat_map(Slices::all) {

@@ -40,17 +40,17 @@ impl Affected {
             }
         }
         // kube-proxy may not know of a recent departure, and unanswered SYNs keep their former endpoint.
-        for (_, left, pod) in outage.departed.iter() {
+        for (_, pod) in outage.addresses.iter() {
             if let Some(node) = outage.node(pod.node).filter(|node| node.is_long_lost()) {
                 let services = self.0.entry(pod.node).or_default();
                 for key in pod
-                    .listings
+                    .former
                     .services()
-                    .filter(|_| now < left.min(node.since) + PROXY_SYNC_TIME)
+                    .filter(|_| now < pod.left.min(node.since) + PROXY_SYNC_TIME)
                 {
                     services
                         .entry(key.clone())
-                        .or_insert(left + PROXY_SYNC_TIME);
+                        .or_insert(pod.left + PROXY_SYNC_TIME);
                 }
             }
         }

@@ -44,6 +44,11 @@ impl Listings {
         self.0.values().map(BTreeSet::len).sum()
     }
 
+    pub(super) fn is_within(&self, other: &Self) -> bool {
+        let mut ports = self.0.iter();
+        ports.all(|(port, listings)| other.0.get(port).is_some_and(|all| listings.is_subset(all)))
+    }
+
     /// A Service comes once for each port.
     pub(super) fn services(&self) -> impl Iterator<Item = &ObjectKey> {
         self.0.values().flatten().map(|listing| &listing.service)

@@ -10,21 +10,22 @@ use std::time::Instant;
 use ferrolb_cluster::backends::{Backend, Backends, Frontend, NodeId};
 use ferrolb_core::key::{NodeName, ObjectKey};
 
+use super::addresses::Addresses;
 use super::cause::DetourCause;
-use super::departed::Departed;
-use super::listings::Listings;
+use super::record::{Pod, Record};
 use crate::forwarding::absence::{Absences, MEMORY, Pods};
 use crate::forwarding::endpoint_index::{EndpointIndex, Entries};
 use crate::layer2::liveness::silence::Silence;
 
 /// The most listings of all lost endpoints together.
-const MAX_LISTINGS: usize = 10_000;
+const MAX_LOST_LISTINGS: usize = 10_000;
 
 #[derive(Debug)]
 pub(super) struct Outage {
     nodes: BTreeMap<NodeId, AbsentNode>,
-    lost: BTreeMap<IpAddr, LostEndpoint>,
-    pub(super) departed: Departed,
+    pub(super) addresses: Addresses,
+    /// Whether any address is lost, which can outlast its node's absence.
+    has_lost_pods: bool,
     /// What an endpoint without `nodeName` has in place of a node.
     no_node: NodeId,
     is_majority: bool,
@@ -39,30 +40,6 @@ pub(super) struct AbsentNode {
     pods: Pods,
 }
 
-#[derive(Debug)]
-pub(super) struct LostEndpoint {
-    pub(super) node: NodeId,
-    fate: Fate,
-    /// The Services that have listed each port during this outage. A Service that drops the endpoint still
-    /// counts, because its connections remain, and a proxy's watch can lag behind ours.
-    pub(super) ports: Listings,
-    /// The Services that had dropped the endpoint before. They matter only for resets.
-    pub(super) former: Listings,
-    /// The Services that have listed the endpoint as ready ever since the failure, which proves nothing.
-    still_ready: BTreeSet<ObjectKey>,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Fate {
-    Waiting,
-    /// The node shuts down, but the pod may still serve its connections.
-    Stopping,
-    /// The grace time is over, but the node may only be paused.
-    Dead,
-    /// The node has rebooted. We forget the endpoint at this time.
-    Gone(Instant),
-}
-
 /// One appearance of an address in a slice.
 type Mention<'a> = (&'a Frontend, &'a Backends, &'a Backend);
 
@@ -72,24 +49,11 @@ impl AbsentNode {
         self.pods != Pods::Waiting(Silence::Brief)
     }
 
-    /// The fate of every pod on the node; none if the node may have new pods.
-    const fn fate_of_all(&self) -> Option<Fate> {
+    const fn may_have_new_pods(&self) -> bool {
         match self.pods {
-            Pods::Waiting(_) => Some(Fate::Waiting),
-            Pods::Stopping => Some(Fate::Stopping),
-            Pods::Dead => Some(Fate::Dead),
-            Pods::Doubtful | Pods::Restarting | Pods::Unproven | Pods::Replaced => None,
+            Pods::Waiting(_) | Pods::Stopping | Pods::Dead => false,
+            Pods::Doubtful | Pods::Restarting | Pods::Unproven | Pods::Replaced => true,
         }
-    }
-}
-
-impl LostEndpoint {
-    pub(super) fn is_dead(&self) -> bool {
-        matches!(self.fate, Fate::Dead | Fate::Gone(_))
-    }
-
-    pub(super) fn is_stopping(&self) -> bool {
-        self.fate == Fate::Stopping
     }
 }
 
@@ -97,15 +61,15 @@ impl Outage {
     pub(super) fn new() -> Self {
         Self {
             nodes: BTreeMap::new(),
-            lost: BTreeMap::new(),
-            departed: Departed::default(),
+            addresses: Addresses::default(),
+            has_lost_pods: false,
             no_node: NodeId::new(None),
             is_majority: false,
         }
     }
 
     pub(super) fn is_over(&self) -> bool {
-        self.nodes.is_empty() && self.lost.is_empty()
+        self.nodes.is_empty() && !self.has_lost_pods
     }
 
     pub(super) fn has_absent_nodes(&self) -> bool {
@@ -117,10 +81,10 @@ impl Outage {
         if self.has_absent_nodes() {
             return index.all_entries();
         }
-        index.some_entries(self.lost.iter().flat_map(|(ip, lost)| {
-            let current = index.slices_with(*ip).map(|slice| &slice.service);
+        index.some_entries(self.addresses.lost().flat_map(|(ip, lost)| {
+            let current = index.slices_with(ip).map(|slice| &slice.service);
             current
-                .chain(lost.ports.services())
+                .chain(lost.listings.services())
                 .chain(lost.former.services())
         }))
     }
@@ -137,12 +101,13 @@ impl Outage {
         self.nodes.values()
     }
 
-    pub(super) const fn lost(&self) -> &BTreeMap<IpAddr, LostEndpoint> {
-        &self.lost
-    }
-
     /// Returns whether anything has changed.
-    pub(super) fn follow_nodes(&mut self, absences: &Absences, now: Instant) -> bool {
+    pub(super) fn follow_nodes(
+        &mut self,
+        absences: &Absences,
+        index: &EndpointIndex,
+        now: Instant,
+    ) -> bool {
         let mut former = std::mem::take(&mut self.nodes);
         let mut has_changed = self.is_majority != absences.is_majority();
         self.is_majority = absences.is_majority();
@@ -171,107 +136,113 @@ impl Outage {
         }
         has_changed |= !former.is_empty();
         if has_changed {
-            self.update_fates(now);
+            self.update_lost_pods(index, now);
         }
         has_changed
     }
 
-    fn update_fates(&mut self, now: Instant) {
-        self.lost.retain(|_, lost| {
-            lost.fate = match (lost.fate, self.nodes.get(&lost.node).map(|node| node.pods)) {
-                (Fate::Gone(_), _) => lost.fate,
-                (_, None) => return false,
-                (_, Some(Pods::Waiting(_) | Pods::Doubtful)) => Fate::Waiting,
-                (_, Some(Pods::Stopping | Pods::Restarting)) => Fate::Stopping,
-                (_, Some(Pods::Dead | Pods::Unproven)) => Fate::Dead,
-                (_, Some(Pods::Replaced)) => Fate::Gone(now + MEMORY),
-            };
-            true
-        });
+    fn update_lost_pods(&mut self, index: &EndpointIndex, now: Instant) {
+        for ip in Vec::from_iter(self.addresses.lost().map(|(ip, _)| ip)) {
+            self.addresses.edit(ip, |lost| {
+                lost.pod = match (lost.pod, self.nodes.get(&lost.node).map(|node| node.pods)) {
+                    (Pod::Gone(_), _) => lost.pod,
+                    (_, Some(Pods::Replaced)) => Pod::Gone(now + MEMORY),
+                    (_, Some(pods)) => Pod::Lost(pods),
+                    (_, None) => {
+                        if takes_its_clients_back(ip, lost, index) {
+                            lost.end_connections(now);
+                        }
+                        Pod::Reported
+                    }
+                };
+            });
+        }
+        self.has_lost_pods = self.addresses.lost().next().is_some();
     }
 
     /// Records the endpoints on unreachable nodes, and forgets the endpoints whose address is in use again.
     pub(super) fn follow_endpoints(&mut self, entries: &Entries<'_>, now: Instant) {
         // Gather what the slices say about each address that is lost, or may be.
-        let mut mentions = BTreeMap::from_iter(self.lost.keys().map(|ip| (*ip, Vec::new())));
+        let known = self.addresses.iter().filter(|(_, record)| {
+            record.is_lost() || (self.nodes.contains_key(&record.node) && record.former.count() > 0)
+        });
+        let mut mentions = BTreeMap::from_iter(known.map(|(ip, _)| (ip, Vec::new())));
         let newly_lost = all_mentions(entries).filter(|(_, _, backend)| self.is_lost(backend));
         mentions.extend(
             newly_lost
-                .take(MAX_LISTINGS)
+                .take(MAX_LOST_LISTINGS)
                 .map(|(_, _, backend)| (backend.ip, Vec::new())),
         );
-        let departed = self
-            .departed
-            .iter()
-            .filter(|(_, _, pod)| self.nodes.contains_key(&pod.node));
-        mentions.extend(departed.map(|(ip, ..)| (ip, Vec::new())));
         for mention @ (_, _, backend) in all_mentions(entries) {
             if let Some(of_address) = mentions.get_mut(&backend.ip) {
                 of_address.push(mention);
             }
         }
         // An endpoint with only some of its listings could get a wrong substitute, so it is kept whole or not at all.
-        let mut listings: usize = self.lost.values().map(|lost| lost.ports.count()).sum();
+        let mut listings = 0;
         for (ip, mentions) in mentions {
-            let known = self
-                .lost
-                .remove(&ip)
-                .filter(|lost| !self.has_ended(lost, &mentions, now));
-            let Some(mut lost) = known.or_else(|| self.newly_lost(ip, &mentions)) else {
+            let known = self.addresses.get(ip).filter(|record| record.is_lost());
+            if known.is_some_and(|lost| self.has_ended(lost, &mentions, now)) {
+                self.addresses.edit(ip, |lost| lost.forget_loss(now));
+            }
+            let Some((node, pod)) = self.loss(ip, &mentions) else {
                 continue;
             };
+            let lost = self.addresses.on_node(ip, node, now);
+            lost.pod = pod;
+            lost.still_ready = ready_in(&mentions).cloned().collect();
+            let mut total = listings + lost.listings.count();
             let fits = mentions.iter().all(|(service, slice, _)| {
-                listings += lost.ports.record(Some(service), slice, ip);
-                listings <= MAX_LISTINGS
+                total += lost.listings.record(Some(service), slice, ip);
+                total <= MAX_LOST_LISTINGS
             });
-            if fits && lost.ports.count() + lost.former.count() > 0 {
-                lost.still_ready = ready_in(&mentions).cloned().collect();
-                self.lost.insert(ip, lost);
+            if fits && total <= MAX_LOST_LISTINGS && !lost.is_empty() {
+                listings = total;
             } else {
-                listings -= lost.ports.count();
+                self.addresses.edit(ip, |lost| lost.forget_loss(now));
             }
         }
+        self.has_lost_pods = self.addresses.lost().next().is_some();
     }
 
     /// Whether a live pod has the endpoint's address, or the endpoint is too old to have connections.
-    fn has_ended(&self, lost: &LostEndpoint, mentions: &[Mention<'_>], now: Instant) -> bool {
+    fn has_ended(&self, lost: &Record, mentions: &[Mention<'_>], now: Instant) -> bool {
         let is_elsewhere = mentions
             .iter()
             .any(|(_, _, backend)| self.place(backend) != lost.node);
         let mut ready = ready_in(mentions);
         is_elsewhere
-            || match (lost.fate, self.node(lost.node).map(|node| node.pods)) {
-                (_, Some(Pods::Doubtful | Pods::Restarting | Pods::Unproven | Pods::Replaced)) => {
+            || match lost.pod {
+                _ if self
+                    .node(lost.node)
+                    .is_some_and(AbsentNode::may_have_new_pods) =>
+                {
                     ready.any(|service| !lost.still_ready.contains(service))
                 }
-                (Fate::Gone(until), _) => now >= until || ready.next().is_some(),
-                (Fate::Waiting | Fate::Stopping | Fate::Dead, _) => false,
+                Pod::Gone(until) => now >= until || ready.next().is_some(),
+                Pod::Reported | Pod::Lost(_) => false,
             }
     }
 
-    /// None unless all slices place the address on one unreachable node.
-    fn newly_lost(&self, ip: IpAddr, mentions: &[Mention<'_>]) -> Option<LostEndpoint> {
+    /// None unless the address is lost already, or all slices place it on one unreachable node.
+    fn loss(&self, ip: IpAddr, mentions: &[Mention<'_>]) -> Option<(NodeId, Pod)> {
+        let known = self.addresses.get(ip);
+        if let Some(lost) = known.filter(|record| record.is_lost()) {
+            return Some((lost.node, lost.pod));
+        }
         let mut places = mentions.iter().map(|(_, _, backend)| self.place(backend));
-        let departure = self.departed.get(ip);
         let node = places
             .next()
-            .or(departure.map(|pod| pod.node))
+            .or(known.map(|record| record.node))
             .filter(|first| places.all(|other| other == *first))?;
-        Some(LostEndpoint {
-            node,
-            fate: self.node(node)?.fate_of_all()?,
-            ports: Listings::default(),
-            former: departure
-                .map(|pod| pod.listings.clone())
-                .unwrap_or_default(),
-            still_ready: BTreeSet::new(),
-        })
+        let absent = self.node(node).filter(|node| !node.may_have_new_pods())?;
+        Some((node, Pod::Lost(absent.pods)))
     }
 
     /// The node of an endpoint that new connections must avoid.
     pub(super) fn node_of_lost(&self, backend: &Backend) -> Option<&AbsentNode> {
         let node = self.node(self.place(backend))?;
-        (node.fate_of_all().is_some() || self.lost.contains_key(&backend.ip)).then_some(node)
+        (!node.may_have_new_pods() || self.addresses.is_lost(backend.ip)).then_some(node)
     }
 
     pub(super) fn is_lost(&self, backend: &Backend) -> bool {
@@ -284,8 +255,8 @@ impl Outage {
 
     /// The lost endpoints whose grace time is over.
     pub(super) fn dead(&self) -> BTreeSet<IpAddr> {
-        let dead = self.lost.iter().filter(|(_, lost)| lost.is_dead());
-        dead.map(|(ip, _)| *ip).collect()
+        let dead = self.addresses.lost().filter(|(_, lost)| lost.is_dead());
+        dead.map(|(ip, _)| ip).collect()
     }
 
     /// The endpoint's node. The endpoints of `default/kubernetes` name no node, but have a node's address.
@@ -299,6 +270,17 @@ impl Outage {
             .find(|(_, node)| node.addresses.contains(&backend.ip));
         found.map_or(self.no_node, |(key, _)| *key)
     }
+}
+
+/// Whether the connections to a pod's substitutes end with its node's return. A false alarm about a shutdown ends no
+/// connection, unless a session would reach two pods.
+fn takes_its_clients_back(ip: IpAddr, lost: &Record, index: &EndpointIndex) -> bool {
+    let mut services = lost
+        .listings
+        .services()
+        .filter_map(|key| index.service(key));
+    index.endpoints_at(ip).any(|pod| !pod.is_terminating)
+        && (!lost.is_stopping() || services.any(|service| service.is_sticky))
 }
 
 fn all_mentions<'a>(entries: &Entries<'a>) -> impl Iterator<Item = Mention<'a>> {

@@ -17,22 +17,19 @@ pub(super) fn plan(
     index: &EndpointIndex,
     proxies: &BTreeSet<IpAddr>,
 ) -> ResetPlan {
-    let mut plan = ResetPlan {
-        unused: outage.lost().keys().copied().collect(),
-        ..ResetPlan::default()
-    };
+    let mut plan = ResetPlan::default();
     if outage.is_majority() {
         return plan;
     }
-    let dead = outage.lost().values().filter(|lost| lost.is_dead());
-    let ports = dead.flat_map(|lost| {
+    let dead = outage.addresses.lost().filter(|(_, lost)| lost.is_dead());
+    let ports = dead.flat_map(|(_, lost)| {
         // If a Service still lists the port, that Service decides for the proxies.
         let former = lost
             .former
             .0
             .iter()
-            .map(|(port, listings)| (port, listings, !lost.ports.0.contains_key(port)));
-        lost.ports
+            .map(|(port, listings)| (port, listings, !lost.listings.0.contains_key(port)));
+        lost.listings
             .0
             .iter()
             .map(|(port, listings)| (port, listings, true))

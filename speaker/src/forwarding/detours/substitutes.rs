@@ -6,7 +6,6 @@
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
-use std::time::Instant;
 
 use ferrolb_cluster::backends::{Backend, NodeId};
 use ferrolb_core::forwarding::{Detour, ServicePort, SpreadBy};
@@ -14,36 +13,21 @@ use ferrolb_core::forwarding::{Detour, ServicePort, SpreadBy};
 use super::listings::Listing;
 use super::outage::{AbsentNode, Outage};
 use super::planner::Planner;
-use super::substituted::Substituted;
 use crate::forwarding::endpoint_index::{Entries, Entry, endpoints};
 use crate::layer2::election::rank;
 
-pub(super) fn plan(
-    entries: &Entries<'_>,
-    planner: &mut Planner<'_>,
-    substituted: &mut Substituted,
-    now: Instant,
-) -> Vec<Detour> {
+pub(super) fn plan(entries: &Entries<'_>, planner: &mut Planner<'_>) -> Vec<Detour> {
     let outage = planner.outage;
     let mut detours = Vec::new();
-    for (ip, lost) in outage.lost() {
+    for (_, lost) in outage.addresses.lost() {
         if !outage.node(lost.node).is_some_and(AbsentNode::is_long_lost) {
             continue;
         }
         let moves_sessions = lost.is_dead() || lost.is_stopping();
-        let before = detours.len();
-        let ports = lost.ports.0.iter();
+        let ports = lost.listings.0.iter();
         detours.extend(ports.filter_map(|(port, listings)| {
             substitute(*port, moves_sessions, listings, entries, planner)
         }));
-        // A false alarm about a shutdown ends no connection, unless a session would reach two pods.
-        let mut services = lost.ports.services().filter_map(|key| entries.get(key));
-        if lost.is_stopping()
-            && detours.len() > before
-            && !services.any(|entry| entry.service.is_sticky)
-        {
-            substituted.admit(*ip, &lost.ports, now);
-        }
     }
     detours
 }

@@ -1,6 +1,7 @@
 //! The plan for one table of detours: when it is due, and whether the forwarder has it. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use ferrolb_core::forwarding::{Detour, DetourPlan, DetourRules};
@@ -50,6 +51,12 @@ impl Table {
     pub(super) fn avoid_terminating(&mut self, rules: DetourRules) {
         self.is_unsent |= self.around_terminating != rules;
         self.around_terminating = rules;
+    }
+
+    /// Whether this pod stands in for a pod on an absent node.
+    pub(super) fn has_substitute(&self, ip: IpAddr) -> bool {
+        let mut detours = self.current.iter().flat_map(|plan| &plan.rules.substitutes);
+        detours.any(|detour| detour.live.iter().any(|pod| pod.ip() == ip))
     }
 
     /// Whether every Service that needs a detour has one.

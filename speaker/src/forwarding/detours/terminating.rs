@@ -5,22 +5,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use ferrolb_cluster::backends::{Backend, Frontend, NodeId};
+use ferrolb_cluster::backends::{Frontend, NodeId};
 use ferrolb_core::forwarding::{Detour, DetourRules, Protocol, SpreadBy};
-use ferrolb_core::key::ObjectKey;
 
-use super::listings::Listings;
+use super::addresses::{Addresses, MAX_RECORDS};
 use super::outage::Outage;
 use super::planner::detour;
-use super::recent::{MAX_LISTINGS, Recent};
-use super::substituted::Substituted;
+use super::record::Record;
 use super::substitutes::{equivalents, proxies};
 use crate::forwarding::endpoint_index::{EndpointIndex, Entries, Entry};
 
-/// How long after the beginning of its termination a pod is avoided.
-pub(super) const CATCH_UP_TIME: Duration = Duration::from_secs(10);
 /// The most rules for terminating pods in each table. They are written again with each change.
 const MAX_RULES: usize = 2_000;
 /// The most substitutes for one port of a pod.
@@ -28,18 +24,12 @@ const MAX_SUBSTITUTES: usize = 16;
 
 #[derive(Debug, Default)]
 pub(super) struct Terminating {
-    pods: Recent<Pod>,
+    /// When the time of the next pod in the last plan is up.
+    expires: Option<Instant>,
     /// The index's count of changes at the last plan; none if anything else has changed since.
     planned_for: Option<u64>,
     /// The pods that this node's rules avoid.
     pub(super) avoided: BTreeSet<IpAddr>,
-}
-
-#[derive(Debug)]
-struct Pod {
-    node: NodeId,
-    /// The listings that the pod had when it began to terminate.
-    listings: Listings,
 }
 
 /// What a plan depends on, beside the terminating pods.
@@ -52,58 +42,30 @@ pub(super) struct Surroundings<'a> {
 }
 
 impl Terminating {
-    pub(super) fn begin(&mut self, pod: &Backend, index: &EndpointIndex, now: Instant) {
-        let (ip, node) = (pod.ip, pod.node);
-        let mut listings = self
-            .pods
-            .remove(ip)
-            .map(|known| known.listings)
-            .unwrap_or_default();
-        let fits = index.slices_with(ip).all(|slice| {
-            listings.record(index.service(&slice.service), slice, ip);
-            listings.count() <= MAX_LISTINGS
-        });
-        if fits {
-            self.pods.insert(ip, Pod { node, listings }, now);
-        }
-    }
-
-    /// Another pod has the address.
-    pub(super) fn end(&mut self, ip: IpAddr) {
-        self.pods.remove(ip);
-    }
-
     pub(super) const fn invalidate(&mut self) {
         self.planned_for = None;
     }
 
-    /// The Services of the avoided pods.
-    pub(super) fn services(&self) -> BTreeSet<&ObjectKey> {
-        let pods = self.avoided.iter().filter_map(|ip| self.pods.get(*ip));
-        pods.flat_map(|pod| pod.listings.services()).collect()
-    }
-
     /// Returns whether a new plan is due, and then expects that plan.
-    pub(super) fn begin_plan(&mut self, index: &EndpointIndex, now: Instant) -> bool {
-        let has_expired = self.pods.expire(CATCH_UP_TIME, now);
+    pub(super) fn begin_plan(
+        &mut self,
+        index: &EndpointIndex,
+        addresses: &Addresses,
+        now: Instant,
+    ) -> bool {
         let has_changed = self.planned_for.replace(index.changes()) != Some(index.changes());
-        let is_idle = self.avoided.is_empty() && self.pods.iter().next().is_none();
-        (has_expired || has_changed) && !is_idle
+        match self.expires {
+            Some(time) => has_changed || now >= time,
+            None => has_changed && terminating(addresses, now).next().is_some(),
+        }
     }
 
     /// The rules for the clients of external addresses, and for this node's pods.
-    pub(super) fn plan(
-        &mut self,
-        around: &Surroundings<'_>,
-        substituted: &mut Substituted,
-        now: Instant,
-    ) -> [DetourRules; 2] {
+    pub(super) fn plan(&mut self, around: &Surroundings<'_>, now: Instant) -> [DetourRules; 2] {
         let index = around.index;
-        let is_ready = |ip| {
-            let mut listed = index.slices_with(ip).flat_map(|slice| &slice.all);
-            listed.any(|pod| pod.ip == ip && pod.is_ready)
-        };
-        let mut pods = Vec::from_iter(self.pods.iter().map(|(ip, _, pod)| (ip, pod)));
+        let is_ready = |ip| index.endpoints_at(ip).any(|pod| pod.is_ready);
+        let mut pods = Vec::from_iter(terminating(&around.outage.addresses, now));
+        self.expires = pods.iter().filter_map(|(_, pod)| pod.caught_up).min();
         pods.retain(|(ip, _)| !around.outage.is_majority() && !is_ready(*ip));
         let mut plan = Plan {
             entries: index.some_entries(pods.iter().flat_map(|(_, pod)| pod.listings.services())),
@@ -111,17 +73,24 @@ impl Terminating {
             pods,
             avoided: BTreeSet::new(),
         };
-        let rules = [plan.external(), plan.for_proxies(substituted, now)];
+        let rules = [plan.external(), plan.for_proxies()];
         self.avoided = plan.avoided;
         rules
     }
+}
+
+fn terminating(addresses: &Addresses, now: Instant) -> impl Iterator<Item = (IpAddr, &Record)> {
+    let pods = addresses
+        .iter()
+        .filter(move |(_, pod)| pod.is_terminating(now));
+    pods.take(MAX_RECORDS)
 }
 
 struct Plan<'a> {
     around: &'a Surroundings<'a>,
     entries: Entries<'a>,
     /// The terminating pods that no Service lists as ready.
-    pods: Vec<(IpAddr, &'a Pod)>,
+    pods: Vec<(IpAddr, &'a Record)>,
     avoided: BTreeSet<IpAddr>,
 }
 
@@ -172,7 +141,7 @@ impl Plan<'_> {
         rules
     }
 
-    fn for_proxies(&mut self, substituted: &mut Substituted, now: Instant) -> DetourRules {
+    fn for_proxies(&self) -> DetourRules {
         let Surroundings {
             me, index, outage, ..
         } = self.around;
@@ -183,7 +152,7 @@ impl Plan<'_> {
         let mut known = BTreeMap::new();
         // On a bridge, the proxy resolves a local pod's address itself, and soon gets no reply.
         let remote = self.pods.iter().filter(|(_, pod)| pod.node != *me);
-        for &(ip, Pod { listings: all, .. }) in remote {
+        for &(ip, Record { listings: all, .. }) in remote {
             let has_proxy = proxies.iter().any(|proxy| proxy.is_ipv4() == ip.is_ipv4());
             for (&port, listings) in all
                 .0
@@ -199,9 +168,8 @@ impl Plan<'_> {
                     Vec::from_iter(live.into_iter().flatten())
                 });
                 let count = live.len().min(MAX_SUBSTITUTES);
-                if (1..=room).contains(&count) && substituted.admit(ip, all, now) {
+                if (1..=room).contains(&count) {
                     room -= count;
-                    self.avoided.insert(ip);
                     substitutes.push(Detour {
                         port,
                         by: SpreadBy::Flow,

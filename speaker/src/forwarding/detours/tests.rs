@@ -2,6 +2,7 @@
 
 mod pods;
 mod resets;
+mod reuse;
 mod terminating;
 
 use ferrolb_cluster::backends::{Backends, Frontend};
@@ -162,7 +163,7 @@ fn a_detour_begins_and_ends_with_the_silence_and_is_sent_once() {
     assert_eq!(node.after(Duration::ZERO, "b"), AROUND_B);
     assert_eq!(node.detours.views()[0].silent_nodes, ["b"]);
     assert!(node.detours.external.take(false).is_some());
-    assert!(node.detours.take(false).resets.is_some());
+    assert!(node.detours.take(false).resets.is_none());
     assert_eq!(node.after(REFRESH, "b"), AROUND_B);
     assert!(!node.detours.has_changes());
     assert_eq!(node.detours.external.take(false), None);

@@ -74,7 +74,7 @@ fn resets_outlast_the_detour_the_pod_and_gossips_memory() {
     node.members.remove(0);
     assert_eq!(node.resets(HOUR, ""), BOTH);
     assert_eq!(node.for_pods(REFRESH, ""), NONE);
-    assert_eq!(format!("{:?}", node.detours.resets.unused), "{10.0.2.1}");
+    assert!(node.keeps_substituted_connections());
     assert_eq!(node.resets(MEMORY, ""), NONE);
 }
 
@@ -113,6 +113,7 @@ fn resets_end_when_a_pod_on_any_node_gets_the_address() {
         )]));
         node.after(REFRESH, "");
         assert_eq!(node.detours.resets, ResetPlan::default(), "{heir}");
+        assert!(!node.keeps_substituted_connections(), "{heir}");
     }
 }
 
@@ -202,10 +203,13 @@ fn an_endpoint_with_too_many_listings_is_left_out_and_leaves_the_room_to_others(
     });
     let mut node = Node::new(&[service("web")], &slices);
     node.after(REFRESH, "b");
-    assert_eq!(
-        format!("{:?}", node.detours.resets.unused),
-        "{10.0.2.1, 10.0.2.4}"
-    );
+    let lost = node
+        .detours
+        .outage
+        .addresses
+        .lost()
+        .map(|(ip, _)| ip.to_string());
+    assert_eq!(Vec::from_iter(lost), ["10.0.2.1", "10.0.2.4"]);
 }
 
 #[test]
@@ -238,7 +242,7 @@ fn only_a_recent_departure_gets_a_detour_that_frees_its_unanswered_flows() {
 #[test]
 fn the_oldest_departures_make_room() {
     let mut node = site(app(), &[]);
-    for number in 0..recent::MAX_ENDPOINTS + 2 {
+    for number in 0..addresses::MAX_RECORDS + 2 {
         let address = format!("10.9.{}.{}", number / 256, number % 256);
         node.list(&slices(&[with_first_address(
             managed("app-1", "c"),
@@ -246,9 +250,10 @@ fn the_oldest_departures_make_room() {
         )]));
         node.now += REFRESH;
     }
+    node.after(REFRESH, "");
     assert_eq!(
-        node.detours.outage.departed.iter().count(),
-        recent::MAX_ENDPOINTS
+        node.detours.outage.addresses.iter().count(),
+        addresses::MAX_RECORDS
     );
     assert_eq!(node.with_dead_b().resets(REFRESH, "b"), NONE);
 }

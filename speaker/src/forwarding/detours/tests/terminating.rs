@@ -2,8 +2,7 @@
 
 use super::pods::*;
 use super::*;
-use crate::forwarding::detours::substituted::POOL_TIME;
-use crate::forwarding::detours::terminating::CATCH_UP_TIME;
+use crate::forwarding::detours::record::{CATCH_UP_TIME, POOL_TIME};
 
 const EXTERNAL: &str = "192.0.2.1:80 to [10.0.1.1:8080, 10.0.3.1:8080]";
 const AT_ONCE: Duration = Duration::ZERO;
@@ -38,7 +37,7 @@ impl Node {
             .collect()
     }
 
-    fn keeps_substituted_connections(&mut self) -> bool {
+    pub(super) fn keeps_substituted_connections(&mut self) -> bool {
         self.detours
             .take(true)
             .resets
@@ -192,6 +191,18 @@ fn the_termination_of_the_next_pod_revives_no_connection_to_the_former_applicati
         let with_other = |pods| [managed("app-1", "ac"), terminating("other-1", pods)];
         node.rules(&with_other("be"), time);
         assert_eq!(node.rules(&with_other("Be"), AT_ONCE), expected);
+    }
+}
+
+#[test]
+fn a_pause_ends_the_connections_to_substitutes_only_if_the_pod_returns() {
+    for (pods, are_kept) in [("abc", false), ("aBc", true)] {
+        let mut node = site(app(), &[]);
+        node.rules(&[terminating("app-1", pods)], AT_ONCE);
+        node.after(CATCH_UP_TIME, "b");
+        assert!(node.keeps_substituted_connections());
+        node.after(REFRESH, "");
+        assert_eq!(node.keeps_substituted_connections(), are_kept);
     }
 }
 
