@@ -100,6 +100,8 @@ pub struct Backend {
     pub is_ready: bool,
     /// Whether its pod is being deleted. With `publishNotReadyAddresses`, such an endpoint stays ready.
     pub is_terminating: bool,
+    /// Whether its pod has a DNS name of its own, like a member of a StatefulSet.
+    pub is_named: bool,
 }
 
 /// A hash of a node's name, because a slice may have a thousand endpoints with node names of any length.
@@ -206,6 +208,7 @@ impl Backends {
                 node: NodeId::new(endpoint.node_name.as_deref()),
                 is_ready: endpoint.conditions.ready.unwrap_or(true),
                 is_terminating: endpoint.conditions.terminating == Some(true),
+                is_named: endpoint.hostname.is_some(),
             })
         });
         Some(Self {

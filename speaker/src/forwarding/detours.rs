@@ -129,7 +129,9 @@ impl Detours {
         };
         let before = std::mem::take(&mut self.terminating.avoided);
         let [external, mut for_pods] = self.terminating.plan(&around, now);
-        self.outage.addresses.admit(&mut for_pods.substitutes, now);
+        self.outage
+            .addresses
+            .admit(&mut for_pods.substitutes, index, now);
         let substituted = for_pods
             .substitutes
             .iter()
@@ -298,7 +300,7 @@ impl Detours {
                 .iter()
                 .flat_map(|entry| planner.for_pods(entry, index)),
         );
-        self.outage.addresses.admit(&mut substitutes, now);
+        self.outage.addresses.admit(&mut substitutes, index, now);
         let rules = DetourRules {
             services: one_per_port(services),
             substitutes,

@@ -156,6 +156,8 @@ pub struct AddressSlice {
 pub struct AddressEndpoint {
     /// IP addresses, or names in a slice of type `FQDN`.
     pub addresses: Vec<String>,
+    /// The pod's own name in DNS, below the Service's name.
+    pub hostname: Option<IgnoredAny>,
     /// None for an endpoint outside of the cluster.
     pub node_name: Option<String>,
     /// Whether it can be used.

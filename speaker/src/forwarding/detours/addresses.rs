@@ -66,10 +66,17 @@ impl Addresses {
     }
 
     /// Keeps only the safe substitutes, and records them. Every substitute passes here.
-    pub(super) fn admit(&mut self, substitutes: &mut Vec<Detour>, now: Instant) {
+    pub(super) fn admit(
+        &mut self,
+        substitutes: &mut Vec<Detour>,
+        index: &EndpointIndex,
+        now: Instant,
+    ) {
         substitutes.retain(|detour| {
             let ip = detour.port.address.ip();
-            self.edit(ip, |record| record.admit(now)) == Some(true)
+            // A proxy that has resolved a pod's own name means exactly that pod.
+            !index.endpoints_at(ip).any(|pod| pod.is_named)
+                && self.edit(ip, |record| record.admit(now)) == Some(true)
         });
     }
 

@@ -36,6 +36,8 @@ pub(super) struct Record {
     /// The Services that have dropped the pod, the last one at the time `left`. They matter only for resets.
     pub(super) former: Listings,
     pub(super) left: Instant,
+    /// Whether one of those Services gave the pod a DNS name of its own, which a proxy may have cached.
+    was_named: bool,
     pooled: Pooled,
 }
 
@@ -69,6 +71,7 @@ impl Record {
             still_ready: BTreeSet::new(),
             former: Listings::default(),
             left: now,
+            was_named: false,
             pooled: Pooled::None,
         }
     }
@@ -101,6 +104,7 @@ impl Record {
     pub(super) fn is_empty(&self) -> bool {
         self.listings.0.is_empty()
             && self.former.0.is_empty()
+            && !self.was_named
             && matches!(self.pooled, Pooled::None)
     }
 
@@ -120,6 +124,7 @@ impl Record {
     /// Another pod may have the address. On the same node, the pod may only have joined another Service.
     pub(super) fn appear(&mut self, node: NodeId, now: Instant) {
         self.caught_up = None;
+        self.was_named &= self.is_lost();
         self.move_to(node, now);
         self.end_connections(now);
     }
@@ -153,13 +158,15 @@ impl Record {
         if self.former.count() > MAX_LISTINGS {
             self.former = Listings::default();
         }
+        self.was_named |= pod.is_named;
         (self.left, self.changed) = (now, now);
     }
 
     /// Records a substitution, if it is safe. The forwarder cannot tell the connections to a former substitute
     /// from new ones, and would keep the connections that lead to another application.
     pub(super) fn admit(&mut self, now: Instant) -> bool {
-        let is_safe = self.listings.count() <= MAX_LISTINGS
+        let is_safe = !self.was_named
+            && self.listings.count() <= MAX_LISTINGS
             && match &self.pooled {
                 Pooled::None => true,
                 Pooled::MustEnd(_, until) if now >= *until => true,

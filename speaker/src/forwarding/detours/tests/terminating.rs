@@ -234,3 +234,39 @@ fn a_failure_a_shutdown_and_a_termination_are_counted_apart_and_once() {
     assert_eq!(node.detours.shut_down(), ["b"]);
     assert_eq!(node.detours.with_terminating_pods(), ["demo/app"]);
 }
+
+#[test]
+fn a_pod_with_a_name_of_its_own_gets_no_substitute_whatever_takes_it_away() {
+    // The pods of the application, those of its headless Service, the silent nodes, and the nodes that shut down.
+    for case @ (pods, members, silent, shutting_down) in [
+        ("aBc", "aBc", "", ""),
+        ("aBc", "ac", "", ""),
+        ("abc", "abc", "b", ""),
+        ("abc", "ac", "b", ""),
+        ("abc", "abc", "", "b"),
+    ] {
+        for hostname in [None, Some("web")] {
+            let headless = |members| {
+                let mut slice = terminating("other-1", members);
+                slice["ports"] = Value::Null;
+                for pod in slice["endpoints"].as_array_mut().unwrap() {
+                    pod["hostname"] = json!(hostname);
+                }
+                slice
+            };
+            let mut node = site(app(), &[headless("abc")]);
+            node.list(&slices(&[terminating("app-1", pods), headless(members)]));
+            node.shutting_down = shutting_down;
+            node.after(AT_ONCE, silent);
+            node.after(GRACE, silent);
+            let plans = node.detours.take(true);
+            let substitutes = plans.pods.unwrap().rules.substitutes;
+            assert_eq!(substitutes.is_empty(), hostname.is_some(), "{case:?}");
+            assert_eq!(
+                plans.resets.unwrap().of_proxies.len(),
+                silent.len(),
+                "{case:?}"
+            );
+        }
+    }
+}
