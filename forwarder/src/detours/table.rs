@@ -98,6 +98,7 @@ impl DetourTable {
             batch.delete_tables();
             batch.create_detours(&wanted.rules, &clients);
             batch.keep_stranded(&nft.stranded(table)?, &wanted.rules);
+            batch.keep_refusing(&nft.refusing(table)?, &wanted.rules);
         }
         if has_changed || is_renewal_due {
             batch.lease_protocols(LEASE);

@@ -202,6 +202,20 @@ impl Rule {
         }
     }
 
+    /// `tcp ackseq set 0`
+    pub(crate) fn clear_acknowledgement(self) -> Self {
+        const NUMBER: u32 = 8;
+        const CHECKSUM: u32 = 16;
+        let source = Payload::SourceRegister(VALUE.into());
+        let mut write = payload(source, TRANSPORT_HEADER, NUMBER, 4);
+        write.extend([
+            Payload::CsumType(ChecksumType::Inet),
+            Payload::CsumOffset(CHECKSUM),
+        ]);
+        self.immediate(VALUE.into(), value(&[0; 4]))
+            .then(Expressions::Payload(write))
+    }
+
     /// Loads `KEY . jhash HASHED`.
     pub(crate) fn load_with_bucket(self, key: &[Field], hashed: &[Field]) -> Self {
         let (rule, bucket) = self.concatenate(key, VALUE);

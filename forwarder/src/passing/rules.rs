@@ -13,16 +13,14 @@ use crate::nft::chain::Chain;
 use crate::nft::dup_method::DupMethod;
 use crate::nft::expressions::{Conntrack, Rule};
 use crate::nft::family::Layout;
-use crate::nft::field::{Field, ICMP_TYPE, PROTOCOL, SOURCE_PORT, destination, source, ttl};
+use crate::nft::field::{
+    FIN, Field, ICMP_TYPE, PROTOCOL, RST, SOURCE_PORT, SYN, TCP_FLAGS, destination, source, ttl,
+};
 use crate::nft::sets::{ADDRESSES, HOLD, LEASE, OWNERS, RING, SPREAD, chain_of, map_of};
 
 const TCP: u8 = Protocol::Tcp.number();
 const UDP: u8 = Protocol::Udp.number();
-const FIN: u8 = 1;
-const SYN: u8 = 2;
-const RST: u8 = 4;
 const ICMP_HEADER_LENGTH: u32 = 8;
-const TCP_FLAGS: Field = Field::transport(13, 1);
 
 const AFTER_CONNTRACK: i32 = -190;
 

@@ -98,6 +98,8 @@ pub struct Backend {
     pub node: NodeId,
     /// Whether it may get new connections.
     pub is_ready: bool,
+    /// Whether its pod passes the readiness probe, even if that pod is being deleted.
+    pub is_serving: bool,
     /// Whether its pod is being deleted. With `publishNotReadyAddresses`, such an endpoint stays ready.
     pub is_terminating: bool,
     /// Whether its pod has a DNS name of its own, like a member of a StatefulSet.
@@ -207,6 +209,7 @@ impl Backends {
                 ip: endpoint.addresses.first()?.parse().ok()?,
                 node: NodeId::new(endpoint.node_name.as_deref()),
                 is_ready: endpoint.conditions.ready.unwrap_or(true),
+                is_serving: endpoint.conditions.serving.unwrap_or(true),
                 is_terminating: endpoint.conditions.terminating == Some(true),
                 is_named: endpoint.hostname.is_some(),
             })

@@ -193,6 +193,8 @@ pub struct DetourRules {
     pub services: Vec<Detour>,
     /// The detours whose port is a lost endpoint itself. Only `proxies` take these detours.
     pub substitutes: Vec<Detour>,
+    /// The ports of terminating pods that may still accept connections. Their substitutes begin with a refusal.
+    pub draining: BTreeSet<ServicePort>,
     /// This node's pods that are an Ingress or Gateway proxy.
     pub proxies: BTreeSet<IpAddr>,
 }

@@ -304,6 +304,7 @@ impl Detours {
         let rules = DetourRules {
             services: one_per_port(services),
             substitutes,
+            draining: BTreeSet::new(),
             proxies,
         };
         self.pods.set(DetourPlan { rules, dead });

@@ -42,6 +42,7 @@ impl Table {
             rules: DetourRules {
                 services: one_per_port([&*first.services, &rules.services].concat()),
                 substitutes: one_per_port([&*first.substitutes, &rules.substitutes].concat()),
+                draining: first.draining.clone(),
                 proxies: &first.proxies | &rules.proxies,
             },
             dead: dead.clone(),

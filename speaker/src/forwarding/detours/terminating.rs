@@ -1,17 +1,18 @@
 //! Keeps new TCP connections from a pod that has just begun to terminate. Pure.
 //!
 //! The pod gets SIGTERM at once, but kube-proxy goes on using it for up to a second, and Traefik for two. These
-//! detours only do what both will do when they have caught up.
+//! detours only do what both will do when they have caught up. A proxy may keep a session with the pod on purpose,
+//! so it gets a substitute only in place of an error.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::Instant;
 
 use ferrolb_cluster::backends::{Frontend, NodeId};
-use ferrolb_core::forwarding::{Detour, DetourRules, Protocol, SpreadBy};
+use ferrolb_core::forwarding::{Detour, DetourRules, Protocol, ServicePort, SpreadBy};
 
 use super::addresses::{Addresses, MAX_RECORDS};
-use super::outage::Outage;
+use super::outage::{AbsentNode, Outage};
 use super::planner::detour;
 use super::record::Record;
 use super::substitutes::{equivalents, proxies};
@@ -185,8 +186,22 @@ impl Plan<'_> {
         if substitutes.is_empty() {
             return DetourRules::default();
         }
+        let is_draining = |port: &ServicePort| {
+            let mut listed = index.endpoints_at(port.address.ip());
+            listed.any(|pod| {
+                pod.is_serving
+                    && !outage
+                        .node_of_lost(pod)
+                        .is_some_and(AbsentNode::is_long_lost)
+            })
+        };
         DetourRules {
             services: Vec::new(),
+            draining: substitutes
+                .iter()
+                .map(|detour| detour.port)
+                .filter(is_draining)
+                .collect(),
             substitutes,
             proxies,
         }

@@ -26,7 +26,7 @@ use libtest_mimic::{Arguments, Failed, Trial};
 /// A test; it panics if it does not hold.
 type Test = fn();
 
-const TESTS: [(&str, Test); 67] = [
+const TESTS: [(&str, Test); 68] = [
     (
         "answers_arping_only_for_owned_ips",
         answering::answers_arping_only_for_owned_ips,
@@ -271,6 +271,10 @@ const TESTS: [(&str, Test); 67] = [
     (
         "only_a_local_detour_keeps_the_address_of_an_external_client",
         forwarding::resets::only_a_local_detour_keeps_the_address_of_an_external_client,
+    ),
+    (
+        "a_draining_pod_keeps_the_proxy_until_it_refuses_a_connection",
+        forwarding::resets::a_draining_pod_keeps_the_proxy_until_it_refuses_a_connection,
     ),
     (
         "resets_stop_without_a_speaker",

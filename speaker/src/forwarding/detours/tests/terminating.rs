@@ -270,3 +270,25 @@ fn a_pod_with_a_name_of_its_own_gets_no_substitute_whatever_takes_it_away() {
         }
     }
 }
+
+#[test]
+fn a_substitute_waits_for_a_refusal_while_the_pod_may_accept_connections() {
+    let mut stopped = terminating("app-1", "aBc");
+    stopped["endpoints"][1]["conditions"]["serving"] = json!(false);
+    for (later, silent, draining) in [
+        (terminating("app-1", "aBc"), "", 1),
+        (terminating("app-1", "aBc"), "b", 0),
+        (terminating("app-1", "ac"), "", 0),
+        (stopped, "", 0),
+    ] {
+        let mut node = site(app(), &[]);
+        node.rules(&[terminating("app-1", "aBc")], AT_ONCE);
+        node.list(&slices(&[later]));
+        node.after(AT_ONCE, silent);
+        let rules = node.detours.take(true).pods.unwrap().rules;
+        assert_eq!(
+            [rules.substitutes.len(), rules.draining.len()],
+            [1, draining]
+        );
+    }
+}

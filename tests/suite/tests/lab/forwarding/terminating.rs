@@ -19,7 +19,7 @@ pub(crate) fn is_avoided(fixture: &Fixture) -> Result<(), Failure> {
     fixture.kubectl("annotate service echo ferrolb.io/proxy=true")?;
     let proxy = Pod::find(&fixture.lab, NAMESPACE, "app.kubernetes.io/name=echo", HERE)?;
     start(fixture, "shop-new", 3, 0)?;
-    a_draining_pod_keeps_only_its_connections(fixture, &proxy)?;
+    a_draining_pod_keeps_the_proxy_and_its_connections(fixture, &proxy)?;
     another_application_gets_the_address(fixture, &proxy)?;
     let warnings = fixture.kubectl(
         "get events -A --field-selector=type=Warning,reportingComponent=ferrolb-speaker",
@@ -32,7 +32,7 @@ pub(crate) fn is_avoided(fixture: &Fixture) -> Result<(), Failure> {
         .map(drop)
 }
 
-fn a_draining_pod_keeps_only_its_connections(
+fn a_draining_pod_keeps_the_proxy_and_its_connections(
     fixture: &Fixture,
     proxy: &Pod,
 ) -> Result<(), Failure> {
@@ -57,7 +57,7 @@ fn a_draining_pod_keeps_only_its_connections(
     let served = fixture.on("client", &curl)?;
     fixture.on_nodes("kill -CONT $(pidof kube-proxy)")?;
     ensure(!served.contains("shop-old"), || served)?;
-    is_served_by(proxy, old, "shop-new")?;
+    is_served_by(proxy, old, "shop-old")?;
     kept.push(Connections::open(&proxy.network, old, 3)?);
 
     fixture.wait("the end of the detours", || {
@@ -72,6 +72,7 @@ fn another_application_gets_the_address(fixture: &Fixture, proxy: &Pod) -> Resul
     fixture
         .kubectl("expose pod shop-new --name=bank --selector=pod=bank-heir --labels=exposed=yes")?;
     terminate(fixture, "shop-brief", address)?;
+    fixture.wait("the pod's end", || is_served_by(proxy, address, "shop-new"))?;
     let (_, mut pooled) = netns::enter(&proxy.network, || connections::connect(address))??;
     let IpAddr::V4(ip) = address.ip() else {
         return Err(Failure::new("the pod has no IPv4 address"));
@@ -96,7 +97,12 @@ fn another_application_gets_the_address(fixture: &Fixture, proxy: &Pod) -> Resul
 }
 
 /// Starts a pod of the application with which its name begins. The pod serves for `drain` seconds after SIGTERM.
-fn start(fixture: &Fixture, name: &str, node: u8, drain: u8) -> Result<SocketAddr, Failure> {
+pub(super) fn start(
+    fixture: &Fixture,
+    name: &str,
+    node: u8,
+    drain: u8,
+) -> Result<SocketAddr, Failure> {
     let mut spec: Value = serde_json::from_str(
         &fixture.kubectl("get daemonset echo -ojsonpath={.spec.template.spec}")?,
     )?;
@@ -126,7 +132,7 @@ fn terminate(fixture: &Fixture, name: &str, address: SocketAddr) -> Result<(), F
     })
 }
 
-fn is_served_by(from: &Pod, address: SocketAddr, pod: &str) -> Result<(), Failure> {
+pub(super) fn is_served_by(from: &Pod, address: SocketAddr, pod: &str) -> Result<(), Failure> {
     let found = answers(from, address, "")?;
     ensure(found.iter().all(|answer| answer.contains(pod)), || {
         format!("{address} led to {found:?}, not to {pod}")

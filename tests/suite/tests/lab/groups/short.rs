@@ -49,7 +49,7 @@ pub(super) const TESTS: &[Test] = &[
         restarts::two_rollouts_break_no_connection,
     ),
     once(
-        "a_terminating_pod_gets_no_new_connection",
+        "a_terminating_pod_is_replaced_only_when_it_refuses",
         forwarding::terminating::is_avoided,
     ),
     once(

@@ -255,6 +255,73 @@ pub(crate) fn a_connection_to_a_substitute_lives_until_the_lost_address_is_in_us
     }
 }
 
+pub(crate) fn a_draining_pod_keeps_the_proxy_until_it_refuses_a_connection() {
+    for mut site in Site::in_each_family() {
+        let [lost, live] = [LOST, LIVE].map(|host| site.port(host));
+        let reached = |site: &Site| {
+            site.connect(LOST)
+                .1
+                .local_addr()
+                .unwrap()
+                .ip()
+                .to_canonical()
+        };
+        let listen = |site: &mut Site, address: SocketAddr| {
+            site.pods = TcpListener::bind("127.0.0.1:0").unwrap();
+            let bind = || until("the port", || TcpListener::bind(address).ok()).0;
+            site.pods = netns::enter(&site.lan.bridge(), bind).unwrap();
+        };
+        site.substitute();
+        site.update
+            .pod_detours
+            .as_mut()
+            .unwrap()
+            .rules
+            .draining
+            .insert(lost);
+        assert_eq!(site.apply(), [].into());
+        let listed = nft(&site.lan, "list ruleset\n");
+        nft(&site.lan, &format!("flush ruleset\n{listed}"));
+        site.forwarder = Forwarder::default();
+        site.apply();
+
+        // A reset of an established connection is no refusal.
+        let Connection(mut client, pod) = site.connect(LOST);
+        client.write_all(b"?").unwrap();
+        until("unread data", || pod.peek(&mut [0]).ok());
+        drop(pod);
+        assert_eq!(
+            client.read_exact(&mut [0]).map_err(|error| error.kind()),
+            RESET
+        );
+        assert_eq!(reached(&site), lost.address.ip());
+
+        // The control: a connection that can get no substitute gets its refusal.
+        listen(&mut site, live.address);
+        let service = site.port(SERVICE).address;
+        let refused = netns::enter(&site.lan.peer(), || {
+            TcpStream::connect_timeout(&service, TIMEOUT)
+        });
+        assert_eq!(
+            refused.unwrap().unwrap_err().kind(),
+            ErrorKind::ConnectionRefused
+        );
+        assert_eq!(reached(&site), live.address.ip());
+
+        // A new table remembers the refusal.
+        listen(&mut site, "[::]:80".parse().unwrap());
+        site.update
+            .pod_detours
+            .as_mut()
+            .unwrap()
+            .rules
+            .proxies
+            .insert(live.address.ip());
+        site.apply();
+        assert_eq!(reached(&site), live.address.ip());
+    }
+}
+
 pub(crate) fn a_kernel_that_cannot_reject_still_ends_a_proxys_connections_and_says_so() {
     let mut site = Site::in_each_family().next().unwrap();
     let mut owner = refuse_trials(&site.lan, &["reset"]);
