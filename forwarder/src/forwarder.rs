@@ -180,6 +180,7 @@ impl Forwarder {
             kube_proxy: self.proxy.rules(),
             answers_probes: self.tables.hears_peers() && self.proxy.needs_probes(false),
             packets: self.packets.take(),
+            substituted: self.detours.substituted(),
         }
     }
 }

@@ -37,14 +37,18 @@ impl Resets {
         &self.selectors
     }
 
+    pub(crate) fn substitutions(&self) -> impl Iterator<Item = (ServicePort, IpAddr)> {
+        (self.selectors.iter())
+            .filter(|selector| matches!(selector.kind, Kind::Substituted | Kind::Ended))
+            .map(|selector| (selector.port, selector.ip))
+    }
+
     /// Follows the speaker's `plan`, and the `rules` of the pods' detours.
     pub(crate) fn update(&mut self, plan: &ResetPlan, rules: &DetourRules) {
         let lost = rules.substitutes.iter().map(|detour| detour.port);
         self.ongoing = substitutions(lost, &rules.proxies);
-        let former = (self.selectors.iter())
-            .filter(|selector| matches!(selector.kind, Kind::Substituted | Kind::Ended))
-            .map(|selector| (selector.port, selector.ip));
-        let substituted = former
+        let substituted = self
+            .substitutions()
             .chain(self.ongoing.iter().copied())
             .map(|(lost, proxy)| {
                 if plan.unused.contains(&lost.address.ip()) || self.ongoing.contains(&(lost, proxy))
@@ -60,12 +64,12 @@ impl Resets {
             .map(|pair| Kind::Service.with(*pair));
         let of_proxies = plan.of_proxies.iter().map(|pair| Kind::Proxy.with(*pair));
         let dead = BTreeSet::from_iter(of_services.chain(of_proxies));
-        self.spent.retain(|selector| dead.contains(selector));
         self.selectors = dead
             .difference(&self.spent)
             .copied()
             .chain(substituted)
             .collect();
+        self.spent.retain(|selector| dead.contains(selector));
     }
 
     /// A search that began after the last update has found connections for only these selectors.

@@ -49,6 +49,9 @@ pub type PingSources = BTreeMap<IpAddr, Vec<IpNet>>;
 /// Each peer's addresses on this node's networks, with the gossip port, which firewalls leave open.
 pub type ProbePeers = BTreeMap<NodeName, Vec<SocketAddr>>;
 
+/// Pairs of a pod's address and a proxy that has, or can get, connections to a substitute under that address.
+pub type Substituted = BTreeSet<(IpAddr, IpAddr)>;
+
 /// Which addresses an update names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Scope {
@@ -70,6 +73,7 @@ pub enum Reply {
         answers_probes: bool,
         /// The packets that the rules have counted since the previous reply.
         packets: BTreeMap<Action, u64>,
+        substituted: Substituted,
     },
     /// The forwarder has just started, and needs every address.
     SendAll,

@@ -4,6 +4,7 @@ mod report;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use ferrolb_core::forwarding::{Action, ProxyRules, Reply};
@@ -21,6 +22,7 @@ use crate::layer2::agent::AgentState;
 use crate::layer2::election::Touched;
 use crate::layer2::forwarder_key::{self, ANSWERS_PROBES, Forwarder, PROXY_RULES_LOST, flag};
 use crate::layer2::gossip_keys::{self, KeyChange};
+use crate::layer2::io::pod_bridges::PodBridges;
 
 /// With the option off, this only warns about annotations that have no effect.
 pub(super) struct Forwarding {
@@ -48,6 +50,7 @@ struct Published {
 struct Enabled {
     agent: ForwardingAgent,
     exchange: Exchange,
+    bridges: PodBridges,
     /// The packets that the forwarder has counted since the last report.
     packets: BTreeMap<Action, u64>,
 }
@@ -59,6 +62,7 @@ impl Forwarding {
             enabled: settings.map(|settings| Enabled {
                 exchange: Exchange::new(settings.socket, now),
                 agent: ForwardingAgent::new(node.clone(), settings.grace, restart_limit, now),
+                bridges: PodBridges::default(),
                 packets: BTreeMap::new(),
             }),
             node,
@@ -87,8 +91,11 @@ impl Forwarding {
         }
     }
 
-    pub(super) fn links_changed(&mut self, links: &Links) {
-        self.tell(|agent| agent.uses_ipvs = uses_ipvs(links));
+    pub(super) fn links_changed(&mut self, links: &Arc<Links>) {
+        if let Some(enabled) = &mut self.enabled {
+            enabled.agent.uses_ipvs = uses_ipvs(links);
+            enabled.bridges.links = Arc::clone(links);
+        }
     }
 
     /// Waits until the forwarder is free for the detours that had to wait for it.
@@ -105,6 +112,7 @@ impl Forwarding {
         let Some(Enabled {
             agent,
             exchange,
+            bridges,
             packets,
         }) = &mut self.enabled
         else {
@@ -112,9 +120,12 @@ impl Forwarding {
         };
         if let Some(reply) = exchange.take_reply(now) {
             if let Reply::Applied {
-                packets: counted, ..
+                packets: counted,
+                substituted,
+                ..
             } = &reply
             {
+                bridges.answer_for(substituted);
                 for (action, count) in counted {
                     *packets.entry(*action).or_default() += count;
                 }

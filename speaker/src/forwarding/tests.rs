@@ -47,6 +47,7 @@ fn applied<const N: usize>(missing: [(Feature, String); N]) -> Reply {
         kube_proxy: ProxyRules::Unseen,
         answers_probes: true,
         packets: [].into(),
+        substituted: [].into(),
     }
 }
 

@@ -151,9 +151,7 @@ impl Plan<'_> {
         let mut room = MAX_RULES;
         // The pods of one rollout have the same equivalents.
         let mut known = BTreeMap::new();
-        // On a bridge, the proxy resolves a local pod's address itself, and soon gets no reply.
-        let remote = self.pods.iter().filter(|(_, pod)| pod.node != *me);
-        for &(ip, Record { listings: all, .. }) in remote {
+        for &(ip, Record { listings: all, .. }) in &self.pods {
             let has_proxy = proxies.iter().any(|proxy| proxy.is_ipv4() == ip.is_ipv4());
             for (&port, listings) in all
                 .0

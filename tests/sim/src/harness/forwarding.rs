@@ -66,6 +66,7 @@ impl Forwarding {
             kube_proxy: ProxyRules::Seen,
             answers_probes: false,
             packets: BTreeMap::new(),
+            substituted: [].into(),
         };
         self.agent.forwarder_replied(reply, now);
         let changes = [

@@ -15,6 +15,7 @@ pub(crate) mod reload;
 mod site;
 pub(crate) mod source_filter;
 pub(crate) mod spread;
+pub(crate) mod streams;
 pub(crate) mod terminating;
 
 use std::io::Write;

@@ -76,8 +76,10 @@ fn the_substitutes_follow_the_rollout_and_avoid_a_failed_node() {
     assert_eq!(format!("{:?}", substitutes[0].live), "[10.0.1.1:8080]");
     assert_eq!(
         node.rules(&[terminating("app-1", "Ae")], AT_ONCE),
-        ["10.0.2.1:8080 to [10.0.5.1:8080]"],
-        "a pod on the proxy's own node"
+        [
+            "10.0.1.1:8080 to [10.0.5.1:8080]",
+            "10.0.2.1:8080 to [10.0.5.1:8080]"
+        ]
     );
 }
 

@@ -4,7 +4,7 @@ use ferrolb_lab::lab::Options;
 
 use crate::forwarding::{
     both_policies, detour, faults, flannel, flows, iptables, keep, outage, pauses, policy_local,
-    reboot, released, reload, source_filter, spread,
+    reboot, released, reload, source_filter, spread, streams,
 };
 use crate::harness::definition::{Test, in_layout, in_own_lab, once};
 use crate::hosts::layouts;
@@ -68,6 +68,7 @@ pub(super) const TESTS: &[Test] = &[
         flannel::layout,
     )
     .spoils_lab(),
+    in_own_lab("flannel_streams", streams::never_freeze, streams::one_node),
     in_own_lab("previous_release", released::both_ways, Options::default),
     in_own_lab(
         "previous_release_during_a_detour",
