@@ -12,6 +12,7 @@ use crate::checks::source_filter::SourceFilter;
 use crate::detours::DetourWriter;
 use crate::nft::{Batch, DupMethod, Flow, Nft, Replies};
 use crate::packets::Packets;
+use crate::passing::closed_flows::ClosedFlows;
 use crate::passing::plan::Plan;
 use crate::resets::rules::Ending;
 use crate::search::Searcher;
@@ -30,6 +31,7 @@ pub struct Forwarder {
     detours: DetourWriter,
     /// For the flows that began without kube-proxy's rules.
     searcher: Searcher,
+    closed_flows: ClosedFlows,
     packets: Packets,
     /// The problems in the last reply.
     missing: BTreeMap<Feature, Problem>,
@@ -98,7 +100,8 @@ impl Forwarder {
         // If the kernel refuses the read, it refuses the write too, and we report that.
         let plan =
             (self.plan).get_or_insert_with(|| Plan::recover(&nft.maps().unwrap_or_default()));
-        let changes = plan.apply(update);
+        let mut changes = plan.apply(update);
+        let rerouted = std::mem::take(&mut changes.rerouted);
         let mut writer = Writer {
             nft,
             plan,
@@ -120,6 +123,9 @@ impl Forwarder {
             .write_resets(nft, families, ending, may_detour, now);
         let detoured = detoured.and(self.detours.write_for_pods(nft, uplinks, may_detour, now));
         self.detours.free_flows(ending, now);
+        if !self.missing.contains_key(&Feature::Forward) {
+            self.closed_flows.delete(rerouted);
+        }
         [(Feature::Detour, detoured), (Feature::Reset, reset)]
             .into_iter()
             .filter_map(|(feature, outcome)| {

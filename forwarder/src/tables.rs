@@ -19,6 +19,8 @@ use crate::passing::plan::{Changes, Plan};
 
 /// How soon we notice a changed firewall or proxy, or a `flush ruleset`.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
+/// How long a pod's socket, or a conntrack entry, can outlive its connection.
+const TIME_WAIT: Duration = Duration::from_secs(120);
 /// How often we try again what the kernel has refused.
 pub(crate) const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -150,6 +152,7 @@ impl Writer<'_> {
         }
         batch.change(&changes, self.dup_method);
         // In the same transaction as the loss of a next hop, since one segment is enough for a reset.
+        batch.reset_orphans(&changes.orphaned, self.hold + TIME_WAIT);
         if !self.hold.is_zero() {
             batch.hold_connections(self.hold);
         }

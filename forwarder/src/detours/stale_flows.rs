@@ -169,6 +169,7 @@ mod tests {
             port: port(called),
             endpoint: address(endpoint),
             replies,
+            is_closed: false,
         };
         [
             (paused, Kind::Substituted),

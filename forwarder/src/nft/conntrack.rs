@@ -5,11 +5,14 @@ use std::net::{IpAddr, SocketAddr};
 use ferrolb_core::forwarding::{Protocol, ServicePort};
 use netlink_packet_core::Nla;
 use netlink_packet_netfilter::conntrack::{
-    self, ConntrackAttribute, IPTuple, ProtoTuple, Status, Tuple,
+    self, ConntrackAttribute, IPTuple, ProtoInfo, ProtoInfoTCP, ProtoTuple, Status, Tuple,
 };
 
 const CTA_ID: u16 = 12;
 const CTA_ZONE: u16 = 18;
+// TCP_CONNTRACK_*
+const TIME_WAIT: u8 = 7;
+const CLOSE: u8 = 8;
 
 /// A TCP or UDP entry of conntrack.
 #[derive(Debug, Clone, Copy)]
@@ -20,6 +23,8 @@ pub(crate) struct Flow {
     /// The destination after NAT.
     pub(crate) endpoint: SocketAddr,
     pub(crate) replies: Replies,
+    /// Whether both ends have closed the TCP connection, or one has reset it.
+    pub(crate) is_closed: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -64,6 +69,7 @@ impl Flow {
             },
             endpoint: reply?.source,
             replies,
+            is_closed: entry.iter().any(says_closed),
         })
     }
 }
@@ -75,6 +81,14 @@ pub(crate) fn identity(mut entry: Vec<ConntrackAttribute>) -> Vec<ConntrackAttri
             || [CTA_ID, CTA_ZONE].contains(&attribute.kind())
     });
     entry
+}
+
+fn says_closed(attribute: &ConntrackAttribute) -> bool {
+    let ConntrackAttribute::CtaProtoInfo(protocols) = attribute else {
+        return false;
+    };
+    let is_final = |field| matches!(field, &ProtoInfoTCP::State(TIME_WAIT | CLOSE));
+    matches!(&protocols[..], [ProtoInfo::TCP(fields)] if fields.iter().any(is_final))
 }
 
 fn direction(tuple: &[Tuple]) -> Option<Direction> {

@@ -42,6 +42,8 @@ pub(crate) const OWNERS: &str = "owners";
 pub(crate) const RING: &str = "ring";
 /// Contains the protocol TCP while unknown connections wait for an absent node.
 pub(crate) const HOLD: &str = "hold";
+/// The addresses that have just lost a node.
+pub(crate) const ORPHANED: &str = "orphaned";
 /// The chain of each spread address. A group's chain has this name with a number.
 pub(crate) const SPREAD: &str = "spread";
 /// A group's map has this name with a number. Format 2 has one such map for all addresses.
@@ -144,6 +146,7 @@ pub(crate) fn fixed(family: Family, dup_method: DupMethod) -> Vec<Declaration> {
         (OWNERS, next_hops(family, address(family), dup_method)),
         (RING, next_hops(family, link, dup_method)),
         (HOLD, protocols()),
+        (ORPHANED, with(addresses(), SetFlags::Timeout)),
         (SPREAD, verdicts(&[address(family)])),
     ])
 }

@@ -33,7 +33,9 @@ impl Table {
     /// The table's counters.
     pub(crate) const fn actions(self) -> &'static [Action] {
         match self {
-            Self::Main | Self::Trial(Feature::Forward, _) => &[Action::Passed, Action::Held],
+            Self::Main | Self::Trial(Feature::Forward, _) => {
+                &[Action::Passed, Action::Held, Action::Reset]
+            }
             Self::Detour | Self::PodDetour | Self::Trial(Feature::Detour, _) => &[Action::Detoured],
             Self::Reset | Self::Trial(Feature::Reset, _) => &[Action::Reset],
             Self::Trial(Feature::Ping, _) => &[],

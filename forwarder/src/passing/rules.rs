@@ -16,13 +16,14 @@ use crate::nft::family::Layout;
 use crate::nft::field::{
     FIN, Field, ICMP_TYPE, PROTOCOL, RST, SOURCE_PORT, SYN, TCP_FLAGS, destination, source, ttl,
 };
-use crate::nft::sets::{ADDRESSES, HOLD, LEASE, OWNERS, RING, SPREAD, chain_of, map_of};
+use crate::nft::sets::{ADDRESSES, HOLD, LEASE, ORPHANED, OWNERS, RING, SPREAD, chain_of, map_of};
 
 const TCP: u8 = Protocol::Tcp.number();
 const UDP: u8 = Protocol::Udp.number();
 const ICMP_HEADER_LENGTH: u32 = 8;
 
 const AFTER_CONNTRACK: i32 = -190;
+const UNKNOWN: &str = "unknown";
 
 /// The chains that every address shares. `for_probes` takes the peers' probes out of the entry chain.
 pub(crate) fn chains(family: Family, dup_method: DupMethod, for_probes: Rule) -> [Chain; 3] {
@@ -47,6 +48,26 @@ pub(crate) fn chains(family: Family, dup_method: DupMethod, for_probes: Rule) ->
         Chain::regular("keep".to_owned(), passing.search()),
         Chain::base("entry", ("filter", PreRouting, AFTER_CONNTRACK), entry),
     ]
+}
+
+/// What the owner does with a segment that no node knows. A pod usually gets the segment, and resets the connection,
+/// or continues it after a flush of conntrack. But conntrack takes no FIN to a pod, and a pod with a socket in
+/// TIME_WAIT for the same ports would only acknowledge.
+pub(crate) fn unknown(family: Family, can_reject: bool) -> Chain {
+    let tcp = || Rule::default().protocol(TCP);
+    let hopeless = [
+        tcp().load(TCP_FLAGS).has_any([FIN]),
+        tcp()
+            .conntrack(Conntrack::New)
+            .load(destination(family))
+            .member_of(ORPHANED),
+    ];
+    let mut rules = Vec::new();
+    if can_reject {
+        rules.extend(hopeless.map(|segment| segment.count(Action::Reset).reset()));
+    }
+    rules.push(Rule::default().conntrack(Conntrack::Invalid).discard());
+    Chain::regular(UNKNOWN.to_owned(), rules)
 }
 
 pub(crate) fn spread(group: Group, dup_method: DupMethod) -> Chain {
@@ -127,7 +148,7 @@ impl Forward<'_> {
         rules
     }
 
-    /// The end of every search. A segment that no node knows waits, or else gets a reset from the owner's pod.
+    /// The end of every search. A segment that no node knows waits, or else gets a reset at the owner.
     fn ring(&self) -> Vec<Rule> {
         let next_node = Forward {
             map: RING,
@@ -137,7 +158,6 @@ impl Forward<'_> {
         vec![
             self.limit_ttl(RING_TTL),
             next_node.pass(Rule::default(), &[]),
-            Rule::default().conntrack(Conntrack::Invalid).discard(),
             Rule::default()
                 .load(PROTOCOL)
                 .member_of(HOLD)
@@ -145,6 +165,7 @@ impl Forward<'_> {
                 .discard(),
             self.limit_ttl(LAST_TTL),
             self.pass(Rule::default(), &[]),
+            Rule::default().goto(UNKNOWN),
         ]
     }
 

@@ -14,7 +14,7 @@ use crate::nft::chain::Chain;
 use crate::nft::dup_method::{DupMethod, chain_of_node, tee};
 use crate::nft::elements::Entry;
 use crate::nft::family::{Layout, octets};
-use crate::nft::sets::{self, HOLD, ICMP_LEASE, LEASE, PING_LEASE, SAMPLES};
+use crate::nft::sets::{self, HOLD, ICMP_LEASE, LEASE, ORPHANED, PING_LEASE, SAMPLES};
 use crate::nft::table::Table;
 use crate::passing::plan::{Changes, Element, Group};
 use crate::passing::{elements, rules};
@@ -144,6 +144,18 @@ impl Batch {
         }
     }
 
+    /// Makes the owners of these addresses reset unknown connections for this long. Older kernels renew no timeout,
+    /// and none deletes a missing element.
+    pub(crate) fn reset_orphans(&mut self, addresses: &[IpAddr], time: Duration) {
+        for family in self.families() {
+            let ips = addresses.iter().filter(|ip| Family::of(**ip) == family);
+            let entries = Vec::from_iter(ips.map(|ip| Entry::expiring(octets(*ip), time)));
+            self.add_entries(family, ORPHANED, &entries);
+            self.remove_entries(family, ORPHANED, &entries);
+            self.add_entries(family, ORPHANED, &entries);
+        }
+    }
+
     /// Drops the segments of unknown connections for this long, so that their senders repeat them.
     pub(crate) fn hold_connections(&mut self, time: Duration) {
         for family in self.families() {
@@ -158,6 +170,7 @@ fn fixed_chains(family: Family, features: &BTreeSet<Feature>, dup_method: DupMet
     let mut chains = Vec::new();
     if features.contains(&Feature::Forward) {
         chains.push(probes::of_peers(family));
+        chains.push(rules::unknown(family, features.contains(&Feature::Reset)));
         chains.extend(rules::chains(family, dup_method, probes::from_peer(family)));
     }
     if features.contains(&Feature::Ping) {

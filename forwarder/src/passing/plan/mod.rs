@@ -66,6 +66,10 @@ pub(crate) struct Changes {
     pub(crate) added: Vec<Element>,
     pub(crate) deleted: Vec<Group>,
     pub(crate) left: BTreeSet<IpAddr>,
+    /// The addresses whose packets may now reach this node, although another node accepted their connections.
+    pub(crate) rerouted: BTreeSet<IpAddr>,
+    /// The addresses that have lost a node of their trails.
+    pub(crate) orphaned: Vec<IpAddr>,
     /// Replaces the rules for ping.
     pub(crate) ping_sources: Option<PingSources>,
     /// Replaces this node's addresses, which answer ping.
@@ -84,6 +88,7 @@ impl Changes {
         self.deleted.clear();
         self.joined.clear();
         self.left.clear();
+        self.orphaned.clear();
         for elements in [&mut self.removed, &mut self.added] {
             elements
                 .retain(|element| matches!(element, Element::Address(_) | Element::Announced(_)));
@@ -188,6 +193,9 @@ impl Plan {
             }
             let former = former.unwrap_or(Trails::Owners(Trail::default()));
             let after = route.map(|route| self.advance_trails(ip, route, former, &live));
+            if let (Some(before), Some(after)) = (&before, &after) {
+                self.note_move(ip, before, after, &mut changes);
+            }
             let old = before.map(|address| address.elements(ip, &former_lan));
             let new = after
                 .as_ref()
@@ -197,6 +205,27 @@ impl Plan {
         }
         self.groups.settle(&mut changes);
         changes
+    }
+
+    /// The node that has got all new connections needs no search: each SYN has replaced the closed entry of its port.
+    fn note_move(&self, ip: IpAddr, before: &Address, after: &Address, changes: &mut Changes) {
+        let has_lost_peer = !changes.left.is_empty();
+        let got_all = before.owner == Some(Hop::Here) && before.route.spread.is_none();
+        if !got_all && (has_lost_peer || before.trails != after.trails) {
+            changes.rerouted.insert(ip);
+        }
+        let has_left = |hop| matches!(hop, Hop::Via(node) if changes.left.contains(&node));
+        if has_lost_peer && self.hops(&before.trails).any(has_left) {
+            changes.orphaned.push(ip);
+        }
+    }
+
+    fn hops<'a>(&'a self, trails: &'a Trails) -> impl Iterator<Item = Hop> {
+        let all = match trails {
+            Trails::Owners(trail) => std::slice::from_ref(trail),
+            Trails::Buckets(group) => self.groups.trails(*group),
+        };
+        all.iter().flat_map(Trail::hops)
     }
 
     /// Puts the node for new connections at the head of each trail. An absent node keeps its place among
@@ -222,11 +251,7 @@ impl Plan {
         let is_live = |hop: &Hop| live.contains(hop);
         let group = step.and_then(|step| self.groups.advance(step, is_live));
         let trails = group.map(Trails::Buckets).unwrap_or_else(|| {
-            let former = match &former {
-                Trails::Owners(trail) => std::slice::from_ref(trail),
-                Trails::Buckets(group) => self.groups.trails(*group),
-            };
-            let former = former.iter().flat_map(Trail::hops);
+            let former = self.hops(&former);
             let former = former.filter(|hop| is_live(hop) || is_absent(&self.lan, *hop));
             Trails::Owners(Trail::of(owner.into_iter().chain(former)))
         });

@@ -14,7 +14,7 @@ use super::Element;
 
 /// The TTL with which a packet starts around the ring.
 pub(crate) const RING_TTL: u8 = 12;
-/// The TTL with which a packet returns to the owner, whose pod resets the connection. Another node may have
+/// The TTL with which a packet returns to the owner, which ends the connection. Another node may have
 /// no pod, and would drop the packet. What is left of the TTL reaches a pod behind a router.
 pub(crate) const LAST_TTL: u8 = 5;
 /// A link with more nodes has no ring.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::Result;
 use ferrolb_lab::lab::Lab;
 use ferrolb_lab::probe::{Probe, Silence, Target};
-use ferrolb_lab::{netns, observe, plan, wait};
+use ferrolb_lab::{observe, plan, wait};
 
 use super::TIMEOUT;
 use super::workloads::configure;
@@ -38,13 +38,6 @@ pub(crate) fn wait_for_owner(lab: &Lab, owner: u8, ip: Ipv4Addr) -> Result<()> {
 
 /// Waits until all nodes serve, and a second passes without a failed request.
 pub(crate) fn settle(lab: &Lab, targets: &[Target]) -> Result<()> {
-    let client = plan::Network::Lan.v4(plan::CLIENT);
-    for node in 1..=lab.nodes() {
-        // A client that reuses the port of a failed request would follow that request's entry.
-        let delete = ["conntrack", "--delete", "--orig-src", &client];
-        // Its exit status is 1 if there was no entry.
-        netns::exec(&lab.node_namespace(node), delete).output()?;
-    }
     let count_failures = || -> Result<usize> {
         let probes = start_probes(lab, targets)?;
         for probe in &probes {

@@ -6,6 +6,7 @@ pub(crate) mod faults;
 pub(crate) mod flannel;
 pub(crate) mod flows;
 pub(crate) mod keep;
+pub(crate) mod orphans;
 pub(crate) mod outage;
 pub(crate) mod pauses;
 pub(crate) mod pods;

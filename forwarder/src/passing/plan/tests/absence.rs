@@ -95,3 +95,26 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn only_a_lost_node_of_the_trail_makes_orphans_and_the_owner_keeps_its_closed_entries() {
+    let mut plan = Plan::default();
+    for (live, route, rerouted, orphaned) in [
+        (&ALL[..], keep(0), 0, 0),
+        (&ALL[..5], keep(0), 0, 0),
+        (&ALL[..5], keep(3), 0, 0),
+        (&ALL[..5], keep(3), 0, 0),
+        (&ALL[..4], keep(3), 1, 0),
+        (&ALL[..3], keep(0), 1, 1),
+        (&ALL[..3], spread(0, &[0, 1, 2]), 0, 0),
+        (&ALL[..3], spread(0, &[0, 1]), 1, 0),
+        (&ALL[..2], spread(0, &[0, 1]), 1, 1),
+    ] {
+        let changes = plan.apply(update(0, live, &route));
+        assert_eq!(
+            [changes.rerouted.len(), changes.orphaned.len()],
+            [rerouted, orphaned],
+            "{live:?} {route:?}"
+        );
+    }
+}

@@ -12,8 +12,7 @@ use ferrolb_lab::netns;
 use ferrolb_lab::pauses::Pause;
 use ferrolb_lab::udp_flow::UdpFlow;
 use nix::sys::socket::{
-    AddressFamily, SockFlag, SockType, SockaddrIn, SockaddrStorage, bind, connect, setsockopt,
-    socket, sockopt,
+    AddressFamily, SockFlag, SockType, SockaddrStorage, bind, connect, setsockopt, socket, sockopt,
 };
 use nix::sys::time::TimeVal;
 use serde_json::{Value, json};
@@ -129,13 +128,20 @@ fn run_single_pod(fixture: &Fixture, node: u8) -> Result<(), Failure> {
 }
 
 /// Sends up to three SYNs from this port of the client.
-fn connect_from(fixture: &Fixture, port: u16, ip: IpAddr) -> Result<TcpStream, Failure> {
+pub(super) fn connect_from(fixture: &Fixture, port: u16, ip: IpAddr) -> Result<TcpStream, Failure> {
     let open = || -> io::Result<TcpStream> {
         let flags = SockFlag::SOCK_CLOEXEC;
-        let socket = socket(AddressFamily::Inet, SockType::Stream, flags, None)?;
+        let (family, any) = match ip {
+            IpAddr::V4(_) => (AddressFamily::Inet, IpAddr::from([0_u8; 4])),
+            IpAddr::V6(_) => (AddressFamily::Inet6, IpAddr::from([0_u8; 16])),
+        };
+        let socket = socket(family, SockType::Stream, flags, None)?;
         setsockopt(&socket, sockopt::SendTimeout, &TimeVal::new(4, 0))?;
         setsockopt(&socket, sockopt::ReceiveTimeout, &TimeVal::new(20, 0))?;
-        bind(socket.as_raw_fd(), &SockaddrIn::new(0, 0, 0, 0, port))?;
+        bind(
+            socket.as_raw_fd(),
+            &SockaddrStorage::from(SocketAddr::new(any, port)),
+        )?;
         let service = SockaddrStorage::from(SocketAddr::new(ip, 80));
         connect(socket.as_raw_fd(), &service)?;
         Ok(socket.into())

@@ -48,7 +48,11 @@ fn tables_can_be_read(fixture: &Fixture) -> Result<(), Failure> {
             { echo delete table $family ferrolb; nft list table $family ferrolb; } | nft -cf -
         done",
     )?;
-    rules_are_documented(fixture, "ferrolb", &["entry", "keep", "ring", "ping"])
+    rules_are_documented(
+        fixture,
+        "ferrolb",
+        &["entry", "keep", "ring", "unknown", "ping"],
+    )
 }
 
 pub(crate) fn all_moves(fixture: &Fixture) -> Result<(), Failure> {

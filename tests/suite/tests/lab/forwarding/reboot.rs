@@ -61,7 +61,7 @@ pub(crate) fn false_alarms_and_kill_all(fixture: &Fixture) -> Result<(), Failure
 }
 
 /// The addresses of both policies and both families, on one node.
-fn announce_from(fixture: &Fixture, node: u8) -> Result<Vec<IpAddr>, Failure> {
+pub(super) fn announce_from(fixture: &Fixture, node: u8) -> Result<Vec<IpAddr>, Failure> {
     let lab = &fixture.lab;
     let others = || ALL.into_iter().filter(|other| *other != node);
     others().try_for_each(|other| exclude(lab, other, true))?;

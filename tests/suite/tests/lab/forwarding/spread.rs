@@ -172,10 +172,6 @@ fn path_mtu(fixture: &Fixture, ips: &[IpAddr]) -> Result<(), Failure> {
 
 /// Each client stays on one pod, and different clients reach all pods.
 fn affinity(fixture: &Fixture, ips: &[IpAddr]) -> Result<(), Failure> {
-    // The entries from a node's absence would stall a connection that reuses a port, which is a documented limit.
-    for ip in ips {
-        fixture.on_nodes(&format!("conntrack -D --orig-dst {ip}"))?;
-    }
     breaks_nothing(fixture, "affinity turned on", ips, || {
         fixture.kubectl(r#"patch service local -p {"spec":{"sessionAffinity":"ClientIP"}}"#)?;
         fixture.wait("the tables", || {

@@ -3,8 +3,8 @@
 use ferrolb_lab::lab::Options;
 
 use crate::forwarding::{
-    both_policies, detour, faults, flannel, flows, iptables, keep, outage, pauses, policy_local,
-    reboot, released, reload, source_filter, spread, streams,
+    both_policies, detour, faults, flannel, flows, iptables, keep, orphans, outage, pauses,
+    policy_local, reboot, released, reload, source_filter, spread, streams,
 };
 use crate::harness::definition::{Test, in_layout, in_own_lab, once};
 use crate::hosts::layouts;
@@ -51,6 +51,7 @@ pub(super) const TESTS: &[Test] = &[
         reboot::false_alarms_and_kill_all,
         pauses::nodes::<3>,
     ),
+    in_own_lab("orphans_are_reset", orphans::are_reset, pauses::nodes::<3>),
     in_own_lab("pauses_of_two", pauses::two_kinds, pauses::nodes::<2>),
     in_own_lab("pauses_of_six", pauses::ten_in_a_row, pauses::nodes::<6>),
     once("detour_ends", detour::ends_by_itself),
