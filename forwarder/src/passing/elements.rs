@@ -1,10 +1,10 @@
 //! The bytes of the plan's elements. Pure.
 
 use ferrolb_core::range::Family;
-use netlink_packet_netfilter::nftables::{DataAttribute, VerdictAttribute};
+use netlink_packet_netfilter::nftables::{DataAttribute, Verdict, VerdictAttribute};
 
 use super::plan::{Element, NextHop, TrailOwner};
-use crate::nft::attributes::{concatenation, goto};
+use crate::nft::attributes::{concatenation, to_chain};
 use crate::nft::dup_method::{DupMethod, node_of_chain};
 use crate::nft::elements::Entry;
 use crate::nft::family::{from_octets, octets};
@@ -28,7 +28,11 @@ pub(crate) fn place(element: &Element) -> (Family, String) {
 pub(crate) fn encode(element: &Element, dup_method: DupMethod) -> Entry {
     match *element {
         Element::Address(ip) | Element::Announced(ip) => Entry::key(octets(ip)),
-        Element::Spread(ip, group) => Entry::mapping(octets(ip), goto(&chain_of(group))),
+        // During a commit, a packet can find the new element, and its chain still empty. The packet then returns,
+        // and goes around the ring.
+        Element::Spread(ip, group) => {
+            Entry::mapping(octets(ip), to_chain(Verdict::Jump, &chain_of(group)))
+        }
         Element::Ring { link, ttl, via } => {
             let key = concatenation(&[&[ttl], &link.to_ne_bytes()]);
             Entry::mapping(key, dup_method.next_hop(via))

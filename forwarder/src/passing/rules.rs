@@ -67,6 +67,7 @@ pub(crate) fn unknown(family: Family, can_reject: bool) -> Chain {
         rules.extend(hopeless.map(|segment| segment.count(Action::Reset).reset()));
     }
     rules.push(Rule::default().conntrack(Conntrack::Invalid).discard());
+    rules.push(Rule::default().accept());
     Chain::regular(UNKNOWN.to_owned(), rules)
 }
 
@@ -120,6 +121,7 @@ impl Forward<'_> {
             self.pass(self.icmp_error(from_client()), self.quoted),
         ];
         rules.extend(self.search());
+        rules.push(Rule::default().accept());
         rules
     }
 

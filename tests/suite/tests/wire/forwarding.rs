@@ -1,6 +1,7 @@
 //! The forwarder's tables in a real kernel. The namespace of the speaker is the node.
 
 pub(crate) mod checks;
+pub(crate) mod commits;
 pub(crate) mod flows;
 pub(crate) mod resets;
 

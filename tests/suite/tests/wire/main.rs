@@ -26,7 +26,7 @@ use libtest_mimic::{Arguments, Failed, Trial};
 /// A test; it panics if it does not hold.
 type Test = fn();
 
-const TESTS: [(&str, Test); 68] = [
+const TESTS: [(&str, Test); 69] = [
     (
         "answers_arping_only_for_owned_ips",
         answering::answers_arping_only_for_owned_ips,
@@ -275,6 +275,10 @@ const TESTS: [(&str, Test); 68] = [
     (
         "a_draining_pod_keeps_the_proxy_until_it_refuses_a_connection",
         forwarding::resets::a_draining_pod_keeps_the_proxy_until_it_refuses_a_connection,
+    ),
+    (
+        "no_segment_stays_on_the_owner_while_the_spread_map_changes",
+        forwarding::commits::no_segment_stays_on_the_owner_while_the_spread_map_changes,
     ),
     (
         "resets_stop_without_a_speaker",
