@@ -35,6 +35,8 @@ pub(super) enum Absence {
     Suspect { grace_ends: Instant, start: Start },
     /// The node shuts down. Its kernel still replies, and its pods may be draining their connections.
     Leaving { grace_ends: Instant, start: Start },
+    /// The shutdown is over, but no speaker is up. The pods may have stopped, or may never have.
+    Resuming { until: Instant, start: Start },
     /// A new speaker is up, without proof of a reboot. The pods may have stopped, or may never have.
     Resumed { until: Instant },
     /// The kernel is unreachable.
@@ -84,7 +86,7 @@ impl Absence {
         now: Instant,
     ) -> Option<Self> {
         use Absence::{
-            Away, Booting, Dead, Forgotten, Leaving, Rebooted, Resumed, Suspect, Waking,
+            Away, Booting, Dead, Forgotten, Leaving, Rebooted, Resumed, Resuming, Suspect, Waking,
         };
         let Some(evidence) = evidence else {
             return state?.without_gossip(now);
@@ -106,8 +108,13 @@ impl Absence {
                 Some(Self::rebooted(now))
             }
             _ if evidence.shuts_down => Some(Leaving { grace_ends, start }),
+            (Some(Leaving { .. }), None) if evidence.speaker == Speaker::Down => Some(Resuming {
+                until: now + POD_START,
+                start,
+            }),
             (Some(Leaving { .. }), None) => state,
-            (Some(Leaving { .. }), Some(Gap::Restart | Gap::Unknown))
+            (Some(Resuming { until, .. }), None) if now < until => state,
+            (Some(Leaving { .. } | Resuming { .. }), Some(Gap::Restart | Gap::Unknown))
             | (Some(Away { .. } | Waking { .. }), Some(Gap::Unknown)) => Some(Resumed {
                 until: now + POD_START,
             }),
@@ -157,6 +164,7 @@ impl Absence {
         match self {
             Self::Suspect { start, .. }
             | Self::Leaving { start, .. }
+            | Self::Resuming { start, .. }
             | Self::Away { start, .. }
             | Self::Waking { start, .. }
             | Self::Dead { start }
@@ -171,7 +179,8 @@ impl Absence {
             Self::Suspect { .. }
             | Self::Away { .. }
             | Self::Waking { .. }
-            | Self::Leaving { .. } => None,
+            | Self::Leaving { .. }
+            | Self::Resuming { .. } => None,
             Self::Dead { start } => Some(Self::Forgotten {
                 start,
                 until: now + MEMORY,
@@ -206,7 +215,7 @@ impl Absence {
             Self::Suspect { .. } => None,
             Self::Away { silence, .. } => Some(Pods::Waiting(silence)),
             Self::Leaving { .. } => Some(Pods::Stopping),
-            Self::Resumed { .. } => Some(Pods::Restarting),
+            Self::Resuming { .. } | Self::Resumed { .. } => Some(Pods::Restarting),
             Self::Waking { .. } => Some(Pods::Doubtful),
             Self::Dead { .. } => Some(Pods::Dead),
             Self::Forgotten { .. } | Self::Booting { .. } => Some(Pods::Unproven),

@@ -91,7 +91,11 @@ impl Evidence {
                 is_ready: state.peers.get(node)?.forwarder == Some(Forwarder::Ready),
             },
             (true, _) => Speaker::Unproven,
-            (false, Some(Stage::Draining | Stage::Restarting)) => Speaker::Stopped,
+            (false, Some(Stage::Draining | Stage::Restarting))
+                if !state.shutdowns.is_kubelet_back(node) =>
+            {
+                Speaker::Stopped
+            }
             (false, _)
                 if state.shutdowns.contains(node)
                     || state.peers.members().deleted.contains(node) =>

@@ -55,6 +55,8 @@ enum Kubelet {
     Seen,
     /// The port has closed while the speaker was stopping or gone.
     Gone,
+    /// The port is open again, but no new speaker runs.
+    Back,
 }
 
 impl Programs {
@@ -68,7 +70,7 @@ impl Programs {
             Stage::Starting | Stage::Running => {
                 let is_missed = || {
                     !member.alive
-                        || self.kubelet == Kubelet::Gone
+                        || matches!(self.kubelet, Kubelet::Gone | Kubelet::Back)
                         || peers.reported_failures().any(|node| *node == member.node)
                 };
                 peers.restarting().contains(&member.node) || (self.seems_exited && is_missed())
@@ -76,9 +78,10 @@ impl Programs {
         };
         self.ended = has_ended.then(|| self.ended.unwrap_or(now));
         self.kubelet = match self.kubelet {
+            Kubelet::Back if has_ended && !is_next => Kubelet::Back,
             _ if gossip_keys::has_halted(member) => Kubelet::Gone,
-            Kubelet::Gone if is_next => Kubelet::Unseen,
-            Kubelet::Gone if !has_ended => Kubelet::Seen,
+            Kubelet::Gone | Kubelet::Back if is_next => Kubelet::Unseen,
+            Kubelet::Gone | Kubelet::Back if !has_ended => Kubelet::Seen,
             // A kernel that boots has both ports closed too.
             Kubelet::Seen if kernel == KernelSign::Silent => Kubelet::Unseen,
             known => known,
@@ -96,7 +99,9 @@ impl Programs {
                 Some(backoff.min(MAX_KUBELET_BACKOFF))
             }
             (Kubelet::Seen, Some(since)) if now < since + KUBELET_HASTE => Some(pace),
-            (Kubelet::Seen, Some(_)) => Some(pace.max(SLOW_INTERVAL)),
+            (Kubelet::Seen | Kubelet::Gone | Kubelet::Back, Some(_)) => {
+                Some(pace.max(SLOW_INTERVAL))
+            }
             _ => None,
         }
     }
@@ -119,7 +124,15 @@ impl ShutdownWatch {
                 programs.seems_exited = state == PortState::Closed;
             }
             (PortState::Listening, Kubelet::Unseen) => programs.kubelet = Kubelet::Seen,
-            (PortState::Closed, Kubelet::Seen) if programs.ended.is_some() => {
+            // An answer from before the kubelet's end can arrive after the speaker's own report.
+            (PortState::Listening, Kubelet::Gone)
+                if programs
+                    .ended
+                    .is_some_and(|since| answer.at > since + 2 * SLOW_INTERVAL) =>
+            {
+                programs.kubelet = Kubelet::Back
+            }
+            (PortState::Closed, Kubelet::Seen | Kubelet::Back) if programs.ended.is_some() => {
                 programs.kubelet = Kubelet::Gone;
                 programs.seems_exited = true;
                 self.halted.insert(answer.node.clone());
@@ -191,7 +204,7 @@ impl ShutdownWatch {
         checks
     }
 
-    /// The nodes that have lost both their speaker and their kubelet. Only the next speaker ends that.
+    /// The nodes that have lost both their speaker and their kubelet. The return of either ends that.
     #[must_use]
     pub const fn halted(&self) -> &BTreeSet<NodeName> {
         &self.halted
@@ -205,6 +218,14 @@ impl ShutdownWatch {
     #[must_use]
     pub fn contains(&self, node: &str) -> bool {
         self.reported.contains(node) || self.halted.contains(node)
+    }
+
+    /// Whether a halted node has a kubelet again, but no speaker yet.
+    #[must_use]
+    pub fn is_kubelet_back(&self, node: &str) -> bool {
+        self.nodes
+            .get(node)
+            .is_some_and(|programs| programs.kubelet == Kubelet::Back)
     }
 
     /// Whether a check could show that the node's kubelet has gone.

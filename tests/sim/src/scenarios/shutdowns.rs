@@ -158,6 +158,30 @@ fn a_restart_of_both_at_once_costs_one_move_and_resets_nothing() {
 }
 
 #[test]
+fn a_kubelet_that_returns_without_a_speaker_ends_the_shutdown() {
+    for script in [REBOOT, KILL_ALL, BOTH_RESTART] {
+        for (time, verdicts) in [(3_000, &[Detour, Substitute][..]), (63_000, &[])] {
+            on_seeds(2, |seed| {
+                let mut world = at_rest(3, Mode::Forwarding, 0.0, seed);
+                let node = owner(&world);
+                world.play(&script(node));
+                world.play(&[(ms(10_000), Kubelet(node, true))]);
+                world.run(ms(time));
+                ensure(&world, !shuts_down(&world), "still a shutdown")?;
+                ensure_held(&world, node, verdicts, "after the kubelet's return")?;
+                world.apply(Off(node));
+                world.run(ms(4_000));
+                ensure_none(&world, Reset(1), "within the grace time")?;
+                world.run(ms(3_000));
+                let peers = [1, 2].map(|step| (node + step) % 3);
+                let reset = world.verdicts.reached(Reset(1), node, &peers);
+                ensure(&world, reset.is_some(), "no reset after the grace time")
+            });
+        }
+    }
+}
+
+#[test]
 fn all_nodes_avoid_the_pods_of_a_reported_shutdown_until_it_is_cancelled() {
     on_seeds(3, |seed| {
         let mut world = at_rest(3, Mode::Forwarding, 0.0, seed);
