@@ -87,10 +87,11 @@ impl StaleFlows {
     /// Other clients keep their entries, because an idle connection would not survive without its entry.
     fn ends_for_proxy(&self, flow: Flow) -> bool {
         let is_to_dead_pod = matches!(self.target(flow), Target::Dead);
-        (is_to_dead_pod && self.proxies.contains(&flow.client))
-            || self
-                .selectors_of(flow)
-                .any(|selector| selector.kind == Kind::Ended)
+        self.selectors_of(flow).any(|selector| match selector.kind {
+            Kind::Service | Kind::Proxy => is_to_dead_pod && self.proxies.contains(&flow.client),
+            Kind::Substituted => false,
+            Kind::Ended => true,
+        })
     }
 
     fn target(&self, flow: Flow) -> Target {
@@ -172,13 +173,15 @@ mod tests {
             is_closed: false,
         };
         [
-            (paused, Kind::Substituted),
-            (dead, Kind::Substituted),
-            (DetourPlan::default(), Kind::Ended),
+            (paused, &[Kind::Substituted][..]),
+            (dead, &[Kind::Substituted, Kind::Proxy]),
+            (DetourPlan::default(), &[Kind::Ended]),
         ]
-        .map(|(plan, kind)| {
-            let selector = kind.with((port(LOST), address(PROXY).ip()));
-            let stale = StaleFlows::new([&plan].into_iter(), [selector].into(), ending);
+        .map(|(plan, kinds)| {
+            let selectors = kinds
+                .iter()
+                .map(|kind| kind.with((port(LOST), address(PROXY).ip())));
+            let stale = StaleFlows::new([&plan].into_iter(), selectors.collect(), ending);
             assert!(!stale.is_empty());
             stale.contains(flow)
         })

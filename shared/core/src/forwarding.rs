@@ -175,7 +175,7 @@ pub struct ServicePort {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DetourPlan {
     pub rules: DetourRules,
-    /// The endpoints whose node has been silent for the whole grace time.
+    /// The endpoints whose node has been silent, or shutting down, for the whole grace time.
     pub dead: BTreeSet<IpAddr>,
 }
 

@@ -66,7 +66,9 @@ pub(super) enum Pods {
     Doubtful,
     /// New connections avoid all pods, and established connections go on.
     Stopping,
-    /// The same, except for the pods that Kubernetes lists anew.
+    /// The same, but the grace time is over for UDP sessions, which no pod can close.
+    Stopped,
+    /// Like `Stopping`, except for the pods that Kubernetes lists anew.
     Restarting,
     /// New connections avoid all pods, and established connections are reset.
     Dead,
@@ -210,11 +212,12 @@ impl Absence {
         }
     }
 
-    const fn pods(self) -> Option<Pods> {
+    fn pods(self, now: Instant) -> Option<Pods> {
         match self {
             Self::Suspect { .. } => None,
             Self::Away { silence, .. } => Some(Pods::Waiting(silence)),
-            Self::Leaving { .. } => Some(Pods::Stopping),
+            Self::Leaving { grace_ends, .. } if now < grace_ends => Some(Pods::Stopping),
+            Self::Leaving { .. } => Some(Pods::Stopped),
             Self::Resuming { .. } | Self::Resumed { .. } => Some(Pods::Restarting),
             Self::Waking { .. } => Some(Pods::Doubtful),
             Self::Dead { .. } => Some(Pods::Dead),
@@ -323,9 +326,13 @@ impl Absences {
     }
 
     /// The nodes with lost pods, each with its own addresses.
-    pub(super) fn with_lost_pods(&self) -> impl Iterator<Item = (&NodeName, Pods, &[IpAddr])> {
+    pub(super) fn with_lost_pods(
+        &self,
+        now: Instant,
+    ) -> impl Iterator<Item = (&NodeName, Pods, &[IpAddr])> {
         let peers = self.peers.iter();
-        peers.filter_map(|(node, peer)| Some((node, peer.absence.pods()?, &*peer.addresses)))
+        peers
+            .filter_map(move |(node, peer)| Some((node, peer.absence.pods(now)?, &*peer.addresses)))
     }
 }
 

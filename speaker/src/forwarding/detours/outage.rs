@@ -51,7 +51,7 @@ impl AbsentNode {
 
     const fn may_have_new_pods(&self) -> bool {
         match self.pods {
-            Pods::Waiting(_) | Pods::Stopping | Pods::Dead => false,
+            Pods::Waiting(_) | Pods::Stopping | Pods::Stopped | Pods::Dead => false,
             Pods::Doubtful | Pods::Restarting | Pods::Unproven | Pods::Replaced => true,
         }
     }
@@ -111,7 +111,7 @@ impl Outage {
         let mut former = std::mem::take(&mut self.nodes);
         let mut has_changed = self.is_majority != absences.is_majority();
         self.is_majority = absences.is_majority();
-        for (name, pods, addresses) in absences.with_lost_pods() {
+        for (name, pods, addresses) in absences.with_lost_pods(now) {
             let key = NodeId::new(Some(name));
             let known = former.remove(&key);
             has_changed |= known.as_ref().is_none_or(|node| node.pods != pods);
@@ -123,7 +123,7 @@ impl Outage {
                 None => AbsentNode {
                     name: name.clone(),
                     since: now,
-                    cause: if pods == Pods::Stopping {
+                    cause: if matches!(pods, Pods::Stopping | Pods::Stopped) {
                         DetourCause::Shutdown
                     } else {
                         DetourCause::Failure
@@ -255,7 +255,10 @@ impl Outage {
 
     /// The lost endpoints whose grace time is over.
     pub(super) fn dead(&self) -> BTreeSet<IpAddr> {
-        let dead = self.addresses.lost().filter(|(_, lost)| lost.is_dead());
+        let dead = self
+            .addresses
+            .lost()
+            .filter(|(_, lost)| lost.is_dead() || lost.pod == Pod::Lost(Pods::Stopped));
         dead.map(|(ip, _)| ip).collect()
     }
 

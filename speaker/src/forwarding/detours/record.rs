@@ -90,7 +90,10 @@ impl Record {
 
     /// Whether the node shuts down. The pod may still serve its connections.
     pub(super) const fn is_stopping(&self) -> bool {
-        matches!(self.pod, Pod::Lost(Pods::Stopping | Pods::Restarting))
+        matches!(
+            self.pod,
+            Pod::Lost(Pods::Stopping | Pods::Stopped | Pods::Restarting)
+        )
     }
 
     pub(super) fn is_terminating(&self, now: Instant) -> bool {

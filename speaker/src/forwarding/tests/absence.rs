@@ -33,7 +33,7 @@ fn judge(absences: &mut Absences, evidence: Option<Evidence>, now: Instant) -> O
         |_| Vec::new(),
         now,
     );
-    absences.with_lost_pods().next().map(|(_, pods, _)| pods)
+    absences.with_lost_pods(now).next().map(|(_, pods, _)| pods)
 }
 
 fn with_dead_b(now: Instant) -> Absences {
@@ -57,7 +57,7 @@ fn gossip_alone_begins_the_grace_time_of_a_peer_on_another_lan() {
             Some(node.start + GRACE)
         );
     }
-    assert_eq!(absences.with_lost_pods().count(), 0);
+    assert_eq!(absences.with_lost_pods(node.start).count(), 0);
 }
 
 #[test]
@@ -69,7 +69,7 @@ fn the_silent_peer_of_a_pair_dies_with_its_addresses_on_the_lan_and_in_gossip() 
         node.agent.poll(now);
         absences.update("a", &node.agent.state(), now);
     }
-    let (_, pods, addresses) = absences.with_lost_pods().next().unwrap();
+    let (_, pods, addresses) = absences.with_lost_pods(node.start).next().unwrap();
     assert_eq!(pods, Pods::Dead);
     assert_eq!(addresses, [[192, 0, 2, 7].into(), PEER]);
 }

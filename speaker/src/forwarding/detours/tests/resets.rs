@@ -257,3 +257,13 @@ fn the_oldest_departures_make_room() {
     );
     assert_eq!(node.with_dead_b().resets(REFRESH, "b"), NONE);
 }
+
+#[test]
+fn udp_sessions_leave_a_node_that_shuts_down_after_the_grace_time_and_tcp_goes_on() {
+    let mut node = Node::with_pods("abc");
+    node.shutting_down = "b";
+    for (time, dead) in [(REFRESH, 0), (GRACE - REFRESH, 0), (REFRESH, 1)] {
+        assert_eq!(node.resets(time, ""), NONE);
+        assert_eq!(node.detours.take(true).external.unwrap().dead.len(), dead);
+    }
+}
