@@ -128,6 +128,7 @@ impl Engine {
     ) -> Result<(), EngineError> {
         self.carry_out(Instant::now()).await;
         while !self.agent.has_left(Instant::now()) {
+            self.check_own_kubelet(Instant::now());
             if self.search_unchanged_peer(Instant::now()).await
                 || self.links.own_address.is_due(Instant::now())
             {

@@ -1,12 +1,17 @@
-//! A node with another address looks for a peer that can take its IPs. Gossip no longer reaches that node.
+//! The port checks of a node that gossip no longer reaches. Without its address, the node checks its kubelet. With
+//! another address, it looks for a peer that can take its IPs.
 
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::{Duration, Instant};
+
+use ferrolb_core::names::KUBELET_PORT;
 
 use super::Engine;
 use crate::host::neighbours::neighbours;
 use crate::layer2::liveness::restart::{PortAnswer, PortState};
 use crate::report::events;
 
+const OWN_KUBELET: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), KUBELET_PORT);
 const INTERVAL: Duration = Duration::from_secs(1);
 /// The most peers that we try.
 const PEERS: usize = 8;
@@ -22,7 +27,21 @@ pub(super) struct PeerSearch {
 }
 
 impl Engine {
+    pub(super) fn check_own_kubelet(&mut self, now: Instant) {
+        if self.links.own_address.begin_kubelet_check(now) {
+            self.port_checks
+                .check(self.reporter.node().clone(), OWN_KUBELET);
+        }
+    }
+
     pub(super) fn port_answered(&mut self, answer: PortAnswer) {
+        if answer.address == OWN_KUBELET {
+            let is_listening = answer.state == PortState::Listening;
+            self.links
+                .own_address
+                .kubelet_checked(is_listening, answer.at);
+            return;
+        }
         self.agent.port_answered(&answer);
         if let Some(search) = &mut self.peer_search
             && answer.state == PortState::Listening

@@ -15,6 +15,10 @@ use super::interfaces::{Link, Links};
 /// A DHCP client that restarts removes the address for a moment.
 const PATIENCE: Duration = Duration::from_secs(2);
 
+/// The time between two checks of the kubelet while the address is missing, and until the kubelet has been seen.
+const URGENT_CHECKS: Duration = Duration::from_millis(25);
+const FIRST_CHECKS: Duration = Duration::from_secs(5);
+
 /// For how long the reply of an unchanged peer counts.
 const RELIEF: Duration = Duration::from_secs(5);
 
@@ -24,6 +28,9 @@ pub struct OwnAddress {
     pub ip: IpAddr,
     /// None until a link has had the address.
     home: Option<Home>,
+    /// A closed port proves nothing unless the kubelet has listened on loopback.
+    has_seen_kubelet: bool,
+    last_kubelet_check: Option<Instant>,
 }
 
 /// The link that had the address last.
@@ -47,7 +54,7 @@ enum State {
         until: Instant,
     },
     Missing {
-        since: Instant,
+        until: Instant,
     },
     Lost,
 }
@@ -55,7 +62,12 @@ enum State {
 impl OwnAddress {
     #[must_use]
     pub const fn new(ip: IpAddr) -> Self {
-        Self { ip, home: None }
+        Self {
+            ip,
+            home: None,
+            has_seen_kubelet: false,
+            last_kubelet_check: None,
+        }
     }
 
     /// Takes the kernel's links. A link that lacks the address gets its former addresses back, because
@@ -85,9 +97,36 @@ impl OwnAddress {
     #[must_use]
     pub fn is_due(&self, now: Instant) -> bool {
         match self.state() {
-            Some(State::Missing { since }) => now >= since + PATIENCE,
-            Some(State::Relieved { until }) => now >= until,
+            Some(State::Missing { until } | State::Relieved { until }) => now >= until,
             _ => false,
+        }
+    }
+
+    /// Returns whether the kubelet's port on loopback needs a check, and then expects that check.
+    pub fn begin_kubelet_check(&mut self, now: Instant) -> bool {
+        let interval = match self.state() {
+            _ if !self.has_seen_kubelet => FIRST_CHECKS,
+            Some(State::Missing { .. }) => URGENT_CHECKS,
+            _ => return false,
+        };
+        let is_due = self
+            .last_kubelet_check
+            .is_none_or(|last| now >= last + interval);
+        if is_due {
+            self.last_kubelet_check = Some(now);
+        }
+        is_due
+    }
+
+    /// In a reboot, systemd can stop the kubelet and the network before the containers. That address will not return.
+    pub fn kubelet_checked(&mut self, is_listening: bool, now: Instant) {
+        if is_listening {
+            self.has_seen_kubelet = true;
+        } else if self.has_seen_kubelet
+            && let Some(home) = &mut self.home
+            && let State::Missing { until } = &mut home.state
+        {
+            *until = now;
         }
     }
 
@@ -151,8 +190,10 @@ impl State {
 
     fn without_address(self, now: Instant) -> Self {
         match self {
-            Self::Present | Self::Replaced { .. } => Self::Missing { since: now },
-            Self::Missing { since } if now < since + PATIENCE => self,
+            Self::Present | Self::Replaced { .. } => Self::Missing {
+                until: now + PATIENCE,
+            },
+            Self::Missing { until } if now < until => self,
             Self::Missing { .. } | Self::Relieved { .. } | Self::Lost => Self::Lost,
         }
     }
@@ -268,6 +309,26 @@ mod tests {
             own.lost_on().is_some()
         });
         assert_eq!(Vec::from_iter(lost), [3, 4, 5, 6, 7, 8, 16, 17]);
+    }
+
+    #[test]
+    fn a_node_whose_kubelet_has_gone_does_not_wait_for_its_address() {
+        for (listens, is_lost) in [
+            ([true, false], true),
+            ([true, true], false),
+            ([false, false], false),
+        ] {
+            let (mut own, mut now) = (OwnAddress::new([192, 0, 2, 1].into()), Instant::now());
+            for (addresses, is_listening) in [OWN, ""].into_iter().zip(listens) {
+                now += FIRST_CHECKS;
+                own.update(&mut links(addresses), now);
+                assert!(own.begin_kubelet_check(now) && !own.begin_kubelet_check(now));
+                own.kubelet_checked(is_listening, now);
+            }
+            assert_eq!(own.is_due(now), is_lost, "{listens:?}");
+            own.update(&mut links(""), now);
+            assert_eq!(own.lost_on().is_some(), is_lost, "{listens:?}");
+        }
     }
 
     #[test]
