@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use ferrolb_lab::forwarding::{exclude, expect_detours, expect_owner, expect_ready_for_pauses};
 use ferrolb_lab::lab::FailureMode;
+use ferrolb_lab::udp_flow::UdpFlow;
 
 use super::{ALL, breaks_nothing, expose_both_policies};
 use crate::cli::shell;
@@ -13,6 +14,8 @@ use crate::harness::fixture::{Fixture, note};
 
 /// Kubernetes alone needs 40 s and more.
 const AT_ONCE: Duration = Duration::from_secs(3);
+/// A node whose kubelet runs waits two seconds for its address.
+const WITHOUT_PATIENCE: Duration = Duration::from_millis(1_500);
 
 /// No API server is left that could report anything.
 pub(crate) fn of_the_only_server(fixture: &Fixture) -> Result<(), Failure> {
@@ -56,6 +59,51 @@ pub(crate) fn false_alarms_and_kill_all(fixture: &Fixture) -> Result<(), Failure
         0,
         &["NodeShutDown"],
     )?;
+    lab.heal(3)?;
+    fixture.unexpose()
+}
+
+/// systemd stops the kubelet and the DHCP client before the containers.
+pub(crate) fn with_the_network_first(fixture: &Fixture) -> Result<(), Failure> {
+    let ips = announce_from(fixture, 2)?;
+    fixture.lab.stop_services(2)?;
+    fixture.on("node-2", "ip -4 address flush dev eth0")?;
+    let start = Instant::now();
+    let curl = format!(
+        "curl -fsSm0.2 --fail-early -H 'Connection: close' 'http://{{{},{}}}/?[1-20]'",
+        ips[0], ips[2]
+    );
+    fixture.wait("answers from the other nodes", || {
+        fixture.on("client", &curl)
+    })?;
+    let took = start.elapsed();
+    ensure(took < WITHOUT_PATIENCE, || format!("{took:?}"))?;
+    fixture.lab.fail(2, FailureMode::Power)?;
+    fixture.lab.heal(2)?;
+    fixture.unexpose()
+}
+
+pub(crate) fn moves_udp_sessions(fixture: &Fixture) -> Result<(), Failure> {
+    let lab = &fixture.lab;
+    let ips = announce_from(fixture, 1)?;
+    let open = |ip: &IpAddr| UdpFlow::to_node(lab, (*ip, 80).into(), 3);
+    let flows: Vec<_> = ips[2..].iter().map(open).collect::<Result<_, _>>()?;
+    // Linux takes a flow for a session once it has been in use for two seconds.
+    for flow in &flows {
+        ensure(
+            flow.leaves(3, Duration::from_millis(2_200)).is_none(),
+            || format!("{flow:?} has left its pod"),
+        )?;
+    }
+    lab.fail(3, FailureMode::Halt)?;
+    let start = Instant::now();
+    for flow in &flows {
+        let left = Duration::from_secs(7).saturating_sub(start.elapsed());
+        ensure(flow.leaves(3, left).is_some(), || {
+            format!("{flow:?} outlives its pod")
+        })?;
+    }
+    note(&format!("the sessions moved after {:.1?}", start.elapsed()));
     lab.heal(3)?;
     fixture.unexpose()
 }

@@ -52,6 +52,16 @@ pub(super) const TESTS: &[Test] = &[
         pauses::nodes::<3>,
     ),
     in_own_lab("orphans_are_reset", orphans::are_reset, pauses::nodes::<3>),
+    in_own_lab(
+        "reboot_network_first",
+        reboot::with_the_network_first,
+        pauses::nodes::<3>,
+    ),
+    in_own_lab(
+        "reboot_udp_sessions",
+        reboot::moves_udp_sessions,
+        pauses::nodes::<3>,
+    ),
     in_own_lab("pauses_of_two", pauses::two_kinds, pauses::nodes::<2>),
     in_own_lab("pauses_of_six", pauses::ten_in_a_row, pauses::nodes::<6>),
     once("detour_ends", detour::ends_by_itself),
