@@ -126,6 +126,7 @@ impl World {
             local: details.health_port.is_some(),
             affinity: false,
             spread: false,
+            udp_only: false,
         };
         self.plan.apply(Update::Service(Apply((service, details))));
     }

@@ -27,6 +27,7 @@ fn communities(with_endpoint: &[&str]) -> [bool; 2] {
             local: false,
             affinity: false,
             spread: false,
+            udp_only: false,
         };
         (view, ServiceDetails::default())
     });

@@ -43,6 +43,11 @@ pub fn service(service: &Service, installation: &Installation) -> Option<Service
             SPREAD,
             service.annotations().get(SPREAD).map(String::as_str),
         ) == Ok(Some(true)),
+        udp_only: spec
+            .ports
+            .iter()
+            .flatten()
+            .all(|port| port.protocol.as_deref() == Some("UDP")),
     })
 }
 

@@ -31,6 +31,7 @@ fn cluster(local: bool) -> (Eligibility, ServiceView) {
         local,
         affinity: false,
         spread: false,
+        udp_only: false,
     };
     eligibility.apply_service(service.clone());
     eligibility.apply_slice(SliceView {

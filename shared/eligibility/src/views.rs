@@ -34,6 +34,8 @@ pub struct ServiceView {
     pub affinity: bool,
     /// The annotation `ferrolb.io/spread` is true.
     pub spread: bool,
+    /// All ports have the protocol UDP.
+    pub udp_only: bool,
 }
 
 impl ServiceView {

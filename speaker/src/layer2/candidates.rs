@@ -300,6 +300,7 @@ fn candidates(desired: &DesiredIp, has_link: impl Fn(&NodeName) -> bool) -> Cand
 /// A node that is about to leave is in reserve: while that node is up, it is better than no owner.
 fn preference(node: &NodeEligibility) -> Option<Preference> {
     let by_policy = match node.ineligible {
+        None if !node.reserve && node.drains_sessions => Preference::Last,
         None if !node.reserve => Preference::Score(node.score),
         None | Some(Ineligible::Draining { .. } | Ineligible::ShuttingDown) => Preference::Reserve,
         Some(_) => return None,

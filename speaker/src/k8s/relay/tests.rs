@@ -32,6 +32,7 @@ fn service(name: &str) -> ServiceView {
         local: false,
         affinity: false,
         spread: false,
+        udp_only: false,
     }
 }
 

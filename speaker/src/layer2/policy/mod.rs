@@ -160,10 +160,15 @@ impl Policy {
             return None;
         }
         let verdicts = self.eligibility.verdicts(service, ip);
+        let is_udp_only = self
+            .eligibility
+            .services_of(ip)
+            .all(|service| service.udp_only);
         for (name, node) in &mut nodes {
             let verdict = verdicts.of(name);
             node.ineligible = verdict.ineligible;
-            node.reserve = verdict.is_terminating;
+            node.drains_sessions = verdict.is_terminating && is_udp_only;
+            node.reserve = verdict.is_terminating && !is_udp_only;
             node.reserve |= service.labels.get(AVOID_NODE) == Some(name);
             node.fitness = self.troubles.fitness(name);
         }

@@ -59,6 +59,10 @@ pub struct NodeEligibility {
     /// may not know them yet, or the Service avoids the node.
     #[serde(skip)]
     pub reserve: bool,
+    /// The node keeps the IP, but is the last to get it: its terminating endpoints still serve UDP sessions, which a
+    /// move would take to other pods.
+    #[serde(skip)]
+    pub drains_sessions: bool,
     /// How far the node is trusted to forward traffic.
     #[serde(skip)]
     pub fitness: Fitness,
@@ -88,6 +92,7 @@ impl NodeEligibility {
             score: self.score.saturating_add(other.score),
             ineligible: self.ineligible.or_else(|| other.ineligible.clone()),
             reserve: self.reserve || other.reserve,
+            drains_sessions: self.drains_sessions || other.drains_sessions,
             fitness: self.fitness,
         }
     }

@@ -30,6 +30,7 @@ fn service(name: &str, local: bool) -> ServiceView {
         local,
         affinity: false,
         spread: false,
+        udp_only: false,
     }
 }
 

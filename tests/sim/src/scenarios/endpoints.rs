@@ -45,6 +45,7 @@ pub(crate) fn service(name: &str, ip: IpAddr) -> ServiceView {
         local: false,
         affinity: false,
         spread: false,
+        udp_only: false,
     }
 }
 
@@ -332,4 +333,50 @@ fn an_advertisement_that_is_deleted_and_created_again_withdraws_no_ip() {
         let silent = answers(&mut world, ip) == 0;
         ensure(&world, silent, "it is announced without an advertisement")
     });
+}
+
+#[test]
+fn only_an_address_without_tcp_ports_stays_with_its_terminating_pod() {
+    for udp_only in [[true, true], [true, false], [false, false]] {
+        on_seeds(3, |seed| {
+            let mut world = World::settled(3, 1, seed);
+            let ip = world.ips[0];
+            let [owner, terminating, ready] =
+                [0, 1, 2].map(|step| (world.owners(ip)[0] + step) % 3);
+            let mut policy = sharing(ip, []);
+            let meanwhile = if udp_only == [true, true] {
+                owner
+            } else {
+                ready
+            };
+            for (pods, expected) in [
+                (&[owner, terminating, ready][..], meanwhile),
+                (&[terminating, ready], ready),
+            ] {
+                let endpoint =
+                    |station: &usize| Endpoint::new(Some(&node_name(*station)), *station != ready);
+                for (name, udp_only) in ["game", "other"].into_iter().zip(udp_only) {
+                    policy.eligibility.apply_service(ServiceView {
+                        local: true,
+                        udp_only,
+                        ..service(name, ip)
+                    });
+                    policy.eligibility.apply_slice(SliceView {
+                        key: key(name),
+                        service: key(name),
+                        ipv6: false,
+                        serving: pods.iter().map(endpoint).collect(),
+                    });
+                }
+                show(&mut world, &mut policy);
+                world.run(Duration::from_secs(3));
+                ensure(
+                    &world,
+                    world.owners(ip) == [expected],
+                    &format!("{udp_only:?} {pods:?}"),
+                )?;
+            }
+            Ok(())
+        });
+    }
 }
