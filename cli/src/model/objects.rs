@@ -179,10 +179,14 @@ fn bgp_state(report: &Value, nodes: Option<&[Node]>) -> Option<BgpState> {
 }
 
 /// The ready and the total endpoints on each node, in one IP family. Endpoints outside the cluster
-/// have the empty name.
+/// have the empty name. Like the speakers, this counts no endpoint without a port.
 pub(crate) fn endpoints(slices: &[EndpointSlice], ip: IpAddr) -> BTreeMap<&str, (usize, usize)> {
     let family = if ip.is_ipv4() { "IPv4" } else { "IPv6" };
-    let slices = slices.iter().filter(|slice| slice.address_type == family);
+    let has_port =
+        |slice: &EndpointSlice| slice.ports.as_ref().is_some_and(|ports| !ports.is_empty());
+    let slices = slices
+        .iter()
+        .filter(|slice| slice.address_type == family && has_port(slice));
     let mut counts: BTreeMap<_, (usize, usize)> = BTreeMap::new();
     for endpoint in slices.flat_map(|slice| &slice.endpoints) {
         let (ready, total) = counts.entry(endpoint_node(endpoint)).or_default();

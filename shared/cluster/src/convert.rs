@@ -73,7 +73,8 @@ pub fn slice(slice: &EndpointSlice) -> Option<SliceView> {
     let key = object_key(slice);
     let service = ObjectKey::new(key.namespace.clone(), name);
     let endpoints = slice.endpoints.iter().flatten();
-    let serving = endpoints.filter(|endpoint| serves(endpoint));
+    let has_port = slice.ports.as_ref().is_some_and(|ports| !ports.is_empty());
+    let serving = endpoints.filter(|endpoint| has_port && serves(endpoint));
     let serving = serving.map(|endpoint| {
         let terminating = endpoint.conditions.ready == Some(false);
         Endpoint::new(endpoint.node_name.as_deref(), terminating)
@@ -213,6 +214,7 @@ mod tests {
             "metadata": {"name": "web-1", "namespace": "default",
                          "labels": {"kubernetes.io/service-name": "web"}},
             "addressType": "IPv4",
+            "ports": [{"port": 80}],
             "endpoints": [endpoint("a", false, true), endpoint("b", false, true),
                           endpoint("c", false, false), endpoint("a", true, true)],
         })))
@@ -234,6 +236,7 @@ mod tests {
                 "metadata": {"name": "web-1", "namespace": "default",
                              "labels": {"kubernetes.io/service-name": "web"}},
                 "addressType": "IPv4",
+                "ports": [{"port": 80}],
                 "endpoints": endpoints.collect::<Vec<_>>(),
             })));
             let view = view.unwrap();

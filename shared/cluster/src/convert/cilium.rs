@@ -14,6 +14,7 @@ fn is_announced(labels: &Value, policy: &str, endpoints: &Value) -> bool {
     let listed = json!({
         "metadata": {"name": "web", "namespace": "demo", "labels": {"kubernetes.io/service-name": "web"}},
         "addressType": "IPv4",
+        "ports": [{"port": 80}],
         "endpoints": endpoints,
     });
     let mut eligibility = Eligibility::default();

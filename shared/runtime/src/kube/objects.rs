@@ -122,6 +122,8 @@ pub struct EndpointSlice {
     /// `IPv4`, `IPv6` or `FQDN`.
     #[serde(default)]
     pub address_type: String,
+    /// Empty or `null` for the selected pods that have none of the named target ports.
+    pub ports: Option<Vec<IgnoredAny>>,
     /// Where the Service's pods are; `null` without any.
     pub endpoints: Option<Vec<Endpoint>>,
 }

@@ -82,6 +82,7 @@ impl Objects {
                     "labels": {"kubernetes.io/service-name": "none"},
                 },
                 "addressType": "IPv4",
+                "ports": [{"port": 80}],
                 "endpoints": (0..1_000).map(endpoint).collect::<Vec<Value>>(),
             });
             self.create::<EndpointSlice>(Api::default_namespaced, slice)

@@ -25,6 +25,7 @@ pub(crate) fn both_programs_follow_a_restored_etcd(fixture: &Fixture) -> Result<
     fixture.apply(&json!({
         "apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice", "addressType": "IPv4",
         "metadata": {"name": "new", "namespace": NAMESPACE, "labels": {"kubernetes.io/service-name": "new"}},
+        "ports": [{"port": 8080}],
         "endpoints": [{"addresses": ["10.78.1.99"]}],
     }))?;
     fixture.shows("get service new -ojson", "10.77.0.180 by node-")?;
