@@ -34,8 +34,8 @@ pub enum ProxySign<'a> {
     Annotation(bool),
     /// A label, with its value.
     Label(&'a str, &'a str),
-    /// The value of `app` in the selector.
-    Selector(&'a str),
+    /// A label in the selector, with its value.
+    Selector(&'a str, &'a str),
 }
 
 impl<'a> ProxySign<'a> {
@@ -49,14 +49,19 @@ impl<'a> ProxySign<'a> {
     /// Looks for a known proxy. This applies to a served Service without the annotation.
     #[must_use]
     pub fn labelled(labels: &'a Labels, selector: &'a Labels) -> Option<Self> {
-        if ISTIO.iter().any(|key| labels.contains_key(*key)) {
+        if ISTIO
+            .iter()
+            .any(|key| labels.contains_key(*key) || selector.contains_key(*key))
+        {
             return None;
         }
         if let Some((key, value)) = labels.iter().find(|(key, value)| is_known(key, value)) {
             return Some(Self::Label(key, value));
         }
-        let app = selector.get("app")?.as_str();
-        NAMES.contains(&app).then_some(Self::Selector(app))
+        let (key, value) = selector.iter().find(|(key, value)| {
+            is_known(key, value) || (*key == "app" && NAMES.contains(&value.as_str()))
+        })?;
+        Some(Self::Selector(key, value))
     }
 
     #[must_use]
@@ -70,7 +75,7 @@ impl fmt::Display for ProxySign<'_> {
         match self {
             Self::Annotation(value) => write!(out, "annotation {PROXY}={value}"),
             Self::Label(key, value) => write!(out, "label {key}={value}"),
-            Self::Selector(app) => write!(out, "selector app={app}"),
+            Self::Selector(key, value) => write!(out, "selector {key}={value}"),
         }
     }
 }
@@ -109,6 +114,13 @@ mod tests {
             ("app.kubernetes.io/managed-by=envoy-gateway", "", true),
             ("gateway.networking.k8s.io/gateway-name=web", "", true),
             ("", "app=nginx-ingress", true),
+            ("", "app.kubernetes.io/name=traefik", true),
+            ("", "gateway.networking.k8s.io/gateway-name=web", true),
+            (
+                "",
+                "gateway.networking.k8s.io/gateway-name=web,istio=x",
+                false,
+            ),
             ("helm.sh/chart=traefik-forward-auth-0.3.10", "", false),
             ("app.kubernetes.io/name=envoy", "app=nginx", false),
             ("app.kubernetes.io/managed-by=Helm", "", false),
