@@ -195,6 +195,11 @@ impl Lab {
         faults::heal(&self.dirs, node, &self.options()?)
     }
 
+    /// Begins a reboot in which the containers end before the kubelet. [`FailureMode::Halt`] must follow.
+    pub fn stop_containers(&self, node: u8) -> Result<(), LabError> {
+        node::services::stop_containers(&self.dirs, node)
+    }
+
     /// Stops a node's kubelet and kube-proxy until [`Lab::start_services`] or [`Lab::heal`]. Its
     /// containers run on.
     pub fn stop_services(&self, node: u8) -> Result<(), LabError> {

@@ -12,7 +12,7 @@ use std::time::Instant;
 
 use anyhow::{Context, Result};
 use clap::ValueEnum;
-use ferrolb_lab::lab::{ControlPlane, Options, Timing};
+use ferrolb_lab::lab::{ControlPlane, Options, PodNetwork, Timing};
 use ferrolb_lab::{files, tools};
 
 use self::report::Report;
@@ -36,6 +36,9 @@ pub(crate) struct PlannedArgs {
     /// Where the control plane runs.
     #[arg(long, value_enum, default_value_t = ControlPlane::Apart)]
     control_plane: ControlPlane,
+    /// What connects the pods of different nodes.
+    #[arg(long, value_enum, default_value_t = Options::default().pod_network)]
+    pod_network: PodNetwork,
 }
 
 /// Measures the rows and prints the table.
@@ -51,6 +54,7 @@ fn measure(args: &PlannedArgs, report: &mut Report) -> Result<()> {
     let testbed = Testbed::up_with(&Options {
         control_plane: args.control_plane,
         timing: Timing::K3s,
+        pod_network: args.pod_network,
         ..Options::default()
     })?;
     let lab = &testbed.lab;
@@ -62,6 +66,7 @@ fn measure(args: &PlannedArgs, report: &mut Report) -> Result<()> {
             let title = format!("{name}, trial {number}, node {node}");
             let logs = tools::checkout().join(format!("target/bench-planned/{name}/{number}"));
             files::remove_dir(&logs)?;
+            pods::set_pre_stop(lab, row == Row::RolloutPreStop)?;
             let entrances = trial::prepare(lab, &addresses, node).context(title.clone())?;
             let prepared = began.elapsed();
             let work = Work::new(lab, node, &logs)?;

@@ -5,6 +5,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use ferrolb_lab::lab::Lab;
 use ferrolb_lab::{plan, wait};
+use serde_json::json;
 
 use crate::ingress::site::{BOOT_TIMEOUT, NAMESPACES};
 
@@ -81,6 +82,18 @@ pub(super) fn wait_for_deployments(lab: &Lab) -> Result<()> {
         lab.kubectl(status.split(' '))?;
     }
     Ok(())
+}
+
+/// Adds the book's `preStop` hook to the sites, or removes it.
+pub(super) fn set_pre_stop(lab: &Lab, has_hook: bool) -> Result<()> {
+    let lifecycle = has_hook.then(|| json!({"preStop": {"sleep": {"seconds": 5}}}));
+    let containers = json!([{"name": SITE, "lifecycle": lifecycle}]);
+    let patch = json!({"spec": {"template": {"spec": {"containers": containers}}}}).to_string();
+    for namespace in NAMESPACES {
+        lab.kubectl(["-n", namespace, "patch", "deployment", SITE, "-p", &patch])?;
+    }
+    wait_for_deployments(lab)?;
+    wait_until_back(lab, &[], |_| false)
 }
 
 /// Gives each node a pod of both sites, and `owner` and the next node a pod of both proxies.

@@ -14,6 +14,7 @@ use super::pods::{PROXY, SITE};
 use crate::ingress::site::NAMESPACES;
 use crate::ingress::visitors::now;
 use crate::pause::pause;
+use crate::scrape::Metrics;
 
 /// The time between two kernels.
 const OFF: Duration = Duration::from_secs(5);
@@ -26,12 +27,20 @@ pub(super) enum Row {
     /// The same for 60 s.
     #[value(name = "reboot-60")]
     Reboot60,
+    /// A reboot that stops the kubelet, a second later the DHCP client, and 5 s later the containers.
+    NetworkFirst,
+    /// A reboot that stops the kubelet 2 s after the containers, as on a k3s server.
+    LateKubelet,
+    /// The control for the reboots.
+    PowerCut,
     /// A graceful shutdown without a drain, and a boot.
     Shutdown,
     /// All three nodes in turn: drain, reboot, uncordon.
     Drains,
     /// A rollout of the site's three pods.
     RolloutSite,
+    /// The same with a `preStop` hook.
+    RolloutPreStop,
     /// A rollout of Traefik's two pods.
     RolloutTraefik,
 }
@@ -76,6 +85,29 @@ impl<'a> Work<'a> {
         match row {
             Row::Reboot10 => self.reboot(owner, 10),
             Row::Reboot60 => self.reboot(owner, 60),
+            Row::NetworkFirst => {
+                self.step("kubelet stops");
+                self.lab.stop_services(owner)?;
+                pause(Duration::from_secs(1))?;
+                self.step("address goes");
+                self.lab
+                    .node(owner)
+                    .exec("ip -4 address flush dev eth0".split(' '))?;
+                pause(Duration::from_secs(5))?;
+                self.reboot(owner, 3)
+            }
+            Row::LateKubelet => {
+                self.step("containers stop");
+                self.lab.stop_containers(owner)?;
+                pause(Duration::from_secs(2))?;
+                self.reboot(owner, 8)
+            }
+            Row::PowerCut => {
+                self.step("power cut");
+                self.lab.fail(owner, FailureMode::Power)?;
+                pause(Duration::from_secs(10))?;
+                self.boot(owner)
+            }
             Row::Shutdown => {
                 self.step("shutdown");
                 self.lab.fail(owner, FailureMode::Shutdown)?;
@@ -84,7 +116,7 @@ impl<'a> Work<'a> {
             Row::Drains => (owner..=nodes)
                 .chain(1..owner)
                 .try_for_each(|node| self.drain(node)),
-            Row::RolloutSite => self.roll_out(SITE),
+            Row::RolloutSite | Row::RolloutPreStop => self.roll_out(SITE),
             Row::RolloutTraefik => self.roll_out(PROXY),
         }
     }
@@ -134,12 +166,30 @@ impl<'a> Work<'a> {
     }
 
     fn roll_out(&mut self, workload: &str) -> Result<()> {
+        let before = self.detoured()?;
         self.step("rollout");
         for namespace in NAMESPACES {
             let restart = format!("-n {namespace} rollout restart deployment/{workload}");
             self.lab.kubectl(restart.split(' '))?;
         }
-        self.wait_for(|pod| pod.workload == workload)
+        self.wait_for(|pod| pod.workload == workload)?;
+        self.step(&format!(
+            "{} connections redirected",
+            self.detoured()? - before
+        ));
+        Ok(())
+    }
+
+    /// The connections that all nodes have sent to a substitute or on a detour.
+    fn detoured(&self) -> Result<f64> {
+        let of_node = |node| {
+            let metrics = Metrics::fetch(
+                &self.lab.node_namespace(node),
+                ([127, 0, 0, 1], 9617).into(),
+            )?;
+            Ok(metrics.sum("ferrolb_speaker_forwarding_packets_total", "detoured"))
+        };
+        (1..=self.lab.nodes()).map(of_node).sum()
     }
 
     fn wait_for(&mut self, affected: impl Fn(&Pod) -> bool) -> Result<()> {

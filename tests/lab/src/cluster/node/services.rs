@@ -34,6 +34,13 @@ pub(crate) fn halt(dirs: &Dirs, node: u8) -> Result<(), LabError> {
     end(dirs, node, &programs, Signal::SIGTERM)
 }
 
+/// Sends SIGTERM to all containers. The kubelet keeps its port, but restarts and reports nothing.
+pub(crate) fn stop_containers(dirs: &Dirs, node: u8) -> Result<(), LabError> {
+    send(&running(dirs, node, &["kubelet"])?, Signal::SIGSTOP);
+    send(&processes(dirs, node, is_in_pod)?, Signal::SIGTERM);
+    Ok(())
+}
+
 /// Kills all services and all containers.
 pub(crate) fn kill_all(dirs: &Dirs, node: u8) -> Result<(), LabError> {
     let programs = [&AGENTS[..], &OTHERS, &RUNTIME].concat();
