@@ -10,8 +10,8 @@ use crate::error::LabError;
 use crate::host::progress::Progress;
 use crate::host::{files, run};
 
-/// The last commit of 0.5.0, which stores format 6.
-pub const PREVIOUS_RELEASE: &str = "5842166b339cfa8c4b79e97eee69e1642d8f7bb6";
+/// The last commit of 0.6.0, which stores format 6.
+pub const PREVIOUS_RELEASE: &str = "e316981bda9281db99c8c4be651c6fc336bbee3c";
 
 /// A release that a lab can install.
 #[derive(Debug, Clone)]
