@@ -19,7 +19,7 @@ use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use ferrolb_api::views::{DetourView, PodDetoursView};
-use ferrolb_cluster::backends::NodeId;
+use ferrolb_cluster::backends::{Backend, NodeId};
 use ferrolb_core::forwarding::{DetourPlan, DetourRules, ResetPlan};
 use ferrolb_core::key::{NodeName, ObjectKey};
 
@@ -93,10 +93,17 @@ impl Detours {
         index: &EndpointIndex,
         now: Instant,
     ) {
-        for (step, slice, pod) in steps(change) {
-            self.outage.addresses.follow((step, slice, pod), index, now);
-            let is_reused = step == Step::Appeared && self.outage.addresses.is_lost(pod.ip);
-            if is_reused || self.pods.has_substitute(pod.ip) {
+        let addresses = &mut self.outage.addresses;
+        for (step, slice, pod @ &Backend { ip, node, .. }) in steps(change) {
+            match step {
+                Step::Appeared => drop(addresses.edit(ip, |record| record.appear(node, now))),
+                Step::Terminates => addresses.on_node(ip, node, now).terminate(ip, index, now),
+                Step::Left => addresses
+                    .on_node(ip, node, now)
+                    .leave(slice, pod, index, now),
+            }
+            let is_reused = step == Step::Appeared && addresses.is_lost(ip);
+            if is_reused || self.pods.has_substitute(ip) {
                 self.pods.refresh_at(now);
             }
         }

@@ -4,10 +4,9 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-use ferrolb_cluster::backends::{Backend, Backends, NodeId};
+use ferrolb_cluster::backends::NodeId;
 use ferrolb_core::forwarding::Detour;
 
-use super::listings::Step;
 use super::record::Record;
 use crate::forwarding::absence::MEMORY;
 use crate::forwarding::endpoint_index::EndpointIndex;
@@ -45,24 +44,6 @@ impl Addresses {
     pub(super) fn unused(&self) -> impl Iterator<Item = IpAddr> {
         let kept = self.iter().filter(|(_, record)| record.keeps_connections());
         kept.map(|(ip, _)| ip)
-    }
-
-    /// Follows one endpoint of a slice; the `index` has the change already.
-    pub(super) fn follow(
-        &mut self,
-        (step, slice, pod): (Step, &Backends, &Backend),
-        index: &EndpointIndex,
-        now: Instant,
-    ) {
-        match step {
-            Step::Appeared => drop(self.edit(pod.ip, |record| record.appear(pod.node, now))),
-            Step::Terminates => self
-                .on_node(pod.ip, pod.node, now)
-                .terminate(pod, index, now),
-            Step::Left => self
-                .on_node(pod.ip, pod.node, now)
-                .leave(slice, pod, index, now),
-        }
     }
 
     /// Keeps only the safe substitutes, and records them. Every substitute passes here.

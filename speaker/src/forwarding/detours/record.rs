@@ -4,6 +4,7 @@
 //! as another pod has the address, and no later substitute may revive it.
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use ferrolb_cluster::backends::{Backend, Backends, NodeId};
@@ -138,10 +139,10 @@ impl Record {
         self.appear(self.node, now);
     }
 
-    pub(super) fn terminate(&mut self, pod: &Backend, index: &EndpointIndex, now: Instant) {
-        let fits = index.slices_with(pod.ip).all(|slice| {
+    pub(super) fn terminate(&mut self, ip: IpAddr, index: &EndpointIndex, now: Instant) {
+        let fits = index.slices_with(ip).all(|slice| {
             self.listings
-                .record(index.service(&slice.service), slice, pod.ip);
+                .record(index.service(&slice.service), slice, ip);
             self.listings.count() <= MAX_LISTINGS
         });
         self.caught_up = fits.then_some(now + CATCH_UP_TIME);

@@ -24,13 +24,11 @@ pub(super) fn plan(
     let dead = outage.addresses.lost().filter(|(_, lost)| lost.is_dead());
     let ports = dead.flat_map(|(_, lost)| {
         // If a Service still lists the port, that Service decides for the proxies.
-        let former = lost
-            .former
-            .0
+        let [current, former] = [&lost.listings.0, &lost.former.0];
+        let former = former
             .iter()
-            .map(|(port, listings)| (port, listings, !lost.listings.0.contains_key(port)));
-        lost.listings
-            .0
+            .map(|(port, listings)| (port, listings, !current.contains_key(port)));
+        current
             .iter()
             .map(|(port, listings)| (port, listings, true))
             .chain(former)

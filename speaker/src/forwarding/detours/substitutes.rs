@@ -101,12 +101,16 @@ fn substitute(
     }
     planner
         .reserve(&affected.service.key, live.len())
-        .then(|| Detour {
-            port: lost,
-            by: SpreadBy::Flow,
-            source_ranges: None,
-            is_local: false,
-            live,
-            lost: vec![lost.address],
-        })
+        .then(|| in_place_of(lost, live))
+}
+
+pub(super) fn in_place_of(lost: ServicePort, live: Vec<SocketAddr>) -> Detour {
+    Detour {
+        port: lost,
+        by: SpreadBy::Flow,
+        source_ranges: None,
+        is_local: false,
+        live,
+        lost: vec![lost.address],
+    }
 }

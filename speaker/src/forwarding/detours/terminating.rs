@@ -9,13 +9,13 @@ use std::net::IpAddr;
 use std::time::Instant;
 
 use ferrolb_cluster::backends::{Frontend, NodeId};
-use ferrolb_core::forwarding::{Detour, DetourRules, Protocol, ServicePort, SpreadBy};
+use ferrolb_core::forwarding::{Detour, DetourRules, Protocol, ServicePort};
 
 use super::addresses::{Addresses, MAX_RECORDS};
 use super::outage::{AbsentNode, Outage};
 use super::planner::detour;
 use super::record::Record;
-use super::substitutes::{equivalents, proxies};
+use super::substitutes::{equivalents, in_place_of, proxies};
 use crate::forwarding::endpoint_index::{EndpointIndex, Entries, Entry};
 
 /// The most rules for terminating pods in each table. They are written again with each change.
@@ -169,14 +169,7 @@ impl Plan<'_> {
                 let count = live.len().min(MAX_SUBSTITUTES);
                 if (1..=room).contains(&count) {
                     room -= count;
-                    substitutes.push(Detour {
-                        port,
-                        by: SpreadBy::Flow,
-                        source_ranges: None,
-                        is_local: false,
-                        live: live[..count].into(),
-                        lost: vec![port.address],
-                    });
+                    substitutes.push(in_place_of(port, live[..count].into()));
                     live.rotate_left(count);
                 }
             }
@@ -184,25 +177,21 @@ impl Plan<'_> {
         if substitutes.is_empty() {
             return DetourRules::default();
         }
-        let is_draining = |port: &ServicePort| {
-            let mut listed = index.endpoints_at(port.address.ip());
-            listed.any(|pod| {
-                pod.is_serving
-                    && !outage
-                        .node_of_lost(pod)
-                        .is_some_and(AbsentNode::is_long_lost)
-            })
-        };
+        let ports = substitutes.iter().map(|detour| detour.port);
         DetourRules {
             services: Vec::new(),
-            draining: substitutes
-                .iter()
-                .map(|detour| detour.port)
-                .filter(is_draining)
-                .collect(),
+            draining: ports.filter(|port| self.may_accept(*port)).collect(),
             substitutes,
             proxies,
         }
+    }
+
+    fn may_accept(&self, port: ServicePort) -> bool {
+        let Surroundings { index, outage, .. } = self.around;
+        index.endpoints_at(port.address.ip()).any(|pod| {
+            let absence = outage.node_of_lost(pod);
+            pod.is_serving && !absence.is_some_and(AbsentNode::is_long_lost)
+        })
     }
 }
 
