@@ -86,11 +86,7 @@ impl Forwarder {
 
         let may_detour =
             supported.contains(&Feature::Detour) && self.proxy.problem(Feature::Detour).is_none();
-        let ending = if supported.contains(&Feature::Reset) {
-            Ending::Reject
-        } else {
-            Ending::Forget
-        };
+        let ending = self.kernel.ending();
         self.detours.take_plans(&mut update);
         let uplinks = update.lan.links.keys().copied().collect();
         let detoured = self.detours.write_external(nft, may_detour, now);
@@ -192,6 +188,13 @@ impl Forwarder {
 }
 
 impl Kernel {
+    fn ending(&self) -> Ending {
+        match self.refused.get(&Feature::Reset) {
+            Some(_) => Ending::Forget,
+            None => Ending::Reject,
+        }
+    }
+
     /// Tries the rules of each feature in a transaction that leaves nothing behind. That also loads their
     /// modules, long before a node fails.
     fn try_rules(&mut self, nft: &mut Nft, families: &BTreeSet<Family>, now: Instant) {

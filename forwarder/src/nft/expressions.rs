@@ -181,16 +181,10 @@ impl Rule {
         let source = Payload::SourceRegister(VALUE.into());
         match family {
             // The kernel updates the checksum by 16-bit words, so we write the next byte too.
-            Family::V4 => {
-                let mut write = payload(source, NETWORK_HEADER, offset, 2);
-                write.extend([
-                    Payload::CsumType(ChecksumType::Inet),
-                    Payload::CsumOffset(CHECKSUM),
-                ]);
-                self.load(Field::Network { offset, length: 2 })
-                    .mask(&[0, 0xff], &[ttl, 0])
-                    .then(Expressions::Payload(write))
-            }
+            Family::V4 => self
+                .load(Field::Network { offset, length: 2 })
+                .mask(&[0, 0xff], &[ttl, 0])
+                .store(payload(source, NETWORK_HEADER, offset, 2), CHECKSUM),
             Family::V6 => self
                 .immediate(VALUE.into(), value(&[ttl]))
                 .then(Expressions::Payload(payload(
@@ -207,13 +201,8 @@ impl Rule {
         const NUMBER: u32 = 8;
         const CHECKSUM: u32 = 16;
         let source = Payload::SourceRegister(VALUE.into());
-        let mut write = payload(source, TRANSPORT_HEADER, NUMBER, 4);
-        write.extend([
-            Payload::CsumType(ChecksumType::Inet),
-            Payload::CsumOffset(CHECKSUM),
-        ]);
         self.immediate(VALUE.into(), value(&[0; 4]))
-            .then(Expressions::Payload(write))
+            .store(payload(source, TRANSPORT_HEADER, NUMBER, 4), CHECKSUM)
     }
 
     /// Loads `KEY . jhash HASHED`.
@@ -308,6 +297,13 @@ impl Rule {
             "dynset",
             [text(1, set), number(3, operation), number(4, VALUE)],
         )
+    }
+
+    /// Writes to the packet, and updates the checksum at this offset.
+    fn store(self, mut write: Vec<Payload>, checksum: u32) -> Self {
+        write.push(Payload::CsumType(ChecksumType::Inet));
+        write.push(Payload::CsumOffset(checksum));
+        self.then(Expressions::Payload(write))
     }
 
     fn store_mark(self) -> Self {

@@ -118,6 +118,19 @@ impl Site {
         Connection(client, pod)
     }
 
+    /// The pod that gets a new connection to the lost pod's address.
+    fn reached(&self) -> IpAddr {
+        let Connection(_, pod) = self.connect(LOST);
+        pod.local_addr().unwrap().ip().to_canonical()
+    }
+
+    /// Replaces the pods' listener. A child of another test can hold the former one for a moment.
+    fn listen(&mut self, address: SocketAddr) {
+        self.pods = TcpListener::bind("127.0.0.1:0").unwrap();
+        let bind = || until("the port", || TcpListener::bind(address).ok()).0;
+        self.pods = netns::enter(&self.lan.bridge(), bind).unwrap();
+    }
+
     fn apply(&mut self) -> BTreeMap<Feature, String> {
         let apply = || self.forwarder.apply(self.update.clone(), self.now);
         let node = self.lan.speaker();
@@ -258,19 +271,6 @@ pub(crate) fn a_connection_to_a_substitute_lives_until_the_lost_address_is_in_us
 pub(crate) fn a_draining_pod_keeps_the_proxy_until_it_refuses_a_connection() {
     for mut site in Site::in_each_family() {
         let [lost, live] = [LOST, LIVE].map(|host| site.port(host));
-        let reached = |site: &Site| {
-            site.connect(LOST)
-                .1
-                .local_addr()
-                .unwrap()
-                .ip()
-                .to_canonical()
-        };
-        let listen = |site: &mut Site, address: SocketAddr| {
-            site.pods = TcpListener::bind("127.0.0.1:0").unwrap();
-            let bind = || until("the port", || TcpListener::bind(address).ok()).0;
-            site.pods = netns::enter(&site.lan.bridge(), bind).unwrap();
-        };
         site.substitute();
         site.update
             .pod_detours
@@ -294,10 +294,10 @@ pub(crate) fn a_draining_pod_keeps_the_proxy_until_it_refuses_a_connection() {
             client.read_exact(&mut [0]).map_err(|error| error.kind()),
             RESET
         );
-        assert_eq!(reached(&site), lost.address.ip());
+        assert_eq!(site.reached(), lost.address.ip());
 
         // The control: a connection that can get no substitute gets its refusal.
-        listen(&mut site, live.address);
+        site.listen(live.address);
         let service = site.port(SERVICE).address;
         let refused = netns::enter(&site.lan.peer(), || {
             TcpStream::connect_timeout(&service, TIMEOUT)
@@ -306,10 +306,10 @@ pub(crate) fn a_draining_pod_keeps_the_proxy_until_it_refuses_a_connection() {
             refused.unwrap().unwrap_err().kind(),
             ErrorKind::ConnectionRefused
         );
-        assert_eq!(reached(&site), live.address.ip());
+        assert_eq!(site.reached(), live.address.ip());
 
         // A new table remembers the refusal.
-        listen(&mut site, "[::]:80".parse().unwrap());
+        site.listen("[::]:80".parse().unwrap());
         site.update
             .pod_detours
             .as_mut()
@@ -318,7 +318,7 @@ pub(crate) fn a_draining_pod_keeps_the_proxy_until_it_refuses_a_connection() {
             .proxies
             .insert(live.address.ip());
         site.apply();
-        assert_eq!(reached(&site), live.address.ip());
+        assert_eq!(site.reached(), live.address.ip());
     }
 }
 
