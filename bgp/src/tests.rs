@@ -126,7 +126,7 @@ impl World {
             local: details.health_port.is_some(),
             affinity: false,
             spread: false,
-            udp_only: false,
+            transport: Default::default(),
         };
         self.plan.apply(Update::Service(Apply((service, details))));
     }
@@ -148,6 +148,7 @@ impl World {
             key: ObjectKey::new("demo", ipv6.to_string()),
             ipv6,
             serving: vec![Endpoint::new(Some(node), terminating)],
+            pods: Default::default(),
         });
         self.plan.apply(Update::Slice(Reset(slices.into())));
     }

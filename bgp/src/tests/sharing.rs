@@ -27,7 +27,7 @@ fn communities(with_endpoint: &[&str]) -> [bool; 2] {
             local: false,
             affinity: false,
             spread: false,
-            udp_only: false,
+            transport: Default::default(),
         };
         (view, ServiceDetails::default())
     });
@@ -36,6 +36,7 @@ fn communities(with_endpoint: &[&str]) -> [bool; 2] {
         key: ObjectKey::new("demo", *name),
         ipv6: false,
         serving: vec![Endpoint::new(Some("b"), false)],
+        pods: Default::default(),
     });
     world.plan.apply(Update::Service(Reset(services.into())));
     world.plan.apply(Update::Slice(Reset(slices.collect())));

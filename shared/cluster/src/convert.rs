@@ -13,7 +13,9 @@ use ferrolb_runtime::kube::objects::{self, EndpointSlice, Node, Service};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt;
 
-use ferrolb_eligibility::{Endpoint, NodeView, PLUGIN_DOWN_TAINT, ServiceView, SliceView, Trouble};
+use ferrolb_eligibility::{
+    Endpoint, NodeView, PLUGIN_DOWN_TAINT, PodSet, Pods, ServiceView, SliceView, Transport, Trouble,
+};
 
 /// Well-known label: the Service an EndpointSlice belongs to.
 pub(crate) const SERVICE_LABEL: &str = "kubernetes.io/service-name";
@@ -32,6 +34,10 @@ pub fn service(service: &Service, installation: &Installation) -> Option<Service
     let key = object_key(service);
     let ours = spec.type_.as_deref() == Some("LoadBalancer")
         && installation.serves(&key, spec.load_balancer_class.as_deref());
+    let has_only = |protocol| {
+        let mut ports = spec.ports.iter().flatten();
+        ports.all(|port| port.protocol.as_deref().unwrap_or("TCP") == protocol)
+    };
     ours.then(|| ServiceView {
         key,
         uid: service.uid().unwrap_or_default(),
@@ -43,11 +49,13 @@ pub fn service(service: &Service, installation: &Installation) -> Option<Service
             SPREAD,
             service.annotations().get(SPREAD).map(String::as_str),
         ) == Ok(Some(true)),
-        udp_only: spec
-            .ports
-            .iter()
-            .flatten()
-            .all(|port| port.protocol.as_deref() == Some("UDP")),
+        transport: if has_only("TCP") {
+            Transport::Tcp
+        } else if has_only("UDP") {
+            Transport::Udp
+        } else {
+            Transport::Mixed
+        },
     })
 }
 
@@ -72,9 +80,9 @@ pub fn slice(slice: &EndpointSlice) -> Option<SliceView> {
     let name = slice.labels().get(SERVICE_LABEL)?.as_str();
     let key = object_key(slice);
     let service = ObjectKey::new(key.namespace.clone(), name);
-    let endpoints = slice.endpoints.iter().flatten();
     let has_port = slice.ports.as_ref().is_some_and(|ports| !ports.is_empty());
-    let serving = endpoints.filter(|endpoint| has_port && serves(endpoint));
+    let endpoints = slice.endpoints.iter().flatten().filter(|_| has_port);
+    let serving = endpoints.clone().filter(|endpoint| serves(endpoint));
     let serving = serving.map(|endpoint| {
         let terminating = endpoint.conditions.ready == Some(false);
         Endpoint::new(endpoint.node_name.as_deref(), terminating)
@@ -88,8 +96,20 @@ pub fn slice(slice: &EndpointSlice) -> Option<SliceView> {
         service,
         ipv6: slice.address_type == "IPv6",
         serving,
+        pods: endpoints.map(pod).fold(Pods::default(), Pods::union),
         key,
     })
+}
+
+/// A pod that has got another address, as after a reboot, counts as a new pod.
+fn pod(endpoint: &objects::Endpoint) -> Pods {
+    let uid = endpoint.target_ref.as_ref().map(|target| &target.uid);
+    let is_terminating = endpoint.conditions.terminating == Some(true);
+    Pods::of(
+        PodSet::of((uid, &endpoint.addresses)),
+        serves(endpoint),
+        is_terminating,
+    )
 }
 
 /// An endpoint serves if it is ready, or is terminating and still serving. An absent condition means

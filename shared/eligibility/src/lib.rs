@@ -5,6 +5,8 @@
 //! Pure: three verbs for each kind of object (apply, delete, reset), and no client.
 
 mod node_filter;
+mod placement;
+mod pods;
 mod share;
 #[cfg(test)]
 mod tests;
@@ -20,10 +22,12 @@ use ferrolb_core::change::Change;
 use ferrolb_core::key::{NodeName, ObjectKey};
 
 pub use node_filter::{DRAIN_TAINTS, NodeFilter};
+pub use placement::{Placement, Sessions};
+pub use pods::{PodSet, Pods};
 pub use share::{even_share, succession_key};
 pub use troubles::{Fitness, PLUGIN_DOWN_TAINT, Troubles};
 pub use verdicts::{NodeEligibility, Verdicts};
-pub use views::{Endpoint, NodeView, ServiceView, SliceView, Trouble};
+pub use views::{Endpoint, NodeView, ServiceView, SliceView, Transport, Trouble};
 
 /// What the API server last reported. Large values are boxed, because the maps have spare capacity.
 #[derive(Debug, Default)]
@@ -217,17 +221,21 @@ impl Eligibility {
 
     /// The serving endpoints in the IP's family.
     fn endpoints(&self, service: &ServiceView, ip: IpAddr) -> impl Iterator<Item = &Endpoint> {
+        self.slices(service, ip).flat_map(|slice| &slice.serving)
+    }
+
+    /// The slices in the IP's family.
+    fn slices(&self, service: &ServiceView, ip: IpAddr) -> impl Iterator<Item = &Arc<SliceView>> {
         let first = SliceView {
             service: service.key.clone(),
             key: first_key(),
             ipv6: false,
             serving: Vec::new(),
+            pods: Pods::default(),
         };
         let from = self.slices_of.range::<SliceView, _>(first..);
         let of_service = from.take_while(move |slice| slice.service == service.key);
-        of_service
-            .filter(move |slice| slice.ipv6 == ip.is_ipv6())
-            .flat_map(|slice| &slice.serving)
+        of_service.filter(move |slice| slice.ipv6 == ip.is_ipv6())
     }
 
     fn endpoints_changed(&mut self, service: &ObjectKey) {

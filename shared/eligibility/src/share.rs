@@ -22,7 +22,12 @@ pub fn even_share(mut owned: Vec<usize>, ips: usize) -> usize {
 /// more IP would take the node above its share, then rank. All nodes below their share are equal, so
 /// that the order stays stable while many IPs are taken.
 #[must_use]
-pub fn succession_key(preference: i64, owned: usize, share: usize, rank: u64) -> impl Ord + Copy {
+pub fn succession_key(
+    preference: impl Ord + Copy,
+    owned: usize,
+    share: usize,
+    rank: u64,
+) -> impl Ord + Copy {
     let excess = (owned + 1).saturating_sub(share);
     (Reverse(preference), excess, Reverse(rank))
 }

@@ -31,7 +31,7 @@ fn cluster(local: bool) -> (Eligibility, ServiceView) {
         local,
         affinity: false,
         spread: false,
-        udp_only: false,
+        transport: Default::default(),
     };
     eligibility.apply_service(service.clone());
     eligibility.apply_slice(SliceView {
@@ -43,6 +43,7 @@ fn cluster(local: bool) -> (Eligibility, ServiceView) {
             Endpoint::new(Some("ready"), true),
             Endpoint::new(Some("ending"), true),
         ],
+        pods: Default::default(),
     });
     (eligibility, service)
 }

@@ -8,6 +8,8 @@ use std::net::IpAddr;
 use ferrolb_core::key::{NodeName, ObjectKey};
 use ferrolb_core::selector::Labels;
 
+use super::Pods;
+
 /// How often the name of an object is in memory at most. Maps share its text, but may have it
 /// from different versions of the object.
 const COPIES: usize = 4;
@@ -34,8 +36,17 @@ pub struct ServiceView {
     pub affinity: bool,
     /// The annotation `ferrolb.io/spread` is true.
     pub spread: bool,
-    /// All ports have the protocol UDP.
-    pub udp_only: bool,
+    pub transport: Transport,
+}
+
+/// The protocols of a Service's ports.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
+pub enum Transport {
+    #[default]
+    Tcp,
+    Udp,
+    /// Both, or SCTP.
+    Mixed,
 }
 
 impl ServiceView {
@@ -69,6 +80,7 @@ pub struct SliceView {
     pub ipv6: bool,
     /// The endpoints that are ready, or terminating and still serving.
     pub serving: Vec<Endpoint>,
+    pub pods: Pods,
 }
 
 impl SliceView {

@@ -7,7 +7,7 @@ use std::ops::Bound;
 
 use ferrolb_core::key::ObjectKey;
 
-use ferrolb_eligibility::{Endpoint, SliceView};
+use ferrolb_eligibility::{Endpoint, Pods, SliceView};
 
 #[derive(Debug, Default)]
 pub(super) struct OtherSlices {
@@ -23,6 +23,7 @@ struct OtherSlice {
     service: Box<str>,
     ipv6: bool,
     serving: Box<[Endpoint]>,
+    pods: Pods,
 }
 
 impl OtherSlices {
@@ -32,6 +33,7 @@ impl OtherSlices {
             service: Box::from(&*slice.service.name),
             ipv6: slice.ipv6,
             serving: slice.serving.as_slice().into(),
+            pods: slice.pods,
         };
         self.of_services.insert(place(&slice.key, &kept.service));
         self.slices.insert(slice.key.to_string().into(), kept);
@@ -45,6 +47,7 @@ impl OtherSlices {
             service: ObjectKey::new(key.namespace.clone(), kept.service),
             ipv6: kept.ipv6,
             serving: kept.serving.into(),
+            pods: kept.pods,
         })
     }
 

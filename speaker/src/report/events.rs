@@ -190,7 +190,7 @@ mod tests {
             local: false,
             affinity: false,
             spread: false,
-            udp_only: false,
+            transport: Default::default(),
         }
     }
 

@@ -132,6 +132,8 @@ pub struct EndpointSlice {
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Endpoint {
+    #[serde(default)]
+    pub addresses: Vec<String>,
     /// None for an endpoint outside of the cluster.
     pub node_name: Option<String>,
     /// Whether it can be used.

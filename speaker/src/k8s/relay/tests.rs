@@ -20,6 +20,7 @@ pub(in crate::k8s) fn slice(name: &str, service: &str, nodes: &[&str]) -> SliceV
         service: key(service),
         ipv6: false,
         serving: nodes.iter().map(endpoint).collect(),
+        pods: Default::default(),
     }
 }
 
@@ -32,7 +33,7 @@ fn service(name: &str) -> ServiceView {
         local: false,
         affinity: false,
         spread: false,
-        udp_only: false,
+        transport: Default::default(),
     }
 }
 

@@ -16,7 +16,7 @@ use ferrolb_core::config::{Config, Protocols};
 use ferrolb_core::forwarding::SpreadBy;
 use ferrolb_core::names::AVOID_NODE;
 use ferrolb_core::range::IpRange;
-use ferrolb_eligibility::{Eligibility, NodeFilter, ServiceView, Troubles};
+use ferrolb_eligibility::{Eligibility, NodeFilter, ServiceView, Transport, Troubles};
 use ipnet::IpNet;
 
 use advertisements::Advertisements;
@@ -163,7 +163,7 @@ impl Policy {
         let is_udp_only = self
             .eligibility
             .services_of(ip)
-            .all(|service| service.udp_only);
+            .all(|service| service.transport == Transport::Udp);
         for (name, node) in &mut nodes {
             let verdict = verdicts.of(name);
             node.ineligible = verdict.ineligible;

@@ -30,7 +30,7 @@ fn service(name: &str, local: bool) -> ServiceView {
         local,
         affinity: false,
         spread: false,
-        udp_only: false,
+        transport: Default::default(),
     }
 }
 
@@ -41,6 +41,7 @@ fn slice(service: &str, nodes: &[&str]) -> SliceView {
         service: key(service),
         ipv6: false,
         serving: nodes.iter().map(endpoint).collect(),
+        pods: Default::default(),
     }
 }
 

@@ -32,7 +32,7 @@ fn cluster() -> Policy {
             local: false,
             affinity: false,
             spread: false,
-            udp_only: false,
+            transport: Default::default(),
         });
     }
     cluster

@@ -10,7 +10,9 @@ use ferrolb_core::change::Change;
 use ferrolb_core::config::{Config, Kind, Object};
 use ferrolb_core::key::ObjectKey;
 use ferrolb_core::names::NAMESPACE;
-use ferrolb_eligibility::{Endpoint, NodeFilter, NodeView, ServiceView, SliceView, Trouble};
+use ferrolb_eligibility::{
+    Endpoint, NodeFilter, NodeView, ServiceView, SliceView, Transport, Trouble,
+};
 use ferrolb_speaker::layer2::policy::Policy;
 use serde_json::{Value, json};
 
@@ -45,7 +47,7 @@ pub(crate) fn service(name: &str, ip: IpAddr) -> ServiceView {
         local: false,
         affinity: false,
         spread: false,
-        udp_only: false,
+        transport: Default::default(),
     }
 }
 
@@ -70,6 +72,7 @@ pub(crate) fn place(policy: &mut Policy, service: &str, station: Option<usize>) 
         service: key(service),
         ipv6: false,
         serving: station.into_iter().map(endpoint).collect(),
+        pods: Default::default(),
     });
 }
 
@@ -358,7 +361,11 @@ fn only_an_address_without_tcp_ports_stays_with_its_terminating_pod() {
                 for (name, udp_only) in ["game", "other"].into_iter().zip(udp_only) {
                     policy.eligibility.apply_service(ServiceView {
                         local: true,
-                        udp_only,
+                        transport: if udp_only {
+                            Transport::Udp
+                        } else {
+                            Transport::Mixed
+                        },
                         ..service(name, ip)
                     });
                     policy.eligibility.apply_slice(SliceView {
@@ -366,6 +373,7 @@ fn only_an_address_without_tcp_ports_stays_with_its_terminating_pod() {
                         service: key(name),
                         ipv6: false,
                         serving: pods.iter().map(endpoint).collect(),
+                        pods: Default::default(),
                     });
                 }
                 show(&mut world, &mut policy);

@@ -1,0 +1,64 @@
+//! Which pods an EndpointSlice lists, in a few bytes. Pure.
+
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+/// A set of pods. Only a single pod has an identity, so the size is constant.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum PodSet {
+    #[default]
+    Empty,
+    One([u8; 4]),
+    Several,
+}
+
+impl PodSet {
+    /// The set of the pod with this identity.
+    #[must_use]
+    pub fn of(identity: impl Hash) -> Self {
+        let mut hasher = DefaultHasher::new();
+        identity.hash(&mut hasher);
+        let [hash @ .., _, _, _, _] = hasher.finish().to_le_bytes();
+        Self::One(hash)
+    }
+
+    fn union(self, other: Self) -> Self {
+        match (self, other) {
+            (Self::Empty, set) | (set, Self::Empty) => set,
+            _ if self == other => self,
+            _ => Self::Several,
+        }
+    }
+}
+
+/// The pods of one or more EndpointSlices.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Pods {
+    /// All pods. Even a pod that does not serve can have TCP connections.
+    pub listed: PodSet,
+    /// The pods that are ready, or terminating and still serving. kube-proxy ends the UDP sessions of other pods.
+    pub serving: PodSet,
+    /// The pods that are neither ready nor terminating.
+    pub unready: PodSet,
+}
+
+impl Pods {
+    /// The sets of one `pod`.
+    #[must_use]
+    pub fn of(pod: PodSet, is_serving: bool, is_terminating: bool) -> Self {
+        let only_if = |condition| if condition { pod } else { PodSet::Empty };
+        Self {
+            listed: pod,
+            serving: only_if(is_serving),
+            unready: only_if(!is_serving && !is_terminating),
+        }
+    }
+
+    #[must_use]
+    pub fn union(self, other: Self) -> Self {
+        Self {
+            listed: self.listed.union(other.listed),
+            serving: self.serving.union(other.serving),
+            unready: self.unready.union(other.unready),
+        }
+    }
+}
