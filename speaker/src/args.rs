@@ -164,6 +164,11 @@ pub struct Args {
     #[arg(long, env = "FERROLB_REBALANCE")]
     pub rebalance: bool,
 
+    /// Announce an IP with policy `Cluster` from any node, wherever its pods run. One speaker with this flag stops
+    /// all IPs from following their pods.
+    #[arg(long, env = "FERROLB_IGNORE_POD_PLACEMENT")]
+    pub ignore_pod_placement: bool,
+
     /// Unix socket of the forwarder in this pod. Setting it turns forwarding between nodes on.
     #[arg(long, env = "FERROLB_FORWARDER_SOCKET")]
     pub forwarder_socket: Option<PathBuf>,
@@ -218,6 +223,7 @@ impl Args {
             },
             initial_probe: Duration::from_millis(self.initial_probe_ms),
             rebalance: self.rebalance,
+            follows_pods: !self.ignore_pod_placement,
             restart_limit: Duration::from_secs(self.restart_limit_seconds),
             grace: self.forwarding().map(|forwarding| forwarding.grace),
             node_silence: (self.node_silence_ms > 0)

@@ -20,9 +20,9 @@ pub(crate) fn successors(view: &IpView) -> Vec<&str> {
             .iter()
             .filter(|candidate| Some(&candidate.node) != view.owner.as_ref())
     };
-    let best = others().map(|candidate| candidate.preference).max();
+    let best = others().map(Candidate::precedence).max();
     others()
-        .filter(|candidate| Some(candidate.preference) == best)
+        .filter(|candidate| Some(candidate.precedence()) == best)
         .map(|candidate| candidate.node.as_str())
         .collect()
 }
@@ -53,9 +53,10 @@ fn forecast(speaker: &SpeakerState) -> Vec<(&IpView, Option<&str>)> {
         // The speaker lists the candidates by descending rank.
         let ranked = view.candidates.iter().rev().zip(0..);
         let others = ranked.filter(|(candidate, _)| candidate.node != speaker.node);
-        let next = others.min_by_key(|(Candidate { node, preference }, rank)| {
+        let next = others.min_by_key(|(candidate, rank)| {
+            let node = &candidate.node;
             let load = count_of(node) + taken.get(&**node).unwrap_or(&0);
-            succession_key(*preference, load, share, *rank)
+            succession_key(candidate.precedence(), load, share, *rank)
         });
         let next = next.map(|(candidate, _)| candidate.node.as_str());
         if let Some(node) = next {

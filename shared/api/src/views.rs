@@ -277,7 +277,7 @@ pub struct IpView {
     pub reason: Option<UnannouncedReason>,
     /// The nodes that may not announce the IP, each with the reason.
     pub ineligible: BTreeMap<NodeName, Ineligible>,
-    /// The nodes that can announce the IP, by descending preference and rank.
+    /// The nodes that can announce the IP, by descending precedence and rank.
     #[serde(default)]
     pub candidates: Vec<Candidate>,
     /// Present on the owner's page.
@@ -291,6 +291,17 @@ pub struct Candidate {
     pub node: NodeName,
     /// The sum of the advertisements' weights; negative for a node that is a last resort.
     pub preference: i64,
+    /// The number of the IP's Services with a ready pod on the node; absent unless the IP follows its pods.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub services: Option<u16>,
+}
+
+impl Candidate {
+    /// The candidates with the highest precedence are the first successors.
+    #[must_use]
+    pub const fn precedence(&self) -> (i64, Option<u16>) {
+        (self.preference, self.services)
+    }
 }
 
 /// How a speaker came to announce an IP, and what it has seen of clients.
@@ -298,7 +309,7 @@ pub struct Candidate {
 #[serde(rename_all = "camelCase")]
 pub struct Ownership {
     pub since_seconds: u64,
-    /// `fresh`, `failover`, `hand_over`, `preferred`, `rebalance`, or `resumed` after a restart.
+    /// `fresh`, `failover`, `hand_over`, `preferred`, `rebalance`, `pods`, or `resumed` after a restart.
     pub cause: String,
     /// The previous owner.
     pub from: Option<NodeName>,

@@ -132,6 +132,10 @@ impl Engine {
             self.checkpoint.schedule.changed();
             self.agent.desired_changed(changes);
         }
+        if self.cluster.is_synced() {
+            self.agent
+                .pods_placed(self.cluster.policy.take_placements(), now);
+        }
     }
 
     /// Keeps the state for the next speaker, if it has changed.

@@ -136,14 +136,16 @@ impl Engine {
     fn ranked_candidates(&self, ip: IpAddr) -> Vec<Candidate> {
         let nodes = self.agent.state().candidates.candidates().get(&ip);
         let nodes = nodes.into_iter().flat_map(|nodes| nodes.iter());
+        let placement = self.agent.state().election.following.placement(ip);
         let mut all: Vec<_> = nodes
             .map(|(node, &preference)| Candidate {
                 node: node.clone(),
                 preference: preference.number(),
+                services: placement.map(|placement| placement.services_on(node)),
             })
             .collect();
         all.sort_by_cached_key(|candidate| {
-            Reverse((candidate.preference, rank(ip, &candidate.node)))
+            Reverse((candidate.precedence(), rank(ip, &candidate.node)))
         });
         all
     }

@@ -18,6 +18,8 @@
 //! | `restarting` | `1` when it is about to stop, and the next speaker on its node will go on |
 //! | `restarting/NODE` | while that node's speaker is being restarted: its last `revision` |
 //! | `forced/IP` | how often in quick succession it took each of these 64 IPs from live nodes (`claim_blocks.rs`) |
+//! | `follows-pods` | `1` if it lets IPs follow their pods; published before `starting` |
+//! | `offers/IP` | its claims among these 64 IPs that a node with their pods may take |
 //! | `conflict/IP` | the MAC of a foreign host that uses that IP |
 //! | `links` | JSON list of its suitable links with carrier |
 //! | `links-down` | the same of its links with addresses that are down; none is no key |
@@ -65,6 +67,8 @@ const HELPER: &str = "helper";
 const RESTARTING: &str = "restarting";
 const RESTARTING_OTHER: &str = "restarting/";
 const FORCED: &str = "forced/";
+const FOLLOWS_PODS: &str = "follows-pods";
+const OFFERS: &str = "offers/";
 const CONFLICT: &str = "conflict/";
 const LINKS: &str = "links";
 const LINKS_DOWN: &str = "links-down";
@@ -77,7 +81,7 @@ pub type KeyChange = (String, Option<String>);
 
 type Keys = BTreeMap<String, String>;
 
-/// The keys for these IPs: the claims and forced takeovers of each block, and each IP's conflict with a
+/// The keys for these IPs: the claims, forced takeovers and offers of each block, and each IP's conflict with a
 /// foreign host. A key without a value is deleted. When a node fails, thousands of IPs change at once.
 #[must_use]
 pub fn about(ips: &BTreeSet<IpAddr>, election: &Election) -> Vec<KeyChange> {
@@ -85,9 +89,11 @@ pub fn about(ips: &BTreeSet<IpAddr>, election: &Election) -> Vec<KeyChange> {
         let claims = || election.claims(block, claim_blocks::last_of(block));
         let times = |ip| election.forced_takeovers(ip).map(Epoch::from);
         let forced = claims().filter_map(|(ip, _)| Some((ip, times(ip)?)));
+        let offers = claims().filter(|(ip, _)| election.following.offers(*ip));
         [
             (format!("{CLAIMS}{block}"), claim_blocks::write(claims())),
             (format!("{FORCED}{block}"), claim_blocks::write(forced)),
+            (format!("{OFFERS}{block}"), claim_blocks::write(offers)),
         ]
     };
     let of_ip = |ip: &IpAddr| {
@@ -152,6 +158,12 @@ pub fn failed(node: &str, failed: bool) -> KeyChange {
 #[must_use]
 pub fn helper() -> KeyChange {
     flag(HELPER.to_owned(), true)
+}
+
+/// This speaker lets IPs follow their pods.
+#[must_use]
+pub fn follows_pods() -> KeyChange {
+    flag(FOLLOWS_PODS.to_owned(), true)
 }
 
 /// Whether this speaker is about to stop, and the next one on this node will go on.

@@ -147,6 +147,7 @@ fn how(cause: Cause, node: &str, from: &str) -> String {
         Cause::HandOver => format!(", handed over by {from}"),
         Cause::Preferred => format!(", taken over from {from}, because {node} is preferred"),
         Cause::Rebalance => format!(", taken over from {from} to balance the load"),
+        Cause::Pods => format!(", handed over by {from}, which has no ready pod"),
     }
 }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
+use ferrolb_core::forwarding::Lan;
 use ferrolb_core::key::NodeName;
 
 use super::Agent;
@@ -16,10 +17,11 @@ use super::output::{Note, Output, Outputs};
 use super::transmissions::Routes;
 use crate::layer2::candidates::LiveLan;
 use crate::layer2::election::{Action, Cause, Election, ElectionInput, KeptClaims, Members};
+use crate::layer2::forwarder_key::Forwarder;
 use crate::layer2::gossip_keys;
-use crate::layer2::links::reserved;
+use crate::layer2::links::{LanLink, reserved};
 use crate::layer2::liveness::monitor::Loss;
-use crate::layer2::liveness::targets::{choose_targets, false_alarm};
+use crate::layer2::liveness::targets::{choose_targets, false_alarm, is_network};
 use crate::layer2::peers::Peers;
 
 impl Agent {
@@ -79,6 +81,11 @@ impl Agent {
             let targets = choose_targets(&self.node, &self.peers, &links, lan, false_alarm);
             self.monitoring.set(targets, &self.peers, &mut self.outputs);
             self.monitoring.used_links = used;
+            let passing = passing_lan(&self.node, &self.peers, self.links.in_use());
+            self.changes.election.nodes |= self
+                .election
+                .following
+                .set_peers(self.peers.members(), passing);
         }
         if self.monitoring.update(&self.peers, now, &mut self.outputs) {
             self.changes.nodes();
@@ -91,11 +98,7 @@ impl Agent {
         // Take the changes, and stop if nothing is due.
         let mut touched = std::mem::take(&mut self.changes.election);
         if touched.any() {
-            self.outputs.note(Note::Counted {
-                live: 1 + self.peers.members().live().count(),
-                desired: self.candidates.desired().len(),
-                decisions: self.election.decisions(),
-            });
+            self.note_counts();
         }
         let due = self.election.next_timeout().is_some_and(|at| at <= now);
         if !self.membership.is_settled() || !(touched.any() || due) {
@@ -124,6 +127,8 @@ impl Agent {
         };
         let mut actions = self.election.resume(kept, &input, now);
         actions.extend(self.election.step(&input, touched.clone(), now));
+        self.election
+            .follow_pods(&input, &touched, &mut actions, now);
         // A helper can also take an IP that no input has touched, and must stop helping with that IP.
         touched.ips.extend(actions.iter().filter_map(taken_ip));
         self.apply(actions, now);
@@ -145,6 +150,14 @@ impl Agent {
         .answers(&touched, self.published.on_behalf());
         self.published.help(answers, &mut self.outputs);
         self.relink(&relinked, now);
+    }
+
+    fn note_counts(&mut self) {
+        self.outputs.note(Note::Counted {
+            live: 1 + self.peers.members().live().count(),
+            desired: self.candidates.desired().len(),
+            decisions: self.election.decisions(),
+        });
     }
 
     /// Updates the links on which we answer for `ips`, and announces each IP whose MAC address changes.
@@ -289,5 +302,24 @@ fn live_lan(node: &NodeName, peers: &Peers, links: &OwnLinks) -> LiveLan {
         reserved: reserved(peers.addresses().chain(on_links)),
         links: live.chain([(node.clone(), own)]).collect(),
         delayed: delayed.iter().map(|link| link.index).collect(),
+    }
+}
+
+/// Our networks, and the peers that can pass packets to us. A peer that can detour has also seen kube-proxy's rules
+/// work, which takes a while after a boot.
+fn passing_lan(node: &NodeName, peers: &Peers, links: &[LanLink]) -> Lan {
+    let networks = |link: &LanLink| (link.index, link.networks().filter(is_network).collect());
+    let passing = peers.iter().filter(|(_, peer)| {
+        peers.own.forwarder.is_some() && peer.forwarder == Some(Forwarder::Ready) && peer.detours
+    });
+    let passing = passing.map(|(node, peer)| {
+        let addresses = peer.links.iter().flat_map(LanLink::own_addresses);
+        (node.clone(), addresses.map(|net| net.addr()).collect())
+    });
+    Lan {
+        me: node.clone(),
+        links: links.iter().map(networks).collect(),
+        peers: passing.collect(),
+        ..Lan::default()
     }
 }

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use ferrolb_core::announcement::ForeignHost;
 use ferrolb_core::key::NodeName;
+use ferrolb_eligibility::Placement;
 
 use super::decide::is_new;
 use super::membership::StopCause;
@@ -53,6 +54,19 @@ impl Agent {
             let links = self.candidates.links().get(&ip);
             let is_new = |link| !self.monitoring.used_links.contains(link);
             self.changes.targets |= links.is_some_and(|links| links.iter().any(is_new));
+        }
+    }
+
+    /// Where the pods of these IPs run now; none means that an IP does not follow its pods.
+    pub fn pods_placed(
+        &mut self,
+        placements: impl Iterator<Item = (IpAddr, Option<Placement>)>,
+        now: Instant,
+    ) {
+        for (ip, placement) in placements {
+            if self.follows_pods && self.election.following.place(ip, placement, now) {
+                self.changes.election.ips.insert(ip);
+            }
         }
     }
 

@@ -73,6 +73,8 @@ pub struct Settings {
     pub initial_probe: Duration,
     /// Whether we take IPs from nodes that own more than we do.
     pub rebalance: bool,
+    /// Whether IPs follow their pods.
+    pub follows_pods: bool,
     /// How long a node keeps its IPs while its speaker restarts; zero hands them over at once.
     pub restart_limit: Duration,
     /// How long the connections of an absent node wait; none if the pod has no forwarder.
@@ -96,6 +98,7 @@ pub struct Agent {
     membership: Membership,
     links: OwnLinks,
     election: Election,
+    follows_pods: bool,
     monitoring: Monitoring,
     transmissions: Transmissions,
     published: Published,
@@ -120,7 +123,13 @@ impl Agent {
             .arp_limit
             .map_or(timing, |budget| budget.pace(timing));
         let mut outputs = Outputs::default();
-        outputs.publish(vec![gossip_keys::starting(true)]);
+        let follows_pods = settings.follows_pods.then(gossip_keys::follows_pods);
+        outputs.publish(
+            follows_pods
+                .into_iter()
+                .chain([gossip_keys::starting(true)])
+                .collect(),
+        );
         if !settings.restart_limit.is_zero() {
             outputs.publish(vec![gossip_keys::helper()]);
         }
@@ -132,6 +141,7 @@ impl Agent {
             membership: Membership::new(settings.kept_claims, now),
             links: OwnLinks::default(),
             election: Election::new(node.clone(), timing),
+            follows_pods: settings.follows_pods,
             transmissions: Transmissions::new(settings.announce),
             published: Published::new(settings.nonce),
             stall: StallDetector::new(settings.mute_after, now),

@@ -39,6 +39,7 @@ fn settings() -> Settings {
         announce: AnnounceOptions::default(),
         initial_probe: Duration::ZERO,
         rebalance: false,
+        follows_pods: true,
         restart_limit: Duration::ZERO,
         grace: None,
         node_silence: None,

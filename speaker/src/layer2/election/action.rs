@@ -20,15 +20,18 @@ pub enum Cause {
     Preferred,
     /// The owner had more than its share.
     Rebalance,
+    /// This node has a ready pod, and the owner has none.
+    Pods,
 }
 
 impl Cause {
-    pub const ALL: [Self; 5] = [
+    pub const ALL: [Self; 6] = [
         Self::Fresh,
         Self::Failover,
         Self::HandOver,
         Self::Preferred,
         Self::Rebalance,
+        Self::Pods,
     ];
 
     /// The cause as a metric label.
@@ -40,6 +43,7 @@ impl Cause {
             Self::HandOver => "hand_over",
             Self::Preferred => "preferred",
             Self::Rebalance => "rebalance",
+            Self::Pods => "pods",
         }
     }
 }

@@ -125,7 +125,8 @@ impl Election {
         } else {
             return None;
         };
-        if preemptor(eligible, load)? != &self.me {
+        let pods = |node: &str| self.following.services_on(ip, node);
+        if preemptor(eligible, pods, load)? != &self.me {
             return None;
         }
         let claimed_at = self.ips.get(&ip)?.history.claimed_at();
@@ -140,10 +141,15 @@ impl Election {
     }
 }
 
-/// The single eligible node that may preempt: the most preferred, then the least loaded, then the
-/// first by name. So two nodes never take an IP at once.
-fn preemptor(eligible: &Eligible, load: impl Fn(&str) -> usize) -> Option<&NodeName> {
+/// The single eligible node that may preempt: the most preferred, then the best by its pods, then the least
+/// loaded, then the first by name. So two nodes never take an IP at once.
+fn preemptor(
+    eligible: &Eligible,
+    pods: impl Fn(&str) -> u16,
+    load: impl Fn(&str) -> usize,
+) -> Option<&NodeName> {
     let all = eligible.iter();
-    let best = all.max_by_key(|(node, preference)| (**preference, Reverse((load(node), *node))));
+    let best = all
+        .max_by_key(|(node, preference)| (**preference, pods(node), Reverse((load(node), *node))));
     best.map(|(node, _)| node)
 }

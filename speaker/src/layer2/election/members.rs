@@ -37,6 +37,8 @@ pub struct MemberState {
     pub forced_takeovers: BTreeMap<IpAddr, u32>,
     /// The IPs that the peer found in use by foreign hosts.
     pub conflicts: BTreeSet<IpAddr>,
+    /// The IPs that the peer offers to the nodes with their pods; none if the peer does not follow pods.
+    pub offers: Option<BTreeSet<IpAddr>>,
     /// The MAC addresses of the peer's links, by which we recognise its frames.
     pub macs: BTreeSet<Mac>,
 }

@@ -16,6 +16,7 @@ mod action;
 mod balance;
 mod context;
 mod eligible;
+mod following;
 mod index;
 mod inputs;
 mod ip_state;
@@ -40,6 +41,7 @@ use context::Context;
 use eligible::EligibleSets;
 use ferrolb_core::announcement::ForeignHost;
 use ferrolb_core::key::NodeName;
+pub use following::Following;
 use index::{Index, Snapshot};
 pub use inputs::{
     Candidates, ElectionInput, FLAP_LIMIT, FailedOn, LanState, Preference, Reachability, Timing,
@@ -66,6 +68,7 @@ pub struct Election {
     eligible: EligibleSets,
     orphans: Orphans,
     balance: Balance,
+    pub following: Following,
     /// The dead members at the last step.
     dead: DeadMembers,
     returned: ReturnedMembers,
@@ -87,6 +90,7 @@ impl Election {
             eligible: EligibleSets::default(),
             orphans: Orphans::default(),
             balance: Balance::default(),
+            following: Following::default(),
             dead: DeadMembers::default(),
             returned: ReturnedMembers::default(),
             unclaimed: Unclaimed::default(),
@@ -176,6 +180,7 @@ impl Election {
         let all = [
             self.index.next_timeout(),
             self.balance.next_timeout(),
+            self.following.next_timeout(),
             self.returned.next_timeout(),
         ];
         all.into_iter().flatten().min()

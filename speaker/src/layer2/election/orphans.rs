@@ -1,14 +1,14 @@
 //! The orphans, desired IPs without an eligible owner, and the order of their successors. Pure.
 //!
-//! Successors are ordered by preference, then by how little they exceed their share, then by
-//! rendezvous rank. All nodes with the same input compute the same order.
+//! Successors are ordered by preference, then by their ready pods, then by how little they exceed their share, then
+//! by rendezvous rank. All nodes with the same input compute the same order.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
 use ferrolb_core::key::NodeName;
-use ferrolb_eligibility::{even_share, succession_key};
+use ferrolb_eligibility::{Placement, even_share, succession_key};
 
 use super::Preference;
 use super::eligible::{Eligible, SetId, SharedSet};
@@ -23,6 +23,8 @@ struct Orphan {
     eligible: Arc<SharedSet>,
     /// The rank of each eligible node, in the order of `eligible`.
     ranks: Vec<u64>,
+    /// In the same order, the number of Services with a ready pod on each node.
+    pods: Vec<u16>,
     /// Our position among the successors.
     position: Option<usize>,
 }
@@ -44,9 +46,19 @@ pub(super) struct Loads(BTreeMap<NodeName, usize>);
 
 impl Orphans {
     /// An IP has no eligible owner, and these nodes may take it.
-    pub(super) fn insert(&mut self, ip: IpAddr, eligible: &Arc<SharedSet>) {
-        let known = self.0.get(&ip);
-        if known.is_some_and(|known| known.eligible.id == eligible.id) {
+    pub(super) fn insert(
+        &mut self,
+        ip: IpAddr,
+        eligible: &Arc<SharedSet>,
+        placement: Option<&Placement>,
+    ) {
+        let pods_on =
+            |node: &NodeName| placement.map_or(0, |placement| placement.services_on(node));
+        let pods = eligible.nodes.keys().map(pods_on).collect();
+        if let Some(known) = self.0.get_mut(&ip)
+            && known.eligible.id == eligible.id
+        {
+            known.pods = pods;
             return;
         }
         let ranker = Ranker::new(ip);
@@ -57,6 +69,7 @@ impl Orphans {
                 .keys()
                 .map(|node| ranker.rank(node))
                 .collect(),
+            pods,
             position: None,
         };
         self.0.insert(ip, orphan);
@@ -87,10 +100,14 @@ impl Orphans {
             let Some(group) = groups.get(&orphan.eligible.id) else {
                 continue;
             };
-            let nodes = group.nodes.iter().zip(&orphan.ranks);
-            let order = |((index, preference), rank): (&(usize, Preference), &u64)| {
-                succession_key(preference.number(), owned[*index], group.share, *rank)
-            };
+            let nodes = group
+                .nodes
+                .iter()
+                .zip(orphan.pods.iter().zip(&orphan.ranks));
+            let order =
+                |((index, preference), (pods, rank)): (&(usize, Preference), (&u16, &u64))| {
+                    succession_key((*preference, *pods), owned[*index], group.share, *rank)
+                };
             // Our position is the number of nodes that come before us.
             let mine = group.me.and_then(|me| nodes.clone().nth(me)).map(order);
             let position =
@@ -194,7 +211,7 @@ mod tests {
         let eligible = shared(eligible.clone());
         for node in eligible.nodes.keys() {
             let mut orphans = Orphans::default();
-            (0..ips).for_each(|last| orphans.insert(ip(last), &eligible));
+            (0..ips).for_each(|last| orphans.insert(ip(last), &eligible, None));
             orphans.arrange(node, loads.clone());
             for last in 0..ips {
                 let position = orphans.position(ip(last)).unwrap();
@@ -244,7 +261,7 @@ mod tests {
         let (eligible, owned) = (shared(nodes(3)), [7, 0, 2]);
         for (index, me) in eligible.nodes.keys().enumerate() {
             let mut orphans = Orphans::default();
-            (0..40).for_each(|last| orphans.insert(ip(last), &eligible));
+            (0..40).for_each(|last| orphans.insert(ip(last), &eligible, None));
             orphans.arrange(me, loads(owned));
             let is_first = |orphans: &Orphans, last: u8| orphans.position(ip(last)) == Some(0);
             let mine: Vec<u8> = (0..40).filter(|last| is_first(&orphans, *last)).collect();
@@ -284,9 +301,9 @@ mod tests {
     #[test]
     fn only_changed_positions_are_reported() {
         let (mut orphans, eligible) = (Orphans::default(), shared(nodes(1)));
-        orphans.insert(ip(1), &eligible);
+        orphans.insert(ip(1), &eligible, None);
         assert_eq!(orphans.arrange("node-1", Loads::default()), [ip(1)]);
-        orphans.insert(ip(1), &eligible);
+        orphans.insert(ip(1), &eligible, None);
         assert!(orphans.arrange("node-1", Loads::default()).is_empty());
     }
 }

@@ -72,7 +72,8 @@ impl Election {
         if owner.is_eligible || eligible.nodes.is_empty() {
             self.orphans.remove(ip);
         } else {
-            self.orphans.insert(ip, &eligible);
+            self.orphans
+                .insert(ip, &eligible, self.following.placement(ip));
         }
         // Skip the step only if the owner stays and the state machine has nothing to record.
         let can_keep =

@@ -11,9 +11,9 @@ use ferrolb_core::proxy::ProxyHealth;
 use ipnet::IpNet;
 
 use super::{
-    ADDRESSES, API_LOST, BOND_MACS, BOOT, CLAIMS, CONFLICT, DRAINING, FAILED, FORCED, HALTED,
-    HELPER, ISOLATED, Keys, LINKS, LINKS_DOWN, MUTE_AFTER, OUTDATED, PROXY, RESTARTING,
-    RESTARTING_OTHER, REVISION, STARTING, is_claims,
+    ADDRESSES, API_LOST, BOND_MACS, BOOT, CLAIMS, CONFLICT, DRAINING, FAILED, FOLLOWS_PODS, FORCED,
+    HALTED, HELPER, ISOLATED, Keys, LINKS, LINKS_DOWN, MUTE_AFTER, OFFERS, OUTDATED, PROXY,
+    RESTARTING, RESTARTING_OTHER, REVISION, STARTING, is_claims,
 };
 use crate::gossip::Member;
 use crate::layer2::claim_blocks;
@@ -160,6 +160,9 @@ pub fn read(member: &Member) -> (MemberState, Peer) {
         outdated: state.contains_key(OUTDATED),
         forced_takeovers: forced_takeovers(state).collect(),
         conflicts: ips_under(CONFLICT, state).map(|(ip, _)| ip).collect(),
+        offers: state
+            .contains_key(FOLLOWS_PODS)
+            .then(|| in_blocks(OFFERS, state).map(|(ip, _)| ip).collect()),
         macs: links.iter().map(|link| link.mac).chain(ports).collect(),
     };
     let mute_after = number(MUTE_AFTER, state).map(Duration::from_millis);
@@ -213,8 +216,10 @@ fn ips_under<'a>(prefix: &'a str, state: &'a Keys) -> impl Iterator<Item = (IpAd
     under(prefix, state).filter_map(|(ip, value)| Some((ip.parse().ok()?, value)))
 }
 
+fn in_blocks<'a>(prefix: &'a str, state: &'a Keys) -> impl Iterator<Item = (IpAddr, Epoch)> {
+    ips_under(prefix, state).flat_map(|(block, value)| claim_blocks::read(block, value))
+}
+
 fn forced_takeovers(state: &Keys) -> impl Iterator<Item = (IpAddr, u32)> {
-    let blocks = ips_under(FORCED, state);
-    let taken = blocks.flat_map(|(block, value)| claim_blocks::read(block, value));
-    taken.map(|(ip, times)| (ip, u32::try_from(times).unwrap_or(u32::MAX)))
+    in_blocks(FORCED, state).map(|(ip, times)| (ip, u32::try_from(times).unwrap_or(u32::MAX)))
 }

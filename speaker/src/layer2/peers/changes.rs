@@ -23,6 +23,8 @@ impl PeerChanges {
     pub(super) fn add(&mut self, before: &MemberState, now: &MemberState) {
         let conflicts = before.conflicts.symmetric_difference(&now.conflicts);
         self.ips.extend(conflicts);
+        let offers = |state: &MemberState| state.offers.clone().unwrap_or_default();
+        self.ips.extend(offers(now).difference(&offers(before)));
         let forced = |state: &MemberState| state.forced_takeovers.clone().into_iter().collect();
         let old: BTreeSet<_> = forced(before);
         let new: BTreeSet<_> = forced(now);
@@ -35,6 +37,7 @@ impl PeerChanges {
                 state.starting,
                 state.isolated,
                 state.outdated,
+                state.offers.is_some(),
             );
             (state.generation, flags, state.macs.clone())
         };

@@ -8,6 +8,7 @@ mod advertisements;
 mod newcomers;
 mod node;
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -16,7 +17,7 @@ use ferrolb_core::config::{Config, Protocols};
 use ferrolb_core::forwarding::SpreadBy;
 use ferrolb_core::names::AVOID_NODE;
 use ferrolb_core::range::IpRange;
-use ferrolb_eligibility::{Eligibility, NodeFilter, ServiceView, Transport, Troubles};
+use ferrolb_eligibility::{Eligibility, NodeFilter, Placement, ServiceView, Transport, Troubles};
 use ipnet::IpNet;
 
 use advertisements::Advertisements;
@@ -39,6 +40,8 @@ pub struct Policy {
     /// The value that was computed last.
     last: Arc<DesiredIp>,
     newcomers: Newcomers,
+    /// The IPs whose placement may have changed.
+    unplaced: BTreeSet<IpAddr>,
     kube_proxy_lag: Duration,
 }
 
@@ -91,8 +94,23 @@ impl Policy {
             ips.extend(self.eligibility.ips());
             ips.extend(self.desired.keys());
         }
+        self.unplaced.extend(&ips);
         let changes = ips.into_iter().filter_map(|ip| self.update_ip(ip, now));
         changes.collect()
+    }
+
+    /// The placements that may have changed in the updates since the last call. They are no part of the desired IPs,
+    /// which could then no longer share their memory.
+    pub fn take_placements(&mut self) -> impl Iterator<Item = (IpAddr, Option<Placement>)> {
+        let ips = std::mem::take(&mut self.unplaced).into_iter();
+        ips.map(|ip| {
+            (
+                ip,
+                self.desired
+                    .get(&ip)
+                    .and_then(|_| self.eligibility.placement(ip)),
+            )
+        })
     }
 
     /// Every IP to announce, with the nodes that the advertisements select, as of the last

@@ -148,7 +148,9 @@ impl World {
         self.probes.speaker_started(station);
         let phase = self.rng.random_range(0..50_000);
         let first = now + Duration::from_micros(phase);
+        let placements = self.placements.clone().into_iter();
         if let Some(process) = self.process(station) {
+            process.speaker.agent.pods_placed(placements, now);
             process.round_at = Some(first);
         }
         self.schedule(first, Event::Round(station, start));

@@ -62,6 +62,8 @@ pub(crate) struct Size {
     pub(crate) loss: f64,
     /// Whether the speakers even out the spread.
     pub(crate) rebalance: bool,
+    /// This many first stations start a speaker that does not follow pods, like 0.6.0.
+    pub(crate) ignoring_pods: usize,
     /// Whether owners go on announcing their IPs.
     pub(crate) refresh: bool,
     /// Whether firewalls drop all gossip from the start.
@@ -86,6 +88,7 @@ impl Size {
             ips,
             loss: 0.0,
             rebalance: false,
+            ignoring_pods: 0,
             refresh: true,
             closed: false,
             hides_kubelets: false,

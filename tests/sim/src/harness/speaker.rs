@@ -71,6 +71,7 @@ impl Speaker {
             announce,
             initial_probe: INITIAL_PROBE,
             rebalance: size.rebalance,
+            follows_pods: station >= size.ignoring_pods,
             restart_limit: size.restart_limit,
             grace: mode.grace(station),
             node_silence: Some(scene::NODE_SILENCE),
@@ -169,6 +170,10 @@ impl World {
             && let Some(requested_at) = process.speaker.relist.take()
         {
             process.speaker.set_desired(Arc::new(self.desired.clone()));
+            process
+                .speaker
+                .agent
+                .pods_placed(self.placements.clone().into_iter(), self.now);
             process.speaker.agent.listed(requested_at);
         }
     }

@@ -2,11 +2,12 @@
 //! script of faults replay a run.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeSet, BinaryHeap};
+use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use ferrolb_eligibility::Placement;
 use ferrolb_speaker::layer2::election::{Action, Cause, Election};
 use ferrolb_speaker::layer2::liveness::restart::PortState;
 use ferrolb_speaker::layer2::policy::DesiredIps;
@@ -99,6 +100,7 @@ pub(crate) struct World {
     pub(crate) lan: Net,
     pub(crate) access_point: AccessPoint,
     pub(crate) desired: DesiredIps,
+    pub(crate) placements: BTreeMap<IpAddr, Option<Placement>>,
     pub(crate) oracle: Oracle,
     /// Every takeover so far.
     pub(crate) taken: Vec<Taken>,
@@ -130,6 +132,7 @@ impl World {
             lan: Net::new(size.stations, size.loss),
             access_point: AccessPoint::default(),
             desired: scene::desired(size.stations, &ips),
+            placements: BTreeMap::new(),
             ips,
             oracle: Oracle::new(now),
             taken: Vec::new(),
@@ -312,7 +315,10 @@ impl World {
                     .awake_ref()
                     .is_some_and(|process| process.speaker.is_willing())
                 && self.answers(host)
-                && scene::may_announce(&self.desired[&ip], station)
+                && self
+                    .desired
+                    .get(&ip)
+                    .is_some_and(|desired| scene::may_announce(desired, station))
         })
     }
 

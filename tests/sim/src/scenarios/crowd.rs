@@ -216,6 +216,7 @@ pub(crate) fn settings(station: usize, mode: Mode) -> Settings {
         announce: AnnounceOptions::default(),
         initial_probe: INITIAL_PROBE,
         rebalance: false,
+        follows_pods: true,
         restart_limit: Duration::ZERO,
         grace: mode.grace(station),
         node_silence: Some(NODE_SILENCE),

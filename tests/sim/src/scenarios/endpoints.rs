@@ -67,11 +67,20 @@ pub(crate) fn sharing<const N: usize>(ip: IpAddr, names: [&str; N]) -> Policy {
 /// The endpoint of a Service is on this station, or there is none.
 pub(crate) fn place(policy: &mut Policy, service: &str, station: Option<usize>) {
     let endpoint = |station| Endpoint::new(Some(&node_name(station)), false);
+    set_endpoint(policy, service, station.map(endpoint));
+}
+
+/// The endpoint of a Service is outside the cluster, so the address has no pod to follow.
+fn place_outside(policy: &mut Policy, service: &str) {
+    set_endpoint(policy, service, Some(Endpoint::new(None, false)));
+}
+
+fn set_endpoint(policy: &mut Policy, service: &str, endpoint: Option<Endpoint>) {
     policy.eligibility.apply_slice(SliceView {
         key: key(service),
         service: key(service),
         ipv6: false,
-        serving: station.into_iter().map(endpoint).collect(),
+        serving: Vec::from_iter(endpoint),
         pods: Default::default(),
     });
 }
@@ -88,10 +97,13 @@ pub(crate) fn show_to(
 ) {
     policy.update(world.now);
     world.desired.clone_from(policy.desired());
+    world.placements.extend(policy.take_placements());
     let desired = world.shared_desired();
     for station in stations {
         if let Some(process) = world.hosts[station].awake() {
             process.speaker.set_desired(Arc::clone(&desired));
+            let placements = world.placements.clone().into_iter();
+            process.speaker.agent.pods_placed(placements, world.now);
         }
         world.poll(station);
     }
@@ -142,7 +154,7 @@ fn an_ip_without_a_ready_endpoint_stays_for_a_while_even_if_its_speaker_is_resta
             world.apply(Fault::Start(owner));
         }
         world.run(Duration::from_secs(9));
-        place(&mut policy, "web", Some(1));
+        place_outside(&mut policy, "web");
         show(&mut world, &mut policy);
         world.run(Duration::from_secs(1));
         let moved = world.taken_since(from).count();
@@ -223,7 +235,7 @@ fn a_node_in_trouble_keeps_its_ip_for_a_minute() {
             let mut world = World::settled(3, 1, seed);
             let ip = world.ips[0];
             let (owner, mut policy) = (world.owners(ip)[0], sharing(ip, ["web"]));
-            place(&mut policy, "web", Some(2));
+            place_outside(&mut policy, "web");
             set_trouble(&mut world, &mut policy, owner, Some(trouble));
             for (seconds, has_moved) in [(55, false), (5, moves)] {
                 world.run(Duration::from_secs(seconds));
@@ -250,7 +262,7 @@ fn a_node_in_trouble_is_the_last_successor() {
             let ip = world.ips[0];
             let (owner, mut policy) = (world.owners(ip)[0], sharing(ip, ["web"]));
             let (troubled, fit) = ((owner + step) % 3, (owner + 2 * step) % 3);
-            place(&mut policy, "web", Some(2));
+            place_outside(&mut policy, "web");
             set_trouble(&mut world, &mut policy, troubled, Some(Trouble::NotReady));
             for (failed, successor) in [(owner, fit), (fit, troubled)] {
                 world.apply(Fault::Off(failed));
@@ -293,7 +305,7 @@ fn an_advertisement_that_is_deleted_and_created_again_withdraws_no_ip() {
         let mut world = World::settled(3, 1, seed);
         let (ip, from) = (world.ips[0], world.now);
         let mut policy = sharing(ip, ["web"]);
-        place(&mut policy, "web", Some(1));
+        place_outside(&mut policy, "web");
 
         let (pool, advertisement) = (Kind::IpAddressPool, Kind::L2Advertisement);
         let ranges = [

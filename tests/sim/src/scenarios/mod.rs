@@ -11,6 +11,7 @@ mod deleted_nodes;
 mod detours;
 mod endpoints;
 mod filters;
+mod following;
 mod moves;
 mod one_owner;
 mod outages;
