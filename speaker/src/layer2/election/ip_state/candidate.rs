@@ -118,7 +118,7 @@ impl Candidate {
             self.phase = Phase::Waiting { until };
             return None;
         }
-        self.attempt(situation, is_fresh, ctx)
+        self.attempt(situation, history, ctx)
     }
 
     /// When the successor at `position` may take the IP.
@@ -153,7 +153,7 @@ impl Candidate {
     fn attempt(
         &mut self,
         situation: &Situation,
-        is_fresh: bool,
+        history: &History,
         ctx: &mut Context<'_>,
     ) -> Option<Cause> {
         if situation.rival.as_ref().is_some_and(|rival| !rival.failed) {
@@ -163,9 +163,11 @@ impl Candidate {
         let timing = ctx.timing;
         let owner = situation.owner_state;
         // An IP without any claim may belong to a speaker that only hellos reach.
-        let is_new = is_fresh && !(owner.may_be_up() && self.answered_by.is_some());
+        let is_new = history.is_fresh() && !(owner.may_be_up() && self.answered_by.is_some());
         self.phase = match owner {
             _ if is_new && timing.initial_probe.is_zero() => return Some(Cause::Fresh),
+            // Only a foreign host needs the long probe, and we would not yield this IP to one.
+            _ if is_new && history.was_announced() => probe(Cause::Fresh, timing.probe_time, ctx),
             _ if is_new => probe(Cause::Fresh, timing.initial_probe, ctx),
             OwnerState::Down => return Some(Cause::Failover),
             OwnerState::Unknown => probe(Cause::Failover, timing.probe_time, ctx),

@@ -52,6 +52,9 @@ impl History {
         let rival = situation.rival.as_ref().map(|rival| &rival.node);
         if let Some(owner) = rival.or(situation.last_owner.as_ref()) {
             self.previous = Some(owner.clone());
+        } else if situation.unserved.is_some() {
+            // The owner has withdrawn for lack of endpoints, so the next takeover is no failover.
+            self.previous = None;
         }
         if self.rival_since.as_ref().map(|(node, _)| node) != rival {
             self.rival_since = rival.cloned().map(|node| (node, now));
@@ -105,7 +108,7 @@ impl History {
         self.forced.as_ref().map(|forced| (forced.at, forced.times))
     }
 
-    /// Whether we never saw a peer own the IP.
+    /// Whether the IP has no former owner that we would replace.
     pub(in super::super) fn is_fresh(&self) -> bool {
         self.previous.is_none()
     }
