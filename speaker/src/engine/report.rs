@@ -107,14 +107,18 @@ impl ReportSources<'_> {
         let delayed = self.links.lan_links().into_iter();
         let delayed = delayed.filter(|link| used.iter().all(|other| other.index != link.index));
         let down = self.links.down().iter().cloned().chain(delayed);
-        ReasonSources::new(
+        let sources = ReasonSources::new(
             node,
             self.cluster.policy.eligibility.nodes().keys(),
             state.peers,
             state.candidates,
             state.leaving,
             down.collect(),
-        )
+        );
+        ReasonSources {
+            agent: Some(state),
+            ..sources
+        }
     }
 
     fn layout<'a>(&'a self, node: &'a str) -> Layout<'a> {
@@ -264,6 +268,7 @@ impl Reporter {
             self.unannounced_ips.members_changed(&reasons);
             touched.extend(self.unannounced_ips.known());
             touched.extend(sources.agent.state().candidates.without_candidate());
+            touched.extend(sources.agent.state().waiting_ips());
         }
         touched.extend(self.unannounced_ips.take_due(now));
         touched.extend(self.progress.serving.take_due(now));

@@ -45,7 +45,7 @@ impl Engine {
             .keys()
             .chain(state.candidates.without_candidate());
         // An IP that has just lost its endpoints is in both lists.
-        let ips: BTreeSet<IpAddr> = ips.copied().collect();
+        let ips: BTreeSet<IpAddr> = ips.copied().chain(state.waiting_ips()).collect();
         self.page = Some(StatePage {
             request,
             rest: ips.into_iter().collect(),
@@ -135,6 +135,7 @@ impl Engine {
 
     fn ranked_candidates(&self, ip: IpAddr) -> Vec<Candidate> {
         let nodes = self.agent.state().candidates.candidates().get(&ip);
+        let nodes = nodes.filter(|_| self.agent.state().awaited_node(ip).is_none());
         let nodes = nodes.into_iter().flat_map(|nodes| nodes.iter());
         let placement = self.agent.state().election.following.placement(ip);
         let mut all: Vec<_> = nodes

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use ferrolb_core::ineligible::{Ineligible, Unannounced};
 use ferrolb_core::key::NodeName;
 
+use crate::layer2::agent::AgentState;
 use crate::layer2::candidates::CandidateTable;
 use crate::layer2::election::rank;
 use crate::layer2::gossip_keys;
@@ -31,6 +32,8 @@ pub struct ReasonSources<'a> {
     pub leaving: bool,
     /// The links of each member that are down or have no carrier.
     pub links_down: Lan,
+    /// Knows which IPs wait for an unreachable node.
+    pub agent: Option<AgentState<'a>>,
 }
 
 impl<'a> ReasonSources<'a> {
@@ -58,13 +61,18 @@ impl<'a> ReasonSources<'a> {
             candidates,
             leaving,
             links_down: links_down.chain([own]).collect(),
+            agent: None,
         }
     }
 
     /// Whether there is no node that may announce an IP.
     #[must_use]
     pub fn has_no_candidate(&self, ip: IpAddr) -> bool {
-        self.candidates.without_candidate().contains(&ip)
+        self.candidates.without_candidate().contains(&ip) || self.awaited_node(ip).is_some()
+    }
+
+    fn awaited_node(&self, ip: IpAddr) -> Option<&NodeName> {
+        self.agent.as_ref()?.awaited_node(ip)
     }
 
     /// The nodes that may not announce an IP, or only while no other can, because they are being
@@ -72,6 +80,7 @@ impl<'a> ReasonSources<'a> {
     #[must_use]
     pub fn ineligible(&self, ip: IpAddr, desired: &DesiredIp) -> BTreeMap<NodeName, Ineligible> {
         let candidates = self.candidates.candidates().get(&ip);
+        let candidates = candidates.filter(|_| self.awaited_node(ip).is_none());
         let is_candidate =
             |node: &NodeName| candidates.is_some_and(|nodes| nodes.contains_key(node));
         let policy = |node: &NodeName| desired.nodes.get(node)?.reason();
@@ -97,8 +106,12 @@ impl<'a> ReasonSources<'a> {
         if let Some(reason) = &policy.ineligible {
             return reason.clone();
         }
-        if !self.is_alive(node) {
+        let awaited = self.awaited_node(ip);
+        if !self.is_alive(node) || awaited == Some(node) {
             return Ineligible::NoSpeaker;
+        }
+        if awaited.is_some() {
+            return Ineligible::NoEndpoint;
         }
         let candidates = self.candidates.candidates().get(&ip);
         if let Some(trouble) = policy.fitness.trouble()

@@ -65,7 +65,7 @@ impl Agent {
     ) {
         for (ip, placement) in placements {
             if self.follows_pods && self.election.following.place(ip, placement, now) {
-                self.changes.election.ips.insert(ip);
+                self.changes.ip(ip);
             }
         }
     }

@@ -14,10 +14,11 @@ use super::output::{Note, Output, Outputs};
 use super::probe_frames::{self, is_reply, is_unsolicited, kernel_request};
 use super::restart_reports::RestartReports;
 use super::unheard::Unheard;
-use crate::layer2::election::{FailedOn, LanState, Reachability};
+use crate::layer2::election::{FailedOn, LanState, MemberState, Reachability};
 use crate::layer2::gossip_keys;
 use crate::layer2::links::LanLink;
 use crate::layer2::liveness::monitor::Monitor;
+use crate::layer2::liveness::paused::PausedPeers;
 use crate::layer2::liveness::shutdown::ShutdownWatch;
 use crate::layer2::liveness::silence::{Coverage, KernelProbe, SilenceWatch};
 use crate::layer2::liveness::state::State;
@@ -36,6 +37,7 @@ pub(super) struct Monitoring {
     pub(super) monitor: Monitor,
     pub(super) silence: SilenceWatch,
     pub(super) shutdowns: ShutdownWatch,
+    paused: PausedPeers,
     /// The links that had IPs when the targets were chosen.
     pub(super) used_links: BTreeSet<u32>,
     /// The state of the LAN at the last update.
@@ -55,10 +57,11 @@ pub(super) struct Monitoring {
 
 impl Monitoring {
     pub(super) fn new(settings: &Settings) -> Self {
-        // A detour needs this node's own evidence.
-        let coverage = match settings.grace {
-            Some(_) => Coverage::All,
-            None => Coverage::Watched,
+        // A detour and the wait for a paused node need this node's own evidence.
+        let coverage = if settings.grace.is_some() || settings.follows_pods {
+            Coverage::All
+        } else {
+            Coverage::Watched
         };
         Self {
             silence: SilenceWatch::new(
@@ -75,6 +78,7 @@ impl Monitoring {
                 settings.announce.arp_limit,
             ),
             shutdowns: ShutdownWatch::default(),
+            paused: PausedPeers::default(),
             used_links: BTreeSet::new(),
             lan: LanState::default(),
             reported: BTreeSet::new(),
@@ -129,7 +133,14 @@ impl Monitoring {
         let new = failed.keys().filter(|node| !self.reported.contains(*node));
         new.for_each(|node| outputs.note(Note::OwnerFailed(node.clone())));
         self.report(failed.keys().chain(in_part).cloned().collect(), outputs);
+        // A peer that reports its own isolation runs, even if a firewall hides its kernel.
+        let may_pause =
+            |member: &MemberState| member.offers.is_some() && !(member.alive && member.isolated);
+        let silent = dead.keys().chain(failed.keys()).filter(|node| {
+            self.silence.awaits(node) && peers.members().get(node).is_some_and(may_pause)
+        });
         let lan = LanState {
+            paused: self.paused.update(silent, now),
             returned: returned(&dead, &failed_on, &self.lan, now),
             failed_on,
             isolated_on,

@@ -54,6 +54,23 @@ impl AgentState<'_> {
         claims.live.map(|claim| claim.node.clone())
     }
 
+    /// The unreachable node for which an IP waits, because all its pods are there.
+    #[must_use]
+    pub fn awaited_node(&self, ip: IpAddr) -> Option<&NodeName> {
+        self.election
+            .awaited_node(ip, self.peers.members(), self.lan)
+    }
+
+    /// The IPs that wait for their unreachable owners.
+    pub fn waiting_ips(&self) -> impl Iterator<Item = IpAddr> {
+        let claimed = self
+            .lan
+            .paused
+            .iter()
+            .flat_map(|node| self.peers.claimed_by(node));
+        claimed.filter(|ip| self.awaited_node(*ip).is_some())
+    }
+
     /// Whether a failed node or link explains that we do not hear a speaker: we have no link, or we
     /// heard the speaker before and it is silent on the LAN too. A firewall would pass hellos.
     #[must_use]

@@ -14,7 +14,10 @@ use ferrolb_core::key::NodeName;
 use ferrolb_eligibility::Placement;
 
 use self::workload::{Window, Workload};
-use super::{Action, Cause, Election, ElectionInput, Members, Preference, Touched, rank};
+use super::{
+    Action, Cause, Election, ElectionInput, LanState, Members, Preference, Reachability, Touched,
+    rank,
+};
 
 #[derive(Debug, Default)]
 pub struct Following {
@@ -117,6 +120,24 @@ impl Election {
                 });
             }
         }
+    }
+
+    /// The unreachable node that has all pods of an IP, unless the IP has a working owner. No other node takes that IP:
+    /// it could serve no client, and would break the connections that can outlast a pause.
+    #[must_use]
+    pub fn awaited_node<'a>(
+        &self,
+        ip: IpAddr,
+        members: &Members,
+        lan: &'a LanState,
+    ) -> Option<&'a NodeName> {
+        let placement = self.following.placement(ip)?;
+        let node = lan.paused.iter().find(|node| placement.is_only_on(node))?;
+        let is_cut_off = lan.of(node) == Reachability::Failed || members.get(node)?.isolated;
+        let claim = members.claims_on(ip).live;
+        let lacks_owner =
+            self.epoch(ip).is_none() && claim.is_none_or(|claim| claim.node == node && is_cut_off);
+        lacks_owner.then_some(node)
     }
 
     fn should_offer(&mut self, ip: IpAddr, input: &ElectionInput<'_>, now: Instant) -> bool {

@@ -74,6 +74,8 @@ pub struct LanState {
     pub reachability: BTreeMap<NodeName, Reachability>,
     /// For each peer that is dead in gossip and has recovered on the LAN: when it recovered.
     pub returned: BTreeMap<NodeName, Instant>,
+    /// The peers whose whole node is unreachable, or has only just returned.
+    pub paused: BTreeSet<NodeName>,
     /// No peer replies to us.
     pub isolated: bool,
     /// The peers that are down on only some links.

@@ -69,7 +69,10 @@ impl Election {
         let lookup = IpLookup::of(ip, &self.ips, input);
         let eligible = lookup.eligible(&mut self.eligible, &self.me, input);
         let owner = self.owner(&lookup, &eligible.nodes, input);
-        if owner.is_eligible || eligible.nodes.is_empty() {
+        if owner.is_eligible
+            || eligible.nodes.is_empty()
+            || self.awaited_node(ip, input.members, input.lan).is_some()
+        {
             self.orphans.remove(ip);
         } else {
             self.orphans

@@ -22,6 +22,7 @@ mod link_health;
 pub mod method;
 pub mod monitor;
 mod paths;
+pub mod paused;
 pub mod restart;
 mod rounds;
 pub mod session;

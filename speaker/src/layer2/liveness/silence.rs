@@ -305,6 +305,15 @@ impl SilenceWatch {
         self.kernels.get(node)?.silence
     }
 
+    /// Whether we probe all kernels, and the kernel of the failed peer `node` has yet to reply.
+    #[must_use]
+    pub fn awaits(&self, node: &str) -> bool {
+        let replies = |kernel: &Kernel| kernel.has_replied && kernel.silence.is_none();
+        self.is_on()
+            && self.coverage == Coverage::All
+            && !self.kernels.get(node).is_some_and(replies)
+    }
+
     /// What is known about the kernel of `node`.
     #[must_use]
     pub fn sign(&self, node: &str) -> KernelSign {

@@ -1,6 +1,7 @@
 //! Tests of addresses with policy `Cluster`, which follow their pods.
 
 mod app;
+mod outages;
 
 use std::time::Duration;
 
