@@ -3,7 +3,9 @@
 //! have changed are looked at, and no more than some in one turn: the engine has to
 //! tell the responder regularly that it runs.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+mod actions;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
@@ -11,6 +13,7 @@ use ferrolb_core::ineligible::Unannounced;
 use ferrolb_core::key::NodeName;
 use ferrolb_runtime::kube::events::{EventNote, EventSender};
 
+use self::actions::Actions;
 use super::cluster::ClusterState;
 use super::local_links::LocalLinks;
 use crate::layer2::agent::Agent;
@@ -30,9 +33,6 @@ const STATUS_GAP: Duration = Duration::from_millis(100);
 
 /// How many IPs, and how many actions, are reported in one turn.
 const BATCH: usize = 256;
-
-/// Actions that wait at most.
-const BACKLOG: usize = 16_384;
 
 /// What is to be reported, and the tasks that write it.
 pub struct Reporter {
@@ -62,32 +62,6 @@ struct Progress {
     not_before: Option<Instant>,
     /// Everything has been reported once.
     complete: bool,
-}
-
-/// The last actions that may be worth an Event.
-#[derive(Debug, Default)]
-struct Actions(VecDeque<Action>);
-
-impl Actions {
-    /// Adds one; false if there are so many that the oldest is dropped.
-    fn push(&mut self, action: Action) -> bool {
-        let has_room = self.0.len() < BACKLOG;
-        if !has_room {
-            self.0.pop_front();
-        }
-        self.0.push_back(action);
-        has_room
-    }
-
-    /// Takes out the oldest, at most `most`. What a burst took is given back after the last one.
-    fn take(&mut self, most: usize) -> Vec<Action> {
-        let some = self.0.len().min(most);
-        let taken = self.0.drain(..some).collect();
-        if self.0.is_empty() {
-            self.0.shrink_to(most);
-        }
-        taken
-    }
 }
 
 /// What reports are made from.
@@ -374,31 +348,5 @@ fn log(cause: Cause, group: &Group) {
             let examples: Vec<String> = examples.iter().map(ToString::to_string).collect();
             tracing::warn!(ips = group.ips, reason, ?examples, "{text}");
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::net::Ipv4Addr;
-
-    use super::{Action, Actions, BACKLOG, BATCH};
-
-    #[test]
-    fn of_too_many_actions_the_oldest_go_and_their_memory_after_the_last() {
-        let mut actions = Actions::default();
-        let mut push = |number: u32| {
-            let ip = Ipv4Addr::from_bits(number).into();
-            actions.push(Action::Withdraw { ip, to: None })
-        };
-        let kept = (0..=20_000).filter(|number| push(*number)).count();
-        assert_eq!(kept, BACKLOG);
-        assert_eq!(actions.0.len(), BACKLOG);
-        let last = Ipv4Addr::from_bits(20_000).into();
-        assert_eq!(
-            actions.0.back(),
-            Some(&Action::Withdraw { ip: last, to: None })
-        );
-        while !actions.take(BATCH).is_empty() {}
-        assert!(actions.0.capacity() <= BATCH);
     }
 }
