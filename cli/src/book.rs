@@ -16,6 +16,7 @@ pub(crate) const FAILOVER: &str = "docs/troubleshoot.md#failover-is-slow";
 pub(crate) const FORWARDING: &str = "docs/forwarding.md#when-a-node-cannot-forward";
 pub(crate) const PLANNED_WORK: &str = "docs/planned-work.md";
 pub(crate) const DETOUR: &str = "docs/failed-nodes.md#the-detour";
+pub(crate) const ONE_POD: &str = "docs/one-pod.md";
 pub(crate) const REPLICAS: &str = "docs/with-others.md#run-two-replicas";
 pub(crate) const GATEWAYS: &str = "docs/with-others.md#gateway-api";
 pub(crate) const MARKS: &str = "docs/failed-nodes.md#choose-the-pods";

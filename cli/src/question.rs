@@ -136,7 +136,15 @@ async fn drain(reader: &Reader<'_>, node: &str) -> Result<Report> {
         states.extend(pods::speakers(reader, others, "/state").await);
     }
     snapshot.speakers = states;
-    Ok(views::drain::drain(&snapshot, node))
+    // The slices only add notes, so a missing right leaves no gap, which would change the exit code.
+    let slices = reader
+        .try_list(Query::new("discovery.k8s.io/v1", "endpointslices"))
+        .await;
+    Ok(views::drain::drain(
+        &snapshot,
+        &slices.unwrap_or_default(),
+        node,
+    ))
 }
 
 fn require_node(snapshot: &Snapshot, wanted: &str) -> Result<()> {

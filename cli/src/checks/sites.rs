@@ -1,13 +1,11 @@
 //! Whether the web sites survive the death of any one node. All findings are notes.
 
-use std::collections::BTreeSet;
-
 use ferrolb_api::views::SpeakerState;
 use ferrolb_core::forwarding::Feature;
 
 use super::outcome::Outcome;
 use crate::book;
-use crate::model::objects::{endpoint_node, is_endpoint_ready};
+use crate::model::objects::{only_node, ready_nodes};
 use crate::model::{SiteRole, SiteService, Snapshot, Surroundings};
 use crate::report::cell::{names, plural};
 use crate::report::finding::Finding;
@@ -18,7 +16,11 @@ pub(crate) fn check(snapshot: &Snapshot, around: &Surroundings) -> Option<Outcom
         return Some(Outcome::new("the cluster has one node", []));
     }
     let services = around.site_services.as_ref()?;
-    let mut findings = Vec::from_iter(services.iter().filter_map(on_one_node));
+    let mut findings = Vec::from_iter(
+        services
+            .iter()
+            .filter_map(|service| on_one_node(service, services)),
+    );
     let summary = format!(
         "{} of proxies and DNS, {} on a single node",
         plural(services.len(), "Service"),
@@ -28,22 +30,23 @@ pub(crate) fn check(snapshot: &Snapshot, around: &Surroundings) -> Option<Outcom
     Some(Outcome::new(summary, findings))
 }
 
-fn on_one_node(service: &SiteService) -> Option<Finding> {
-    let nodes: BTreeSet<&str> = service
-        .slices
-        .iter()
-        .flat_map(|slice| &slice.endpoints)
-        .filter(|endpoint| is_endpoint_ready(endpoint))
-        .map(endpoint_node)
-        .collect();
-    let node = nodes
-        .first()
-        .filter(|node| nodes.len() == 1 && !node.is_empty())?;
+/// The LAN's DNS servers stand in for each other.
+fn on_one_node(service: &SiteService, all: &[SiteService]) -> Option<Finding> {
+    let node = only_node(&ready_nodes(&service.slices))?;
+    if service.role == SiteRole::LanDns {
+        let servers = all.iter().filter(|other| other.role == SiteRole::LanDns);
+        only_node(&ready_nodes(servers.flat_map(|server| &server.slices)))?;
+    }
     let (what, effect, cure) = match service.role {
         SiteRole::Proxy => (
             "this proxy",
             "the proxy's sites are down",
             "Run two replicas with topologySpreadConstraints, or a DaemonSet. On k3s, set that in the HelmChartConfig kube-system/traefik.",
+        ),
+        SiteRole::LanDns => (
+            "this DNS server",
+            "its clients on the LAN resolve no name",
+            "Run a second server on another node, and give the clients both addresses.",
         ),
         SiteRole::Dns => (
             "the cluster's DNS",
@@ -57,7 +60,11 @@ fn on_one_node(service: &SiteService) -> Option<Finding> {
     Some(
         Note.finding("SingleNode", &service.key, message)
             .next(cure)
-            .see(book::REPLICAS),
+            .see(if service.role == SiteRole::LanDns {
+                book::ONE_POD
+            } else {
+                book::REPLICAS
+            }),
     )
 }
 

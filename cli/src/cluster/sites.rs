@@ -1,4 +1,4 @@
-//! Reads the endpoints of the proxies and of the cluster's DNS.
+//! Reads the endpoints of the proxies and of the DNS servers.
 
 use ferrolb_core::ingress::ProxySign;
 
@@ -13,9 +13,8 @@ pub(crate) async fn read(reader: &Reader<'_>, snapshot: &Snapshot) -> Option<Vec
         .within("kube-system")
         .labels("k8s-app in (kube-dns,coredns)");
     let labelled: Vec<Service> = reader.try_list(query).await.ok()?;
-    let dns = labelled
-        .iter()
-        .filter(|service| service.spec.ports.iter().any(|port| port.port == 53));
+    let is_dns = |service: &&Service| service.spec.ports.iter().any(|port| port.port == 53);
+    let dns = labelled.iter().filter(is_dns);
     let served = snapshot.install.served();
     let proxies = snapshot.services.as_ref()?.iter().filter(|service| {
         service
@@ -24,6 +23,8 @@ pub(crate) async fn read(reader: &Reader<'_>, snapshot: &Snapshot) -> Option<Vec
     });
     let mut wanted = Vec::from_iter(proxies.map(|service| (service, SiteRole::Proxy)));
     wanted.extend(dns.map(|service| (service, SiteRole::Dns)));
+    let lan_dns = snapshot.services.iter().flatten().filter(is_dns);
+    wanted.extend(lan_dns.map(|service| (service, SiteRole::LanDns)));
     let mut found = Vec::new();
     for (service, role) in wanted {
         let slices = try_slices(reader, service).await.ok()?;

@@ -111,6 +111,7 @@ async fn add_announcers(reader: &Reader<'_>, snapshot: &mut Snapshot, service: &
         snapshot.bgp = reports.map(|all| objects::bgp_states(&all, nodes.as_deref()));
     }
     snapshot.owners = statuses.map(|all| objects::owners(&all, nodes.as_deref()));
+    snapshot.nodes = nodes;
     let owners: Vec<_> = service
         .ips()
         .filter_map(|ip| snapshot.owner_of(ip))

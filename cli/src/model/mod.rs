@@ -81,10 +81,12 @@ pub(crate) struct SiteService {
     pub(crate) slices: Vec<EndpointSlice>,
 }
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SiteRole {
     Proxy,
     Dns,
+    /// A DNS server with an external address.
+    LanDns,
 }
 
 /// The API server's address.
@@ -110,9 +112,7 @@ pub(crate) struct MetalLb {
 /// A failed node remains a candidate until gossip forgets the node, although the election skips it.
 pub(crate) fn drop_failed_candidates(state: &mut SpeakerState) {
     let members = state.members.iter();
-    let failed = members.filter(|member| {
-        !member.alive || member.lan.as_ref().is_some_and(|lan| lan.state == "down")
-    });
+    let failed = members.filter(|member| objects::has_failed(member));
     let failed: BTreeSet<_> = failed.map(|member| &member.node).collect();
     for view in &mut state.ips {
         view.candidates

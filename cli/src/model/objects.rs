@@ -7,6 +7,7 @@ use ferrolb_api::announcers::{self, Reporter};
 use ferrolb_api::bgp_status::{BgpState, Connection, ReportBody, SessionState};
 use ferrolb_api::l2_status::ServiceL2StatusStatus;
 use ferrolb_api::settings::Settings;
+use ferrolb_api::views::MemberView;
 use ferrolb_core::announcement::{ANNOUNCES, read_announces};
 use ferrolb_core::bgp::Obstacle;
 use ferrolb_eligibility::{NodeView, PLUGIN_DOWN_TAINT, Trouble};
@@ -208,6 +209,30 @@ pub(crate) fn is_endpoint_ready(endpoint: &Endpoint) -> bool {
 /// Empty for an endpoint outside the cluster.
 pub(crate) fn endpoint_node(endpoint: &Endpoint) -> &str {
     endpoint.node_name.as_deref().unwrap_or_default()
+}
+
+/// The nodes with a ready endpoint.
+pub(crate) fn ready_nodes<'a>(
+    slices: impl IntoIterator<Item = &'a EndpointSlice>,
+) -> BTreeSet<&'a str> {
+    let endpoints = slices.into_iter().flat_map(|slice| &slice.endpoints);
+    endpoints
+        .filter(|endpoint| is_endpoint_ready(endpoint))
+        .map(endpoint_node)
+        .collect()
+}
+
+/// The node of some endpoints, if they share one.
+pub(crate) fn only_node<'a>(nodes: &BTreeSet<&'a str>) -> Option<&'a str> {
+    nodes
+        .first()
+        .copied()
+        .filter(|node| nodes.len() == 1 && !node.is_empty())
+}
+
+/// Whether a speaker has lost this peer, in gossip or on the LAN.
+pub(crate) fn has_failed(member: &MemberView) -> bool {
+    !member.alive || member.lan.as_ref().is_some_and(|lan| lan.state == "down")
 }
 
 /// When an Event last happened.

@@ -61,7 +61,7 @@ fn drain_orders_by_preference_then_load_then_rank() {
         state["held"] = json!({"a": 4, "b": owned_by_b, "c": 0});
         let view = |host| json!({"ip": format!("192.0.2.{host}"), "services": [], "owner": "a", "ineligible": {}, "candidates": candidates});
         state["ips"] = (1..=4).map(view).collect();
-        let report = drain::drain(&snapshot(&[state]), "a");
+        let report = drain::drain(&snapshot(&[state]), &[], "a");
         let successors: String = report.sections[0]
             .rows
             .iter()

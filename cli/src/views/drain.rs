@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use ferrolb_api::views::{Candidate, IpView, SpeakerState};
 use ferrolb_core::ineligible::Unannounced;
 use ferrolb_eligibility::{even_share, succession_key};
+use k8s_openapi::api::discovery::v1::EndpointSlice;
 
 use crate::book;
 use crate::model::Snapshot;
@@ -67,7 +68,7 @@ fn forecast(speaker: &SpeakerState) -> Vec<(&IpView, Option<&str>)> {
     moves.collect()
 }
 
-pub(crate) fn drain(snapshot: &Snapshot, node: &str) -> Report {
+pub(crate) fn drain(snapshot: &Snapshot, slices: &[EndpointSlice], node: &str) -> Report {
     let mut rows = Vec::new();
     let mut findings = Vec::new();
     // A speaker that is older than the plugin shows neither loads nor candidates.
@@ -102,6 +103,7 @@ pub(crate) fn drain(snapshot: &Snapshot, node: &str) -> Report {
             rows.push(row(ip, &services, "BGP", others));
         }
     }
+    findings.extend(super::one_pod::drained(snapshot, slices, node));
     Report::new(
         "Drain",
         vec![Section::table(

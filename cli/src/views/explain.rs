@@ -10,7 +10,7 @@ use ferrolb_core::names::{ADDRESS_POOL, ALLOCATED, ALLOW_SHARED_IP, ANNOUNCED, A
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use serde_json::json;
 
-use super::{lists, node_roles, source_ranges};
+use super::{lists, node_roles, one_pod, source_ranges};
 use crate::book;
 use crate::checks::{bgp, config, network, obstacles, services};
 use crate::model::service::Service;
@@ -68,6 +68,7 @@ pub(crate) fn service(
                 .see(book::FORWARDING),
         )
     }));
+    findings.extend(slices.and_then(|slices| one_pod::failed_node(snapshot, service, slices)));
     findings.extend(avoided_node(service));
     findings.extend(source_ranges::bypassed(service));
     if is_announced {
@@ -211,6 +212,11 @@ fn address(snapshot: &Snapshot, service: &Service, ip: IpAddr) -> Record {
             .ok()
     });
     let since = since.or_else(|| snapshot.owners.as_ref()?.get(&ip)?.since);
+    let placement = view.and_then(|view| one_pod::placement(view, service));
+    let spread = view
+        .iter()
+        .flat_map(|view| &view.spread)
+        .flat_map(|spread| &spread.nodes);
     let others = view
         .into_iter()
         .flat_map(|view| &view.services)
@@ -229,14 +235,8 @@ fn address(snapshot: &Snapshot, service: &Service, ip: IpAddr) -> Record {
         ),
         ("sharedWith", Cell::list(others)),
         ("owner", if_owned(owner.map(Cell::text))),
-        (
-            "spreadOver",
-            Cell::list(
-                view.iter()
-                    .flat_map(|view| &view.spread)
-                    .flat_map(|spread| &spread.nodes),
-            ),
-        ),
+        ("spreadOver", Cell::list(spread)),
+        ("placement", placement.unwrap_or_default()),
         ("interfaces", if_owned(ownership.map(interfaces))),
         (
             "since",
@@ -302,6 +302,7 @@ fn cause(ownership: &Ownership) -> Cell {
         "hand_over" => format!("handed over by {from}"),
         "preferred" => format!("preferred to {from}"),
         "rebalance" => format!("taken from {from} to balance the load"),
+        "pods" => format!("handed over by {from}, which had no ready pod"),
         "resumed" => "the speaker restarted, and the node kept the address".to_owned(),
         other => other.to_owned(),
     };

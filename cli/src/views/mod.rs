@@ -7,5 +7,6 @@ pub(crate) mod events;
 pub(crate) mod explain;
 pub(crate) mod lists;
 mod node_roles;
+mod one_pod;
 mod source_ranges;
 pub(crate) mod status;

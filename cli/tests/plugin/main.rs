@@ -11,6 +11,7 @@ mod evidence;
 mod mock;
 mod obstacles;
 mod odd_objects;
+mod one_pod;
 mod output;
 mod port_forward;
 mod released;
