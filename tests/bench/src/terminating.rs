@@ -16,8 +16,8 @@ use crate::client::apply;
 use crate::cluster_ips::{self, MANAGED_BY, OWNER, SLICE_CONTROLLER};
 use crate::figures::Table;
 use crate::pause::pause;
-use crate::requests::clients::announce_from;
-use crate::requests::workloads::service;
+use crate::requests::clients::wait_for_owner;
+use crate::requests::workloads::{configure, service};
 use crate::say;
 use crate::testbed::{DEMO, Testbed};
 
@@ -97,7 +97,8 @@ fn prepare(testbed: &Testbed) -> Result<()> {
     apply(lab, &slice(0, false))?;
     let ip = observe::wait_for_ip(lab, DEMO, "web")?;
     testbed.wait_until_served(&[ip.into()])?;
-    announce_from(lab, OWNER, &[ip])?;
+    configure(lab, Some(OWNER))?;
+    wait_for_owner(lab, OWNER, ip)?;
     forwarding::expect_ready_for_pauses(lab)?;
     // They would keep the CPUs busy for minutes with the other Services.
     (1..=lab.nodes()).try_for_each(|node| Ok(kill(pid(lab, node, "kube-proxy")?, Signal::SIGSTOP)?))

@@ -27,7 +27,8 @@ const FAILING: u8 = 3;
 
 pub(crate) fn a_reused_port_reaches_a_replaced_pod(fixture: &Fixture) -> Result<(), Failure> {
     let lab = &fixture.lab;
-    exclude(lab, FAILING, true)?;
+    // The owner has the conntrack entry, so the address must not follow the pod.
+    (2..=FAILING).try_for_each(|node| exclude(lab, node, true))?;
     run_single_pod(fixture, FAILING)?;
     let ip = expose(fixture, "single", "single", "Cluster")?[0];
     expect_ready_for_pauses(lab)?;
@@ -41,7 +42,7 @@ pub(crate) fn a_reused_port_reaches_a_replaced_pod(fixture: &Fixture) -> Result<
     })?;
     ask(&mut connect_from(fixture, 700, ip)?)?;
     lab.heal(FAILING)?;
-    exclude(lab, FAILING, false)?;
+    (2..=FAILING).try_for_each(|node| exclude(lab, node, false))?;
     fixture.kubectl("delete pod single")?;
     fixture.unexpose()
 }
