@@ -58,19 +58,20 @@ check_failovers() {
   report failover "[.longest_ms, .failing_ms] | max < $OUTAGE_MS" >/dev/null || fail "requests fail for more than $OUTAGE_MS ms"
 }
 
-# Requests the Local Service until it is ended, and reports on stderr how many connections each request has opened.
+# Usage: keep_connection IP [SECONDS]
+# Requests the address until it is ended, and reports on stderr how many connections each request has opened.
 # The source port is not an ephemeral one: a probe of the other Service from the same port could reach the same pod,
 # and Cilium would mix up the two connections.
 keep_connection() {
-  exec "$LAB" exec client -- curl --silent --show-error --fail --fail-early --max-time 5 --rate 5/s \
-    --local-port 20000-20009 --write-out '%{stderr}%{num_connects}\n' "http://$local_ip/?[1-100000]" >/dev/null
+  exec "$LAB" exec client -- curl --silent --show-error --fail --fail-early --max-time "${2:-5}" --rate 5/s \
+    --local-port 20000-20009 --write-out '%{stderr}%{num_connects}\n' "http://$1/?[1-100000]" >/dev/null
 }
 
 check_agent_restart() {
   local node owners client name began=$SECONDS
   node=$(owner "$local_ip")
   owners="$node $(owner "$cluster_ip")"
-  keep_connection 2>"$LAB_DIR/connects" &
+  keep_connection "$local_ip" 2>"$LAB_DIR/connects" &
   client=$!
   start_probe Local http "$local_ip:80"
   start_probe Cluster http "$cluster_ip:80"
@@ -135,6 +136,35 @@ check_a_pause_is_explained() {
 }
 pause_events() { warnings ,reason=NodePaused | grep .; }
 
+check_one_pod() {
+  local node ip client before
+  k create deployment web --image "$(k -n demo get daemonset echo --output 'jsonpath={..image}')" --replicas 0
+  k expose deployment web --type LoadBalancer --port 80 --target-port 8080
+  for node in "${NODES[@]}"; do
+    k patch deployment web --patch "spec: {replicas: 1, strategy: {type: Recreate, rollingUpdate: null}, template: {spec: {nodeName: $node}}}"
+    k rollout status deployment web --timeout 5m >/dev/null
+    ip=$(k get service web --output 'jsonpath={..ingress[0].ip}')
+    await 60 request "http://$ip/" >/dev/null
+    [[ $(owner "$ip") == "$node" ]] || fail "$ip has not followed its pod to $node"
+  done
+  keep_connection "$ip" 60 2>"$LAB_DIR/connects" &
+  client=$!
+  await 10 has_more_requests 0
+  "$LAB" fail "$node" --how partition
+  "$LAB" fail "$node" --how freeze
+  sleep 10
+  before=$(wc -l <"$LAB_DIR/connects")
+  "$LAB" heal "$node"
+  await 60 has_more_requests $((before + 5))
+  kill "$client"
+  awk '{ opened += $1 } END { exit opened != 1 }' "$LAB_DIR/connects" || fail "the client had to connect again"
+  [[ $(owner "$ip") == "$node" ]] || fail "$ip has left $node"
+  echo "$ip follows its pod, and a busy connection outlasts a pause of 10 s on $node"
+  k delete service/web deployment/web
+  await 120 is_settled >/dev/null
+}
+has_more_requests() { (($(wc -l <"$LAB_DIR/connects") > $1)); }
+
 check_spread_is_refused() {
   local node
   k -n demo annotate service echo ferrolb.io/spread=true
@@ -183,6 +213,9 @@ check_agent_restart
 
 step "The owner of an address loses its link"
 check_failovers
+
+step "The node of a Service's only pod pauses"
+check_one_pod
 
 step "Spread is refused"
 check_spread_is_refused

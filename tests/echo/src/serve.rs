@@ -104,17 +104,20 @@ async fn answer(mut stream: TcpStream, identity: Identity) {
     while matches!(stream.read(&mut ignored).await, Ok(1..)) {}
 }
 
-/// UDP: answers each datagram with the line and the datagram's tag.
+/// UDP: answers each datagram with the line and the datagram's tag. For the tag `client`, it sends the client's
+/// address and port instead.
 pub(crate) async fn udp(socket: UdpSocket, identity: &Identity) {
     let mut datagram = [0; 2048];
     loop {
         match socket.recv_from(&mut datagram).await {
-            // A client that has gone away is not an error.
-            Ok((len, from)) => drop(
-                socket
-                    .send_to(&identity.answer(&datagram[..len]), from)
-                    .await,
-            ),
+            Ok((len, from)) => {
+                let answer = match &datagram[..len] {
+                    b"client" => format!("{}{from}", identity.line()).into_bytes(),
+                    tag => identity.answer(tag),
+                };
+                // A client that has gone away is not an error.
+                drop(socket.send_to(&answer, from).await);
+            }
             Err(_) => tokio::time::sleep(RETRY_DELAY).await,
         }
     }

@@ -4,4 +4,5 @@ pub mod connections;
 pub mod observe;
 pub mod pod;
 pub mod probe;
+pub mod sessions;
 pub mod udp_flow;

@@ -22,13 +22,13 @@ mod scenarios;
 pub mod status;
 pub mod tools;
 
-pub use clients::{connections, observe, pod, probe, udp_flow};
+pub use clients::{connections, observe, pod, probe, sessions, udp_flow};
 pub use cluster::{node, relay};
 pub use commands::up::build;
 pub use error::LabError;
 pub use host::{child, files, interrupt, netns, progress, run, wait};
 pub use processes::spawn;
 pub use scenarios::{
-    api_address, bgp, conformance, failed_nodes, forwarding, metallb, pauses, policies, router,
-    servers,
+    api_address, bgp, conformance, failed_nodes, forwarding, metallb, one_pod, pauses, policies,
+    router, servers,
 };

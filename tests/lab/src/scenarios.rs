@@ -6,6 +6,7 @@ pub mod conformance;
 pub mod failed_nodes;
 pub mod forwarding;
 pub mod metallb;
+pub mod one_pod;
 pub mod pauses;
 pub mod policies;
 pub mod router;

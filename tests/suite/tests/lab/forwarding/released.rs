@@ -4,6 +4,7 @@ use std::net::IpAddr;
 
 use ferrolb_lab::forwarding::{self, exclude, expect_owner, expect_serving};
 use ferrolb_lab::lab::FailureMode;
+use ferrolb_lab::one_pod::{self, Strategy};
 use ferrolb_lab::progress::Stderr;
 use ferrolb_lab::{connections, netns, plan, tools};
 
@@ -33,7 +34,25 @@ pub(crate) fn both_ways(fixture: &Fixture) -> Result<(), Failure> {
         }
         there_and_back(fixture, &ips, &manifests)
     })?;
-    fixture.unexpose()
+    fixture.unexpose()?;
+    ALL.into_iter()
+        .try_for_each(|node| exclude(lab, node, false))?;
+    an_address_stays_away_from_its_pod(fixture, &manifests)
+}
+
+fn an_address_stays_away_from_its_pod(fixture: &Fixture, earlier: &str) -> Result<(), Failure> {
+    let lab = &fixture.lab;
+    one_pod::roll_out(lab, 1, Strategy::Recreate)?;
+    let ip = one_pod::expose(lab, "web", &["--port=8080"])?.into();
+    lab.kubectl(["apply", "-k", earlier])?;
+    fixture.settle()?;
+    one_pod::roll_out(lab, 2, Strategy::Recreate)?;
+    forwarding::turn_on(lab)?;
+    forwarding::expect_ready_for_pauses(lab)?;
+    expect_owner(lab, ip, |node| node == 1)?;
+    one_pod::roll_out(lab, 2, Strategy::RollingUpdate)?;
+    expect_owner(lab, ip, |node| node == 2)?;
+    Ok(one_pod::delete(lab)?)
 }
 
 fn there_and_back(fixture: &Fixture, ips: &[IpAddr], earlier: &str) -> Result<(), Failure> {

@@ -2,6 +2,7 @@
 
 use ferrolb_lab::lab::Options;
 
+use crate::announcing::one_pod;
 use crate::forwarding::{
     both_policies, detour, faults, flannel, flows, iptables, keep, orphans, outage, pauses,
     policy_local, reboot, released, reload, source_filter, spread, streams,
@@ -60,6 +61,11 @@ pub(super) const TESTS: &[Test] = &[
     in_own_lab(
         "reboot_udp_sessions",
         reboot::moves_udp_sessions,
+        pauses::nodes::<3>,
+    ),
+    in_own_lab(
+        "one_pod_is_as_documented",
+        one_pod::is_as_documented,
         pauses::nodes::<3>,
     ),
     in_own_lab("pauses_of_two", pauses::two_kinds, pauses::nodes::<2>),

@@ -1,6 +1,7 @@
 //! The tests of `make lab`, a step of `make test`.
 
 use crate::addresses::{many, service};
+use crate::announcing::one_pod;
 use crate::control_plane::servers;
 use crate::harness::definition::{Test, in_own_lab, once, unless_stalled};
 use crate::installation::install;
@@ -36,6 +37,8 @@ pub(super) const TESTS: &[Test] = &[
         forwarding::keep::one_move,
     )
     .without_fault(),
+    unless_stalled("one_pod_is_followed_by_its_address", one_pod::is_followed).without_fault(),
+    once("one_pod_outlasts_a_long_pause", one_pod::outlasts_a_pause),
     once(
         "a_pause_breaks_no_connection_and_marks_no_pod",
         forwarding::pauses::one_pause,
