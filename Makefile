@@ -196,7 +196,7 @@ figures: packages ## Measure what the README claims, beside MetalLB, and draw it
 	cargo build --release --locked -p ferrolb-bench
 	tools/figures.sh target/release/ferrolb-bench
 
-BENCHES := $(addprefix bench-,api-address bgp busy-node cli cluster-ips failover forwarding help ingress memory pauses planned requests rest restart scale server-restarts terminating)
+BENCHES := $(addprefix bench-,api-address bgp busy-node cli cluster-ips failover forwarding help ingress memory one-pod planned requests rest restart scale server-restarts terminating)
 .PHONY: $(BENCHES) chaos soak
 bench-api-address bench-failover: PACKAGES += keepalived
 bench-memory: PROGRAMS := target/dist/ferrolb-controller target/dist/ferrolb-speaker

@@ -17,8 +17,8 @@ use serde_json::{Value, json};
 
 use crate::client::{apply, client};
 use crate::figures::Table;
+use crate::figures::cell;
 use crate::pause::pause;
-use crate::pauses::cell;
 use crate::proc::{Processors, container_peak};
 use crate::requests::clients::{announce_from, finish, settle, start_probes};
 use crate::requests::workloads::service;

@@ -19,8 +19,8 @@ mod lab_lock;
 mod manifests;
 mod members;
 mod memory;
+mod one_pod;
 mod pause;
-mod pauses;
 mod planned;
 mod proc;
 mod requests;
@@ -65,8 +65,8 @@ enum What {
     Terminating(terminating::TerminatingArgs),
     /// The detour of an external address and the pod's memory, by the number of ClusterIP Services.
     ClusterIps(cluster_ips::ClusterIpsArgs),
-    /// Broken connections and failed requests when a node is away for a moment, beside MetalLB.
-    Pauses(pauses::PausesArgs),
+    /// A Service with one pod through reboots, pauses and rollouts, or replicas through pauses, beside MetalLB.
+    OnePod(one_pod::OnePodArgs),
     /// Failed requests and moves while three servers are drained and restarted in turn, beside MetalLB.
     ServerRestarts(server_restarts::ServerRestartsArgs),
     /// Failover of the API server's address, beside keepalived.
@@ -101,7 +101,7 @@ fn main() -> ExitCode {
         What::Planned(args) => planned::run(&args),
         What::Terminating(args) => terminating::run(&args),
         What::ClusterIps(args) => cluster_ips::run(&args),
-        What::Pauses(args) => pauses::run(&args),
+        What::OnePod(args) => one_pod::run(&args),
         What::ServerRestarts(args) => server_restarts::run(&args),
         What::ApiAddress(args) => api_address::run(&args),
         What::Bgp(args) => bgp::run(&args),

@@ -36,6 +36,15 @@ fn rank(sorted: &[f64], percent: usize) -> Option<f64> {
     sorted.get(rank.saturating_sub(1)).copied()
 }
 
+/// The median, and in brackets the largest value.
+pub(crate) fn cell(values: impl Iterator<Item = Option<f64>>) -> String {
+    let rounded = |value: f64| (value * 10.0).round() / 10.0;
+    let figures = Figures::of(&Vec::from_iter(values.flatten()));
+    figures.map_or_else(String::new, |figures| {
+        format!("{} ({})", rounded(figures.median), rounded(figures.max))
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -3,7 +3,7 @@
 use super::records::{Failures, Times};
 use super::rows::Row;
 use crate::figures::Table;
-use crate::pauses::cell;
+use crate::figures::cell;
 
 const BALANCERS: [&str; 2] = ["FerroLB", "MetalLB"];
 /// The row whose timeline is printed.

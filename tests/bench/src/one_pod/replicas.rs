@@ -1,4 +1,4 @@
-//! `make bench-pauses`: the announcing node is away for a moment. FerroLB and MetalLB each have a Service of
+//! The rows for replicas: the announcing node is away for a moment. FerroLB and MetalLB each have a Service of
 //! both traffic policies on that node, with open connections and with new requests.
 
 use std::net::Ipv4Addr;
@@ -8,12 +8,13 @@ use anyhow::Result;
 use clap::ValueEnum;
 use ferrolb_lab::connections::{Connections, Outcome, Traffic};
 use ferrolb_lab::failed_nodes::{marks, wait_for_pods};
-use ferrolb_lab::lab::{ControlPlane, FailureMode, Lab, Options, Timing};
+use ferrolb_lab::lab::{FailureMode, Lab};
 use ferrolb_lab::pauses::Pause;
 use ferrolb_lab::probe::Target;
 use ferrolb_lab::{forwarding, observe, tools};
 
-use crate::figures::{Figures, Table};
+use super::BALANCERS;
+use crate::figures::{Table, cell};
 use crate::pause::pause;
 use crate::requests::clients::{announce_from, finish, settle, start_probes};
 use crate::requests::workloads::{Baselines, configure, of_metallb};
@@ -26,25 +27,10 @@ const NODE: u8 = 2;
 const CONNECTIONS: usize = 15;
 /// Requests go on for this long after the node's return. MetalLB then moves its addresses back.
 const AFTERWARDS: Duration = Duration::from_secs(5);
-const BALANCERS: [&str; 2] = ["FerroLB", "MetalLB"];
-
-/// What to measure.
-#[derive(Debug, clap::Args)]
-pub(crate) struct PausesArgs {
-    /// Trials per row.
-    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..))]
-    trials: u32,
-    /// Rows to measure, separated by commas [default: all].
-    #[arg(long, value_enum, value_delimiter = ',')]
-    rows: Vec<Row>,
-    /// Where the control plane runs.
-    #[arg(long, value_enum, default_value_t = ControlPlane::ThreeNodes)]
-    control_plane: ControlPlane,
-}
 
 /// A kind of [`Pause`] with its seconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-enum Row {
+pub(super) enum Row {
     #[value(name = "frames-0.2")]
     FramesBriefly,
     #[value(name = "frames-1")]
@@ -86,12 +72,7 @@ impl Row {
 type Cells = [Option<f64>; 6];
 
 /// Measures the rows and prints the table.
-pub(crate) fn run(args: &PausesArgs) -> Result<()> {
-    let testbed = Testbed::up_with(&Options {
-        timing: Timing::Default,
-        control_plane: args.control_plane,
-        ..Options::default()
-    })?;
+pub(super) fn run(testbed: &Testbed, rows: &[Row], trials: u8) -> Result<()> {
     let lab = &testbed.lab;
     configure(lab, None)?;
     let file = tools::checkout().join("config/samples/service-cluster.yaml");
@@ -114,7 +95,7 @@ pub(crate) fn run(args: &PausesArgs) -> Result<()> {
         "marked pods",
     ];
     let mut table = Table::new(2, &head);
-    let rows = match args.rows.as_slice() {
+    let rows = match rows {
         [] => Row::value_variants(),
         chosen => chosen,
     };
@@ -124,7 +105,7 @@ pub(crate) fn run(args: &PausesArgs) -> Result<()> {
             .map(|value| value.get_name().to_owned())
             .unwrap_or_default();
         say::note(&name);
-        let trials = (0..args.trials).map(|_| trial(&testbed, ips, *row));
+        let trials = (0..trials).map(|_| trial(testbed, ips, *row));
         let trials = trials.collect::<Result<Vec<_>>>()?;
         for (index, balancer) in BALANCERS.into_iter().enumerate() {
             let columns = (0..head.len() - 2)
@@ -141,15 +122,6 @@ pub(crate) fn run(args: &PausesArgs) -> Result<()> {
     table.lines().iter().for_each(|line| say::print(line));
     say::print("Each cell has the median, and in brackets the worst trial.");
     measured
-}
-
-/// The median, and in brackets the largest value.
-pub(crate) fn cell(values: impl Iterator<Item = Option<f64>>) -> String {
-    let rounded = |value: f64| (value * 10.0).round() / 10.0;
-    let figures = Figures::of(&Vec::from_iter(values.flatten()));
-    figures.map_or_else(String::new, |figures| {
-        format!("{} ({})", rounded(figures.median), rounded(figures.max))
-    })
 }
 
 /// `ips` has each balancer's addresses with the policies `Cluster` and `Local`.
