@@ -70,6 +70,7 @@ async fn measure(args: &MemoryArgs) -> Result<()> {
             "peak",
             "threads",
             "stalls",
+            "CPU s",
             "controller MiB",
             "peak",
         ],
@@ -119,6 +120,7 @@ fn add(table: &mut Table, what: String, measured: &Measured) {
         format!("{:.1}", speaker.peak),
         speaker.threads.to_string(),
         format!("{:.0}", measured.stalls),
+        format!("{:.2}", measured.seconds),
         format!("{:.1}", controller.resident),
         format!("{:.1}", controller.peak),
     ];

@@ -11,6 +11,7 @@ use ferrolb_lab::child::ChildGuard;
 use ferrolb_lab::wait;
 
 use super::NETWORK;
+use crate::proc::Usage;
 use crate::scrape::Metrics;
 
 const SPEAKER: &str = "127.0.0.1:9617";
@@ -30,6 +31,8 @@ pub(super) struct Measured {
     pub(super) controller: Memory,
     /// Stalls of the speaker after which it was mute.
     pub(super) stalls: f64,
+    /// The speaker's CPU time since its start.
+    pub(super) seconds: f64,
 }
 
 /// The memory of a process, in MiB.
@@ -84,6 +87,7 @@ impl Programs {
         Ok(Measured {
             speaker: Memory::of(self.speaker.pid())?,
             controller: Memory::of(self.controller.pid())?,
+            seconds: Usage::of(self.speaker.pid())?.seconds,
             stalls: metrics(SPEAKER)?.sum("ferrolb_speaker_stalls_total", ""),
         })
     }
