@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ferrolb_core::forwarding::{Action, Feature};
 use ferrolb_core::ineligible::UnannouncedReason;
 use ferrolb_runtime::kube::events::Outcome;
-use ferrolb_runtime::metrics::{Metrics, MetricsError};
+use ferrolb_runtime::metrics::{InfoGauge, Metrics, MetricsError};
 use prometheus::{Counter, Gauge, Histogram, IntCounter, IntCounterVec, IntGauge, IntGaugeVec};
 
 pub use self::observed::{observe_gossip, observe_wire};
@@ -25,7 +25,7 @@ pub struct SpeakerMetrics {
     /// IPs this node answers for.
     pub owned: IntGauge,
     /// The Services of these IPs.
-    pub announced: IntGaugeVec,
+    pub announced: InfoGauge,
     /// IPs that should be announced in the cluster.
     pub desired: IntGauge,
     /// IPs that this node reports because no node may announce them, by reason.
@@ -129,7 +129,7 @@ impl SpeakerMetrics {
                 "ferrolb_speaker_owned_ips",
                 "IPs that this node owns and answers for",
             )?,
-            announced: metrics.gauges(
+            announced: metrics.info(
                 "ferrolb_speaker_announced",
                 "1 for each Service and IP that this node announces",
                 &["ip", "node", "service"],

@@ -3,6 +3,8 @@
 //! process with `process_`; label values come from fixed sets, whose series exist from
 //! the start, or from objects whose series are removed with the object.
 
+mod info;
+
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -16,12 +18,14 @@ use prometheus::{
 
 pub use prometheus::{Error as MetricsError, IntGauge, IntGaugeVec};
 
+pub use self::info::InfoGauge;
 use crate::version::{COMMIT, VERSION};
 
 #[derive(Debug, Clone, Default)]
 pub struct Metrics {
     registry: Registry,
     described: Arc<Mutex<Vec<Description>>>,
+    infos: Arc<Mutex<Vec<InfoGauge>>>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -122,6 +126,31 @@ impl Metrics {
         self.add("gauge", metric)
     }
 
+    /// Registers a gauge with very many series of the value 1.
+    ///
+    /// # Errors
+    /// When the name is taken or malformed.
+    pub fn info(
+        &self,
+        name: &'static str,
+        help: &'static str,
+        labels: &'static [&'static str],
+    ) -> Result<InfoGauge, MetricsError> {
+        // An empty gauge of the library checks the name, and describes the metric.
+        self.gauges(name, help, labels)?;
+        let info = InfoGauge {
+            name,
+            help,
+            labels,
+            series: Arc::default(),
+        };
+        self.infos
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .push(info.clone());
+        Ok(info)
+    }
+
     /// Registers a histogram with the given bucket bounds.
     ///
     /// # Errors
@@ -204,6 +233,9 @@ impl Metrics {
     pub fn render(&self) -> Result<Vec<u8>, MetricsError> {
         let mut text = Vec::new();
         TextEncoder::new().encode(&self.registry.gather(), &mut text)?;
+        for info in &*self.infos.lock().unwrap_or_else(PoisonError::into_inner) {
+            info.render(&mut text)?;
+        }
         Ok(text)
     }
 }

@@ -7,7 +7,7 @@ use std::net::IpAddr;
 use ferrolb_api::report::ReportKind;
 use ferrolb_core::key::ObjectKey;
 use ferrolb_runtime::kube::{LastAnswers, Recovery};
-use ferrolb_runtime::metrics::IntGaugeVec;
+use ferrolb_runtime::metrics::InfoGauge;
 use kube::Client;
 use tokio_util::sync::CancellationToken;
 
@@ -32,7 +32,7 @@ impl Publisher {
         namespace: &str,
         author: ReportWriter,
         answers: &LastAnswers,
-        gauges: IntGaugeVec,
+        gauges: InfoGauge,
     ) -> Self {
         let writer = |kind| {
             Writer::new(
@@ -85,7 +85,7 @@ impl Publisher {
 
 /// One series for each Service and IP that this node announces.
 struct Announced {
-    gauges: IntGaugeVec,
+    gauges: InfoGauge,
     node: String,
     by_object: BTreeMap<String, (ObjectKey, Box<[IpAddr]>)>,
 }
@@ -94,12 +94,12 @@ impl Announced {
     fn update(&mut self, changes: &L2StatusChanges) {
         if changes.none_left {
             self.by_object.clear();
-            self.gauges.reset();
+            self.gauges.clear();
         }
         for (name, content) in &changes.own {
             if let Some((service, ips)) = self.by_object.remove(name) {
                 for ip in ips {
-                    let _absent = self.gauges.remove_label_values(&self.labels(&service, ip));
+                    self.gauges.remove(&self.labels(&service, ip));
                 }
             }
             if let Some(content) = content
@@ -107,9 +107,7 @@ impl Announced {
             {
                 let ips: Box<[IpAddr]> = content.announces.iter().map(|(ip, _)| *ip).collect();
                 for ip in &ips {
-                    self.gauges
-                        .with_label_values(&self.labels(service, *ip))
-                        .set(1);
+                    self.gauges.insert(&self.labels(service, *ip));
                 }
                 self.by_object.insert(name.clone(), (service.clone(), ips));
             }
