@@ -1,6 +1,8 @@
 //! Tests where endpoints, nodes and advertisements let Services be served, as a client sees
 //! them.
 
+mod troubles;
+
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,9 +12,7 @@ use ferrolb_core::change::Change;
 use ferrolb_core::config::{Config, Kind, Object};
 use ferrolb_core::key::ObjectKey;
 use ferrolb_core::names::NAMESPACE;
-use ferrolb_eligibility::{
-    Endpoint, NodeFilter, NodeView, ServiceView, SliceView, Transport, Trouble,
-};
+use ferrolb_eligibility::{Endpoint, NodeFilter, NodeView, ServiceView, SliceView, Transport};
 use ferrolb_speaker::layer2::policy::Policy;
 use serde_json::{Value, json};
 
@@ -214,64 +214,6 @@ fn endpoints_on_windows_nodes_alone_are_reached_through_the_others_unless_the_po
         }
         Ok(())
     });
-}
-
-fn set_trouble(world: &mut World, policy: &mut Policy, station: usize, trouble: Option<Trouble>) {
-    policy.eligibility.apply_node(NodeView {
-        trouble,
-        ..node(station)
-    });
-    show(world, policy);
-}
-
-#[test]
-fn a_node_in_trouble_keeps_its_ip_for_a_minute() {
-    for (trouble, moves) in [
-        (Trouble::NetworkUnavailable, true),
-        (Trouble::NotReady, true),
-        (Trouble::KubeletSilent, false),
-    ] {
-        on_seeds(1, |seed| {
-            let mut world = World::settled(3, 1, seed);
-            let ip = world.ips[0];
-            let (owner, mut policy) = (world.owners(ip)[0], sharing(ip, ["web"]));
-            place_outside(&mut policy, "web");
-            set_trouble(&mut world, &mut policy, owner, Some(trouble));
-            for (seconds, has_moved) in [(55, false), (5, moves)] {
-                world.run(Duration::from_secs(seconds));
-                show(&mut world, &mut policy);
-                world.run(Duration::from_secs(1));
-                let is_right =
-                    world.each_has_owners(1) && (world.owners(ip) != [owner]) == has_moved;
-                ensure(
-                    &world,
-                    is_right,
-                    &format!("{trouble:?}, moved: {}", !has_moved),
-                )?;
-            }
-            Ok(())
-        });
-    }
-}
-
-#[test]
-fn a_node_in_trouble_is_the_last_successor() {
-    for step in [1, 2] {
-        on_seeds(2, |seed| {
-            let mut world = World::settled(3, 1, seed);
-            let ip = world.ips[0];
-            let (owner, mut policy) = (world.owners(ip)[0], sharing(ip, ["web"]));
-            let (troubled, fit) = ((owner + step) % 3, (owner + 2 * step) % 3);
-            place_outside(&mut policy, "web");
-            set_trouble(&mut world, &mut policy, troubled, Some(Trouble::NotReady));
-            for (failed, successor) in [(owner, fit), (fit, troubled)] {
-                world.apply(Fault::Off(failed));
-                world.run(Duration::from_secs(3));
-                ensure(&world, world.owners(ip) == [successor], "wrong successor")?;
-            }
-            Ok(())
-        });
-    }
 }
 
 fn object(kind: Kind, name: &str, spec: Value) -> ConfigObject {
