@@ -15,7 +15,7 @@ const LONGEST_WAKE: Duration = Duration::from_secs(5);
 pub struct PausedPeers(BTreeMap<NodeName, (Instant, Instant)>);
 
 impl PausedPeers {
-    /// Returns the `silent` peers, and those that may still be waking up.
+    /// Returns the `silent` peers, and the peers that may still be waking up.
     pub fn update<'a>(
         &mut self,
         silent: impl Iterator<Item = &'a NodeName>,
