@@ -3,6 +3,7 @@
 pub mod connections;
 pub mod observe;
 pub mod pod;
+pub mod pod_logs;
 pub mod probe;
 pub mod sessions;
 pub mod udp_flow;

@@ -74,7 +74,7 @@ fn with_plain_routers(
 /// The manifest has the CRDs before the roles, so a controller that finds the CRDs at once is denied for a moment.
 fn install(fixture: &Fixture) -> Result<(), Failure> {
     bgp::install(&fixture.lab)?;
-    fixture.logs().excuse_denials()
+    Ok(fixture.logs().excuse_denials()?)
 }
 
 /// Removes BGP as the book says. The runner fails a test without a fault if the controller then misses a right.

@@ -5,7 +5,6 @@ pub(crate) mod commands;
 pub(crate) mod definition;
 pub(crate) mod failure;
 pub(crate) mod fixture;
-pub(crate) mod logs;
 mod results;
 pub(crate) mod runner;
 pub(crate) mod speakers;

@@ -83,7 +83,7 @@ fn check_names_a_certificate_without_the_address(fixture: &Fixture) -> Result<()
         .kubectl(["-n", SYSTEM, "get", "events", select])?;
     ensure(warnings.is_empty(), || warnings)?;
     // An API server that has just started denies requests; until here, none has.
-    fixture.logs().show_no_denial()
+    Ok(fixture.logs().show_no_denial()?)
 }
 
 fn rollout_and_stalled_etcd_move_nothing(fixture: &Fixture) -> Result<(), Failure> {

@@ -7,12 +7,12 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use ferrolb_lab::lab::{Lab, Options};
+use ferrolb_lab::pod_logs::Logs;
 use ferrolb_lab::{files, interrupt, plan, progress, run, tools, wait};
 use serde_json::{Value, json};
 
 use crate::harness::definition::Leaves;
 use crate::harness::failure::{Failure, ensure};
-use crate::harness::logs::Logs;
 
 /// The namespace of FerroLB.
 pub(crate) const SYSTEM: &str = "ferrolb-system";
@@ -80,7 +80,7 @@ impl Fixture {
         self.lab.kubectl(["delete", "--raw", &events])?;
         self.settle()?;
         crate::harness::speakers::wait_for_full_membership(self)?;
-        self.logs().excuse_denials()
+        Ok(self.logs().excuse_denials()?)
     }
 
     /// Deletes all speakers' pods at once, which is faster than a rollout.
@@ -166,7 +166,7 @@ impl Fixture {
     pub(crate) fn remove_ferrolb(&self) -> Result<(), Failure> {
         let manifest = checkout("deploy/ferrolb.yaml");
         self.lab.kubectl(["delete", "-f", &manifest])?;
-        self.logs().excuse_denials()
+        Ok(self.logs().excuse_denials()?)
     }
 
     /// Installs FerroLB again, with the fixture's configuration.

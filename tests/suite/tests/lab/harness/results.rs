@@ -5,11 +5,11 @@ use std::io::Write;
 use std::path::PathBuf;
 use std::time::{Instant, SystemTime};
 
+use ferrolb_lab::pod_logs::Logs;
 use ferrolb_lab::{files, tools};
 
 use crate::harness::failure::Failure;
 use crate::harness::fixture::note;
-use crate::harness::logs::Logs;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Verdict {

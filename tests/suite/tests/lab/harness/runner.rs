@@ -5,13 +5,13 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
 use ferrolb_lab::lab::Lab;
+use ferrolb_lab::pod_logs::Logs;
 use ferrolb_lab::{interrupt, progress};
 
 use crate::harness::attempt;
 use crate::harness::definition::{Leaves, Needs, Test};
 use crate::harness::failure::{Failure, Kind, ensure};
 use crate::harness::fixture::{Fixture, directory, note};
-use crate::harness::logs::Logs;
 use crate::harness::results::{Results, Verdict};
 
 static RUNNER: Mutex<Runner> = Mutex::new(Runner {

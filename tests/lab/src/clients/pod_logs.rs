@@ -2,20 +2,16 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::Read;
+use std::io::{self, Read};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-
-use ferrolb_lab::files;
-
-use crate::harness::failure::{Failure, ensure};
 
 /// Marks a permission that is missing in the manifests.
 const DENIAL: &str = "forbidden";
 const PANIC: &str = "panicked at";
 
 /// The logs of one lab.
-pub(crate) struct Logs {
+pub struct Logs {
     lab: PathBuf,
     /// By inode, which a rotation keeps.
     containers: BTreeMap<u64, Log>,
@@ -34,7 +30,7 @@ struct Log {
 }
 
 impl Logs {
-    pub(crate) const fn new(lab: PathBuf) -> Self {
+    pub const fn new(lab: PathBuf) -> Self {
         Self {
             lab,
             containers: BTreeMap::new(),
@@ -42,7 +38,7 @@ impl Logs {
     }
 
     /// Opens the logs of new containers. A file that has just gone is no error.
-    pub(crate) fn discover(&mut self) {
+    pub fn discover(&mut self) {
         for node in children(&self.lab.join("nodes")) {
             let pods = children(&node.join("var/log/pods"));
             for pod in pods.filter(|pod| name(pod).contains("ferrolb")) {
@@ -70,7 +66,7 @@ impl Logs {
         }
     }
 
-    fn read(&mut self) -> Result<(), Failure> {
+    fn read(&mut self) -> io::Result<()> {
         self.discover();
         for log in self.containers.values_mut() {
             log.file.read_to_end(&mut log.bytes)?;
@@ -78,11 +74,11 @@ impl Logs {
         Ok(())
     }
 
-    pub(crate) fn show_no_panic(&mut self) -> Result<(), Failure> {
+    pub fn show_no_panic(&mut self) -> io::Result<()> {
         self.lack(PANIC, |log| &log.bytes)
     }
 
-    pub(crate) fn show_no_denial(&mut self) -> Result<(), Failure> {
+    pub fn show_no_denial(&mut self) -> io::Result<()> {
         self.lack(DENIAL, |log| {
             let end = log.removed.unwrap_or(log.bytes.len());
             log.bytes.get(log.excused..end).unwrap_or_default()
@@ -90,7 +86,7 @@ impl Logs {
     }
 
     /// An installation creates the CRDs before the roles, and an uninstall removes the roles before the pods have ended.
-    pub(crate) fn excuse_denials(&mut self) -> Result<(), Failure> {
+    pub fn excuse_denials(&mut self) -> io::Result<()> {
         self.read()?;
         for log in self.containers.values_mut() {
             log.excused = log.bytes.len();
@@ -99,7 +95,7 @@ impl Logs {
     }
 
     /// Excuses the future denials of a workload's present pods, which outlive their roles in an uninstall.
-    pub(crate) fn expect_removal(&mut self, workload: &str) -> Result<(), Failure> {
+    pub fn expect_removal(&mut self, workload: &str) -> io::Result<()> {
         self.read()?;
         let logs = self.containers.values_mut();
         for log in logs.filter(|log| log.name.contains(workload)) {
@@ -108,7 +104,7 @@ impl Logs {
         Ok(())
     }
 
-    fn lack(&mut self, mark: &str, part: fn(&Log) -> &[u8]) -> Result<(), Failure> {
+    fn lack(&mut self, mark: &str, part: fn(&Log) -> &[u8]) -> io::Result<()> {
         self.read()?;
         // Without these logs, the search would prove nothing.
         for program in ["-controller-", "-speaker-", "-forwarder-"] {
@@ -130,9 +126,9 @@ impl Logs {
     }
 
     /// Copies these logs and Kubernetes' own out of the lab, which the next test replaces.
-    pub(crate) fn save(&mut self, folder: &Path) -> Result<(), Failure> {
+    pub fn save(&mut self, folder: &Path) -> io::Result<()> {
         self.read()?;
-        files::create_dir(folder)?;
+        fs::create_dir_all(folder)?;
         for log in self.containers.values() {
             fs::write(folder.join(&log.name), &log.bytes)?;
         }
@@ -146,6 +142,12 @@ impl Logs {
         }
         Ok(())
     }
+}
+
+fn ensure(holds: bool, otherwise: impl FnOnce() -> String) -> io::Result<()> {
+    holds
+        .then_some(())
+        .ok_or_else(|| io::Error::other(otherwise()))
 }
 
 fn children(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
