@@ -14,11 +14,14 @@ import (
 )
 
 var (
-	kind    = flag.String("kind", "server", "server, new, http2, websocket or idle")
+	kind    = flag.String("kind", "server", "server, new, sticky, http2, listener, websocket, idle or udp")
 	address = flag.String("address", "127.0.0.1:8080", "where to listen or connect")
 	host    = flag.String("host", "", "the host that requests name")
 	count   = flag.Int("count", 1, "the number of clients")
 	every   = flag.Duration("every", time.Second, "the time between two requests of a client")
+	burst   = flag.Int("burst", 1, "the number of HTTP requests that a client sends at once")
+	rest    = flag.Duration("rest", 0, "how long a WebSocket stays idle after each answer")
+	port    = flag.Int("port", 0, "the local port of every connection of a single WebSocket client")
 	timeout = flag.Duration("timeout", time.Second, "the time that a request may take")
 )
 
@@ -32,6 +35,9 @@ func main() {
 	}
 	visit, known := map[string]func(client int){
 		"new":       visitOnNewConnections,
+		"sticky":    visitWithCookie,
+		"listener":  listen,
+		"udp":       visitOverUDP,
 		"http2":     visitOverHTTP2,
 		"websocket": visitOverWebSocket,
 		"idle":      waitForNews,
@@ -58,13 +64,15 @@ type request struct {
 	Ended      float64 `json:"ended"`
 	Outcome    string  `json:"outcome"`
 	Error      string  `json:"error,omitempty"`
+	// The path, as the server reports it.
+	Path json.RawMessage `json:"path,omitempty"`
 }
 
-// record runs one request, which returns the local address of its connection, and prints the result.
-func record(client int, send func() (string, error)) {
+// record runs one request, which fills in its connection and its path, and prints the result.
+func record(client int, send func(*request) error) error {
 	line := request{Client: client, Began: now(), Outcome: "answered"}
-	connection, err := send()
-	line.Connection, line.Ended = connection, now()
+	err := send(&line)
+	line.Ended = now()
 	if err != nil {
 		line.Outcome, line.Error = "error", err.Error()
 	}
@@ -74,6 +82,7 @@ func record(client int, send func() (string, error)) {
 	if err := json.NewEncoder(os.Stdout).Encode(line); err != nil {
 		log.Fatal(err)
 	}
+	return err
 }
 
 func isTimeout(err error) bool {

@@ -1,11 +1,13 @@
 // The application: "/" names its pod and node over HTTP/1.1 and HTTP/2, "/socket" echoes the messages of a
-// WebSocket, and a POST to "/news" sends a message on every WebSocket. At SIGTERM it stops accepting, finishes
-// its requests and exits, which ends its WebSockets.
+// WebSocket, and a POST to "/news" sends a message on every WebSocket. "/stream" sends two lines a second. At
+// SIGTERM it stops accepting, finishes its requests and exits, which ends its WebSockets and streams.
 
 package main
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"net"
 	"net/http"
@@ -13,11 +15,35 @@ import (
 	"os/signal"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"github.com/gorilla/websocket"
 )
 
 const news = "news"
+
+// The header in which each response has its path.
+const pathHeader = "X-Path"
+
+// A path says who answers a request, and by which way the request came.
+type path struct {
+	Pod     string `json:"pod"`
+	Address string `json:"address"`
+	Peer    string `json:"peer"`
+	// The proxy's own peer.
+	Forwarded string `json:"forwarded,omitempty"`
+	Host      string `json:"host"`
+}
+
+func describe(peer, forwarded, host string) []byte {
+	text, _ := json.Marshal(path{os.Getenv("HOSTNAME"), cmp.Or(os.Getenv("POD_IP"), "0.0.0.0"), peer, forwarded, host})
+	return text
+}
+
+func serveWithPath(response http.ResponseWriter, request *http.Request) {
+	response.Header().Set(pathHeader, string(describe(request.RemoteAddr, request.Header.Get("X-Forwarded-For"), request.Host)))
+	http.DefaultServeMux.ServeHTTP(response, request)
+}
 
 // The channel that the next POST to "/news" closes.
 var nextNews atomic.Value
@@ -28,6 +54,7 @@ func serve() error {
 		fmt.Fprintf(response, "pod=%s node=%s\n", os.Getenv("HOSTNAME"), os.Getenv("NODE_NAME"))
 	})
 	http.HandleFunc("GET /socket", serveSocket)
+	http.HandleFunc("GET /stream", serveStream)
 	http.HandleFunc("POST /news", func(http.ResponseWriter, *http.Request) {
 		close(nextNews.Swap(make(chan struct{})).(chan struct{}))
 	})
@@ -39,10 +66,14 @@ func serve() error {
 	var protocols http.Protocols
 	protocols.SetHTTP1(true)
 	protocols.SetUnencryptedHTTP2(true)
-	server := http.Server{Protocols: &protocols}
+	server := http.Server{Protocols: &protocols, Handler: http.HandlerFunc(serveWithPath)}
+	running, stop := context.WithCancel(context.Background())
+	server.BaseContext = func(net.Listener) context.Context { return running }
+	server.RegisterOnShutdown(stop)
 	terminated, failed := make(chan os.Signal, 1), make(chan error, 1)
 	signal.Notify(terminated, syscall.SIGTERM)
 	go func() { failed <- server.Serve(listener) }()
+	go func() { failed <- serveUDP() }()
 	select {
 	case err := <-failed:
 		return err
@@ -51,8 +82,20 @@ func serve() error {
 	}
 }
 
+func serveStream(response http.ResponseWriter, request *http.Request) {
+	for ticks := time.Tick(time.Second / 2); ; {
+		fmt.Fprintln(response, news)
+		http.NewResponseController(response).Flush()
+		select {
+		case <-ticks:
+		case <-request.Context().Done():
+			return
+		}
+	}
+}
+
 func serveSocket(response http.ResponseWriter, request *http.Request) {
-	connection, err := new(websocket.Upgrader).Upgrade(response, request, nil)
+	connection, err := new(websocket.Upgrader).Upgrade(response, request, response.Header())
 	if err != nil {
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"strconv"
+	"syscall"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -20,12 +21,15 @@ type socket struct {
 	// Closed when the connection has ended.
 	messages chan string
 	sent     int
+	path     []byte
 }
 
 func visitOverWebSocket(client int) {
 	var kept socket
 	for ticks := time.Tick(*every); ; <-ticks {
-		record(client, kept.request)
+		if record(client, kept.request) == nil {
+			time.Sleep(*rest)
+		}
 	}
 }
 
@@ -38,31 +42,43 @@ func waitForNews(client int) {
 	}
 }
 
-func (s *socket) request() (string, error) {
+func (s *socket) request(line *request) error {
 	deadline := time.After(*timeout)
 	if s.connection == nil {
 		if err := s.connect(); err != nil {
-			return "", err
+			return err
 		}
 	}
-	local := s.connection.LocalAddr().String()
+	line.Connection, line.Path = s.connection.LocalAddr().String(), s.path
 	err := s.echo(deadline)
 	if err != nil && !isTimeout(err) {
 		s.connection.Close()
 		s.connection = nil
 	}
-	return local, err
+	return err
 }
 
 func (s *socket) connect() error {
 	// TCP keep-alive would make an idle client the first to send.
 	tcp := net.Dialer{KeepAlive: -1}
+	if *port != 0 {
+		tcp.LocalAddr, tcp.Control = &net.TCPAddr{Port: *port}, reusePort
+	}
 	dialer := websocket.Dialer{NetDialContext: tcp.DialContext, HandshakeTimeout: *timeout}
-	connection, _, err := dialer.Dial("ws://"+*address+"/socket", http.Header{"Host": {*host}})
+	connection, response, err := dialer.Dial("ws://"+*address+"/socket", http.Header{"Host": {*host}})
 	if err == nil {
 		s.connection, s.messages = connection, receive(connection)
+		s.path = []byte(response.Header.Get(pathHeader))
 	}
 	return err
+}
+
+// Like an NFS client, the socket closes with a reset, which frees its port at once.
+func reusePort(_, _ string, raw syscall.RawConn) error {
+	return raw.Control(func(socket uintptr) {
+		syscall.SetsockoptInt(int(socket), syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1)
+		syscall.SetsockoptLinger(int(socket), syscall.SOL_SOCKET, syscall.SO_LINGER, &syscall.Linger{Onoff: 1})
+	})
 }
 
 func (s *socket) echo(deadline <-chan time.Time) error {

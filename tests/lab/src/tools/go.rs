@@ -206,7 +206,7 @@ pub(super) const EXTERNAL_DNS: Part = Part {
 pub(super) const VISITORS: Part = Part {
     name: "visitors",
     module: "tests/visitors",
-    sources: &["http.go", "main.go", "server.go", "websocket.go"],
+    sources: &["http.go", "main.go", "server.go", "udp.go", "websocket.go"],
     verb: "build",
     packages: &["."],
     into: "bin",
