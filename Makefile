@@ -196,16 +196,15 @@ figures: packages ## Measure what the README claims, beside MetalLB, and draw it
 	cargo build --release --locked -p ferrolb-bench
 	tools/figures.sh target/release/ferrolb-bench
 
-BENCHES := $(addprefix bench-,api-address bgp busy-node cli cluster-ips failover forwarding help ingress memory one-pod planned requests rest restart scale server-restarts terminating)
+BENCHES := $(addprefix bench-,api-address bgp failover help ingress memory one-pod planned rest scale terminating)
 .PHONY: $(BENCHES) chaos soak
 bench-api-address bench-failover: PACKAGES += keepalived
+bench-one-pod bench-planned soak: PACKAGES += iptables
 bench-memory: PROGRAMS := target/dist/ferrolb-controller target/dist/ferrolb-speaker
-bench-cli: PROGRAMS := target/release/kubectl-ferrolb
-bench-cli: release-plugin
 bench-memory: dist-programs
 $(filter-out bench-help,$(BENCHES)): packages
 chaos: packages ## Try faults on a real cluster, alone and in pairs; fail if a promise is broken (root)
-soak: packages ## Run ten speakers with 1,000 IPs under load with 1 % loss for 30 minutes; count the takeovers (root)
+soak: packages ## Let one cluster live through 40 minutes of rollouts, reboots and failures; fail if a client is harmed (root)
 $(BENCHES) chaos soak:
 	cargo build --release --locked -p ferrolb-bench
 	target/release/ferrolb-bench $(@:bench-%=%) $(PROGRAMS) $(BENCH)
@@ -223,9 +222,7 @@ bench-maglev: cilium-programs
 	cargo lab build
 	tests/cilium/maglev.sh
 
-.PHONY: release-plugin dist-programs
-release-plugin:
-	cargo build --release --locked -p kubectl-ferrolb
+.PHONY: dist-programs
 dist-programs:
 	cargo build --profile dist --locked -p ferrolb-controller -p ferrolb-speaker
 

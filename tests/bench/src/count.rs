@@ -1,6 +1,6 @@
 //! What the speakers have done so far, by their counters.
 
-use std::ops::{Add, Sub};
+use std::ops::Sub;
 
 use crate::scrape::Metrics;
 
@@ -42,42 +42,6 @@ impl Count {
     }
 }
 
-impl Count {
-    /// What was added since `before`. A speaker that was started again meanwhile counts from
-    /// zero.
-    pub(crate) fn since(self, before: Self) -> Self {
-        let more = self - before;
-        let all = [
-            more.failovers,
-            more.others,
-            more.withdrawals,
-            more.silences,
-            more.stalls,
-            more.mute,
-        ];
-        if all.iter().any(|count| *count < 0.0) {
-            self
-        } else {
-            more
-        }
-    }
-}
-
-impl Add for Count {
-    type Output = Self;
-
-    fn add(self, more: Self) -> Self {
-        Self {
-            failovers: self.failovers + more.failovers,
-            others: self.others + more.others,
-            withdrawals: self.withdrawals + more.withdrawals,
-            silences: self.silences + more.silences,
-            stalls: self.stalls + more.stalls,
-            mute: self.mute + more.mute,
-        }
-    }
-}
-
 impl Sub for Count {
     type Output = Self;
 
@@ -90,21 +54,5 @@ impl Sub for Count {
             stalls: self.stalls - before.stalls,
             mute: self.mute - before.mute,
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::Count;
-
-    #[test]
-    fn a_speaker_that_was_started_again_counts_from_zero() {
-        let count = |failovers, stalls| Count {
-            failovers,
-            stalls,
-            ..Count::default()
-        };
-        assert_eq!(count(5.0, 2.0).since(count(3.0, 2.0)), count(2.0, 0.0));
-        assert_eq!(count(1.0, 4.0).since(count(3.0, 2.0)), count(1.0, 4.0));
     }
 }

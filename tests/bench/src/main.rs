@@ -1,18 +1,13 @@
-//! Benchmarks of FerroLB beside its peers. Each bench prints a report; `chaos`, `soak` and some rows of
-//! `restart` also fail on a bad result.
+//! Benchmarks of FerroLB beside its peers. Each bench prints a report; `chaos` and `soak` also fail on a bad result.
 
 mod api_address;
 mod bgp;
 mod busy;
-mod busy_node;
 mod chaos;
-mod cli;
 mod client;
-mod cluster_ips;
 mod count;
 mod failover;
 mod figures;
-mod forwarding;
 mod ingress;
 mod keepalived;
 mod lab_lock;
@@ -25,13 +20,10 @@ mod planned;
 mod proc;
 mod requests;
 mod rest;
-mod restart;
 mod say;
 mod scale;
 mod scrape;
-mod server_restarts;
 mod services;
-mod soak;
 mod stolen;
 mod terminating;
 mod testbed;
@@ -55,65 +47,41 @@ struct Cli {
 enum What {
     /// Interruption of a client when an owner fails.
     Failover(failover::FailoverArgs),
-    /// Failed requests to a default Service when a node fails.
-    Requests(requests::RequestsArgs),
     /// New and kept connections to sites behind Traefik through a power cut or a pause, beside MetalLB.
     Ingress(ingress::IngressArgs),
     /// New and kept connections to a site behind Traefik through reboots, drains and rollouts, beside MetalLB.
     Planned(planned::PlannedArgs),
     /// A speaker's CPU time for one terminating pod, by the number of Services.
     Terminating(terminating::TerminatingArgs),
-    /// The detour of an external address and the pod's memory, by the number of ClusterIP Services.
-    ClusterIps(cluster_ips::ClusterIpsArgs),
     /// A Service with one pod through reboots, pauses and rollouts, or replicas through pauses, beside MetalLB.
     OnePod(one_pod::OnePodArgs),
-    /// Failed requests and moves while three servers are drained and restarted in turn, beside MetalLB.
-    ServerRestarts(server_restarts::ServerRestartsArgs),
     /// Failover of the API server's address, beside keepalived.
     ApiAddress(api_address::ApiAddressArgs),
     /// Route changes, failover, restarts and memory with BGP, beside MetalLB.
     Bgp(bgp::BgpArgs),
-    /// Broken connections, throughput and round trips with forwarding off and on.
-    Forwarding(forwarding::ForwardingArgs),
     /// CPU, memory, traffic and failover of 3 to 100 speakers, beside MetalLB.
     Rest(rest::RestArgs),
-    /// Stalls of a speaker on a node full of busy pods.
-    BusyNode(busy_node::BusyNodeArgs),
-    /// What clients notice of restarts, upgrades and reboots.
-    Restart(restart::RestartArgs),
     /// Many Services at once: their creation, rest, a lost link, their deletion.
     Scale(scale::ScaleArgs),
     /// Faults alone and in pairs, and which promises they break.
     Chaos(chaos::ChaosArgs),
-    /// Needless takeovers on a busy, lossy LAN.
-    Soak(soak::SoakArgs),
     /// Memory of a speaker and a controller, by the number of Services.
     Memory(memory::MemoryArgs),
-    /// The time of the kubectl plugin's commands, by the number of Services.
-    Cli(cli::CliArgs),
 }
 
 fn main() -> ExitCode {
     let result = match Cli::parse().what {
         What::Failover(args) => failover::run(&args),
-        What::Requests(args) => requests::run(&args),
         What::Ingress(args) => ingress::run(&args),
         What::Planned(args) => planned::run(&args),
         What::Terminating(args) => terminating::run(&args),
-        What::ClusterIps(args) => cluster_ips::run(&args),
         What::OnePod(args) => one_pod::run(&args),
-        What::ServerRestarts(args) => server_restarts::run(&args),
         What::ApiAddress(args) => api_address::run(&args),
         What::Bgp(args) => bgp::run(&args),
-        What::Forwarding(args) => forwarding::run(&args),
         What::Rest(args) => rest::run(&args),
-        What::BusyNode(args) => busy_node::run(&args),
-        What::Restart(args) => restart::run(&args),
         What::Scale(args) => scale::run(&args),
         What::Chaos(args) => chaos::run(&args),
-        What::Soak(args) => soak::run(&args),
         What::Memory(args) => memory::run(&args),
-        What::Cli(args) => cli::run(&args),
     };
     if let Err(error) = result {
         say::note(&format!("{error:#}"));

@@ -35,7 +35,7 @@ pub(crate) struct Rig {
     speaker: PathBuf,
     forwarder: PathBuf,
     pub(crate) kubeconfig: PathBuf,
-    pub(crate) controller: ChildGuard,
+    _controller: ChildGuard,
     _lock: LabLock,
 }
 
@@ -70,7 +70,7 @@ impl Rig {
                 speaker: speaker.clone(),
                 forwarder: forwarder.clone(),
                 kubeconfig,
-                controller,
+                _controller: controller,
                 _lock: lock,
             }),
             Err(error) => {
@@ -190,18 +190,6 @@ impl Members<'_> {
                 Metrics::fetch(&namespace, listener)
             })
             .collect()
-    }
-
-    /// Kills a member and starts it again.
-    pub(crate) fn restart(&mut self, member: u8) -> Result<()> {
-        let index = usize::from(member - 1);
-        drop(self.programs.remove(index));
-        self.programs.insert(index, self.rig.start(member)?);
-        Ok(())
-    }
-
-    pub(crate) fn pids(&self) -> Vec<u32> {
-        self.programs.iter().map(ChildGuard::pid).collect()
     }
 }
 

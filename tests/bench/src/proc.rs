@@ -12,39 +12,15 @@ pub(crate) struct Usage {
     pub(crate) resident: f64,
 }
 
-/// What a process holds now.
-#[derive(Debug, Clone, Copy, Default, PartialEq)]
-pub(crate) struct Held {
-    /// Resident memory, in MiB.
-    pub(crate) resident: f64,
-    /// Open files and sockets.
-    pub(crate) descriptors: usize,
-    pub(crate) threads: usize,
-}
-
-impl Held {
-    pub(crate) fn of(pid: u32) -> Result<Self> {
-        let count = |what: &str| {
-            let folder = format!("/proc/{pid}/{what}");
-            let entries = std::fs::read_dir(&folder);
-            let entries = entries.with_context(|| format!("cannot read {folder}"));
-            entries.map(Iterator::count)
-        };
-        Ok(Self {
-            resident: Usage::of(pid)?.resident,
-            descriptors: count("fd")?,
-            threads: count("task")?,
-        })
-    }
-
-    /// The larger one of each.
-    pub(crate) fn most(self, other: Self) -> Self {
-        Self {
-            resident: self.resident.max(other.resident),
-            descriptors: self.descriptors.max(other.descriptors),
-            threads: self.threads.max(other.threads),
-        }
-    }
+/// The MiB of memory that no file backs, the descriptors and the threads of a process.
+pub(crate) fn held(pid: i32) -> Option<[f64; 3]> {
+    let status = std::fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
+    let descriptors = std::fs::read_dir(format!("/proc/{pid}/fd")).ok()?.count();
+    Some([
+        field(&status, "RssAnon:")? / 1024.0,
+        descriptors as f64,
+        field(&status, "Threads:")?,
+    ])
 }
 
 impl Usage {
@@ -70,7 +46,7 @@ impl Usage {
             std::fs::read_to_string(&path).with_context(|| format!("cannot read {path}"))
         };
         let ticks = ticks(&read("stat")?).context("no processor time in stat")?;
-        let resident = kibibytes(&read("status")?).context("no VmRSS in status")?;
+        let resident = field(&read("status")?, "VmRSS:").context("no VmRSS in status")?;
         let second = sysconf(SysconfVar::CLK_TCK)?.context("no clock ticks")?;
         Ok(Self {
             seconds: ticks / u32::try_from(second).map(f64::from)?,
@@ -112,29 +88,17 @@ impl Processors {
     }
 }
 
-/// The processor time of all children that this process has waited for.
-pub(crate) fn children_seconds() -> Result<f64> {
-    let stat = std::fs::read_to_string("/proc/self/stat")?;
-    let per_second = sysconf(SysconfVar::CLK_TCK)?.context("the clock has no ticks")?;
-    let ticks = two_fields(&stat, 16).context("cannot read /proc/self/stat")?;
-    Ok(ticks / per_second as f64)
-}
-
 /// The sum of fields 14 and 15 of a stat line (proc(5)).
+/// The program's name before them may hold spaces.
 fn ticks(stat: &str) -> Option<f64> {
-    two_fields(stat, 14)
-}
-
-/// The sum of a field and the next one. The program's name before them may hold spaces.
-fn two_fields(stat: &str, first: usize) -> Option<f64> {
     let (_, rest) = stat.rsplit_once(") ")?;
-    let mut fields = rest.split(' ').skip(first - 3);
+    let mut fields = rest.split(' ').skip(14 - 3);
     let mut next = || fields.next()?.parse::<f64>().ok();
     Some(next()? + next()?)
 }
 
-fn kibibytes(status: &str) -> Option<f64> {
-    let line = status.lines().find(|line| line.starts_with("VmRSS:"))?;
+fn field(status: &str, name: &str) -> Option<f64> {
+    let line = status.lines().find(|line| line.starts_with(name))?;
     line.split_whitespace().nth(1)?.parse().ok()
 }
 
@@ -180,7 +144,5 @@ mod tests {
     fn this_process_has_memory() {
         let usage = Usage::of(std::process::id()).unwrap();
         assert!(usage.resident > 0.0 && usage.seconds >= 0.0);
-        let held = Held::of(std::process::id()).unwrap();
-        assert!(held.descriptors > 0 && held.threads > 0);
     }
 }

@@ -1,19 +1,22 @@
 //! `make bench NAME=terminating`: the CPU time that one terminating pod costs a speaker, by the number of Services.
 
 use std::net::Ipv4Addr;
+use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use ferrolb_core::names::PROXY;
 use ferrolb_lab::lab::{ControlPlane, Lab, Options, Timing};
 use ferrolb_lab::{bgp, forwarding, observe, plan};
+use futures::{StreamExt, TryStreamExt};
+use kube::api::PostParams;
+use kube::core::Request;
 use nix::sys::signal::{Signal, kill};
 use nix::time::clock_getcpuclockid;
 use nix::unistd::Pid;
 use serde_json::{Value, json};
 
-use crate::client::apply;
-use crate::cluster_ips::{self, MANAGED_BY, OWNER, SLICE_CONTROLLER};
+use crate::client::{apply, client};
 use crate::figures::Table;
 use crate::pause::pause;
 use crate::requests::clients::wait_for_owner;
@@ -21,6 +24,9 @@ use crate::requests::workloads::{configure, service};
 use crate::say;
 use crate::testbed::{DEMO, Testbed};
 
+const MANAGED_BY: &str = "endpointslice.kubernetes.io/managed-by";
+const SLICE_CONTROLLER: &str = "endpointslice-controller.k8s.io";
+const OWNER: u8 = 1;
 const EVERY: Duration = Duration::from_millis(400);
 /// Longer than a speaker avoids a terminating pod, so that the removal of the rules counts too.
 const AFTER: Duration = Duration::from_secs(13);
@@ -62,7 +68,7 @@ pub(crate) fn run(args: &TerminatingArgs) -> Result<()> {
     let (mut created, mut oldest) = (0, 0);
     for &count in &args.services {
         say::note(&format!("{count} Services"));
-        tokio::runtime::Runtime::new()?.block_on(cluster_ips::create(lab, created..count, true))?;
+        tokio::runtime::Runtime::new()?.block_on(create(lab, created..count))?;
         created = count;
         pause(CATCH_UP)?;
         let (rest_seconds, rest) = spent(lab, || pause(REST))?;
@@ -155,4 +161,31 @@ fn spent(lab: &Lab, work: impl FnOnce() -> Result<()>) -> Result<(f64, [f64; 2])
 fn pid(lab: &Lab, node: u8, program: &str) -> Result<Pid> {
     let pid = bgp::pids(lab, node, program).pop().map(Pid::from_raw);
     pid.with_context(|| format!("{program} does not run on node {node}"))
+}
+
+/// Creates ClusterIP Services with two endpoints each.
+async fn create(lab: &Lab, numbers: Range<u16>) -> Result<()> {
+    let client = &client(&lab.dirs().file("admin.kubeconfig")).await?;
+    let objects = numbers.flat_map(|number| {
+        let name = format!("internal-{number}");
+        let metadata = json!({"name": name, "labels": {MANAGED_BY: SLICE_CONTROLLER, "kubernetes.io/service-name": name}});
+let selector = json!({"app": name});
+        let [high, low] = number.to_be_bytes();
+        let endpoints = [OWNER, OTHER].map(|node| json!({"addresses": [Ipv4Addr::new(10, node, high, low)], "nodeName": plan::node_name(node)}));
+        let ports = json!([{"port": 80}]);
+        let slice = json!({"metadata": metadata, "addressType": "IPv4", "ports": ports, "endpoints": endpoints});
+        [
+            ("/apis/discovery.k8s.io/v1/namespaces/default/endpointslices", slice),
+            ("/api/v1/namespaces/default/services", json!({"metadata": metadata, "spec": {"ports": ports, "selector": selector}})),
+        ]
+    });
+    let post = |(path, object): (&'static str, Value)| async move {
+        let request =
+            Request::new(path).create(&PostParams::default(), serde_json::to_vec(&object)?)?;
+        Ok(client.request_text(request).await.map(drop)?)
+    };
+    futures::stream::iter(objects)
+        .map(Ok)
+        .try_for_each_concurrent(16, post)
+        .await
 }

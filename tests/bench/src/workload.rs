@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
-use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -24,8 +23,7 @@ use crate::wire::station::Station;
 pub(crate) struct Workload {
     station: Arc<Station>,
     ips: Arc<Mutex<BTreeSet<Ipv4Addr>>>,
-    /// The numbers of the Services that are there.
-    numbers: Mutex<Range<usize>>,
+    next_number: Mutex<usize>,
     client: Client,
     runtime: Runtime,
 }
@@ -41,7 +39,7 @@ impl Workload {
         Ok(Self {
             station: Arc::new(station),
             ips: Arc::default(),
-            numbers: Mutex::new(0..0),
+            next_number: Mutex::default(),
             client,
             runtime,
         })
@@ -56,20 +54,11 @@ impl Workload {
                 locked(&ips).insert(ip);
             }
         };
-        let end = locked(&self.numbers).end;
+        let end = *locked(&self.next_number);
         // Also after a failure, the next ones have other numbers.
-        locked(&self.numbers).end += count;
+        *locked(&self.next_number) += count;
         let create = services::create(&self.client, end..end + count, see);
         self.runtime.block_on(until_interrupted(create))
-    }
-
-    /// Deletes the oldest Services, and creates as many new ones.
-    pub(crate) fn replace(&self, count: usize) -> Result<Burst> {
-        let start = locked(&self.numbers).start;
-        locked(&self.numbers).start += count;
-        let remove = services::remove(&self.client, start..start + count);
-        self.runtime.block_on(until_interrupted(remove))?;
-        self.create(count)
     }
 
     pub(crate) fn ips(&self) -> BTreeSet<Ipv4Addr> {

@@ -12,7 +12,7 @@ use super::rows::{Row, Setup};
 use super::trial::{Announcer, Environment};
 use crate::keepalived::{self, Keepalived};
 use crate::testbed::{SYSTEM, Testbed};
-use crate::wire::stranger::{Flood, Kind, Stranger};
+use crate::wire::stranger::{Flood, Stranger};
 
 const SPEAKERS: &str = "daemonset/ferrolb-speaker";
 /// The second NIC of a node.
@@ -104,7 +104,6 @@ pub(super) fn leave(prepared: Prepared<'_>, row: Row) -> Result<Left> {
 /// switch remembers. Claims would mislead the client.
 const fn flood(ip: Ipv4Addr) -> Flood {
     Flood {
-        kind: Kind::Questions,
         ips: (ip, 8),
         macs: 8192,
         rate: 50_000,

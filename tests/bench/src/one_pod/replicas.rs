@@ -17,7 +17,7 @@ use super::BALANCERS;
 use crate::figures::{Table, cell};
 use crate::pause::pause;
 use crate::requests::clients::{announce_from, finish, settle, start_probes};
-use crate::requests::workloads::{Baselines, configure, of_metallb};
+use crate::requests::workloads::{configure, install_baseline, of_metallb};
 use crate::say;
 use crate::testbed::{DEMO, Testbed};
 
@@ -80,7 +80,7 @@ pub(super) fn run(testbed: &Testbed, rows: &[Row], trials: u8) -> Result<()> {
     let ips = [
         [observe::wait_for_ip(lab, DEMO, "echo-cluster")?, testbed.v4],
         [
-            Baselines::install(lab)?.metallb[&NODE],
+            install_baseline(lab).and_then(|()| of_metallb(lab, NODE, "Cluster"))?,
             of_metallb(lab, NODE, "Local")?,
         ],
     ];

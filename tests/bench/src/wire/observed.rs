@@ -31,15 +31,6 @@ pub(crate) fn first_of_another(answers: &[Answer], old: Mac) -> Option<Answer> {
     answers.iter().find(|answer| answer.mac != old).copied()
 }
 
-/// When another host began to answer alone. Requests with several answers do not count.
-pub(crate) fn moves(answers: &[Answer]) -> Vec<Instant> {
-    let requests = answers.chunk_by(|answer, next| answer.request == next.request);
-    let alone = requests.filter(|answers| sole(answers, 1).is_some());
-    let mut owners = Vec::from_iter(alone.flatten());
-    owners.dedup_by_key(|answer| answer.mac);
-    owners.iter().skip(1).map(|answer| answer.at).collect()
-}
-
 /// The one host that gave every answer, if at least `least` were given.
 pub(crate) fn sole(answers: &[Answer], least: usize) -> Option<Mac> {
     let first = answers.first()?.mac;
@@ -71,12 +62,6 @@ mod tests {
     fn every_request_that_two_hosts_answer_counts_once() {
         let given = answers(&[(1, A), (2, A), (2, B), (3, B), (3, A), (3, B), (4, B)]);
         assert_eq!(contested(&given), 2);
-    }
-
-    #[test]
-    fn an_overlap_is_one_move_and_a_return_is_another() {
-        let given = answers(&[(1, A), (2, B), (2, A), (3, B), (3, A), (4, B), (5, A)]);
-        assert_eq!((moves(&given[..6]).len(), moves(&given).len()), (1, 2));
     }
 
     #[test]

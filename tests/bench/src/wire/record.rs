@@ -18,10 +18,6 @@ pub(crate) struct Record {
     owners: BTreeMap<Ipv4Addr, BTreeSet<Mac>>,
     /// IPs for which two hosts answered the same question.
     contested: BTreeSet<Ipv4Addr>,
-    /// The number of the last questions about an IP that nobody answered.
-    unanswered: BTreeMap<Ipv4Addr, u32>,
-    /// The highest that this has been for any IP.
-    most_unanswered: u32,
 }
 
 /// A host announced that an IP is at its MAC.
@@ -36,13 +32,6 @@ impl Record {
     /// A question was sent; all answers to the one before have arrived.
     pub(super) fn asked(&mut self, ip: Ipv4Addr) {
         if let Some(answered) = self.answers.insert(ip, BTreeSet::new()) {
-            let unanswered = self.unanswered.entry(ip).or_default();
-            *unanswered = if answered.is_empty() {
-                *unanswered + 1
-            } else {
-                0
-            };
-            self.most_unanswered = self.most_unanswered.max(*unanswered);
             self.owners.insert(ip, answered);
         }
     }
@@ -88,11 +77,6 @@ impl Record {
     pub(crate) fn contested(&self) -> usize {
         self.contested.len()
     }
-
-    /// The most questions in succession about one IP that nobody answered.
-    pub(super) fn most_unanswered(&self) -> u32 {
-        self.most_unanswered
-    }
 }
 
 #[cfg(test)]
@@ -133,21 +117,6 @@ mod tests {
         record.asked(TWO);
         assert_eq!(record.contested(), 1);
         assert!(record.owned_by(A).iter().eq([&ONE]));
-    }
-
-    #[test]
-    fn questions_without_an_answer_count_as_long_as_they_follow_each_other() {
-        let mut record = Record::default();
-        for answered in [true, false, false, true, false, true] {
-            record.asked(ONE);
-            record.asked(TWO);
-            record.answered(TWO, B);
-            if answered {
-                record.answered(ONE, A);
-            }
-        }
-        record.asked(ONE);
-        assert_eq!(record.most_unanswered(), 2);
     }
 
     #[test]

@@ -79,17 +79,6 @@ impl Station {
         locked(&self.shared.record)
     }
 
-    /// For how long nobody answered for one of the IPs, at most; as exact as the time between
-    /// two questions about it.
-    pub(crate) fn longest_silence(&self) -> Duration {
-        self.round() / 2 * self.heard().most_unanswered()
-    }
-
-    /// Forgets what it has heard so far.
-    pub(crate) fn forget(&self) {
-        *self.heard() = Record::default();
-    }
-
     /// How long it takes until a question about every IP has been asked and answered.
     pub(crate) fn round(&self) -> Duration {
         let count = u32::try_from(locked(&self.shared.ips).len()).unwrap_or(u32::MAX);

@@ -2,7 +2,7 @@
 
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
@@ -20,8 +20,6 @@ pub(super) const MADE_UP: [u8; 2] = [2, 9];
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Flood {
-    /// The form of the frames.
-    pub(crate) kind: Kind,
     /// The first IP that they are about, and the number of IPs.
     pub(crate) ips: (Ipv4Addr, u32),
     /// The number of hardware addresses.
@@ -30,31 +28,19 @@ pub(crate) struct Flood {
     pub(crate) rate: u32,
 }
 
-/// The form of a frame.
-#[derive(Debug, Clone, Copy)]
-pub(crate) enum Kind {
-    /// Claims on the IPs, in gratuitous replies.
-    Claims,
-    Questions,
-}
-
 impl Flood {
     fn frame(self, number: u32) -> ArpFrame {
         let [a, b, c, d] = (number % self.macs).to_be_bytes();
         let (first, count) = self.ips;
         let (mac, nth) = (Mac([MADE_UP[0], MADE_UP[1], a, b, c, d]), number % count);
         let ip = Ipv4Addr::from_bits(first.to_bits() + nth);
-        match self.kind {
-            Kind::Claims => ArpFrame::gratuitous_reply(ip, mac),
-            Kind::Questions => ArpFrame::probe(ip, mac),
-        }
+        ArpFrame::probe(ip, mac)
     }
 }
 
 /// Sends until it is stopped.
 pub(crate) struct Stranger {
     stop: Arc<AtomicBool>,
-    sent: Arc<AtomicU32>,
     thread: JoinHandle<()>,
 }
 
@@ -62,8 +48,8 @@ impl Stranger {
     /// Begins to send through the NIC of a namespace.
     pub(crate) fn start(namespace: &str, flood: Flood) -> Result<Self> {
         let socket = netns::enter(namespace, || ArpSocket::open("eth0"))??;
-        let (stop, sent) = (Arc::<AtomicBool>::default(), Arc::<AtomicU32>::default());
-        let (stopped, count) = (Arc::clone(&stop), Arc::clone(&sent));
+        let stop = Arc::<AtomicBool>::default();
+        let stopped = Arc::clone(&stop);
         let send = move || {
             let (start, mut number) = (Instant::now(), 0);
             for burst in 1.. {
@@ -73,8 +59,7 @@ impl Stranger {
                 let due = u64::from(flood.rate) * burst / u64::from(BURSTS);
                 while u64::from(number) < due {
                     // What the kernel has no room for is lost, as on a LAN.
-                    let sent = socket.send(&flood.frame(number)).unwrap_or(false);
-                    count.fetch_add(u32::from(sent), Ordering::Relaxed);
+                    let _lost = socket.send(&flood.frame(number));
                     number += 1;
                 }
                 let next = Duration::from_secs(burst) / BURSTS;
@@ -85,14 +70,12 @@ impl Stranger {
             .name("stranger".to_owned())
             .spawn(send)
             .context("cannot start the stranger")?;
-        Ok(Self { stop, sent, thread })
+        Ok(Self { stop, thread })
     }
 
-    /// Ends it; the number of frames that it sent.
-    pub(crate) fn stop(self) -> u32 {
+    pub(crate) fn stop(self) {
         self.stop.store(true, Ordering::Relaxed);
         // The thread cannot panic.
         let _ = self.thread.join();
-        self.sent.load(Ordering::Relaxed)
     }
 }

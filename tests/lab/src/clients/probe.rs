@@ -58,8 +58,6 @@ pub struct Target {
     pub every: Duration,
     /// The host that HTTP requests name, if it is not the address.
     pub host: Option<&'static str>,
-    /// HTTP probes take turns among this many consecutive IPv4 addresses.
-    pub addresses: u8,
 }
 
 impl Target {
@@ -70,7 +68,6 @@ impl Target {
             addr: addr.into(),
             every: Duration::from_millis(2),
             host: None,
-            addresses: 1,
         }
     }
 
@@ -81,7 +78,6 @@ impl Target {
             addr: addr.into(),
             every: Duration::from_millis(20),
             host: None,
-            addresses: 1,
         }
     }
 }

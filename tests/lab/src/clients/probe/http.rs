@@ -3,7 +3,7 @@
 //! outage and must not delay the next one.
 
 use std::io::{self, Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::net::TcpStream;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, Receiver, Sender};
@@ -25,13 +25,8 @@ pub(super) fn run(target: Target, fetch: &Fetch, stop: &AtomicBool, mut log: Log
     let (outcomes, arrived) = mpsc::channel();
     let mut due = Instant::now();
     let mut open = 0_usize;
-    let mut offsets = (0..u32::from(target.addresses)).cycle();
     while !stop.load(Ordering::Relaxed) {
         if Instant::now() >= due {
-            let mut target = target;
-            if let (SocketAddr::V4(addr), Some(offset)) = (&mut target.addr, offsets.next()) {
-                addr.set_ip((addr.ip().to_bits() + offset).into());
-            }
             open += usize::from(probe(
                 target,
                 Arc::clone(fetch),
