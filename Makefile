@@ -56,7 +56,7 @@ PURE := unit layers config allocation
 BESIDE_LAB := wire api kubectl manifests
 SHORT := lint $(PURE) sim $(BESIDE_LAB) lab
 BESIDE_LONG_LABS := api-cases
-LONG_LABS := lab-tool migration cilium-check lab-forwarding lab-cli lab-bgp lab-hosts lab-long
+LONG_LABS := lab-tool migration cilium-check lab-forwarding lab-cli lab-bgp lab-hosts lab-long soak-short
 FULL := docs sim-large $(BESIDE_LONG_LABS) $(LONG_LABS)
 BEFORE_GUEST := image-check publish-check
 BESIDE_GUEST := conformance go-vet install-check kind-check
@@ -325,6 +325,14 @@ lab-cli: packages
 
 migration: packages
 	$(CARGO_TEST) --test lab -- migration::
+
+# The suites' unoptimised programs, for about ten minutes.
+SOAK_EVENTS := rollout:shop,edit-services,rollout:broker+rollout:media,rollout:wiki,rollout:cart,pause:1,power-cut:3
+SOAK_EVENTS := $(SOAK_EVENTS),rollout:traefik,edit-pools+rollout:game,reboot:2,api-server:1,drain:3,shutdown:3+rollout:db
+soak-short: PACKAGES += iptables
+soak-short: packages
+	cargo build --workspace --locked --bin ferrolb-bench
+	target/debug/ferrolb-bench soak --events $(SOAK_EVENTS)
 
 cilium-check: cilium-programs
 	cargo lab build

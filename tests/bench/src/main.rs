@@ -24,6 +24,7 @@ mod say;
 mod scale;
 mod scrape;
 mod services;
+mod soak;
 mod stolen;
 mod terminating;
 mod testbed;
@@ -65,6 +66,8 @@ enum What {
     Scale(scale::ScaleArgs),
     /// Faults alone and in pairs, and which promises they break.
     Chaos(chaos::ChaosArgs),
+    /// One cluster lives through a series of ordinary events; fails if a client is harmed.
+    Soak(soak::SoakArgs),
     /// Memory of a speaker and a controller, by the number of Services.
     Memory(memory::MemoryArgs),
 }
@@ -81,6 +84,7 @@ fn main() -> ExitCode {
         What::Rest(args) => rest::run(&args),
         What::Scale(args) => scale::run(&args),
         What::Chaos(args) => chaos::run(&args),
+        What::Soak(args) => soak::run(&args),
         What::Memory(args) => memory::run(&args),
     };
     if let Err(error) = result {

@@ -310,6 +310,12 @@ impl Node<'_> {
         node::exec(self.dirs, self.node, argv)
     }
 
+    /// The pids, in the root namespace, of a program's processes.
+    #[must_use]
+    pub fn pids(&self, program: &str) -> Vec<i32> {
+        components::pids_on(self.dirs, self.node, program)
+    }
+
     /// Whether the node is powered on.
     #[must_use]
     pub fn is_on(&self) -> bool {

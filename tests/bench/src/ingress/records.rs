@@ -1,6 +1,7 @@
 //! From the clients' requests to figures. Pure: all times are seconds of the clients' clock.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::{Ipv4Addr, SocketAddrV4};
 
 use serde::{Deserialize, Serialize};
 
@@ -17,6 +18,28 @@ pub(crate) struct Request {
     pub(crate) outcome: Outcome,
     #[serde(default)]
     pub(crate) error: String,
+    pub(crate) path: Option<Path>,
+}
+
+impl Request {
+    /// An HTTP status, such as `502 Bad Gateway`, came over a connection that works. After an orderly GOAWAY, the
+    /// client logs a failure to connect again under its old connection.
+    pub(crate) fn is_break(&self) -> bool {
+        self.outcome == Outcome::Error
+            && !self.error.starts_with("dial ")
+            && !self.error.starts_with(|sign: char| sign.is_ascii_digit())
+    }
+}
+
+/// Who answered a request, and by which way the request came.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+pub(crate) struct Path {
+    pub(crate) pod: String,
+    pub(crate) address: Ipv4Addr,
+    pub(crate) peer: SocketAddrV4,
+    /// The proxy's own peer.
+    pub(crate) forwarded: Option<Ipv4Addr>,
+    pub(crate) host: String,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
@@ -173,6 +196,7 @@ mod tests {
                     ended: second as f64 + 0.5,
                     outcome,
                     error: String::new(),
+                    path: None,
                 });
             }
         }

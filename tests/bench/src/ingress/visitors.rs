@@ -64,7 +64,7 @@ pub(crate) struct Route {
 pub(crate) struct Visitors {
     pub(crate) name: String,
     pub(crate) kind: Kind,
-    log: PathBuf,
+    pub(crate) log: PathBuf,
     _process: ChildGuard,
 }
 

@@ -72,7 +72,7 @@ impl Kept {
                     kept.hangs.insert(address.to_owned(), (from, to));
                 }
             }
-            if let Some(broken) = sent.iter().find(|request| is_break(request)) {
+            if let Some(broken) = sent.iter().find(|request| request.is_break()) {
                 kept.breaks += 1;
                 let turn = turns.partition_point(|turn| *turn <= broken.ended);
                 if !once.insert((client, turn)) {
@@ -83,16 +83,6 @@ impl Kept {
         kept.broken_twice = twice.len();
         kept
     }
-}
-
-/// An HTTP status, such as `502 Bad Gateway`, came over a connection that works. After an orderly GOAWAY, the
-/// client logs a failure to connect again under its old connection.
-fn is_break(request: &Request) -> bool {
-    request.outcome == Outcome::Error
-        && !request.error.starts_with("dial ")
-        && !request
-            .error
-            .starts_with(|sign: char| sign.is_ascii_digit())
 }
 
 #[cfg(test)]
@@ -115,6 +105,7 @@ mod tests {
                 ended: second as f64 + 0.5,
                 outcome,
                 error: error.to_owned(),
+                path: None,
             }
         };
         signs.char_indices().map(request).collect()

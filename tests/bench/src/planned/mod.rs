@@ -2,9 +2,9 @@
 //! same work hits a second copy of the site behind MetalLB.
 
 mod losses;
-mod pods;
+pub(crate) mod pods;
 mod report;
-mod site;
+pub(crate) mod site;
 mod trial;
 mod work;
 

@@ -17,18 +17,18 @@ const POLL_PAUSE: Duration = Duration::from_millis(1500);
 
 /// A pod that has not ended.
 #[derive(Debug)]
-pub(super) struct Pod {
+pub(crate) struct Pod {
     namespace: String,
     name: String,
-    pub(super) node: String,
+    pub(crate) node: String,
     /// The name of its first container.
-    pub(super) workload: String,
+    pub(crate) workload: String,
     container: String,
     is_ready: bool,
     is_terminating: bool,
 }
 
-pub(super) fn list(lab: &Lab) -> Result<Vec<Pod>> {
+pub(crate) fn list(lab: &Lab) -> Result<Vec<Pod>> {
     let live = "--field-selector=status.phase!=Failed,status.phase!=Succeeded";
     let path = concat!(
         "-ojsonpath={range .items[*]}{.metadata.namespace},{.metadata.name},{.spec.nodeName},",
@@ -54,7 +54,7 @@ pub(super) fn list(lab: &Lab) -> Result<Vec<Pod>> {
 
 /// Waits until as many pods as `before` are ready, with new containers in place of the `affected` ones. After
 /// a short reboot, the old ones still look ready.
-pub(super) fn wait_until_back(
+pub(crate) fn wait_until_back(
     lab: &Lab,
     before: &[Pod],
     affected: impl Fn(&Pod) -> bool,

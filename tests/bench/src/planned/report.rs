@@ -91,16 +91,9 @@ impl Outcome {
     pub(super) fn lines(&self) -> Vec<String> {
         let step = |(time, name): &(f64, String)| format!("{:.1} s {name}", time - self.began);
         let steps = Vec::from_iter(self.timeline.steps.iter().map(step)).join(", ");
-        let (minutes, seconds) = ((self.began / 60.0) as u64, self.began % 60.0);
-        let clock = format!(
-            "{:02}:{:02}:{seconds:06.3}",
-            minutes / 60 % 24,
-            minutes % 60
-        );
+        let clock = crate::say::clock(self.began);
         let load = self.load * 100.0;
-        let mut lines = vec![format!(
-            "  from {clock} UTC, CPUs {load:.0} % busy: {steps}"
-        )];
+        let mut lines = vec![format!("  from {clock}, CPUs {load:.0} % busy: {steps}")];
         lines.extend(self.groups.iter().flat_map(|group| group.lines(self.began)));
         lines
     }

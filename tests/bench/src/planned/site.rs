@@ -34,19 +34,31 @@ pub(super) struct Entrance {
 pub(super) fn deploy(lab: &Lab) -> Result<()> {
     lab.kubectl(["-n", DEMO, "delete", "daemonsets,services", "--all"])?;
     site::load(lab, &["traefik", "visitors"])?;
-    let proxy = files::read(&example("proxy.yaml"))?;
-    let mut objects: Vec<&str> = [&proxy, CHAT_MANIFEST]
-        .into_iter()
-        .flat_map(|manifest| manifest.split("---\n"))
-        .filter(|text| !text.contains("kind: DaemonSet") && !text.contains("type: LoadBalancer"))
-        .collect();
-    objects.push(include_str!("workloads.yaml"));
+    let manifest = format!(
+        "{}---\n{}---\n{}",
+        proxy()?,
+        without_pods(CHAT_MANIFEST),
+        include_str!("site.yaml")
+    );
     for namespace in NAMESPACES {
         lab.kubectl(["create", "namespace", namespace])?;
-        site::apply_in(lab, namespace, &objects.join("---\n"))?;
+        site::apply_in(lab, namespace, &manifest)?;
     }
     site::opt_out(lab)?;
     super::pods::wait_for_deployments(lab)
+}
+
+/// The manifest of Traefik, without a Service.
+pub(crate) fn proxy() -> Result<String> {
+    let rights = without_pods(&files::read(&example("proxy.yaml"))?);
+    Ok(format!("{rights}---\n{}", include_str!("proxy.yaml")))
+}
+
+fn without_pods(manifest: &str) -> String {
+    let objects = manifest
+        .split("---\n")
+        .filter(|text| !text.contains("kind: DaemonSet") && !text.contains("type: LoadBalancer"));
+    Vec::from_iter(objects).join("---\n")
 }
 
 /// For each node, two addresses for which MetalLB's hash prefers it to all others.

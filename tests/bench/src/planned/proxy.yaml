@@ -1,4 +1,4 @@
-# Traefik with its chart's strategy, probes and grace period, and a site. Neither has a preStop hook.
+# Traefik with its chart's strategy, probes and grace period, and so without a preStop hook.
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: traefik, namespace: sites}
@@ -25,6 +25,7 @@ spec:
             - --entrypoints.web.address=:8000
             - --providers.kubernetesingress.namespaces=sites
             - --providers.kubernetesingress.allowemptyservices=true
+            - --providers.kubernetesingress.allowexternalnameservices=true
             - --ping
             - --global.checknewversion=false
           # All nodes share the CPUs, and Traefik is the first to fall behind while one boots.
@@ -43,28 +44,3 @@ spec:
             initialDelaySeconds: 2
             periodSeconds: 10
             timeoutSeconds: 2
----
-apiVersion: apps/v1
-kind: Deployment
-metadata: {name: chat, namespace: sites}
-spec:
-  replicas: 3
-  selector: {matchLabels: {site: chat}}
-  template:
-    metadata: {labels: {site: chat}}
-    spec:
-      automountServiceAccountToken: false
-      topologySpreadConstraints:
-        - topologyKey: kubernetes.io/hostname
-          maxSkew: 1
-          whenUnsatisfiable: DoNotSchedule
-          nodeTaintsPolicy: Honor
-          labelSelector: {matchLabels: {site: chat}}
-          matchLabelKeys: [pod-template-hash]
-      containers:
-        - name: chat
-          image: ferrolb.local/visitors:1
-          args: [-kind=server, "-address=:8080"]
-          env: [{name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}]
-          resources: {requests: {cpu: 100m}}
-          readinessProbe: {httpGet: {path: /, port: 8080}, periodSeconds: 2}

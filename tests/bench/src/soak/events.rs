@@ -1,0 +1,171 @@
+//! The events of a soak, their names, and their seeded order. Pure.
+
+use std::fmt;
+use std::str::FromStr;
+
+use clap::ValueEnum;
+use rand::seq::SliceRandom;
+use rand::{RngExt, SeedableRng};
+use rand_xorshift::XorShiftRng;
+
+/// The nodes that reuse pod addresses. A pod at a reused address may get no substitute, so node 3 does not.
+pub(super) const REUSING: [u8; 2] = [1, 2];
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(super) enum Workload {
+    Traefik,
+    Shop,
+    Wiki,
+    Cart,
+    Db,
+    Media,
+    Broker,
+    Game,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(super) enum OnNode {
+    Drain,
+    Reboot,
+    Shutdown,
+    PowerCut,
+    /// A power cut that lasts until the Node is not Ready.
+    Outage,
+    /// Within the grace time.
+    Pause,
+    LongPause,
+    Kubelet,
+    ApiServer,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(super) enum OnCluster {
+    EditServices,
+    EditPools,
+    Rollback,
+    Upgrade,
+    Rest,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Event {
+    Rollout(Workload),
+    Scale(Workload),
+    Node(OnNode, u8),
+    Cluster(OnCluster),
+}
+
+/// Events that happen together.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Step(pub(super) Vec<Event>);
+
+pub(super) fn name(value: impl ValueEnum) -> String {
+    value
+        .to_possible_value()
+        .unwrap_or_default()
+        .get_name()
+        .to_owned()
+}
+
+impl OnNode {
+    pub(super) fn boots(self) -> bool {
+        matches!(
+            self,
+            Self::Reboot | Self::Shutdown | Self::PowerCut | Self::Outage
+        )
+    }
+}
+
+impl Event {
+    pub(super) fn kind(self) -> String {
+        match self {
+            Self::Rollout(_) => "rollout".to_owned(),
+            Self::Scale(_) => "scale".to_owned(),
+            Self::Node(kind, _) => name(kind),
+            Self::Cluster(kind) => name(kind),
+        }
+    }
+
+    fn name(self) -> String {
+        match self {
+            Self::Rollout(workload) | Self::Scale(workload) => {
+                format!("{}:{}", self.kind(), name(workload))
+            }
+            Self::Node(_, node) => format!("{}:{node}", self.kind()),
+            Self::Cluster(_) => self.kind(),
+        }
+    }
+
+    fn of_workloads() -> Vec<Self> {
+        let rollouts = Workload::value_variants()
+            .iter()
+            .copied()
+            .map(Self::Rollout);
+        rollouts
+            .chain([Workload::Shop, Workload::Traefik].map(Self::Scale))
+            .collect()
+    }
+}
+
+impl fmt::Display for Step {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&Vec::from_iter(self.0.iter().map(|event| event.name())).join("+"))
+    }
+}
+
+impl FromStr for Step {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let mut all = Event::of_workloads();
+        all.extend(
+            OnCluster::value_variants()
+                .iter()
+                .copied()
+                .map(Event::Cluster),
+        );
+        for &kind in OnNode::value_variants() {
+            all.extend((1..=3).map(|node| Event::Node(kind, node)));
+        }
+        let names = Vec::from_iter(all.iter().map(|event| event.name())).join(", ");
+        let find = |name| {
+            let found = all.iter().copied().find(|event| event.name() == name);
+            found.ok_or_else(|| format!("{name:?} is no event; choose from {names}"))
+        };
+        text.split('+')
+            .map(find)
+            .collect::<Result<_, _>>()
+            .map(Self)
+    }
+}
+
+/// An endless series. A restart would hide a leak, so the releases change only at the start, and node 1 never boots.
+pub(super) fn schedule(seed: u64) -> impl Iterator<Item = Step> {
+    let mut random = XorShiftRng::seed_from_u64(seed);
+    let mut first = round(&mut random);
+    let releases = [OnCluster::Rollback, OnCluster::Upgrade];
+    first.splice(
+        3..3,
+        releases.map(|change| Step(vec![Event::Cluster(change)])),
+    );
+    first
+        .into_iter()
+        .chain(std::iter::repeat_with(move || round(&mut random)).flatten())
+}
+
+/// Each kind of event once. About half of the events of nodes and of the configuration meet a workload's event.
+fn round(random: &mut XorShiftRng) -> Vec<Step> {
+    let mut others = Vec::from([OnCluster::EditServices, OnCluster::EditPools].map(Event::Cluster));
+    for &kind in OnNode::value_variants() {
+        let first = if kind.boots() { 2 } else { 1 };
+        others.push(Event::Node(kind, random.random_range(first..=3)));
+    }
+    let workloads = Event::of_workloads();
+    let mut steps = Vec::from_iter(workloads.iter().map(|event| Step(vec![*event])));
+    for event in others {
+        let beside = workloads.get(random.random_range(0..workloads.len() * 2));
+        steps.push(Step([event].into_iter().chain(beside.copied()).collect()));
+    }
+    steps.shuffle(random);
+    steps
+}

@@ -1,0 +1,78 @@
+//! What each process of FerroLB holds in the course of a soak. Nothing may grow.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use ferrolb_lab::lab::Lab;
+
+use crate::figures::Figures;
+use crate::proc;
+
+const INTERVAL: Duration = Duration::from_secs(10);
+/// A process with fewer samples still takes memory for the first time.
+const SAMPLES: usize = 20;
+/// The values of [`proc::held`], and how much more of each means nothing.
+const COLUMNS: [(&str, f64); 3] = [("MiB", 2.0), ("descriptors", 8.0), ("threads", 2.0)];
+
+#[derive(Default)]
+pub(super) struct Course {
+    /// By program, node and pid.
+    samples: BTreeMap<(&'static str, u8, i32), Vec<[f64; 3]>>,
+    sampled_at: Option<Instant>,
+}
+
+impl Course {
+    pub(super) fn sample(&mut self, lab: &Lab) {
+        if self
+            .sampled_at
+            .is_some_and(|time| time.elapsed() < INTERVAL)
+        {
+            return;
+        }
+        self.sampled_at = Some(Instant::now());
+        for program in ["ferrolb-speaker", "ferrolb-forwarder", "ferrolb-controller"] {
+            for node in 1..=lab.nodes() {
+                for pid in lab.node(node).pids(program) {
+                    self.samples
+                        .entry((program, node, pid))
+                        .or_default()
+                        .extend(proc::held(pid));
+                }
+            }
+        }
+    }
+
+    /// Compares the medians of the second and the last quarter of each long life.
+    pub(super) fn growth(&self) -> Vec<String> {
+        let judged = Vec::from_iter(
+            self.samples
+                .iter()
+                .filter(|(_, samples)| samples.len() >= SAMPLES),
+        );
+        if !judged
+            .iter()
+            .any(|((program, ..), _)| *program == "ferrolb-speaker")
+        {
+            return vec![
+                "no speaker ran for long enough to show a leak; add minutes, or the event `rest`"
+                    .to_owned(),
+            ];
+        }
+        let mut grown = Vec::new();
+        for ((program, node, _), samples) in judged {
+            let quarters = Vec::from_iter(samples.chunks_exact(samples.len() / 4));
+            for (column, (unit, slack)) in COLUMNS.into_iter().enumerate() {
+                let [before, after] = [quarters[1], quarters[3]].map(|quarter| {
+                    let values = Vec::from_iter(quarter.iter().map(|held| held[column]));
+                    Figures::of(&values).map_or(0.0, |figures| figures.median)
+                });
+                if after > before * 1.1 + slack {
+                    grown.push(format!(
+                        "{program} on node-{node} grew from {before:.1} to {after:.1} {unit}"
+                    ));
+                }
+            }
+        }
+        grown
+    }
+}

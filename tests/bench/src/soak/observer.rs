@@ -1,0 +1,145 @@
+//! Watches clients, owners, processes and logs while the events happen, and the cluster after the last event.
+
+use std::net::Ipv4Addr;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use anyhow::{Result, anyhow};
+use ferrolb_lab::lab::Lab;
+use ferrolb_lab::pod_logs::Logs;
+
+use super::clients::{self, Group};
+use super::leaks::Course;
+use super::report::Report;
+use super::scene::Entrance;
+use super::work::rest;
+use crate::testbed::Testbed;
+use crate::wire::observed;
+use crate::wire::watcher::Watcher;
+
+const ARP_INTERVAL: Duration = Duration::from_millis(250);
+/// Two owners are harm if both answer most requests of this time. After a pause, both answer for a moment.
+const OVERLAP: Duration = Duration::from_secs(2);
+const OVERLAP_REQUESTS: usize = 5;
+/// conntrack keeps a closed connection for two minutes, and the forwarder looks for such entries once a minute.
+const QUIET: Duration = Duration::from_secs(200);
+
+pub(super) struct Observer<'a> {
+    lab: &'a Lab,
+    groups: Vec<Group>,
+    owners: Vec<(Ipv4Addr, Watcher)>,
+    course: Course,
+    pub(super) logs: Logs,
+    pub(super) report: Report,
+}
+
+impl<'a> Observer<'a> {
+    pub(super) fn start(
+        testbed: &'a Testbed,
+        entrances: &[Entrance],
+        folder: &Path,
+    ) -> Result<Self> {
+        let lab = &testbed.lab;
+        let watch = |entrance: &Entrance| {
+            Ok((entrance.ip, testbed.watch_every(entrance.ip, ARP_INTERVAL)?))
+        };
+        Ok(Self {
+            lab,
+            groups: clients::start(lab, entrances, &folder.join("clients"))?,
+            owners: entrances.iter().map(watch).collect::<Result<_>>()?,
+            course: Course::default(),
+            logs: Logs::new(lab.dirs().root().to_owned()),
+            report: Report::new(folder),
+        })
+    }
+
+    /// Looks at everything once a second, until `work` has ended.
+    pub(super) fn during(&mut self, work: impl FnOnce() -> Result<()> + Send) -> Result<()> {
+        std::thread::scope(|scope| {
+            let worker = scope.spawn(work);
+            while !worker.is_finished() {
+                rest(1)?;
+                self.look()?;
+            }
+            worker.join().map_err(|_| anyhow!("the soak panicked"))?
+        })
+    }
+
+    fn look(&mut self) -> Result<()> {
+        self.logs.discover();
+        self.course.sample(self.lab);
+        let report = &mut self.report;
+        for group in &mut self.groups {
+            for request in group.news()? {
+                let client = &mut group.clients[request.client];
+                report.count(client, &request);
+                let last = client.last.clone();
+                match client.judge(&request, &report.spans) {
+                    Some((symptom, Some(excuse))) => {
+                        *report.excused.entry((symptom, excuse)).or_default() += 1
+                    }
+                    Some((symptom, None)) => {
+                        let details =
+                            format!("{}\n  {request:?}\n  after {last:?}", group.visitors.name);
+                        report.harm(self.lab, &format!("{symptom:?}"), &details)?;
+                    }
+                    None => {}
+                }
+            }
+        }
+        for (ip, watcher) in &self.owners {
+            if observed::contested(&watcher.since(Instant::now() - OVERLAP)) >= OVERLAP_REQUESTS {
+                report.harm(self.lab, "TwoOwners", &ip.to_string())?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Ends the clients, and checks what remains.
+    pub(super) fn end(&mut self) -> Result<()> {
+        self.groups.clear();
+        let deadline = Instant::now() + QUIET;
+        while !self.leftovers()?.is_empty() && Instant::now() < deadline {
+            self.during(|| rest(5))?;
+        }
+        let panics = Vec::from_iter(
+            self.logs
+                .show_no_panic()
+                .err()
+                .map(|error| error.to_string()),
+        );
+        for (kind, found) in [
+            ("Leftover", self.leftovers()?),
+            ("Growth", self.course.growth()),
+            ("Panic", panics),
+        ] {
+            if !found.is_empty() {
+                self.report.harm(self.lab, kind, &found.join("; "))?;
+            }
+        }
+        Ok(())
+    }
+
+    fn leftovers(&self) -> Result<Vec<String>> {
+        let mut found = Vec::new();
+        for node in 1..=self.lab.nodes() {
+            let tables = self.lab.node(node).exec(["nft", "list", "tables"])?;
+            let temporary = tables.lines().filter(|table| table.contains("ferrolb-"));
+            found.extend(temporary.map(|table| format!("{table} on node-{node}")));
+        }
+        let ready =
+            "wait pods -A --field-selector=status.phase=Running --for=condition=Ready --timeout=0";
+        found.extend(
+            self.lab
+                .kubectl(ready.split(' '))
+                .err()
+                .map(|error| error.sentence()),
+        );
+        for (ip, watcher) in &self.owners {
+            if observed::sole(&watcher.since(Instant::now() - OVERLAP), 1).is_none() {
+                found.push(format!("{ip} has no single owner"));
+            }
+        }
+        Ok(found)
+    }
+}

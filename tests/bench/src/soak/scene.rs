@@ -1,0 +1,187 @@
+//! The workloads of a soak, and their Services.
+
+use std::net::Ipv4Addr;
+
+use anyhow::Result;
+use clap::ValueEnum;
+use ferrolb_core::names::STICKY_COOKIE;
+pub(super) use ferrolb_lab::demo::ingress::NAMESPACE;
+use ferrolb_lab::demo::ingress::load_image;
+use ferrolb_lab::lab::Lab;
+use ferrolb_lab::{files, forwarding, observe};
+use serde_json::{Value, json};
+
+use super::events::Workload::{self, Broker, Cart, Db, Game, Media, Shop, Traefik, Wiki};
+use super::events::name;
+use super::work::kubectl;
+use crate::client::apply;
+use crate::testbed::DEMO;
+use crate::{ingress, planned};
+
+const LABEL: &str = "app.kubernetes.io/name";
+/// Set to false, it makes Traefik name the address that it has dialled. A substitute has another address.
+const PASS_HOST: &str = "traefik.ingress.kubernetes.io/service.passhostheader";
+
+/// The external address of a Service.
+pub(super) struct Entrance {
+    pub(super) workload: Workload,
+    pub(super) policy: &'static str,
+    pub(super) ip: Ipv4Addr,
+}
+
+impl Workload {
+    pub(super) fn replicas(self) -> u8 {
+        match self {
+            Shop => 3,
+            Traefik | Cart | Db => 2,
+            Wiki | Media | Broker | Game => 1,
+        }
+    }
+
+    /// Whether no other pod can serve a client.
+    pub(super) fn is_single(self) -> bool {
+        self == Db || self.replicas() == 1
+    }
+
+    /// The workload to whose addresses the clients connect.
+    pub(super) fn front(self) -> Self {
+        match self {
+            Traefik | Shop | Wiki | Cart | Db => Traefik,
+            Media | Broker | Game => self,
+        }
+    }
+
+    pub(super) fn port(self) -> u16 {
+        match self {
+            Traefik => 8000,
+            Shop | Wiki | Cart => 8080,
+            Db => 9200,
+            Media => 8096,
+            Broker => 1883,
+            Game => 19132,
+        }
+    }
+}
+
+pub(super) fn deploy(lab: &Lab) -> Result<Vec<Entrance>> {
+    kubectl(lab, &format!("-n {DEMO} delete daemonsets,services --all"))?;
+    load_image(lab, "traefik")?;
+    load_image(lab, "visitors")?;
+    files::remove_dir(&lab.dirs().file("images"))?;
+    lab.kubectl(["create", "namespace", NAMESPACE])?;
+    ingress::site::apply_in(lab, NAMESPACE, &planned::site::proxy()?)?;
+    let applications = Workload::value_variants()
+        .iter()
+        .filter(|workload| **workload != Traefik);
+    let items = Vec::from_iter(applications.copied().map(pods).chain(routes()));
+    apply(
+        lab,
+        &json!({"apiVersion": "v1", "kind": "List", "items": items}),
+    )?;
+    let mut entrances = Vec::new();
+    for workload in [Traefik, Media, Broker, Game] {
+        for policy in ["Cluster", "Local"] {
+            let name = format!("{}-{}", name(workload), policy.to_lowercase());
+            let mut service = service(&name, workload);
+            service["metadata"]["labels"] = service["spec"]["selector"].clone();
+            service["spec"]["type"] = json!("LoadBalancer");
+            service["spec"]["externalTrafficPolicy"] = json!(policy);
+            apply(lab, &service)?;
+            let ip = observe::wait_for_ip(lab, NAMESPACE, &name)?;
+            entrances.push(Entrance {
+                workload,
+                policy,
+                ip,
+            });
+        }
+    }
+    kubectl(lab, "rollout status deployments,statefulsets --timeout=15s")?;
+    forwarding::expect_active(lab)?;
+    Ok(entrances)
+}
+
+fn object(version: &str, kind: &str, name: &str, spec: &Value) -> Value {
+    json!({"apiVersion": version, "kind": kind, "metadata": {"name": name, "namespace": NAMESPACE}, "spec": spec})
+}
+
+fn pods(workload: Workload) -> Value {
+    let (name, port) = (name(workload), workload.port());
+    let selector = json!({"matchLabels": {LABEL: name}});
+    let pod = json!({
+        "automountServiceAccountToken": false,
+        "topologySpreadConstraints": [{
+            "topologyKey": "kubernetes.io/hostname", "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule",
+            "nodeTaintsPolicy": "Honor", "labelSelector": selector, "matchLabelKeys": ["pod-template-hash"],
+        }],
+        "containers": [{
+            "name": name, "image": "ferrolb.local/visitors:1", "args": [format!("-address=:{port}")],
+            "env": [{"name": "POD_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}}],
+            "resources": {"requests": {"cpu": "50m"}},
+            "readinessProbe": (workload != Game).then(|| json!({"tcpSocket": {"port": port}})),
+            "lifecycle": (workload == Cart).then(|| json!({"preStop": {"sleep": {"seconds": 5}}})),
+        }],
+    });
+    let template = json!({"metadata": {"labels": {LABEL: name}}, "spec": pod});
+    let mut spec =
+        json!({"replicas": workload.replicas(), "selector": selector, "template": template});
+    match workload {
+        Db => spec["serviceName"] = json!(name),
+        Broker | Game => spec["strategy"] = json!({"type": "Recreate"}),
+        _ => {}
+    }
+    let kind = if workload == Db {
+        "StatefulSet"
+    } else {
+        "Deployment"
+    };
+    object("apps/v1", kind, &name, &spec)
+}
+
+fn service(service: &str, workload: Workload) -> Value {
+    let protocol = if workload == Game { "UDP" } else { "TCP" };
+    let port = json!({"name": "main", "port": workload.port(), "protocol": protocol});
+    object(
+        "v1",
+        "Service",
+        service,
+        &json!({"selector": {LABEL: name(workload)}, "ports": [port]}),
+    )
+}
+
+/// The Services behind Traefik, and an Ingress whose hosts have their names.
+fn routes() -> Vec<Value> {
+    let site = |workload| {
+        let mut site = service(&name(workload), workload);
+        site["metadata"]["annotations"] = json!({PASS_HOST: "false"});
+        if workload == Cart {
+            site["metadata"]["annotations"][STICKY_COOKIE] = json!("true");
+        }
+        site
+    };
+    let member = |pod| {
+        let mut member = service(pod, Db);
+        let target = format!("{pod}.db.{NAMESPACE}.svc.cluster.local");
+        member["spec"] = json!({"type": "ExternalName", "externalName": target, "ports": member["spec"]["ports"]});
+        member
+    };
+    let mut objects = vec![
+        site(Shop),
+        site(Wiki),
+        site(Cart),
+        member("db-0"),
+        member("db-1"),
+    ];
+    let rules = Vec::from_iter(objects.iter().map(|service| {
+        let name = &service["metadata"]["name"];
+        let backend = json!({"service": {"name": name, "port": {"name": "main"}}});
+        json!({"host": name, "http": {"paths": [{"path": "/", "pathType": "Prefix", "backend": backend}]}})
+    }));
+    let mut headless = service("db", Db);
+    headless["spec"]["clusterIP"] = json!("None");
+    let spec = json!({"ingressClassName": "traefik", "rules": rules});
+    objects.extend([
+        headless,
+        object("networking.k8s.io/v1", "Ingress", "sites", &spec),
+    ]);
+    objects
+}

@@ -1,0 +1,174 @@
+//! What each event does to the cluster.
+
+use std::thread;
+use std::time::Duration;
+
+use anyhow::{Result, anyhow};
+use ferrolb_lab::lab::{ControlPlane, FailureMode, Lab};
+use ferrolb_lab::pauses::Pause;
+use ferrolb_lab::progress::Stderr;
+use ferrolb_lab::{files, plan, run, servers, tools, wait};
+use serde_json::json;
+
+use super::events::{Event, OnCluster, OnNode, REUSING, Step, Workload, name};
+use super::scene::NAMESPACE;
+use crate::ingress::site::BOOT_TIMEOUT;
+use crate::pause::pause;
+use crate::planned::pods;
+
+/// Starts the events two seconds apart, and returns when all pods are back.
+pub(super) fn run(lab: &Lab, step: &Step) -> Result<()> {
+    let before = pods::list(lab)?;
+    thread::scope(|scope| {
+        let start = |(&event, index)| {
+            scope.spawn(move || rest(2 * index).and_then(|()| happen(lab, event)))
+        };
+        let threads = Vec::from_iter(step.0.iter().zip(0_u64..).map(start));
+        threads
+            .into_iter()
+            .try_for_each(|thread| thread.join().map_err(|_| anyhow!("{step} panicked"))?)
+    })?;
+    pods::wait_until_back(lab, &before, |pod| {
+        step.0.iter().any(|event| match *event {
+            Event::Rollout(workload) => pod.workload == name(workload),
+            Event::Node(kind, node) => kind.boots() && pod.node == plan::node_name(node),
+            Event::Scale(_) | Event::Cluster(_) => false,
+        })
+    })?;
+    // Kubernetes stalls a Recreate update for minutes while the Deployment has a pod that a shutdown has ended.
+    kubectl(
+        lab,
+        "delete pods --field-selector=status.phase!=Running,status.phase!=Pending --wait=false",
+    )?;
+    Ok(servers::wait_for_api_servers(lab)?)
+}
+
+/// Makes the plugin host-local start over at a node's lowest free pod address.
+pub(super) fn reuse_addresses(lab: &Lab) -> Result<()> {
+    let forget = ["rm", "-f", "/var/lib/cni/networks/lab/last_reserved_ip.0"];
+    Ok(REUSING
+        .into_iter()
+        .try_for_each(|node| lab.node(node).exec(forget).map(drop))?)
+}
+
+pub(super) fn rest(seconds: u64) -> Result<()> {
+    pause(Duration::from_secs(seconds))
+}
+
+/// Repeats a command while another event keeps the API server away.
+pub(super) fn kubectl(lab: &Lab, words: &str) -> Result<()> {
+    Ok(wait::until(words, BOOT_TIMEOUT, || {
+        let all = format!("-n {NAMESPACE} --request-timeout=20s {words}");
+        lab.kubectl(all.split(' ')).map(drop).map_err(|error| {
+            thread::sleep(Duration::from_secs(1));
+            error.sentence()
+        })
+    })?)
+}
+
+fn happen(lab: &Lab, event: Event) -> Result<()> {
+    match event {
+        Event::Rollout(Workload::Db) => kubectl(lab, "rollout restart statefulset/db"),
+        Event::Rollout(workload) => kubectl(
+            lab,
+            &format!("rollout restart deployment/{}", name(workload)),
+        ),
+        Event::Scale(workload) => [1, 0].into_iter().try_for_each(|more| {
+            let (name, replicas) = (name(workload), workload.replicas() + more);
+            kubectl(
+                lab,
+                &format!("scale deployment/{name} --replicas={replicas}"),
+            )?;
+            kubectl(
+                lab,
+                &format!("rollout status deployment/{name} --timeout=15s"),
+            )?;
+            rest(2)
+        }),
+        Event::Node(kind, node) => on_node(lab, kind, node),
+        Event::Cluster(kind) => on_cluster(lab, kind),
+    }
+}
+
+fn on_node(lab: &Lab, kind: OnNode, node: u8) -> Result<()> {
+    let off = |how, seconds| -> Result<()> {
+        lab.fail(node, how)?;
+        rest(seconds)?;
+        Ok(lab.heal(node)?)
+    };
+    match kind {
+        OnNode::Drain => {
+            kubectl(
+                lab,
+                &format!(
+                    "drain node-{node} --ignore-daemonsets --delete-emptydir-data --timeout=90s"
+                ),
+            )?;
+            kubectl(lab, &format!("uncordon node-{node}"))?;
+        }
+        OnNode::Reboot => {
+            lab.fail(node, FailureMode::Halt)?;
+            rest(6)?;
+            off(FailureMode::Power, 5)?;
+        }
+        OnNode::Shutdown => off(FailureMode::Shutdown, 5)?,
+        OnNode::PowerCut => off(FailureMode::Power, 15)?,
+        OnNode::Outage => off(FailureMode::Power, 65)?,
+        OnNode::Pause => Pause::Machine.of(lab, node, Duration::from_secs(3))?,
+        OnNode::LongPause => Pause::Machine.of(lab, node, Duration::from_secs(12))?,
+        OnNode::Kubelet => {
+            lab.stop_services(node)?;
+            rest(5)?;
+            lab.start_services(node)?;
+        }
+        OnNode::ApiServer => match lab.options()?.control_plane {
+            ControlPlane::Apart => lab.restart("api")?,
+            ControlPlane::OneNode => servers::while_stopped(lab, 1, || rest(5))??,
+            ControlPlane::ThreeNodes => servers::while_stopped(lab, node, || rest(5))??,
+        },
+    }
+    Ok(())
+}
+
+fn on_cluster(lab: &Lab, kind: OnCluster) -> Result<()> {
+    let install = |manifests: &std::path::Path| -> Result<()> {
+        lab.kubectl(["apply", "-k", &manifests.to_string_lossy()])?;
+        Ok(lab.wait_for_ferrolb(BOOT_TIMEOUT)?)
+    };
+    match kind {
+        OnCluster::EditServices => {
+            kubectl(
+                lab,
+                "expose deployment shop --name=extra --type=LoadBalancer --port=8080",
+            )?;
+            let (added, removed) = (
+                json!({"port": 99, "name": "extra"}),
+                json!({"port": 99, "$patch": "delete"}),
+            );
+            for (port, policy) in [(added, "Local"), (removed, "Cluster")] {
+                let patch = json!({"spec": {"ports": [port], "externalTrafficPolicy": policy}});
+                kubectl(
+                    lab,
+                    &format!("patch services traefik-cluster broker-cluster -p {patch}"),
+                )?;
+                rest(3)?;
+            }
+            kubectl(lab, "delete service extra")
+        }
+        OnCluster::EditPools => {
+            let usual = files::read(&tools::checkout().join("config/samples/pool.yaml"))?;
+            let edited = usual
+                .replace("0.240-", "0.235-")
+                .replace("name: lan", "name: home");
+            [edited, usual].iter().try_for_each(|pools| {
+                run::with_input(lab.kubectl_command().args(["apply", "-f-"]), pools)?;
+                rest(3)
+            })
+        }
+        OnCluster::Rollback => {
+            install(&tools::release(tools::PREVIOUS_RELEASE, &Stderr::new())?.manifests)
+        }
+        OnCluster::Upgrade => install(&tools::checkout().join("deploy")),
+        OnCluster::Rest => rest(60),
+    }
+}
