@@ -30,7 +30,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::json;
 
-use crate::harness::failure::{Failure, ensure};
+use crate::harness::failure::{Failure, ensure, timely};
 use crate::harness::fixture::{Fixture, NAMESPACE, note, service};
 
 const ALL: [u8; 3] = [1, 2, 3];
@@ -109,7 +109,7 @@ fn breaks_nothing(
         .collect();
     let line = format!("{what}: broken {broken:?} of {ips:?}");
     note(&line);
-    ensure(broken.iter().all(|count| *count == 0), || line)
+    timely(broken.iter().all(|count| *count == 0), || line)
 }
 
 /// Applies the speakers' part of a kustomization, so that only a deleted pod is replaced.

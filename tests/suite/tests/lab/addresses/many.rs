@@ -9,7 +9,7 @@ use ferrolb_lab::lab::{FailureMode, Lab};
 use ferrolb_lab::{plan, run};
 use serde_json::{Value, json};
 
-use crate::harness::failure::{Failure, ensure};
+use crate::harness::failure::{Failure, ensure, timely};
 use crate::harness::fixture::{Fixture, configuration, note};
 use crate::harness::speakers::metric;
 use crate::outages::failover::OUTAGE_BOUND;
@@ -75,11 +75,11 @@ fn nothing_moves_while_they_are_created(
         "{services} Services created in {created:.1?}, settled after {settled:.1?}: {taken} \
          failovers, two owners for {overlap:.1?}"
     ));
-    ensure(taken < 0.5, || {
+    timely(taken < 0.5, || {
         format!("{taken} IPs were taken from live owners")
     })?;
-    ensure(stayed, || "IPs moved between healthy nodes".to_owned())?;
-    ensure(overlap <= OVERLAP, || {
+    timely(stayed, || "IPs moved between healthy nodes".to_owned())?;
+    timely(overlap <= OVERLAP, || {
         format!("two nodes answered for an IP for {overlap:.1?}")
     })
 }
@@ -104,7 +104,7 @@ fn others_take_over(fixture: &Fixture, watch: &Watch) -> Result<(), Failure> {
     note(&format!(
         "{count} IPs of {name} moved: nobody answered for one for {silence:.1?}"
     ));
-    ensure(silence <= OUTAGE_BOUND, || {
+    timely(silence <= OUTAGE_BOUND, || {
         format!("nobody answered for an IP for {silence:.1?}")
     })
 }

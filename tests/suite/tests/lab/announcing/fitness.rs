@@ -4,7 +4,7 @@ use ferrolb_lab::observe;
 use serde_json::json;
 
 use crate::announcing::advertisements::{advertise, on_node, settled_service};
-use crate::harness::failure::{Failure, ensure};
+use crate::harness::failure::{Failure, ensure, timely};
 use crate::harness::fixture::{Fixture, NAMESPACE, service};
 
 pub(crate) fn curl_works_as_soon_as_a_service_is_announced(
@@ -97,6 +97,6 @@ pub(crate) fn a_restart_of_the_network_plugin_moves_nothing(
     }
     let owners = observe::owners(&fixture.lab, ip)?;
     set("False")?;
-    ensure(owners == [owner], || format!("{ip} moved to {owners:?}"))?;
+    timely(owners == [owner], || format!("{ip} moved to {owners:?}"))?;
     fixture.unexpose()
 }

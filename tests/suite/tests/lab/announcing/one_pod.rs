@@ -11,7 +11,7 @@ use ferrolb_lab::sessions::{CLIENTS, Sessions};
 use ferrolb_lab::{observe, plan};
 
 use crate::harness::commands::{self, run_all};
-use crate::harness::failure::{Failure, ensure};
+use crate::harness::failure::{Failure, ensure, timely};
 use crate::harness::fixture::{Fixture, note};
 use crate::harness::speakers::metric;
 
@@ -34,7 +34,7 @@ fn start(lab: &Lab, node: u8) -> Result<Ipv4Addr, Failure> {
 fn is_with_its_pod(lab: &Lab, ip: Ipv4Addr) -> Result<(), Failure> {
     let node = one_pod::serving_node(lab, ip)?;
     let owner = plan::node_name(observe::current_owner(lab, ip)?);
-    ensure(owner == node, || {
+    timely(owner == node, || {
         format!("{owner} announces the pod on {node}")
     })
 }
@@ -70,7 +70,7 @@ pub(crate) fn outlasts_a_pause(fixture: &Fixture) -> Result<(), Failure> {
     let lab = &fixture.lab;
     let ip = start(lab, 2)?;
     let [broken, _] = breaks_in_a_pause(lab, ip, 2, Pause::Machine)?;
-    ensure(broken == 0, || format!("{broken} connections broke"))?;
+    timely(broken == 0, || format!("{broken} connections broke"))?;
     is_with_its_pod(lab, ip)?;
     Ok(one_pod::delete(lab)?)
 }

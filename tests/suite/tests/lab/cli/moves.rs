@@ -6,7 +6,7 @@ use std::time::Duration;
 use ferrolb_lab::{observe, plan};
 
 use super::shell::{answers, json, outcome, run};
-use crate::harness::failure::{Failure, ensure};
+use crate::harness::failure::{Failure, ensure, timely};
 use crate::harness::fixture::{Fixture, note};
 
 const EXCLUDE: &str = "node.kubernetes.io/exclude-from-external-load-balancers";
@@ -64,7 +64,7 @@ pub(crate) fn drain_forecasts_the_new_owners(fixture: &Fixture) -> Result<(), Fa
             fixture,
             expected["address"].as_str().unwrap_or_default().parse()?,
         )?;
-        ensure(expected["to"][0] == found, || {
+        timely(expected["to"][0] == found, || {
             format!("{found} took {expected}")
         })?;
     }
@@ -88,7 +88,7 @@ pub(crate) fn drill_moves_one_address(fixture: &Fixture) -> Result<(), Failure> 
     note(&moved.to_string());
     let is_right =
         moved["from"] == before[0] && moved["to"] == after[0] && before[1..] == after[1..];
-    ensure(is_right && moved["outage"].is_number(), || {
+    timely(is_right && moved["outage"].is_number(), || {
         format!("{before:?} became {after:?}: {report}")
     })?;
     ensure(labels()? == labels_before, || {

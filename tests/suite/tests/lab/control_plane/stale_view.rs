@@ -13,7 +13,7 @@ use ferrolb_lab::plan::{self, Network};
 use ferrolb_lab::probe::{Probe, Target};
 use ferrolb_lab::{netns, observe};
 
-use crate::harness::failure::{Failure, ensure, premise};
+use crate::harness::failure::{Failure, premise, timely};
 use crate::harness::fixture::{Fixture, NAMESPACE, note, service};
 use crate::harness::speakers::{metric, wait_for_full_membership};
 
@@ -73,7 +73,7 @@ fn move_the_pod(fixture: &Fixture, hangs: &AtomicBool) -> Result<(), Failure> {
     let (lost, sent) = (requests.lost, requests.sent);
     let result = format!("{moves} moves; {lost} of {sent} later requests failed");
     note(&result);
-    ensure(moves == 1.0 && lost == 0, || result)?;
+    timely(moves == 1.0 && lost == 0, || result)?;
     let log = lab.logs(&format!("speaker-{STALE}"))?;
     premise(log.contains("before taking an IP from a live peer"), || {
         "the speaker's view was not stale".into()

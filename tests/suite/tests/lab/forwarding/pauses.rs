@@ -10,7 +10,7 @@ use ferrolb_lab::lab::{FailureMode, Options, Timing};
 use ferrolb_lab::pauses::Pause;
 
 use super::{expose, expose_both_policies, refuse_trials};
-use crate::harness::failure::{Failure, ensure};
+use crate::harness::failure::{Failure, ensure, timely};
 use crate::harness::fixture::{Fixture, NAMESPACE, note};
 
 const KINDS: [(Pause, u64); 5] = [
@@ -67,7 +67,7 @@ impl Clients {
             "{what}: longest wait {:.1?}",
             longest.unwrap_or_default()
         ));
-        ensure(broken.is_empty(), || format!("{what} broke {broken:?}"))
+        timely(broken.is_empty(), || format!("{what} broke {broken:?}"))
     }
 }
 
@@ -99,7 +99,7 @@ fn survive(
     ensure(!must_move || successor != owner, || {
         format!("{what}: the address did not move")
     })?;
-    ensure(marks(lab)?.is_subset(&earlier_marks), || {
+    timely(marks(lab)?.is_subset(&earlier_marks), || {
         "a pod was marked".into()
     })
 }

@@ -9,7 +9,7 @@ use ferrolb_lab::udp_flow::UdpFlow;
 
 use super::{ALL, breaks_nothing, expose_both_policies};
 use crate::cli::shell;
-use crate::harness::failure::{Failure, ensure};
+use crate::harness::failure::{Failure, ensure, timely};
 use crate::harness::fixture::{Fixture, note};
 
 /// Kubernetes alone needs 40 s and more.
@@ -77,7 +77,7 @@ pub(crate) fn with_the_network_first(fixture: &Fixture) -> Result<(), Failure> {
         fixture.on("client", &curl)
     })?;
     let took = start.elapsed();
-    ensure(took < WITHOUT_PATIENCE, || format!("{took:?}"))?;
+    timely(took < WITHOUT_PATIENCE, || format!("{took:?}"))?;
     fixture.lab.fail(2, FailureMode::Power)?;
     fixture.lab.heal(2)?;
     fixture.unexpose()
@@ -140,7 +140,7 @@ fn is_left(fixture: &Fixture, ips: &[IpAddr], node: u8, how: FailureMode) -> Res
     fixture.wait("answers from only the other nodes", others_answer)?;
     let took = start.elapsed();
     note(&format!("{how:?}: node-{node} was left within {took:.1?}"));
-    ensure(took < AT_ONCE, || format!("{took:?}"))?;
+    timely(took < AT_ONCE, || format!("{took:?}"))?;
     // Beyond the grace time.
     std::thread::sleep(Duration::from_secs(6));
     others_answer()

@@ -1,10 +1,13 @@
 //! One attempt of a test, with the premises and the promises that all tests share.
 
-use std::sync::mpsc::{self, RecvTimeoutError};
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
+use nix::sched::{CpuSet, sched_getaffinity, sched_setaffinity};
+use nix::unistd::Pid;
+
 use crate::harness::definition::{Leaves, Stalls, Test};
-use crate::harness::failure::{Failure, premise};
+use crate::harness::failure::{Failure, Kind, premise};
 use crate::harness::fixture::Fixture;
 use crate::harness::speakers;
 
@@ -12,22 +15,26 @@ use crate::harness::speakers;
 const LOOK_INTERVAL: Duration = Duration::from_millis(250);
 /// The suite's process is also the client. If it wakes this late, its own timeouts prove nothing.
 const CLIENT_STALL: Duration = Duration::from_secs(1);
+/// The shortest delay that a speaker counts as a stall, less [`TICK`].
+const SPEAKER_STALL: Duration = Duration::from_millis(35);
+const TICK: Duration = Duration::from_millis(10);
 
 pub(super) fn run(fixture: &Fixture, test: Test) -> Result<(), Failure> {
     let check = || (test.check)(fixture);
-    let ((result, has_speaker_stalled), delay) =
-        while_following_logs(fixture, || match test.stalls {
-            Stalls::Tolerated => (check(), false),
-            Stalls::MissPremise => speakers::watch_for_stalls(&fixture.lab, check),
-        });
+    let ((result, has_speaker_stalled), delay) = while_watching(fixture, || match test.stalls {
+        Stalls::Tolerated => (check(), false),
+        Stalls::MissPremise => speakers::watch_for_stalls(&fixture.lab, check),
+    });
     if let Err(failure) = result {
         // No stall excuses a panic.
         fixture.logs().show_no_panic()?;
-        premise(!has_speaker_stalled, || {
-            format!("a speaker stalled; {failure}")
-        })?;
-        premise(delay < CLIENT_STALL, || {
-            format!("the client stalled for {delay:.1?}; {failure}")
+        let excusing = if has_speaker_stalled {
+            SPEAKER_STALL
+        } else {
+            CLIENT_STALL
+        };
+        premise(failure.kind != Kind::Timing || delay < excusing, || {
+            format!("the machine stalled for {delay:.1?}; {failure}")
         })?;
         return Err(failure);
     }
@@ -43,24 +50,43 @@ pub(super) fn run(fixture: &Fixture, test: Test) -> Result<(), Failure> {
     }
 }
 
-/// Runs `work`, and also returns the longest time by which the following thread woke late.
-fn while_following_logs<T>(fixture: &Fixture, work: impl FnOnce() -> T) -> (T, Duration) {
-    let (done, is_done) = mpsc::channel::<()>();
+/// Runs `work` and follows the logs. Also returns the longest time by which an idle thread woke late on any CPU.
+fn while_watching<T>(fixture: &Fixture, work: impl FnOnce() -> T) -> (T, Duration) {
+    let cpus = sched_getaffinity(Pid::from_raw(0)).unwrap_or_default();
+    let cpus = (0..CpuSet::count()).filter(|cpu| cpus.is_set(*cpu) == Ok(true));
     std::thread::scope(|scope| {
-        let follower = scope.spawn(move || {
-            let mut longest = Duration::ZERO;
-            loop {
+        // A panic drops this too, which ends the threads.
+        let running = Arc::new(());
+        let alive = Arc::downgrade(&running);
+        let watchers = Vec::from_iter(cpus.map(|cpu| {
+            let alive = alive.clone();
+            scope.spawn(move || longest_delay(cpu, &alive))
+        }));
+        scope.spawn(move || {
+            while alive.strong_count() > 0 {
                 fixture.logs().discover();
-                let due = Instant::now() + LOOK_INTERVAL;
-                let woken = is_done.recv_timeout(LOOK_INTERVAL);
-                longest = longest.max(due.elapsed());
-                if woken != Err(RecvTimeoutError::Timeout) {
-                    return longest;
-                }
+                std::thread::sleep(LOOK_INTERVAL);
             }
         });
         let result = work();
-        drop(done);
-        (result, follower.join().unwrap_or_default())
+        drop(running);
+        let delays = watchers
+            .into_iter()
+            .filter_map(|watcher| watcher.join().ok()?.ok());
+        (result, delays.max().unwrap_or_default())
     })
+}
+
+/// A hypervisor can stop one CPU alone.
+fn longest_delay(cpu: usize, alive: &Weak<()>) -> nix::Result<Duration> {
+    let mut only = CpuSet::new();
+    only.set(cpu)?;
+    sched_setaffinity(Pid::from_raw(0), &only)?;
+    let mut longest = Duration::ZERO;
+    while alive.strong_count() > 0 {
+        let due = Instant::now() + TICK;
+        std::thread::sleep(TICK);
+        longest = longest.max(due.elapsed());
+    }
+    Ok(longest)
 }

@@ -67,7 +67,7 @@ pub(crate) enum Stalls {
     Tolerated,
     /// For tests that no address moves or no connection breaks.
     /// Peers rightly take the addresses of a speaker that got
-    /// no CPU time, so a run in which `ferrolb_speaker_stalls_total` rose proves nothing.
+    /// no CPU time, so a run in which both a speaker and the machine stalled proves nothing about that.
     MissPremise,
 }
 

@@ -16,6 +16,8 @@ pub(crate) struct Failure {
 pub(crate) enum Kind {
     /// The product may be at fault. An error of unknown cause counts as this kind.
     BrokenPromise,
+    /// A broken promise that a stalled machine can cause: a late answer, or a takeover and its effects.
+    Timing,
     /// The test lacked what it needs to judge: a placement, a fault that took effect, or a client that ran.
     MissedPremise,
 }
@@ -56,6 +58,14 @@ pub(crate) fn ensure(holds: bool, otherwise: impl FnOnce() -> String) -> Result<
     } else {
         Err(Failure::new(otherwise()))
     }
+}
+
+/// Like [`ensure`], for a promise that holds only while the machine runs its programs in time.
+pub(crate) fn timely(holds: bool, otherwise: impl FnOnce() -> String) -> Result<(), Failure> {
+    ensure(holds, otherwise).map_err(|failure| Failure {
+        kind: Kind::Timing,
+        ..failure
+    })
 }
 
 /// Like [`ensure`], for a condition that does not depend on the product.

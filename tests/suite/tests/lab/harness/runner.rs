@@ -56,7 +56,7 @@ impl Runner {
             return self.results.record(test.name, Verdict::Passed, start);
         };
         let verdict = match failure.kind {
-            Kind::BrokenPromise => Verdict::BrokenPromise,
+            Kind::BrokenPromise | Kind::Timing => Verdict::BrokenPromise,
             Kind::MissedPremise => if_missed,
         };
         self.results

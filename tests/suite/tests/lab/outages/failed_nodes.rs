@@ -13,7 +13,7 @@ use ferrolb_lab::probe::{Probe, Target};
 use ferrolb_lab::{netns, observe, plan, run, wait};
 use kube::core::{DynamicObject, ObjectList};
 
-use crate::harness::failure::{Failure, ensure, premise};
+use crate::harness::failure::{Failure, ensure, premise, timely};
 use crate::harness::fixture::{Fixture, NAMESPACE, SYSTEM, checkout, note};
 use crate::outages::failover::TIMEOUT;
 
@@ -73,7 +73,7 @@ pub(crate) fn recovered_within(probe: Probe, bound: Duration) -> Result<(), Fail
         "{} of {} requests failed within {:.1?}",
         requests.lost, requests.sent, requests.failing
     ));
-    ensure(requests.failing < bound && requests.longest < bound, || {
+    timely(requests.failing < bound && requests.longest < bound, || {
         format!("{requests:?}")
     })
 }

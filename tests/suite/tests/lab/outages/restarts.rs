@@ -10,7 +10,7 @@ use ferrolb_lab::lab::{FailureMode, Lab};
 use ferrolb_lab::{observe, plan, wait};
 
 use crate::announcing::reasons::pages;
-use crate::harness::failure::{Failure, ensure};
+use crate::harness::failure::{Failure, ensure, timely};
 use crate::harness::fixture::{Fixture, NAMESPACE, SYSTEM, note, service};
 use crate::outages::failover::{OUTAGE_BOUND, SettledService, TIMEOUT, bounded, summary};
 
@@ -122,7 +122,7 @@ fn rolled_out_beside(
     let outcome = connections.finish();
     note(&text(outcome));
     stayed(settled, owner)?;
-    ensure(outcome.broken == 0, || text(outcome))
+    timely(outcome.broken == 0, || text(outcome))
 }
 
 /// Each speaker goes on with what the one before it has kept.
@@ -164,7 +164,7 @@ pub(crate) fn all_answer_again_without_the_api_server(fixture: &Fixture) -> Resu
         ensure(says, || format!("the kept state is not mentioned: {state}"))?;
     }
     stayed(&settled, again?)?;
-    ensure(outcome.broken == 0, || text(outcome))?;
+    timely(outcome.broken == 0, || text(outcome))?;
     bounded(&silence, OUTAGE_BOUND)
 }
 
@@ -198,8 +198,8 @@ fn undisturbed(
     note(&format!("{}; Local: {texts} (Cluster)", summary(&silence)));
     let [own, others] = owners;
     stayed(&settled, own?)?;
-    ensure(others? == before, || "the other IP moved".to_owned())?;
-    ensure(outcomes.iter().all(|outcome| outcome.broken == 0), || texts)?;
+    timely(others? == before, || "the other IP moved".to_owned())?;
+    timely(outcomes.iter().all(|outcome| outcome.broken == 0), || texts)?;
     bounded(&silence, OUTAGE_BOUND)
 }
 
@@ -209,7 +209,7 @@ fn open(lab: &Lab, ip: std::net::Ipv4Addr) -> Result<Connections, Failure> {
 }
 
 fn stayed(settled: &SettledService<'_>, owner: u8) -> Result<(), Failure> {
-    ensure(owner == settled.owner, || {
+    timely(owner == settled.owner, || {
         format!("the IP moved from node {} to node {owner}", settled.owner)
     })
 }
