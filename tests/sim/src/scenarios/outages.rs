@@ -22,12 +22,14 @@ pub(super) fn ensure_held(
     when: &str,
 ) -> Result<(), String> {
     let others = Vec::from_iter((0..world.size.stations).filter(|other| *other != about));
+    // Only a running speaker can end its verdicts about its own node.
+    let own_must_end = held.is_empty() && world.hosts[about].process.is_some();
     ALL.into_iter().try_for_each(|verdict| {
         let spans = Vec::from_iter(
             world
                 .verdicts
                 .of(verdict)
-                .filter(|span| (span.by, span.about) != (about, about)),
+                .filter(|span| own_must_end || (span.by, span.about) != (about, about)),
         );
         let holds = if held.contains(&verdict) {
             world.verdicts.reached(verdict, about, &others).is_some()
