@@ -23,7 +23,7 @@ const API_PATIENCE: Duration = Duration::from_millis(500);
 pub(crate) struct StartKeys {
     pub(crate) keyring: Keyring,
     /// Until when the API server is waited for.
-    pub(crate) patient_until: Instant,
+    pub(crate) api_deadline: Instant,
     store: KeyStore,
     secret: watch::Receiver<SecretKeys>,
     storage: Option<Storage>,
@@ -40,13 +40,13 @@ impl StartKeys {
     ) -> Result<Self, Error> {
         let saved = storage.as_ref().map(Storage::gossip_keys);
         let saved = saved.unwrap_or_default();
-        let patient_until = Instant::now() + API_PATIENCE;
+        let api_deadline = Instant::now() + API_PATIENCE;
         let away = async {
             let failing = failures.wait_for(|fails| *fails);
             if saved.is_empty() {
                 std::future::pending().await
             } else {
-                let _ = timeout_at(patient_until.into(), failing).await;
+                let _ = timeout_at(api_deadline.into(), failing).await;
             }
         };
         let is_late = tokio::select! {
@@ -64,7 +64,7 @@ impl StartKeys {
         let keyring = store.keyring(node, &View::default(), now);
         Ok(Self {
             keyring: keyring.ok_or(Error::NoKey)?,
-            patient_until: if is_late { now } else { patient_until },
+            api_deadline: if is_late { now } else { api_deadline },
             store,
             secret,
             storage,

@@ -141,7 +141,7 @@ async fn start(
 
     let storage = args.state_directory.clone().map(Storage::new);
     let keys = StartKeys::read(&args.node_name, secret, failures, storage.clone()).await?;
-    let patient_until = keys.patient_until;
+    let api_deadline = keys.api_deadline;
     let gossip = join(process, keys, &wire, events, engine_runtime, tasks).await?;
     let (port_checks, port_answers) = PortChecks::new(wire.counters());
     open_port(args.gossip_port, tasks, done);
@@ -156,7 +156,7 @@ async fn start(
         port_answers,
         state_requests,
     };
-    let checkpoint = kept_states(storage, patient_until, tasks, done);
+    let checkpoint = kept_states(storage, api_deadline, tasks, done);
     let engine = Engine::new(Parts {
         settings: args.agent(generation(), checkpoint.former.as_ref(), has_bond),
         checkpoint,
@@ -263,19 +263,19 @@ fn watch_secret(
 
 fn kept_states(
     storage: Option<Storage>,
-    patient_until: Instant,
+    api_deadline: Instant,
     tasks: &mut Tasks,
     done: &CancellationToken,
 ) -> Checkpoints {
     let former = storage.as_ref().and_then(Storage::state);
-    let (keep, states) = watch::channel(None);
+    let (checkpoint_sender, states) = watch::channel(None);
     if let Some(storage) = storage {
         tasks.spawn_infallible("kept state", storage.keep(states, done.clone()));
     }
     Checkpoints {
-        patient_until,
+        api_deadline,
         former,
-        keep,
+        checkpoint_sender,
     }
 }
 

@@ -65,10 +65,11 @@ impl Allocator {
         pool: usize,
         family: Family,
     ) -> Option<IpAddr> {
-        let more = quota(&self.pools[pool], claimant.key, family).is_ok();
-        let (shared, _) = self.first_shared(claimant, pool, family, more, Self::has_role);
+        let may_add_address = quota(&self.pools[pool], claimant.key, family).is_ok();
+        let (shared, _) =
+            self.first_shared(claimant, pool, family, may_add_address, Self::has_role);
         let unassigned = self.pools[pool].first_disputed(family);
-        shared.or(unassigned.filter(|_| more))
+        shared.or(unassigned.filter(|_| may_add_address))
     }
 
     /// Why a pool has no free address of a family.

@@ -95,13 +95,14 @@ impl Allocator {
         claimant: Claimant<'_>,
         pool: usize,
         family: Family,
-        more: bool,
+        may_add_address: bool,
         withheld: fn(&Allocator, IpAddr) -> bool,
     ) -> (Option<IpAddr>, Option<ClaimRefusal>) {
         let here = |ip: &IpAddr| Family::of(*ip) == family && self.pool_of(*ip) == Some(pool);
         let usable = |ip: &IpAddr| here(ip) && !withheld(self, *ip);
         let namespace = &claimant.key.namespace;
-        let counted = |ip: &IpAddr| more || self.assignments.in_namespace(namespace, *ip);
+        let counted =
+            |ip: &IpAddr| may_add_address || self.assignments.in_namespace(namespace, *ip);
         let state = &self.pools[pool];
         let mut refusal = None;
         let mut best: Option<IpAddr> = None;
@@ -133,7 +134,7 @@ impl Allocator {
 
     /// The other Services that have inherited an address of this Service.
     #[must_use]
-    pub fn fellow_heirs(&self, key: &ObjectKey) -> Vec<ObjectKey> {
+    pub fn inherited_partners(&self, key: &ObjectKey) -> Vec<ObjectKey> {
         let assignees = self
             .assignments
             .addresses_of(key)
@@ -216,7 +217,7 @@ mod tests {
         for partner in &partners {
             allocator.claim(partner.claimant(), ip("10.0.0.1")).unwrap();
         }
-        assert_eq!(allocator.fellow_heirs(&partners[0].key), []);
+        assert_eq!(allocator.inherited_partners(&partners[0].key), []);
     }
 
     #[test]

@@ -117,7 +117,7 @@ impl Refusal {
         format!(". {step}")
     }
 
-    /// The same, with the Services that are being deleted and have what would help.
+    /// Adds the terminating Services that hold a suitable address.
     pub(super) fn because_of(self, leaving: &Leaving, allocator: &Allocator) -> Self {
         let is_obstacle = |key: &&ObjectKey| match &self {
             Self::Requested(reasons) => reasons.iter().any(

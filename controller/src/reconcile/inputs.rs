@@ -101,7 +101,7 @@ impl Reconciler {
         self.services
             .update_unserved(&view, self.scope.context().installation, self.now);
         // The conditions of Services that share an address by inheritance name each other.
-        for heir in self.allocator.fellow_heirs(&key) {
+        for heir in self.allocator.inherited_partners(&key) {
             self.deferred.set(&heir, true);
         }
         let events = self
@@ -135,7 +135,7 @@ impl Reconciler {
         if let Some(entry) = self.services.remove(key) {
             self.waits.set(&entry.turn(), BTreeSet::new());
             let holders = self.allocator.set_request(key, &[]);
-            for heir in self.allocator.fellow_heirs(key) {
+            for heir in self.allocator.inherited_partners(key) {
                 self.deferred.set(&heir, true);
             }
             self.allocator.retain(key, &[]);

@@ -14,14 +14,20 @@ use crate::layer2::policy::DesiredIp;
 
 pub(super) struct Checkpointer {
     /// Until when the API server is waited for.
-    patient_until: Instant,
+    api_deadline: Instant,
     /// What the speaker before this one has kept, until the API server's lists are complete.
     former: Option<Checkpoint>,
     used: bool,
-    /// The checkpoint is in force, and the API server has not answered since.
-    api_lost: bool,
+    api: ApiAccess,
     pub(super) schedule: Schedule,
-    keep: watch::Sender<Option<Checkpoint>>,
+    checkpoint_sender: watch::Sender<Option<Checkpoint>>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum ApiAccess {
+    Reachable,
+    /// The checkpoint is in force, and the API server has not answered since.
+    Lost,
 }
 
 type DesiredChanges = Vec<(IpAddr, Option<Arc<DesiredIp>>)>;
@@ -29,12 +35,12 @@ type DesiredChanges = Vec<(IpAddr, Option<Arc<DesiredIp>>)>;
 impl Checkpointer {
     pub(super) fn new(states: Checkpoints) -> Self {
         Self {
-            patient_until: states.patient_until,
+            api_deadline: states.api_deadline,
             former: states.former,
             used: false,
-            api_lost: false,
+            api: ApiAccess::Reachable,
             schedule: Schedule::default(),
-            keep: states.keep,
+            checkpoint_sender: states.checkpoint_sender,
         }
     }
 
@@ -43,7 +49,7 @@ impl Checkpointer {
         if !cluster.is_synced()
             && let Some(former) = &self.former
         {
-            if self.used || now < self.patient_until {
+            if self.used || now < self.api_deadline {
                 return Vec::new();
             }
             self.used = true;
@@ -72,11 +78,15 @@ impl Checkpointer {
         &mut self,
         cluster: &mut ClusterState,
         now: Instant,
-    ) -> (DesiredChanges, Option<bool>) {
+    ) -> (DesiredChanges, Option<ApiAccess>) {
         let changes = self.changes(cluster, now);
-        let is_lost = self.in_force().is_some() && !cluster.has_a_list();
-        let was_lost = std::mem::replace(&mut self.api_lost, is_lost);
-        (changes, (is_lost != was_lost).then_some(was_lost))
+        let access = if self.in_force().is_some() && !cluster.has_a_list() {
+            ApiAccess::Lost
+        } else {
+            ApiAccess::Reachable
+        };
+        let before = std::mem::replace(&mut self.api, access);
+        (changes, (access != before).then_some(access))
     }
 
     /// The checkpoint, from its first use until all lists are complete.
@@ -99,7 +109,7 @@ impl Checkpointer {
             desired: cluster.policy.desired().clone(),
             claims: agent.election.claims(all[0], all[1]).collect(),
         };
-        self.keep.send_replace(Some(state));
+        self.checkpoint_sender.send_replace(Some(state));
     }
 }
 
@@ -107,9 +117,10 @@ impl Engine {
     /// Gives the agent what the API server shows, or the checkpoint.
     pub(super) fn sync_cluster(&mut self, now: Instant) {
         let was_in_force = self.checkpoint.in_force().is_some();
-        let (changes, answers) = self.checkpoint.update(&mut self.cluster, now);
-        if let Some(answers) = answers {
-            self.agent.api_server_answers(answers, now);
+        let (changes, access) = self.checkpoint.update(&mut self.cluster, now);
+        if let Some(access) = access {
+            self.agent
+                .api_server_answers(access == ApiAccess::Reachable, now);
         }
         let age = self.checkpoint.age();
         if let Some(state) = self.checkpoint.in_force().filter(|_| !was_in_force) {
@@ -159,16 +170,16 @@ mod tests {
     use ferrolb_core::config::Faults;
     use tokio::sync::watch;
 
-    use super::{Checkpoint, Checkpointer, Checkpoints, ClusterState};
+    use super::{ApiAccess, Checkpoint, Checkpointer, Checkpoints, ClusterState};
     use crate::k8s::Update;
     use ferrolb_eligibility::NodeFilter;
 
     /// What the speaker before this one has kept, and an API server that is waited for.
-    fn begin(patient_until: Instant) -> (Checkpointer, ClusterState) {
+    fn begin(api_deadline: Instant) -> (Checkpointer, ClusterState) {
         let checkpoint = Checkpointer::new(Checkpoints {
-            patient_until,
+            api_deadline,
             former: Some(Checkpoint::default()),
-            keep: watch::channel(None).0,
+            checkpoint_sender: watch::channel(None).0,
         });
         (
             checkpoint,
@@ -183,10 +194,10 @@ mod tests {
         let mut answers = |cluster: &mut ClusterState, now| checkpoint.update(cluster, now).1;
         let early = patient - Duration::from_millis(1);
         assert_eq!(answers(&mut cluster, early), None);
-        assert_eq!(answers(&mut cluster, patient), Some(false));
+        assert_eq!(answers(&mut cluster, patient), Some(ApiAccess::Lost));
         assert_eq!(answers(&mut cluster, patient), None);
         cluster.apply(Update::Service(Change::Reset(Vec::new())));
-        assert_eq!(answers(&mut cluster, patient), Some(true));
+        assert_eq!(answers(&mut cluster, patient), Some(ApiAccess::Reachable));
         assert_eq!(answers(&mut cluster, patient), None);
         assert!(checkpoint.in_force().is_some());
     }

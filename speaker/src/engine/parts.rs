@@ -53,10 +53,10 @@ pub struct Parts {
 #[derive(Debug)]
 pub struct Checkpoints {
     /// Until when the API server is waited for.
-    pub patient_until: Instant,
+    pub api_deadline: Instant,
     /// The previous speaker's checkpoint.
     pub former: Option<Checkpoint>,
-    pub keep: watch::Sender<Option<Checkpoint>>,
+    pub checkpoint_sender: watch::Sender<Option<Checkpoint>>,
 }
 
 /// The engine's conditions of readiness, which never lapse. Otherwise a network fault would make all

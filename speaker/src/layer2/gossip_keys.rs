@@ -142,7 +142,7 @@ pub fn api_lost(lost: bool) -> KeyChange {
     flag(API_LOST.to_owned(), lost)
 }
 
-/// Whether this node yields its IPs because it knows only what there was.
+/// Whether this node yields its IPs because its view of the cluster is stale.
 #[must_use]
 pub fn outdated(outdated: bool) -> KeyChange {
     flag(OUTDATED.to_owned(), outdated)

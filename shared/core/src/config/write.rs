@@ -11,18 +11,17 @@ const HEADER: &str =
 
 /// Precedes the number of the text's format. This is a comment, because 0.1.0 accepts no unknown field.
 const FORMAT: &str = "# format: ";
-/// The present one. Readers pass over fields that they do not know; where that would be wrong, the
-/// next format begins.
-const PRESENT: u32 = 1;
+/// Raise this when older readers must not ignore a new field.
+const FORMAT_VERSION: u32 = 1;
 
 /// Refuses a text whose format is newer than the present one.
 pub(super) fn check_format(text: &str) -> Result<(), Faults> {
     let mut lines = text.lines().take_while(|line| line.starts_with('#'));
     let format = lines.find_map(|line| line.strip_prefix(FORMAT)?.parse::<u32>().ok());
-    match format.filter(|format| *format > PRESENT) {
+    match format.filter(|format| *format > FORMAT_VERSION) {
         None => Ok(()),
         Some(format) => Err(Faults::whole(format!(
-            "has format {format}, and this version reads up to {PRESENT}; upgrade it"
+            "has format {format}, and this version reads up to {FORMAT_VERSION}; upgrade it"
         ))),
     }
 }
@@ -36,5 +35,5 @@ pub(super) fn check_format(text: &str) -> Result<(), Faults> {
 /// When a value cannot be serialized; no configuration contains such a value.
 pub fn write(config: &Config) -> Result<String, serde_json::Error> {
     let text = serde_json::to_string_pretty(config)?;
-    Ok(format!("{HEADER}{FORMAT}{PRESENT}\n{text}\n"))
+    Ok(format!("{HEADER}{FORMAT}{FORMAT_VERSION}\n{text}\n"))
 }

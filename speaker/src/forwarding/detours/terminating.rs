@@ -19,7 +19,7 @@ use super::substitutes::{equivalents, in_place_of, proxies};
 use crate::forwarding::endpoint_index::{EndpointIndex, Entries, Entry};
 
 /// The most rules for terminating pods in each table. They are written again with each change.
-const MAX_RULES: usize = 2_000;
+const MAX_TERMINATING_RULES: usize = 2_000;
 /// The most substitutes for one port of a pod.
 const MAX_SUBSTITUTES: usize = 16;
 
@@ -115,7 +115,7 @@ impl Plan<'_> {
             }
         }
         let mut rules = DetourRules::default();
-        let mut room = MAX_RULES;
+        let mut room = MAX_TERMINATING_RULES;
         for (key, pods) in by_service {
             let entry = self.entries.get(key);
             let Some(entry) = entry.filter(|entry| may_redirect(entry.service)) else {
@@ -148,7 +148,7 @@ impl Plan<'_> {
         } = self.around;
         let proxies = proxies(&self.entries, *me);
         let mut substitutes = Vec::new();
-        let mut room = MAX_RULES;
+        let mut room = MAX_TERMINATING_RULES;
         // The pods of one rollout have the same equivalents.
         let mut known = BTreeMap::new();
         for &(ip, Record { listings: all, .. }) in &self.pods {

@@ -27,11 +27,18 @@ const LIVE_FOR: Duration = Duration::from_secs(60);
 /// attempt reaches another.
 const OUTAGE: Duration = Duration::from_secs(5);
 
+#[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
+enum Api {
+    #[default]
+    Reachable,
+    /// With the last time when no peer could reach the API server either.
+    Lost(Instant),
+}
+
 /// Our access to the API server.
 #[derive(Debug, Default)]
 pub(super) struct Access {
-    /// While we cannot reach the API server: the last time when no peer could either.
-    no_peer_had_api_at: Option<Instant>,
+    api: Api,
     outdated: bool,
     /// When we last heard a speaker with a newer key while we had no access.
     newer_key_at: Option<Instant>,
@@ -49,11 +56,13 @@ pub(super) struct Access {
 impl Access {
     /// Records whether the API server answers, and publishes a change.
     pub(super) fn set(&mut self, answers: bool, now: Instant, outputs: &mut Outputs) {
-        if answers == self.no_peer_had_api_at.is_some() {
-            self.no_peer_had_api_at = (!answers).then_some(now);
-            self.back_at = Some(now);
-            outputs.publish(vec![gossip_keys::api_lost(!answers)]);
-        }
+        self.api = match (self.api, answers) {
+            (Api::Reachable, false) => Api::Lost(now),
+            (Api::Lost(_), true) => Api::Reachable,
+            _ => return,
+        };
+        self.back_at = Some(now);
+        outputs.publish(vec![gossip_keys::api_lost(!answers)]);
     }
 
     pub(super) fn set_failing(&mut self, fails: bool, now: Instant) {
@@ -65,7 +74,7 @@ impl Access {
 
     /// When the last outage ended: `now` during an outage, and none if there was no outage.
     pub(super) fn answers_since(&self, now: Instant) -> Option<Instant> {
-        let is_down = self.failing_since.is_some() || self.no_peer_had_api_at.is_some();
+        let is_down = self.failing_since.is_some() || self.api != Api::Reachable;
         if is_down { Some(now) } else { self.back_at }
     }
 
@@ -78,7 +87,7 @@ impl Access {
     }
 
     pub(super) fn newer_key_heard(&mut self, now: Instant) {
-        if self.no_peer_had_api_at.is_some() {
+        if self.api != Api::Reachable {
             self.newer_key_at = Some(now);
         }
     }
@@ -100,14 +109,12 @@ impl Access {
         // to keep its IPs.
         let left_behind = is_heard && (self.outdated || self.left_behind);
         let mut others = members.running();
-        if self.no_peer_had_api_at.is_some()
+        if self.api != Api::Reachable
             && !others.any(|(_, member)| !member.api_lost && !member.starting)
         {
-            self.no_peer_had_api_at = Some(now);
+            self.api = Api::Lost(now);
         }
-        let outdated = self
-            .no_peer_had_api_at
-            .is_some_and(|at| now >= at + YIELDS_AFTER);
+        let outdated = matches!(self.api, Api::Lost(at) if now >= at + YIELDS_AFTER);
         let changed = (outdated, left_behind) != (self.outdated, self.left_behind);
         if outdated != self.outdated {
             outputs.publish(vec![gossip_keys::outdated(outdated)]);

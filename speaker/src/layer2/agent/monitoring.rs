@@ -262,7 +262,7 @@ impl Monitoring {
         let checks = self.monitor.table.due_port_checks(now).into_iter();
         outputs.extend(checks.map(|(node, address)| Output::CheckPort { node, address }));
         for (node, address) in self.shutdowns.poll(peers, &self.silence, now) {
-            if self.shutdowns.turns_out_hidden(&node) {
+            if self.shutdowns.should_report_hidden_kubelet(&node) {
                 outputs.note(Note::KubeletHidden(address));
             }
             outputs.push(Output::CheckPort { node, address });

@@ -29,14 +29,14 @@ pub struct ShutdownWatch {
     pub reported: BTreeSet<NodeName>,
     /// The nodes that have lost both their speaker and their kubelet.
     halted: BTreeSet<NodeName>,
-    nodes: BTreeMap<NodeName, Programs>,
+    nodes: BTreeMap<NodeName, NodeState>,
     /// None means at once.
     next_poll: Option<Instant>,
 }
 
 /// What we know about the speaker and the kubelet of one node.
 #[derive(Debug, Default)]
-struct Programs {
+struct NodeState {
     generation: u64,
     /// The speaker's port is closed, and the speaker has not replied since.
     seems_exited: bool,
@@ -59,11 +59,11 @@ enum Kubelet {
     Back,
 }
 
-impl Programs {
+impl NodeState {
     fn follow(&mut self, member: &Member, peers: &Peers, kernel: KernelSign, now: Instant) {
-        let is_next =
+        let is_new_speaker =
             std::mem::replace(&mut self.generation, member.generation) != member.generation;
-        self.seems_exited &= !is_next;
+        self.seems_exited &= !is_new_speaker;
         let has_ended = match gossip_keys::stage(member) {
             Stage::Restarting | Stage::Draining => true,
             Stage::Starting if member.alive => false,
@@ -78,9 +78,9 @@ impl Programs {
         };
         self.ended = has_ended.then(|| self.ended.unwrap_or(now));
         self.kubelet = match self.kubelet {
-            Kubelet::Back if has_ended && !is_next => Kubelet::Back,
+            Kubelet::Back if has_ended && !is_new_speaker => Kubelet::Back,
             _ if gossip_keys::has_halted(member) => Kubelet::Gone,
-            Kubelet::Gone | Kubelet::Back if is_next => Kubelet::Unseen,
+            Kubelet::Gone | Kubelet::Back if is_new_speaker => Kubelet::Unseen,
             Kubelet::Gone | Kubelet::Back if !has_ended => Kubelet::Seen,
             // A kernel that boots has both ports closed too.
             Kubelet::Seen if kernel == KernelSign::Silent => Kubelet::Unseen,
@@ -115,26 +115,26 @@ impl ShutdownWatch {
 
     /// A kernel responded at the port of its speaker or of its kubelet.
     pub fn port_answered(&mut self, answer: &PortAnswer) {
-        let Some(programs) = self.nodes.get_mut(&answer.node) else {
+        let Some(known) = self.nodes.get_mut(&answer.node) else {
             return;
         };
         self.next_poll = None;
-        match (answer.state, programs.kubelet) {
+        match (answer.state, known.kubelet) {
             (state, _) if !answer.is_of_kubelet() => {
-                programs.seems_exited = state == PortState::Closed;
+                known.seems_exited = state == PortState::Closed;
             }
-            (PortState::Listening, Kubelet::Unseen) => programs.kubelet = Kubelet::Seen,
+            (PortState::Listening, Kubelet::Unseen) => known.kubelet = Kubelet::Seen,
             // An answer from before the kubelet's end can arrive after the speaker's own report.
             (PortState::Listening, Kubelet::Gone)
-                if programs
+                if known
                     .ended
                     .is_some_and(|since| answer.at > since + 2 * SLOW_INTERVAL) =>
             {
-                programs.kubelet = Kubelet::Back
+                known.kubelet = Kubelet::Back
             }
-            (PortState::Closed, Kubelet::Seen | Kubelet::Back) if programs.ended.is_some() => {
-                programs.kubelet = Kubelet::Gone;
-                programs.seems_exited = true;
+            (PortState::Closed, Kubelet::Seen | Kubelet::Back) if known.ended.is_some() => {
+                known.kubelet = Kubelet::Gone;
+                known.seems_exited = true;
                 self.halted.insert(answer.node.clone());
             }
             _ => {}
@@ -143,8 +143,8 @@ impl ShutdownWatch {
 
     /// A speaker replied to a hello. Any host can forge a refused connection, but not that reply.
     pub fn speaker_replied(&mut self, node: &str) {
-        if let Some(programs) = self.nodes.get_mut(node)
-            && std::mem::take(&mut programs.seems_exited)
+        if let Some(known) = self.nodes.get_mut(node)
+            && std::mem::take(&mut known.seems_exited)
         {
             self.wake();
         }
@@ -163,18 +163,18 @@ impl ShutdownWatch {
         let members = &peers.view().members;
         self.nodes.retain(|node, _| members.contains_key(node));
         for (node, member) in members {
-            let programs = self.nodes.entry(node.clone()).or_default();
-            programs.follow(member, peers, silence.sign(node), now);
+            let known = self.nodes.entry(node.clone()).or_default();
+            known.follow(member, peers, silence.sign(node), now);
         }
         let gone = self
             .nodes
             .iter()
-            .filter(|(_, programs)| programs.kubelet == Kubelet::Gone);
+            .filter(|(_, known)| known.kubelet == Kubelet::Gone);
         self.halted = gone.map(|(node, _)| node.clone()).collect();
 
         // A rollout of many speakers causes no more checks than one restart.
         let is_urgent =
-            |programs: &&Programs| programs.ended.is_some() && programs.kubelet == Kubelet::Seen;
+            |known: &&NodeState| known.ended.is_some() && known.kubelet == Kubelet::Seen;
         let pace = self
             .nodes
             .values()
@@ -183,22 +183,19 @@ impl ShutdownWatch {
             .sum();
         let mut next_poll = now + SLOW_INTERVAL;
         let mut checks = Vec::new();
-        for (programs, member) in self.nodes.values_mut().zip(members.values()) {
-            let Some(interval) = programs.interval(member.alive, pace, now) else {
+        for (known, member) in self.nodes.values_mut().zip(members.values()) {
+            let Some(interval) = known.interval(member.alive, pace, now) else {
                 continue;
             };
-            if programs
-                .last_check
-                .is_none_or(|last| now >= last + interval)
-            {
-                programs.last_check = Some(now);
-                programs.failed_checks = programs.failed_checks.saturating_add(1);
+            if known.last_check.is_none_or(|last| now >= last + interval) {
+                known.last_check = Some(now);
+                known.failed_checks = known.failed_checks.saturating_add(1);
                 checks.push((
                     member.node.clone(),
                     SocketAddr::new(member.addr.ip(), KUBELET_PORT),
                 ));
             }
-            next_poll = next_poll.min(programs.last_check.unwrap_or(now) + interval);
+            next_poll = next_poll.min(known.last_check.unwrap_or(now) + interval);
         }
         self.next_poll = Some(next_poll);
         checks
@@ -225,7 +222,7 @@ impl ShutdownWatch {
     pub fn is_kubelet_back(&self, node: &str) -> bool {
         self.nodes
             .get(node)
-            .is_some_and(|programs| programs.kubelet == Kubelet::Back)
+            .is_some_and(|known| known.kubelet == Kubelet::Back)
     }
 
     /// Whether a check could show that the node's kubelet has gone.
@@ -233,14 +230,14 @@ impl ShutdownWatch {
     pub fn sees_kubelet(&self, node: &str) -> bool {
         self.nodes
             .get(node)
-            .is_some_and(|programs| programs.kubelet == Kubelet::Seen)
+            .is_some_and(|known| known.kubelet == Kubelet::Seen)
     }
 
     /// True for one check: the node's kubelet has now been unreachable for long enough to say so.
     #[must_use]
-    pub fn turns_out_hidden(&self, node: &str) -> bool {
-        self.nodes.get(node).is_some_and(|programs| {
-            programs.kubelet == Kubelet::Unseen && programs.failed_checks == HIDDEN_AFTER
+    pub fn should_report_hidden_kubelet(&self, node: &str) -> bool {
+        self.nodes.get(node).is_some_and(|known| {
+            known.kubelet == Kubelet::Unseen && known.failed_checks == HIDDEN_AFTER
         })
     }
 }
