@@ -11,6 +11,6 @@ bgpPeers:
   - {name: other-rack, myASN: 64512, peerASN: 64515, peerAddress: 10.77.0.3, nodeSelectors: [{matchLabels: {rack: b}}]}
 bgpAdvertisements:
   - {name: hosts, localPref: 150, communities: [quiet, "large:1:2:4294967295"]}
-  - {name: aggregate, aggregationLength: 24, aggregationLengthV6: 64, peers: [far]}
+  - {name: aggregate, aggregationLength: 24, aggregationLengthV6: 64, asPathPrepend: 2, peers: [far]}
   - {name: other-rack, localPref: 150, communities: ["1:1"], nodeSelectors: [{matchLabels: {rack: b}}]}
   - {name: other-service, communities: ["2:2"], serviceSelectors: [{matchLabels: {app: b}}]}

@@ -226,15 +226,17 @@ fn route(prefix: IpNet, attributes: &Attributes, peer: &BgpPeer) -> String {
             _ => {}
         }
     }
+    let mut prepends = attributes.prepends.map_or(0, usize::from);
     let local_pref = if attributes.is_preferred {
         Some(attributes.local_pref).filter(|preference| *preference > 0)
     } else {
         commands += "bgp_community.add((65535,0)); ";
-        if !peer.is_internal() {
-            commands += &format!("bgp_path.prepend({}); ", peer.presented_asn()).repeat(PREPENDS);
-        }
+        prepends += PREPENDS;
         Some(0)
     };
+    if !peer.is_internal() {
+        commands += &format!("bgp_path.prepend({}); ", peer.presented_asn()).repeat(prepends);
+    }
     commands.extend(
         local_pref
             .filter(|_| peer.is_internal())

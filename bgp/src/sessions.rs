@@ -75,6 +75,8 @@ pub(crate) struct Attributes {
     pub(crate) communities: BTreeSet<Vec<u32>>,
     /// The highest of the advertisements; 0 if none has one.
     pub(crate) local_pref: u32,
+    /// The highest `asPathPrepend` of the advertisements.
+    pub(crate) prepends: Option<u8>,
     /// Some address in the prefix is more than a last resort.
     pub(crate) is_preferred: bool,
 }
@@ -207,6 +209,7 @@ impl Session<'_> {
                         .filter_map(|name| self.community(name)),
                 );
                 route.local_pref = route.local_pref.max(advertisement.local_pref);
+                route.prepends = route.prepends.max(advertisement.as_path_prepend);
                 route.is_preferred |= decision.offer == Offer::Route;
             }
         }

@@ -32,6 +32,15 @@ spec:
                 format: int32
                 nullable: true
                 type: integer
+              asPathPrepend:
+                description: |-
+                  Repeats the own AS number so many more times in the path, only for eBGP. If several advertisements
+                  match a route, the highest counts. A drained node adds three.
+                format: int32
+                maximum: 10.0
+                minimum: 1.0
+                nullable: true
+                type: integer
               communities:
                 description: Values such as `65000:1` and `large:1:2:3`, or names from a Community.
                 items:

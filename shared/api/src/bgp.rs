@@ -26,6 +26,11 @@ pub struct BGPAdvertisementSpec {
     /// Length of the announced IPv6 prefixes; 128 by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub aggregation_length_v6: Option<i32>,
+    /// Repeats the own AS number so many more times in the path, only for eBGP. If several advertisements
+    /// match a route, the highest counts. A drained node adds three.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 10))]
+    pub as_path_prepend: Option<i32>,
     /// Values such as `65000:1` and `large:1:2:3`, or names from a Community.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub communities: Vec<String>,

@@ -166,6 +166,9 @@ pub struct BgpAdvertisement {
     pub aggregation_length: u8,
     /// `aggregationLengthV6` (default 128).
     pub aggregation_length_v6: u8,
+    /// `asPathPrepend`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub as_path_prepend: Option<u8>,
     /// `localPref` (default 0).
     pub local_pref: u32,
     /// `communities`: values, or names defined by a `Community`.

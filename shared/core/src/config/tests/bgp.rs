@@ -386,3 +386,11 @@ fn a_long_keepalive_time_alone_sets_the_hold_time() {
     let config = Config::from_yaml(&peer(&format!("{PEER}, keepaliveTime: 100s"))).unwrap();
     assert_eq!(config.bgp.peers[0].hold_time, Some(Seconds(300)));
 }
+
+#[test]
+fn a_path_gets_at_most_ten_prepends() {
+    assert_eq!(
+        fault(&advertised("asPathPrepend: 11", "")),
+        "bgpAdvertisements[0].asPathPrepend: must be between 1 and 10, not 11"
+    );
+}

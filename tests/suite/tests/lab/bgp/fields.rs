@@ -32,17 +32,19 @@ fn on_router(router: Router<'_>, lines: &str) -> Result<(), Failure> {
 
 fn attributes_reset_no_session(fixture: &Fixture, router: Router<'_>) -> Result<(), Failure> {
     let before = router.connections()?;
-    let advertisement = "communities: ['1:2', 'large:1:2:3']}, {name: wide, ipAddressPools: [routed], aggregationLength: 24";
+    let advertisement = "asPathPrepend: 2, communities: ['1:2', 'large:1:2:3']}, {name: wide, ipAddressPools: [routed], aggregationLength: 24";
     configure(
         fixture,
         &format!("{PEER}, bfdProfile: default"),
         advertisement,
     )?;
     received(router, IP, &["Community: 1:2\n", "Large Community: 1:2:3"])?;
+    let path = |length| format!("  {}\n", vec!["64512"; length].join(" "));
+    received(router, IP, &[&path(3)])?;
     router.expect("10.90.0.0/24", &ALL)?;
     let exclude = "label node node-3 node.kubernetes.io/exclude-from-external-load-balancers";
     fixture.kubectl(&format!("{exclude}="))?;
-    received(router, IP, &["graceful-shutdown"])?;
+    received(router, IP, &["graceful-shutdown", &path(6)])?;
     received(router, IP, &["2 available"])?;
     fixture.kubectl(&format!("{exclude}-"))?;
     let after = router.connections()?;

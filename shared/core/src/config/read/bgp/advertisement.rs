@@ -8,9 +8,10 @@ use crate::config::BgpAdvertisement;
 use crate::config::fault::Findings;
 use crate::config::node::Mapping;
 
-const FIELDS: [&str; 9] = [
+const FIELDS: [&str; 10] = [
     "aggregationLength",
     "aggregationLengthV6",
+    "asPathPrepend",
     "localPref",
     "communities",
     "peers",
@@ -22,6 +23,8 @@ const FIELDS: [&str; 9] = [
 
 /// The longest prefix lengths, which are also the defaults.
 pub(super) const LONGEST: [u8; 2] = [32, 128];
+
+const MAX_PREPENDS: u8 = 10;
 
 pub(super) struct FieldPaths {
     /// Of both aggregation lengths, IPv4 first.
@@ -55,6 +58,7 @@ pub(super) fn read(
         name: entry.name.clone(),
         aggregation_length: length(fields, "aggregationLength", LONGEST[0], found),
         aggregation_length_v6: length(fields, "aggregationLengthV6", LONGEST[1], found),
+        as_path_prepend: count(fields, "asPathPrepend", MAX_PREPENDS, found),
         local_pref: local_pref(fields, found),
         communities: community::used(fields.field("communities"), found),
         peers: unique::texts(fields.field("peers"), found)
@@ -73,11 +77,11 @@ pub(super) fn read(
 }
 
 fn length(fields: &Mapping<'_>, name: &str, longest: u8, found: &mut Findings) -> u8 {
-    let node = fields.field(name);
-    let number = node.and_then(|node| node.number(1, longest.into(), found));
-    number
-        .and_then(|number| u8::try_from(number).ok())
-        .unwrap_or(longest)
+    count(fields, name, longest, found).unwrap_or(longest)
+}
+
+fn count(fields: &Mapping<'_>, name: &str, highest: u8, found: &mut Findings) -> Option<u8> {
+    u8::try_from(fields.field(name)?.number(1, highest.into(), found)?).ok()
 }
 
 fn local_pref(fields: &Mapping<'_>, found: &mut Findings) -> u32 {

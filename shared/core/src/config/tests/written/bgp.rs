@@ -93,6 +93,7 @@ fn advertisement() -> impl Strategy<Value = BgpAdvertisement> {
             name: String::new(),
             aggregation_length: 32,
             aggregation_length_v6: 128,
+            as_path_prepend: Some(2),
             local_pref: 100,
             communities: vec!["1:2".to_owned(), "large:1:2:3".to_owned()],
             peers,
