@@ -323,7 +323,7 @@ lab-cli: packages
 		--target es2020 --typeRoots cli/src/dashboard cli/src/dashboard/live.js
 	$(CARGO_TEST) --test lab -- cli::
 
-migration: packages
+migration: packages $(TOOLS)/helm
 	$(CARGO_TEST) --test lab -- migration::
 
 # The suites' unoptimised programs, for about ten minutes.

@@ -75,8 +75,7 @@ fn install_with(
     objects: &str,
     progress: &dyn Progress,
 ) -> Result<(), LabError> {
-    Tools::standard().ensure(Need::MetalLb, progress)?;
-    add_images(lab, manifest)?;
+    add_images(lab, progress)?;
     let apply =
         |text: &str| run::with_input(lab.kubectl_command().args(["apply", "-f", "-"]), text);
     // The webhooks come last, or they would refuse the pools until the controller is ready.
@@ -115,7 +114,10 @@ fn copy_manifest(copy: &Path) -> Result<String, LabError> {
     Ok(manifest)
 }
 
-fn add_images(lab: &Lab, manifest: &str) -> Result<(), LabError> {
+/// Builds MetalLB, and gives the nodes its images.
+pub fn add_images(lab: &Lab, progress: &dyn Progress) -> Result<(), LabError> {
+    Tools::standard().ensure(Need::MetalLb, progress)?;
+    let manifest = manifest()?;
     let lines = manifest.lines();
     for image in lines.filter_map(|line| line.trim().strip_prefix("image: ")) {
         let program = if image.contains("/speaker:") {
@@ -128,7 +130,8 @@ fn add_images(lab: &Lab, manifest: &str) -> Result<(), LabError> {
     Ok(())
 }
 
-fn configuration(pools: &[(&str, Value)]) -> Value {
+/// A list of these pools and an L2Advertisement for all.
+pub fn configuration(pools: &[(&str, Value)]) -> Value {
     let object = |kind: &str, name: &str, spec: &Value| {
         json!({
             "apiVersion": "metallb.io/v1beta1", "kind": kind, "spec": spec,

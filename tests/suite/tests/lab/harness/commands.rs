@@ -11,8 +11,8 @@ use pulldown_cmark::{CodeBlockKind, Event, Parser, Tag, TagEnd};
 use crate::harness::failure::Failure;
 use crate::harness::fixture::note;
 
-/// The blocks of shell commands below a heading, up to the next heading.
-fn below(heading: &str, text: &str) -> Vec<String> {
+/// The blocks in one language below a heading, up to the next heading.
+pub(crate) fn below(heading: &str, wanted: &str, text: &str) -> Vec<String> {
     let mut blocks = Vec::new();
     let (mut title, mut block) = (None, None);
     let mut found = false;
@@ -23,7 +23,7 @@ fn below(heading: &str, text: &str) -> Vec<String> {
                 found = title.take().is_some_and(|title| title == heading)
             }
             Event::Start(Tag::CodeBlock(CodeBlockKind::Fenced(language))) => {
-                block = (found && &*language == "sh").then(String::new);
+                block = (found && &*language == wanted).then(String::new);
             }
             Event::End(TagEnd::CodeBlock) => blocks.extend(block.take()),
             Event::Text(text) => {
@@ -50,7 +50,7 @@ pub(crate) fn folder() -> Result<tempfile::TempDir, Failure> {
 /// The blocks of commands below a heading of a document.
 pub(crate) fn commands(document: &str, heading: &str) -> Result<Vec<String>, Failure> {
     let text = files::read(&tools::checkout().join(document))?;
-    let blocks = below(heading, &text);
+    let blocks = below(heading, "sh", &text);
     if blocks.is_empty() {
         Err(Failure::new(format!(
             "{document} has no commands below {heading:?}"

@@ -12,9 +12,9 @@ use crate::harness::failure::{Failure, ensure};
 use crate::harness::fixture::{Fixture, NAMESPACE, note, service};
 use crate::outages::failover::summary;
 
-const DOCUMENT: &str = "docs/migrate.md";
+pub(super) const DOCUMENT: &str = "docs/migrate.md";
 const REMOVE: &str = "kubectl delete -f metallb-native.yaml";
-const ADDRESSES: &str = "kubectl get services -A -o jsonpath='{range .items[?(@.spec.type==\"LoadBalancer\")]}\
+pub(super) const ADDRESSES: &str = "kubectl get services -A -o jsonpath='{range .items[?(@.spec.type==\"LoadBalancer\")]}\
     {.metadata.name}={.status.loadBalancer.ingress[*].ip} {end}'";
 
 pub(crate) fn every_service_keeps_its_address(fixture: &Fixture) -> Result<(), Failure> {
@@ -68,7 +68,7 @@ pub(crate) fn every_service_keeps_its_address(fixture: &Fixture) -> Result<(), F
     fixture.install_ferrolb()
 }
 
-fn pools() -> [(&'static str, Value); 3] {
+pub(super) fn pools() -> [(&'static str, Value); 3] {
     [
         (
             "node",
@@ -83,7 +83,7 @@ fn pools() -> [(&'static str, Value); 3] {
 }
 
 /// Services that ask for their address as MetalLB's users do.
-fn services() -> Value {
+pub(super) fn services() -> Value {
     let with = |name: &str, annotation: &str, value: &str| {
         let mut one = service(name, "echo", "Cluster");
         one["metadata"]["annotations"] = json!({ annotation: value });
