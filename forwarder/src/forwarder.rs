@@ -12,6 +12,7 @@ use crate::checks::source_filter::SourceFilter;
 use crate::detours::DetourWriter;
 use crate::nft::{Batch, DupMethod, Flow, Nft, Replies};
 use crate::packets::Packets;
+use crate::passing::adopted_flows::AdoptedFlows;
 use crate::passing::closed_flows::ClosedFlows;
 use crate::passing::plan::Plan;
 use crate::resets::rules::Ending;
@@ -32,6 +33,7 @@ pub struct Forwarder {
     /// For the flows that began without kube-proxy's rules.
     searcher: Searcher,
     closed_flows: ClosedFlows,
+    adopted_flows: Option<AdoptedFlows>,
     packets: Packets,
     /// The problems in the last reply.
     missing: BTreeMap<Feature, Problem>,
@@ -51,8 +53,14 @@ struct Kernel {
 impl Forwarder {
     /// Applies an update. The changes of its routes reach the kernel in one transaction.
     pub fn apply(&mut self, update: Update, now: Instant) -> Reply {
-        if self.plan.is_none() && update.scope == Scope::Changes {
-            return Reply::SendAll;
+        if self.plan.is_none() {
+            if update.scope == Scope::Changes {
+                return Reply::SendAll;
+            }
+            // If the kernel refuses the read, it refuses the write too, and we report that.
+            let elements = self.nft.maps().unwrap_or_default();
+            self.plan = Some(Plan::recover(&elements));
+            self.adopted_flows = elements.is_empty().then(|| AdoptedFlows::after_boot(now));
         }
         // New detours replace their table, and with it their counter. The resets' table can go at any time.
         let has_detours =
@@ -93,9 +101,7 @@ impl Forwarder {
 
         let mut samples = std::mem::take(&mut update.samples);
         samples.retain(|sample| families.contains(&Family::of(sample.address.ip())));
-        // If the kernel refuses the read, it refuses the write too, and we report that.
-        let plan =
-            (self.plan).get_or_insert_with(|| Plan::recover(&nft.maps().unwrap_or_default()));
+        let plan = self.plan.get_or_insert_default();
         let mut changes = plan.apply(update);
         let rerouted = std::mem::take(&mut changes.rerouted);
         let mut writer = Writer {
@@ -121,6 +127,10 @@ impl Forwarder {
         self.detours.free_flows(ending, now);
         if !self.missing.contains_key(&Feature::Forward) {
             self.closed_flows.delete(rerouted);
+            self.adopted_flows = self
+                .adopted_flows
+                .take()
+                .and_then(|flows| flows.free(plan, now));
         }
         [(Feature::Detour, detoured), (Feature::Reset, reset)]
             .into_iter()

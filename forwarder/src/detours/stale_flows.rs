@@ -170,7 +170,7 @@ mod tests {
             port: port(called),
             endpoint: address(endpoint),
             replies,
-            is_closed: false,
+            state: None,
         };
         [
             (paused, &[Kind::Substituted][..]),

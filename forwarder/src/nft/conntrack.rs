@@ -11,6 +11,7 @@ use netlink_packet_netfilter::conntrack::{
 const CTA_ID: u16 = 12;
 const CTA_ZONE: u16 = 18;
 // TCP_CONNTRACK_*
+const ESTABLISHED: u8 = 3;
 const TIME_WAIT: u8 = 7;
 const CLOSE: u8 = 8;
 
@@ -23,8 +24,14 @@ pub(crate) struct Flow {
     /// The destination after NAT.
     pub(crate) endpoint: SocketAddr,
     pub(crate) replies: Replies,
-    /// Whether both ends have closed the TCP connection, or one has reset it.
-    pub(crate) is_closed: bool,
+    pub(crate) state: Option<TcpState>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum TcpState {
+    Established,
+    /// Both ends have closed the connection, or one has reset it.
+    Closed,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -69,7 +76,7 @@ impl Flow {
             },
             endpoint: reply?.source,
             replies,
-            is_closed: entry.iter().any(says_closed),
+            state: entry.iter().find_map(tcp_state),
         })
     }
 }
@@ -83,12 +90,18 @@ pub(crate) fn identity(mut entry: Vec<ConntrackAttribute>) -> Vec<ConntrackAttri
     entry
 }
 
-fn says_closed(attribute: &ConntrackAttribute) -> bool {
+fn tcp_state(attribute: &ConntrackAttribute) -> Option<TcpState> {
     let ConntrackAttribute::CtaProtoInfo(protocols) = attribute else {
-        return false;
+        return None;
     };
-    let is_final = |field| matches!(field, &ProtoInfoTCP::State(TIME_WAIT | CLOSE));
-    matches!(&protocols[..], [ProtoInfo::TCP(fields)] if fields.iter().any(is_final))
+    let [ProtoInfo::TCP(fields)] = &protocols[..] else {
+        return None;
+    };
+    fields.iter().find_map(|field| match field {
+        ProtoInfoTCP::State(ESTABLISHED) => Some(TcpState::Established),
+        ProtoInfoTCP::State(TIME_WAIT | CLOSE) => Some(TcpState::Closed),
+        _ => None,
+    })
 }
 
 fn direction(tuple: &[Tuple]) -> Option<Direction> {

@@ -20,7 +20,7 @@ mod socket;
 pub(crate) mod table;
 
 pub(crate) use batch::Batch;
-pub(crate) use conntrack::{Flow, Replies};
+pub(crate) use conntrack::{Flow, Replies, TcpState};
 pub(crate) use counters::Counter;
 pub(crate) use dup_method::DupMethod;
 pub(crate) use socket::Nft;

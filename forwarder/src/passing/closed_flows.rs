@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use crate::nft::Flow;
+use crate::nft::{Flow, TcpState};
 use crate::search::Searcher;
 
 #[derive(Debug, Default)]
@@ -28,8 +28,9 @@ impl ClosedFlows {
         self.searcher.start(move |nft| {
             let addresses =
                 std::mem::take(&mut *waiting.lock().unwrap_or_else(PoisonError::into_inner));
-            let is_stale =
-                |flow: Flow| flow.is_closed && addresses.contains(&flow.port.address.ip());
+            let is_stale = |flow: Flow| {
+                flow.state == Some(TcpState::Closed) && addresses.contains(&flow.port.address.ip())
+            };
             if let Err(error) = nft.delete_flows(is_stale) {
                 tracing::warn!(%error, "cannot delete the conntrack entries of closed connections");
             }

@@ -41,6 +41,7 @@ pub(crate) fn are_reset(fixture: &Fixture) -> Result<(), Failure> {
     };
     use_once(FLUSHED)?;
     a_flush_breaks_no_local_connection(fixture, &ips)?;
+    a_former_pod_keeps_no_connection(fixture, ips[0])?;
     use_once(CLOSED)?;
 
     // Node 2 accepts the connections and dies, and node 1 takes over.
@@ -89,6 +90,28 @@ fn a_flush_breaks_no_local_connection(fixture: &Fixture, ips: &[IpAddr]) -> Resu
     }
     ask(&mut stream)?;
     Ok(())
+}
+
+/// The rule stands for a kube-proxy that still lists a pod from before the boot.
+fn a_former_pod_keeps_no_connection(fixture: &Fixture, ip: IpAddr) -> Result<(), Failure> {
+    let mut stream = connect_from(fixture, 699, ip)?;
+    ask(&mut stream)?;
+    let chain = "type nat hook prerouting priority -110; tcp sport 699 dnat to 10.78.1.200";
+    fixture.on(
+        "node-1",
+        &format!(
+            "nft 'table ip stale {{ chain c {{ {chain}; }}; }}'; conntrack -D -p tcp --sport 699"
+        ),
+    )?;
+    stream.write_all(REQUEST)?;
+    fixture.wait("the stale entry", || {
+        fixture.on(
+            "node-1",
+            "conntrack -L | grep -F 10.78.1.200 && nft delete table ip stale",
+        )
+    })?;
+    stream.set_read_timeout(Some(Duration::from_secs(20)))?;
+    Ok(stream.read_exact(&mut [0])?)
 }
 
 fn is_reset(mut stream: &TcpStream, deadline: Instant) -> bool {
