@@ -192,7 +192,7 @@ fuzz: packages ## Fuzz the readers of annotations, configuration, datagrams, fra
 bench: bench-$(or $(NAME),help) ## Run the benchmark NAME with the options in BENCH; without NAME, list them (root)
 
 .PHONY: figures
-figures: packages ## Measure what the README claims, beside MetalLB, and draw its chart; takes about 7 minutes once built (root)
+figures: packages ## Measure what the README claims, beside MetalLB, and draw its chart; takes about 14 minutes once built (root)
 	cargo build --release --locked -p ferrolb-bench
 	tools/figures.sh target/release/ferrolb-bench
 
@@ -208,13 +208,6 @@ soak: packages ## Let one cluster live through 40 minutes of rollouts, reboots a
 $(BENCHES) chaos soak:
 	cargo build --release --locked -p ferrolb-bench
 	target/release/ferrolb-bench $(@:bench-%=%) $(PROGRAMS) $(BENCH)
-
-# Cilium's own announcement beside FerroLB, in the lab of `cilium-check`.
-.PHONY: bench-cilium
-bench-cilium: cilium-programs
-	cargo build --release --locked -p ferrolb-bench -p ferrolb-lab
-	target/release/lab build
-	LAB=$(CURDIR)/target/release/lab tests/cilium/bench.sh $(BENCH)
 
 # Which connections survive a move with Cilium's Maglev and direct server return.
 .PHONY: bench-maglev

@@ -38,7 +38,6 @@ use clap::{Parser, Subcommand};
 /// Measures `FerroLB`. Every bench needs root.
 #[derive(Debug, Parser)]
 #[command(name = "ferrolb-bench")]
-#[command(after_help = "`make bench NAME=cilium` times a failover beside Cilium's own.")]
 struct Cli {
     #[command(subcommand)]
     what: What,

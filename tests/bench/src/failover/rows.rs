@@ -11,8 +11,6 @@ use ferrolb_speaker::layer2::election::Timing;
 pub(crate) enum Row {
     /// The owner's link is lost.
     Link,
-    /// The owner's link is lost while a stranger floods the LAN.
-    Flood,
     /// The owner's machine is frozen.
     Freeze,
     /// The owner's link is lost; the client uses IPv6.
@@ -64,8 +62,6 @@ pub(crate) enum Fault {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Setup {
     Default,
-    /// As delivered, and a stranger floods the LAN with ARP.
-    Flood,
     /// With the profile `fast`.
     Fast,
     /// With a second NIC, on another network.
@@ -85,7 +81,6 @@ impl Row {
     pub(crate) fn label(self) -> &'static str {
         match self {
             Self::Link => "link lost",
-            Self::Flood => "link lost, flood of ARP",
             Self::Freeze => "machine frozen",
             Self::Link6 => "link lost, IPv6",
             Self::SecondNic => "link lost, second NIC",
@@ -124,7 +119,6 @@ impl Row {
     pub(crate) fn setup(self) -> Setup {
         match self {
             Self::LinkFast | Self::FreezeFast => Setup::Fast,
-            Self::Flood => Setup::Flood,
             Self::SecondNic => Setup::SecondNic,
             Self::Port => Setup::SecondNetwork,
             Self::Api => Setup::WithoutApi,

@@ -1,6 +1,6 @@
 //! Setting the speakers up for a row, and back.
 
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, SocketAddr};
 
 use anyhow::{Context, Result};
 use ferrolb_lab::plan::{self, Network};
@@ -12,7 +12,6 @@ use super::rows::{Row, Setup};
 use super::trial::{Announcer, Environment};
 use crate::keepalived::{self, Keepalived};
 use crate::testbed::{SYSTEM, Testbed};
-use crate::wire::stranger::{Flood, Stranger};
 
 const SPEAKERS: &str = "daemonset/ferrolb-speaker";
 /// The second NIC of a node.
@@ -25,13 +24,12 @@ pub(super) struct Prepared<'a> {
     pub(super) environment: Environment<'a>,
     /// Stopped when the row is over.
     keepalived: Option<Keepalived>,
-    stranger: Option<Stranger>,
 }
 
 pub(super) fn enter(testbed: &Testbed, row: Row) -> Result<Prepared<'_>> {
     let (mut keepalived, mut announcer) = (None, Announcer::Ferrolb);
     match row.setup() {
-        Setup::Default | Setup::Flood => {}
+        Setup::Default => {}
         Setup::Fast => profile(testbed, "FERROLB_PROFILE=fast")?,
         Setup::SecondNic => plug(testbed)?,
         Setup::SecondNetwork => second_network(testbed)?,
@@ -61,13 +59,9 @@ pub(super) fn enter(testbed: &Testbed, row: Row) -> Result<Prepared<'_>> {
         watcher,
         announcer,
     };
-    let client = testbed.lab.client_namespace();
-    let floods = row.setup() == Setup::Flood;
-    let stranger = floods.then(|| Stranger::start(&client, flood(testbed.v4)));
     Ok(Prepared {
         environment,
         keepalived,
-        stranger: stranger.transpose()?,
     })
 }
 
@@ -83,11 +77,8 @@ pub(super) enum Left {
 pub(super) fn leave(prepared: Prepared<'_>, row: Row) -> Result<Left> {
     let testbed = prepared.environment.testbed;
     drop(prepared.keepalived);
-    if let Some(stranger) = prepared.stranger {
-        stranger.stop();
-    }
     match row.setup() {
-        Setup::Default | Setup::Flood | Setup::Keepalived(_) => {}
+        Setup::Default | Setup::Keepalived(_) => {}
         Setup::Fast => profile(testbed, "FERROLB_PROFILE-")?,
         Setup::SecondNic => unplug(testbed)?,
         Setup::SecondNetwork => one_network(testbed)?,
@@ -98,16 +89,6 @@ pub(super) fn leave(prepared: Prepared<'_>, row: Row) -> Result<Left> {
         Setup::Metallb => return Ok(Left::Spent),
     }
     Ok(Left::Restored)
-}
-
-/// The stranger's flood: requests for the Service's IP and the following IPs, from as many hosts as a
-/// switch remembers. Claims would mislead the client.
-const fn flood(ip: Ipv4Addr) -> Flood {
-    Flood {
-        ips: (ip, 8),
-        macs: 8192,
-        rate: 50_000,
-    }
 }
 
 /// Sets a variable of the speakers, or removes it (`NAME-`).

@@ -12,7 +12,6 @@ use ferrolb_speaker::layer2::wire::arp::{ArpFrame, Operation};
 
 use super::record::Record;
 use super::socket::ArpSocket;
-use super::stranger::MADE_UP;
 
 /// The time between two questions.
 const EVERY: Duration = Duration::from_millis(1);
@@ -136,10 +135,6 @@ impl Shared {
     fn record(&self, socket: &ArpSocket) {
         while let Ok(Some(frame)) = socket.receive() {
             let (ip, mac) = (frame.sender_ip, frame.sender_mac);
-            // A record of a flood would fill the memory.
-            if mac.0.starts_with(&MADE_UP) {
-                continue;
-            }
             if frame.is_gratuitous() {
                 locked(&self.record).announced(Instant::now(), ip, mac);
             } else if frame.operation == Operation::Reply {
