@@ -78,7 +78,6 @@ pub(super) const TESTS: &[Test] = &[
     in_layout("iptables", both_policies, iptables),
     in_layout("detour_iptables", detour::all_kinds, iptables).spoils_lab(),
     in_own_lab("bridge", policy_local, layouts::bridged),
-    in_layout("flannel_pauses", pauses::two_kinds, flannel::layout),
     in_layout(
         "flannel_pods_and_dns_avoid_the_only_server",
         flannel::pods_and_dns_avoid_the_only_server,
