@@ -17,7 +17,7 @@ BEGIN {
 }
 
 $1 == "moment" { moments[++marked] = $2; times[marked] = $3 }
-$1 == "timeline" { timeline[$2, $3] = $4; seconds = split($4, counts, " ") }
+$1 == "timeline" { timeline[$2, $3] = $4; if ((size = split($4, counts, " ")) > seconds) seconds = size }
 
 function x(second) { return left + second * width / seconds }
 
@@ -47,7 +47,7 @@ END {
   printf " font-family=\"system-ui, sans-serif\" font-size=\"13\" fill=\"#1f2328\">\n<title>%s</title>\n", title
   print "<rect width=\"740\" height=\"456\" rx=\"8\" fill=\"#fff\" stroke=\"#d0d7de\"/>"
   printf "<text x=\"16\" y=\"28\" font-size=\"14\" font-weight=\"bold\">%s</text>\n", title
-  label(16, 48, "start", "Sites behind Traefik; at full height, all requests fail. Both products in the worst trial of FerroLB.")
+  label(16, 48, "start", "Sites behind Traefik; at full height, all requests fail. Each area shows the median of three trials.")
   for (panel = 1; panel <= panels; panel++) {
     base = 52 + 88 * panel
     printf "<text x=\"%d\" y=\"%d\">%s</text>\n", left, base - height - 10, heads[panel]

@@ -18,7 +18,7 @@ machine() {
 
 # The stored figures change only after a complete run.
 output=$(
-  machine && echo && "$bench" ingress --rows power-20
+  machine && echo && "$bench" ingress
 )
 tee "$figures.txt" <<<"$output"
 tools/chart.sh <"$figures.txt" >"$figures.svg"

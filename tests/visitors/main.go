@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	kind    = flag.String("kind", "server", "server, new, sticky, http2, listener, websocket, idle or udp")
+	kind    = flag.String("kind", "server", "server, new, sticky, http2, listener, websocket or udp")
 	address = flag.String("address", "127.0.0.1:8080", "where to listen or connect")
 	host    = flag.String("host", "", "the host that requests name")
 	count   = flag.Int("count", 1, "the number of clients")
@@ -40,7 +40,6 @@ func main() {
 		"udp":       visitOverUDP,
 		"http2":     visitOverHTTP2,
 		"websocket": visitOverWebSocket,
-		"idle":      waitForNews,
 	}[*kind]
 	if !known {
 		log.Fatalf("unknown kind %q", *kind)

@@ -1,5 +1,5 @@
 // The application: "/" names its pod and node over HTTP/1.1 and HTTP/2, "/socket" echoes the messages of a
-// WebSocket, and a POST to "/news" sends a message on every WebSocket. "/stream" sends two lines a second. At
+// WebSocket, and "/stream" sends two lines a second. At
 // SIGTERM it stops accepting, finishes its requests and exits, which ends its WebSockets and streams.
 
 package main
@@ -13,14 +13,11 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
-	"sync/atomic"
 	"syscall"
 	"time"
 
 	"github.com/gorilla/websocket"
 )
-
-const news = "news"
 
 // The header in which each response has its path.
 const pathHeader = "X-Path"
@@ -45,19 +42,12 @@ func serveWithPath(response http.ResponseWriter, request *http.Request) {
 	http.DefaultServeMux.ServeHTTP(response, request)
 }
 
-// The channel that the next POST to "/news" closes.
-var nextNews atomic.Value
-
 func serve() error {
-	nextNews.Store(make(chan struct{}))
 	http.HandleFunc("GET /{$}", func(response http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(response, "pod=%s node=%s\n", os.Getenv("HOSTNAME"), os.Getenv("NODE_NAME"))
 	})
 	http.HandleFunc("GET /socket", serveSocket)
 	http.HandleFunc("GET /stream", serveStream)
-	http.HandleFunc("POST /news", func(http.ResponseWriter, *http.Request) {
-		close(nextNews.Swap(make(chan struct{})).(chan struct{}))
-	})
 	// Without TCP keep-alive, an idle connection has no segments at all.
 	listener, err := (&net.ListenConfig{KeepAlive: -1}).Listen(context.Background(), "tcp", *address)
 	if err != nil {
@@ -84,7 +74,7 @@ func serve() error {
 
 func serveStream(response http.ResponseWriter, request *http.Request) {
 	for ticks := time.Tick(time.Second / 2); ; {
-		fmt.Fprintln(response, news)
+		fmt.Fprintln(response, "news")
 		http.NewResponseController(response).Flush()
 		select {
 		case <-ticks:
@@ -100,14 +90,8 @@ func serveSocket(response http.ResponseWriter, request *http.Request) {
 		return
 	}
 	defer connection.Close()
-	messages := receive(connection)
-	for {
-		message, open := news, true
-		select {
-		case message, open = <-messages:
-		case <-nextNews.Load().(chan struct{}):
-		}
-		if !open || connection.WriteMessage(websocket.TextMessage, []byte(message)) != nil {
+	for message := range receive(connection) {
+		if connection.WriteMessage(websocket.TextMessage, []byte(message)) != nil {
 			return
 		}
 	}

@@ -33,15 +33,6 @@ func visitOverWebSocket(client int) {
 	}
 }
 
-// waitForNews sends one request at once, and a second only after the server has sent a message.
-func waitForNews(client int) {
-	var kept socket
-	record(client, kept.request)
-	if kept.connection != nil && <-kept.messages == news {
-		record(client, kept.request)
-	}
-}
-
 func (s *socket) request(line *request) error {
 	deadline := time.After(*timeout)
 	if s.connection == nil {

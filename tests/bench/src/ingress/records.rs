@@ -5,9 +5,6 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 
 use serde::{Deserialize, Serialize};
 
-/// A WebSocket hangs if this many messages in a row get no echo in time.
-const HANGING: usize = 3;
-
 /// A line of the clients' log.
 #[derive(Debug, Deserialize)]
 pub(crate) struct Request {
@@ -100,58 +97,12 @@ impl Failures {
     }
 }
 
-/// What became of the WebSockets that were opened while the node was dead.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Sockets {
-    pub(super) opened: usize,
-    pub(super) lost_while_dead: usize,
-    pub(super) reset_later: usize,
-    pub(super) hanging_later: usize,
-}
-
-impl Sockets {
-    pub(super) fn of(requests: &[Request], returned: f64) -> Self {
-        let mut sockets = Self::default();
-        for messages in by_connection(requests).values() {
-            if messages[0].began >= returned {
-                continue;
-            }
-            sockets.opened += 1;
-            let hang = messages.windows(HANGING).find(|run| {
-                run.iter()
-                    .all(|message| message.outcome == Outcome::Timeout)
-            });
-            let reset = messages
-                .iter()
-                .find(|message| message.outcome == Outcome::Error);
-            match hang.map(|run| &run[0]).or(reset) {
-                Some(first) if first.ended < returned => sockets.lost_while_dead += 1,
-                Some(_) if hang.is_some() => sockets.hanging_later += 1,
-                Some(_) => sockets.reset_later += 1,
-                None => {}
-            }
-        }
-        sockets
-    }
-}
-
-/// The number of clients with an answer to a request that began at this time or later.
-pub(super) fn served_since(requests: &[Request], time: f64) -> usize {
+/// The number of clients with an answer.
+pub(super) fn served(requests: &[Request]) -> usize {
     let answered = requests
         .iter()
-        .filter(|request| request.outcome == Outcome::Answered && request.began >= time);
+        .filter(|request| request.outcome == Outcome::Answered);
     BTreeSet::from_iter(answered.map(|request| request.client)).len()
-}
-
-/// The number of connections from before the fault that had an answer in the last three seconds.
-pub(super) fn survivors(requests: &[Request], times: Times) -> usize {
-    let works = |request: &&Request| {
-        request.outcome == Outcome::Answered && request.ended > times.end - 3.0
-    };
-    by_connection(requests)
-        .values()
-        .filter(|sent| sent[0].ended < times.fault && sent.iter().any(works))
-        .count()
 }
 
 pub(crate) fn by_connection(requests: &[Request]) -> BTreeMap<(usize, &str), Vec<&Request>> {
@@ -217,30 +168,5 @@ mod tests {
             Failures::of(&requests(&["tte", ".t.....t."]), TIMES),
             expected
         );
-    }
-
-    #[test]
-    fn a_websocket_counts_once_by_its_first_trouble() {
-        let all = requests(&[
-            "..t.t.t..",
-            "....ttte",
-            "..e",
-            "......e",
-            ".....ttte",
-            "      .e",
-        ]);
-        let expected = Sockets {
-            opened: 5,
-            lost_while_dead: 2,
-            reset_later: 1,
-            hanging_later: 1,
-        };
-        assert_eq!(Sockets::of(&all, TIMES.returned), expected);
-    }
-
-    #[test]
-    fn a_connection_survives_a_wait_but_no_reset_or_hang() {
-        let all = requests(&[".tttt....", ".te", "   ......", ".tttttttt"]);
-        assert_eq!(survivors(&all, TIMES), 1);
     }
 }

@@ -40,16 +40,6 @@ impl Kind {
         host: CHAT,
         flags: "-kind=websocket -every=1s -timeout=1s",
     };
-    pub(crate) const LATE_WEBSOCKET: Self = Self {
-        clients: 30,
-        host: CHAT,
-        flags: "-kind=websocket -every=2s -timeout=1s",
-    };
-    pub(crate) const IDLE: Self = Self {
-        clients: 12,
-        host: CHAT,
-        flags: "-kind=idle -every=200ms -timeout=5s",
-    };
 }
 
 /// The way from some clients to their server.
@@ -95,7 +85,7 @@ impl Visitors {
         let what = format!("an answer for each client in {}", self.log.display());
         Ok(wait::until(&what, TIMEOUT, || {
             let requests = self.requests().map_err(|error| format!("{error:#}"))?;
-            let served = records::served_since(&requests, 0.0);
+            let served = records::served(&requests);
             (served == self.kind.clients)
                 .then_some(())
                 .ok_or_else(|| format!("{served} have one"))

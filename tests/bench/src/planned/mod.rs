@@ -1,5 +1,5 @@
-//! `make bench NAME=planned`: real clients use a site behind Traefik through reboots, drains and rollouts. The
-//! same work hits a second copy of the site behind MetalLB.
+//! `make bench NAME=planned`: real clients use a site behind Traefik through reboots, drains and rollouts. MetalLB
+//! follows in a lab of its own.
 
 mod losses;
 pub(crate) mod pods;
@@ -18,6 +18,7 @@ use ferrolb_lab::{files, tools};
 use self::report::Report;
 use self::site::Addresses;
 use self::work::{Row, Work};
+use crate::ingress::site::Balancer;
 use crate::testbed::Testbed;
 use crate::{ingress, say};
 
@@ -30,7 +31,7 @@ pub(crate) struct PlannedArgs {
     /// Rows to measure, separated by commas.
     #[arg(long, value_enum, value_delimiter = ',', default_values_t = Row::value_variants().to_vec())]
     rows: Vec<Row>,
-    /// HTTP/2 connections to each of the four addresses, and as many WebSockets.
+    /// HTTP/2 connections to each address, and as many WebSockets.
     #[arg(long, default_value_t = 12, value_parser = clap::value_parser!(u16).range(1..))]
     kept: u16,
     /// Where the control plane runs.
@@ -44,12 +45,14 @@ pub(crate) struct PlannedArgs {
 /// Measures the rows and prints the table.
 pub(crate) fn run(args: &PlannedArgs) -> Result<()> {
     let mut report = Report::default();
-    let measured = measure(args, &mut report);
+    let measured = Balancer::BOTH
+        .into_iter()
+        .try_for_each(|balancer| measure(args, balancer, &mut report));
     report.lines().iter().for_each(|line| say::print(line));
     measured
 }
 
-fn measure(args: &PlannedArgs, report: &mut Report) -> Result<()> {
+fn measure(args: &PlannedArgs, balancer: Balancer, report: &mut Report) -> Result<()> {
     ingress::site::build_programs()?;
     let testbed = Testbed::up_with(&Options {
         control_plane: args.control_plane,
@@ -58,13 +61,14 @@ fn measure(args: &PlannedArgs, report: &mut Report) -> Result<()> {
         ..Options::default()
     })?;
     let lab = &testbed.lab;
-    site::deploy(lab)?;
-    let addresses = Addresses::find(lab)?;
+    site::deploy(lab, balancer)?;
+    let addresses = Addresses::find(lab, balancer)?;
     for (number, node) in (1..=args.trials).zip((1..=lab.nodes()).cycle()) {
         for &row in &args.rows {
             let (name, began) = (row.name(), Instant::now());
             let title = format!("{name}, trial {number}, node {node}");
-            let logs = tools::checkout().join(format!("target/bench-planned/{name}/{number}"));
+            let logs = tools::checkout()
+                .join(format!("target/bench-planned/{balancer:?}/{name}/{number}"));
             files::remove_dir(&logs)?;
             pods::set_pre_stop(lab, row == Row::RolloutPreStop)?;
             let entrances = trial::prepare(lab, &addresses, node).context(title.clone())?;

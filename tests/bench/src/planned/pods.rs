@@ -7,7 +7,7 @@ use ferrolb_lab::lab::Lab;
 use ferrolb_lab::{plan, wait};
 use serde_json::json;
 
-use crate::ingress::site::{BOOT_TIMEOUT, NAMESPACES};
+use crate::ingress::site::{BOOT_TIMEOUT, kubectl};
 
 /// The names of the Deployments, and of their containers.
 pub(super) const PROXY: &str = "traefik";
@@ -18,7 +18,6 @@ const POLL_PAUSE: Duration = Duration::from_millis(1500);
 /// A pod that has not ended.
 #[derive(Debug)]
 pub(crate) struct Pod {
-    namespace: String,
     name: String,
     pub(crate) node: String,
     /// The name of its first container.
@@ -31,7 +30,7 @@ pub(crate) struct Pod {
 pub(crate) fn list(lab: &Lab) -> Result<Vec<Pod>> {
     let live = "--field-selector=status.phase!=Failed,status.phase!=Succeeded";
     let path = concat!(
-        "-ojsonpath={range .items[*]}{.metadata.namespace},{.metadata.name},{.spec.nodeName},",
+        "-ojsonpath={range .items[*]}{.metadata.name},{.spec.nodeName},",
         "{.spec.containers[0].name},{.status.containerStatuses[*].containerID},",
         r#"{.status.conditions[?(@.type=="Ready")].status},{.metadata.deletionTimestamp}{"\n"}{end}"#
     );
@@ -39,7 +38,6 @@ pub(crate) fn list(lab: &Lab) -> Result<Vec<Pod>> {
     let pod = |line: &str| {
         let mut fields = line.split(',').map(str::to_owned);
         Some(Pod {
-            namespace: fields.next()?,
             name: fields.next()?,
             node: fields.next()?,
             workload: fields.next()?,
@@ -77,26 +75,20 @@ pub(crate) fn wait_until_back(
 }
 
 pub(super) fn wait_for_deployments(lab: &Lab) -> Result<()> {
-    for namespace in NAMESPACES {
-        let status = format!("-n {namespace} rollout status deployments --timeout=180s");
-        lab.kubectl(status.split(' '))?;
-    }
-    Ok(())
+    kubectl(lab, "rollout status deployments --timeout=180s").map(drop)
 }
 
-/// Adds the book's `preStop` hook to the sites, or removes it.
+/// Adds the book's `preStop` hook to the site, or removes it.
 pub(super) fn set_pre_stop(lab: &Lab, has_hook: bool) -> Result<()> {
     let lifecycle = has_hook.then(|| json!({"preStop": {"sleep": {"seconds": 5}}}));
     let containers = json!([{"name": SITE, "lifecycle": lifecycle}]);
     let patch = json!({"spec": {"template": {"spec": {"containers": containers}}}}).to_string();
-    for namespace in NAMESPACES {
-        lab.kubectl(["-n", namespace, "patch", "deployment", SITE, "-p", &patch])?;
-    }
+    kubectl(lab, &format!("patch deployment {SITE} -p {patch}"))?;
     wait_for_deployments(lab)?;
     wait_until_back(lab, &[], |_| false)
 }
 
-/// Gives each node a pod of both sites, and `owner` and the next node a pod of both proxies.
+/// Gives each node a pod of the site, and `owner` and the next node a pod of the proxy.
 pub(super) fn place(lab: &Lab, owner: u8) -> Result<()> {
     let nodes = [0, 1, 2].map(|step| plan::node_name((owner - 1 + step) % lab.nodes() + 1));
     let before = list(lab)?;
@@ -114,18 +106,11 @@ pub(super) fn place(lab: &Lab, owner: u8) -> Result<()> {
 
 fn replace_misplaced(lab: &Lab, before: &[Pod], workload: &str, nodes: &[String]) -> Result<()> {
     for pod in misplaced(before, workload, nodes) {
-        lab.kubectl([
-            "-n",
-            &pod.namespace,
-            "delete",
-            "pod",
-            &pod.name,
-            "--wait=false",
-        ])?;
+        kubectl(lab, &format!("delete pod {} --wait=false", pod.name))?;
     }
     expect(lab, &format!("{workload} to run on {nodes:?}"), |pods| {
         let (count, wrong) = (of(pods, workload).count(), misplaced(pods, workload, nodes));
-        let is_complete = count == NAMESPACES.len() * nodes.len();
+        let is_complete = count == nodes.len();
         ensure!(
             is_complete && wrong.is_empty(),
             "{count} exist, and these are misplaced: {wrong:?}"
@@ -139,11 +124,11 @@ fn of<'a>(pods: &'a [Pod], workload: &str) -> impl Iterator<Item = &'a Pod> {
         .filter(move |pod| pod.workload == workload && !pod.is_terminating)
 }
 
-/// The pods on other nodes, and the pods that share a node with another pod of their copy.
+/// The pods on other nodes, and the pods that share a node with another pod.
 fn misplaced<'a>(pods: &'a [Pod], workload: &str, nodes: &[String]) -> Vec<&'a Pod> {
     let mut taken = std::collections::BTreeSet::new();
     of(pods, workload)
-        .filter(|pod| !nodes.contains(&pod.node) || !taken.insert((&pod.namespace, &pod.node)))
+        .filter(|pod| !nodes.contains(&pod.node) || !taken.insert(&pod.node))
         .collect()
 }
 

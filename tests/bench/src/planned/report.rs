@@ -7,6 +7,7 @@ use super::site::Entrance;
 use super::work::{Row, Timeline};
 use crate::figures::Table;
 use crate::ingress::records::Request;
+use crate::ingress::site::Balancer;
 
 /// A trial's result names at most so many hanging connections of a group.
 const NAMED: usize = 3;
@@ -53,7 +54,7 @@ impl Group {
         } = self.entrance;
         let (name, failed, sent) = (self.name, self.failed(), self.sent);
         let mut lines = vec![format!(
-            "  {balancer}, {policy}, {name}: {failed} of {sent} failed"
+            "  {balancer:?}, {policy}, {name}: {failed} of {sent} failed"
         )];
         if let Some(kept) = &self.kept {
             let (breaks, twice, hangs) = (kept.breaks, kept.broken_twice, kept.hangs.len());
@@ -101,7 +102,7 @@ impl Outcome {
 
 /// By row, policy and load balancer: the figures of each trial, in the order of the columns.
 #[derive(Default)]
-pub(super) struct Report(BTreeMap<(Row, &'static str, &'static str), Vec<Vec<usize>>>);
+pub(super) struct Report(BTreeMap<(Row, &'static str, Balancer), Vec<Vec<usize>>>);
 
 impl Report {
     pub(super) fn add(&mut self, row: Row, outcome: Outcome) {
@@ -134,7 +135,7 @@ impl Report {
         ];
         let mut table = Table::new(3, &head);
         for (&(row, policy, balancer), trials) in &self.0 {
-            let mut cells = vec![row.name(), policy.to_owned(), balancer.to_owned()];
+            let mut cells = vec![row.name(), policy.to_owned(), format!("{balancer:?}")];
             for column in 0..trials[0].len() {
                 let figures = trials.iter().map(|trial| trial[column].to_string());
                 cells.push(Vec::from_iter(figures).join(", "));

@@ -1,21 +1,16 @@
-//! A proxy and a site for each load balancer, with one address of each traffic policy.
+//! A proxy and a site, with one address of each traffic policy.
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 use anyhow::Result;
-use ferrolb_core::names::MARK_PODS;
 use ferrolb_lab::demo::ingress::example;
 use ferrolb_lab::files;
 use ferrolb_lab::lab::Lab;
-use serde_json::json;
 
-use super::pods::PROXY;
-use crate::client::apply;
-use crate::ingress::site::{self, CHAT_MANIFEST, NAMESPACES};
+use crate::ingress::site::{self, Balancer, CHAT_MANIFEST};
 use crate::requests::clients::announce_from;
-use crate::requests::workloads::{METALLB_CLASS, announced_by_metallb, service};
-use crate::testbed::DEMO;
+use crate::requests::workloads::announced_by_metallb;
 
 const POLICIES: [&str; 2] = ["Cluster", "Local"];
 /// For each policy, FerroLB's address, and the last byte of the first address that MetalLB may get.
@@ -25,26 +20,22 @@ const THEIRS: [u8; 2] = [128, 144];
 /// One of the addresses that clients use.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Entrance {
-    pub(super) balancer: &'static str,
+    pub(super) balancer: Balancer,
     pub(super) policy: &'static str,
     pub(super) ip: Ipv4Addr,
 }
 
 /// Deploys the Ingress bench's proxy and chat, with Deployments in place of their DaemonSets.
-pub(super) fn deploy(lab: &Lab) -> Result<()> {
-    lab.kubectl(["-n", DEMO, "delete", "daemonsets,services", "--all"])?;
-    site::load(lab, &["traefik", "visitors"])?;
-    let manifest = format!(
-        "{}---\n{}---\n{}",
-        proxy()?,
-        without_pods(CHAT_MANIFEST),
-        include_str!("site.yaml")
-    );
-    for namespace in NAMESPACES {
-        lab.kubectl(["create", "namespace", namespace])?;
-        site::apply_in(lab, namespace, &manifest)?;
-    }
-    site::opt_out(lab)?;
+pub(super) fn deploy(lab: &Lab, balancer: Balancer) -> Result<()> {
+    let manifests = [
+        &proxy()?,
+        &without_pods(CHAT_MANIFEST),
+        include_str!("site.yaml"),
+    ]
+    .join("---\n");
+    balancer.deploy(lab, &["traefik", "visitors"], || {
+        site::apply(lab, &manifests)
+    })?;
     super::pods::wait_for_deployments(lab)
 }
 
@@ -61,49 +52,38 @@ fn without_pods(manifest: &str) -> String {
     Vec::from_iter(objects).join("---\n")
 }
 
-/// For each node, two addresses for which MetalLB's hash prefers it to all others.
-pub(super) struct Addresses(BTreeMap<u8, [Ipv4Addr; 2]>);
+/// For each node, an address of each policy. MetalLB's hash must prefer the node to all others.
+pub(super) struct Addresses(Balancer, BTreeMap<u8, [Ipv4Addr; 2]>);
 
 impl Addresses {
-    pub(super) fn find(lab: &Lab) -> Result<Self> {
-        let search = |node, first: u8| {
-            announced_by_metallb(lab, node, |number| {
-                let ip = Ipv4Addr::new(10, 77, 0, first + number);
-                expose(lab, NAMESPACES[1], POLICIES[0], ip).map(|()| ip)
-            })
+    pub(super) fn find(lab: &Lab, balancer: Balancer) -> Result<Self> {
+        let search = |node, policy: usize| match balancer {
+            Balancer::FerroLB => Ok(OURS[policy]),
+            Balancer::MetalLB => announced_by_metallb(lab, node, |number| {
+                let ip = Ipv4Addr::new(10, 77, 0, THEIRS[policy] + number);
+                balancer.expose(lab, POLICIES[0], POLICIES[0], Some(ip))
+            }),
         };
-        let both = |node| Ok((node, [search(node, THEIRS[0])?, search(node, THEIRS[1])?]));
-        Ok(Self((1..=lab.nodes()).map(both).collect::<Result<_>>()?))
+        let both = |node| Ok((node, [search(node, 0)?, search(node, 1)?]));
+        Ok(Self(
+            balancer,
+            (1..=lab.nodes()).map(both).collect::<Result<_>>()?,
+        ))
     }
 
-    /// Makes a node that has a pod of both proxies announce all four Services.
+    /// Makes a node that has a pod of the proxy announce both Services.
     pub(super) fn announce_from(&self, lab: &Lab, node: u8) -> Result<Vec<Entrance>> {
-        let ips = [OURS, self.0[&node]];
+        let (balancer, ips) = (self.0, self.1[&node]);
         let mut entrances = Vec::new();
-        for (copy, balancer) in ["FerroLB", "MetalLB"].into_iter().enumerate() {
-            for (policy, ip) in POLICIES.into_iter().zip(ips[copy]) {
-                expose(lab, NAMESPACES[copy], policy, ip)?;
-                entrances.push(Entrance {
-                    balancer,
-                    policy,
-                    ip,
-                });
-            }
+        for (policy, ip) in POLICIES.into_iter().zip(ips) {
+            balancer.expose(lab, policy, policy, Some(ip))?;
+            entrances.push(Entrance {
+                balancer,
+                policy,
+                ip,
+            });
         }
-        announce_from(lab, node, ips.as_flattened())?;
+        announce_from(lab, node, &ips)?;
         Ok(entrances)
     }
-}
-
-fn expose(lab: &Lab, namespace: &str, policy: &str, ip: Ipv4Addr) -> Result<()> {
-    let mut service = service(namespace, &policy.to_lowercase(), PROXY);
-    service["spec"]["externalTrafficPolicy"] = json!(policy);
-    service["spec"]["loadBalancerIP"] = json!(ip);
-    if namespace == NAMESPACES[0] {
-        service["metadata"]["labels"] = json!({"app.kubernetes.io/name": PROXY});
-    } else {
-        service["metadata"]["annotations"] = json!({MARK_PODS: "false"});
-        service["spec"]["loadBalancerClass"] = json!(METALLB_CLASS);
-    }
-    apply(lab, &service)
 }

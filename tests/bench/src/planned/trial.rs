@@ -1,4 +1,4 @@
-//! One trial: the clients of all four addresses, around the work of a row.
+//! One trial: the clients of both addresses, around the work of a row.
 
 use std::time::Duration;
 
@@ -77,7 +77,6 @@ fn start(
     ];
     let mut all = Vec::new();
     for &entrance in entrances {
-        let logs = work.logs.join(entrance.balancer);
         let route = Route {
             name: entrance.policy,
             from: work.lab.client_namespace(),
@@ -89,7 +88,11 @@ fn start(
                 host: CHAT,
                 flags,
             };
-            all.push((entrance, name, Visitors::start(name, kind, &route, &logs)?));
+            all.push((
+                entrance,
+                name,
+                Visitors::start(name, kind, &route, work.logs)?,
+            ));
         }
     }
     for (_, _, visitors) in &all {

@@ -11,7 +11,7 @@ use serde::Serialize;
 
 use super::pods::{self, Pod};
 use super::pods::{PROXY, SITE};
-use crate::ingress::site::NAMESPACES;
+use crate::ingress::site::kubectl;
 use crate::ingress::visitors::now;
 use crate::pause::pause;
 use crate::scrape::Metrics;
@@ -168,10 +168,7 @@ impl<'a> Work<'a> {
     fn roll_out(&mut self, workload: &str) -> Result<()> {
         let before = self.detoured()?;
         self.step("rollout");
-        for namespace in NAMESPACES {
-            let restart = format!("-n {namespace} rollout restart deployment/{workload}");
-            self.lab.kubectl(restart.split(' '))?;
-        }
+        kubectl(self.lab, &format!("rollout restart deployment/{workload}"))?;
         self.wait_for(|pod| pod.workload == workload)?;
         self.step(&format!(
             "{} connections redirected",

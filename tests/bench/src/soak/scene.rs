@@ -6,17 +6,16 @@ use anyhow::Result;
 use clap::ValueEnum;
 use ferrolb_core::names::STICKY_COOKIE;
 pub(super) use ferrolb_lab::demo::ingress::NAMESPACE;
-use ferrolb_lab::demo::ingress::load_image;
 use ferrolb_lab::lab::Lab;
-use ferrolb_lab::{files, forwarding, observe};
+use ferrolb_lab::{forwarding, observe};
 use serde_json::{Value, json};
 
 use super::events::Workload::{self, Broker, Cart, Db, Game, Media, Shop, Traefik, Wiki};
 use super::events::name;
 use super::work::kubectl;
 use crate::client::apply;
-use crate::testbed::DEMO;
-use crate::{ingress, planned};
+use crate::ingress::site::{self, Balancer};
+use crate::planned;
 
 const LABEL: &str = "app.kubernetes.io/name";
 /// Set to false, it makes Traefik name the address that it has dialled. A substitute has another address.
@@ -64,12 +63,8 @@ impl Workload {
 }
 
 pub(super) fn deploy(lab: &Lab) -> Result<Vec<Entrance>> {
-    kubectl(lab, &format!("-n {DEMO} delete daemonsets,services --all"))?;
-    load_image(lab, "traefik")?;
-    load_image(lab, "visitors")?;
-    files::remove_dir(&lab.dirs().file("images"))?;
-    lab.kubectl(["create", "namespace", NAMESPACE])?;
-    ingress::site::apply_in(lab, NAMESPACE, &planned::site::proxy()?)?;
+    let proxy = planned::site::proxy()?;
+    Balancer::FerroLB.deploy(lab, &["traefik", "visitors"], || site::apply(lab, &proxy))?;
     let applications = Workload::value_variants()
         .iter()
         .filter(|workload| **workload != Traefik);
