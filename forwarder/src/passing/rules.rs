@@ -1,4 +1,4 @@
-//! The chains that pass packets on. `docs/forwarding-rules.md` shows them as `nft list` prints them. Pure.
+//! The chains that pass packets on. `forwarder/README.md` shows them as `nft list` prints them. Pure.
 //!
 //! No rule asks which node owns an address: a packet stays if conntrack knows its connection, and
 //! otherwise follows the maps.

@@ -1,4 +1,4 @@
-//! Compares the tables in a node's kernel with the examples in the book.
+//! Compares the tables in a node's kernel with the examples in the README.
 
 use ferrolb_lab::files;
 
@@ -16,15 +16,15 @@ fn block<'a>(lines: &[&'a str], head: &str) -> Vec<&'a str> {
     inside.copied().collect()
 }
 
-/// The book names every set and chain of `table` that has no number, and has the rules of `chains` in
-/// their order. In the book, `…` stands for rules that are left out.
+/// The README names every set and chain of `table` that has no number, and has the rules of `chains` in
+/// their order. In the README, `…` stands for rules that are left out.
 pub(super) fn rules_are_documented(
     fixture: &Fixture,
     table: &str,
     chains: &[&str],
 ) -> Result<(), Failure> {
     let listed = fixture.on("node-2", &format!("nft --terse list table ip {table}"))?;
-    let page = files::read(checkout("docs/forwarding-rules.md").as_ref())?;
+    let page = files::read(checkout("forwarder/README.md").as_ref())?;
     let [kernel, book] = [&listed, &page].map(|text| {
         block(
             &Vec::from_iter(text.lines().map(str::trim)),
@@ -35,7 +35,7 @@ pub(super) fn rules_are_documented(
         |line: &&&str| line.ends_with('{') && !line.contains(|c: char| c.is_ascii_digit());
     for head in kernel.iter().filter(is_fixed) {
         ensure(book.iter().any(|line| line.starts_with(head)), || {
-            format!("the book lacks {head}")
+            format!("the README lacks {head}")
         })?;
     }
     for chain in chains {
@@ -48,7 +48,7 @@ pub(super) fn rules_are_documented(
             None => real == shown,
         };
         ensure(agrees && !real.is_empty(), || {
-            format!("chain {chain} has {real:#?}, but the book shows {shown:#?}")
+            format!("chain {chain} has {real:#?}, but the README shows {shown:#?}")
         })?;
     }
     Ok(())
