@@ -1,5 +1,5 @@
-//! `make soak`: one cluster with the usual workloads lives through a series of ordinary events, without any
-//! clean-up in between. The run fails on harm.
+//! `make soak`: one cluster with the usual workloads lives through a series of ordinary events.
+//! The run fails on harm.
 
 mod clients;
 mod events;

@@ -1,4 +1,4 @@
-//! Forwarding between nodes in a lab: the steps that its tests and its bench share.
+//! Forwarding between nodes in a lab: the steps that tests and benches share.
 
 use std::net::IpAddr;
 use std::time::Duration;
