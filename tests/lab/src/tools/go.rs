@@ -46,7 +46,7 @@ pub(super) const CONTROL_PLANE: Part = Part {
     into: "bin",
     programs: &["control-plane"],
     tags: "",
-    ldflags: "-s -w -X k8s.io/component-base/version.gitVersion=v1.36.3 -X k8s.io/component-base/version.gitMajor=1 -X k8s.io/component-base/version.gitMinor=36",
+    ldflags: "-s -w -X k8s.io/component-base/version.gitVersion=v1.37.3 -X k8s.io/component-base/version.gitMajor=1 -X k8s.io/component-base/version.gitMinor=37",
     cgo: false,
     takes: "6 to 10 minutes",
 };

@@ -22,6 +22,7 @@ const fn kube(name: &'static str) -> Program {
             "Kubernetes v1.34.",
             "Kubernetes v1.35.",
             "Kubernetes v1.36.",
+            "Kubernetes v1.37.",
         ],
     }
 }
@@ -30,7 +31,7 @@ const fn kube(name: &'static str) -> Program {
 pub(super) const ETCD: Program = Program {
     name: "etcd",
     version_args: &["--version"],
-    suitable: &["Version: 3.6.", "Version: 3.5."],
+    suitable: &["Version: 3.7.", "Version: 3.6.", "Version: 3.5."],
 };
 pub(super) const TRAEFIK: Program = Program {
     name: "traefik",
@@ -49,6 +50,7 @@ const KUBECTL: Program = Program {
         "Client Version: v1.34.",
         "Client Version: v1.35.",
         "Client Version: v1.36.",
+        "Client Version: v1.37.",
     ],
 };
 
