@@ -241,3 +241,6 @@ impl ShutdownWatch {
         })
     }
 }
+
+#[cfg(test)]
+mod tests;
