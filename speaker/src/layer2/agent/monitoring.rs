@@ -136,11 +136,13 @@ impl Monitoring {
         // A peer that reports its own isolation runs, even if a firewall hides its kernel.
         let may_pause =
             |member: &MemberState| member.offers.is_some() && !(member.alive && member.isolated);
-        let silent = dead.keys().chain(failed.keys()).filter(|node| {
-            self.silence.awaits(node) && peers.members().get(node).is_some_and(may_pause)
-        });
+        let absent = (dead.iter().chain(&failed))
+            .filter(|(node, _)| peers.members().get(node).is_some_and(may_pause));
+        let silent = absent.clone().filter(|(node, _)| self.silence.awaits(node));
+        let down = absent.filter(|(_, state)| **state == Reachability::Failed);
         let lan = LanState {
-            paused: self.paused.update(silent, now),
+            paused: self.paused.update(silent.map(|(node, _)| node), now),
+            stalled: self.paused.stalled(down.map(|(node, _)| node), now),
             returned: returned(&dead, &failed_on, &self.lan, now),
             failed_on,
             isolated_on,

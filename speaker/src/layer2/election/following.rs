@@ -11,7 +11,7 @@ use std::time::Instant;
 
 use ferrolb_core::forwarding::Lan;
 use ferrolb_core::key::NodeName;
-use ferrolb_eligibility::Placement;
+use ferrolb_eligibility::{Placement, Sessions};
 
 use self::workload::{Window, Workload};
 use super::{
@@ -123,7 +123,8 @@ impl Election {
     }
 
     /// The unreachable node that has all pods of an IP, unless the IP has a working owner. No other node takes that IP:
-    /// it could serve no client, and would break the connections that can outlast a pause.
+    /// it could serve no client, and would break the connections that can outlast a pause. Even a brief move gives UDP
+    /// sessions another source address, so their IP also waits for a stalled speaker, whose kernel still serves them.
     #[must_use]
     pub fn awaited_node<'a>(
         &self,
@@ -132,7 +133,12 @@ impl Election {
         lan: &'a LanState,
     ) -> Option<&'a NodeName> {
         let placement = self.following.placement(ip)?;
-        let node = lan.paused.iter().find(|node| placement.is_only_on(node))?;
+        let has_udp = placement.sessions == Sessions::Udp;
+        let mut absent = lan
+            .paused
+            .iter()
+            .chain(lan.stalled.iter().filter(|_| has_udp));
+        let node = absent.find(|node| placement.is_only_on(node))?;
         let is_cut_off = lan.of(node) == Reachability::Failed || members.get(node)?.isolated;
         let claim = members.claims_on(ip).live;
         let lacks_owner =

@@ -1,5 +1,6 @@
 //! Tests of an address whose only pod, or that pod's node, is away.
 
+use ferrolb_eligibility::Transport;
 use ferrolb_speaker::layer2::election::Cause;
 
 use super::app::{App, MOMENT, SECOND};
@@ -69,6 +70,31 @@ fn an_address_leaves_its_only_pod_as_fast_as_ever_if_the_node_runs() {
                 fault(0)
             );
             Ok(())
+        });
+    }
+}
+
+/// A move would give the sessions another source address.
+#[test]
+fn a_udp_address_stays_with_its_only_pod_unless_the_speaker_stalls_for_a_second() {
+    for (stall, moves) in [(MOMENT * 2, 0), (MOMENT * 6, 0), (MOMENT * 11, 1)] {
+        on_seeds(3, |seed| {
+            let mut app = App::new(Size::of(3, 1), seed);
+            app.edit("web", |service| service.transport = Transport::Udp);
+            app.pods("a0", SECOND);
+            app.fault(Fault::Freeze(app.nodes[0], Freeze::Process), stall);
+            let during = app.take_moves();
+            ensure(
+                &app.world,
+                during.len() == moves,
+                &format!("{stall:?}: moves to {during:?}"),
+            )?;
+            app.fault(Fault::Freeze(app.nodes[0], Freeze::No), SECOND * 3);
+            if moves == 0 {
+                app.expect_moves(&[])?;
+            }
+            let owners = app.world.owners(app.ip);
+            ensure(&app.world, owners.len() == 1, &format!("owners {owners:?}"))
         });
     }
 }
