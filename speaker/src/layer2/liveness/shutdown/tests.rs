@@ -253,3 +253,13 @@ fn only_ended_speakers_with_a_seen_kubelet_share_the_pace_of_the_checks() {
     });
     assert_eq!(scene.checks(4 * RETRY_INTERVAL), [50, 100]);
 }
+
+/// The agent polls in every turn.
+#[test]
+fn the_watch_sleeps_until_its_next_check() {
+    let mut scene = Scene::with_seen_kubelet();
+    assert_eq!(scene.watch.next_poll, Some(scene.now + SLOW_INTERVAL));
+    scene.now += RETRY_INTERVAL;
+    scene.gossip("b", 1, "alive restarting");
+    assert_eq!(scene.watch.next_poll, Some(scene.now + RETRY_INTERVAL));
+}
