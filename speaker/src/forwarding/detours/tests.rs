@@ -1,5 +1,6 @@
 //! The detours of node `a`, from objects as the API server sends them.
 
+mod limits;
 mod pods;
 mod resets;
 mod reuse;

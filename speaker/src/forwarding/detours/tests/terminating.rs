@@ -5,10 +5,10 @@ use super::*;
 use crate::forwarding::detours::record::{CATCH_UP_TIME, POOL_TIME};
 
 const EXTERNAL: &str = "192.0.2.1:80 to [10.0.1.1:8080, 10.0.3.1:8080]";
-const AT_ONCE: Duration = Duration::ZERO;
+pub(super) const AT_ONCE: Duration = Duration::ZERO;
 
 /// A slice in which the capitals terminate.
-fn terminating(name: &str, pods: &str) -> Value {
+pub(super) fn terminating(name: &str, pods: &str) -> Value {
     let mut object = managed(name, pods);
     for pod in object["endpoints"].as_array_mut().unwrap() {
         pod["conditions"]["terminating"] = json!(pod["conditions"]["ready"] == false);
@@ -16,7 +16,7 @@ fn terminating(name: &str, pods: &str) -> Value {
     object
 }
 
-fn exposed() -> Value {
+pub(super) fn exposed() -> Value {
     let mut object = app();
     object["spec"]["type"] = json!("LoadBalancer");
     object
@@ -24,7 +24,7 @@ fn exposed() -> Value {
 
 impl Node {
     /// All rules for the forwarder, this long after the slices have changed.
-    fn rules(&mut self, changed: &[Value], time: Duration) -> Vec<String> {
+    pub(super) fn rules(&mut self, changed: &[Value], time: Duration) -> Vec<String> {
         self.list(&slices(changed));
         self.after(time, "");
         let plans = self.detours.take(true);
@@ -186,6 +186,7 @@ fn the_next_pod_at_the_address_ends_the_substitute_and_its_connections_before_it
 fn the_termination_of_the_next_pod_revives_no_connection_to_the_former_application() {
     for (time, expected) in [
         (AT_ONCE, &NONE[..]),
+        (Duration::from_secs(59 * 60), &NONE),
         (POOL_TIME, &["10.0.2.1:8080 to [10.0.5.1:8080]"]),
     ] {
         let mut node = site(app(), &[]);
@@ -271,6 +272,19 @@ fn a_pod_with_a_name_of_its_own_gets_no_substitute_whatever_takes_it_away() {
             );
         }
     }
+}
+
+#[test]
+fn the_next_pod_at_a_named_pods_address_gets_substitutes() {
+    let mut named = managed("other-1", "b");
+    named["endpoints"][0]["hostname"] = json!("web");
+    let mut node = site(app(), &[managed("app-1", "ac"), named]);
+    node.rules(&[managed("app-1", "ac")], AT_ONCE);
+    node.rules(&[managed("app-1", "abc")], AT_ONCE);
+    assert_eq!(
+        node.rules(&[terminating("app-1", "aBc")], AT_ONCE),
+        [SUBSTITUTE]
+    );
 }
 
 #[test]
