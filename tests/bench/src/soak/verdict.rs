@@ -46,6 +46,9 @@ const SUBSTITUTE: Excuse = (
     "after another pod has got the address, or after a restart of the speaker",
 );
 
+const STALE: Excuse = ("corner-cases.md", "the proxy reaches the wrong application");
+const UNREADY: Excuse = ("corner-cases.md", "proxies move their sticky sessions");
+
 /// A step, with the clients' clock. It ends where the next step begins.
 #[derive(Debug, Clone)]
 pub(super) struct Span {
@@ -117,7 +120,8 @@ impl Client {
         self.state = State::Served;
         let last = self.last.replace(answer);
         if !path.pod.starts_with(self.host) {
-            return Some((Symptom::WrongAnswer, None));
+            let is_stale = is_direct(path) && has_met(spans, request.began, path, OnNode::boots);
+            return Some((Symptom::WrongAnswer, is_stale.then_some(STALE)));
         }
         let last = last?;
         let has_changed = match self.habit {
@@ -126,7 +130,13 @@ impl Client {
             Habit::Udp => last.path != *path,
             _ => last.connection != request.connection,
         };
-        (was_intact && has_changed).then(|| (Symptom::Break, self.excuse_break(&last, spans)))
+        (was_intact && has_changed).then(|| {
+            let was_unready = self.habit == Habit::Sticky
+                && is_direct(path)
+                && has_met(spans, last.at, &last.path, |kind| kind == OnNode::Kubelet);
+            let excuse = self.excuse_break(&last, spans);
+            (Symptom::Break, excuse.or(was_unready.then_some(UNREADY)))
+        })
     }
 
     fn judge_failure(
@@ -235,6 +245,20 @@ pub(super) fn is_substitute(path: &Path) -> bool {
         .is_ok_and(|dialled: SocketAddrV4| *dialled.ip() != path.address)
 }
 
+/// Whether the proxy has dialled the answering pod itself, so that no redirection has chosen that pod.
+fn is_direct(path: &Path) -> bool {
+    path.host
+        .parse()
+        .is_ok_and(|dialled: SocketAddrV4| *dialled.ip() == path.address)
+}
+
+/// Whether the pod's node has had such an event since `time`.
+fn has_met(spans: &[Span], time: f64, path: &Path, is_meant: fn(OnNode) -> bool) -> bool {
+    events_since(spans, time).any(|event| {
+        matches!(event, Event::Node(kind, node) if is_meant(kind) && node_of(path.address) == Some(node))
+    })
+}
+
 fn events_since(spans: &[Span], time: f64) -> impl Iterator<Item = Event> {
     let recent = spans.iter().filter(move |span| span.ended > time);
     recent.flat_map(|span| span.step.0.iter().copied())
@@ -250,83 +274,4 @@ fn touches(event: Event, hops: &[Hop]) -> bool {
 }
 
 #[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::Habit::{Listener, WebSocket};
-    use super::*;
-
-    /// An answer from the shop on node 1, through Traefik on node 2. The next request ends 25 s later.
-    fn verdict(
-        step: &str,
-        habit: Habit,
-        outcome: &str,
-        pod: &str,
-    ) -> Option<(Symptom, Option<Excuse>)> {
-        let spans = [Span {
-            step: step.parse().unwrap(),
-            began: 0.0,
-            ended: 9.0,
-        }];
-        let mut client = Client::new(Workload::Shop, "shop", habit);
-        [(1, "answered", "shop-a"), (26, outcome, pod)].map(|(ended, outcome, pod)| {
-            let path = json!({"pod": pod, "address": "10.78.1.5", "peer": "10.78.2.5:1", "forwarded": "10.78.2.1", "host": ""});
-            let line = json!({"client": 0, "connection": "a", "began": 1, "ended": ended, "outcome": outcome, "path": path});
-            client.judge(&serde_json::from_value(line).unwrap(), &spans)
-        })[1]
-    }
-
-    #[test]
-    fn only_an_event_on_the_path_excuses_a_symptom() {
-        for (step, habit, outcome, expected) in [
-            (
-                "reboot:2",
-                WebSocket,
-                "error",
-                (Symptom::Break, Some(ENDED)),
-            ),
-            (
-                "reboot:3+rollout:wiki",
-                WebSocket,
-                "error",
-                (Symptom::Break, None),
-            ),
-            (
-                "pause:1+kubelet:2",
-                WebSocket,
-                "error",
-                (Symptom::Break, None),
-            ),
-            ("outage:1", WebSocket, "timeout", (Symptom::Hang, None)),
-            (
-                "outage:1",
-                Listener,
-                "timeout",
-                (Symptom::Hang, Some(LISTENS)),
-            ),
-            ("rollout:shop", Listener, "timeout", (Symptom::Hang, None)),
-            (
-                "reboot:1",
-                WebSocket,
-                "answered",
-                (Symptom::WrongAnswer, None),
-            ),
-        ] {
-            assert_eq!(
-                verdict(step, habit, outcome, "wiki-a"),
-                Some(expected),
-                "{step}"
-            );
-        }
-    }
-
-    #[test]
-    fn the_book_has_each_excuse() {
-        for (page, words) in [ENDED, PAUSED, SINGLE, LISTENS, REUSED, SUBSTITUTE] {
-            let text =
-                std::fs::read_to_string(ferrolb_lab::tools::checkout().join("docs").join(page))
-                    .unwrap();
-            assert!(text.replace('\n', " ").contains(words), "{page}: {words}");
-        }
-    }
-}
+mod tests;
