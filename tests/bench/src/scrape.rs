@@ -1,18 +1,18 @@
-//! Reads a speaker's `/metrics` from within a namespace.
+//! Reads a program's `/metrics` from within a namespace.
 
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use ferrolb_lab::netns;
+use ferrolb_lab::{netns, run};
 
 /// How long a node may take to accept a connection.
 const CONNECT: Duration = Duration::from_millis(500);
 /// How long a speaker may take to answer. On a node full of busy pods it takes seconds.
 const ANSWER: Duration = Duration::from_secs(10);
 
-/// The text of a speaker's metrics.
+/// The text of a program's metrics.
 #[derive(Debug, Clone)]
 pub(crate) struct Metrics(String);
 
@@ -22,6 +22,14 @@ impl Metrics {
         let text = netns::enter(namespace, || get(address))?;
         let text = text.with_context(|| format!("cannot read /metrics from {address}"))?;
         Ok(Self(text))
+    }
+
+    /// Reads them in the network of a process, and gives up after a second.
+    pub(crate) fn of_process(pid: i32) -> Result<Self> {
+        let curl = "curl --silent --fail --noproxy * --max-time 1 http://127.0.0.1:9617/metrics";
+        Ok(Self(run::line(&format!(
+            "nsenter --net --target {pid} {curl}"
+        ))?))
     }
 
     /// The sum over all series of a name whose labels contain the given text (empty:

@@ -7,6 +7,7 @@ use ferrolb_lab::lab::Lab;
 
 use crate::figures::Figures;
 use crate::proc;
+use crate::scrape::Metrics;
 
 const INTERVAL: Duration = Duration::from_secs(10);
 /// A process with fewer samples still takes memory for the first time.
@@ -16,7 +17,7 @@ const COLUMNS: [(&str, f64); 3] = [("MiB", 2.0), ("descriptors", 8.0), ("threads
 
 #[derive(Default)]
 pub(super) struct Course {
-    /// By program, node and pid.
+    /// By role, node and pid.
     samples: BTreeMap<(&'static str, u8, i32), Vec<[f64; 3]>>,
     sampled_at: Option<Instant>,
 }
@@ -33,10 +34,10 @@ impl Course {
         for program in ["ferrolb-speaker", "ferrolb-forwarder", "ferrolb-controller"] {
             for node in 1..=lab.nodes() {
                 for pid in lab.node(node).pids(program) {
-                    self.samples
-                        .entry((program, node, pid))
-                        .or_default()
-                        .extend(proc::held(pid));
+                    if let Some(role) = role(program, pid) {
+                        let samples = self.samples.entry((role, node, pid)).or_default();
+                        samples.extend(proc::held(pid));
+                    }
                 }
             }
         }
@@ -75,4 +76,18 @@ impl Course {
         }
         grown
     }
+}
+
+/// The active controller has more connections than the standby, so each role has its own samples.
+fn role(program: &'static str, pid: i32) -> Option<&'static str> {
+    if program != "ferrolb-controller" {
+        return Some(program);
+    }
+    let metrics = Metrics::of_process(pid).ok()?;
+    let is_active = metrics.sum("ferrolb_controller_leader", "") > 0.5;
+    Some(if is_active {
+        "the active controller"
+    } else {
+        "the standby controller"
+    })
 }
