@@ -153,6 +153,8 @@ fn without_nodes() -> Vec<String> {
         "--authorization-mode=RBAC".to_owned(),
         // No controller creates service accounts here, so they must not be required.
         "--disable-admission-plugins=ServiceAccount".to_owned(),
+        // No endpoint may have a loopback address, and since 1.37 the reconciler refuses to start with one.
+        "--endpoint-reconciler-type=none".to_owned(),
     ]
 }
 
