@@ -7,6 +7,8 @@ use crate::ingress::records::{Outcome, Path, Request};
 
 /// Seconds without an answer. After a death, the grace time and TCP's retransmissions take up to 14.
 const HANG: f64 = 20.0;
+/// Seconds for which conntrack keeps the entry of an unanswered SYN.
+const SYN_MEMORY: f64 = 120.0;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Habit {
@@ -48,6 +50,7 @@ const SUBSTITUTE: Excuse = (
 
 const STALE: Excuse = ("corner-cases.md", "the proxy reaches the wrong application");
 const UNREADY: Excuse = ("corner-cases.md", "proxies move their sticky sessions");
+const PINNED: Excuse = ("corner-cases.md", "to the former pod for two minutes");
 
 /// A step, with the clients' clock. It ends where the next step begins.
 #[derive(Debug, Clone)]
@@ -206,6 +209,10 @@ impl Client {
             self.habit == Habit::Listener && matches!(self.state, State::Waiting { .. });
         if is_pod_away && self.workload.is_single() && !only_waits {
             return Some(SINGLE);
+        }
+        let has_booted = has_met(spans, since - SYN_MEMORY, &last.path, OnNode::boots);
+        if has_booted && self.workload.is_single() && self.habit == Habit::SamePort {
+            return Some(PINNED);
         }
         if is_pod_away && self.habit == Habit::Sticky && REUSING.map(Some).contains(&hops[0].1) {
             return Some(REUSED);

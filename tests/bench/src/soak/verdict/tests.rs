@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::Habit::{Listener, Sticky, WebSocket};
+use super::Habit::{Listener, SamePort, Sticky, WebSocket};
 use super::Symptom::{Break, Hang, WrongAnswer};
 use super::*;
 
@@ -55,10 +55,34 @@ fn another_pods_answer_is_excused_only_if_the_proxy_has_dialled_that_pod() {
 }
 
 #[test]
+fn only_a_client_with_one_port_may_hang_long_after_a_boot() {
+    let spans = [Span {
+        step: "reboot:1".parse().unwrap(),
+        began: 0.0,
+        ended: 9.0,
+    }];
+    let path =
+        json!({"pod": "broker-a", "address": "10.78.1.5", "peer": "10.77.0.200:900", "host": ""});
+    let last = Answer {
+        at: 0.0,
+        connection: None,
+        path: serde_json::from_value(path).unwrap(),
+    };
+    for (habit, since, excuse) in [
+        (SamePort, 100.0, Some(PINNED)),
+        (SamePort, 130.0, None),
+        (WebSocket, 100.0, None),
+    ] {
+        let client = Client::new(Workload::Broker, "broker", habit);
+        assert_eq!(client.excuse_hang(&last, since, &spans), excuse);
+    }
+}
+
+#[test]
 fn the_book_has_each_excuse() {
     let book = ferrolb_lab::tools::checkout().join("docs");
     for (page, words) in [
-        ENDED, PAUSED, SINGLE, LISTENS, REUSED, SUBSTITUTE, STALE, UNREADY,
+        ENDED, PAUSED, SINGLE, LISTENS, REUSED, SUBSTITUTE, STALE, UNREADY, PINNED,
     ] {
         let text = std::fs::read_to_string(book.join(page)).unwrap();
         assert!(text.replace('\n', " ").contains(words), "{page}: {words}");
