@@ -200,24 +200,18 @@ BENCHES := $(addprefix bench-,api-address bgp failover help ingress memory one-p
 .PHONY: $(BENCHES) chaos soak
 bench-api-address bench-failover: PACKAGES += keepalived
 bench-one-pod bench-planned soak: PACKAGES += iptables
-bench-memory: PROGRAMS := target/dist/ferrolb-controller target/dist/ferrolb-speaker
-bench-memory: dist-programs
 $(filter-out bench-help,$(BENCHES)): packages
 chaos: packages ## Try faults on a real cluster, alone and in pairs; fail if a promise is broken (root)
 soak: packages ## Let one cluster live through 40 minutes of rollouts, reboots and failures; fail if a client is harmed (root)
 $(BENCHES) chaos soak:
 	cargo build --release --locked -p ferrolb-bench
-	target/release/ferrolb-bench $(@:bench-%=%) $(PROGRAMS) $(BENCH)
+	target/release/ferrolb-bench $(@:bench-%=%) $(BENCH)
 
 # Which connections survive a move with Cilium's Maglev and direct server return.
 .PHONY: bench-maglev
 bench-maglev: cilium-programs
 	cargo lab build
 	tests/cilium/maglev.sh
-
-.PHONY: dist-programs
-dist-programs:
-	cargo build --profile dist --locked -p ferrolb-controller -p ferrolb-speaker
 
 ##@ Build
 

@@ -6,6 +6,7 @@ mod busy;
 mod chaos;
 mod client;
 mod count;
+mod executables;
 mod failover;
 mod figures;
 mod ingress;
@@ -67,7 +68,7 @@ enum What {
     Chaos(chaos::ChaosArgs),
     /// One cluster lives through a series of ordinary events; fails if a client is harmed.
     Soak(soak::SoakArgs),
-    /// Memory of a speaker and a controller, by the number of Services.
+    /// Memory of a speaker, its forwarder and a controller, by the number of Services.
     Memory(memory::MemoryArgs),
 }
 

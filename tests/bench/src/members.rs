@@ -12,11 +12,11 @@ use ferrolb_lab::child::ChildGuard;
 use ferrolb_lab::lab::{Lab, Options};
 use ferrolb_lab::plan::{self, Network};
 use ferrolb_lab::progress::{Silent, Stderr};
-use ferrolb_lab::tools::{self, Product};
-use ferrolb_lab::{files, interrupt, netns, run, wait};
+use ferrolb_lab::{files, interrupt, netns, run, tools, wait};
 use serde_json::{Value, json};
 
 use crate::client::apply;
+use crate::executables::{Executables, imitate_kube_proxy};
 use crate::lab_lock::{self, LabLock};
 use crate::manifests;
 use crate::say;
@@ -32,8 +32,7 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 pub(crate) struct Rig {
     pub(crate) workload: Workload,
     pub(crate) lab: Lab,
-    speaker: PathBuf,
-    forwarder: PathBuf,
+    executables: Executables,
     pub(crate) kubeconfig: PathBuf,
     _controller: ChildGuard,
     _lock: LabLock,
@@ -51,24 +50,16 @@ impl Rig {
     /// Brings it up with room for `members` speakers. The programs are this checkout's, unless a `folder` has others.
     pub(crate) fn up(members: u8, folder: Option<&Path>) -> Result<Self> {
         interrupt::watch()?;
-        let products = [Product::Controller, Product::Speaker, Product::Forwarder];
-        let programs = match folder {
-            Some(folder) => products.map(|product| folder.join(product.name())).into(),
-            None => tools::build(&products, &Stderr::new())?,
-        };
-        let [controller, speaker, forwarder] = programs.as_slice() else {
-            anyhow::bail!("expected 3 programs, {} were built", programs.len());
-        };
+        let executables = Executables::find(folder)?;
         let (lab, lock) = lab_lock::acquire()?;
         lab.down(&Silent)?;
-        let rig = bring_up(&lab, members, controller)
+        let rig = bring_up(&lab, members, &executables.controller)
             .and_then(|(kubeconfig, controller)| Ok((kubeconfig, controller, Workload::of(&lab)?)));
         match rig {
             Ok((kubeconfig, controller, workload)) => Ok(Self {
                 workload,
                 lab,
-                speaker: speaker.clone(),
-                forwarder: forwarder.clone(),
+                executables,
                 kubeconfig,
                 _controller: controller,
                 _lock: lock,
@@ -113,7 +104,7 @@ impl Rig {
 
     fn start_forwarder(&self, member: u8) -> Result<ChildGuard> {
         let (dirs, name) = (self.lab.dirs(), manifests::name(member));
-        let mut command = netns::exec(&dirs.name(&name), [&self.forwarder]);
+        let mut command = netns::exec(&dirs.name(&name), [&self.executables.forwarder]);
         command.env("FERROLB_FORWARDER_SOCKET", self.socket(member));
         Ok(ChildGuard::start(
             &command,
@@ -123,7 +114,7 @@ impl Rig {
 
     fn start(&self, member: u8) -> Result<ChildGuard> {
         let name = manifests::name(member);
-        let mut command = netns::exec(&self.lab.dirs().name(&name), [&self.speaker]);
+        let mut command = netns::exec(&self.lab.dirs().name(&name), [&self.executables.speaker]);
         let kept = self.lab.dirs().file(&name);
         files::create_dir(&kept)?;
         command
@@ -229,7 +220,7 @@ fn bring_up(lab: &Lab, members: u8, controller: &Path) -> Result<(PathBuf, Child
     Ok((inside, kept))
 }
 
-/// A machine with the one rule of kube-proxy that the forwarder looks for. Its neighbours are permanent,
+/// A member's machine. Its neighbours are permanent,
 /// because all namespaces share the kernel's limit of 1,024 others.
 fn add_member(lab: &Lab, member: u8, members: u8) -> Result<()> {
     let machine = lab.add_machine(&manifests::name(member), plan::node_host(member + 1))?;
@@ -244,13 +235,7 @@ fn add_member(lab: &Lab, member: u8, members: u8) -> Result<()> {
         &mut netns::exec(&machine, ["ip", "-batch", "-"]),
         &String::from_iter(neighbours),
     )?;
-    let rule = format!(
-        "table ip proxy {{ chain output {{ type nat hook output priority -100; ip daddr {} dnat to {}; }}; }}",
-        manifests::MANY,
-        address(member)?
-    );
-    run::with_input(&mut netns::exec(&machine, ["nft", "-f", "-"]), &rule)?;
-    Ok(())
+    imitate_kube_proxy(&machine, manifests::MANY, &address(member)?.to_string())
 }
 
 /// The administrator's kubeconfig for use on the LAN.

@@ -2,8 +2,10 @@
 //! keep in a cluster.
 
 use std::fmt::Debug;
+use std::net::Ipv4Addr;
 use std::ops::Range;
 use std::path::Path;
+use std::sync::atomic::{AtomicU32, Ordering};
 
 use anyhow::{Context, Result};
 use ferrolb_lab::apiserver::ApiServer;
@@ -18,13 +20,19 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
+use super::POOL;
+
 /// Requests under way at once.
 const PARALLEL: usize = 16;
 
 const SYSTEM: &str = "ferrolb-system";
 
 /// A client that creates them.
-pub(super) struct Objects(Client);
+pub(super) struct Objects {
+    client: Client,
+    /// The address of the next endpoint.
+    next_endpoint: AtomicU32,
+}
 
 impl Objects {
     /// The kind of the status objects, the configuration, and one Node.
@@ -36,10 +44,13 @@ impl Objects {
             .arg("-f")
             .arg(tools::checkout().join("config/reports/speakerreports.yaml"));
         run::output(&mut apply)?;
-        let objects = Self(client(server.kubeconfig()).await?);
+        let objects = Self {
+            client: client(server.kubeconfig()).await?,
+            next_endpoint: Ipv4Addr::new(10, 204, 0, 1).to_bits().into(),
+        };
         let system = json!({"metadata": {"name": SYSTEM}});
         objects.create::<Namespace>(Api::all, system).await?;
-        let config = "pools: [{name: lan, addresses: [10.200.1.0-10.200.255.254]}]";
+        let config = format!("pools: [{{name: lan, addresses: [{POOL}]}}]");
         let config = json!({"metadata": {"name": "ferrolb"}, "data": {"config.yaml": config}});
         let maps = |client| Api::namespaced(client, SYSTEM);
         objects.create::<ConfigMap>(maps, config).await?;
@@ -52,6 +63,12 @@ impl Objects {
     pub(super) async fn services(&self, numbers: Range<u32>) -> Result<()> {
         let service = |number| self.service(format!("web-{number}"), "LoadBalancer", 0);
         many(numbers, service).await
+    }
+
+    /// Another EndpointSlice for each of those Services.
+    pub(super) async fn second_slices(&self, numbers: Range<u32>) -> Result<()> {
+        let slice = |number| self.slice(format!("web-{number}-2"), format!("web-{number}"));
+        many(numbers, slice).await
     }
 
     /// 600 Services with 250 kB of annotations, half of them of type LoadBalancer for
@@ -103,11 +120,16 @@ impl Objects {
         }
         self.create::<Service>(Api::default_namespaced, service)
             .await?;
+        self.slice(name.clone(), name).await
+    }
+
+    async fn slice(&self, name: String, service: String) -> Result<()> {
+        let address = Ipv4Addr::from_bits(self.next_endpoint.fetch_add(1, Ordering::Relaxed));
         let slice = json!({
-            "metadata": {"name": &name, "labels": {"kubernetes.io/service-name": &name}},
+            "metadata": {"name": name, "labels": {"kubernetes.io/service-name": service}},
             "addressType": "IPv4",
             "ports": [{"port": 80}],
-            "endpoints": [{"addresses": ["10.201.0.1"], "nodeName": "node-1",
+            "endpoints": [{"addresses": [address], "nodeName": "node-1",
                            "conditions": {"ready": true, "serving": true}}],
         });
         self.create::<EndpointSlice>(Api::default_namespaced, slice)
@@ -125,7 +147,7 @@ impl Objects {
         };
         let images: Vec<Value> = (0..50).map(image).collect();
         let status = Patch::Merge(json!({"status": {"images": images}}));
-        let nodes: Api<Node> = Api::all(self.0.clone());
+        let nodes: Api<Node> = Api::all(self.client.clone());
         nodes
             .patch_status(&name, &PatchParams::default(), &status)
             .await?;
@@ -137,7 +159,7 @@ impl Objects {
         K: Resource + Clone + Debug + Serialize + DeserializeOwned,
     {
         let object: K = serde_json::from_value(object)?;
-        let created = api(self.0.clone())
+        let created = api(self.client.clone())
             .create(&PostParams::default(), &object)
             .await;
         created.map(drop).context("cannot create an object")

@@ -1,16 +1,18 @@
-//! A controller and a speaker as processes, and what they use.
+//! A controller, a speaker and its forwarder as processes, and what they use.
 
+use std::fmt;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use ferrolb_lab::apiserver::ApiServer;
 use ferrolb_lab::child::ChildGuard;
 use ferrolb_lab::wait;
 
 use super::NETWORK;
+use crate::executables::Executables;
 use crate::proc::Usage;
 use crate::scrape::Metrics;
 
@@ -20,15 +22,25 @@ const CONTROLLER: &str = "127.0.0.1:9616";
 /// How long all IPs may take to be announced.
 const TIMEOUT: Duration = Duration::from_secs(900);
 
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Forwarding {
+    Off,
+    On,
+}
+
 /// Running programs; killed when dropped.
 pub(super) struct Programs {
     controller: ChildGuard,
     speaker: ChildGuard,
+    forwarder: Option<ChildGuard>,
 }
 
 pub(super) struct Measured {
     pub(super) speaker: Memory,
+    pub(super) forwarder: Option<Memory>,
     pub(super) controller: Memory,
+    /// Objects beyond the speaker's memory budget.
+    pub(super) ignored: f64,
     /// Stalls of the speaker after which it was mute.
     pub(super) stalls: f64,
     /// The speaker's CPU time since its start.
@@ -37,37 +49,48 @@ pub(super) struct Measured {
 
 /// The memory of a process, in MiB.
 pub(super) struct Memory {
-    pub(super) resident: f64,
-    pub(super) peak: f64,
+    resident: f64,
+    peak: f64,
     pub(super) threads: u32,
 }
 
 impl Programs {
     pub(super) fn start(
-        controller: &Path,
-        speaker: &Path,
+        executables: &Executables,
+        forwarding: Forwarding,
         server: &ApiServer,
         dir: &Path,
     ) -> Result<Self> {
-        let start = |program: &Path, listen: &str, flags: &[&str], log: &str| {
-            let mut command = Command::new(program);
+        let start = |command: &mut Command, listen: &str, log: &str| {
             command
                 .arg(format!("--http-listen={listen}"))
                 .arg("--probe-listen=127.0.0.1:0")
-                .args(flags)
                 .env("KUBECONFIG", server.kubeconfig());
-            ChildGuard::start(&command, &dir.join(log))
+            ChildGuard::start(command, &dir.join(log))
         };
+        let mut controller = with_budget_of(256, &executables.controller);
         // A short lease, so that the next controller need not wait long after a kill.
-        let lease = ["--lease-seconds=3"];
-        let node = [
+        controller.arg("--lease-seconds=3");
+        let mut speaker = with_budget_of(128, &executables.speaker);
+        speaker.args([
             "--node-name=node-1",
             "--gossip-address=10.200.0.1",
             "--exclude-interfaces=lan",
-        ];
+        ]);
+        let forwarder = match forwarding {
+            Forwarding::Off => None,
+            Forwarding::On => {
+                let mut forwarder = Command::new(&executables.forwarder);
+                for command in [&mut speaker, &mut forwarder] {
+                    command.env("FERROLB_FORWARDER_SOCKET", dir.join("forwarder.socket"));
+                }
+                Some(ChildGuard::start(&forwarder, &dir.join("forwarder.log"))?)
+            }
+        };
         Ok(Self {
-            controller: start(controller, CONTROLLER, &lease, "controller.log")?,
-            speaker: start(speaker, SPEAKER, &node, "speaker.log")?,
+            controller: start(&mut controller, CONTROLLER, "controller.log")?,
+            speaker: start(&mut speaker, SPEAKER, "speaker.log")?,
+            forwarder,
         })
     }
 
@@ -84,18 +107,44 @@ impl Programs {
     }
 
     pub(super) fn measure(&self) -> Result<Measured> {
+        let metrics = metrics(SPEAKER)?;
+        let forwarder = self.forwarder.as_ref().map(ChildGuard::pid);
+        ensure!(
+            forwarder.is_none() || metrics.sum("ferrolb_speaker_forwarding", "") > 0.0,
+            "the speaker does not forward"
+        );
         Ok(Measured {
+            forwarder: forwarder.map(Memory::of).transpose()?,
+            ignored: metrics.sum("ferrolb_speaker_ignored_objects", ""),
             speaker: Memory::of(self.speaker.pid())?,
             controller: Memory::of(self.controller.pid())?,
             seconds: Usage::of(self.speaker.pid())?.seconds,
-            stalls: metrics(SPEAKER)?.sum("ferrolb_speaker_stalls_total", ""),
+            stalls: metrics.sum("ferrolb_speaker_stalls_total", ""),
         })
     }
+}
+
+/// The program reads this memory limit where a container has it, and sizes its budgets accordingly. The kernel does
+/// not enforce the limit, so a higher peak shows in the table.
+fn with_budget_of(mebibytes: u32, program: &Path) -> Command {
+    let script = format!(
+        r#"mount -t tmpfs none /sys/fs/cgroup && echo {} >/sys/fs/cgroup/memory.max && exec "$0" "$@""#,
+        mebibytes << 20
+    );
+    let mut command = Command::new("unshare");
+    command.args(["--mount", "sh", "-c", &script]).arg(program);
+    command
 }
 
 fn metrics(listener: &str) -> Result<Metrics> {
     let listener: SocketAddr = listener.parse()?;
     Metrics::fetch(NETWORK, listener)
+}
+
+impl fmt::Display for Memory {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "{:.1} ({:.1})", self.resident, self.peak)
+    }
 }
 
 impl Memory {
