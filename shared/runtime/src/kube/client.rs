@@ -19,6 +19,10 @@ use super::failover::{Failover, Recovery};
 /// The longest the beginning of an answer is waited for.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// The limit of each connection's buffer, and so of a response's headers. With hyper's default, a connection keeps
+/// 400 KiB or more after a long list.
+const BUFFER_BYTES: usize = 32 << 10;
+
 /// Why there is no client.
 #[derive(Debug, Error)]
 pub enum ClientError {
@@ -58,7 +62,9 @@ pub fn client_with(config: Config, recovery: Recovery) -> kube::Result<Client> {
         connector::race(move || connector::tcp().oneshot(server.clone()))
     });
     let tls = config.rustls_https_connector_with_connector(tcp)?;
-    let new_pool = move || legacy::Client::builder(TokioExecutor::new()).build(tls.clone());
+    let mut pools = legacy::Client::builder(TokioExecutor::new());
+    pools.http1_max_buf_size(BUFFER_BYTES);
+    let new_pool = move || pools.build(tls.clone());
     let service = ServiceBuilder::new()
         .layer(config.base_uri_layer())
         .option_layer(config.auth_layer()?)
