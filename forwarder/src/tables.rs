@@ -21,6 +21,8 @@ use crate::passing::plan::{Changes, Plan};
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// How long a pod's socket, or a conntrack entry, can outlive its connection.
 const TIME_WAIT: Duration = Duration::from_secs(120);
+/// Longer than the kernel needs to replace the largest tables.
+const REPLACEMENT: Duration = Duration::from_secs(10);
 /// How often we try again what the kernel has refused.
 pub(crate) const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -127,8 +129,10 @@ impl Writer<'_> {
         batch.create_tables(&self.supported, self.dup_method);
         self.add_changes(&mut batch, self.plan.everything());
         batch.set_samples(&self.samples);
-        if !self.nft.leased_families(Table::Main)?.is_empty() {
+        let active = self.nft.leased_families(Table::Main)?;
+        if !active.is_empty() {
             batch.lease_links(&self.supported, &self.links(), self.lease);
+            self.hold_in_old_tables(active);
         }
         self.nft.commit(batch)?;
         tracing::info!(families = ?self.families, "wrote the tables");
@@ -140,6 +144,17 @@ impl Writer<'_> {
             next_check: self.now,
             problem: None,
         })
+    }
+
+    /// The commit that deletes a table empties its maps, even for a segment that is already in its chains. The old
+    /// table must drop that segment, because a pod would answer it with a reset.
+    fn hold_in_old_tables(&mut self, families: BTreeSet<Family>) {
+        let mut batch = Batch::new(Table::Main, families);
+        batch.hold_connections(REPLACEMENT);
+        // The tables of formats 2 and 3 have no set for this.
+        if let Err(error) = self.nft.commit(batch) {
+            tracing::debug!(%error, "cannot hold connections in the old tables");
+        }
     }
 
     fn add_changes(&self, batch: &mut Batch, mut changes: Changes) {

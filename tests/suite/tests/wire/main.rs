@@ -26,7 +26,7 @@ use libtest_mimic::{Arguments, Failed, Trial};
 /// A test; it panics if it does not hold.
 type Test = fn();
 
-const TESTS: [(&str, Test); 69] = [
+const TESTS: [(&str, Test); 70] = [
     (
         "answers_arping_only_for_owned_ips",
         answering::answers_arping_only_for_owned_ips,
@@ -279,6 +279,10 @@ const TESTS: [(&str, Test); 69] = [
     (
         "no_segment_stays_on_the_owner_while_the_spread_map_changes",
         forwarding::commits::no_segment_stays_on_the_owner_while_the_spread_map_changes,
+    ),
+    (
+        "no_segment_stays_on_the_owner_while_a_new_forwarder_replaces_the_tables",
+        forwarding::commits::no_segment_stays_on_the_owner_while_a_new_forwarder_replaces_the_tables,
     ),
     (
         "resets_stop_without_a_speaker",
