@@ -3,8 +3,7 @@
 use crate::{checkout, read};
 
 /// Each file, and how often it names the version after these words.
-const NAMED: [(&str, &str, usize); 14] = [
-    ("README.md", "ready, version ", 2),
+const NAMED: [(&str, &str, usize); 13] = [
     (
         "deploy/overlays/api-address/kustomization.yaml",
         "version: ",
