@@ -2,6 +2,7 @@
 
 mod attempt;
 pub(crate) mod commands;
+mod cpu_waits;
 pub(crate) mod definition;
 pub(crate) mod failure;
 pub(crate) mod fixture;

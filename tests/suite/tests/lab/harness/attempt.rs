@@ -21,17 +21,16 @@ const TICK: Duration = Duration::from_millis(10);
 
 pub(super) fn run(fixture: &Fixture, test: Test) -> Result<(), Failure> {
     let check = || (test.check)(fixture);
-    let ((result, has_speaker_stalled), delay) = while_watching(fixture, || match test.stalls {
-        Stalls::Tolerated => (check(), false),
+    let ((result, speakers_wait), delay) = while_watching(fixture, || match test.stalls {
+        Stalls::Tolerated => (check(), None),
         Stalls::MissPremise => speakers::watch_for_stalls(&fixture.lab, check),
     });
     if let Err(failure) = result {
         // No stall excuses a panic.
         fixture.logs().show_no_panic()?;
-        let excusing = if has_speaker_stalled {
-            SPEAKER_STALL
-        } else {
-            CLIENT_STALL
+        let (delay, excusing) = match speakers_wait {
+            Some(wait) => (delay.max(wait), SPEAKER_STALL),
+            None => (delay, CLIENT_STALL),
         };
         premise(failure.kind != Kind::Timing || delay < excusing, || {
             format!("the machine stalled for {delay:.1?}; {failure}")

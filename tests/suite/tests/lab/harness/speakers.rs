@@ -1,12 +1,14 @@
 //! The speakers' metrics, as the client reads them; this works without the API server.
 
 use std::net::Ipv4Addr;
+use std::sync::Arc;
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
 use ferrolb_lab::lab::Lab;
 use ferrolb_lab::plan::{self, Network};
 
+use crate::harness::cpu_waits;
 use crate::harness::failure::{Failure, ensure};
 use crate::harness::fixture::Fixture;
 
@@ -45,9 +47,9 @@ pub(crate) fn wait_for_full_membership(fixture: &Fixture) -> Result<(), Failure>
     })
 }
 
-/// Runs `work`, and also returns whether a speaker counted a stall meanwhile. The counters are
-/// polled, since `work` may replace the speakers.
-pub(crate) fn watch_for_stalls<T>(lab: &Lab, work: impl FnOnce() -> T) -> (T, bool) {
+/// Runs `work`. If a speaker counted a stall meanwhile, also returns the speakers' longest wait for a CPU. The
+/// counters are polled, since `work` may replace the speakers.
+pub(crate) fn watch_for_stalls<T>(lab: &Lab, work: impl FnOnce() -> T) -> (T, Option<Duration>) {
     let stalls = |node| {
         read(
             lab,
@@ -76,8 +78,12 @@ pub(crate) fn watch_for_stalls<T>(lab: &Lab, work: impl FnOnce() -> T) -> (T, bo
             }
             any_rose()
         });
+        let running = Arc::new(());
+        let alive = Arc::downgrade(&running);
+        let waits = scope.spawn(move || cpu_waits::longest(lab, &alive));
         let result = work();
-        drop(done);
-        (result, watcher.join().unwrap_or(false))
+        drop((done, running));
+        let has_stalled = watcher.join().unwrap_or(false);
+        (result, waits.join().ok().filter(|_| has_stalled))
     })
 }
