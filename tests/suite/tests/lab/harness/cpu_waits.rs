@@ -15,16 +15,17 @@ const SEARCH_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The longest time for which a speaker's engine was runnable and did not run, for as long as `alive` lasts.
 pub(super) fn longest(lab: &Lab, alive: &Weak<()>) -> Duration {
-    let mut totals = BTreeMap::new();
     let mut longest = Duration::ZERO;
     while alive.strong_count() > 0 {
         let (engines, searched) = (engines(lab), Instant::now());
+        // A search can take long, so no sample spans one.
+        let mut totals = BTreeMap::new();
         while searched.elapsed() < SEARCH_INTERVAL {
             for thread in &engines {
                 let Some(total) = total_wait(thread) else {
                     continue;
                 };
-                let before = totals.insert(thread.clone(), total).unwrap_or(total);
+                let before = totals.insert(thread, total).unwrap_or(total);
                 longest = longest.max(total.saturating_sub(before));
             }
             std::thread::sleep(SAMPLE);
