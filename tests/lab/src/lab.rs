@@ -127,7 +127,7 @@ impl Lab {
         }
     }
 
-    /// A command on a machine: `client`, `api`, `lan`, or a node's name.
+    /// A command on a machine: `client`, `phone`, `api`, `lan`, or a node's name.
     pub fn command_at<S: AsRef<std::ffi::OsStr>>(
         &self,
         machine: &str,

@@ -22,7 +22,7 @@ mod scenarios;
 pub mod status;
 pub mod tools;
 
-pub use clients::{connections, observe, pod, pod_logs, probe, sessions, udp_flow};
+pub use clients::{connections, crowd, observe, phone, pod, pod_logs, probe, sessions, udp_flow};
 pub use cluster::{node, relay};
 pub use commands::up::build;
 pub use error::LabError;

@@ -10,6 +10,8 @@ pub const ROUTERS: [(u8, u8); 3] = [(2, 80), (3, 83), (4, 84)];
 pub const API: u8 = 10;
 /// Last part of the client's address.
 pub const CLIENT: u8 = 200;
+/// Last part of the phone's address.
+pub const PHONE: u8 = 199;
 /// The largest number of nodes; their addresses are below the client's and the pool's.
 pub const MAX_NODES: u8 = 50;
 /// Cluster addresses of Services, IPv4.

@@ -1,5 +1,6 @@
 //! `lab status`: the state of the lab in a few lines. Read-only.
 
+use crate::clients::phone;
 use crate::cluster::control_plane;
 use crate::commands::faults;
 use crate::host::run;
@@ -35,6 +36,11 @@ pub fn text(lab: &Lab) -> String {
         "client  {} in {}\n",
         Network::Lan.v4(plan::CLIENT),
         lab.client_namespace()
+    );
+    text += &format!(
+        "phone   {} in {}\n",
+        Network::Lan.v4(plan::PHONE),
+        phone::namespace(lab)
     );
     for node in 1..=lab.nodes() {
         let address = Network::Lan.v4(plan::node_host(node));

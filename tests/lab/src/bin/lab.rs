@@ -57,9 +57,9 @@ enum Action {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         args: Vec<OsString>,
     },
-    /// Run a command on node-N, client, api or lan.
+    /// Run a command on node-N, client, phone, api or lan.
     Exec {
-        /// Machine: node-N, client, api or lan.
+        /// Machine: node-N, client, phone, api or lan.
         machine: String,
         /// The command and its arguments, after `--`.
         #[arg(last = true, required = true)]

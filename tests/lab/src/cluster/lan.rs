@@ -7,6 +7,8 @@ use crate::host::{netns, run};
 use crate::plan::{self, Network};
 
 const LAN: &str = "lan";
+/// The name of the machine that imitates a phone.
+pub const PHONE: &str = "phone";
 /// The [`port_state`] without a carrier.
 pub(crate) const LINK_DOWN: &str = "link down";
 
@@ -116,6 +118,21 @@ pub(crate) fn machine(dirs: &Dirs, name: &str, host: u8) -> Result<String, LabEr
     };
     plug(dirs, &nic)?;
     Ok(netns)
+}
+
+/// Creates the phone: a machine with the two rules of Android's Wi-Fi filter that drop announcements.
+pub(crate) fn phone(dirs: &Dirs) -> Result<(), LabError> {
+    let namespace = machine(dirs, PHONE, plan::PHONE)?;
+    let own = Network::Lan.v4(plan::PHONE);
+    let filter = format!(
+        "table arp phone {{
+            chain input {{ type filter hook input priority 0; meta pkttype broadcast arp daddr ip != {own} drop; }}
+        }}
+        table ip6 phone {{
+            chain input {{ type filter hook input priority 0; ip6 daddr ff02::/120 icmpv6 type nd-neighbor-advert drop; }}
+        }}\n"
+    );
+    run::with_input(&mut netns::exec(&namespace, ["nft", "-f", "-"]), &filter).map(drop)
 }
 
 /// Removes a NIC and its port.

@@ -24,6 +24,7 @@ pub(crate) fn variables(dirs: &Dirs, nodes: u8) -> Vec<(String, String)> {
         ("LAB_API".to_owned(), dirs.name(control_plane::API)),
         ("LAB_LAN".to_owned(), lan::namespace(dirs)),
         ("LAB_CLIENT".to_owned(), dirs.name("client")),
+        ("LAB_PHONE".to_owned(), dirs.name(lan::PHONE)),
     ];
     for node in 1..=nodes {
         let name = plan::node_name(node);
@@ -95,6 +96,6 @@ mod tests {
                 .map(str::to_owned)
             )
         );
-        assert_eq!(names.len(), 5 + 2 * 4);
+        assert_eq!(names.len(), 6 + 2 * 4);
     }
 }

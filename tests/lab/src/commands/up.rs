@@ -175,7 +175,7 @@ fn start(dirs: &Dirs, options: &Options, progress: &dyn Progress) -> Result<(), 
     files::write_json(&dirs.file("lab.json"), options)?;
     files::copy(&tools::lab_binary(progress)?, &dirs.lab_binary())?;
     ferrolb::copy_images(dirs)?;
-    progress.step("creating the LAN, the control plane and the client");
+    progress.step("creating the LAN, the control plane and the clients");
     if !netns::directory_is_mounted()? {
         files::write(&dirs.file(down::MOUNTED_NETNS), "")?;
     }
@@ -183,6 +183,7 @@ fn start(dirs: &Dirs, options: &Options, progress: &dyn Progress) -> Result<(), 
     control_plane::prepare(dirs, options)?;
     control_plane::start(dirs, options)?;
     lan::machine(dirs, "client", plan::CLIENT)?;
+    lan::phone(dirs)?;
     interrupt::check()?;
     progress.step(&format!("switching on {}", count_of_nodes(options.nodes)));
     for number in 1..=options.nodes {

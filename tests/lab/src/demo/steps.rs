@@ -9,6 +9,7 @@ use super::printer::Printer;
 use super::samples::{NAME, NAMESPACE, SERVICE, Samples};
 use crate::clients::connections::Connections;
 use crate::clients::observe;
+use crate::clients::phone;
 use crate::clients::probe::{Probe, Silence, Target};
 use crate::host::wait;
 use crate::lab::{FailureMode, Lab};
@@ -152,10 +153,17 @@ fn link_down(
     owner: u8,
     out: &mut Printer<'_>,
 ) -> Result<String, StepError> {
-    out.step("Disconnect the announcing node while the client sends 50 requests a second")?;
-    let probe = probe(lab, ip)?;
+    out.step(
+        "Disconnect the announcing node while a laptop and a phone each send 50 requests a second",
+    )?;
+    let phone = Probe::start(&phone::namespace(lab), Target::http((ip, 80)))?;
+    phone.expect("an answer to the phone", TIMEOUT, |_| true)?;
+    // Linux keeps a new neighbour entry for a second, whatever a unicast reply says.
+    std::thread::sleep(Duration::from_secs(1));
+    let laptop = probe(lab, ip)?;
     let successor = disconnect(lab, (ip, NAMESPACE), owner, out)?;
-    out.text(&summary(&probe.finish()?))?;
+    out.text(&format!("laptop: {}", summary(&laptop.finish()?)))?;
+    out.text(&format!("phone:  {}", summary(&phone.finish()?)))?;
     let responder = observe::wait_for_answer(lab, ip)?;
     out.command(&format!("curl http://{ip}/"))?;
     out.text(&format!("pod={} node={}", responder.pod, responder.node))?;

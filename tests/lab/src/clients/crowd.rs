@@ -1,0 +1,78 @@
+//! Many imitated phones behind the port of the machine `phone`. Each has a MAC address and an IPv4 address of its
+//! own, resolves addresses by ARP, and reads only unicast replies.
+
+use std::collections::BTreeSet;
+use std::net::Ipv4Addr;
+use std::os::fd::{AsRawFd, OwnedFd};
+use std::time::{Duration, Instant};
+
+use ferrolb_core::mac::Mac;
+use nix::sys::socket::sockopt::{RcvBufForce, ReceiveTimeout};
+use nix::sys::socket::{MsgFlags, recv, setsockopt};
+use nix::sys::time::TimeVal;
+
+use super::phone;
+use super::probe::frames::{self, REQUEST};
+use crate::error::LabError;
+use crate::lab::Lab;
+use crate::plan::{self, Network};
+
+/// The pause after each ten requests, so that the speakers' sockets do not overflow.
+const GAP: Duration = Duration::from_millis(1);
+
+#[derive(Debug)]
+pub struct Crowd {
+    socket: OwnedFd,
+    size: u32,
+}
+
+impl Crowd {
+    /// Lets each of `size` phones resolve each of `ips`.
+    pub fn resolve(lab: &Lab, size: u32, ips: &[Ipv4Addr]) -> Result<Self, LabError> {
+        let (socket, _) = frames::open(&phone::namespace(lab), "eth0")?;
+        setsockopt(&socket, RcvBufForce, &(64 << 20))
+            .and_then(|()| setsockopt(&socket, ReceiveTimeout, &TimeVal::new(0, 100_000)))
+            .map_err(|source| LabError::System {
+                doing: "set the options of a packet socket".to_owned(),
+                source,
+            })?;
+        let pairs = (0..size).flat_map(|number| ips.iter().map(move |ip| (number, *ip)));
+        for (sent, (number, ip)) in pairs.enumerate() {
+            frames::put(&socket, &frames::frame(REQUEST, addresses(number), ip));
+            if sent % 10 == 9 {
+                std::thread::sleep(GAP);
+            }
+        }
+        Ok(Self { socket, size })
+    }
+
+    /// Waits until each phone has heard that each of `ips` is on another node than `former`. Returns when the
+    /// last phone did, or else how many pairs of phone and address are missing.
+    pub fn follow(&self, ips: &[Ipv4Addr], former: u8, within: Duration) -> Result<Instant, usize> {
+        let former = Network::Lan.mac(plan::node_host(former));
+        let mut missing: BTreeSet<(Mac, Ipv4Addr)> = (0..self.size)
+            .flat_map(|number| ips.iter().map(move |ip| (addresses(number).0, *ip)))
+            .collect();
+        let end = Instant::now() + within;
+        while !missing.is_empty() && Instant::now() < end {
+            let mut frame = [0; 42];
+            if recv(self.socket.as_raw_fd(), &mut frame, MsgFlags::empty()).is_ok()
+                && let [a, b, c, d, e, f, ..] = frame
+                && let (phone, address) = addresses(u32::from_be_bytes([c, d, e, f]))
+                && phone == Mac([a, b, c, d, e, f])
+                && let Some((owner, ip)) = frames::reply_to(address, &frame)
+                && owner.to_string() != former
+            {
+                missing.remove(&(phone, ip));
+            }
+        }
+        missing.is_empty().then(Instant::now).ok_or(missing.len())
+    }
+}
+
+/// The IPv4 addresses are from the range for benchmarks (RFC 2544), which has room for 131,072 phones.
+fn addresses(number: u32) -> (Mac, Ipv4Addr) {
+    let [a, b, c, d] = number.to_be_bytes();
+    let first = Ipv4Addr::new(198, 18, 0, 0).to_bits();
+    (Mac([2, 0xfd, a, b, c, d]), (first + number).into())
+}
