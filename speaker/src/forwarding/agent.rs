@@ -83,20 +83,8 @@ impl ForwardingAgent {
         self.routes.touch(touched);
         self.absences.update(&self.node, state, now);
         self.detours.update(&self.absences, &self.index, now);
-        if touched.any() {
-            self.detours.owners_changed();
-        }
         if state.silence.is_on() {
-            // An address without an owner may be announced with BGP.
-            let has_clients = |ip| {
-                let spread = self.routes.serving(ip).unwrap_or_default();
-                spread.contains(&self.node)
-                    || state
-                        .owner(ip, &self.node)
-                        .is_none_or(|owner| owner == self.node)
-            };
-            self.detours
-                .avoid_terminating(&self.index, &has_clients, now);
+            self.detours.avoid_terminating(&self.index, now);
         }
         if touched.nodes && self.health.is_refused() {
             self.costly_pauses

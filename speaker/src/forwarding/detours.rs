@@ -15,7 +15,6 @@ mod table;
 mod terminating;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use ferrolb_api::views::{DetourView, PodDetoursView};
@@ -109,18 +108,8 @@ impl Detours {
         }
     }
 
-    /// An address may have another owner.
-    pub(crate) const fn owners_changed(&mut self) {
-        self.terminating.invalidate();
-    }
-
-    /// `has_clients` says whether the clients of an external address reach this node.
-    pub(crate) fn avoid_terminating(
-        &mut self,
-        index: &EndpointIndex,
-        has_clients: &dyn Fn(IpAddr) -> bool,
-        now: Instant,
-    ) {
+    /// Every node does this for every external address, because a client may still send to a former owner.
+    pub(crate) fn avoid_terminating(&mut self, index: &EndpointIndex, now: Instant) {
         if !index.is_complete()
             || !self
                 .terminating
@@ -132,7 +121,6 @@ impl Detours {
             me: self.me,
             index,
             outage: &self.outage,
-            has_clients,
         };
         let before = std::mem::take(&mut self.terminating.avoided);
         let [external, mut for_pods] = self.terminating.plan(&around, now);

@@ -38,8 +38,6 @@ pub(super) struct Surroundings<'a> {
     pub(super) me: NodeId,
     pub(super) index: &'a EndpointIndex,
     pub(super) outage: &'a Outage,
-    /// Whether the clients of an external address reach this node.
-    pub(super) has_clients: &'a dyn Fn(IpAddr) -> bool,
 }
 
 impl Terminating {
@@ -97,12 +95,7 @@ struct Plan<'a> {
 
 impl Plan<'_> {
     fn external(&mut self) -> DetourRules {
-        let Surroundings {
-            me,
-            index,
-            outage,
-            has_clients,
-        } = self.around;
+        let Surroundings { me, index, outage } = self.around;
         let mut by_service: BTreeMap<_, Vec<IpAddr>> = BTreeMap::new();
         for (ip, pod) in &self.pods {
             let gets_clients = |service: &Frontend| !service.is_local || pod.node == *me;
@@ -126,7 +119,6 @@ impl Plan<'_> {
                 let ip = front.address.ip();
                 if front.protocol == Protocol::Tcp
                     && cost <= room
-                    && has_clients(ip)
                     && let Some(detour) = detour(entry, front, port, outage)
                     && let Some(detour) = within_policy(detour, entry, *me)
                 {
@@ -143,9 +135,7 @@ impl Plan<'_> {
     }
 
     fn for_proxies(&self) -> DetourRules {
-        let Surroundings {
-            me, index, outage, ..
-        } = self.around;
+        let Surroundings { me, index, outage } = self.around;
         let proxies = proxies(&self.entries, *me);
         let mut substitutes = Vec::new();
         let mut room = MAX_TERMINATING_RULES;

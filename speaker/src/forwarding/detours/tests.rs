@@ -11,6 +11,7 @@ use ferrolb_core::change::Change;
 use ferrolb_core::class::Installation;
 use ferrolb_core::forwarding::Detour;
 use serde_json::{Value, json};
+use std::net::IpAddr;
 
 use super::affected::PROXY_SYNC_TIME;
 use super::*;
@@ -57,7 +58,6 @@ struct Node {
     speaker_of_b: Option<Speaker>,
     generation: u64,
     shutting_down: &'static str,
-    owns_addresses: bool,
     now: Instant,
 }
 
@@ -70,7 +70,6 @@ impl Node {
             speaker_of_b: None,
             generation: 1,
             shutting_down: "",
-            owns_addresses: true,
             members: vec!["b".to_owned(), "c".to_owned()],
             silence: Silence::Long,
             now: Instant::now(),
@@ -135,7 +134,7 @@ impl Node {
         (self.absences).judge(self.members.iter(), nodes, evidence, addresses, self.now);
         (self.detours).update(&self.absences, &self.endpoint_index, self.now);
         self.detours
-            .avoid_terminating(&self.endpoint_index, &|_| self.owns_addresses, self.now);
+            .avoid_terminating(&self.endpoint_index, self.now);
         let detours = self
             .detours
             .external

@@ -84,14 +84,9 @@ fn the_substitutes_follow_the_rollout_and_avoid_a_failed_node() {
 }
 
 #[test]
-fn a_node_writes_only_the_rules_that_its_clients_can_use() {
+fn a_node_without_a_proxy_writes_only_the_rules_for_external_clients() {
     let changed = [terminating("app-1", "aBc"), managed("proxy-1", "e")];
     let mut node = site(exposed(), &[]);
-    node.owns_addresses = false;
-    assert_eq!(node.rules(&changed, AT_ONCE), NONE);
-    assert!(!node.keeps_substituted_connections());
-    node.owns_addresses = true;
-    node.detours.owners_changed();
     assert_eq!(node.rules(&changed, AT_ONCE), [EXTERNAL]);
 }
 

@@ -5,8 +5,8 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use ferrolb_lab::connections::{self, Connections};
 use ferrolb_lab::forwarding::{expect_owner, expect_ready_for_pauses};
-use ferrolb_lab::netns;
 use ferrolb_lab::pod::Pod;
+use ferrolb_lab::{netns, phone};
 use serde_json::{Value, json};
 
 use super::site::{HERE, HTTP, all_survive, answers};
@@ -44,6 +44,8 @@ fn a_draining_pod_keeps_the_proxy_and_its_connections(
     fixture.wait("kube-proxy", || {
         fixture.on("client", &format!("{curl} | grep shop-old"))
     })?;
+    let stray = owner % 3 + 1;
+    phone::pin(&fixture.lab, external, stray)?;
     let mut kept = vec![
         open(fixture, external, 20)?,
         Connections::open(&proxy.network, old, 3)?,
@@ -51,10 +53,16 @@ fn a_draining_pod_keeps_the_proxy_and_its_connections(
 
     fixture.on_nodes("kill -STOP $(pidof kube-proxy)")?;
     terminate(fixture, "shop-old", old)?;
-    fixture.wait("the owner's detour", || {
-        fixture.on(&format!("node-{owner}"), "nft list table ip ferrolb-detour")
-    })?;
-    let served = fixture.on("client", &curl)?;
+    fixture.wait(
+        "the detours of the owner and of the pinned client's node",
+        || {
+            let detour =
+                |node| fixture.on(&format!("node-{node}"), "nft list table ip ferrolb-detour");
+            detour(owner).and_then(|_| detour(stray))
+        },
+    )?;
+    let served = fixture.on("client", &curl)? + &fixture.on(phone::PHONE, &curl)?;
+    phone::forget(&fixture.lab)?;
     fixture.on_nodes("kill -CONT $(pidof kube-proxy)")?;
     ensure(!served.contains("shop-old"), || served)?;
     is_served_by(proxy, old, "shop-old")?;
