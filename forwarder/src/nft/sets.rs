@@ -36,6 +36,10 @@ const MAX_HEARD: u32 = 1_024;
 /// The addresses that have an owner.
 pub(crate) const ANNOUNCED: &str = "announced";
 pub(crate) const ADDRESSES: &str = "addresses";
+/// The addresses that this node has handed to a peer.
+pub(crate) const MOVED: &str = "moved";
+/// The addresses of peers for which this node has no pod.
+pub(crate) const UNSERVED: &str = "unserved";
 /// The next hops of the addresses that are not spread.
 pub(crate) const OWNERS: &str = "owners";
 /// The next hops around the ring of each link, and the chain that uses them.
@@ -143,6 +147,8 @@ pub(crate) fn fixed(family: Family, dup_method: DupMethod) -> Vec<Declaration> {
         (HEARD, heard),
         (ADDRESSES, addresses()),
         (ANNOUNCED, addresses()),
+        (MOVED, addresses()),
+        (UNSERVED, addresses()),
         (OWNERS, next_hops(family, address(family), dup_method)),
         (RING, next_hops(family, link, dup_method)),
         (HOLD, protocols()),

@@ -34,7 +34,7 @@ impl Table {
     pub(crate) const fn actions(self) -> &'static [Action] {
         match self {
             Self::Main | Self::Trial(Feature::Forward, _) => {
-                &[Action::Passed, Action::Held, Action::Reset]
+                &[Action::Passed, Action::Held, Action::Reset, Action::Stray]
             }
             Self::Detour | Self::PodDetour | Self::Trial(Feature::Detour, _) => &[Action::Detoured],
             Self::Reset | Self::Trial(Feature::Reset, _) => &[Action::Reset],

@@ -8,13 +8,17 @@ use crate::nft::attributes::{concatenation, to_chain};
 use crate::nft::dup_method::{DupMethod, node_of_chain};
 use crate::nft::elements::Entry;
 use crate::nft::family::{from_octets, octets};
-use crate::nft::sets::{ADDRESSES, ANNOUNCED, OWNERS, RING, SPREAD, chain_of, map_of};
+use crate::nft::sets::{
+    ADDRESSES, ANNOUNCED, MOVED, OWNERS, RING, SPREAD, UNSERVED, chain_of, map_of,
+};
 
 /// The table and the set of an element.
 pub(crate) fn place(element: &Element) -> (Family, String) {
     match *element {
         Element::Address(ip) => (Family::of(ip), ADDRESSES.to_owned()),
         Element::Announced(ip) => (Family::of(ip), ANNOUNCED.to_owned()),
+        Element::Moved(ip) => (Family::of(ip), MOVED.to_owned()),
+        Element::Unserved(ip) => (Family::of(ip), UNSERVED.to_owned()),
         Element::Spread(ip, _) => (Family::of(ip), SPREAD.to_owned()),
         Element::Ring { via, .. } => (Family::of(via), RING.to_owned()),
         Element::NextHop(NextHop { owner, via, .. }) => match owner {
@@ -27,7 +31,10 @@ pub(crate) fn place(element: &Element) -> (Family, String) {
 /// Each part of a key fills whole registers.
 pub(crate) fn encode(element: &Element, dup_method: DupMethod) -> Entry {
     match *element {
-        Element::Address(ip) | Element::Announced(ip) => Entry::key(octets(ip)),
+        Element::Address(ip)
+        | Element::Announced(ip)
+        | Element::Moved(ip)
+        | Element::Unserved(ip) => Entry::key(octets(ip)),
         // During a commit, a packet can find the new element, and its chain still empty. The packet then returns,
         // and goes around the ring.
         Element::Spread(ip, group) => {

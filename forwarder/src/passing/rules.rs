@@ -16,7 +16,9 @@ use crate::nft::family::Layout;
 use crate::nft::field::{
     FIN, Field, ICMP_TYPE, PROTOCOL, RST, SOURCE_PORT, SYN, TCP_FLAGS, destination, source, ttl,
 };
-use crate::nft::sets::{ADDRESSES, HOLD, LEASE, ORPHANED, OWNERS, RING, SPREAD, chain_of, map_of};
+use crate::nft::sets::{
+    ADDRESSES, HOLD, LEASE, MOVED, ORPHANED, OWNERS, RING, SPREAD, UNSERVED, chain_of, map_of,
+};
 
 const TCP: u8 = Protocol::Tcp.number();
 const UDP: u8 = Protocol::Udp.number();
@@ -24,9 +26,10 @@ const ICMP_HEADER_LENGTH: u32 = 8;
 
 const AFTER_CONNTRACK: i32 = -190;
 const UNKNOWN: &str = "unknown";
+const TO_OWNER: &str = "to_owner";
 
 /// The chains that every address shares. `for_probes` takes the peers' probes out of the entry chain.
-pub(crate) fn chains(family: Family, dup_method: DupMethod, for_probes: Rule) -> [Chain; 3] {
+pub(crate) fn chains(family: Family, dup_method: DupMethod, for_probes: Rule) -> [Chain; 4] {
     let passing = Forward {
         family,
         dup_method,
@@ -43,10 +46,31 @@ pub(crate) fn chains(family: Family, dup_method: DupMethod, for_probes: Rule) ->
             .member_of(ADDRESSES)
             .goto("keep"),
     ];
+    let to_owner = vec![
+        passing.limit_ttl(LAST_TTL),
+        passing.pass(Rule::default(), &[]),
+    ];
+    let mut keep = passing.search();
+    keep.extend(for_strays(family));
     [
         Chain::regular(RING.to_owned(), passing.ring()),
-        Chain::regular("keep".to_owned(), passing.search()),
+        Chain::regular(TO_OWNER.to_owned(), to_owner),
+        Chain::regular("keep".to_owned(), keep),
         Chain::base("entry", ("filter", PreRouting, AFTER_CONNTRACK), entry),
+    ]
+}
+
+/// The rules for a client that has not followed its address. After the search, the only TCP segment left is a SYN.
+/// With policy `Local`, kube-proxy would drop that SYN and the client's datagrams on a node without a pod.
+fn for_strays(family: Family) -> [Rule; 3] {
+    let to = |protocol, set| {
+        let rule = Rule::default().protocol(protocol);
+        rule.load(destination(family)).member_of(set)
+    };
+    [
+        to(TCP, MOVED).count(Action::Stray),
+        to(TCP, UNSERVED).goto(TO_OWNER),
+        to(UDP, UNSERVED).goto(TO_OWNER),
     ]
 }
 

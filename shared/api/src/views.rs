@@ -182,6 +182,10 @@ pub struct ForwardingView {
     /// The Services with a terminating pod that this node avoids.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub terminating: Vec<String>,
+    /// The TCP connections so far that clients began at this node after their address had moved to another node.
+    /// None if this node cannot count them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub strays: Option<u64>,
 }
 
 /// The detours for the pods of one node.

@@ -100,10 +100,18 @@ pub enum Action {
     Detoured,
     /// The packet is answered with a TCP reset.
     Reset,
+    /// The packet begins a TCP connection at a former owner: its client has not followed the address.
+    Stray,
 }
 
 impl Action {
-    pub const ALL: [Self; 4] = [Self::Passed, Self::Held, Self::Detoured, Self::Reset];
+    pub const ALL: [Self; 5] = [
+        Self::Passed,
+        Self::Held,
+        Self::Detoured,
+        Self::Reset,
+        Self::Stray,
+    ];
 
     /// The name of the counter in nftables, and its label in the metrics.
     #[must_use]
@@ -114,6 +122,7 @@ impl Action {
             Self::Detoured => "detoured",
             // `reset` is a keyword of `nft`.
             Self::Reset => "rejected",
+            Self::Stray => "stray",
         }
     }
 }
@@ -290,6 +299,8 @@ pub struct Route {
     pub owner: Option<NodeName>,
     /// Without it, the owner gets all new connections.
     pub spread: Option<Spread>,
+    /// This node has no pod for new clients, so it passes them to the owner.
+    pub lacks_endpoint: bool,
 }
 
 /// How new connections are shared.

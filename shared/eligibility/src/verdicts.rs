@@ -14,6 +14,8 @@ pub struct NodeEligibility {
     pub ineligible: Option<Ineligible>,
     /// The policy is `Local`, and all endpoints on the node are terminating.
     pub is_terminating: bool,
+    /// The node has no ready endpoint that it may use, whatever else keeps it from serving.
+    pub lacks_endpoint: bool,
 }
 
 /// Judges nodes for one IP of one Service.
@@ -85,6 +87,7 @@ impl<'a> Verdicts<'a> {
         NodeEligibility {
             ineligible,
             is_terminating: served == Served::Terminating,
+            lacks_endpoint: served != Served::Yes,
         }
     }
 }

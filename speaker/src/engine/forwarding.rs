@@ -53,6 +53,8 @@ struct Enabled {
     bridges: PodBridges,
     /// The packets that the forwarder has counted since the last report.
     packets: BTreeMap<Action, u64>,
+    /// All stray connections since this speaker started.
+    strays: u64,
 }
 
 impl Forwarding {
@@ -64,6 +66,7 @@ impl Forwarding {
                 agent: ForwardingAgent::new(node.clone(), settings.grace, restart_limit, now),
                 bridges: PodBridges::default(),
                 packets: BTreeMap::new(),
+                strays: 0,
             }),
             node,
             annotated: BTreeSet::new(),
@@ -114,6 +117,7 @@ impl Forwarding {
             exchange,
             bridges,
             packets,
+            strays,
         }) = &mut self.enabled
         else {
             return;
@@ -126,6 +130,7 @@ impl Forwarding {
             } = &reply
             {
                 bridges.answer_for(substituted);
+                *strays += counted.get(&Action::Stray).unwrap_or(&0);
                 for (action, count) in counted {
                     *packets.entry(*action).or_default() += count;
                 }

@@ -143,11 +143,13 @@ impl Routes {
 
     /// An address that a node has itself gets no route: the rules would touch that node's own traffic.
     fn route(&self, ip: IpAddr, state: &AgentState<'_>) -> Option<Route> {
-        let is_ours =
-            state.candidates.desired().contains_key(&ip) && state.candidates.role(ip).is_none();
-        is_ours.then(|| Route {
-            owner: state.owner(ip, &self.members.lan.me),
+        let me = &self.members.lan.me;
+        let desired = state.candidates.desired().get(&ip)?;
+        let own = desired.nodes.get(me).filter(|_| !desired.no_common_node);
+        state.candidates.role(ip).is_none().then(|| Route {
+            owner: state.owner(ip, me),
             spread: self.spread.get(&ip).cloned(),
+            lacks_endpoint: own.is_some_and(|own| own.lacks_endpoint),
         })
     }
 }

@@ -29,6 +29,10 @@ pub(crate) enum Element {
     Address(IpAddr),
     /// An address that has an owner.
     Announced(IpAddr),
+    /// An address that a peer owns, and that this node has owned before.
+    Moved(IpAddr),
+    /// An address whose new clients go to the owner, because this node has no pod for them.
+    Unserved(IpAddr),
     /// An address with the number of its group.
     Spread(IpAddr, u32),
     NextHop(NextHop),
@@ -123,6 +127,7 @@ impl Plan {
         for element in elements {
             match *element {
                 Element::Address(_) | Element::Announced(_) | Element::Ring { .. } => {}
+                Element::Moved(_) | Element::Unserved(_) => {}
                 Element::NextHop(hop) if hop.ttl == LAST_TTL => {}
                 Element::Spread(ip, number) => drop(owners.insert(ip, TrailOwner::Group(number))),
                 Element::NextHop(hop) => {
@@ -338,6 +343,11 @@ impl Address {
         }
         if let Some(Hop::Via(owner)) = self.owner {
             elements.insert(next_hop((LAST_TTL, owner)));
+            if let Trails::Owners(trail) = self.trails {
+                let has_moved = trail.hops().any(|hop| hop == Hop::Here);
+                elements.extend(has_moved.then_some(Element::Moved(ip)));
+                elements.extend(self.route.lacks_endpoint.then_some(Element::Unserved(ip)));
+            }
         }
         elements
     }

@@ -26,7 +26,7 @@ fn name(node: u8) -> String {
 fn keep(owner: u8) -> Route {
     Route {
         owner: Some(name(owner)),
-        spread: None,
+        ..Route::default()
     }
 }
 
@@ -279,7 +279,7 @@ fn a_change_touches_one_address() {
     let mut plan = Plan::default();
     route_all(&mut plan, (100..=SERVICE).map(|host| (host, keep(0))));
     let moved = plan.apply(update(0, &ALL, &keep(1)));
-    assert_eq!((moved.removed.len(), moved.added.len()), (0, 3));
+    assert_eq!((moved.removed.len(), moved.added.len()), (0, 4));
     plan.apply(Update {
         scope: Scope::All,
         ..update(0, &ALL, &keep(1))

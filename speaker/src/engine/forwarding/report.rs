@@ -35,6 +35,9 @@ impl Forwarding {
         features.retain(|feature| *feature != Feature::Reset);
         Some(ForwardingView {
             features,
+            strays: (self.enabled.as_ref())
+                .filter(|_| self.status() == Status::Active)
+                .map(|enabled| enabled.strays),
             peers: agent.routes.peers().cloned().collect(),
             defers_marks: self.published.detours && !agent.grace.is_zero(),
             proxy_rules_lost: without_proxy_rules(gossip).collect(),

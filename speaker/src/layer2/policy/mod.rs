@@ -185,6 +185,7 @@ impl Policy {
         for (name, node) in &mut nodes {
             let verdict = verdicts.of(name);
             node.ineligible = verdict.ineligible;
+            node.lacks_endpoint = verdict.lacks_endpoint;
             node.drains_sessions = verdict.is_terminating && is_udp_only;
             node.reserve = verdict.is_terminating && !is_udp_only;
             node.reserve |= service.labels.get(AVOID_NODE) == Some(name);

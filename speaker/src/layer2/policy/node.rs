@@ -63,6 +63,9 @@ pub struct NodeEligibility {
     /// move would take to other pods.
     #[serde(skip)]
     pub drains_sessions: bool,
+    /// The node has no ready endpoint that it may use, so new clients are better off at the owner.
+    #[serde(skip)]
+    pub lacks_endpoint: bool,
     /// How far the node is trusted to forward traffic.
     #[serde(skip)]
     pub fitness: Fitness,
@@ -93,6 +96,7 @@ impl NodeEligibility {
             ineligible: self.ineligible.or_else(|| other.ineligible.clone()),
             reserve: self.reserve || other.reserve,
             drains_sessions: self.drains_sessions || other.drains_sessions,
+            lacks_endpoint: self.lacks_endpoint || other.lacks_endpoint,
             fitness: self.fitness,
         }
     }

@@ -39,6 +39,7 @@ fn update() -> Update {
             by: SpreadBy::Flow,
             nodes: vec!["b".to_owned()],
         }),
+        ..Route::default()
     };
     let routes = [(KEPT, false), (SPREAD[0], true), (SPREAD[1], true)];
     let networks = ["192.0.2.0/24", "2001:db8::/64"].map(|net| net.parse().unwrap());
@@ -303,7 +304,7 @@ pub(crate) fn tee_passes_packets_where_the_kernel_refuses_dup() {
             ip(KEPT),
             Some(Route {
                 owner: Some(owner.to_owned()),
-                spread: None,
+                ..Route::default()
             }),
         );
         let reply = netns::enter(&lan.speaker(), || {

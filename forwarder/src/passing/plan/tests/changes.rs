@@ -107,3 +107,23 @@ fn addresses_without_a_history_have_a_second_allowance_of_groups() {
         assert_eq!(groups.advance(step, |_| true).is_some(), is_spread);
     }
 }
+
+#[test]
+fn only_a_former_owner_counts_strays_and_only_a_node_without_a_pod_passes_them_on() {
+    let mut plan = Plan::default();
+    let mut sets = |route: Route, lacks_endpoint| {
+        let route = Route {
+            lacks_endpoint,
+            ..route
+        };
+        plan.apply(update(0, &ALL, &route));
+        let elements = plan.everything().added;
+        [Element::Moved, Element::Unserved].map(|set| elements.contains(&set(ip(SERVICE))))
+    };
+    assert_eq!(sets(keep(1), false), [false, false]);
+    assert_eq!(sets(keep(0), true), [false, false], "the owner keeps all");
+    assert_eq!(sets(keep(1), false), [true, false]);
+    assert_eq!(sets(keep(2), true), [true, true]);
+    assert_eq!(sets(Route::default(), true), [false, false]);
+    assert_eq!(sets(spread(1, &ALL), true), [false, false]);
+}

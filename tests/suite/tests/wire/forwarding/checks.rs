@@ -177,7 +177,7 @@ fn with_routed_pool(lan: &Lan, address: &str) -> Node {
     node.update.lan.links = [(index("eth0"), networks), (index("eth1"), Vec::new())].into();
     let route = Route {
         owner: Some("a".to_owned()),
-        spread: None,
+        ..Route::default()
     };
     node.update.routes.insert(ip(address), Some(route));
     node
