@@ -13,6 +13,7 @@ pub(crate) const GOSSIP: &str = "docs/troubleshoot.md#speakers-do-not-hear-each-
 pub(crate) const BGP: &str = "docs/troubleshoot.md#a-bgp-route-is-missing";
 pub(crate) const BGP_TIMERS: &str = "docs/bgp.md#when-a-node-dies";
 pub(crate) const FAILOVER: &str = "docs/troubleshoot.md#failover-is-slow";
+pub(crate) const CLIENTS: &str = "docs/clients.md#clients-that-do-not-follow";
 pub(crate) const FORWARDING: &str = "docs/forwarding.md#when-a-node-cannot-forward";
 pub(crate) const PLANNED_WORK: &str = "docs/planned-work.md";
 pub(crate) const DETOUR: &str = "docs/failed-nodes.md#the-detour";

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail};
+use ferrolb_api::views::SpeakerState;
 use ferrolb_core::names::AVOID_NODE;
 use futures::future::{join_all, select_all};
 use serde_json::json;
@@ -14,18 +15,20 @@ use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
 
 use crate::args::Target;
 use crate::cluster::connect::Session;
+use crate::cluster::pods;
 use crate::cluster::reader::{Query, Reader, cause, status_of};
 use crate::cluster::subject::{self, Subject};
+use crate::model::Snapshot;
 use crate::model::service::Service;
 use crate::report::Report;
 use crate::terminal::note;
-use crate::views::drill::{Attempt, PROBE_INTERVAL, Plan, plan, report};
+use crate::views::drill::{AFTERWARDS, Attempt, Measured, PROBE_INTERVAL, Plan, plan, report};
 
 /// Shorter than the first retransmission of a SYN, so that one lost packet fails one attempt.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(900);
 const MOVE_TIMEOUT: Duration = Duration::from_secs(15);
-/// How long the probe goes on after the new owner has reported.
-const AFTERWARDS: Duration = Duration::from_secs(3);
+/// How long a packet takes at most to appear in the counts of its node's speaker.
+const COUNT_DELAY: Duration = Duration::from_secs(3);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// What to do with an address whose outage this machine cannot measure.
@@ -76,17 +79,14 @@ pub(crate) async fn run(
     drop(stop);
     unlabel(&reader, &service).await?;
     let Some(to) = moved else { return Ok(None) };
-    let attempts = match probe {
-        Some(task) => Some(task.await?),
+    let measured = match probe {
+        Some(task) => Some(Measured {
+            attempts: task.await?,
+            strays: strays_since(&reader, &snapshot, &plan).await,
+        }),
         None => None,
     };
-    let mut report = report(
-        &snapshot,
-        &service,
-        &plan,
-        to.as_deref(),
-        attempts.as_deref(),
-    );
+    let mut report = report(&snapshot, &service, &plan, to.as_deref(), measured.as_ref());
     report.gaps = reader.gaps();
     Ok(Some(report))
 }
@@ -164,6 +164,17 @@ async fn successor(
     let node = timeout(MOVE_TIMEOUT, polling).await.ok()?;
     sleep(AFTERWARDS).await;
     Some(node)
+}
+
+/// The connections that have strayed to the former owner since the snapshot; none if that node cannot count them.
+async fn strays_since(reader: &Reader<'_>, snapshot: &Snapshot, plan: &Plan) -> Option<u64> {
+    let node = &plan.from;
+    let count = |state: &SpeakerState| state.forwarding.as_ref()?.strays;
+    let before = count(snapshot.speakers.get(node)?)?;
+    let pod = snapshot.install.speaker_on(node)?;
+    sleep(COUNT_DELAY).await;
+    let states = pods::speakers(reader, vec![pod], &pods::excerpt([plan.ip])).await;
+    count(states.get(node)?)?.checked_sub(before)
 }
 
 async fn reachable(service: &Service, plan: &Plan) -> Result<SocketAddr> {

@@ -18,6 +18,10 @@ use crate::report::{Report, Section};
 
 /// The time between two connection attempts.
 pub(crate) const PROBE_INTERVAL: Duration = Duration::from_millis(20);
+/// How long the probe goes on after the new owner has reported.
+pub(crate) const AFTERWARDS: Duration = Duration::from_secs(3);
+/// Two thirds of the attempts in that time. A client that follows sends only a few to the former owner.
+const TOO_MANY_STRAYS: u128 = AFTERWARDS.as_millis() / PROBE_INTERVAL.as_millis() * 2 / 3;
 /// The longest value of a label.
 const MAX_LABEL: usize = 63;
 
@@ -31,6 +35,12 @@ pub(crate) struct Attempt {
     /// The time since the first attempt.
     pub(crate) at: Duration,
     pub(crate) connected: bool,
+}
+
+pub(crate) struct Measured {
+    pub(crate) attempts: Vec<Attempt>,
+    /// The connections that began at the former owner after the move; none if that node cannot count them.
+    pub(crate) strays: Option<u64>,
 }
 
 /// `wanted` chooses among the addresses of a dual-stack Service.
@@ -70,14 +80,15 @@ pub(crate) fn outage(attempts: &[Attempt]) -> Duration {
         .unwrap_or_default()
 }
 
-/// `to` is the new owner. `attempts` is `None` if this machine does not reach the Service.
+/// `to` is the new owner. `measured` is `None` if this machine does not reach the Service.
 pub(crate) fn report(
     snapshot: &Snapshot,
     service: &Service,
     plan: &Plan,
     to: Option<&str>,
-    attempts: Option<&[Attempt]>,
+    measured: Option<&Measured>,
 ) -> Report {
+    let attempts = measured.map(|measured| measured.attempts.as_slice());
     let key = service.key();
     let record = vec![
         ("service", Cell::text(&key)),
@@ -105,24 +116,35 @@ pub(crate) fn report(
         ),
     ];
     let mut findings = vec![real_failure(snapshot, service).see(book::FAILOVER)];
-    if to.is_none() {
-        findings.push(
+    findings.extend(match to {
+        None => Some(
             Problem
                 .finding("NotMoved", &key, "No other node took the address.")
                 .next(format!("kubectl ferrolb explain {key}")),
-        );
-    } else if attempts
-        .and_then(<[_]>::last)
-        .is_some_and(|attempt| !attempt.connected)
-    {
-        let message = "Connections still failed at the end of the drill. This machine or its router may ignore gratuitous ARP.";
-        findings.push(
-            Problem
-                .finding("NotRecovered", &key, message)
-                .see(book::FAILOVER),
-        );
-    }
+        ),
+        Some(_) => measured.and_then(|measured| not_followed(&key, plan, measured)),
+    });
     Report::new("Drill", vec![Section::records("moves", [record])], findings)
+}
+
+/// A former owner goes on serving its clients, so successful connections do not show that a client has followed.
+fn not_followed(key: &str, plan: &Plan, measured: &Measured) -> Option<Finding> {
+    let Plan { ip, from } = plan;
+    if !measured.attempts.last()?.connected {
+        let message = "Connections still failed at the end of the drill. This machine or its router may ignore gratuitous ARP.";
+        let finding = Problem.finding("NotRecovered", key, message);
+        return Some(finding.see(book::FAILOVER));
+    }
+    let finding = match measured.strays {
+        Some(strays) if u128::from(strays) < TOO_MANY_STRAYS => return None,
+        Some(strays) => Warning
+            .finding("NotFollowed", key, format!("{strays} connections still went to {from} after the move. This machine or its router did not follow the address, and will lose the Service when {from} fails."))
+            .next(format!("Remove any static ARP or neighbour entry for {ip} from this machine and its router, and turn off the router's flow offloading.")),
+        None => Note
+            .finding("FollowingUnknown", key, format!("The drill cannot tell whether this machine followed the address: {from} may have gone on serving it, and does not count such connections."))
+            .next(format!("Check that the ARP or neighbour entry for {ip}, on this machine or its router, changes during a drill.")),
+    };
+    Some(finding.see(book::CLIENTS))
 }
 
 /// What a failed node adds to the planned move of a drill.

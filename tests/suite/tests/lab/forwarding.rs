@@ -59,7 +59,12 @@ pub(crate) fn policy_local(fixture: &Fixture) -> Result<(), Failure> {
 }
 
 /// Creates a dual-stack Service, and returns its addresses.
-fn expose(fixture: &Fixture, name: &str, pods: &str, policy: &str) -> Result<Vec<IpAddr>, Failure> {
+pub(crate) fn expose(
+    fixture: &Fixture,
+    name: &str,
+    pods: &str,
+    policy: &str,
+) -> Result<Vec<IpAddr>, Failure> {
     let mut object = service(name, pods, policy);
     object["metadata"]["labels"] = json!({"exposed": "yes"});
     object["spec"]["ipFamilyPolicy"] = json!("RequireDualStack");

@@ -3,9 +3,12 @@
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
+use ferrolb_lab::forwarding::{expect_owner, expect_ready_for_pauses};
+use ferrolb_lab::plan::Network;
 use ferrolb_lab::{observe, plan};
 
 use super::shell::{answers, json, outcome, run};
+use crate::forwarding::expose;
 use crate::harness::failure::{Failure, ensure, timely};
 use crate::harness::fixture::{Fixture, note};
 
@@ -111,5 +114,33 @@ pub(crate) fn drill_moves_one_address(fixture: &Fixture) -> Result<(), Failure> 
     ensure(labels()? == labels_before, || {
         "the interrupted drill left its label".to_owned()
     })?;
+    fixture.unexpose()
+}
+
+/// The former owner serves the pinned client with either policy, so no connection fails.
+pub(crate) fn drill_warns_of_a_pinned_client(fixture: &Fixture) -> Result<(), Failure> {
+    expect_ready_for_pauses(&fixture.lab)?;
+    for policy in ["Cluster", "Local"] {
+        let name = policy.to_lowercase();
+        let ip = expose(fixture, &name, "echo", policy)?[0];
+        let drill = || -> Result<String, Failure> {
+            fixture.wait("an answer", || {
+                fixture.on("client", &format!("curl -fsSm1 http://{ip}/"))
+            })?;
+            Ok(json(fixture, &format!("from_client drill demo/{name} --yes"))?.to_string())
+        };
+        let following = drill()?;
+        ensure(!following.contains("Follow"), || following)?;
+        let mac = Network::Lan.mac(plan::node_host(expect_owner(&fixture.lab, ip, |_| true)?));
+        fixture.on(
+            "client",
+            &format!("ip neighbour replace {ip} lladdr {mac} nud permanent dev eth0"),
+        )?;
+        let pinned = drill();
+        fixture.on("client", &format!("ip neighbour delete {ip} dev eth0"))?;
+        let pinned = pinned?;
+        note(&pinned);
+        ensure(pinned.contains("NotFollowed"), || pinned)?;
+    }
     fixture.unexpose()
 }

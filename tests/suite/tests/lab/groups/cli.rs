@@ -34,6 +34,10 @@ pub(super) const TESTS: &[Test] = &[
         cli::moves::drill_moves_one_address,
     ),
     once(
+        "drill_warns_of_a_pinned_client",
+        cli::moves::drill_warns_of_a_pinned_client,
+    ),
+    once(
         "a_failed_node_leaves_a_footnote",
         cli::rights::failed_node_leaves_a_footnote,
     ),
