@@ -1,5 +1,6 @@
 //! The speaker's metrics.
 
+mod clients;
 mod observed;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,6 +11,7 @@ use ferrolb_runtime::kube::events::Outcome;
 use ferrolb_runtime::metrics::{InfoGauge, Metrics, MetricsError};
 use prometheus::{Counter, Gauge, Histogram, IntCounter, IntCounterVec, IntGauge, IntGaugeVec};
 
+use self::clients::ClientMetrics;
 pub use self::observed::{observe_gossip, observe_wire};
 use crate::forwarding::detours::cause::DetourCause;
 use crate::layer2::election::Cause;
@@ -76,6 +78,7 @@ pub struct OwnershipMetrics {
     pub probes: IntCounterVec,
     /// Seconds from the old owner's last sign of life to the first announcement.
     pub failover: Histogram,
+    pub clients: ClientMetrics,
 }
 
 /// What the engine counts when it was not polled in time.
@@ -211,7 +214,7 @@ impl ForwardingMetrics {
             )?,
             packets: metrics.counters(
                 "ferrolb_speaker_forwarding_packets_total",
-                "Packets passed to another node, held for an absent node, detoured as the first of a connection, or rejected with a reset",
+                "Packets passed to another node, held for an absent node, detoured, rejected with a reset, or stray at a former owner",
                 "action",
                 &Action::ALL.map(Action::label),
             )?,
@@ -282,6 +285,7 @@ impl PeerMetrics {
 impl OwnershipMetrics {
     fn register(metrics: &Metrics) -> Result<Self, MetricsError> {
         Ok(Self {
+            clients: ClientMetrics::register(metrics)?,
             takeovers: metrics.counters(
                 "ferrolb_speaker_takeovers_total",
                 "IPs that this node took over, by cause",

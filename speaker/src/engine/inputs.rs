@@ -133,6 +133,7 @@ impl Engine {
                 self.carry_out(sighting.at).await;
             }
             WireEvent::Hello(answer) => self.agent.hello_answered(&answer),
+            WireEvent::Asked { ip, client } => self.agent.client_asked(ip, client, Instant::now()),
             WireEvent::Dropped { hellos } => {
                 tracing::debug!(hellos, "frames or reports from the LAN were lost");
                 self.agent.events_dropped(hellos);

@@ -115,6 +115,7 @@ impl Recorder {
                     .decisions
                     .inc_by(decisions.saturating_sub(before));
             }
+            Note::Clients(counts) => self.metrics.ownership.clients.record(*counts),
             Note::Restarting(node, true) => {
                 self.metrics.peers.restarts.inc();
                 tracing::info!(node, "speaker is being restarted; its node keeps its IPs");

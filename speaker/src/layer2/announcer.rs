@@ -5,7 +5,7 @@
 //! All announcements of a node share one rate limit, so that a takeover of a thousand IPs does not look
 //! like a broadcast storm to a switch. Each IP gets one announcement before any IP gets its second form
 //! or a repeat. The most recently requested IP goes first, because clients use that IP. Otherwise the IP
-//! with the longest outage goes first.
+//! with the longest outage goes first. Unicast announcements get the part of the rate that is left.
 
 mod defences;
 
@@ -70,6 +70,10 @@ pub struct Announcer {
     /// The announced IPs, with what is left of the first announcements: nothing, most of the time.
     plans: BTreeMap<IpAddr, Option<Box<Plan>>>,
     not_before: Option<Instant>,
+    /// The IPs whose announcements, other than refreshes, were completed since this was last taken.
+    announced: Vec<IpAddr>,
+    /// When to offer a spare frame again, after one was refused.
+    spare_at: Option<Instant>,
     refresh: Refresh,
     defences: Defences,
 }
@@ -118,6 +122,8 @@ impl Announcer {
             queue: BTreeSet::new(),
             plans: BTreeMap::new(),
             not_before: None,
+            announced: Vec::new(),
+            spare_at: None,
             refresh: Refresh::default(),
             defences: Defences::default(),
         }
@@ -194,6 +200,7 @@ impl Announcer {
 
     /// The frames to send now: the IPs, each with the form.
     pub fn due(&mut self, now: Instant) -> Vec<(IpAddr, Form)> {
+        self.spare_at = None;
         if self.not_before.is_some_and(|gate| now < gate) {
             return Vec::new();
         }
@@ -215,6 +222,19 @@ impl Announcer {
         frames
     }
 
+    /// The IPs that [`due`](Self::due) has announced in all their forms since the last call, without refreshes.
+    pub fn take_announced(&mut self) -> Vec<IpAddr> {
+        std::mem::take(&mut self.announced)
+    }
+
+    /// Counts a frame of the caller, if no broadcast waits and the rate allows that frame. Call this after
+    /// [`due`](Self::due).
+    pub fn spare(&mut self, now: Instant) -> bool {
+        let is_allowed = !self.is_ready(now) && self.used.take(self.rate, now);
+        self.spare_at = (!is_allowed).then(|| now + BATCH.max(self.rate.gap));
+        is_allowed
+    }
+
     /// Since when the next IP waits that was taken over and has not been announced since.
     #[must_use]
     pub fn waiting_since(&self) -> Option<Instant> {
@@ -222,11 +242,12 @@ impl Announcer {
         first.map(|turn| turn.due)
     }
 
-    /// When [`due`](Self::due) will next have something.
+    /// When [`due`](Self::due) will next have something, or a refused spare frame may be sent.
     #[must_use]
     pub fn next_timeout(&self) -> Option<Instant> {
         let first = self.queue.first().map(|turn| turn.due);
-        let all = [first, self.refresh.next, self.defences.next_timeout()];
+        let defence = self.defences.next_timeout();
+        let all = [first, self.refresh.next, defence, self.spare_at];
         let next = all.into_iter().flatten().min()?;
         Some(self.not_before.map_or(next, |gate| gate.max(next)))
     }
@@ -243,6 +264,7 @@ impl Announcer {
             [] => (Form::of(ip), plan.made + 1, REPEATS.get(plan.made).copied()),
             rest => (rest, plan.made, Some(Duration::ZERO)),
         };
+        self.announced.extend(rest.is_empty().then_some(ip));
         let next = gap.map(|gap| Plan {
             turn: Turn {
                 is_known: true,

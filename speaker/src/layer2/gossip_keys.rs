@@ -21,6 +21,7 @@
 //! | `follows-pods` | `1` if it lets IPs follow their pods; published before `starting` |
 //! | `offers/IP` | its claims among these 64 IPs that a node with their pods may take |
 //! | `conflict/IP` | the MAC of a foreign host that uses that IP |
+//! | `clients/IP` | the recent clients of that IP, comma-separated: MAC address, IP address, idle hours, and `1` if steady (`clients.rs`) |
 //! | `links` | JSON list of its suitable links with carrier |
 //! | `links-down` | the same of its links with addresses that are down; none is no key |
 //! | `addresses` | its node's addresses on all interfaces with neighbours, comma-separated |
@@ -110,6 +111,12 @@ pub fn about(ips: &BTreeSet<IpAddr>, election: &Election) -> Vec<KeyChange> {
 #[must_use]
 pub fn is_claims(key: &str) -> bool {
     key.starts_with(CLAIMS)
+}
+
+/// The key with the recent clients of an IP.
+#[must_use]
+pub fn clients_of(ip: IpAddr) -> String {
+    format!("clients/{ip}")
 }
 
 /// Whether this node is leaving, and hands its IPs over.

@@ -8,6 +8,7 @@ pub mod announcer;
 pub mod arp_budget;
 pub mod candidates;
 pub mod claim_blocks;
+pub mod clients;
 pub mod election;
 pub mod forwarder_key;
 pub mod gossip_keys;

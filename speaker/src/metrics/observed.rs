@@ -50,7 +50,7 @@ pub fn observe_wire(metrics: &Metrics, wire: &Arc<WireCounters>) -> Result<(), M
     let counters = wire.clone();
     metrics.observed(
         "ferrolb_speaker_wire_reports_dropped_total",
-        "Claims and replies from the LAN that the speaker discarded, by reason",
+        "Claims, replies and requests from the LAN that the speaker discarded, by reason",
         "reason",
         move || {
             vec![

@@ -237,14 +237,23 @@ impl Agent {
         self.transmissions
             .send_probes(&routes, is_new, now, outputs);
         if !mute {
-            self.transmissions
-                .send_announcements(&routes, &self.published, now, outputs);
+            self.transmissions.send_announcements(
+                &routes,
+                &self.published,
+                &self.peers,
+                now,
+                outputs,
+            );
         }
         let mut frames = outputs.take();
         frames.retain(|frame| !frame.is_arp() || self.transmissions.budget.take(1, now));
         self.outputs.extend(frames);
         self.monitoring
             .send_due(&self.peers, links, now, &mut self.outputs);
+        let answering = self.published.answering();
+        self.transmissions
+            .unicasts
+            .maintain(answering, &self.peers, now, &mut self.outputs);
     }
 }
 

@@ -20,6 +20,7 @@ use crate::layer2::liveness::monitor::Loss;
 use crate::layer2::liveness::restart::PortAnswer;
 use crate::layer2::peers::ListedNodes;
 use crate::layer2::policy::DesiredIp;
+use crate::layer2::wire::client::Client;
 use crate::layer2::wire::frame::FrameKind;
 use crate::layer2::wire::hello::HelloAnswer;
 use crate::layer2::wire::sightings::Sighting;
@@ -231,6 +232,13 @@ impl Agent {
     /// A client requested an IP before we took it over. We announce that IP ahead of the others.
     pub fn was_requested(&mut self, ip: IpAddr, at: Instant) {
         self.transmissions.announcer.requested(ip, at);
+    }
+
+    /// The responder has answered a request for an IP. Other speakers are no clients.
+    pub fn client_asked(&mut self, ip: IpAddr, client: Client, at: Instant) {
+        if self.peers.members().with_mac(client.mac()).is_none() {
+            self.transmissions.unicasts.clients.asked(ip, client, at);
+        }
     }
 
     /// A host that claims or probes an IP has the address of a node's speaker, according to the API

@@ -9,7 +9,7 @@
 //! - `membership` and `access` track the speaker's life cycle and its access to the API server.
 //! - `links` and `up_delay` choose the links to use.
 //! - `monitoring` connects the neighbour table.
-//! - `transmissions` schedules probes and announcements for IPs.
+//! - `transmissions` schedules probes and announcements for IPs, and `unicasts` repeats those to clients.
 //! - `published` tracks what gossip and the responder know.
 //! - `stall` and `confirmation` guard against our own delays.
 
@@ -32,6 +32,7 @@ mod state;
 mod tests;
 mod transmissions;
 mod unheard;
+mod unicasts;
 mod up_delay;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -142,7 +143,7 @@ impl Agent {
             links: OwnLinks::default(),
             election: Election::new(node.clone(), timing),
             follows_pods: settings.follows_pods,
-            transmissions: Transmissions::new(settings.announce),
+            transmissions: Transmissions::new(settings.announce, now),
             published: Published::new(settings.nonce),
             stall: StallDetector::new(settings.mute_after, now),
             changes: Changes::default(),

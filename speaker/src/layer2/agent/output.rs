@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use ferrolb_core::key::NodeName;
 
+use crate::layer2::clients::Counts;
 use crate::layer2::election::Action;
 use crate::layer2::gossip_keys::KeyChange;
 use crate::layer2::liveness::state::Transition;
@@ -104,6 +105,8 @@ pub enum Note {
         /// How often we have stepped an IP so far.
         decisions: u64,
     },
+    /// The lists of recent clients have changed, or have been used.
+    Clients(Counts),
     /// The links to announce on are now these, by name.
     LinksChanged(Vec<String>),
     /// A peer's graceful restart has begun (true) or ended (false).

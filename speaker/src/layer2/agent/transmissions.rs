@@ -6,11 +6,13 @@ use std::time::{Duration, Instant};
 
 use super::output::{Output, Outputs};
 use super::published::{OnBehalf, Published};
+use super::unicasts::Unicasts;
 use crate::layer2::announcer::{AnnounceOptions, Announcer};
 use crate::layer2::arp_budget::{ArpBudget, Share};
 use crate::layer2::candidates::AnsweredOn;
 use crate::layer2::election::{Action, Cause};
 use crate::layer2::links::LanLink;
+use crate::layer2::peers::Peers;
 use crate::layer2::prober::Prober;
 use crate::layer2::wire::frame::{Form, Frame};
 use crate::layer2::wire::sightings::Sighting;
@@ -25,6 +27,7 @@ const PROXY_CHECK: Duration = Duration::from_secs(1);
 pub(super) struct Transmissions {
     prober: Prober,
     pub(super) announcer: Announcer,
+    pub(super) unicasts: Unicasts,
     /// When we last scheduled a check for proxy ARP.
     proxy_checked: Option<Instant>,
     pub(super) budget: ArpBudget,
@@ -34,10 +37,11 @@ pub(super) struct Transmissions {
 
 impl Transmissions {
     /// Nothing is sent yet.
-    pub(super) fn new(options: AnnounceOptions) -> Self {
+    pub(super) fn new(options: AnnounceOptions, now: Instant) -> Self {
         Self {
             prober: Prober::default(),
             announcer: Announcer::new(options),
+            unicasts: Unicasts::new(now),
             proxy_checked: None,
             budget: ArpBudget::new(Share::Ips, options.arp_limit),
             probes_once: options.arp_limit.is_some(),
@@ -56,7 +60,10 @@ impl Transmissions {
                     self.check_for_proxy(*ip, now);
                 }
             }
-            Action::Resume { ip, .. } => self.announcer.resume(*ip, now),
+            Action::Resume { ip, .. } => {
+                self.announcer.resume(*ip, now);
+                self.unicasts.resumed(now);
+            }
             Action::Announce { ip } => self.announcer.start_again(*ip, now),
             Action::Withdraw { ip, .. } => {
                 self.announcer.stop(*ip);
@@ -115,7 +122,7 @@ impl Transmissions {
             let is_new = is_new(ip);
             let frame = |link: &LanLink| {
                 let address = link.address_near(ip).filter(|_| !is_new);
-                Frame::probe(ip, link.sender()).sent_from(address)
+                Some(Frame::probe(ip, link.sender()).sent_from(address))
             };
             routes.send(ip, frame, outputs);
         }
@@ -127,16 +134,24 @@ impl Transmissions {
         &mut self,
         routes: &Routes<'_>,
         published: &Published,
+        peers: &Peers,
         now: Instant,
         outputs: &mut Outputs,
     ) {
         for (ip, form) in self.announcer.due(now) {
             if published.answering().contains_key(&ip) {
-                let frame = |link: &LanLink| Frame::announcement(ip, link.mac, form);
+                let frame = |link: &LanLink| Some(Frame::announcement(ip, link.mac, form));
                 routes.send(ip, frame, outputs);
             } else if let Some(answers) = published.on_behalf().get(&ip) {
                 routes.announce_on_behalf(ip, form, answers, outputs);
             }
+        }
+        for ip in self.announcer.take_announced() {
+            self.unicasts.announced(ip, peers);
+        }
+        let answering = published.answering();
+        while let Some((ip, client)) = self.unicasts.next(answering, || self.announcer.spare(now)) {
+            routes.send(ip, |link| client.announcement(ip, link.mac), outputs);
         }
     }
 }
@@ -149,11 +164,11 @@ pub(super) struct Routes<'a> {
 
 impl Routes<'_> {
     /// Sends a frame on each of this node's links for an IP.
-    fn send(&self, ip: IpAddr, frame: impl Fn(&LanLink) -> Frame, outputs: &mut Outputs) {
+    fn send(&self, ip: IpAddr, frame: impl Fn(&LanLink) -> Option<Frame>, outputs: &mut Outputs) {
         let allowed = self.links_of.get(&ip);
         for link in self.links {
             if allowed.is_some_and(|links| links.contains(&link.index)) {
-                outputs.push(Output::Send(link.index, frame(link)));
+                outputs.extend(frame(link).map(|frame| Output::Send(link.index, frame)));
             }
         }
     }

@@ -41,9 +41,9 @@ pub enum FrameKind {
 pub enum Purpose {
     /// A request that does not claim the address that it asks for.
     Probe,
-    /// Gratuitous ARP, or an unsolicited advertisement.
+    /// Gratuitous ARP, or an unsolicited advertisement to all hosts.
     Announcement,
-    /// A reply.
+    /// A reply, or an advertisement to one host.
     Other,
 }
 
@@ -217,7 +217,9 @@ impl Frame {
             }
             Self::Ndp(frame) => match frame.message {
                 Message::Solicitation { .. } => (true, false),
-                Message::Advertisement { solicited, .. } => (false, !solicited),
+                Message::Advertisement { solicited, .. } => {
+                    (false, !solicited && frame.dst.is_multicast())
+                }
             },
         };
         match (probe, announcement) {

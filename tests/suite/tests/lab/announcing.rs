@@ -5,4 +5,5 @@ pub(crate) mod announced;
 pub(crate) mod dropped_hellos;
 pub(crate) mod fitness;
 pub(crate) mod one_pod;
+pub(crate) mod phones;
 pub(crate) mod reasons;

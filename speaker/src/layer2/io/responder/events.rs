@@ -6,8 +6,10 @@
 //!
 //! Replies to hellos have their own queue, since most only confirm that a peer is up. A reply wakes the
 //! engine only if the engine waits for one; otherwise the engine reads the replies in its next turn.
+//!
+//! Clients' requests have a third queue, which never wakes the engine. A flood of requests thus loses only requests.
 
-use std::net::Ipv6Addr;
+use std::net::{IpAddr, Ipv6Addr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::time::{Duration, Instant};
@@ -15,12 +17,15 @@ use std::time::{Duration, Instant};
 use tokio::sync::mpsc::{self, Receiver, Sender};
 
 use crate::layer2::io::counters::WireCounters;
+use crate::layer2::wire::client::Client;
 use crate::layer2::wire::hello::HelloAnswer;
 use crate::layer2::wire::sightings::Sighting;
 
 /// Room for the answers to a question for each of many thousand IPs; each takes less
 /// than 100 bytes while it waits.
 const ROOM: usize = 16_384;
+/// Room for the requests that clients send between two turns of the engine.
+const REQUESTS: usize = 4_096;
 /// When to try again with the state of a link after the queue was full.
 const RETRY: Duration = Duration::from_millis(10);
 
@@ -41,6 +46,8 @@ pub enum WireEvent {
     Seen(Sighting),
     /// Another speaker answered a hello of this node.
     Hello(HelloAnswer),
+    /// The responder has answered a client's request.
+    Asked { ip: IpAddr, client: Client },
     /// Frames or reports were lost since the last event of this kind, perhaps answers
     /// to questions of this node: that there was none proves nothing.
     Dropped {
@@ -77,7 +84,7 @@ impl WireEvent {
         let state_of = |event: &Self| match event {
             Self::LinkFailed { link, .. } | Self::LinkOpened { link } => Some((*link, false)),
             Self::GroupFailed { link, .. } => Some((*link, true)),
-            Self::Seen(_) | Self::Hello(_) | Self::Dropped { .. } => None,
+            Self::Seen(_) | Self::Hello(_) | Self::Asked { .. } | Self::Dropped { .. } => None,
         };
         state_of(self).is_some() && state_of(self) == state_of(older)
     }
@@ -88,6 +95,7 @@ impl WireEvent {
 pub struct WireEvents {
     queue: Receiver<WireEvent>,
     answers: Receiver<WireEvent>,
+    requests: Receiver<WireEvent>,
     dropped: Arc<AtomicU8>,
 }
 
@@ -95,6 +103,7 @@ pub struct WireEvents {
 pub(super) struct Reports {
     queue: Sender<WireEvent>,
     answers: Sender<WireEvent>,
+    requests: Sender<WireEvent>,
     dropped: Arc<AtomicU8>,
     counters: Arc<WireCounters>,
     /// States of links that the queue had no room for.
@@ -104,10 +113,12 @@ pub(super) struct Reports {
 pub(super) fn channel(counters: Arc<WireCounters>) -> (Reports, WireEvents) {
     let (sender, queue) = mpsc::channel(ROOM);
     let (answer_sender, answers) = mpsc::channel(ROOM);
+    let (request_sender, requests) = mpsc::channel(REQUESTS);
     let dropped = Arc::<AtomicU8>::default();
     let reports = Reports {
         queue: sender,
         answers: answer_sender,
+        requests: request_sender,
         dropped: Arc::clone(&dropped),
         counters,
         kept: Vec::new(),
@@ -115,6 +126,7 @@ pub(super) fn channel(counters: Arc<WireCounters>) -> (Reports, WireEvents) {
     let events = WireEvents {
         queue,
         answers,
+        requests,
         dropped,
     };
     (reports, events)
@@ -139,14 +151,15 @@ impl WireEvents {
         }
     }
 
-    /// The next event, if there is one; answers to hellos first.
+    /// The next event, if there is one; answers to hellos first, and requests last.
     pub fn try_recv(&mut self) -> Option<WireEvent> {
         loop {
             if let Some(dropped) = self.take_dropped() {
                 return Some(dropped);
             }
             let answer = self.answers.try_recv();
-            match answer.or_else(|_| self.queue.try_recv()).ok()? {
+            let event = answer.or_else(|_| self.queue.try_recv());
+            match event.or_else(|_| self.requests.try_recv()).ok()? {
                 WireEvent::Dropped { .. } => {}
                 event => return Some(event),
             }
@@ -173,6 +186,17 @@ impl Reports {
         if let Err(mpsc::error::TrySendError::Full(_)) = queue.try_send(event) {
             self.counters.reports_dropped.increment();
             self.dropped.fetch_or(kind(is_answer), Ordering::AcqRel);
+        }
+    }
+
+    /// Reports a client's request, if there is room.
+    pub(super) fn asked(&self, ip: IpAddr, client: Client) {
+        if self
+            .requests
+            .try_send(WireEvent::Asked { ip, client })
+            .is_err()
+        {
+            self.counters.reports_dropped.increment();
         }
     }
 

@@ -21,6 +21,7 @@ use super::tables::Watched;
 use crate::layer2::io::protocol::Protocol;
 use crate::layer2::io::socket::{Buffer, LinkSocket};
 use crate::layer2::wire::answer::answer;
+use crate::layer2::wire::client::Client;
 use crate::layer2::wire::frame::{Frame, Purpose};
 use crate::layer2::wire::sightings::{Observed, Sighting, Sightings, is_of_interest};
 
@@ -180,16 +181,19 @@ impl Responder {
         let tables = &self.shared.tables;
         let link = socket.link();
         let mac = socket.mac();
-        if let Some(reply) = answer(&frame, mac, |ip| tables.mac_of(ip, link, mac)) {
-            self.reply(table, socket, &reply);
+        let reply = answer(&frame, mac, |ip| tables.mac_of(ip, link, mac));
+        if let Some(reply) = &reply {
+            self.reply(table, socket, reply);
         }
         if frame.purpose() == Purpose::Probe {
             let target = frame.target();
-            let source = frame.claim().0;
             let now = Instant::now();
             self.shared.tables.requested(target, now);
-            if source != target && !source.is_unspecified() {
-                self.shared.tables.resolved(target, frame.sender(), now);
+            if let Some(client) = Client::of(&frame) {
+                self.shared.tables.resolved(target, client.mac(), now);
+                if reply.is_some() {
+                    self.reports.asked(target, client);
+                }
             }
         }
         self.report(link, &frame);

@@ -1,7 +1,7 @@
 //! The tests of `make lab-long`.
 
 use crate::addresses::{foreign_hosts, many, requests, service};
-use crate::announcing::{advertisements, announced, dropped_hellos, reasons};
+use crate::announcing::{advertisements, announced, dropped_hellos, phones, reasons};
 use crate::control_plane::stale_view;
 use crate::harness::definition::{Test, once, unless_stalled};
 use crate::hosts::{priority, without_ipv6};
@@ -9,6 +9,10 @@ use crate::installation::{announce_only, helm};
 use crate::outages::{chaos, failed_nodes, failover, idle_connections, restarts};
 
 pub(super) const TESTS: &[Test] = &[
+    once(
+        "invented_requesters_displace_no_phone",
+        phones::are_not_displaced_by_invented_requesters,
+    ),
     once(
         "controllers_on_one_node_spread_again",
         failed_nodes::controllers_spread_again,

@@ -1,7 +1,7 @@
 //! The tests of `make lab`, a step of `make test`.
 
 use crate::addresses::{many, service};
-use crate::announcing::one_pod;
+use crate::announcing::{one_pod, phones};
 use crate::control_plane::servers;
 use crate::harness::definition::{Test, in_own_lab, once, unless_stalled};
 use crate::installation::install;
@@ -38,6 +38,20 @@ pub(super) const TESTS: &[Test] = &[
     )
     .without_fault(),
     unless_stalled("one_pod_is_followed_by_its_address", one_pod::is_followed).without_fault(),
+    once(
+        "a_phone_follows_a_planned_move",
+        phones::follow_a_planned_move,
+    )
+    .without_fault(),
+    once(
+        "a_phone_follows_a_death_after_a_rollout",
+        phones::follow_a_death_after_a_rollout,
+    ),
+    once(
+        "a_pinned_client_is_passed_on_by_the_former_owner",
+        phones::are_passed_on_by_the_former_owner,
+    )
+    .without_fault(),
     once("one_pod_outlasts_a_long_pause", one_pod::outlasts_a_pause),
     once(
         "a_pause_breaks_no_connection_and_marks_no_pod",

@@ -1,0 +1,109 @@
+//! Follows each announcement of an IP with a unicast frame to each of its recent clients, and exchanges the lists
+//! of clients with gossip. Pure.
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+use std::time::{Duration, Instant};
+
+use super::output::{Note, Outputs};
+use crate::layer2::candidates::AnsweredOn;
+use crate::layer2::clients::{Clients, Counts};
+use crate::layer2::gossip_keys;
+use crate::layer2::peers::Peers;
+use crate::layer2::wire::client::Client;
+
+/// How long a restarted speaker lets gossip deliver the lists of its predecessor and of the helper.
+const INHERIT_AFTER: Duration = Duration::from_secs(5);
+
+#[derive(Debug)]
+pub(super) struct Unicasts {
+    pub(super) clients: Clients,
+    /// The IPs that have been announced since the round began.
+    announced: BTreeSet<IpAddr>,
+    /// The clients that wait in this round, with the next one last. A repeat waits for the next round, so that
+    /// a slow rate starves no client.
+    round: Vec<(IpAddr, Client)>,
+    inherit_at: Option<Instant>,
+    /// The frames since the last note, and the number of clients in that note.
+    sent: usize,
+    noted: usize,
+}
+
+impl Unicasts {
+    pub(super) const fn new(now: Instant) -> Self {
+        Self {
+            clients: Clients::new(now),
+            announced: BTreeSet::new(),
+            round: Vec::new(),
+            inherit_at: None,
+            sent: 0,
+            noted: 0,
+        }
+    }
+
+    /// This speaker continues the claims of this node's previous speaker.
+    pub(super) fn resumed(&mut self, now: Instant) {
+        self.inherit_at = Some(now + INHERIT_AFTER);
+    }
+
+    /// An IP has been announced by broadcast. Gossip may have brought more clients since the last time.
+    pub(super) fn announced(&mut self, ip: IpAddr, peers: &Peers) {
+        self.adopt(ip, peers);
+        self.announced.insert(ip);
+    }
+
+    /// The next client to tell, if the rate `allows` a frame.
+    pub(super) fn next(
+        &mut self,
+        answering: &AnsweredOn,
+        allows: impl FnOnce() -> bool,
+    ) -> Option<(IpAddr, Client)> {
+        if self.round.is_empty() {
+            self.round = self.clients.of(&std::mem::take(&mut self.announced));
+        }
+        while (self.round.pop_if(|(ip, _)| !answering.contains_key(ip))).is_some() {}
+        let next = self.round.pop_if(|_| allows())?;
+        self.sent += 1;
+        Some(next)
+    }
+
+    /// Keeps the lists within their limits, and publishes their changes.
+    pub(super) fn maintain(
+        &mut self,
+        answering: &AnsweredOn,
+        peers: &Peers,
+        now: Instant,
+        outputs: &mut Outputs,
+    ) {
+        if self.inherit_at.take_if(|at| *at <= now).is_some() {
+            answering.keys().for_each(|ip| self.adopt(*ip, peers));
+        }
+        let has_moved =
+            |ip| !answering.contains_key(&ip) && peers.members().claims_on(ip).live.is_some();
+        self.clients.age(has_moved, now);
+        let dropped = self.clients.trim(peers.view().members.len());
+        if let Some(list) = self.clients.share(now) {
+            outputs.publish(vec![list]);
+        }
+        let (known, sent) = (self.clients.count(), std::mem::take(&mut self.sent));
+        if std::mem::replace(&mut self.noted, known) != known || dropped + sent > 0 {
+            outputs.note(Note::Clients(Counts {
+                known,
+                dropped,
+                sent,
+            }));
+        }
+    }
+
+    /// Reads the lists of all other speakers, dead and replaced speakers included.
+    fn adopt(&mut self, ip: IpAddr, peers: &Peers) {
+        let key = gossip_keys::clients_of(ip);
+        let view = peers.view();
+        let members = view.members.values();
+        let others = members.filter(|member| peers.get(&member.node).is_some());
+        let speakers = others.chain(&view.former);
+        for list in speakers.filter_map(|member| member.state.get(&key)) {
+            self.clients.adopt(ip, list);
+        }
+    }
+}
