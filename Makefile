@@ -196,10 +196,10 @@ figures: packages ## Measure what the README claims, beside MetalLB, and draw it
 	cargo build --release --locked -p ferrolb-bench
 	tools/figures.sh target/release/ferrolb-bench
 
-BENCHES := $(addprefix bench-,api-address bgp failover help ingress memory one-pod planned rest scale terminating)
+BENCHES := $(addprefix bench-,api-address bgp clients failover help ingress memory one-pod planned rest scale terminating)
 .PHONY: $(BENCHES) chaos soak
 bench-api-address bench-failover: PACKAGES += keepalived
-bench-one-pod bench-planned soak: PACKAGES += iptables
+bench-clients bench-one-pod bench-planned soak: PACKAGES += iptables
 $(filter-out bench-help,$(BENCHES)): packages
 chaos: packages ## Try faults on a real cluster, alone and in pairs; fail if a promise is broken (root)
 soak: packages ## Let one cluster live through 40 minutes of rollouts, reboots and failures; fail if a client is harmed (root)

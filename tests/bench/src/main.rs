@@ -5,6 +5,7 @@ mod bgp;
 mod busy;
 mod chaos;
 mod client;
+mod clients;
 mod count;
 mod executables;
 mod failover;
@@ -56,6 +57,8 @@ enum What {
     Terminating(terminating::TerminatingArgs),
     /// A Service with one pod through reboots, pauses and rollouts, or replicas through pauses, beside MetalLB.
     OnePod(one_pod::OnePodArgs),
+    /// A laptop, a phone and a client that never follows, while addresses move; beside MetalLB.
+    Clients(clients::ClientsArgs),
     /// Failover of the API server's address, beside keepalived.
     ApiAddress(api_address::ApiAddressArgs),
     /// Route changes, failover, restarts and memory with BGP, beside MetalLB.
@@ -79,6 +82,7 @@ fn main() -> ExitCode {
         What::Planned(args) => planned::run(&args),
         What::Terminating(args) => terminating::run(&args),
         What::OnePod(args) => one_pod::run(&args),
+        What::Clients(args) => clients::run(&args),
         What::ApiAddress(args) => api_address::run(&args),
         What::Bgp(args) => bgp::run(&args),
         What::Rest(args) => rest::run(&args),

@@ -9,6 +9,8 @@ use crate::figures::{Figures, Table};
 pub(crate) enum Measure {
     /// The client's longest silence, in milliseconds.
     Silence,
+    /// The same of the phone.
+    PhoneSilence,
     /// Requests without an answer.
     Lost,
     /// From the fault to the first ARP reply of another host, in milliseconds.
@@ -23,6 +25,7 @@ impl Measure {
     fn label(self) -> &'static str {
         match self {
             Self::Silence => "longest silence, ms",
+            Self::PhoneSilence => "the same of a phone, ms",
             Self::Lost => "requests lost",
             Self::NewOwner => "until another host answers, ms",
             Self::SilenceAtReturn => "longest silence during repair, ms",

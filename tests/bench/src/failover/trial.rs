@@ -8,10 +8,11 @@ use anyhow::{Context, Result};
 use ferrolb_core::mac::Mac;
 use ferrolb_lab::lab::FailureMode;
 use ferrolb_lab::probe::{Probe, Silence, Target};
-use ferrolb_lab::{plan, wait};
+use ferrolb_lab::{phone, plan, wait};
 
 use super::results::Measure;
 use super::rows::Fault;
+use crate::pause::pause;
 use crate::say;
 use crate::testbed::{EVERY, SYSTEM, Testbed, node_of};
 use crate::wire::observed;
@@ -19,6 +20,10 @@ use crate::wire::watcher::Watcher;
 
 /// How long to wait for another owner.
 const TIMEOUT: Duration = Duration::from_secs(30);
+/// How long a phone may keep a wrong entry that no announcement corrects.
+const STALE_ENTRY: Duration = Duration::from_secs(70);
+/// Linux ignores a reply that comes within this time of an entry's last change.
+const LOCKTIME: Duration = Duration::from_secs(1);
 /// How long MetalLB may take to return an address: its speakers try to rejoin once a minute.
 const REJOIN: Duration = Duration::from_secs(120);
 /// How many more requests the successor has to answer, 200 ms of them, so that
@@ -97,8 +102,10 @@ impl Environment<'_> {
     fn broken_node(&self, owner: Option<Mac>, how: FailureMode) -> Result<Values> {
         let lab = &self.testbed.lab;
         let (probe, owner) = self.probe(owner)?;
+        let phone = self.phone(owner)?;
         lab.fail(owner, how)?;
         let silence = silence_until_another(probe, owner);
+        let phone_silence = silence_until_another(phone, owner);
         // Repaired in any case: the next trial uses the same testbed.
         let back = self.probe(None);
         let repaired = Instant::now();
@@ -108,6 +115,7 @@ impl Environment<'_> {
         let (back, _) = back?;
         let mut values = vec![
             (Measure::Silence, milliseconds(silence.longest)),
+            (Measure::PhoneSilence, milliseconds(phone_silence?.longest)),
             (
                 Measure::SilenceAtReturn,
                 milliseconds(back.finish()?.longest),
@@ -189,6 +197,16 @@ impl Environment<'_> {
         Ok((probe, number))
     }
 
+    /// The phone as a client of `owner`, with an entry that is old enough for Linux to replace it.
+    fn phone(&self, owner: u8) -> Result<Probe> {
+        let (lab, name) = (&self.testbed.lab, plan::node_name(owner));
+        phone::forget(lab)?;
+        let probe = Probe::start(&phone::namespace(lab), Target::udp(self.target))?;
+        probe.expect("an answer to the phone", TIMEOUT, |by| by.node == name)?;
+        pause(LOCKTIME)?;
+        Ok(probe)
+    }
+
     /// How long two hosts answered ARP since `since`.
     fn contested(&self, since: Instant) -> Option<(Measure, f64)> {
         let answers = self.watcher.as_ref()?.since(since);
@@ -201,7 +219,7 @@ impl Environment<'_> {
 fn silence_until_another(probe: Probe, owner: u8) -> Result<Silence> {
     let owner = plan::node_name(owner);
     let what = format!("another node than {owner} to answer");
-    probe.expect(&what, TIMEOUT, |by| by.node != owner)?;
+    probe.expect(&what, STALE_ENTRY, |by| by.node != owner)?;
     probe.expect_further(FURTHER, TIMEOUT)?;
     Ok(probe.finish()?)
 }

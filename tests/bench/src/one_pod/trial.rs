@@ -11,7 +11,7 @@ use ferrolb_lab::pauses::Pause;
 use ferrolb_lab::plan::{self, Network};
 use ferrolb_lab::probe::{Probe, Target};
 use ferrolb_lab::sessions::Sessions;
-use ferrolb_lab::{forwarding, observe};
+use ferrolb_lab::{forwarding, observe, phone};
 use serde_json::json;
 
 use crate::figures::Figures;
@@ -22,10 +22,12 @@ use crate::testbed::Testbed;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-pub(super) const HEAD: [&str; 5] = [
+pub(super) const HEAD: [&str; 7] = [
     "TCP breaks",
     "UDP breaks",
     "failed requests",
+    "phone's TCP breaks",
+    "phone's failed requests",
     "ends on pod's node",
     "against NodePort",
 ];
@@ -102,12 +104,28 @@ impl<'a> Scene<'a> {
         let open = |ip| Sessions::open(&lab.client_namespace(), ip);
         let sessions = [open(self.ips[0])?, open(self.ips[1])?];
         let mut probes = start_probes(lab, &self.ips.map(|ip| Target::http((ip, 8080))))?;
+        phone::forget(lab)?;
+        let on_phone = |ip| -> Result<(Sessions, Probe)> {
+            let namespace = phone::namespace(lab);
+            let sessions = Sessions::open(&namespace, ip)?;
+            Ok((
+                sessions,
+                Probe::start(&namespace, Target::http((ip, 8080)))?,
+            ))
+        };
+        let phones = [on_phone(self.ips[0])?, on_phone(self.ips[1])?];
         // Linux takes a UDP flow for a session once it has been in use for two seconds.
         pause(SECOND * 3)?;
         let figures = self.work(row, node, &mut probes)?;
         self.settle()?;
         pause(SECOND * 3)?;
         let requests = finish(probes)?;
+        let [ours, theirs] = phones.map(|(sessions, probe)| {
+            probe
+                .finish()
+                .map(|requests| [sessions.finish()[0], requests.lost])
+        });
+        let phones = [ours?, theirs?];
         let breaks = sessions.map(Sessions::finish);
         let cells = |index: usize| -> Result<Cells> {
             let ip = self.ips[index];
@@ -117,6 +135,8 @@ impl<'a> Scene<'a> {
                 breaks[index][0].to_string(),
                 breaks[index][1].to_string(),
                 requests[index].lost.to_string(),
+                phones[index][0].to_string(),
+                phones[index][1].to_string(),
                 if is_with_pod { "yes" } else { "no" }.to_owned(),
                 figures
                     .map(|figures| format!("{:.2}", figures[index]))
