@@ -237,6 +237,7 @@ fn address(snapshot: &Snapshot, service: &Service, ip: IpAddr) -> Record {
         ("owner", if_owned(owner.map(Cell::text))),
         ("spreadOver", Cell::list(spread)),
         ("placement", placement.unwrap_or_default()),
+        ("stays", view.and_then(one_pod::stays).unwrap_or_default()),
         ("interfaces", if_owned(ownership.map(interfaces))),
         (
             "since",

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ferrolb_api::views::{Candidate, IpView};
+use ferrolb_core::stay::Stay;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::ResourceExt;
 use serde_json::json;
@@ -39,14 +40,28 @@ pub(super) fn placement(view: &IpView, service: &Service) -> Option<Cell> {
             "preferred",
             "the owner is preferred to the nodes with a ready pod",
         ),
-        Some(0) => (
-            "kept",
-            &*format!(
-                "the owner has no pod, but keeps the address so that no client is disturbed; the pods are on {equals}"
-            ),
-        ),
+        Some(0) => ("kept", &*kept(stay(view), &equals)),
     };
     Some(Cell::new(text, json!(word)))
+}
+
+/// The owner's own reason.
+fn stay(view: &IpView) -> Option<Stay> {
+    view.ownership.as_ref()?.stays
+}
+
+/// That reason as the word that the book's table has.
+pub(super) fn stays(view: &IpView) -> Option<Cell> {
+    json!(stay(view)?).as_str().map(Cell::text)
+}
+
+fn kept(stay: Option<Stay>, nodes: &str) -> String {
+    match stay.and_then(Stay::obstacle) {
+        Some(why) => {
+            format!("the pods are on {nodes}, but the owner keeps the address because {why}")
+        }
+        None => format!("the owner has no pod; the pods are on {nodes}"),
+    }
 }
 
 /// A note, because the Service's status decides the exit code.

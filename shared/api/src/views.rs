@@ -7,6 +7,7 @@ use ferrolb_core::forwarding::Feature;
 use ferrolb_core::ineligible::{Ineligible, UnannouncedReason};
 use ferrolb_core::key::NodeName;
 use ferrolb_core::proxy::ProxyHealth;
+use ferrolb_core::stay::Stay;
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -321,6 +322,9 @@ pub struct Ownership {
     pub interfaces: BTreeMap<String, String>,
     /// The last ARP request or neighbour solicitation for the IP that reached the node.
     pub last_request: Option<LastRequest>,
+    /// Why the address stays on this node; absent while the node offers it to a node with its pods.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stays: Option<Stay>,
 }
 
 /// An ARP request or a neighbour solicitation.

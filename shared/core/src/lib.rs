@@ -21,5 +21,6 @@ pub mod proxy;
 pub mod range;
 pub mod selector;
 pub mod special_use;
+pub mod stay;
 pub mod switch;
 pub mod text;

@@ -166,6 +166,7 @@ impl Engine {
             interfaces: links
                 .map(|link| (link.name.clone(), link.mac.to_string()))
                 .collect(),
+            stays: state.election.following.stay(ip),
             last_request: self.wire.last_resolver(ip).map(|(mac, at)| LastRequest {
                 seconds_ago: at.elapsed().as_secs(),
                 mac: mac.to_string(),

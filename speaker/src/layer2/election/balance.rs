@@ -5,16 +5,15 @@
 //! flapping node takes nothing. We also need lists that are newer than the owner's claim, because the
 //! owner may know that we are no longer eligible.
 
-use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::time::Instant;
 
 use ferrolb_core::key::NodeName;
 
-use super::eligible::Eligible;
 use super::rank::rank;
-use super::{Cause, Election, ElectionInput, Preference, Timing};
+use super::verdict::{Facts, Verdict, verdict};
+use super::{Cause, Election, ElectionInput, Timing};
 
 /// An IP to take from its owner.
 #[derive(Debug, PartialEq, Eq)]
@@ -106,10 +105,6 @@ impl Election {
         }
         let owner = input.members.claims_on(ip).live?.node;
         let eligible = &self.eligible(ip, input).nodes;
-        let mine = *eligible.get(&self.me)?;
-        let theirs = *eligible
-            .get(owner)
-            .filter(|preference| **preference != Preference::Last)?;
         let load = |node: &str| {
             if node == self.me {
                 self.index.owned
@@ -117,39 +112,27 @@ impl Election {
                 input.members.owned(node)
             }
         };
-        let excess = load(owner).saturating_sub(self.index.owned);
-        let cause = if mine > theirs {
-            Cause::Preferred
-        } else if self.timing.rebalance && mine == theirs && excess >= 2 {
-            Cause::Rebalance
-        } else {
-            return None;
+        let (verdict, _) = verdict(&Facts {
+            load: Some(&load),
+            ..self.facts(ip, Some(owner), eligible, input)
+        });
+        let cause = match verdict {
+            Verdict::Move(node, cause) if *node == self.me => cause,
+            _ => return None,
         };
-        let pods = |node: &str| self.following.services_on(ip, node);
-        if preemptor(eligible, pods, load)? != &self.me {
-            return None;
-        }
+        let gain = eligible.get(&self.me)?.number() - eligible.get(owner)?.number();
+        let merit = (
+            gain,
+            load(owner).saturating_sub(self.index.owned),
+            rank(ip, &self.me),
+        );
         let claimed_at = self.ips.get(&ip)?.history.claimed_at();
         // The owner may know that we are no longer eligible, so our lists must be newer than its claim.
         if input.listed_at < claimed_at {
             self.needs_list_after = self.needs_list_after.max(claimed_at);
             return None;
         }
-        let merit = (mine.number() - theirs.number(), excess, rank(ip, &self.me));
         let from = owner.clone();
         Some((merit, Preemption { ip, from, cause }))
     }
-}
-
-/// The single eligible node that may preempt: the most preferred, then the best by its pods, then the least
-/// loaded, then the first by name. So two nodes never take an IP at once.
-fn preemptor(
-    eligible: &Eligible,
-    pods: impl Fn(&str) -> u16,
-    load: impl Fn(&str) -> usize,
-) -> Option<&NodeName> {
-    let all = eligible.iter();
-    let best = all
-        .max_by_key(|(node, preference)| (**preference, pods(node), Reverse((load(node), *node))));
-    best.map(|(node, _)| node)
 }

@@ -3,21 +3,19 @@
 //! An owner without a pod offers the IP in gossip, for as long as a move harms no client. The best node with a pod
 //! takes the offer. A move needs both nodes to agree, so a stale view can delay it, but cannot send an IP back and forth.
 
-mod workload;
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::Instant;
 
 use ferrolb_core::forwarding::Lan;
 use ferrolb_core::key::NodeName;
+use ferrolb_core::stay::Stay;
 use ferrolb_eligibility::{Placement, Sessions};
 
-use self::workload::{Window, Workload};
-use super::{
-    Action, Cause, Election, ElectionInput, LanState, Members, Preference, Reachability, Touched,
-    rank,
-};
+use super::eligible::Eligible;
+use super::verdict::{Facts, Harm, Verdict, verdict};
+use super::workload::Workload;
+use super::{Action, Cause, Election, ElectionInput, LanState, Members, Reachability, Touched};
 
 #[derive(Debug, Default)]
 pub struct Following {
@@ -62,10 +60,11 @@ impl Following {
         Some(&workload.placement)
     }
 
-    /// The number of the IP's Services with a ready pod on `node`; zero unless the IP follows its pods.
-    pub(super) fn services_on(&self, ip: IpAddr, node: &str) -> u16 {
-        self.placement(ip)
-            .map_or(0, |placement| placement.services_on(node))
+    /// Why we keep an IP; none if it should move to its pods.
+    #[must_use]
+    pub fn stay(&self, ip: IpAddr) -> Option<Stay> {
+        let workload = self.workloads.get(&ip);
+        workload.map_or(Some(Stay::AnyNode), |workload| workload.stay)
     }
 
     /// Whether we offer the IP to a node with its pods.
@@ -115,9 +114,7 @@ impl Election {
             };
             self.index.changed.extend(has_changed.then_some(ip));
             if let Some(owner) = self.offered_by(ip, input) {
-                self.change(ip, now, actions, |state, ctx| {
-                    state.take_over(Cause::Pods, Some(owner), true, ctx);
-                });
+                self.take_from(owner, ip, Cause::Pods, actions, now);
             }
         }
     }
@@ -146,47 +143,61 @@ impl Election {
         lacks_owner.then_some(node)
     }
 
+    /// What every verdict about an IP starts from.
+    pub(super) fn facts<'a>(
+        &'a self,
+        ip: IpAddr,
+        owner: Option<&'a NodeName>,
+        eligible: &'a Eligible,
+        input: &ElectionInput<'a>,
+    ) -> Facts<'a> {
+        Facts {
+            ip,
+            owner,
+            eligible,
+            placement: self.following.placement(ip),
+            absent: self.awaited_node(ip, input.members, input.lan),
+            harm: Harm::Unknown,
+            load: None,
+            timing: &self.timing,
+        }
+    }
+
+    /// Records the verdict about an IP that we own, and returns whether the IP should move.
     fn should_offer(&mut self, ip: IpAddr, input: &ElectionInput<'_>, now: Instant) -> bool {
-        if self.epoch(ip).is_none() || self.following.services_on(ip, &self.me) > 0 {
+        if self.epoch(ip).is_none() {
             return false;
         }
-        let next = self.best_with_pods(ip, input);
-        let following = &mut self.following;
-        let Some((next, workload)) = next.zip(following.workloads.get(&ip)) else {
+        let eligible = self.eligible(ip, input);
+        let Some(workload) = self.following.workloads.get(&ip) else {
             return false;
         };
-        let keeps_tcp = following.passing.hop(ip, &next).is_some();
-        let window = workload.window(keeps_tcp, self.timing.stabilization_window, now);
-        if let Window::OpensAt(at) | Window::OpenUntil(at) = window {
-            following.timers.insert((at, ip));
+        let (verdict, until) = verdict(&Facts {
+            harm: Harm::Judged(workload, &self.following.passing, now),
+            ..self.facts(ip, Some(&self.me), &eligible.nodes, input)
+        });
+        let stay = match verdict {
+            Verdict::Stay(stay) => Some(stay),
+            Verdict::Move(..) | Verdict::Await(_) | Verdict::Elect => None,
+        };
+        self.following.timers.extend(until.map(|at| (at, ip)));
+        if let Some(workload) = self.following.workloads.get_mut(&ip) {
+            workload.stay = stay;
         }
-        matches!(window, Window::Open | Window::OpenUntil(_))
+        stay.is_none()
     }
 
     /// The owner of an IP, if we should take its offer. A speaker that has exited cannot retract its offers.
     fn offered_by(&mut self, ip: IpAddr, input: &ElectionInput<'_>) -> Option<NodeName> {
         let owner = input.members.claims_on(ip).live?.node;
-        let is_for_us = input.members.get(owner)?.offers.as_ref()?.contains(&ip)
+        let is_offered = input.members.get(owner)?.offers.as_ref()?.contains(&ip)
             && !input.members.is_restarting(owner)
-            && self.epoch(ip).is_none()
-            && self.following.services_on(ip, owner) == 0
-            && self.best_with_pods(ip, input)? == self.me;
-        is_for_us.then(|| owner.clone())
-    }
-
-    /// The most preferred eligible node, if that node is healthy and has a ready pod.
-    fn best_with_pods(&mut self, ip: IpAddr, input: &ElectionInput<'_>) -> Option<NodeName> {
-        let eligible = self.eligible(ip, input);
-        let placement = self.following.placement(ip)?;
-        let best = eligible.nodes.values().max()?.max(&Preference::NEUTRAL);
-        let preferred = eligible
-            .nodes
-            .iter()
-            .filter(|(_, preference)| *preference == best);
-        preferred
-            .map(|(node, _)| node)
-            .filter(|node| placement.services_on(node) > 0)
-            .max_by_key(|node| (placement.services_on(node), rank(ip, node)))
-            .cloned()
+            && self.epoch(ip).is_none();
+        let eligible = is_offered.then(|| self.eligible(ip, input))?;
+        let (verdict, _) = verdict(&Facts {
+            harm: Harm::Offered,
+            ..self.facts(ip, Some(owner), &eligible.nodes, input)
+        });
+        (verdict == Verdict::Move(&self.me, Cause::Pods)).then(|| owner.clone())
     }
 }

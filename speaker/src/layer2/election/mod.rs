@@ -1,6 +1,8 @@
 //! Decides which IPs we own, with one small state machine per IP. Pure: inputs and time in, actions
 //! out.
 //!
+//! `verdict` says where each IP belongs. The other files find the facts, and carry the verdict out.
+//!
 //! The owner of an IP is the live claimant with the highest (epoch, rank). If there is no owner,
 //! all nodes with the same input compute the same first successor. Once the former owner is down,
 //! that successor claims the IP with the next epoch and announces it. A claimant that sees a higher
@@ -30,6 +32,8 @@ mod situation;
 #[cfg(test)]
 mod tests;
 mod unclaimed;
+mod verdict;
+mod workload;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -239,11 +243,23 @@ impl Election {
             announce_again(self.answering().filter(firm), &mut actions);
         }
         if let Some(chosen) = self.next_preemption(input, now) {
-            self.change(chosen.ip, now, &mut actions, |state, ctx| {
-                state.take_over(chosen.cause, Some(chosen.from), true, ctx);
-            });
+            self.take_from(chosen.from, chosen.ip, chosen.cause, &mut actions, now);
         }
         actions
+    }
+
+    /// Takes an IP from a working owner, which needs no probe.
+    fn take_from(
+        &mut self,
+        owner: NodeName,
+        ip: IpAddr,
+        cause: Cause,
+        actions: &mut Vec<Action>,
+        now: Instant,
+    ) {
+        self.change(ip, now, actions, |state, ctx| {
+            state.take_over(cause, Some(owner), true, ctx);
+        });
     }
 
     /// We may have lost our IPs without noticing. Stops answering for each IP until probes show no

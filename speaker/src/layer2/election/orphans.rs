@@ -1,6 +1,6 @@
 //! The orphans, desired IPs without an eligible owner, and the order of their successors. Pure.
 //!
-//! Successors are ordered by preference, then by their ready pods, then by how little they exceed their share, then
+//! Successors are ordered by their standing, then by how little they exceed their share, then
 //! by rendezvous rank. All nodes with the same input compute the same order.
 
 use std::collections::BTreeMap;
@@ -13,6 +13,7 @@ use ferrolb_eligibility::{Placement, even_share, succession_key};
 use super::Preference;
 use super::eligible::{Eligible, SetId, SharedSet};
 use super::rank::Ranker;
+use super::verdict::Standing;
 
 /// The IPs to be taken.
 #[derive(Debug, Default)]
@@ -23,8 +24,8 @@ struct Orphan {
     eligible: Arc<SharedSet>,
     /// The rank of each eligible node, in the order of `eligible`.
     ranks: Vec<u64>,
-    /// In the same order, the number of Services with a ready pod on each node.
-    pods: Vec<u16>,
+    /// In the same order, the standing of each node.
+    standings: Vec<Standing>,
     /// Our position among the successors.
     position: Option<usize>,
 }
@@ -32,8 +33,8 @@ struct Orphan {
 /// A set of nodes that are eligible for the same orphans.
 #[derive(Debug)]
 struct Group {
-    /// Each node's index in the loads and its preference, in name order.
-    nodes: Vec<(usize, Preference)>,
+    /// Each node's index in the loads, in name order.
+    nodes: Vec<usize>,
     /// Our index in `nodes`.
     me: Option<usize>,
     /// The least number of IPs that each node owns after an even spread.
@@ -52,13 +53,14 @@ impl Orphans {
         eligible: &Arc<SharedSet>,
         placement: Option<&Placement>,
     ) {
-        let pods_on =
-            |node: &NodeName| placement.map_or(0, |placement| placement.services_on(node));
-        let pods = eligible.nodes.keys().map(pods_on).collect();
+        let standing = |(node, preference): (&NodeName, &Preference)| {
+            Standing::of(node, *preference, placement)
+        };
+        let standings = eligible.nodes.iter().map(standing).collect();
         if let Some(known) = self.0.get_mut(&ip)
             && known.eligible.id == eligible.id
         {
-            known.pods = pods;
+            known.standings = standings;
             return;
         }
         let ranker = Ranker::new(ip);
@@ -69,7 +71,7 @@ impl Orphans {
                 .keys()
                 .map(|node| ranker.rank(node))
                 .collect(),
-            pods,
+            standings,
             position: None,
         };
         self.0.insert(ip, orphan);
@@ -85,9 +87,11 @@ impl Orphans {
         self.0.get(&ip)?.position
     }
 
-    /// How much a node is preferred for an IP, if it is among the successors.
-    pub(super) fn preference(&self, ip: IpAddr, node: &str) -> Option<Preference> {
-        self.0.get(&ip)?.eligible.nodes.get(node).copied()
+    /// The standing of a node for an IP, if it is among the successors.
+    pub(super) fn standing(&self, ip: IpAddr, node: &str) -> Option<Standing> {
+        let orphan = self.0.get(&ip)?;
+        let mut nodes = orphan.eligible.nodes.keys().zip(&orphan.standings);
+        nodes.find_map(|(name, standing)| (name == node).then_some(*standing))
     }
 
     /// Determines the position of node `me` for each IP, and returns the IPs whose position has changed.
@@ -103,17 +107,16 @@ impl Orphans {
             let nodes = group
                 .nodes
                 .iter()
-                .zip(orphan.pods.iter().zip(&orphan.ranks));
-            let order =
-                |((index, preference), (pods, rank)): (&(usize, Preference), (&u16, &u64))| {
-                    succession_key((*preference, *pods), owned[*index], group.share, *rank)
-                };
+                .zip(orphan.standings.iter().zip(&orphan.ranks));
+            let order = |(index, (standing, rank)): (&usize, (&Standing, &u64))| {
+                succession_key(*standing, owned[*index], group.share, *rank)
+            };
             // Our position is the number of nodes that come before us.
             let mine = group.me.and_then(|me| nodes.clone().nth(me)).map(order);
             let position =
                 mine.map(|mine| nodes.clone().filter(|node| order(*node) < mine).count());
             let first = nodes.min_by_key(|node| order(*node));
-            if let Some(((index, _), _)) = first {
+            if let Some((index, _)) = first {
                 owned[*index] += 1;
             }
             if position != orphan.position {
@@ -142,9 +145,9 @@ impl Orphans {
         }
         let indices: BTreeMap<&str, usize> = loads.0.keys().map(String::as_str).zip(0..).collect();
         let group = |eligible: &Eligible| {
-            let nodes = eligible.iter();
-            let nodes =
-                nodes.filter_map(|(node, preference)| Some((*indices.get(&**node)?, *preference)));
+            let nodes = eligible
+                .keys()
+                .filter_map(|node| indices.get(&**node).copied());
             Group {
                 nodes: nodes.collect(),
                 me: eligible.keys().position(|node| node == me),

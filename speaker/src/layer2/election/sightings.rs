@@ -63,15 +63,9 @@ impl Election {
     /// The peer `node` probes a new IP while we do. Returns true if we give way.
     ///
     /// While Services arrive, two nodes can see different sets of IPs without an owner, and both find
-    /// that they come first. Preference, pods and rank do not depend on those sets, so they break the tie.
+    /// that they come first. Standing and rank do not depend on those sets, so they break the tie.
     pub fn break_tie(&mut self, ip: IpAddr, node: &str, now: Instant) -> bool {
-        let order = |node: &str| {
-            Some((
-                self.orphans.preference(ip, node)?,
-                self.following.services_on(ip, node),
-                rank(ip, node),
-            ))
-        };
+        let order = |node: &str| Some((self.orphans.standing(ip, node)?, rank(ip, node)));
         let mut gave_way = false;
         if order(node) > order(&self.me) {
             self.change(ip, now, &mut Vec::new(), |state, ctx| {

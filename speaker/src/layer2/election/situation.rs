@@ -12,6 +12,7 @@ use super::inputs::LanOfIp;
 use super::ip_state::IpState;
 use super::members::{Claim, Claims, outranks};
 use super::orphans::Loads;
+use super::verdict::{Verdict, verdict};
 use super::{
     Candidates, Election, ElectionInput, FLAP_LIMIT, MemberState, Preference, Reachability,
 };
@@ -69,10 +70,10 @@ impl Election {
         let lookup = IpLookup::of(ip, &self.ips, input);
         let eligible = lookup.eligible(&mut self.eligible, &self.me, input);
         let owner = self.owner(&lookup, &eligible.nodes, input);
-        if owner.is_eligible
-            || eligible.nodes.is_empty()
-            || self.awaited_node(ip, input.members, input.lan).is_some()
-        {
+        let is_orphan = !owner.is_eligible
+            && !eligible.nodes.is_empty()
+            && verdict(&self.facts(ip, None, &eligible.nodes, input)).0 == Verdict::Elect;
+        if !is_orphan {
             self.orphans.remove(ip);
         } else {
             self.orphans

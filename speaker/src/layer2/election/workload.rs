@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use ferrolb_core::stay::Stay;
 use ferrolb_eligibility::{Placement, PodSet, Sessions};
 
 /// For how long a new pod counts as having no connections. All speakers learn of the pod within this time.
@@ -19,6 +20,8 @@ pub(super) struct Workload {
     arrival: Option<Instant>,
     former: PodSet,
     tenure: Tenure,
+    /// The last verdict while we own the IP; none if the IP should move.
+    pub(super) stay: Option<Stay>,
 }
 
 /// How we have last come to own the IP.
@@ -36,7 +39,7 @@ enum Tenure {
 /// When the IP may move to its pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Window {
-    Closed,
+    Closed(Stay),
     OpensAt(Instant),
     OpenUntil(Instant),
     Open,
@@ -49,6 +52,7 @@ impl Workload {
             arrival: None,
             former: PodSet::Empty,
             tenure: Tenure::Inherited,
+            stay: None,
         }
     }
 
@@ -99,8 +103,9 @@ impl Workload {
         // Replicas that crash or start in turn would pull the IP back and forth.
         let is_unsteady = pods.unready != PodSet::Empty;
         let taken = match self.tenure {
-            _ if is_unsteady || !keeps_tcp => return Window::Closed,
-            Tenure::Inherited => return Window::Closed,
+            _ if is_unsteady => return Window::Closed(Stay::UnreadyPod),
+            _ if !keeps_tcp => return Window::Closed(Stay::Connections),
+            Tenure::Inherited => return Window::Closed(Stay::Inherited),
             Tenure::RepeatedFailover(at) if now < at + damping && self.arrival < Some(at) => {
                 return Window::OpensAt(at + damping);
             }
@@ -110,9 +115,9 @@ impl Workload {
         match self.placement.sessions {
             Sessions::None => Window::Open,
             Sessions::Affinity if is_single => Window::Open,
-            Sessions::Affinity => Window::Closed,
+            Sessions::Affinity => Window::Closed(Stay::Sessions),
             Sessions::Udp => until(self.arrival.max(taken), SESSIONS_RESTART)
-                .map_or(Window::Closed, Window::OpenUntil),
+                .map_or(Window::Closed(Stay::Sessions), Window::OpenUntil),
         }
     }
 }
