@@ -14,7 +14,7 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt;
 
 use ferrolb_eligibility::{
-    Endpoint, NodeView, PLUGIN_DOWN_TAINT, PodSet, Pods, ServiceView, SliceView, Transport, Trouble,
+    Endpoint, NodeView, PLUGIN_DOWN_TAINT, Pods, ServiceView, SliceView, Transport, Trouble,
 };
 
 /// Well-known label: the Service an EndpointSlice belongs to.
@@ -101,12 +101,14 @@ pub fn slice(slice: &EndpointSlice) -> Option<SliceView> {
     })
 }
 
-/// A pod that has got another address, as after a reboot, counts as a new pod.
+/// An endpoint without a pod is known by its address.
 fn pod(endpoint: &objects::Endpoint) -> Pods {
+    let address = endpoint.addresses.first().and_then(|ip| ip.parse().ok());
     let uid = endpoint.target_ref.as_ref().map(|target| &target.uid);
     let is_terminating = endpoint.conditions.terminating == Some(true);
     Pods::of(
-        PodSet::of((uid, &endpoint.addresses)),
+        uid.ok_or(address),
+        address,
         serves(endpoint),
         is_terminating,
     )

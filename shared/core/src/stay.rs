@@ -16,7 +16,7 @@ pub enum Stay {
     Connections,
     RepeatedFailover,
     Sessions,
-    Inherited,
+    LostReplica,
     /// Only the owner knows the reason, or the reason is from a newer version.
     #[serde(other)]
     Unknown,
@@ -31,7 +31,7 @@ impl Stay {
             Self::Connections => "the nodes cannot forward, so a move would break connections",
             Self::RepeatedFailover => "the pod's node has just failed again",
             Self::Sessions => "a move would take UDP or sticky sessions to other pods",
-            Self::Inherited => "the pods have not changed since the speaker started",
+            Self::LostReplica => "a replica has just gone, and may be replaced",
             _ => return None,
         })
     }

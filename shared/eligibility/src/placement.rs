@@ -36,6 +36,11 @@ impl Placement {
         found.map_or(0, |index| self.ready[index].1)
     }
 
+    #[must_use]
+    pub fn has_ready_pod(&self) -> bool {
+        !self.ready.is_empty()
+    }
+
     /// Whether pods serve on `node`, and nowhere else.
     #[must_use]
     pub fn is_only_on(&self, node: &str) -> bool {

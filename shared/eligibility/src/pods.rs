@@ -1,24 +1,32 @@
 //! Which pods an EndpointSlice lists, in a few bytes. Pure.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::net::IpAddr;
 
 /// A set of pods. Only a single pod has an identity, so the size is constant.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum PodSet {
     #[default]
     Empty,
-    One([u8; 4]),
+    /// Hashes of the pod and of its address. A pod with another address, as after a reboot, counts as a new pod.
+    One([u8; 4], [u8; 2]),
     Several,
 }
 
 impl PodSet {
-    /// The set of the pod with this identity.
-    #[must_use]
-    pub fn of(identity: impl Hash) -> Self {
+    fn of(pod: impl Hash, address: Option<IpAddr>) -> Self {
         let mut hasher = DefaultHasher::new();
-        identity.hash(&mut hasher);
-        let [hash @ .., _, _, _, _] = hasher.finish().to_le_bytes();
-        Self::One(hash)
+        pod.hash(&mut hasher);
+        let [pod @ .., _, _, _, _] = hasher.finish().to_le_bytes();
+        address.hash(&mut hasher);
+        let [a, b, ..] = hasher.finish().to_le_bytes();
+        Self::One(pod, [a, b])
+    }
+
+    /// Whether both sets are one pod, at any address.
+    #[must_use]
+    pub fn is_same_pod(self, other: Self) -> bool {
+        matches!((self, other), (Self::One(a, _), Self::One(b, _)) if a == b)
     }
 
     fn union(self, other: Self) -> Self {
@@ -44,7 +52,13 @@ pub struct Pods {
 impl Pods {
     /// The sets of one `pod`.
     #[must_use]
-    pub fn of(pod: PodSet, is_serving: bool, is_terminating: bool) -> Self {
+    pub fn of(
+        pod: impl Hash,
+        address: Option<IpAddr>,
+        is_serving: bool,
+        is_terminating: bool,
+    ) -> Self {
+        let pod = PodSet::of(pod, address);
         let only_if = |condition| if condition { pod } else { PodSet::Empty };
         Self {
             listed: pod,

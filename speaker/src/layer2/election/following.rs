@@ -1,6 +1,6 @@
 //! Lets an IP follow its pods, so that its connections depend on no further node. Pure.
 //!
-//! An owner without a pod offers the IP in gossip, for as long as a move harms no client. The best node with a pod
+//! An owner offers the IP in gossip while its verdict is a move for the pods' sake. The best node with a pod
 //! takes the offer. A move needs both nodes to agree, so a stale view can delay it, but cannot send an IP back and forth.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,7 +26,7 @@ pub struct Following {
     /// Boxed, because the map has spare capacity.
     workloads: BTreeMap<IpAddr, Box<Workload>>,
     offers: BTreeSet<IpAddr>,
-    /// When the window of an IP opens or closes.
+    /// When the verdict about an IP can change without any news.
     timers: BTreeSet<(Instant, IpAddr)>,
 }
 
@@ -121,7 +121,8 @@ impl Election {
 
     /// The unreachable node that has all pods of an IP, unless the IP has a working owner. No other node takes that IP:
     /// it could serve no client, and would break the connections that can outlast a pause. Even a brief move gives UDP
-    /// sessions another source address, so their IP also waits for a stalled speaker, whose kernel still serves them.
+    /// sessions another source address, and breaks TCP where nodes cannot forward. Such an IP also waits for a stalled
+    /// speaker, whose kernel still serves it.
     #[must_use]
     pub fn awaited_node<'a>(
         &self,
@@ -131,10 +132,12 @@ impl Election {
     ) -> Option<&'a NodeName> {
         let placement = self.following.placement(ip)?;
         let has_udp = placement.sessions == Sessions::Udp;
+        let is_costly =
+            |node: &&NodeName| has_udp || self.following.passing.hop(ip, node).is_none();
         let mut absent = lan
             .paused
             .iter()
-            .chain(lan.stalled.iter().filter(|_| has_udp));
+            .chain(lan.stalled.iter().filter(is_costly));
         let node = absent.find(|node| placement.is_only_on(node))?;
         let is_cut_off = lan.of(node) == Reachability::Failed || members.get(node)?.isolated;
         let claim = members.claims_on(ip).live;

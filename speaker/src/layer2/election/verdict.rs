@@ -10,10 +10,10 @@ use std::time::Instant;
 use ferrolb_core::forwarding::Lan;
 use ferrolb_core::key::NodeName;
 use ferrolb_core::stay::Stay;
-use ferrolb_eligibility::Placement;
+use ferrolb_eligibility::{Placement, PodSet, Sessions};
 
 use super::eligible::Eligible;
-use super::workload::{Window, Workload};
+use super::workload::Workload;
 use super::{Cause, Preference, Timing, rank};
 
 /// The one order of the eligible nodes for an IP; the greatest is the best. Only ties are broken differently:
@@ -93,14 +93,17 @@ pub(super) fn verdict<'a>(facts: &Facts<'a>) -> (Verdict<'a>, Option<Instant>) {
 /// The best node, if that node is healthy and serves the IP better than the owner does.
 fn node_with_pods<'a>(facts: &Facts<'a>, owner: &str) -> Result<&'a NodeName, Stay> {
     let placement = facts.placement.ok_or(Stay::AnyNode)?;
-    if placement.services_on(owner) > 0 {
-        return Err(Stay::WithPods);
-    }
-    let with_pods = standings(facts).filter(|(_, standing)| standing.pods > 0);
+    let own = placement.services_on(owner);
+    let no_better = if own > 0 {
+        Stay::WithPods
+    } else {
+        Stay::NoEligiblePod
+    };
+    let with_pods = standings(facts).filter(|(_, standing)| standing.pods > own);
     let (node, standing) = with_pods
         .max_by_key(|(node, standing)| (*standing, rank(facts.ip, node)))
         .filter(|(_, standing)| standing.preference >= Preference::NEUTRAL)
-        .ok_or(Stay::NoEligiblePod)?;
+        .ok_or(no_better)?;
     if facts
         .eligible
         .values()
@@ -118,13 +121,26 @@ fn harm(facts: &Facts<'_>, node: &NodeName) -> (Option<Stay>, Option<Instant>) {
         Harm::Offered => return (None, None),
         Harm::Unknown => return (Some(Stay::Unknown), None),
     };
-    let keeps_tcp = passing.hop(facts.ip, node).is_some();
-    match workload.window(keeps_tcp, facts.timing.stabilization_window, now) {
-        Window::Closed(stay) => (Some(stay), None),
-        Window::OpensAt(at) => (Some(Stay::RepeatedFailover), Some(at)),
-        Window::OpenUntil(at) => (None, Some(at)),
-        Window::Open => (None, None),
+    if let Some(end) = workload.unused_until().filter(|end| now < *end) {
+        return (None, Some(end));
     }
+    let Placement { pods, sessions, .. } = workload.placement;
+    let has_sessions = sessions != Sessions::None;
+    let lasting = if pods.unready != PodSet::Empty {
+        // Replicas that crash or start in turn would pull the IP back and forth.
+        Some(Stay::UnreadyPod)
+    } else if passing.hop(facts.ip, node).is_none() {
+        Some(Stay::Connections)
+    } else {
+        (has_sessions && pods.serving == PodSet::Several).then_some(Stay::Sessions)
+    };
+    if lasting.is_some() {
+        return (lasting, None);
+    }
+    let upset = (workload.upset)
+        .filter(|(stay, _)| has_sessions || *stay != Stay::LostReplica)
+        .map(|(stay, since)| (stay, since + facts.timing.stabilization_window));
+    upset.filter(|(_, end)| now < *end).unzip()
 }
 
 /// A move to a preferred node or, with rebalancing, to a node with fewer IPs. Only the best node may preempt, so two

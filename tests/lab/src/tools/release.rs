@@ -10,8 +10,8 @@ use crate::error::LabError;
 use crate::host::progress::Progress;
 use crate::host::{files, run};
 
-/// The last commit of 0.6.0, which stores format 6.
-pub const PREVIOUS_RELEASE: &str = "e316981bda9281db99c8c4be651c6fc336bbee3c";
+/// The last commit of 0.7.0, which stores format 6.
+pub const PREVIOUS_RELEASE: &str = "8a0d99d21b3760fb75b90cd99d05942d813323d4";
 
 /// A release that a lab can install.
 #[derive(Debug, Clone)]

@@ -134,7 +134,8 @@ fn a_client_reaches_a_shared_ip_whatever_becomes_of_the_endpoints_of_one_service
             let one = answers(&mut world, ip) == 1;
             ensure(&world, one, "the client does not get one answer")?;
         }
-        within(&world, Duration::ZERO, Duration::ZERO)
+        // The IP follows its pod, and both nodes answer until the former owner has heard of that.
+        within(&world, GOSSIP, Duration::ZERO)
     });
 }
 

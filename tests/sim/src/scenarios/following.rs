@@ -2,6 +2,7 @@
 
 mod app;
 mod outages;
+mod stranding;
 
 use std::time::Duration;
 
@@ -71,13 +72,14 @@ fn an_address_stays_while_its_pod_may_have_older_sessions_or_connections() {
         let mut app = App::new(size(Mode::Forwarding), seed);
         app.edit("web", |service| service.transport = Transport::Udp);
         app.pods("a0- b1", SECOND * 16);
-        app.pods("b1,b1 c2,b1", SECOND);
         app.expect_moves(&[])?;
+        app.pods("b1", MOMENT);
+        app.expect_moves(&[1])?;
 
         let mut app = App::new(size(Mode::Plain), seed);
         app.pods("a0 b1,b1,b1?,b1", SECOND);
         app.expect_moves(&[])?;
-        app.pods(",c1", MOMENT);
+        app.pods("b1-,,c1", MOMENT);
         app.expect_moves(&[1])
     });
 }
@@ -158,7 +160,7 @@ fn a_speaker_that_hangs_again_and_again_gets_its_address_back_only_once() {
 }
 
 #[test]
-fn an_upgrade_and_the_way_back_move_nothing_and_mixed_releases_follow_no_pod() {
+fn an_address_follows_its_pod_only_while_all_speakers_do() {
     let replace = |app: &mut App, station, ignoring_pods| {
         app.world.size.ignoring_pods = ignoring_pods;
         app.fault(Fault::Stop(station), SECOND);
@@ -168,14 +170,14 @@ fn an_upgrade_and_the_way_back_move_nothing_and_mixed_releases_follow_no_pod() {
         let mut app = App::new(
             Size {
                 ignoring_pods: 3,
-                ..Size::of(3, 1)
+                ..size(Mode::Forwarding)
             },
             seed,
         );
         app.pods("b1", SECOND);
-        (0..3).for_each(|station| replace(&mut app, station, 0));
+        (0..2).for_each(|station| replace(&mut app, station, 0));
         app.expect_moves(&[])?;
-        app.pods("c1", SECOND);
+        replace(&mut app, 2, 0);
         app.expect_moves(&[1])?;
         for station in app.nodes {
             replace(&mut app, station, 3);

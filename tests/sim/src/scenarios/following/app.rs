@@ -4,7 +4,8 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use ferrolb_core::key::ObjectKey;
-use ferrolb_eligibility::{Endpoint, PodSet, Pods, ServiceView, SliceView};
+use ferrolb_core::stay::Stay;
+use ferrolb_eligibility::{Endpoint, Pods, ServiceView, SliceView};
 use ferrolb_speaker::layer2::policy::Policy;
 
 use crate::harness::fault::Fault;
@@ -69,10 +70,9 @@ impl App {
         for word in words.split_whitespace() {
             let node = node_name(self.nodes[usize::from(word.as_bytes()[1] - b'0')]);
             let (is_serving, is_terminating) = (!word.contains('?'), word.contains('-'));
-            slice.pods =
-                slice
-                    .pods
-                    .union(Pods::of(PodSet::of(&word[..1]), is_serving, is_terminating));
+            slice.pods = slice
+                .pods
+                .union(Pods::of(&word[..1], None, is_serving, is_terminating));
             slice
                 .serving
                 .extend(is_serving.then(|| Endpoint::new(Some(&node), is_terminating)));
@@ -92,6 +92,12 @@ impl App {
     pub(super) fn fault(&mut self, fault: Fault, time: Duration) {
         self.world.apply(fault);
         self.world.run(time);
+    }
+
+    /// The owner's reason to keep the address.
+    pub(super) fn stay(&self) -> Option<Stay> {
+        let owner = self.world.hosts[self.world.owners(self.ip)[0]].awake_ref()?;
+        owner.speaker.agent.state().election.following.stay(self.ip)
     }
 
     /// The nodes that have taken the address since the last call.

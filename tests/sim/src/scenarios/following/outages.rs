@@ -3,11 +3,11 @@
 use ferrolb_eligibility::Transport;
 use ferrolb_speaker::layer2::election::Cause;
 
-use super::app::{App, MOMENT, SECOND};
+use super::app::{App, MOMENT, SECOND, size};
 use crate::harness::fault::Fault;
 use crate::harness::host::Freeze;
 use crate::harness::replay::{ensure, on_seeds};
-use crate::harness::size::Size;
+use crate::harness::size::{Mode, Size};
 
 #[test]
 fn no_node_takes_an_address_while_the_node_of_its_only_pod_pauses() {
@@ -43,7 +43,7 @@ fn no_node_takes_an_address_while_the_node_of_its_only_pod_pauses() {
 }
 
 #[test]
-fn an_address_leaves_its_only_pod_as_fast_as_ever_if_the_node_runs() {
+fn with_forwarding_an_address_leaves_its_only_pod_as_fast_as_ever_if_the_node_runs() {
     let faults: [fn(usize) -> Fault; 4] = [
         |node| Fault::Freeze(node, Freeze::Process),
         |node| Fault::Tx(node, false),
@@ -56,7 +56,7 @@ fn an_address_leaves_its_only_pod_as_fast_as_ever_if_the_node_runs() {
                 let mut app = App::new(
                     Size {
                         ignoring_pods,
-                        ..Size::of(3, 1)
+                        ..size(Mode::Forwarding)
                     },
                     seed,
                 );

@@ -37,21 +37,24 @@ pub(crate) fn both_ways(fixture: &Fixture) -> Result<(), Failure> {
     fixture.unexpose()?;
     ALL.into_iter()
         .try_for_each(|node| exclude(lab, node, false))?;
-    an_address_stays_away_from_its_pod(fixture, &manifests)
+    an_address_follows_its_pod_in_both_releases(fixture, &manifests)
 }
 
-fn an_address_stays_away_from_its_pod(fixture: &Fixture, earlier: &str) -> Result<(), Failure> {
+fn an_address_follows_its_pod_in_both_releases(
+    fixture: &Fixture,
+    earlier: &str,
+) -> Result<(), Failure> {
     let lab = &fixture.lab;
     one_pod::roll_out(lab, 1, Strategy::Recreate)?;
     let ip = one_pod::expose(lab, "web", &["--port=8080"])?.into();
     lab.kubectl(["apply", "-k", earlier])?;
     fixture.settle()?;
     one_pod::roll_out(lab, 2, Strategy::Recreate)?;
+    expect_owner(lab, ip, |node| node == 2)?;
     forwarding::turn_on(lab)?;
     forwarding::expect_ready_for_pauses(lab)?;
-    expect_owner(lab, ip, |node| node == 1)?;
-    one_pod::roll_out(lab, 2, Strategy::RollingUpdate)?;
-    expect_owner(lab, ip, |node| node == 2)?;
+    one_pod::roll_out(lab, 3, Strategy::RollingUpdate)?;
+    expect_owner(lab, ip, |node| node == 3)?;
     Ok(one_pod::delete(lab)?)
 }
 
