@@ -98,6 +98,7 @@ impl World {
             trouble: None,
             shutting_down: false,
             identity: 0,
+            addresses: Vec::new(),
         };
         self.apply_node(node);
     }
@@ -126,6 +127,7 @@ impl World {
             local: details.health_port.is_some(),
             affinity: false,
             spread: false,
+            follows_pods: None,
             transport: Default::default(),
         };
         self.plan.apply(Update::Service(Apply((service, details))));

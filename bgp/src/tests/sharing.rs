@@ -27,6 +27,7 @@ fn communities(with_endpoint: &[&str]) -> [bool; 2] {
             local: false,
             affinity: false,
             spread: false,
+            follows_pods: None,
             transport: Default::default(),
         };
         (view, ServiceDetails::default())

@@ -67,6 +67,7 @@ impl Node {
                 trouble: is_plugin_down.then_some(Trouble::NetworkUnavailable),
                 shutting_down: false,
                 identity: 0,
+                addresses: Vec::new(),
             },
             ready: has_condition("Ready"),
             provider_id: spec.provider_id.unwrap_or_default(),

@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use ferrolb_core::class::Installation;
 use ferrolb_core::config::{Config, Faults};
 use ferrolb_core::key::ObjectKey;
-use ferrolb_core::names::{CONFIG_KEY, SPREAD};
+use ferrolb_core::names::{CONFIG_KEY, FOLLOW_PODS, SPREAD};
 use ferrolb_core::switch;
 use ferrolb_runtime::kube::object_key;
 use ferrolb_runtime::kube::objects::{self, EndpointSlice, Node, Service};
@@ -38,6 +38,8 @@ pub fn service(service: &Service, installation: &Installation) -> Option<Service
         let mut ports = spec.ports.iter().flatten();
         ports.all(|port| port.protocol.as_deref().unwrap_or("TCP") == protocol)
     };
+    let annotation = |name| service.annotations().get(name).map(String::as_str);
+    let switch = |name| switch::read(name, annotation(name)).ok().flatten();
     ours.then(|| ServiceView {
         key,
         uid: service.uid().unwrap_or_default(),
@@ -45,10 +47,8 @@ pub fn service(service: &Service, installation: &Installation) -> Option<Service
         ips: ips(service),
         local: spec.external_traffic_policy.as_deref() == Some("Local"),
         affinity: spec.session_affinity.as_deref() == Some("ClientIP"),
-        spread: switch::read(
-            SPREAD,
-            service.annotations().get(SPREAD).map(String::as_str),
-        ) == Ok(Some(true)),
+        spread: switch(SPREAD) == Some(true),
+        follows_pods: switch(FOLLOW_PODS),
         transport: if has_only("TCP") {
             Transport::Tcp
         } else if has_only("UDP") {
@@ -153,6 +153,9 @@ pub fn node(node: &Node) -> NodeView {
             .find_map(|(has, trouble)| has.then_some(trouble)),
         shutting_down,
         identity: identity(node),
+        addresses: (node.status.addresses.iter().flatten())
+            .filter_map(|address| address.address.parse().ok())
+            .collect(),
     }
 }
 

@@ -97,6 +97,10 @@ pub const STICKY_COOKIE: &str = "traefik.ingress.kubernetes.io/service.sticky.co
 /// Annotation of a Service, `true` or `false`: whether all eligible nodes serve its addresses.
 pub const SPREAD: &str = "ferrolb.io/spread";
 
+/// Annotation of a Service, `true` or `false`: whether its addresses follow its pods. By default they do, unless the
+/// pods are on the host network.
+pub const FOLLOW_PODS: &str = "ferrolb.io/follow-pods";
+
 /// Label of a Service with the name of a node. That node announces the Service on layer 2 only if no
 /// other node can. `kubectl ferrolb drill` sets the label for a few seconds.
 pub const AVOID_NODE: &str = "ferrolb.io/avoid-node";

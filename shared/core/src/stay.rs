@@ -9,6 +9,8 @@ pub enum Stay {
     /// The address does not follow pods: it is `Local` or spread, or a speaker ignores pods.
     #[default]
     AnyNode,
+    OptedOut,
+    HostNetwork,
     WithPods,
     Preferred,
     NoEligiblePod,

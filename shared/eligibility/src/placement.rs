@@ -3,7 +3,10 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use super::{Eligibility, Endpoint, Pods, Transport};
+use ferrolb_core::key::NodeName;
+use ferrolb_core::stay::Stay;
+
+use super::{Eligibility, Endpoint, NodeView, Pods, ServiceView, Transport};
 
 /// The owner's state about clients that forwarding cannot keep in a move, from the least to the most.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -25,6 +28,8 @@ pub struct Placement {
     only_node: Option<Endpoint>,
     pub pods: Pods,
     pub sessions: Sessions,
+    /// Why the IP does not follow these pods.
+    pub exemption: Option<Stay>,
 }
 
 impl Placement {
@@ -73,7 +78,9 @@ impl Eligibility {
                 Transport::Udp | Transport::Mixed => Sessions::Udp,
             });
             let pods = self.slices(service, ip).map(|slice| slice.pods);
-            placement.pods = pods.fold(placement.pods, Pods::union);
+            let pods = pods.fold(Pods::default(), Pods::union);
+            placement.pods = placement.pods.union(pods);
+            placement.exemption = placement.exemption.or(service.exemption(pods, &self.nodes));
             for endpoint in self.endpoints(service, ip) {
                 if let Some((count, last)) = counts.get_mut(endpoint)
                     && last.replace(index) != Some(index)
@@ -90,5 +97,19 @@ impl Eligibility {
             .next()
             .filter(|first| nodes.all(|node| node == *first));
         Some(placement)
+    }
+}
+
+impl ServiceView {
+    /// On its own node, a pod on the host network meets the client's address, which a host firewall may refuse.
+    fn exemption(&self, pods: Pods, nodes: &BTreeMap<NodeName, NodeView>) -> Option<Stay> {
+        let is_of_node = |ip| nodes.values().any(|node| node.addresses.contains(&ip));
+        match self.follows_pods {
+            Some(follows) => (!follows).then_some(Stay::OptedOut),
+            None => pods
+                .address
+                .is_some_and(is_of_node)
+                .then_some(Stay::HostNetwork),
+        }
     }
 }

@@ -47,6 +47,8 @@ pub struct Pods {
     pub serving: PodSet,
     /// The pods that are neither ready nor terminating.
     pub unready: PodSet,
+    /// The lowest address. The pods of one workload are all on the host network, or none is.
+    pub address: Option<IpAddr>,
 }
 
 impl Pods {
@@ -61,6 +63,7 @@ impl Pods {
         let pod = PodSet::of(pod, address);
         let only_if = |condition| if condition { pod } else { PodSet::Empty };
         Self {
+            address,
             listed: pod,
             serving: only_if(is_serving),
             unready: only_if(!is_serving && !is_terminating),
@@ -70,6 +73,7 @@ impl Pods {
     #[must_use]
     pub fn union(self, other: Self) -> Self {
         Self {
+            address: self.address.into_iter().chain(other.address).min(),
             listed: self.listed.union(other.listed),
             serving: self.serving.union(other.serving),
             unready: self.unready.union(other.unready),

@@ -21,6 +21,7 @@ fn cluster(local: bool) -> (Eligibility, ServiceView) {
             trouble: (name == "off").then_some(super::Trouble::NetworkUnavailable),
             shutting_down: false,
             identity: 0,
+            addresses: Vec::new(),
         });
     }
     let service = ServiceView {
@@ -31,6 +32,7 @@ fn cluster(local: bool) -> (Eligibility, ServiceView) {
         local,
         affinity: false,
         spread: false,
+        follows_pods: None,
         transport: Default::default(),
     };
     eligibility.apply_service(service.clone());

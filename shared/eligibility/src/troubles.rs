@@ -135,6 +135,7 @@ mod tests {
             trouble: None,
             shutting_down: false,
             identity: 0,
+            addresses: Vec::new(),
         };
         let nodes = "abc"
             .chars()

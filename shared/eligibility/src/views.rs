@@ -36,6 +36,8 @@ pub struct ServiceView {
     pub affinity: bool,
     /// The annotation `ferrolb.io/spread` is true.
     pub spread: bool,
+    /// The annotation `ferrolb.io/follow-pods`.
+    pub follows_pods: Option<bool>,
     pub transport: Transport,
 }
 
@@ -138,6 +140,8 @@ pub struct NodeView {
     pub shutting_down: bool,
     /// A hash of the uid and the first address, which tells a Node from a former Node with its name.
     pub identity: u64,
+    /// `status.addresses`, which its pods on the host network have too.
+    pub addresses: Vec<IpAddr>,
 }
 
 /// Why a node may be unable to forward traffic.

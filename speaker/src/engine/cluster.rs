@@ -274,6 +274,7 @@ mod tests {
                 trouble: None,
                 shutting_down: false,
                 identity: 0,
+                addresses: Vec::new(),
             };
             let key = ObjectKey::new("ferrolb-system", name);
             let pod = SpeakerPod {

@@ -191,6 +191,7 @@ mod tests {
             local: false,
             affinity: false,
             spread: false,
+            follows_pods: None,
             transport: Default::default(),
         }
     }

@@ -6,7 +6,7 @@ use std::fmt::Debug;
 use std::net::IpAddr;
 
 use ferrolb_core::names::{
-    ADDRESS_POOL, ALLOW_SHARED_IP, ALLOW_SHARED_IP_NAMESPACES, ANNOTATION_PREFIXES,
+    ADDRESS_POOL, ALLOW_SHARED_IP, ALLOW_SHARED_IP_NAMESPACES, ANNOTATION_PREFIXES, FOLLOW_PODS,
     IP_ALLOCATED_FROM_POOL, LOAD_BALANCER_IPS, MARK_PODS, PROXY, SPREAD,
 };
 use ferrolb_core::range::address;
@@ -125,15 +125,19 @@ pub(super) fn addresses(list: &str) -> Result<Option<Vec<IpAddr>>, String> {
     }
 }
 
+/// The annotations that are true or false.
+const SWITCHES: [&str; 4] = [FOLLOW_PODS, MARK_PODS, PROXY, SPREAD];
+
 fn unknown(object: &Service) -> Vec<String> {
     let is_unknown = |name: &&String| {
         let mut prefixes = ANNOTATION_PREFIXES.iter();
         let suffix = prefixes.find_map(|prefix| name.strip_prefix(prefix));
         suffix.is_some_and(|suffix| !KNOWN.contains(&suffix))
-            && ![ALLOW_SHARED_IP_NAMESPACES, MARK_PODS, PROXY, SPREAD].contains(&name.as_str())
+            && *name != ALLOW_SHARED_IP_NAMESPACES
+            && !SWITCHES.contains(&name.as_str())
     };
     let names = object.annotations().keys().filter(is_unknown).cloned();
     let value = |name| object.annotations().get(name).map(String::as_str);
-    let invalid = [MARK_PODS, PROXY, SPREAD].map(|name| switch::read(name, value(name)).err());
+    let invalid = SWITCHES.map(|name| switch::read(name, value(name)).err());
     names.chain(invalid.into_iter().flatten()).collect()
 }

@@ -33,6 +33,7 @@ fn service(name: &str) -> ServiceView {
         local: false,
         affinity: false,
         spread: false,
+        follows_pods: None,
         transport: Default::default(),
     }
 }
@@ -129,6 +130,7 @@ fn a_node_that_looks_the_same_is_not_told_again() {
         trouble: unavailable.then_some(ferrolb_eligibility::Trouble::NetworkUnavailable),
         shutting_down: false,
         identity: 0,
+        addresses: Vec::new(),
     };
     let update = |unavailable| Update::Node(Apply(node(unavailable)));
     let first = Update::Node(Reset(vec![node(false)]));

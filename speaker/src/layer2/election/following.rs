@@ -56,8 +56,13 @@ impl Following {
     /// None unless the IP follows its pods.
     #[must_use]
     pub fn placement(&self, ip: IpAddr) -> Option<&Placement> {
-        let workload = self.workloads.get(&ip).filter(|_| self.is_agreed)?;
-        Some(&workload.placement)
+        self.followed(ip).ok()
+    }
+
+    fn followed(&self, ip: IpAddr) -> Result<&Placement, Stay> {
+        let workload = self.workloads.get(&ip).filter(|_| self.is_agreed);
+        let placement = &workload.ok_or(Stay::AnyNode)?.placement;
+        placement.exemption.map_or(Ok(placement), Err)
     }
 
     /// Why we keep an IP; none if it should move to its pods.
@@ -158,7 +163,7 @@ impl Election {
             ip,
             owner,
             eligible,
-            placement: self.following.placement(ip),
+            placement: self.following.followed(ip),
             absent: self.awaited_node(ip, input.members, input.lan),
             harm: Harm::Unknown,
             load: None,

@@ -49,8 +49,8 @@ pub(super) struct Facts<'a> {
     pub(super) ip: IpAddr,
     pub(super) owner: Option<&'a NodeName>,
     pub(super) eligible: &'a Eligible,
-    /// None unless the IP follows its pods.
-    pub(super) placement: Option<&'a Placement>,
+    /// Where the pods are, or why the IP does not follow them.
+    pub(super) placement: Result<&'a Placement, Stay>,
     /// The node of all pods, if that node is unreachable and no other node announces the IP.
     pub(super) absent: Option<&'a NodeName>,
     pub(super) harm: Harm<'a>,
@@ -92,7 +92,7 @@ pub(super) fn verdict<'a>(facts: &Facts<'a>) -> (Verdict<'a>, Option<Instant>) {
 
 /// The best node, if that node is healthy and serves the IP better than the owner does.
 fn node_with_pods<'a>(facts: &Facts<'a>, owner: &str) -> Result<&'a NodeName, Stay> {
-    let placement = facts.placement.ok_or(Stay::AnyNode)?;
+    let placement = facts.placement?;
     let own = placement.services_on(owner);
     let no_better = if own > 0 {
         Stay::WithPods
@@ -161,7 +161,7 @@ fn preemption<'a>(facts: &Facts<'a>, owner: &str) -> Option<Verdict<'a>> {
 }
 
 fn standings<'a>(facts: &Facts<'a>) -> impl Iterator<Item = (&'a NodeName, Standing)> + use<'a> {
-    let placement = facts.placement;
+    let placement = facts.placement.ok();
     let nodes = facts.eligible.iter();
     nodes.map(move |(node, preference)| (node, Standing::of(node, *preference, placement)))
 }

@@ -30,6 +30,7 @@ fn service(name: &str, local: bool) -> ServiceView {
         local,
         affinity: false,
         spread: false,
+        follows_pods: None,
         transport: Default::default(),
     }
 }
@@ -54,6 +55,7 @@ fn node(name: &str) -> NodeView {
         trouble: None,
         shutting_down: false,
         identity: 0,
+        addresses: Vec::new(),
     }
 }
 

@@ -32,6 +32,7 @@ fn cluster() -> Policy {
             local: false,
             affinity: false,
             spread: false,
+            follows_pods: None,
             transport: Default::default(),
         });
     }

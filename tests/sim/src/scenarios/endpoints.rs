@@ -35,6 +35,7 @@ fn node(station: usize) -> NodeView {
         trouble: None,
         shutting_down: false,
         identity: 0,
+        addresses: crate::harness::scene::addresses(station).into(),
     }
 }
 
@@ -47,6 +48,7 @@ pub(crate) fn service(name: &str, ip: IpAddr) -> ServiceView {
         local: false,
         affinity: false,
         spread: false,
+        follows_pods: None,
         transport: Default::default(),
     }
 }

@@ -57,7 +57,8 @@ impl App {
         self.policy.eligibility.apply_service(view);
     }
 
-    /// Each word has a pod's name and node. `-` marks a terminating pod that still serves, and `?` an unready one.
+    /// Each word has a pod's name and node. `-` marks a terminating pod that still serves, `?` an unready one,
+    /// and `@` one on the host network.
     pub(super) fn list(&mut self, service: &str, words: &str) {
         let key = ObjectKey::new("demo", service);
         let mut slice = SliceView {
@@ -69,10 +70,13 @@ impl App {
         };
         for word in words.split_whitespace() {
             let node = node_name(self.nodes[usize::from(word.as_bytes()[1] - b'0')]);
+            let host = self.policy.eligibility.nodes()[&node].addresses[0];
+            let address = word.contains('@').then_some(host);
             let (is_serving, is_terminating) = (!word.contains('?'), word.contains('-'));
-            slice.pods = slice
-                .pods
-                .union(Pods::of(&word[..1], None, is_serving, is_terminating));
+            slice.pods =
+                slice
+                    .pods
+                    .union(Pods::of(&word[..1], address, is_serving, is_terminating));
             slice
                 .serving
                 .extend(is_serving.then(|| Endpoint::new(Some(&node), is_terminating)));

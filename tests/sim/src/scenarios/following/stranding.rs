@@ -144,3 +144,21 @@ fn a_udp_address_waits_for_a_lost_replica() {
         app.expect_moves(&[1])
     });
 }
+
+#[test]
+fn the_annotation_decides_and_without_it_a_pod_on_the_host_network_attracts_no_address() {
+    for (follows_pods, pod, stay) in [
+        (None, "b1", Stay::WithPods),
+        (None, "b1@", Stay::HostNetwork),
+        (Some(true), "b1@", Stay::WithPods),
+        (Some(false), "b1", Stay::OptedOut),
+    ] {
+        on_seeds(1, |seed| {
+            let mut app = App::new(size(Mode::Forwarding), seed);
+            app.edit("web", |service| service.follows_pods = follows_pods);
+            app.pods(pod, SECOND);
+            assert_eq!(app.stay(), Some(stay));
+            app.expect_moves(if stay == Stay::WithPods { &[1] } else { &[] })
+        });
+    }
+}
