@@ -128,6 +128,7 @@ impl World {
             affinity: false,
             spread: false,
             follows_pods: None,
+            shares_with_other_pods: false,
             transport: Default::default(),
         };
         self.plan.apply(Update::Service(Apply((service, details))));

@@ -242,6 +242,8 @@ pub struct Terms {
     /// The hash of `spec.selector` with `externalTrafficPolicy: Local`. Nodes without these
     /// pods must not attract the traffic.
     pub local: Option<u64>,
+    /// Annotation `allow-shared-ip-other-pods`: the user keeps the partners' pods on a common node.
+    pub accepts_other_pods: bool,
     /// Annotation `allow-shared-ip-namespaces`: the hashes of other namespaces it shares with.
     pub namespaces: BTreeSet<u64>,
     /// The addresses with the tenure [`Tenure::Inherited`].

@@ -2,7 +2,7 @@
 
 use ferrolb_core::change::Change::Reset;
 use ferrolb_core::key::ObjectKey;
-use ferrolb_eligibility::{Endpoint, ServiceView, SliceView};
+use ferrolb_eligibility::{Endpoint, NodeView, ServiceView, SliceView};
 
 use super::World;
 use crate::plan::{ServiceDetails, Update};
@@ -17,28 +17,50 @@ bgpAdvertisements:
 
 /// Whether the route has the community of `mail`, and that of `web`, if these Services have an endpoint.
 fn communities(with_endpoint: &[&str]) -> [bool; 2] {
+    let on_b = |name| {
+        if with_endpoint.contains(&name) {
+            &["b"][..]
+        } else {
+            &[]
+        }
+    };
+    exported(None, ["mail", "web"].map(on_b))
+}
+
+/// The same on node `a`, with the nodes of each Service's endpoints. With `opt_in`, both Services are `Local`.
+fn exported(opt_in: Option<bool>, nodes: [&[&str]; 2]) -> [bool; 2] {
     let mut world = World::new(CONFIG, None);
+    let eligibility = &mut world.plan.cluster.eligibility;
+    let node = eligibility.nodes()["a"].clone();
+    eligibility.apply_node(NodeView {
+        name: "b".to_owned(),
+        ..node
+    });
     let services = ["mail", "web"].map(|name| {
         let view = ServiceView {
             key: ObjectKey::new("demo", name),
             uid: name.to_owned(),
             labels: [("app".to_owned(), name.to_owned())].into(),
             ips: vec![[10, 90, 0, 1].into()],
-            local: false,
+            local: opt_in.is_some(),
             affinity: false,
             spread: false,
             follows_pods: None,
+            shares_with_other_pods: opt_in == Some(true),
             transport: Default::default(),
         };
         (view, ServiceDetails::default())
     });
-    let slices = with_endpoint.iter().map(|name| SliceView {
-        service: ObjectKey::new("demo", *name),
-        key: ObjectKey::new("demo", *name),
-        ipv6: false,
-        serving: vec![Endpoint::new(Some("b"), false)],
-        pods: Default::default(),
-    });
+    let slices = ["mail", "web"]
+        .iter()
+        .zip(nodes)
+        .map(|(name, nodes)| SliceView {
+            service: ObjectKey::new("demo", *name),
+            key: ObjectKey::new("demo", *name),
+            ipv6: false,
+            serving: Vec::from_iter(nodes.iter().map(|node| Endpoint::new(Some(node), false))),
+            pods: Default::default(),
+        });
     world.plan.apply(Update::Service(Reset(services.into())));
     world.plan.apply(Update::Slice(Reset(slices.collect())));
     let routes = world.routes_after(0);
@@ -50,4 +72,18 @@ fn a_shared_address_has_the_advertisements_of_the_services_that_can_be_served() 
     assert_eq!(communities(&["mail", "web"]), [true, true]);
     assert_eq!(communities(&["mail"]), [true, false]);
     assert_eq!(communities(&["web"]), [false, true]);
+}
+
+#[test]
+fn local_services_of_different_pods_are_exported_only_from_their_common_nodes() {
+    let is_exported = |opt_in, nodes| exported(Some(opt_in), nodes).contains(&true);
+    assert!(is_exported(true, [&["a"], &["a", "b"]]));
+    assert!(!is_exported(true, [&["b"], &["a", "b"]]));
+    assert!(
+        is_exported(false, [&["b"], &["a", "b"]]),
+        "without the opt-in"
+    );
+    assert!(is_exported(true, [&[], &["a"]]), "a partner without pods");
+    let apart = [[&["a"][..], &["b"]], [&["b"], &["a"]]];
+    assert_eq!(apart.map(|nodes| is_exported(true, nodes)), [true, false]);
 }

@@ -69,6 +69,7 @@ pub(crate) fn service(
         )
     }));
     findings.extend(slices.and_then(|slices| one_pod::failed_node(snapshot, service, slices)));
+    findings.extend(slices.and_then(|slices| one_pod::left_out(snapshot, service, slices)));
     findings.extend(avoided_node(service));
     findings.extend(source_ranges::bypassed(service));
     if is_announced {

@@ -3,7 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ferrolb_api::views::{Candidate, IpView};
+use ferrolb_core::ineligible::Ineligible;
+use ferrolb_core::names::ALLOW_SHARED_IP_OTHER_PODS;
 use ferrolb_core::stay::Stay;
+use ferrolb_core::switch;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::ResourceExt;
 use serde_json::json;
@@ -14,7 +17,7 @@ use crate::model::objects::{endpoint_node, has_failed, is_node_ready, only_node,
 use crate::model::service::Service;
 use crate::report::cell::{Cell, names};
 use crate::report::finding::Finding;
-use crate::report::finding::Level::Note;
+use crate::report::finding::Level::{Note, Problem};
 
 /// Why the owner is the right node for an address, or why it keeps the address. The JSON value is one word.
 pub(super) fn placement(view: &IpView, service: &Service) -> Option<Cell> {
@@ -113,4 +116,36 @@ pub(super) fn drained(snapshot: &Snapshot, slices: &[EndpointSlice], node: &str)
     keys.filter(|key| nodes_of.get(key).and_then(only_node) == Some(node))
         .map(|key| Note.finding("OnlyPods", &key, &message).see(book::ONE_POD))
         .collect()
+}
+
+/// A `Local` Service whose shared address is announced only by nodes without its pods. With BGP, its condition is true.
+pub(super) fn left_out(
+    snapshot: &Snapshot,
+    service: &Service,
+    slices: &[EndpointSlice],
+) -> Option<Finding> {
+    let opt_in = service.metadata.annotations.get(ALLOW_SHARED_IP_OTHER_PODS);
+    switch::read(ALLOW_SHARED_IP_OTHER_PODS, opt_in.map(String::as_str))
+        .ok()?
+        .filter(|is_on| *is_on && service.is_local())?;
+    let mut announcers = snapshot.announcers(service);
+    announcers.extend(
+        service
+            .ips()
+            .filter_map(|ip| snapshot.view_of(ip)?.owner.as_deref()),
+    );
+    let with_pods = BTreeSet::from_iter(ready_nodes(slices));
+    let is_left_out =
+        !announcers.is_empty() && !with_pods.is_empty() && announcers.is_disjoint(&with_pods);
+    let message = format!(
+        "This Service is unreachable. Its pods are on {}, but {} announces its address for the Services that share it.",
+        names(with_pods),
+        names(announcers)
+    );
+    let finding = Problem.finding("NoCommonNode", &service.key(), message);
+    is_left_out.then(|| {
+        finding
+            .next(format!("{}.", Ineligible::NoCommonNode.next_step()))
+            .see(book::SHARING)
+    })
 }

@@ -157,6 +157,7 @@ mod tests {
     fn an_address_stays_under_its_sharing_key_until_its_last_assignee_is_gone() {
         let terms = Arc::new(Terms {
             inherited: Vec::new(),
+            accepts_other_pods: false,
             key: "k".to_owned(),
             ports: BTreeSet::new(),
             local: None,

@@ -149,6 +149,7 @@ mod tests {
         let mut given = |name: &str, port: u16| {
             let terms = Arc::new(Terms {
                 inherited: Vec::new(),
+                accepts_other_pods: false,
                 key: "k".to_owned(),
                 ports: BTreeSet::from([(Protocol::Tcp, port)]),
                 local: None,

@@ -35,7 +35,9 @@ pub(super) fn conflict(a: Party<'_>, b: Party<'_>) -> Option<Conflict> {
     }
     // Equal labels select different pods in different namespaces.
     let local = ours.local.is_some();
-    (ours.local != theirs.local || (apart && local)).then_some(Conflict::Pods)
+    let has_other_pods = ours.local != theirs.local || (apart && local);
+    (has_other_pods && !(ours.accepts_other_pods && theirs.accepts_other_pods))
+        .then_some(Conflict::Pods)
 }
 
 /// Whether both Services may get one address.
@@ -166,6 +168,7 @@ mod tests {
             ports: BTreeSet::from([(Protocol::Tcp, port)]),
             local: None,
             inherited: Vec::new(),
+            accepts_other_pods: false,
             namespaces: BTreeSet::new(),
         }
     }
@@ -242,6 +245,23 @@ mod tests {
         assert_eq!(within(&local("a", 80), &terms(81)), Some(Conflict::Policy));
         let none = conflict((&key("x"), None), (&key("x"), Some(&terms(1))));
         assert_eq!(none, Some(Conflict::Unshared));
+    }
+
+    #[test]
+    fn local_services_of_different_pods_share_only_if_both_opt_in() {
+        let opted_in = |app, port| Terms {
+            accepts_other_pods: true,
+            ..local(app, port)
+        };
+        assert_eq!(within(&opted_in("a", 80), &opted_in("b", 25)), None);
+        assert_eq!(
+            within(&opted_in("a", 80), &local("b", 25)),
+            Some(Conflict::Pods)
+        );
+        assert_eq!(
+            within(&opted_in("a", 80), &terms(25)),
+            Some(Conflict::Policy)
+        );
     }
 
     #[test]

@@ -6,10 +6,12 @@ use std::sync::Arc;
 use ferrolb_api::reason::Reason;
 use ferrolb_api::source_ranges::restricted_families;
 use ferrolb_api::tenure::Tenure;
+use ferrolb_core::names::ALLOW_SHARED_IP_OTHER_PODS;
 use ferrolb_core::names::{
     ALLOCATED, ALLOW_SHARED_IP_NAMESPACES, ANNOUNCED, CONTROLLER, TOO_LARGE,
 };
 use ferrolb_core::range::{Family, address};
+use ferrolb_core::switch;
 use ferrolb_runtime::kube::object_key;
 use ferrolb_runtime::kube::objects::Service;
 use k8s_openapi::api::core::v1::{LoadBalancerIngress, ServiceSpec};
@@ -192,6 +194,10 @@ fn terms(object: &Service, spec: &ServiceSpec, key: String, view: &ServiceView) 
         .map(String::as_str)
         .or(dialects::sharing_namespaces(object));
     let others = others.into_iter().flat_map(request::items);
+    let other_pods = object
+        .annotations()
+        .get(ALLOW_SHARED_IP_OTHER_PODS)
+        .map(String::as_str);
     Terms {
         key: if key.len() > LONGEST_KEY {
             hash(&key).to_string()
@@ -200,6 +206,7 @@ fn terms(object: &Service, spec: &ServiceSpec, key: String, view: &ServiceView) 
         },
         ports: ports.collect(),
         local: selector.map(hash),
+        accepts_other_pods: switch::read(ALLOW_SHARED_IP_OTHER_PODS, other_pods) == Ok(Some(true)),
         inherited: view
             .status
             .iter()

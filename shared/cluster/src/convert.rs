@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use ferrolb_core::class::Installation;
 use ferrolb_core::config::{Config, Faults};
 use ferrolb_core::key::ObjectKey;
-use ferrolb_core::names::{CONFIG_KEY, FOLLOW_PODS, SPREAD};
+use ferrolb_core::names::{ALLOW_SHARED_IP_OTHER_PODS, CONFIG_KEY, FOLLOW_PODS, SPREAD};
 use ferrolb_core::switch;
 use ferrolb_runtime::kube::object_key;
 use ferrolb_runtime::kube::objects::{self, EndpointSlice, Node, Service};
@@ -49,6 +49,7 @@ pub fn service(service: &Service, installation: &Installation) -> Option<Service
         affinity: spec.session_affinity.as_deref() == Some("ClientIP"),
         spread: switch(SPREAD) == Some(true),
         follows_pods: switch(FOLLOW_PODS),
+        shares_with_other_pods: switch(ALLOW_SHARED_IP_OTHER_PODS) == Some(true),
         transport: if has_only("TCP") {
             Transport::Tcp
         } else if has_only("UDP") {

@@ -42,6 +42,8 @@ pub enum Ineligible {
     ShuttingDown,
     /// No endpoint serves traffic that arrives at this node.
     NoEndpoint,
+    /// The node announces a shared address for other Services, and has no endpoint of this one.
+    NoCommonNode,
     /// No live speaker runs on it.
     NoSpeaker,
     /// The node has no suitable interface with carrier.
@@ -97,6 +99,9 @@ impl Ineligible {
                 "Check that a pod of the Service is ready; with externalTrafficPolicy Local, on a \
                  node that may announce"
             }
+            Self::NoCommonNode => {
+                "Run the pods of all Services that share the address on one node, with pod affinity, or give this Service an address of its own"
+            }
             Self::NoSpeaker => {
                 "Check the speaker pods, and that nodes reach each other on UDP port 9618"
             }
@@ -132,6 +137,7 @@ impl Display for Ineligible {
             Self::Draining { taint } => return write!(f, "drain taint {taint} on"),
             Self::ShuttingDown => "shutdown of",
             Self::NoEndpoint => "no endpoint on",
+            Self::NoCommonNode => "only other Services of this shared address have an endpoint on",
             Self::NoSpeaker => "no running speaker on",
             Self::NoLink => "no usable interface on",
             Self::InterfaceNotSelected => "no interface selected by an L2Advertisement on",
@@ -207,7 +213,7 @@ impl From<&Ineligible> for UnannouncedReason {
             | Ineligible::ProxyUnhealthy
             | Ineligible::Draining { .. }
             | Ineligible::ShuttingDown => Self::NoEligibleNode,
-            Ineligible::NoEndpoint => Self::NoEndpoint,
+            Ineligible::NoEndpoint | Ineligible::NoCommonNode => Self::NoEndpoint,
             Ineligible::NoSpeaker => Self::NoSpeaker,
             Ineligible::NoLink
             | Ineligible::InterfaceNotSelected

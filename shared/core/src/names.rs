@@ -85,6 +85,9 @@ pub const IP_ALLOCATED_FROM_POOL: &str = "ip-allocated-from-pool";
 /// share an address with this one; they must name this namespace in turn.
 pub const ALLOW_SHARED_IP_NAMESPACES: &str = "ferrolb.io/allow-shared-ip-namespaces";
 
+/// Annotation of a `Local` Service, `true` or `false`: whether it may share an address with a Service of other pods.
+pub const ALLOW_SHARED_IP_OTHER_PODS: &str = "ferrolb.io/allow-shared-ip-other-pods";
+
 /// Annotation of a Service, `true` or `false`: whether its pods on a failed node are marked not ready.
 pub const MARK_PODS: &str = "ferrolb.io/mark-pods";
 

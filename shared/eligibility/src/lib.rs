@@ -8,6 +8,7 @@ mod node_filter;
 mod placement;
 mod pods;
 mod share;
+mod sharing;
 #[cfg(test)]
 mod tests;
 mod troubles;

@@ -33,6 +33,7 @@ fn cluster(local: bool) -> (Eligibility, ServiceView) {
         affinity: false,
         spread: false,
         follows_pods: None,
+        shares_with_other_pods: false,
         transport: Default::default(),
     };
     eligibility.apply_service(service.clone());

@@ -38,6 +38,8 @@ pub struct ServiceView {
     pub spread: bool,
     /// The annotation `ferrolb.io/follow-pods`.
     pub follows_pods: Option<bool>,
+    /// The annotation `ferrolb.io/allow-shared-ip-other-pods` is true.
+    pub shares_with_other_pods: bool,
     pub transport: Transport,
 }
 

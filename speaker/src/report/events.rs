@@ -192,6 +192,7 @@ mod tests {
             affinity: false,
             spread: false,
             follows_pods: None,
+            shares_with_other_pods: false,
             transport: Default::default(),
         }
     }

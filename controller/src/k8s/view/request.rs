@@ -6,8 +6,9 @@ use std::fmt::Debug;
 use std::net::IpAddr;
 
 use ferrolb_core::names::{
-    ADDRESS_POOL, ALLOW_SHARED_IP, ALLOW_SHARED_IP_NAMESPACES, ANNOTATION_PREFIXES, FOLLOW_PODS,
-    IP_ALLOCATED_FROM_POOL, LOAD_BALANCER_IPS, MARK_PODS, PROXY, SPREAD,
+    ADDRESS_POOL, ALLOW_SHARED_IP, ALLOW_SHARED_IP_NAMESPACES, ALLOW_SHARED_IP_OTHER_PODS,
+    ANNOTATION_PREFIXES, FOLLOW_PODS, IP_ALLOCATED_FROM_POOL, LOAD_BALANCER_IPS, MARK_PODS, PROXY,
+    SPREAD,
 };
 use ferrolb_core::range::address;
 use ferrolb_core::switch;
@@ -126,7 +127,13 @@ pub(super) fn addresses(list: &str) -> Result<Option<Vec<IpAddr>>, String> {
 }
 
 /// The annotations that are true or false.
-const SWITCHES: [&str; 4] = [FOLLOW_PODS, MARK_PODS, PROXY, SPREAD];
+const SWITCHES: [&str; 5] = [
+    ALLOW_SHARED_IP_OTHER_PODS,
+    FOLLOW_PODS,
+    MARK_PODS,
+    PROXY,
+    SPREAD,
+];
 
 fn unknown(object: &Service) -> Vec<String> {
     let is_unknown = |name: &&String| {

@@ -62,6 +62,7 @@ fn step() -> impl Strategy<Value = Step> {
 pub(super) fn terms(key: u8, port: u16, namespaces: &[&str]) -> Option<Arc<Terms>> {
     Some(Arc::new(Terms {
         inherited: Vec::new(),
+        accepts_other_pods: false,
         key: key.to_string(),
         ports: BTreeSet::from([(Protocol::Tcp, port)]),
         local: None,

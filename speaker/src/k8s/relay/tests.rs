@@ -34,6 +34,7 @@ fn service(name: &str) -> ServiceView {
         affinity: false,
         spread: false,
         follows_pods: None,
+        shares_with_other_pods: false,
         transport: Default::default(),
     }
 }

@@ -31,6 +31,7 @@ fn service(name: &str, local: bool) -> ServiceView {
         affinity: false,
         spread: false,
         follows_pods: None,
+        shares_with_other_pods: false,
         transport: Default::default(),
     }
 }

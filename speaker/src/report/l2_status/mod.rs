@@ -23,7 +23,7 @@ use sha2::{Digest, Sha256};
 use crate::layer2::election::Epoch;
 use crate::layer2::policy::Policy;
 use ferrolb_core::announcement::{ForeignHost, networks_name, silent_nodes_name};
-use ferrolb_core::ineligible::Unannounced;
+use ferrolb_core::ineligible::{Ineligible, Unannounced};
 use ferrolb_core::key::{NodeName, ObjectKey};
 
 /// The longest value of a label.
@@ -115,12 +115,28 @@ impl Reported {
             services.extend(before.into_iter().flatten());
         }
         for service in services {
-            let ips = policy.eligibility.service(&service).into_iter();
-            let ips = ips.flat_map(|service| &service.ips);
-            let content = l2_status(&service, ips.filter_map(|ip| Some((*ip, status(*ip)?))));
+            let view = policy.eligibility.service(&service);
+            let ips = view.into_iter().flat_map(|view| &view.ips);
+            let of_ip = |ip: &IpAddr| {
+                let status = status(*ip)?;
+                let is_left_out = status.announces.is_some()
+                    && policy.desired().get(ip).is_some_and(|ip| ip.no_common_node)
+                    && policy.eligibility.is_left_out(view?, *ip, node);
+                Some((*ip, if is_left_out { left_out(node) } else { status }))
+            };
+            let content = l2_status(&service, ips.filter_map(of_ip));
             changes.own.insert(name(&service, node), content);
         }
         changes
+    }
+}
+
+/// `node` announces the IP only for the Services that share it.
+fn left_out(node: &str) -> IpStatus {
+    let why = [(node.to_owned(), Ineligible::NoCommonNode)].into();
+    IpStatus {
+        unannounced: Some(Unannounced::new(&why)),
+        ..IpStatus::default()
     }
 }
 

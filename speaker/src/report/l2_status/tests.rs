@@ -33,6 +33,7 @@ fn cluster() -> Policy {
             affinity: false,
             spread: false,
             follows_pods: None,
+            shares_with_other_pods: false,
             transport: Default::default(),
         });
     }

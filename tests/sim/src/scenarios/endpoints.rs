@@ -49,6 +49,7 @@ pub(crate) fn service(name: &str, ip: IpAddr) -> ServiceView {
         affinity: false,
         spread: false,
         follows_pods: None,
+        shares_with_other_pods: false,
         transport: Default::default(),
     }
 }
