@@ -18,9 +18,9 @@ use crate::report::finding::{Finding, Level};
 pub(crate) fn nodes(snapshot: &Snapshot) -> Option<Outcome> {
     let install = &snapshot.install;
     nodes_unless(snapshot, |node| {
-        let no_speaker = install
-            .lacks_announcer(&node.view.name)
-            .then_some(Ineligible::NoSpeaker);
+        let name = &node.view.name;
+        let is_absent = install.lacks_announcer(name) || snapshot.is_silent(name);
+        let no_speaker = is_absent.then_some(Ineligible::NoSpeaker);
         install.exclusion(&node.view).or(no_speaker)
     })
 }
@@ -68,6 +68,15 @@ fn nodes_unless(
         Warning
             .finding("NodeNotReady", &node.view.name, "The Node is not Ready.")
             .next(format!("kubectl describe node {}", node.view.name))
+    }));
+    let silent = nodes
+        .iter()
+        .filter(|node| node.ready && snapshot.is_silent(&node.view.name));
+    findings.extend(silent.map(|node| {
+        let message = "The other speakers get no reply from this node, although Kubernetes still shows it as Ready.";
+        Warning
+            .finding("NodeSilent", &node.view.name, message)
+            .next("Check the node's power, its link and its speaker's pod.")
     }));
     findings.extend(unhealthy_nodes(snapshot, nodes));
     findings.extend(inert_forwarding(snapshot));

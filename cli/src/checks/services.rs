@@ -73,11 +73,26 @@ impl<'a> Judge<'a> {
     pub(crate) fn verdict(&self, service: &Service) -> Finding {
         let shown = by_conditions(service, self.served.as_ref());
         if matches!(shown.level, Note | Problem) {
-            return shown;
+            return self.with_owner(service, shown);
         }
         let doubts = service.ips().filter_map(|ip| self.doubt(service, ip));
         let worse = doubts.filter(|doubt| doubt.level > shown.level);
         worse.max_by_key(|doubt| doubt.level).unwrap_or(shown)
+    }
+
+    /// The condition calls an address unannounced if its owner cannot serve it, although that node still answers.
+    fn with_owner(&self, service: &Service, mut finding: Finding) -> Finding {
+        let unfit_owner = service.ips().find_map(|ip| {
+            let view = self.snapshot.view_of(ip)?;
+            let (owner, why) = view.ineligible.get_key_value(view.owner.as_ref()?)?;
+            Some(format!(
+                "{owner} answers for {ip}, but may be unable to serve it: {why} {owner}."
+            ))
+        });
+        if finding.reason == Reason::NoEligibleNode.as_str() {
+            finding.message = unfit_owner.unwrap_or(finding.message);
+        }
+        finding
     }
 
     /// Evidence against the condition `Announced`, which outlives the programs that it describes.

@@ -58,6 +58,7 @@ pub(crate) async fn snapshot(
             reader.list(services?).await
         });
     snapshot.services = services;
+    pods::ask_about_orphans(reader, &mut snapshot).await;
     Ok(snapshot)
 }
 

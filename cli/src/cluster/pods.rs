@@ -15,9 +15,9 @@ use kube::api::Portforwarder;
 use serde::de::DeserializeOwned;
 
 use super::reader::{Reader, status_of};
-use crate::model::drop_failed_candidates;
 use crate::model::install::{Component, Install, http_port, node_of, phase};
 use crate::model::objects::{name, namespace};
+use crate::model::{Snapshot, drop_failed_candidates};
 
 pub(crate) const PARALLEL_PODS: usize = 32;
 const MAX_PAGE: usize = 64 << 20;
@@ -77,6 +77,18 @@ pub(crate) async fn page(reader: &Reader<'_>, pod: &Pod, path: &str) -> Option<B
         _ => format!("reach pod {} on {}", name(pod), node_of(pod)),
     };
     reader.or_gap(&action, reply)
+}
+
+/// While a node is silent, the Services' conditions are out of date. Any speaker's whole page has the addresses that no
+/// node announces.
+pub(super) async fn ask_about_orphans(reader: &Reader<'_>, snapshot: &mut Snapshot) {
+    let mut nodes = snapshot.nodes.iter().flatten();
+    if snapshot.services.is_some() && nodes.any(|node| snapshot.is_silent(&node.view.name)) {
+        let all = snapshot.install.pods(Component::Speaker);
+        let live = all.filter(|pod| snapshot.speakers.contains_key(node_of(pod)));
+        let states = speakers(reader, live.take(1).collect(), "/state").await;
+        snapshot.speakers.extend(states);
+    }
 }
 
 async fn state<T: DeserializeOwned>(reader: &Reader<'_>, pod: &Pod, path: &str) -> Option<T> {

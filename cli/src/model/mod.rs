@@ -140,6 +140,17 @@ impl Snapshot {
             .max_by_key(|view| view.ownership.is_some())
     }
 
+    /// Whether the speakers that probe a node all find it down, and its own speaker has not replied to the plugin.
+    /// Kubernetes needs most of a minute to notice the same.
+    pub(crate) fn is_silent(&self, node: &str) -> bool {
+        let members = self.speakers.values().flat_map(|speaker| &speaker.members);
+        let probes = members.filter(|member| member.node == node);
+        let mut states = probes.filter_map(|member| member.lan.as_ref()).peekable();
+        !self.speakers.contains_key(node)
+            && states.peek().is_some()
+            && states.all(|lan| lan.state == "down")
+    }
+
     /// The layer 2 owner according to the ServiceL2Status objects.
     pub(crate) fn owner_of(&self, ip: IpAddr) -> Option<&str> {
         Some(&self.owners.as_ref()?.get(&ip)?.node)

@@ -1,4 +1,4 @@
-//! What the plugin says about a Service whose pods share a node. No finding changes the exit code.
+//! What the plugin says about a Service whose pods share a node.
 
 use serde_json::{Value, json};
 
@@ -100,4 +100,48 @@ fn check_notes_the_dns_of_the_lan_unless_a_second_server_runs_elsewhere() {
         let text = mock.expect("check", 0, &[]);
         assert_eq!(text.matches("SingleNode").count(), notes, "{text}");
     }
+}
+
+#[test]
+fn status_is_not_green_while_the_owner_is_off_and_kubernetes_has_not_noticed() {
+    for (lan, code) in [("down", 4), ("restarting", 0)] {
+        let mock = with_pods_on(&["b"]);
+        let mut own = state("a");
+        let lan = json!({"state": lan, "cause": "detect_time_expired", "method": "hello"});
+        own["members"] = json!([{"node": "b", "alive": false, "hellosDropped": false, "lan": lan}]);
+        own["ips"][0]["owner"] = Value::Null;
+        mock.set(SPEAKER, Reply::State(own.clone()));
+        // The first request is for an excerpt without addresses.
+        own["ips"] = json!([]);
+        mock.set_once(SPEAKER, Reply::State(own));
+        let text = mock.expect("status", code, &[]);
+        for part in ["NodeSilent", "the speakers know no owner"] {
+            assert_eq!(text.contains(part), code == 4, "{text}");
+        }
+    }
+}
+
+#[test]
+fn explain_names_the_owners_reason_and_an_owner_that_cannot_serve() {
+    let mock = Mock::start();
+    let mut own = state("a");
+    own["ips"][0]["candidates"] = json!([
+        {"node": "a", "preference": 0, "services": 0},
+        {"node": "b", "preference": 0, "services": 1},
+    ]);
+    own["ips"][0]["ownership"]["stays"] = json!("connections");
+    own["ips"][0]["ineligible"] = json!({"a": {"reason": "ProxyUnhealthy"}});
+    mock.set(SPEAKER, Reply::State(own));
+    mock.expect("explain web", 0, &["because the nodes cannot forward"]);
+    mock.expect("explain web -o json", 0, &[r#""stays": "connections""#]);
+    let mut web = service(
+        "default",
+        "192.0.2.1",
+        "False",
+        "192.0.2.1 is no longer announced",
+    );
+    web["status"]["conditions"][1]["reason"] = json!("NoEligibleNode");
+    mock.object("services/web", web);
+    let text = mock.expect("explain web", 4, &["a answers for 192.0.2.1, but"]);
+    assert!(!text.contains("no longer announced"), "{text}");
 }
