@@ -51,8 +51,8 @@ pub struct Frontend {
     pub by: SpreadBy,
     /// Whether a proxy is known to keep each client on one endpoint.
     pub is_sticky: bool,
-    /// Whether clients should avoid the endpoints on a silent node. Clients must not if the marks would leave
-    /// those endpoints in the Service.
+    /// Whether clients should avoid the endpoints on a silent node. `publishNotReadyAddresses` has no say in that,
+    /// because it is about readiness.
     pub avoids_silent_nodes: bool,
     /// Whether the Service's pods are a proxy; none if nothing says yes or no.
     pub is_proxy: Option<bool>,
@@ -161,8 +161,7 @@ impl Frontend {
                 SpreadBy::Flow
             },
             is_sticky: has_affinity || switch(STICKY_COOKIE) == Ok(Some(true)),
-            avoids_silent_nodes: spec.publish_not_ready_addresses != Some(true)
-                && switch(MARK_PODS) != Ok(Some(false)),
+            avoids_silent_nodes: switch(MARK_PODS) != Ok(Some(false)),
             is_proxy: proxy_sign.map(ProxySign::is_proxy),
             has_selector: spec.selector.is_some(),
         })

@@ -274,7 +274,6 @@ fn only_served_services_whose_endpoints_the_marks_would_remove_get_a_detour() {
             json!({"ferrolb.io/mark-pods": "false"}),
         ),
         ("spec", "externalTrafficPolicy", json!("Local")),
-        ("spec", "publishNotReadyAddresses", json!(true)),
         ("spec", "loadBalancerClass", json!("example.com/other")),
         (
             "spec",

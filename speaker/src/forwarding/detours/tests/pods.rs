@@ -235,7 +235,12 @@ fn the_opt_outs_apply_to_pods_too() {
             json!({"ferrolb.io/mark-pods": "false"}),
             &NONE[..],
         ),
-        ("spec", "publishNotReadyAddresses", json!(true), &NONE),
+        (
+            "spec",
+            "publishNotReadyAddresses",
+            json!(true),
+            &[CLUSTER_IP, SUBSTITUTE],
+        ),
         (
             "spec",
             "internalTrafficPolicy",

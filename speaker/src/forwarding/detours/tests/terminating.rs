@@ -102,7 +102,6 @@ fn sticky_services_and_opt_outs_are_left_alone() {
             &NONE,
         ),
         ("spec", "sessionAffinity", json!("ClientIP"), &NONE),
-        ("spec", "publishNotReadyAddresses", json!(true), &NONE),
         (
             "spec",
             "externalTrafficPolicy",
