@@ -193,6 +193,7 @@ impl Forwarder {
             answers_probes: self.tables.hears_peers() && self.proxy.needs_probes(false),
             packets: self.packets.take(),
             substituted: self.detours.substituted(),
+            reached: std::mem::take(&mut self.proxy.reached),
         }
     }
 }

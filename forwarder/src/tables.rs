@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::time::{Duration, Instant};
 
-use ferrolb_core::forwarding::{Feature, ProbePeers, Protocol, ServicePort};
+use ferrolb_core::forwarding::{Feature, ProbePeers, Protocol, ProxyRules, ServicePort};
 use ferrolb_core::range::Family;
 
 use crate::checks;
@@ -179,6 +179,9 @@ impl Writer<'_> {
                 self.nft.expect_table(Table::Main, *family)?;
             }
             self.proxy.observe(checks::proxy(self.nft, &self.samples)?);
+            if self.proxy.rules() == ProxyRules::Seen {
+                self.proxy.reached = self.nft.reached()?;
+            }
             applied.problem = self.check_passing()?;
             applied.next_check = self.now + CHECK_INTERVAL;
         }

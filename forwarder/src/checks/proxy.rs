@@ -65,6 +65,8 @@ pub(crate) struct KubeProxyCheck {
     served: BTreeSet<IpAddr>,
     /// The last probe result, and in how many rounds in a row it was of that kind.
     streak: Option<(ProbeResult, u8)>,
+    /// Where the probes of the last round have ended, until the speaker has heard that.
+    pub(crate) reached: BTreeSet<(IpAddr, IpAddr)>,
 }
 
 impl KubeProxyCheck {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::io;
+use std::net::IpAddr;
 
 use ferrolb_core::forwarding::ServicePort;
 
@@ -10,7 +11,7 @@ use super::rules::datagram_of_key;
 use super::source_filter::Datagram;
 use crate::nft::elements::port_of_key;
 use crate::nft::family::from_octets;
-use crate::nft::sets::{HEARD, PROBED, SEEN, TRACKED, TRANSLATED, UNTRACKED};
+use crate::nft::sets::{HEARD, PROBED, REACHED, SEEN, TRACKED, TRANSLATED, UNTRACKED};
 use crate::nft::{Nft, Table};
 
 impl Nft {
@@ -22,6 +23,14 @@ impl Nft {
             tracked: self.keys(Table::Main, TRACKED, from_octets)?,
             untracked: self.keys(Table::Main, UNTRACKED, from_octets)?,
             seen: self.keys(Table::Main, SEEN, from_octets)?,
+        })
+    }
+
+    /// Where the last probes to Services have ended.
+    pub(crate) fn reached(&mut self) -> io::Result<BTreeSet<(IpAddr, IpAddr)>> {
+        self.keys(Table::Main, REACHED, |key| {
+            let (probed, end) = key.split_at(key.len() / 2);
+            from_octets(probed).zip(from_octets(end))
         })
     }
 

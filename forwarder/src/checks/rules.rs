@@ -14,7 +14,9 @@ use crate::nft::family::{from_octets, octets};
 use crate::nft::field::{
     DESTINATION_PORT, End, Field, PROTOCOL, SOURCE_PORT, destination, source, ttl,
 };
-use crate::nft::sets::{ADDRESSES, HEARD, PROBED, SAMPLES, SEEN, TRACKED, TRANSLATED, UNTRACKED};
+use crate::nft::sets::{
+    ADDRESSES, HEARD, PROBED, REACHED, SAMPLES, SEEN, TRACKED, TRANSLATED, UNTRACKED,
+};
 use crate::passing::plan::SPREAD_TTL;
 
 /// The TTL of the firewall probe. A passed packet has a lower TTL.
@@ -60,6 +62,9 @@ pub(crate) fn of_this_node(family: Family) -> [Chain; 3] {
     let translated = sample(original).conntrack(Conntrack::Translated);
     let nat = vec![
         translated.load(original).record_in(TRANSLATED),
+        sample(original)
+            .load_all(&[original, current])
+            .record_in(REACHED),
         sample(original).load(original).record_in(TRACKED).discard(),
         // Only a packet without a conntrack entry has no original destination.
         sample(current).load(current).record_in(UNTRACKED).discard(),

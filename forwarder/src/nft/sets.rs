@@ -20,6 +20,8 @@ pub(crate) const SAMPLES: &str = "samples";
 pub(crate) const SEEN: &str = "seen";
 /// The probed addresses that netfilter translated to an endpoint in the last 1.5 s.
 pub(crate) const TRANSLATED: &str = "translated";
+/// Each address that was probed in the last 1.5 s, with the probe's destination after NAT.
+pub(crate) const REACHED: &str = "reached";
 /// The probed addresses that conntrack took in the last 1.5 s.
 pub(crate) const TRACKED: &str = "tracked_samples";
 /// The probed addresses that conntrack ignored in the last 1.5 s.
@@ -142,6 +144,7 @@ pub(crate) fn fixed(family: Family, dup_method: DupMethod) -> Vec<Declaration> {
         (SAMPLES, addresses()),
         (SEEN, recent(addresses())),
         (TRANSLATED, recent(addresses())),
+        (REACHED, recent(key(&[address(family), address(family)]))),
         (TRACKED, recent(addresses())),
         (UNTRACKED, recent(addresses())),
         (HEARD, heard),

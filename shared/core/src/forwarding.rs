@@ -74,6 +74,9 @@ pub enum Reply {
         /// The packets that the rules have counted since the previous reply.
         packets: BTreeMap<Action, u64>,
         substituted: Substituted,
+        /// The address of each sample that was probed since the previous reply, with the address to which kube-proxy's
+        /// rules sent the probe.
+        reached: BTreeSet<(IpAddr, IpAddr)>,
     },
     /// The forwarder has just started, and needs every address.
     SendAll,

@@ -38,13 +38,14 @@ pub(super) struct Forwarding {
 }
 
 /// What the peers know about this node.
-#[derive(Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Clone, Default, PartialEq, Eq)]
 struct Published {
     forwarder: Option<Forwarder>,
     detours: bool,
     answers_probes: bool,
     proxy: Option<ProxyHealth>,
     has_lost_rules: bool,
+    proxy_lags: BTreeSet<IpAddr>,
 }
 
 struct Enabled {
@@ -172,14 +173,19 @@ impl Forwarding {
             answers_probes: agent.is_some_and(|agent| agent.health.answers_probes(now)),
             proxy: self.proxy_health(health_port),
             has_lost_rules: health_port.is_some() && self.has_lost_rules(),
+            proxy_lags: agent
+                .map(|agent| agent.proxy_lag.failed())
+                .unwrap_or_default(),
         };
-        if std::mem::replace(&mut self.published, current) == current {
+        if self.published == current {
             return None;
         }
         let mut keys = Vec::from(forwarder_key::keys(current.forwarder, current.detours));
         keys.push(flag(ANSWERS_PROBES, current.answers_probes));
         keys.push(flag(PROXY_RULES_LOST, current.has_lost_rules));
         keys.extend(current.proxy.map(gossip_keys::proxy));
+        keys.push(forwarder_key::proxy_lags(&current.proxy_lags));
+        self.published = current;
         Some(keys)
     }
 

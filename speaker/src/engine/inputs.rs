@@ -8,7 +8,7 @@ use crate::gossip::View;
 use crate::host::interfaces::Links;
 use crate::k8s::Update;
 use crate::layer2::election::Touched;
-use crate::layer2::forwarder_key::without_proxy_rules;
+use crate::layer2::forwarder_key::{read_proxy_lags, without_proxy_rules};
 use crate::layer2::gossip_keys;
 use crate::layer2::io::responder::WireEvent;
 use crate::layer2::wire::frame::FrameKind;
@@ -75,6 +75,8 @@ impl Engine {
         let troubles = &mut self.cluster.policy.troubles;
         troubles.set_failing_proxies(proxy::failing(&proxies.collect()));
         troubles.set_lost_rules(without_proxy_rules(&view).collect(), live().count());
+        let lags = read_proxy_lags(&view).collect();
+        self.cluster.policy.set_proxy_lags(lags);
         self.agent.view_changed(view);
     }
 

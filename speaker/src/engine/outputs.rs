@@ -72,6 +72,15 @@ impl Engine {
                 {
                     self.agent.was_requested(*ip, at);
                 }
+                if let Action::TakeOver {
+                    ip,
+                    cause: Cause::Pods,
+                    ..
+                } = action
+                {
+                    self.forwarding
+                        .tell(|agent| agent.proxy_lag.taken(*ip, now));
+                }
                 let services = |ip: IpAddr| self.cluster.services_of(ip).join(",");
                 if self.recorder.action(action, *silence, services, now) {
                     self.reporter.action(action);

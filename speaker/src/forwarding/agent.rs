@@ -19,6 +19,7 @@ use super::endpoint_index::EndpointIndex;
 use super::health::Health;
 use super::pauses::{Pause, Pauses};
 use super::ping::Ping;
+use super::proxy_lag::ProxyLag;
 use super::routes::Routes;
 use crate::layer2::agent::AgentState;
 use crate::layer2::election::Touched;
@@ -35,6 +36,7 @@ pub struct ForwardingAgent {
     absences: Absences,
     pub(crate) detours: Detours,
     ping: Ping,
+    pub(crate) proxy_lag: ProxyLag,
     pauses: Pauses,
     /// The pauses that have broken connections since the last report.
     pub(crate) costly_pauses: Vec<Pause>,
@@ -52,6 +54,7 @@ impl ForwardingAgent {
             absences: Absences::new(grace),
             detours: Detours::new(&node),
             ping: Ping::default(),
+            proxy_lag: ProxyLag::default(),
             pauses: Pauses::default(),
             costly_pauses: Vec::new(),
             uses_ipvs: false,
@@ -75,6 +78,9 @@ impl ForwardingAgent {
     }
 
     pub fn forwarder_replied(&mut self, reply: Reply, now: Instant) {
+        if let Reply::Applied { reached, .. } = &reply {
+            self.proxy_lag.observe(reached, &self.index, now);
+        }
         self.health.replied(reply, now);
     }
 
@@ -113,7 +119,8 @@ impl ForwardingAgent {
         let (spread, samples) = if self.uses_ipvs {
             (&BTreeSet::new(), Vec::new())
         } else {
-            (annotated, self.index.samples())
+            let moved = self.proxy_lag.samples(&self.index);
+            (annotated, [self.index.samples(), moved].concat())
         };
         let lease = self.health.lease;
         let routes = self

@@ -228,6 +228,17 @@ impl EndpointIndex {
         external.take(SAMPLES).chain(api_server).collect()
     }
 
+    /// A port with a ready endpoint on the ClusterIP of an external address's Service. Unlike the external address,
+    /// a ClusterIP has no source ranges.
+    pub(super) fn cluster_port(&self, ip: IpAddr) -> Option<ServicePort> {
+        let mut services = self.services().filter(|service| service.ips.contains(&ip));
+        services.find_map(|service| {
+            let ips = service.cluster_ips.iter();
+            let of_family = ips.filter(|own| own.is_ipv4() == ip.is_ipv4());
+            self.first_if_ready(service, ports_on(service, of_family))
+        })
+    }
+
     /// The first of a Service's ports, if that port has a ready endpoint.
     fn first_if_ready<'a>(
         &self,

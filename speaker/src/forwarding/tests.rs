@@ -48,6 +48,7 @@ fn applied<const N: usize>(missing: [(Feature, String); N]) -> Reply {
         answers_probes: true,
         packets: [].into(),
         substituted: [].into(),
+        reached: [].into(),
     }
 }
 

@@ -1,6 +1,7 @@
 //! The gossip keys by which a node takes part in forwarding. Pure.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
 use ferrolb_core::key::NodeName;
 
@@ -28,6 +29,8 @@ pub fn keys(forwarder: Option<Forwarder>, detours: bool) -> [(String, Option<Str
     let state = forwarder.map(|state| state.label().to_owned());
     [(KEY.to_owned(), state), flag(DETOURS, detours)]
 }
+
+const PROXY_LAGS: &str = "proxy-lags";
 
 /// The state of a node's forwarder.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -63,4 +66,24 @@ pub fn without_proxy_rules(view: &View) -> impl Iterator<Item = NodeName> {
         .values()
         .filter(|member| member.alive && member.state.contains_key(PROXY_RULES_LOST))
         .map(|member| member.node.clone())
+}
+
+/// The key with the IPs for whose pods this node's kube-proxy has no current rules.
+#[must_use]
+pub fn proxy_lags(ips: &BTreeSet<IpAddr>) -> (String, Option<String>) {
+    let list = Vec::from_iter(ips.iter().map(IpAddr::to_string)).join(",");
+    (PROXY_LAGS.to_owned(), (!list.is_empty()).then_some(list))
+}
+
+/// Each such IP of each live node.
+pub fn read_proxy_lags(view: &View) -> impl Iterator<Item = (IpAddr, NodeName)> {
+    let live = view.members.values().filter(|member| member.alive);
+    live.flat_map(|member| {
+        let ips = member
+            .state
+            .get(PROXY_LAGS)
+            .into_iter()
+            .flat_map(|list| list.split(','));
+        ips.filter_map(|ip| Some((ip.parse().ok()?, member.node.clone())))
+    })
 }

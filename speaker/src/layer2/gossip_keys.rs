@@ -31,6 +31,7 @@
 //! | `detours` | `1` while it can send new connections around a silent node |
 //! | `answers-probes` | `1` while its forwarder answers probes for a source filter |
 //! | `proxy-rules-lost` | `1` while kube-proxy's rules are gone; `proxy` is then `unhealthy` |
+//! | `proxy-lags` | the IPs for whose pods its kube-proxy has no current rules, comma-separated |
 //! | `sealing-keys` | ids of the keys it may seal with, comma-separated (`gossip/membership/key_store.rs`) |
 
 mod reading;

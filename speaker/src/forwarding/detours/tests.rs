@@ -2,6 +2,7 @@
 
 mod limits;
 mod pods;
+mod proxy_lag;
 mod resets;
 mod reuse;
 mod terminating;

@@ -15,6 +15,7 @@ use std::time::{Duration, Instant};
 
 use ferrolb_core::config::{Config, Protocols};
 use ferrolb_core::forwarding::SpreadBy;
+use ferrolb_core::key::NodeName;
 use ferrolb_core::names::AVOID_NODE;
 use ferrolb_core::range::IpRange;
 use ferrolb_eligibility::{Eligibility, NodeFilter, Placement, ServiceView, Transport, Troubles};
@@ -43,6 +44,9 @@ pub struct Policy {
     /// The IPs whose placement may have changed.
     unplaced: BTreeSet<IpAddr>,
     kube_proxy_lag: Duration,
+    /// The nodes whose kube-proxy does not lead to an IP's pods, and the IPs for which that has changed.
+    proxy_lags: BTreeSet<(IpAddr, NodeName)>,
+    lags_changed: BTreeSet<IpAddr>,
 }
 
 impl Policy {
@@ -67,6 +71,13 @@ impl Policy {
         changed
     }
 
+    /// These nodes are only a reserve for these IPs.
+    pub fn set_proxy_lags(&mut self, lags: BTreeSet<(IpAddr, NodeName)>) {
+        let changed = lags.symmetric_difference(&self.proxy_lags);
+        self.lags_changed.extend(changed.map(|(ip, _)| *ip));
+        self.proxy_lags = lags;
+    }
+
     /// Whether a configuration is active.
     #[must_use]
     pub fn is_configured(&self) -> bool {
@@ -86,6 +97,7 @@ impl Policy {
         let stale = self.eligibility.take_stale();
         let mut ips = stale.ips;
         ips.extend(self.newcomers.take_due(now));
+        ips.append(&mut self.lags_changed);
         if let Some(config) = &self.config
             && (stale.everything || self.advertisements.is_none() || self.troubles.is_due(now))
         {
@@ -189,6 +201,8 @@ impl Policy {
             node.drains_sessions = verdict.is_terminating && is_udp_only;
             node.reserve = verdict.is_terminating && !is_udp_only;
             node.reserve |= service.labels.get(AVOID_NODE) == Some(name);
+            node.reserve |=
+                !self.proxy_lags.is_empty() && self.proxy_lags.contains(&(ip, name.clone()));
             node.fitness = self.troubles.fitness(name);
         }
         Some(nodes)

@@ -67,6 +67,7 @@ impl Forwarding {
             answers_probes: false,
             packets: BTreeMap::new(),
             substituted: [].into(),
+            reached: [].into(),
         };
         self.agent.forwarder_replied(reply, now);
         let changes = [

@@ -1,0 +1,72 @@
+//! Checks that this node's kube-proxy leads to the present pods of each address that has come here for its pods'
+//! sake. kube-proxy can hang, or miss its updates, and still call itself healthy. Pure.
+//!
+//! Only a probe that ends at no ready pod is evidence. Where the forwarder cannot probe, no address is given back.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+use std::time::{Duration, Instant};
+
+use ferrolb_core::forwarding::ServicePort;
+
+use super::endpoint_index::EndpointIndex;
+
+/// A working kube-proxy has caught up this long after a move.
+const PATIENCE: Duration = Duration::from_secs(2);
+/// A check ends after this time without evidence.
+const MEMORY: Duration = Duration::from_secs(30);
+/// The most addresses that are checked, and the most that are probed at once.
+const MAX_CHECKS: usize = 256;
+const MAX_PROBES: usize = 16;
+
+#[derive(Debug, Clone, Copy)]
+enum Check {
+    /// We took the address at this time.
+    Open(Instant),
+    /// A probe last went astray at this time.
+    Failed(Instant),
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct ProxyLag(BTreeMap<IpAddr, Check>);
+
+impl ProxyLag {
+    pub(crate) fn taken(&mut self, ip: IpAddr, now: Instant) {
+        if self.0.len() < MAX_CHECKS {
+            self.0.insert(ip, Check::Open(now));
+        }
+    }
+
+    /// The ports to probe.
+    pub(super) fn samples(&self, index: &EndpointIndex) -> Vec<ServicePort> {
+        let ips = self.0.keys().take(MAX_PROBES);
+        ips.filter_map(|ip| index.cluster_port(*ip)).collect()
+    }
+
+    /// `reached` has the address of each probe, with the address at which it ended.
+    pub(super) fn observe(
+        &mut self,
+        reached: &BTreeSet<(IpAddr, IpAddr)>,
+        index: &EndpointIndex,
+        now: Instant,
+    ) {
+        self.0.retain(|ip, check| {
+            let (Check::Open(at) | Check::Failed(at)) = *check;
+            let probed = index.cluster_port(*ip).map(|port| port.address.ip());
+            let Some((_, end)) = reached.iter().find(|(to, _)| Some(*to) == probed) else {
+                return now < at + MEMORY;
+            };
+            if matches!(check, Check::Failed(_)) || now >= at + PATIENCE {
+                *check = Check::Failed(now);
+            }
+            !index.endpoints_at(*end).any(|pod| pod.is_ready)
+        });
+    }
+
+    /// The addresses that this node should leave to other nodes.
+    pub(crate) fn failed(&self) -> BTreeSet<IpAddr> {
+        let checks = self.0.iter();
+        let failed = checks.filter(|(_, check)| matches!(check, Check::Failed(_)));
+        failed.map(|(ip, _)| *ip).collect()
+    }
+}
