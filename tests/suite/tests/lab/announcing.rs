@@ -6,4 +6,5 @@ pub(crate) mod dropped_hellos;
 pub(crate) mod fitness;
 pub(crate) mod one_pod;
 pub(crate) mod phones;
+pub(crate) mod placement;
 pub(crate) mod reasons;

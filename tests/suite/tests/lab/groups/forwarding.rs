@@ -3,6 +3,7 @@
 use ferrolb_lab::lab::Options;
 
 use crate::announcing::one_pod;
+use crate::announcing::placement;
 use crate::forwarding::{
     both_policies, detour, faults, flannel, flows, iptables, keep, orphans, outage, pauses,
     policy_local, reboot, released, reload, source_filter, spread, streams,
@@ -11,6 +12,28 @@ use crate::harness::definition::{Test, in_layout, in_own_lab, once};
 use crate::hosts::layouts;
 
 pub(super) const TESTS: &[Test] = &[
+    once(
+        "placement_leaves_a_stale_kube_proxy",
+        placement::leaves_a_stale_kube_proxy,
+    ),
+    once(
+        "placement_stays_away_from_the_host_network",
+        placement::stays_away_from_the_host_network,
+    )
+    .without_fault(),
+    once(
+        "placement_keeps_connections_in_a_switch_without_forwarding",
+        placement::keeps_connections_in_a_switch_without_forwarding,
+    ),
+    once(
+        "placement_of_local_services_with_other_pods",
+        placement::shares_with_other_pods,
+    )
+    .without_fault(),
+    once(
+        "placement_avoids_a_published_pod_on_a_dead_node",
+        placement::avoids_a_published_pod_on_a_dead_node,
+    ),
     in_layout("pauses", pauses::all_kinds, pauses::nodes::<3>),
     in_layout(
         "reused_port_replaced_pod",
