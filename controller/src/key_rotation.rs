@@ -4,21 +4,8 @@
 //! themselves when to use a new key. So each step is one write that may come early, late or twice, and
 //! the controller keeps no state between steps.
 
-use std::time::Duration;
-
 /// How long the previous key stays in the Secret, in seconds.
 const OVERLAP: i64 = 3_600;
-
-/// How long a controller runs before it replaces an old key. After a rollback the key keeps its age, and
-/// speakers of 0.1.0 read the Secret only at their start, so their rollout must finish first.
-const FIRST_DAY: Duration = Duration::from_secs(86_400);
-
-/// The age at which a controller that has run for `uptime` replaces a key, if it is to do so at
-/// `max_age`.
-#[must_use]
-pub fn age_limit(max_age: Option<i64>, uptime: Duration) -> Option<i64> {
-    max_age.filter(|_| uptime >= FIRST_DAY)
-}
 
 #[derive(Clone, PartialEq, Eq)]
 #[cfg_attr(test, derive(Debug))]
@@ -68,9 +55,7 @@ impl GossipKeys {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
-    use super::{FIRST_DAY, GossipKeys, OVERLAP, age_limit};
+    use super::{GossipKeys, OVERLAP};
 
     const DAY: i64 = 86_400;
     const MONTH: Option<i64> = Some(30 * DAY);
@@ -99,14 +84,6 @@ mod tests {
             );
         }
         assert_eq!(old.next(vec![2], 999 * DAY, None), None);
-    }
-
-    #[test]
-    fn a_key_that_was_old_before_an_upgrade_is_replaced_a_day_after_it() {
-        let old = keys(1, None, Some(0));
-        let next = |uptime| old.next(vec![2], 99 * DAY, age_limit(MONTH, uptime));
-        assert_eq!(next(FIRST_DAY - Duration::from_secs(1)), None);
-        assert!(next(FIRST_DAY).is_some());
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Maintains the Secret with the gossip keys: creates the Secret whenever it is missing, and writes what
 //! `key_rotation` decides.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use ferrolb_core::names::{
     GOSSIP_KEY_LENGTH, GOSSIP_KEY_SINCE, GOSSIP_SECRET, GOSSIP_SECRET_KEY, GOSSIP_SECRET_PREVIOUS,
@@ -17,7 +17,7 @@ use thiserror::Error;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use crate::key_rotation::{GossipKeys, age_limit};
+use crate::key_rotation::GossipKeys;
 
 /// How often the Secret is looked at.
 const INTERVAL: Duration = Duration::from_secs(10);
@@ -40,7 +40,7 @@ enum SecretError {
 }
 
 /// Keeps the Secret until cancelled. Every replica does: a write is refused if another one was
-/// faster. A key is replaced when it is `max_age` seconds old, but not soon after the start.
+/// faster. A key is replaced when it is `max_age` seconds old.
 pub async fn run(
     client: Client,
     namespace: String,
@@ -54,9 +54,7 @@ pub async fn run(
 async fn keep(secrets: &Api<Secret>, max_age: Option<i64>) {
     let mut known = None;
     let mut outage = Outage::default();
-    let started = Instant::now();
     loop {
-        let max_age = age_limit(max_age, started.elapsed());
         let pause = match check(secrets, &mut known, max_age).await {
             Ok(()) => {
                 if outage.recovered() {

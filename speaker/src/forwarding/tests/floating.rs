@@ -3,14 +3,16 @@
 use ipnet::IpNet;
 
 use super::*;
+use crate::layer2::links::put_own_first;
 use crate::layer2::liveness::targets::adjacencies;
 
 /// The target of our probes, and the next hops of passed packets.
-fn used(gossip: IpAddr, published: Vec<IpNet>) -> (Option<IpAddr>, Vec<IpAddr>) {
+fn used(gossip: IpAddr, mut published: Vec<IpNet>) -> (Option<IpAddr>, Vec<IpAddr>) {
     let mut node = Node::new();
     let mut own = link(1);
     own.subnets.push("2001:db8::1/64".parse().unwrap());
     node.agent.links_changed(vec![own.clone()], node.start);
+    put_own_first(&mut published, gossip);
     node.peer_link.subnets = published;
     node.peer_gossip = gossip;
     let mut update = node.sees(Some(Forwarder::Ready), Duration::ZERO);

@@ -27,8 +27,6 @@ pub enum Interval {
     Fixed(Duration),
     /// 50 ms with up to 5 members, 100 ms with up to 20, then 5 ms for each member, up to 1 s.
     BySize,
-    /// What the speakers of 0.2.0 expect: 50 ms with up to 5 members, 100 ms with up to 50, 200 ms beyond.
-    Compatible,
 }
 
 impl Interval {
@@ -40,8 +38,6 @@ impl Interval {
             (Self::Fixed(interval), _) => interval,
             (_, 0..=SMALL) => SHORTEST,
             (Self::BySize, _) => grown.clamp(SHORTEST * 2, LONGEST),
-            (Self::Compatible, ..=MEDIUM) => SHORTEST * 2,
-            (Self::Compatible, _) => SHORTEST * 4,
         }
     }
 
@@ -67,9 +63,7 @@ impl Interval {
     pub(in crate::gossip) fn is_full_mesh(self, members: usize) -> bool {
         match self {
             Self::BySize => members <= MESH,
-            Self::Fixed(_) | Self::Compatible => {
-                members <= FANOUT + 1 && self.of(members) <= SHORTEST
-            }
+            Self::Fixed(_) => members <= FANOUT + 1 && self.of(members) <= SHORTEST,
         }
     }
 }

@@ -147,7 +147,7 @@ impl Roster {
         gap.map(|gap| gap - round).unwrap_or_default()
     }
 
-    /// The live peers, and the interval that all of them accept.
+    /// The live peers, and the interval of the rounds.
     #[must_use]
     pub fn partners(&self) -> Partners {
         let others = self
@@ -157,18 +157,12 @@ impl Roster {
         let live = others
             .map(|(_, record)| &record.member)
             .filter(|member| member.alive);
-        let has_version_0_2 = live
-            .clone()
-            .any(|member| !member.state.contains_key(PACE_KEY));
         let mut nodes = Vec::from_iter(self.records.keys().map(|id| &id.node));
         nodes.dedup();
         let mut live = Vec::from_iter(live.map(|member| member.addr));
         live.dedup();
         Partners {
-            interval: match self.interval {
-                Interval::BySize if has_version_0_2 => Interval::Compatible,
-                interval => interval,
-            },
+            interval: self.interval,
             members: self.members,
             nodes: nodes.len(),
             live,

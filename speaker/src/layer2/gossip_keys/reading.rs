@@ -19,7 +19,7 @@ use crate::gossip::Member;
 use crate::layer2::claim_blocks;
 use crate::layer2::election::{Epoch, MemberState};
 use crate::layer2::forwarder_key::{DETOURS, Forwarder};
-use crate::layer2::links::{LanLink, put_own_first};
+use crate::layer2::links::LanLink;
 
 /// What a speaker promises that does not say it.
 pub(super) const USUAL_MUTE_AFTER: Duration = Duration::from_millis(125);
@@ -143,11 +143,7 @@ fn read_links(key: &str, state: &Keys) -> Vec<LanLink> {
 #[must_use]
 pub fn read(member: &Member) -> (MemberState, Peer) {
     let state = &member.state;
-    let mut links = read_links(LINKS, state);
-    // Speakers up to 0.5.0 publish the lowest address first.
-    for link in &mut links {
-        put_own_first(&mut link.subnets, member.addr.ip());
-    }
+    let links = read_links(LINKS, state);
     let ports = state.get(BOND_MACS).map_or("", String::as_str).split(',');
     let ports = ports.filter_map(|mac| mac.parse().ok());
     let of_member = MemberState {

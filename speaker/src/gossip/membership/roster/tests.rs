@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::record::KEYS_TIMEOUT;
-use super::{Incarnation, Observation, PACE_BY_SIZE, PACE_KEY, Roster};
+use super::{Incarnation, Observation, Roster};
 use crate::gossip::membership::interval::Interval;
 use crate::gossip::membership::view::View;
 
@@ -314,24 +314,6 @@ fn contacts_peers_and_dead_members_but_no_live_ones() {
     let peers = ["a", "c", "d"].map(|node| incarnation(node, 0).addr);
     let contacted = roster.silent_peers(&BTreeSet::from(peers), 0);
     assert_eq!(contacted, ["b", "d"].map(|node| incarnation(node, 0).addr));
-}
-
-#[test]
-fn a_live_speaker_of_version_0_2_sets_the_interval() {
-    let interval = |is_alive| {
-        let mut roster = Roster::new(incarnation("a", 5), Interval::BySize);
-        let mut current = observation("c", 1, 1, true);
-        current.state = Some([(PACE_KEY.to_owned(), PACE_BY_SIZE.to_owned())].into());
-        roster.update(
-            vec![observation("b", 1, 1, is_alive), current],
-            Instant::now(),
-        );
-        roster.partners().interval
-    };
-    assert_eq!(
-        [true, false].map(interval),
-        [Interval::Compatible, Interval::BySize]
-    );
 }
 
 #[test]

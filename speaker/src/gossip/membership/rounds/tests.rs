@@ -70,12 +70,6 @@ fn at_rest_they_exchange_twice_a_second() {
 }
 
 #[test]
-fn beside_version_0_2_only_up_to_four_members_rest() {
-    assert_eq!(exchanges(Interval::Compatible, &[true; 4], None), (6, 6));
-    assert!(exchanges(Interval::Compatible, &[true; 5], None).1 > 60);
-}
-
-#[test]
 fn no_round_is_left_out_if_one_of_them_is_not_at_rest_or_gets_no_answer_from_somebody() {
     assert_eq!(
         exchanges(Interval::BySize, &[true, false, true], None),
