@@ -169,3 +169,6 @@ fn standings<'a>(facts: &Facts<'a>) -> impl Iterator<Item = (&'a NodeName, Stand
 fn pods_on(node: &str, placement: Option<&Placement>) -> u16 {
     placement.map_or(0, |placement| placement.services_on(node))
 }
+
+#[cfg(test)]
+mod tests;
