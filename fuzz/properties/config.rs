@@ -30,6 +30,7 @@ fn object(text: &str) -> Option<Object> {
         kind: *kind,
         name,
         labels: Labels::new(),
+        gateways: serde_json::Value::Null,
         spec: serde_json::from_str(letters.as_str()).ok()?,
     })
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use ferrolb_core::config::{self, Faults, Kind, Loaded, Object, Sources, map};
+use ferrolb_core::names::GATEWAYS;
 use k8s_openapi::ByteString;
 use serde::Deserialize;
 use serde_json::Value;
@@ -47,6 +48,7 @@ pub(crate) fn object(kind: Kind, manifest: &Value) -> Object {
         kind,
         name: name(manifest).to_owned(),
         labels: labels(manifest),
+        gateways: manifest["metadata"]["annotations"][GATEWAYS].clone(),
         spec: manifest["spec"].clone(),
     }
 }

@@ -75,6 +75,7 @@ fn pool(namespace: &str, name: &str, addresses: &str) -> ConfigObject {
             kind: POOL,
             name: name.to_owned(),
             labels: BTreeMap::new(),
+            gateways: serde_json::Value::Null,
             spec: json!({"addresses": [addresses]}),
         },
     }

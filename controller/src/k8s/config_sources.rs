@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use ferrolb_core::change::Change;
 use ferrolb_core::config::{Kind, Object};
-use ferrolb_core::names::{ACCEPTED_CONFIG_MAP, CONFIG_MAP, MADE_FROM, METALLB_GROUP};
+use ferrolb_core::names::{ACCEPTED_CONFIG_MAP, CONFIG_MAP, GATEWAYS, MADE_FROM, METALLB_GROUP};
 use ferrolb_core::selector::Labels;
 use ferrolb_core::text::Chain;
 use ferrolb_runtime::kube::{Discovery, Selection, list, watch};
@@ -243,6 +243,7 @@ async fn objects(client: Client, kind: Kind, namespace: String, leading: bool, s
         if read.namespace != namespace {
             // Tenants decide the size of these fields, and we do not read them.
             read.object.labels = Labels::new();
+            read.object.gateways = Value::Null;
             read.object.spec = Value::Null;
         }
         Some((read, pool))
@@ -283,6 +284,7 @@ fn object(kind: Kind, object: DynamicObject) -> ConfigObject {
         object: Object {
             kind,
             name: object.name_any(),
+            gateways: object.annotations().get(GATEWAYS).cloned().into(),
             labels: object.metadata.labels.unwrap_or_default(),
             spec: object.data.get("spec").cloned().unwrap_or(Value::Null),
         },

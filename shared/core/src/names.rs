@@ -104,6 +104,9 @@ pub const SPREAD: &str = "ferrolb.io/spread";
 /// pods are on the host network.
 pub const FOLLOW_PODS: &str = "ferrolb.io/follow-pods";
 
+/// Annotation of an `IPAddressPool`: its gateways, separated by a comma. MetalLB's CRD would drop a field.
+pub const GATEWAYS: &str = "ferrolb.io/gateways";
+
 /// Label of a Service with the name of a node. That node announces the Service on layer 2 only if no
 /// other node can. `kubectl ferrolb drill` sets the label for a few seconds.
 pub const AVOID_NODE: &str = "ferrolb.io/avoid-node";

@@ -82,6 +82,7 @@ impl Sources {
                         kind: POOL,
                         name: name.to_owned(),
                         labels: BTreeMap::new(),
+                        gateways: serde_json::Value::Null,
                         spec: json!({"addresses": [addresses]}),
                     },
                 };

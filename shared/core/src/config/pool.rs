@@ -1,6 +1,7 @@
 //! Pools as configured. Pure.
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 use std::num::NonZeroU32;
 
 use serde::Serialize;
@@ -23,6 +24,10 @@ pub struct Pool {
     /// ranges are used first.
     #[serde(rename = "addresses")]
     pub ranges: Vec<IpRange>,
+    /// `gateways` (of an object: an annotation): the routers through which replies from the pool's addresses leave;
+    /// at most one for each family.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub gateways: Vec<IpAddr>,
     /// `autoAssign` (default true): whether Services may get an address from this
     /// pool without requesting it.
     pub auto_assign: bool,

@@ -21,6 +21,8 @@ pub struct Object {
     pub kind: Kind,
     pub name: String,
     pub labels: Labels,
+    /// The annotation [`GATEWAYS`](crate::names::GATEWAYS); null if absent.
+    pub gateways: Value,
     /// `spec` as received from the API server; null if absent.
     pub spec: Value,
 }

@@ -4,6 +4,7 @@
 use super::Config;
 
 mod bgp;
+mod gateways;
 mod lists;
 mod noise;
 mod passwords;
@@ -70,7 +71,7 @@ seven: []
         faults(text),
         [
             "seven: unknown field; allowed fields: pools, l2Advertisements, bgpAdvertisements, bgpPeers, bfdProfiles, communities",
-            "pools[0].colour: unknown field; allowed fields: name, addresses, autoAssign, avoidBuggyIPs, serviceAllocation, labels",
+            "pools[0].colour: unknown field; allowed fields: name, addresses, autoAssign, avoidBuggyIPs, serviceAllocation, gateways, labels",
             "pools[1].name: must not be empty",
             "pools[1].addresses[0]: \"10.0.0.300\" is not an IP address",
             "pools[1].addresses[1]: 10.1.0.5 has no prefix length; for a single address write \"10.1.0.5/32\"",

@@ -230,6 +230,7 @@ fn object(kind: Kind, name: &str, spec: Value) -> ConfigObject {
             kind,
             name,
             labels: [].into(),
+            gateways: serde_json::Value::Null,
             spec,
         },
     }

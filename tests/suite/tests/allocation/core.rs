@@ -209,6 +209,7 @@ impl Backend for Core {
                     kind: POOL,
                     name: name.to_owned(),
                     labels: BTreeMap::new(),
+                    gateways: serde_json::Value::Null,
                     spec: spec.clone(),
                 },
             };

@@ -153,6 +153,7 @@ fn meaning(kind: &str, spec: &Value) -> Option<Config> {
         kind: Kind::ALL.into_iter().find(|known| known.name() == kind)?,
         name: "it".to_owned(),
         labels: Labels::new(),
+        gateways: serde_json::Value::Null,
         spec: spec.clone(),
     }];
     Some(

@@ -75,6 +75,7 @@ fn object(document: &Value) -> Option<Object> {
         kind,
         name: document["metadata"]["name"].as_str()?.to_owned(),
         labels: serde_json::from_value(labels).unwrap_or_default(),
+        gateways: document["metadata"]["annotations"]["ferrolb.io/gateways"].clone(),
         spec: document["spec"].clone(),
     })
 }

@@ -118,6 +118,7 @@ fn reader_accepts(stored: &Value) -> bool {
         kind,
         name: "lan".to_owned(),
         labels: [].into(),
+        gateways: serde_json::Value::Null,
         spec: stored["spec"].clone(),
     });
     let text = from_value(stored["data"].clone())

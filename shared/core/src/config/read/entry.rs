@@ -9,6 +9,7 @@ use super::{selector, unique};
 use crate::config::Object;
 use crate::config::fault::Findings;
 use crate::config::node::{LegacyNames, Mapping, Node};
+use crate::names::GATEWAYS;
 use crate::selector::Labels;
 
 /// The `spec` of an object that has none.
@@ -21,18 +22,18 @@ pub(super) struct Entry<'a> {
     pub(super) name: String,
     pub(super) name_path: String,
     pub(super) labels: Labels,
-    origin: Origin,
+    origin: Origin<'a>,
 }
 
 /// The source of an entry.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Origin {
+#[derive(Clone, Copy)]
+enum Origin<'a> {
     /// The ConfigMap text; name and labels are among the fields.
     Text,
     /// MetalLB's legacy text; the name may be among the fields.
     Legacy,
     /// An object, whose fields another version may define.
-    Object,
+    Object { gateways: &'a Value },
 }
 
 impl<'a> Entry<'a> {
@@ -70,7 +71,9 @@ impl<'a> Entry<'a> {
             name: object.name.clone(),
             name_path: place,
             labels: object.labels.clone(),
-            origin: Origin::Object,
+            origin: Origin::Object {
+                gateways: &object.gateways,
+            },
         })
     }
 
@@ -90,10 +93,19 @@ impl<'a> Entry<'a> {
         })
     }
 
+    /// A pool's gateways: a field of the text, or an annotation of an object.
+    pub(super) fn gateways(&self) -> Option<Node<'a>> {
+        let Origin::Object { gateways } = self.origin else {
+            return self.fields.field("gateways");
+        };
+        let path = format!("{} metadata.annotations.{GATEWAYS}", self.name_path);
+        (!gateways.is_null()).then(|| Node::root(path, gateways))
+    }
+
     /// An unknown field is a fault in the text, where it is a typo, and a warning in an object, where a
     /// later version may define the field.
     pub(super) fn check_fields(&self, known: &[&str], found: &mut Findings) {
-        if self.origin == Origin::Object {
+        if let Origin::Object { .. } = self.origin {
             for name in self.fields.unknown(known) {
                 found.warn(self.fields.path_of(name), "unknown field; ignored");
             }
@@ -104,12 +116,16 @@ impl<'a> Entry<'a> {
         self.fields.reject_unknown_fields(&all, found);
     }
 
-    /// Like [`Self::known`], for a kind that has labels.
-    pub(super) fn check_fields_and_labels(&self, known: &[&str], found: &mut Findings) {
-        if self.origin == Origin::Object {
+    /// Like [`Self::check_fields`], for a pool. Only the text has its labels and gateways as fields.
+    pub(super) fn check_pool_fields(&self, known: &[&str], found: &mut Findings) {
+        if let Origin::Object { .. } = self.origin {
             return self.check_fields(known, found);
         }
-        let all: Vec<&str> = known.iter().chain(&["labels"]).copied().collect();
+        let all: Vec<&str> = known
+            .iter()
+            .chain(&["gateways", "labels"])
+            .copied()
+            .collect();
         self.check_fields(&all, found);
     }
 }

@@ -80,6 +80,7 @@ fn read_pool(fields: &Mapping<'_>, reader: &mut Reader, found: &mut Findings) {
         name,
         labels: Labels::new(),
         ranges,
+        gateways: Vec::new(),
         auto_assign,
         avoid_buggy_ips,
         service_allocation: None,

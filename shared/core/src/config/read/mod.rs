@@ -6,6 +6,7 @@
 
 mod bgp;
 mod entry;
+mod gateways;
 mod l2;
 mod legacy;
 pub(super) mod passwords;
@@ -72,6 +73,7 @@ struct Reader {
     locations: Vec<overlap::RangeLocation>,
     /// Each pool named by an advertisement, with the path.
     references: PoolReferences,
+    gateways: gateways::Locations,
     bgp_locations: bgp::Locations,
     /// Whether the ConfigMap has an advertisement section, even an empty one.
     has_advertisement_section: bool,
@@ -98,7 +100,11 @@ impl Reader {
             .register(kind, &entry.name, &entry.name_path, found);
         match kind {
             Kind::IpAddressPool => {
-                let pool = pool::read(entry, &mut self.locations, found);
+                let mut pool = pool::read(entry, &mut self.locations, found);
+                if let Some(node) = entry.gateways() {
+                    let number = self.config.pools.len();
+                    pool.gateways = gateways::read(&node, number, &mut self.gateways, found);
+                }
                 self.config.pools.push(pool);
             }
             Kind::L2Advertisement => {
@@ -116,6 +122,7 @@ impl Reader {
     fn finish(mut self, found: &mut Findings) -> Config {
         overlap::reject(self.locations, found);
         let pools = &self.config.pools;
+        gateways::finish(&self.gateways, pools, found);
         bgp::finish(&self.config.bgp, pools, &self.bgp_locations, found);
         selection::check_pool_references(&self.references, pools, found);
         let is_explicit = self.has_advertisement_section

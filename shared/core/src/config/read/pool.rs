@@ -27,19 +27,20 @@ const ALLOCATION: [&str; 6] = [
     "maxPerNamespace",
 ];
 
-/// Reads one pool. A default stands in for each faulty value; it is never used,
+/// Reads one pool without its gateways. A default stands in for each faulty value; it is never used,
 /// since a configuration with a fault is rejected.
 pub(super) fn read(
     entry: &Entry<'_>,
     locations: &mut Vec<RangeLocation>,
     found: &mut Findings,
 ) -> Pool {
-    entry.check_fields_and_labels(&FIELDS, found);
+    entry.check_pool_fields(&FIELDS, found);
     let fields = &entry.fields;
     Pool {
         name: entry.name.clone(),
         labels: entry.labels.clone(),
         ranges: ranges(fields, locations, found),
+        gateways: Vec::new(),
         auto_assign: flag(fields, "autoAssign", true, found),
         avoid_buggy_ips: flag(fields, "avoidBuggyIPs", false, found),
         service_allocation: fields

@@ -214,6 +214,7 @@ fn object() -> impl Strategy<Value = Object> {
             kind,
             name,
             labels: Labels::new(),
+            gateways: serde_json::Value::Null,
             spec,
         }
     })

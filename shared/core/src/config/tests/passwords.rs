@@ -66,6 +66,7 @@ fn a_resource_leaks_no_password() {
         kind: Kind::BgpPeer,
         name: "r".to_owned(),
         labels: [].into(),
+        gateways: serde_json::Value::Null,
         spec,
     });
     let output: String = peers.map(|peer| published(None, vec![peer])).collect();

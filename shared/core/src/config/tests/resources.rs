@@ -24,6 +24,7 @@ fn object(kind: Kind, name: &str, spec: serde_json::Value) -> Object {
         kind,
         name,
         labels,
+        gateways: serde_json::Value::Null,
         spec,
     }
 }

@@ -125,6 +125,7 @@ fn pools() -> impl Strategy<Value = Vec<Pool>> {
                 name,
                 labels,
                 ranges: ranges.to_vec(),
+                gateways: Vec::new(),
                 auto_assign,
                 avoid_buggy_ips,
                 service_allocation,
