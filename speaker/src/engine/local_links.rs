@@ -8,7 +8,9 @@ use ferrolb_api::views::LinkView;
 use ferrolb_core::mac::Mac;
 use ipnet::IpNet;
 
-use crate::host::interfaces::{Link, Links, Patterns, Unsuitable, flapped, own_networks, suitable};
+use crate::host::interfaces::{
+    Link, LinkKind, Links, Patterns, Unsuitable, flapped, own_networks, suitable,
+};
 use crate::host::own_address::OwnAddress;
 use crate::layer2::links::{LanLink, put_own_first};
 
@@ -84,7 +86,9 @@ impl LocalLinks {
             let is_port = |port: &Link| port.master == Some(link.index);
             self.views.push(LinkView {
                 name: link.name.clone(),
-                bridge: unsuitable.is_none() && !link.bond && links.values().any(is_port),
+                bridge: unsuitable.is_none()
+                    && link.kind != LinkKind::Bond
+                    && links.values().any(is_port),
                 unsuitable,
             });
         }
@@ -94,7 +98,11 @@ impl LocalLinks {
         self.suitable.sort_by_key(|link| link.drops_clients);
         self.failed
             .retain(|index, _| self.suitable.iter().any(|link| link.index == *index));
-        let is_bond = |index| links.get(&index).is_some_and(|link| link.bond);
+        let is_bond = |index| {
+            links
+                .get(&index)
+                .is_some_and(|link| link.kind == LinkKind::Bond)
+        };
         let ports = links
             .values()
             .filter(|link| link.master.is_some_and(is_bond));
@@ -172,7 +180,7 @@ fn lan_links(links: &[Link]) -> Vec<LanLink> {
 /// dummies and tunnels are often there on purpose, for a Service.
 pub(super) fn addresses(links: &Links) -> BTreeSet<IpNet> {
     let mut links = links.clone();
-    links.retain(|_, link| !link.loopback && !link.noarp);
+    links.retain(|_, link| matches!(link.kind, LinkKind::Plain | LinkKind::Bond));
     own_networks(&links).0
 }
 
@@ -184,7 +192,7 @@ mod tests {
     use ferrolb_core::mac::Mac;
     use ipnet::{IpNet, Ipv6Net};
 
-    use super::{LINKS, Link, Links, LocalLinks, Patterns, addresses};
+    use super::{LINKS, Link, LinkKind, Links, LocalLinks, Patterns, addresses};
     use crate::layer2::gossip_keys;
 
     /// The longest value that gossip carries.
@@ -202,9 +210,7 @@ mod tests {
             up: true,
             carrier: true,
             carrier_changes: 1,
-            loopback: false,
-            noarp: false,
-            bond: false,
+            kind: LinkKind::Plain,
             drops_clients: false,
             master: None,
             addresses: addresses.clone(),
@@ -239,8 +245,11 @@ mod tests {
         let any = links(1, 0).into_values().next().unwrap();
         let link = |(name, address): (&str, &str)| Link {
             name: name.to_owned(),
-            loopback: name == "lo",
-            noarp: name == "dummy0",
+            kind: match name {
+                "lo" => LinkKind::Loopback,
+                "dummy0" => LinkKind::NoArp,
+                _ => LinkKind::Plain,
+            },
             addresses: vec![address.parse().unwrap()],
             ..any.clone()
         };
@@ -267,7 +276,9 @@ mod tests {
         let mut local = LocalLinks::new(Patterns::default(), [192, 0, 2, 1].into());
         local.update(&links, Instant::now());
         assert!(local.bond_macs.is_empty(), "a bridge rewrites nothing");
-        links.entry(bond).and_modify(|link| link.bond = true);
+        links
+            .entry(bond)
+            .and_modify(|link| link.kind = LinkKind::Bond);
         local.update(&links, Instant::now());
         assert_eq!(local.bond_macs, [mac].into());
     }

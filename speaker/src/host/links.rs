@@ -27,7 +27,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-use crate::host::interfaces::{Link, Links, Patterns, suitable};
+use crate::host::interfaces::{Link, LinkKind, Links, Patterns, suitable};
 use crate::host::reverse_path;
 use ferrolb_core::mac::Mac;
 
@@ -213,6 +213,15 @@ fn set_link(links: &mut Links, message: &LinkMessage) {
 
 fn read_link(message: &LinkMessage) -> Link {
     let has = |flag| message.header.flags.contains(flag);
+    let kind = if has(LinkFlags::Loopback) {
+        LinkKind::Loopback
+    } else if has(LinkFlags::Noarp) {
+        LinkKind::NoArp
+    } else if infos(message).any(is_bond) {
+        LinkKind::Bond
+    } else {
+        LinkKind::Plain
+    };
     let mut link = Link {
         index: message.header.index,
         name: String::new(),
@@ -220,9 +229,7 @@ fn read_link(message: &LinkMessage) -> Link {
         up: has(LinkFlags::Up),
         carrier: has(LinkFlags::LowerUp),
         carrier_changes: 0,
-        loopback: has(LinkFlags::Loopback),
-        noarp: has(LinkFlags::Noarp),
-        bond: infos(message).any(is_bond),
+        kind,
         drops_clients: false,
         master: None,
         addresses: Vec::new(),
