@@ -198,7 +198,7 @@ spec:
       ''InterfacesDiffer'', ''NotSpread'', ''NoDetour''] : object.regarding.kind ==
       ''Node'' && object.reason in [''StrictARPDisabled'', ''GossipBlocked'', ''ARPAnsweredFromTables'',
       ''OtherGossipKey'', ''LinkUnusable'', ''NotForwarding'', ''NodePaused'', ''NodeShuttingDown'',
-      ''NodeAddressChanged'']'
+      ''NodeAddressChanged'', ''GatewayUnusable'']'
     message: a speaker reports about Services and Nodes, with certain reasons only
   variables:
   - expression: 'has(request.userInfo.extra) && ''authentication.kubernetes.io/node-name''

@@ -15,6 +15,7 @@ use crate::packets::Packets;
 use crate::passing::adopted_flows::AdoptedFlows;
 use crate::passing::closed_flows::ClosedFlows;
 use crate::passing::plan::Plan;
+use crate::pools::PoolTables;
 use crate::resets::rules::Ending;
 use crate::search::Searcher;
 use crate::tables::{RETRY_INTERVAL, Tables, Writer};
@@ -30,13 +31,20 @@ pub struct Forwarder {
     source_filter: SourceFilter,
     tables: Tables,
     detours: DetourWriter,
-    /// For the flows that began without kube-proxy's rules.
-    searcher: Searcher,
-    closed_flows: ClosedFlows,
-    adopted_flows: Option<AdoptedFlows>,
+    pools: PoolTables,
+    flows: Flows,
     packets: Packets,
     /// The problems in the last reply.
     missing: BTreeMap<Feature, Problem>,
+}
+
+/// The searches for conntrack entries that must go.
+#[derive(Debug, Default)]
+struct Flows {
+    /// For the flows that began without kube-proxy's rules.
+    searcher: Searcher,
+    closed: ClosedFlows,
+    adopted: Option<AdoptedFlows>,
 }
 
 /// The features whose rules the kernel refuses.
@@ -52,7 +60,7 @@ struct Kernel {
 
 impl Forwarder {
     /// Applies an update. The changes of its routes reach the kernel in one transaction.
-    pub fn apply(&mut self, update: Update, now: Instant) -> Reply {
+    pub fn apply(&mut self, mut update: Update, now: Instant) -> Reply {
         if self.plan.is_none() {
             if update.scope == Scope::Changes {
                 return Reply::SendAll;
@@ -60,7 +68,7 @@ impl Forwarder {
             // If the kernel refuses the read, it refuses the write too, and we report that.
             let elements = self.nft.maps().unwrap_or_default();
             self.plan = Some(Plan::recover(&elements));
-            self.adopted_flows = elements.is_empty().then(|| AdoptedFlows::after_boot(now));
+            self.flows.adopted = elements.is_empty().then(|| AdoptedFlows::after_boot(now));
         }
         // New detours replace their table, and with it their counter. The resets' table can go at any time.
         let has_detours =
@@ -69,6 +77,11 @@ impl Forwarder {
             self.count_packets(now);
         }
         let had_lost_rules = self.proxy.rules() == ProxyRules::Lost;
+        if let Some(rules) = update.pools.take() {
+            let links = update.lan.links.keys().copied().collect();
+            self.pools
+                .write(&mut self.nft, &rules, &links, update.lease, now);
+        }
         let failed_writes = self.write(update, now);
         if had_lost_rules && self.proxy.rules() == ProxyRules::Seen {
             self.free_untranslated_flows();
@@ -126,9 +139,10 @@ impl Forwarder {
         let detoured = detoured.and(self.detours.write_for_pods(nft, uplinks, may_detour, now));
         self.detours.free_flows(ending, now);
         if !self.missing.contains_key(&Feature::Forward) {
-            self.closed_flows.delete(rerouted);
-            self.adopted_flows = self
-                .adopted_flows
+            self.flows.closed.delete(rerouted);
+            self.flows.adopted = self
+                .flows
+                .adopted
                 .take()
                 .and_then(|flows| flows.free(plan, now));
         }
@@ -159,7 +173,7 @@ impl Forwarder {
                 && flow.endpoint == flow.port.address
                 && addresses.contains(&flow.endpoint.ip())
         };
-        self.searcher.start(move |nft| {
+        self.flows.searcher.start(move |nft| {
             if let Err(error) = nft.delete_flows(is_stale) {
                 tracing::warn!(%error, "cannot delete the conntrack entries without an endpoint");
             }
@@ -194,6 +208,11 @@ impl Forwarder {
             packets: self.packets.take(),
             substituted: self.detours.substituted(),
             reached: std::mem::take(&mut self.proxy.reached),
+            gateway_problem: self
+                .pools
+                .replies
+                .error()
+                .map(|error| Problem::Gateways(error.to_owned()).to_string()),
         }
     }
 }

@@ -20,6 +20,10 @@ pub(crate) enum Problem {
     #[error("the kernel refused the rules for {purpose}: {1}. They need NET_ADMIN and the modules {modules}. {LOAD}", purpose = purpose(*.0), modules = modules(*.0))]
     Rules(Feature, String),
     #[error(
+        "the kernel refused the rules for gateways: {0}. They need NET_ADMIN, Linux 5.16 with the egress hook, and the module nft_fwd_netdev. {LOAD}"
+    )]
+    Gateways(String),
+    #[error(
         "the node's firewall drops untracked packets. Accept `ct state untracked` in its output chain; in a \
         Calico host policy, allow egress to the ranges of the pools"
     )]

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use ferrolb_core::range::Family;
 use netlink_packet_core::{NLM_F_APPEND, NLM_F_CREATE, NLM_F_DUMP, NLM_F_REQUEST, NetlinkMessage};
 use netlink_packet_netfilter::nftables::{
-    ChainAttribute, ChainMessage, Hook, HookNumber, ListAttribute, NfTablesMessage, RuleAttribute,
-    RuleMessage, SetAttribute, SetElementAttribute, SetElementList, SetElementMessage, SetMessage,
+    ChainAttribute, ChainMessage, ListAttribute, NfTablesMessage, RuleAttribute, RuleMessage,
+    SetAttribute, SetElementAttribute, SetElementList, SetElementMessage, SetMessage,
     TableAttribute, TableMessage,
 };
 use netlink_packet_netfilter::none::ControlMessage;
@@ -18,7 +18,6 @@ use netlink_packet_netfilter::{
 use super::chain::Chain;
 use super::counters;
 use super::elements::Entry;
-use super::family::Layout;
 use super::sets::Declaration;
 use super::table::Table;
 
@@ -62,7 +61,7 @@ impl Table {
     /// The request for all elements of a set.
     pub(crate) fn dump_request(self, family: Family, set: &str) -> Vec<u8> {
         let message = NfTablesMessage::GetSetElement(self.whole_set(set));
-        request(Layout::of(family).table, message, NLM_F_DUMP)
+        request(self.family(family), message, NLM_F_DUMP)
     }
 }
 
@@ -158,13 +157,9 @@ impl Batch {
         );
     }
 
-    pub(crate) fn create_chain(&mut self, family: Family, chain: Chain) {
+    pub(crate) fn create_chain(&mut self, family: Family, mut chain: Chain) {
         let mut message = self.table.chain(chain.name.clone());
-        if let Some((kind, hook, priority)) = chain.hook {
-            let hook = vec![
-                Hook::Number(HookNumber::Inet(hook)),
-                Hook::Priority(priority.cast_unsigned()),
-            ];
+        if let Some((kind, hook)) = chain.hook.take() {
             message.attributes.extend([
                 ChainAttribute::Type(kind.into()),
                 ChainAttribute::Hook(hook),
@@ -233,7 +228,7 @@ impl Batch {
 
     fn create(&mut self, family: Family, message: NfTablesMessage) {
         self.messages.extend(request(
-            Layout::of(family).table,
+            self.table.family(family),
             message,
             NLM_F_CREATE | NLM_F_APPEND,
         ));
@@ -241,7 +236,7 @@ impl Batch {
 
     fn delete(&mut self, family: Family, message: NfTablesMessage) {
         self.messages
-            .extend(request(Layout::of(family).table, message, 0));
+            .extend(request(self.table.family(family), message, 0));
     }
 }
 

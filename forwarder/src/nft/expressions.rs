@@ -16,7 +16,7 @@ use super::family::{Layout, octets};
 use super::field::{Field, PROTOCOL, destination, source};
 
 /// The first 32-bit register. A value longer than four bytes fills the following registers too.
-const VALUE: u32 = 8;
+pub(super) const VALUE: u32 = 8;
 /// The input of the hash, behind the longest map key.
 const HASH_INPUT: u32 = VALUE + 8;
 /// Without a seed, each kernel would choose a random one.
@@ -29,6 +29,7 @@ pub(crate) const BUCKETS: u32 = 256;
 pub(crate) const COUNTER: u32 = 1;
 const DROP: u32 = 0;
 const ACCEPT: u32 = 1;
+const LINK_HEADER: u32 = 0;
 const NETWORK_HEADER: u32 = 1;
 const TRANSPORT_HEADER: u32 = 2;
 
@@ -313,7 +314,7 @@ impl Rule {
         ]))
     }
 
-    fn immediate(self, register: Register, data: DataAttribute) -> Self {
+    pub(super) fn immediate(self, register: Register, data: DataAttribute) -> Self {
         self.then(Expressions::Immediate(vec![
             Immediate::DestinationRegister(register),
             Immediate::Data(data),
@@ -330,6 +331,7 @@ impl Rule {
 fn read(field: Field, register: u32) -> Expressions {
     let into = Payload::DestinationRegister(register.into());
     match field {
+        Field::EthernetType => Expressions::Payload(payload(into, LINK_HEADER, 12, 2)),
         Field::Network { offset, length } => {
             Expressions::Payload(payload(into, NETWORK_HEADER, offset, length))
         }

@@ -10,6 +10,7 @@ use netlink_packet_netfilter::NetfilterProtoFamily;
 /// A family's IP header, as lengths and offsets in bytes, and its ICMP numbers.
 pub(crate) struct Layout {
     pub(crate) table: NetfilterProtoFamily,
+    pub(crate) ethernet_type: u16,
     /// Without options or extension headers.
     pub(crate) header_length: u32,
     pub(crate) address_length: u32,
@@ -27,6 +28,7 @@ impl Layout {
         match family {
             Family::V4 => Self {
                 table: NetfilterProtoFamily::IPv4,
+                ethernet_type: 0x0800,
                 header_length: 20,
                 address_length: 4,
                 ttl: 8,
@@ -38,6 +40,7 @@ impl Layout {
             },
             Family::V6 => Self {
                 table: NetfilterProtoFamily::IPv6,
+                ethernet_type: 0x86dd,
                 header_length: 40,
                 address_length: 16,
                 ttl: 7,

@@ -20,6 +20,8 @@ pub(crate) const ACK: u8 = 16;
 /// A value that belongs to a packet.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Field {
+    /// The type in the Ethernet header; that of the tag if the frame has one.
+    EthernetType,
     /// Bytes of the network header.
     Network { offset: u32, length: u32 },
     /// Bytes of the transport header.
@@ -62,7 +64,7 @@ impl Field {
     pub(crate) const fn registers(self) -> u32 {
         match self {
             Self::Network { length, .. } | Self::Transport { length, .. } => length.div_ceil(4),
-            Self::Meta(_) | Self::TrackedPort(_) => 1,
+            Self::EthernetType | Self::Meta(_) | Self::TrackedPort(_) => 1,
             Self::TrackedAddress(_, family) => Layout::of(family).address_length / 4,
         }
     }

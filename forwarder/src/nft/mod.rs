@@ -1,6 +1,7 @@
 //! Our nftables tables and conntrack, over netlink. Each address family has a table `ferrolb`, and during a
 //! detour the tables `ferrolb-detour` and `ferrolb-detour-pods`. The table `ferrolb-reset` exists while
-//! connections lead to a dead pod or to a substitute.
+//! connections lead to a dead pod or to a substitute. `ferrolb-replies` and `ferrolb-loops` exist for pools that
+//! need them.
 //!
 //! Numbers without a name in the netlink crates are from `linux/netfilter/nf_tables.h`.
 
@@ -9,6 +10,7 @@ pub(crate) mod batch;
 pub(crate) mod chain;
 pub(crate) mod conntrack;
 mod counters;
+mod device;
 pub(crate) mod dup_method;
 pub(crate) mod elements;
 pub(crate) mod expressions;

@@ -192,6 +192,11 @@ pub(crate) fn of_resets(family: Family, names: [&str; 4]) -> Vec<Declaration> {
     sets
 }
 
+/// The sets of `ferrolb-replies` and `ferrolb-loops`.
+pub(crate) fn of_pools() -> Vec<Declaration> {
+    named([(LEASE, with(interfaces(), SetFlags::Timeout))])
+}
+
 fn port(family: Family) -> [KeyPart; 3] {
     [address(family), plain(TYPE_PROTOCOL), plain(TYPE_PORT)]
 }

@@ -1,8 +1,11 @@
 //! Our tables. Pure.
 
 use ferrolb_core::forwarding::{Action, Feature};
+use ferrolb_core::range::Family;
+use netlink_packet_netfilter::NetfilterProtoFamily;
 
 use super::dup_method::DupMethod;
+use super::family::Layout;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Table {
@@ -10,6 +13,8 @@ pub(crate) enum Table {
     Detour,
     PodDetour,
     Reset,
+    Replies,
+    Loops,
     /// Exists only within a transaction.
     Trial(Feature, DupMethod),
 }
@@ -20,6 +25,8 @@ impl Table {
             Self::Main => "ferrolb",
             Self::Detour => "ferrolb-detour",
             Self::Reset => "ferrolb-reset",
+            Self::Replies => "ferrolb-replies",
+            Self::Loops => "ferrolb-loops",
             Self::PodDetour => "ferrolb-detour-pods",
             Self::Trial(Feature::Forward, DupMethod::Dup) => "ferrolb-trial-passing",
             Self::Trial(Feature::Forward, DupMethod::Tee) => "ferrolb-trial-tee",
@@ -30,6 +37,14 @@ impl Table {
         name.to_owned()
     }
 
+    /// The family of the table that has the rules for an address family.
+    pub(crate) const fn family(self, family: Family) -> NetfilterProtoFamily {
+        match self {
+            Self::Replies => NetfilterProtoFamily::NetDev,
+            _ => Layout::of(family).table,
+        }
+    }
+
     /// The table's counters.
     pub(crate) const fn actions(self) -> &'static [Action] {
         match self {
@@ -38,7 +53,7 @@ impl Table {
             }
             Self::Detour | Self::PodDetour | Self::Trial(Feature::Detour, _) => &[Action::Detoured],
             Self::Reset | Self::Trial(Feature::Reset, _) => &[Action::Reset],
-            Self::Trial(Feature::Ping, _) => &[],
+            Self::Replies | Self::Loops | Self::Trial(Feature::Ping, _) => &[],
         }
     }
 }

@@ -7,6 +7,7 @@ use ferrolb_core::forwarding::Feature;
 use ferrolb_core::ineligible::{Ineligible, UnannouncedReason};
 use ferrolb_core::key::NodeName;
 use ferrolb_core::proxy::ProxyHealth;
+use ferrolb_core::range::Family;
 use ferrolb_core::stay::Stay;
 use serde::{Deserialize, Serialize};
 
@@ -131,6 +132,22 @@ pub struct SpeakerState {
     /// What kube-proxy's health port and the forwarder's probes show; absent with `--proxy-health-port=0`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub proxy: Option<ProxyHealth>,
+    /// The gateways of the pools that this node may announce.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub gateways: Vec<GatewayView>,
+}
+
+/// Whether a node sends a pool's replies through one of the pool's gateways.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GatewayView {
+    pub pool: String,
+    pub gateway: IpAddr,
+    /// The interface that leads to the gateway.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub interface: Option<String>,
+    /// The cause and the fix, if the node cannot use the gateway.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub problem: Option<String>,
 }
 
 impl SpeakerState {
@@ -260,6 +277,9 @@ pub struct LinkView {
     /// Whether it is a bridge on which the speaker can announce.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub bridge: bool,
+    /// The families whose default route uses this link; absent if the node has no other link in use.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub default_routes: Vec<Family>,
     /// Why the speaker announces nothing on this link; absent for a link in use.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unsuitable: Option<String>,
@@ -338,49 +358,4 @@ pub struct LastRequest {
 }
 
 #[cfg(test)]
-mod tests {
-    use ferrolb_core::ineligible::{Ineligible, UnannouncedReason};
-
-    use super::{IpView, LinkView, MemberView, SpeakerState};
-
-    #[test]
-    fn the_state_of_a_speaker_is_read_back_as_it_was() {
-        let draining = Ineligible::Draining {
-            taint: "going".to_owned(),
-        };
-        let state = SpeakerState {
-            node: "a".to_owned(),
-            settled: true,
-            kept_seconds: Some(7),
-            members: vec![MemberView {
-                node: "b".to_owned(),
-                alive: true,
-                hellos_dropped: false,
-                lan: None,
-            }],
-            links: vec![LinkView {
-                name: "eth0".to_owned(),
-                bridge: false,
-                unsuitable: None,
-            }],
-            forwarding: None,
-            ips: vec![IpView {
-                spread: None,
-                ip: "192.0.2.1".parse().unwrap(),
-                services: vec!["default/web".to_owned()],
-                owner: None,
-                reason: Some(UnannouncedReason::NoEligibleNode),
-                ineligible: [("b".to_owned(), draining)].into(),
-                candidates: Vec::new(),
-                ownership: None,
-            }],
-            held: [("a".to_owned(), 0)].into(),
-            loose_arp: None,
-            proxy: None,
-        };
-        let json = serde_json::to_value(&state).unwrap();
-        assert_eq!(json["ips"][0]["ineligible"]["b"]["reason"], "Draining");
-        assert_eq!(json["ips"][0]["reason"], "NoEligibleNode");
-        assert_eq!(serde_json::from_value::<SpeakerState>(json).unwrap(), state);
-    }
-}
+mod tests;

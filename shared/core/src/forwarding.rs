@@ -9,6 +9,7 @@ use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 
 use crate::key::NodeName;
+use crate::pool_rules::PoolRules;
 
 /// The most addresses that are spread.
 pub const MAX_SPREAD: usize = 1_000;
@@ -41,6 +42,8 @@ pub struct Update {
     pub resets: Option<ResetPlan>,
     /// The sources that may ping, if they have changed.
     pub ping_sources: Option<PingSources>,
+    /// None while the speaker has no configuration.
+    pub pools: Option<PoolRules>,
 }
 
 /// The only clients that may ping each address. Any client may ping the other addresses.
@@ -77,6 +80,8 @@ pub enum Reply {
         /// The address of each sample that was probed since the previous reply, with the address to which kube-proxy's
         /// rules sent the probe.
         reached: BTreeSet<(IpAddr, IpAddr)>,
+        /// The cause and the fix, if the rules for the pools' gateways do not apply.
+        gateway_problem: Option<String>,
     },
     /// The forwarder has just started, and needs every address.
     SendAll,

@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::str::FromStr;
 
 use ipnet::{IpNet, Ipv4Subnets, Ipv6Subnets};
-use serde::{Serialize, Serializer};
+use serde::{Deserialize, Serialize, Serializer};
 use thiserror::Error;
 
 use crate::text::{Quoted, without_look_alikes};
@@ -18,11 +18,13 @@ mod tests;
 pub(crate) use spelling::items;
 
 /// An IP family. IPv4 orders first, as in most Kubernetes output.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Family {
     /// IPv4, 32 bits.
+    #[serde(rename = "IPv4")]
     V4,
     /// IPv6, 128 bits.
+    #[serde(rename = "IPv6")]
     V6,
 }
 

@@ -7,7 +7,8 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use ferrolb_core::forwarding::{Action, ProxyRules, Reply};
+use ferrolb_api::views::GatewayView;
+use ferrolb_core::forwarding::{Action, ProxyRules, Reply, Update};
 use ferrolb_core::key::NodeName;
 use ferrolb_core::proxy::ProxyHealth;
 
@@ -15,12 +16,16 @@ use crate::forwarding::Settings;
 use crate::forwarding::agent::ForwardingAgent;
 use crate::forwarding::exchange::Exchange;
 use crate::forwarding::health::Status;
+use crate::forwarding::pools::PoolPlan;
 use crate::forwarding::warnings::Warnings;
 use crate::host::interfaces::Links;
 use crate::host::strict_arp::uses_ipvs;
 use crate::layer2::agent::AgentState;
 use crate::layer2::election::Touched;
-use crate::layer2::forwarder_key::{self, ANSWERS_PROBES, Forwarder, PROXY_RULES_LOST, flag};
+use crate::layer2::forwarder_key::{
+    self, ANSWERS_PROBES, Forwarder, PROXY_LAGS, PROXY_RULES_LOST, WITHOUT_GATEWAY, address_list,
+    flag,
+};
 use crate::layer2::gossip_keys::{self, KeyChange};
 use crate::layer2::io::pod_bridges::PodBridges;
 
@@ -30,6 +35,8 @@ pub(super) struct Forwarding {
     enabled: Option<Enabled>,
     /// The addresses whose Services ask for spread.
     annotated: BTreeSet<IpAddr>,
+    /// None without a configuration.
+    pools: Option<PoolPlan>,
     published: Published,
     warnings: Warnings,
     /// The labels of the metric about serving nodes.
@@ -46,6 +53,7 @@ struct Published {
     proxy: Option<ProxyHealth>,
     has_lost_rules: bool,
     proxy_lags: BTreeSet<IpAddr>,
+    without_gateway: BTreeSet<IpAddr>,
 }
 
 struct Enabled {
@@ -56,6 +64,8 @@ struct Enabled {
     packets: BTreeMap<Action, u64>,
     /// All stray connections since this speaker started.
     strays: u64,
+    /// Whether the plan for the pools has changed since the last update.
+    has_new_pools: bool,
 }
 
 impl Forwarding {
@@ -68,9 +78,11 @@ impl Forwarding {
                 bridges: PodBridges::default(),
                 packets: BTreeMap::new(),
                 strays: 0,
+                has_new_pools: false,
             }),
             node,
             annotated: BTreeSet::new(),
+            pools: None,
             published: Published::default(),
             warnings: Warnings::default(),
             serving: BTreeSet::new(),
@@ -102,6 +114,24 @@ impl Forwarding {
         }
     }
 
+    pub(super) fn pools_planned(&mut self, plan: Option<PoolPlan>) {
+        if let Some(enabled) = &mut self.enabled {
+            enabled.has_new_pools |= self.pools != plan;
+        }
+        self.pools = plan;
+    }
+
+    /// The gateways of the pools that this node may announce, each with the first address of its pool.
+    pub(super) fn gateways(&self) -> impl Iterator<Item = (IpAddr, GatewayView)> {
+        let obstacle = match self.agent() {
+            Some(agent) => agent.health.gateway_problem(Instant::now()),
+            None => Status::Off.problem(),
+        };
+        self.pools
+            .iter()
+            .flat_map(move |plan| plan.gateways(obstacle))
+    }
+
     /// Waits until the forwarder is free for the detours that had to wait for it.
     pub(super) async fn may_send(&self) {
         match &self.enabled {
@@ -119,6 +149,7 @@ impl Forwarding {
             bridges,
             packets,
             strays,
+            has_new_pools,
         }) = &mut self.enabled
         else {
             return;
@@ -139,10 +170,12 @@ impl Forwarding {
             agent.forwarder_replied(reply, now);
         }
         agent.poll(touched, state, now);
-        if let Some(scope) = exchange.due(agent.has_changes(state), now)
+        if let Some(scope) = exchange.due(*has_new_pools || agent.has_changes(state), now)
             && let Some(update) = agent.take_update(scope, &self.annotated, state, now)
         {
-            exchange.send(update);
+            *has_new_pools = false;
+            let pools = self.pools.as_ref().map(|plan| plan.rules.clone());
+            exchange.send(Update { pools, ..update });
         }
     }
 
@@ -176,6 +209,10 @@ impl Forwarding {
             proxy_lags: agent
                 .map(|agent| agent.proxy_lag.failed())
                 .unwrap_or_default(),
+            without_gateway: self
+                .gateways()
+                .filter_map(|(pool, view)| view.problem.map(|_| pool))
+                .collect(),
         };
         if self.published == current {
             return None;
@@ -184,7 +221,8 @@ impl Forwarding {
         keys.push(flag(ANSWERS_PROBES, current.answers_probes));
         keys.push(flag(PROXY_RULES_LOST, current.has_lost_rules));
         keys.extend(current.proxy.map(gossip_keys::proxy));
-        keys.push(forwarder_key::proxy_lags(&current.proxy_lags));
+        keys.push(address_list(PROXY_LAGS, &current.proxy_lags));
+        keys.push(address_list(WITHOUT_GATEWAY, &current.without_gateway));
         self.published = current;
         Some(keys)
     }

@@ -4,11 +4,14 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use super::{Engine, local_links};
+use crate::forwarding::pools::PoolPlan;
 use crate::gossip::View;
 use crate::host::interfaces::Links;
 use crate::k8s::Update;
 use crate::layer2::election::Touched;
-use crate::layer2::forwarder_key::{read_proxy_lags, without_proxy_rules};
+use crate::layer2::forwarder_key::{
+    PROXY_LAGS, WITHOUT_GATEWAY, read_address_lists, without_proxy_rules,
+};
 use crate::layer2::gossip_keys;
 use crate::layer2::io::responder::WireEvent;
 use crate::layer2::wire::frame::FrameKind;
@@ -55,6 +58,9 @@ impl Engine {
             self.forwarding
                 .tell(|agent| agent.pools_changed(self.cluster.policy.networks()));
         }
+        if concerns_pools || concerns_nodes {
+            self.plan_pools();
+        }
         if concerns_peers {
             if self.cluster.is_own_pod_deleted() {
                 self.agent.own_pod_deleted();
@@ -68,6 +74,20 @@ impl Engine {
         }
     }
 
+    fn plan_pools(&mut self) {
+        let policy = &self.cluster.policy;
+        let node = policy.eligibility.nodes().get(self.reporter.node());
+        let plan = policy.config().zip(node).map(|(config, node)| {
+            PoolPlan::new(
+                config,
+                &node.labels,
+                self.links.suitable(),
+                self.links.down(),
+            )
+        });
+        self.forwarding.pools_planned(plan);
+    }
+
     pub(super) fn view_changed(&mut self, view: Arc<View>) {
         let live = || view.members.values().filter(|member| member.alive);
         let proxies = live()
@@ -75,8 +95,12 @@ impl Engine {
         let troubles = &mut self.cluster.policy.troubles;
         troubles.set_failing_proxies(proxy::failing(&proxies.collect()));
         troubles.set_lost_rules(without_proxy_rules(&view).collect(), live().count());
-        let lags = read_proxy_lags(&view).collect();
+        let lags = read_address_lists(&view, PROXY_LAGS).collect();
         self.cluster.policy.set_proxy_lags(lags);
+        let without_gateway = read_address_lists(&view, WITHOUT_GATEWAY);
+        self.cluster
+            .policy
+            .set_without_gateway(without_gateway, live().count());
         self.agent.view_changed(view);
     }
 
@@ -94,6 +118,7 @@ impl Engine {
             );
         }
         self.forwarding.links_changed(links);
+        self.plan_pools();
         let over_limit = self.links.over_limit();
         if over_limit > left_out_before {
             tracing::warn!(

@@ -89,6 +89,7 @@ impl LocalLinks {
                 bridge: unsuitable.is_none()
                     && link.kind != LinkKind::Bond
                     && links.values().any(is_port),
+                default_routes: link.default_routes.clone(),
                 unsuitable,
             });
         }
@@ -211,6 +212,8 @@ mod tests {
             carrier: true,
             carrier_changes: 1,
             kind: LinkKind::Plain,
+            mtu: 1500,
+            default_routes: Vec::new(),
             drops_clients: false,
             master: None,
             addresses: addresses.clone(),

@@ -113,6 +113,7 @@ impl Engine {
             held: owned.chain([own]).collect(),
             loose_arp: loose.map(|cause| cause.to_string()),
             proxy: self.forwarding.proxy_health(self.proxy),
+            gateways: self.forwarding.gateways().map(|(_, view)| view).collect(),
         }
     }
 

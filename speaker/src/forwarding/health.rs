@@ -131,6 +131,17 @@ impl Health {
         matches!(&self.reply, Reply::Applied { missing, .. } if missing.contains_key(&Feature::Forward))
     }
 
+    /// Why the rules for the pools' gateways do not apply.
+    pub(crate) fn gateway_problem(&self, now: Instant) -> Option<&str> {
+        match &self.reply {
+            _ if now >= self.replied + guaranteed_lease(self.lease) => Some(NO_ANSWER),
+            Reply::Applied {
+                gateway_problem, ..
+            } => gateway_problem.as_deref(),
+            Reply::SendAll => None,
+        }
+    }
+
     /// Whether the forwarder has just replied.
     pub(crate) fn is_responsive(&self, now: Instant) -> bool {
         now < self.replied + SILENCE

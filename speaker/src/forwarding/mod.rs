@@ -13,6 +13,7 @@ mod members;
 mod passing;
 pub(crate) mod pauses;
 mod ping;
+pub(crate) mod pools;
 mod proxy_lag;
 pub(crate) mod routes;
 #[cfg(test)]

@@ -88,6 +88,7 @@ impl Routes {
             pod_detours: None,
             resets: None,
             ping_sources: None,
+            pools: None,
         }
     }
 

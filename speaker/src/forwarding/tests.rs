@@ -49,6 +49,7 @@ fn applied<const N: usize>(missing: [(Feature, String); N]) -> Reply {
         packets: [].into(),
         substituted: [].into(),
         reached: [].into(),
+        gateway_problem: None,
     }
 }
 

@@ -15,6 +15,8 @@ const REPEAT: Duration = Duration::from_secs(30 * 60);
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Subject {
     Node,
+    /// The node cannot use this gateway of this pool.
+    Gateway(String, IpAddr),
     /// The address is not spread.
     Address(IpAddr),
     /// The Service gets no detour.

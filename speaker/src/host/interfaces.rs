@@ -9,6 +9,7 @@ use thiserror::Error;
 
 use ferrolb_core::announcement::MAX_NETWORKS;
 use ferrolb_core::mac::Mac;
+use ferrolb_core::range::Family;
 use ferrolb_core::special_use::special_use;
 
 /// Every link of this node by its kernel index.
@@ -30,6 +31,9 @@ pub struct Link {
     /// How often the carrier has come or gone (`IFLA_CARRIER_CHANGES`).
     pub carrier_changes: u32,
     pub kind: LinkKind,
+    pub mtu: u32,
+    /// The families whose default route uses this link; empty if the node has no other link in use.
+    pub default_routes: Vec<Family>,
     /// The reverse path filter drops the packets of IPv4 clients on this link.
     pub drops_clients: bool,
     /// Index of the bridge or bond that this link is a port of. A VRF does not

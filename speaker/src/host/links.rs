@@ -28,7 +28,7 @@ use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
 use crate::host::interfaces::{Link, LinkKind, Links, Patterns, suitable};
-use crate::host::reverse_path;
+use crate::host::{default_routes, reverse_path};
 use ferrolb_core::mac::Mac;
 
 const GROUPS: [MulticastGroup; 3] = [
@@ -97,6 +97,7 @@ async fn publish(
     loop {
         if **out.borrow() != links || settings_at.elapsed() >= RECHECK_SETTINGS {
             reverse_path::update(&mut links, exclude);
+            default_routes::update(&mut links, exclude);
             settings_at = Instant::now();
         }
         let changed = out.send_if_modified(|published| {
@@ -206,6 +207,7 @@ fn set_link(links: &mut Links, message: &LinkMessage) {
             return;
         }
         link.drops_clients = known.drops_clients;
+        link.default_routes = std::mem::take(&mut known.default_routes);
         link.addresses = std::mem::take(&mut known.addresses);
     }
     links.insert(link.index, link);
@@ -230,6 +232,8 @@ fn read_link(message: &LinkMessage) -> Link {
         carrier: has(LinkFlags::LowerUp),
         carrier_changes: 0,
         kind,
+        mtu: 0,
+        default_routes: Vec::new(),
         drops_clients: false,
         master: None,
         addresses: Vec::new(),
@@ -239,6 +243,7 @@ fn read_link(message: &LinkMessage) -> Link {
         match attribute {
             LinkAttribute::IfName(name) => link.name.clone_from(name),
             LinkAttribute::CarrierChanges(changes) => link.carrier_changes = *changes,
+            LinkAttribute::Mtu(mtu) => link.mtu = *mtu,
             LinkAttribute::Controller(master) => link.master = Some(*master),
             LinkAttribute::Address(address) if ethernet => {
                 link.mac = address.as_slice().try_into().map_or(Mac::ZERO, Mac);

@@ -224,6 +224,8 @@ mod tests {
             carrier: true,
             carrier_changes: 1,
             kind: crate::host::interfaces::LinkKind::Plain,
+            mtu: 1500,
+            default_routes: Vec::new(),
             drops_clients: false,
             master: None,
             addresses: Vec::from_iter(addresses.split_whitespace().map(|net| net.parse().unwrap())),

@@ -79,6 +79,8 @@ mod tests {
             carrier: false,
             carrier_changes: 0,
             kind: crate::host::interfaces::LinkKind::NoArp,
+            mtu: 1500,
+            default_routes: Vec::new(),
             drops_clients: false,
             master: None,
             addresses: Vec::new(),

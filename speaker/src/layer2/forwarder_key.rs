@@ -16,6 +16,10 @@ pub const DETOURS: &str = "detours";
 pub const ANSWERS_PROBES: &str = "answers-probes";
 /// The key that a node has while kube-proxy's rules are gone.
 pub const PROXY_RULES_LOST: &str = "proxy-rules-lost";
+/// The key with the IPs for whose pods this node's kube-proxy has no current rules.
+pub const PROXY_LAGS: &str = "proxy-lags";
+/// The key with the first address of each pool whose gateway this node cannot use.
+pub const WITHOUT_GATEWAY: &str = "without-gateway";
 
 /// A key that a node either has or lacks.
 #[must_use]
@@ -29,8 +33,6 @@ pub fn keys(forwarder: Option<Forwarder>, detours: bool) -> [(String, Option<Str
     let state = forwarder.map(|state| state.label().to_owned());
     [(KEY.to_owned(), state), flag(DETOURS, detours)]
 }
-
-const PROXY_LAGS: &str = "proxy-lags";
 
 /// The state of a node's forwarder.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -68,20 +70,20 @@ pub fn without_proxy_rules(view: &View) -> impl Iterator<Item = NodeName> {
         .map(|member| member.node.clone())
 }
 
-/// The key with the IPs for whose pods this node's kube-proxy has no current rules.
+/// A key with a list of addresses.
 #[must_use]
-pub fn proxy_lags(ips: &BTreeSet<IpAddr>) -> (String, Option<String>) {
+pub fn address_list(key: &str, ips: &BTreeSet<IpAddr>) -> (String, Option<String>) {
     let list = Vec::from_iter(ips.iter().map(IpAddr::to_string)).join(",");
-    (PROXY_LAGS.to_owned(), (!list.is_empty()).then_some(list))
+    (key.to_owned(), (!list.is_empty()).then_some(list))
 }
 
-/// Each such IP of each live node.
-pub fn read_proxy_lags(view: &View) -> impl Iterator<Item = (IpAddr, NodeName)> {
+/// Each address in such a key of each live node.
+pub fn read_address_lists(view: &View, key: &str) -> impl Iterator<Item = (IpAddr, NodeName)> {
     let live = view.members.values().filter(|member| member.alive);
-    live.flat_map(|member| {
+    live.flat_map(move |member| {
         let ips = member
             .state
-            .get(PROXY_LAGS)
+            .get(key)
             .into_iter()
             .flat_map(|list| list.split(','));
         ips.filter_map(|ip| Some((ip.parse().ok()?, member.node.clone())))

@@ -61,6 +61,7 @@ fn update(me: u8, live: &[u8], route: &Route) -> Update {
         pod_detours: None,
         resets: None,
         ping_sources: None,
+        pools: None,
     }
 }
 

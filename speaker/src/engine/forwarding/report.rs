@@ -105,6 +105,9 @@ impl Forwarding {
         let is_expected = status != Status::Off || live.any(|peer| peer.forwarder.is_some());
         let own = self.problem().filter(|_| is_expected && self.is_needed());
         let mut problems = Vec::from_iter(own.map(|problem| (Subject::Node, problem.to_owned())));
+        problems.extend(self.gateways().filter_map(|(_, view)| {
+            Some((Subject::Gateway(view.pool, view.gateway), view.problem?))
+        }));
         let mut serving = BTreeSet::new();
         for &ip in &self.annotated {
             if let Some(view) = self.spread_view(ip, &state) {
@@ -134,14 +137,7 @@ impl Forwarding {
             self.warn(&subject, &problem, sources, reporter);
         }
         for pause in pauses {
-            let note = pause_note(&pause);
-            tracing::warn!(node = pause.node, "{note}");
-            reporter.event(events::node_warning(
-                &pause.node,
-                "NodePaused",
-                "Forward",
-                note,
-            ));
+            warn_of_pause(&pause, reporter);
         }
     }
 
@@ -160,6 +156,19 @@ impl Forwarding {
                 reporter.event(events::node_warning(
                     &self.node,
                     "NotForwarding",
+                    "Forward",
+                    note,
+                ));
+            }
+            Subject::Gateway(pool, gateway) => {
+                tracing::warn!(pool, %gateway, problem, "this node cannot use a pool's gateway");
+                let note = format!(
+                    "Node {} cannot use gateway {gateway} of pool {pool}, and announces that pool last: {problem}",
+                    self.node
+                );
+                reporter.event(events::node_warning(
+                    &self.node,
+                    "GatewayUnusable",
                     "Forward",
                     note,
                 ));
@@ -226,6 +235,17 @@ impl Forwarding {
         };
         self.agent().filter(is_able)
     }
+}
+
+fn warn_of_pause(pause: &Pause, reporter: &Reporter) {
+    let note = pause_note(pause);
+    tracing::warn!(node = pause.node, "{note}");
+    reporter.event(events::node_warning(
+        &pause.node,
+        "NodePaused",
+        "Forward",
+        note,
+    ));
 }
 
 fn pause_note(pause: &Pause) -> String {

@@ -15,6 +15,8 @@ fn lan_nic() -> Link {
         carrier: true,
         carrier_changes: 1,
         kind: LinkKind::Plain,
+        mtu: 1500,
+        default_routes: Vec::new(),
         drops_clients: false,
         master: None,
         addresses: Vec::new(),

@@ -8,7 +8,7 @@ mod advertisements;
 mod newcomers;
 mod node;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -47,6 +47,8 @@ pub struct Policy {
     /// The nodes whose kube-proxy does not lead to an IP's pods, and the IPs for which that has changed.
     proxy_lags: BTreeSet<(IpAddr, NodeName)>,
     lags_changed: BTreeSet<IpAddr>,
+    /// The nodes that cannot use a pool's gateway, by the first address of the pool.
+    without_gateway: BTreeMap<IpAddr, BTreeSet<NodeName>>,
 }
 
 impl Policy {
@@ -76,6 +78,28 @@ impl Policy {
         let changed = lags.symmetric_difference(&self.proxy_lags);
         self.lags_changed.extend(changed.map(|(ip, _)| *ip));
         self.proxy_lags = lags;
+    }
+
+    /// These nodes are only a reserve for these pools. If all `live` nodes lack a gateway, none is worse than another.
+    pub fn set_without_gateway(
+        &mut self,
+        pairs: impl Iterator<Item = (IpAddr, NodeName)>,
+        live: usize,
+    ) {
+        let mut by_pool = BTreeMap::<_, BTreeSet<_>>::new();
+        for (pool, node) in pairs {
+            by_pool.entry(pool).or_default().insert(node);
+        }
+        by_pool.retain(|_, nodes| nodes.len() < live);
+        if by_pool != self.without_gateway {
+            self.without_gateway = by_pool;
+            self.advertisements = None;
+        }
+    }
+
+    #[must_use]
+    pub fn config(&self) -> Option<&Config> {
+        self.config.as_ref()
     }
 
     /// Whether a configuration is active.
@@ -177,6 +201,12 @@ impl Policy {
         })
     }
 
+    fn nodes_without_gateway(&self, ip: IpAddr) -> Option<&BTreeSet<NodeName>> {
+        let config = self.config().filter(|_| !self.without_gateway.is_empty())?;
+        self.without_gateway
+            .get(&config.pool_of(ip)?.ranges.first()?.first())
+    }
+
     /// The nodes that the advertisements select for one Service, each with the
     /// reason of its Node or endpoints that makes it ineligible.
     fn nodes_for(&self, service: &ServiceView, ip: IpAddr) -> Option<EligibilityByNode> {
@@ -194,6 +224,7 @@ impl Policy {
             .eligibility
             .services_of(ip)
             .all(|service| service.transport == Transport::Udp);
+        let without_gateway = self.nodes_without_gateway(ip);
         for (name, node) in &mut nodes {
             let verdict = verdicts.of(name);
             node.ineligible = verdict.ineligible;
@@ -203,6 +234,7 @@ impl Policy {
             node.reserve |= service.labels.get(AVOID_NODE) == Some(name);
             node.reserve |=
                 !self.proxy_lags.is_empty() && self.proxy_lags.contains(&(ip, name.clone()));
+            node.reserve |= without_gateway.is_some_and(|nodes| nodes.contains(name));
             node.fitness = self.troubles.fitness(name);
         }
         Some(nodes)

@@ -56,7 +56,7 @@ pub struct NodeEligibility {
     /// Why it may not announce the IP now.
     pub ineligible: Option<Ineligible>,
     /// The node announces the IP only while no other node can: its endpoints are terminating, kube-proxy
-    /// may not know them yet, or the Service avoids the node.
+    /// may not know them yet, the Service avoids the node, or the node cannot use the pool's gateway.
     #[serde(skip)]
     pub reserve: bool,
     /// The node keeps the IP, but is the last to get it: its terminating endpoints still serve UDP sessions, which a

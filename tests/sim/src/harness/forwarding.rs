@@ -68,6 +68,7 @@ impl Forwarding {
             packets: BTreeMap::new(),
             substituted: [].into(),
             reached: [].into(),
+            gateway_problem: None,
         };
         self.agent.forwarder_replied(reply, now);
         let changes = [

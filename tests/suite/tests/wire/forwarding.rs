@@ -64,6 +64,7 @@ fn update() -> Update {
         pod_detours: Some(DetourPlan::default()),
         resets: None,
         ping_sources: Some([].into()),
+        pools: None,
     }
 }
 

@@ -1,0 +1,108 @@
+//! Writes the tables for whole pools: `ferrolb-replies` and `ferrolb-loops`. Neither needs conntrack or kube-proxy,
+//! and each exists only while a pool needs it.
+
+mod rules;
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use ferrolb_core::pool_rules::PoolRules;
+
+use crate::nft::lease::RENEWALS;
+use crate::nft::{Batch, Nft, Table};
+use crate::tables::RETRY_INTERVAL;
+
+#[derive(Debug)]
+pub(crate) struct PoolTable {
+    table: Table,
+    /// None before the first write, which removes the table of an earlier process.
+    written: Option<Written>,
+}
+
+#[derive(Debug)]
+struct Written {
+    rules: PoolRules,
+    links: BTreeSet<u32>,
+    at: Instant,
+    error: Option<String>,
+}
+
+/// The two tables, which the kernel accepts or refuses separately.
+#[derive(Debug)]
+pub(crate) struct PoolTables {
+    pub(crate) replies: PoolTable,
+    loops: PoolTable,
+}
+
+impl Default for PoolTables {
+    fn default() -> Self {
+        let [replies, loops] = [Table::Replies, Table::Loops].map(|table| PoolTable {
+            table,
+            written: None,
+        });
+        Self { replies, loops }
+    }
+}
+
+impl PoolTables {
+    pub(crate) fn write(
+        &mut self,
+        nft: &mut Nft,
+        rules: &PoolRules,
+        links: &BTreeSet<u32>,
+        lease: Duration,
+        now: Instant,
+    ) {
+        for table in [&mut self.replies, &mut self.loops] {
+            table.write(nft, rules, links, lease, now);
+        }
+    }
+}
+
+impl PoolTable {
+    /// Why the kernel has refused the table.
+    pub(crate) fn error(&self) -> Option<&str> {
+        self.written.as_ref()?.error.as_deref()
+    }
+
+    fn write(
+        &mut self,
+        nft: &mut Nft,
+        rules: &PoolRules,
+        links: &BTreeSet<u32>,
+        lease: Duration,
+        now: Instant,
+    ) {
+        let table = self.table;
+        let families = rules::families(table, rules);
+        let mut batch = Batch::new(table, families.clone());
+        let same = (self.written.as_ref()).filter(|written| written.rules == *rules);
+        let mut exists =
+            || (families.iter()).all(|family| nft.expect_table(table, *family).is_ok());
+        match same {
+            Some(written) if written.error.is_some() && now < written.at + RETRY_INTERVAL => return,
+            Some(written) if written.error.is_none() && exists() => {
+                if written.links == *links && now < written.at + lease / RENEWALS {
+                    return;
+                }
+            }
+            _ => {
+                batch.delete_tables();
+                batch.create_for_pools(table, rules);
+            }
+        }
+        batch.lease_interfaces(links, lease);
+        // A kernel that lacks the table's family cannot even delete it.
+        let error = nft.commit(batch).err().filter(|_| !families.is_empty());
+        let error = error.map(|error| error.to_string());
+        if let Some(error) = error.as_deref().filter(|error| self.error() != Some(error)) {
+            tracing::info!(table = table.name(), error, "the kernel refused a table");
+        }
+        self.written = Some(Written {
+            rules: rules.clone(),
+            links: links.clone(),
+            at: now,
+            error,
+        });
+    }
+}

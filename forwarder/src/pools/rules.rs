@@ -1,0 +1,112 @@
+//! The chains of `ferrolb-replies` and `ferrolb-loops`. `forwarder/README.md` shows them. Pure.
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+use std::ops::RangeInclusive;
+
+use ferrolb_core::forwarding::Protocol;
+use ferrolb_core::pool_rules::{GatewayRoute, PoolRules, Uplink};
+use ferrolb_core::range::Family;
+use netlink_packet_netfilter::nftables::{DevHookNumber, InetHookNumber, MetaKey, Operator};
+
+use crate::nft::chain::Chain;
+use crate::nft::expressions::Rule;
+use crate::nft::family::{Layout, octets};
+use crate::nft::field::{Field, SYN, TCP_FLAGS, destination, source};
+use crate::nft::sets::{self, LEASE};
+use crate::nft::{Batch, Table};
+
+const TCP_HEADER_LENGTH: u32 = 20;
+const BEFORE_FILTERS: i32 = -10;
+
+/// The families that need the table. One `netdev` table serves both, and counts as that of IPv4.
+pub(super) fn families(table: Table, rules: &PoolRules) -> BTreeSet<Family> {
+    if table == Table::Replies {
+        return rules.gateways.iter().map(|_| Family::V4).collect();
+    }
+    let ranges = rules.routed.iter();
+    ranges.map(|range| Family::of(*range.start())).collect()
+}
+
+impl Batch {
+    pub(super) fn create_for_pools(&mut self, table: Table, rules: &PoolRules) {
+        for family in self.families() {
+            let chains = if table == Table::Replies {
+                let links = rules.uplinks.iter();
+                let chains = links.flat_map(|link| [replies(link, rules), requests(link, rules)]);
+                chains.filter(|chain| !chain.rules.is_empty()).collect()
+            } else {
+                vec![loops(family, &rules.routed)]
+            };
+            self.create_table(family, sets::of_pools(), chains);
+        }
+    }
+}
+
+/// Takes the replies that are about to leave by the wrong link, and sends them to their pool's gateway.
+fn replies(link: &Uplink, rules: &PoolRules) -> Chain {
+    let elsewhere = rules.gateways.iter().filter(|route| route.link != *link);
+    let rules = elsewhere.flat_map(|route| {
+        each_range(route, source, MetaKey::Oif)
+            .map(|rule| rule.forward_to(route.gateway, route.link.index))
+    });
+    Chain::of_device(link, DevHookNumber::Egress, rules.collect())
+}
+
+/// `fwd` checks no MTU, so segments that fit another link would be lost on this one. A lower MSS in the client's
+/// SYN prevents such segments.
+fn requests(link: &Uplink, rules: &PoolRules) -> Chain {
+    let is_narrow = rules.uplinks.iter().any(|other| other.mtu > link.mtu);
+    let routes = rules.gateways.iter();
+    let here = routes.filter(|route| is_narrow && route.link == *link);
+    let rules = here.flat_map(|route| {
+        let headers = Layout::of(Family::of(route.gateway)).header_length + TCP_HEADER_LENGTH;
+        let mss = u16::try_from(link.mtu.saturating_sub(headers)).unwrap_or(u16::MAX);
+        each_range(route, destination, MetaKey::Iif).map(move |rule| {
+            rule.protocol(Protocol::Tcp.number())
+                .load(TCP_FLAGS)
+                .has_any([SYN])
+                .limit_mss(mss)
+        })
+    });
+    Chain::of_device(link, DevHookNumber::Ingress, rules.collect())
+}
+
+/// A frame that we have sent to a VLAN meets the chain of the VLAN's parent again. It has a tag by then, so the
+/// test of its Ethernet type lets it pass.
+fn each_range(
+    route: &GatewayRoute,
+    address: fn(Family) -> Field,
+    link: MetaKey,
+) -> impl Iterator<Item = Rule> {
+    let family = Family::of(route.gateway);
+    route.ranges.iter().map(move |range| {
+        let kind = Layout::of(family).ethernet_type.to_be_bytes();
+        let frame = Rule::default().load(Field::EthernetType).is(&kind);
+        // Without this test, `nft` prints the addresses as bytes.
+        let frame = frame
+            .load(Field::Meta(MetaKey::EtherTypeProtocol))
+            .is(&kind);
+        leased(within(frame.load(address(family)), range), link)
+    })
+}
+
+/// No proxy has taken a packet that is routed back to the LAN with a pool's address, and the router would return
+/// it. The drop also discards its conntrack entry, so a repeated SYN meets kube-proxy's rules again.
+fn loops(family: Family, routed: &[RangeInclusive<IpAddr>]) -> Chain {
+    let on_lan = leased(leased(Rule::default(), MetaKey::Iif), MetaKey::Oif);
+    let ranges = routed.iter();
+    let ranges = ranges.filter(|range| Family::of(*range.start()) == family);
+    let drop = |range| within(on_lan.clone().load(destination(family)), range).discard();
+    let hook = ("filter", InetHookNumber::Forward, BEFORE_FILTERS);
+    Chain::base("unclaimed", hook, ranges.map(drop).collect())
+}
+
+fn leased(rule: Rule, link: MetaKey) -> Rule {
+    rule.load(Field::Meta(link)).member_of(LEASE)
+}
+
+fn within(rule: Rule, range: &RangeInclusive<IpAddr>) -> Rule {
+    rule.compare(Operator::GreatherThanEqual, &octets(*range.start()))
+        .compare(Operator::LessThanEqual, &octets(*range.end()))
+}

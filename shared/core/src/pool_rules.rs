@@ -1,0 +1,32 @@
+//! The forwarder's rules for whole pools. They depend only on the configuration and on a node's links. Pure.
+
+use std::net::IpAddr;
+use std::ops::RangeInclusive;
+
+use serde::{Deserialize, Serialize};
+
+/// The rules of one node.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PoolRules {
+    pub gateways: Vec<GatewayRoute>,
+    /// The links that a reply could leave by; empty without a gateway.
+    pub uplinks: Vec<Uplink>,
+    /// The ranges that are on none of the node's networks.
+    pub routed: Vec<RangeInclusive<IpAddr>>,
+}
+
+/// The way of the replies from one pool in one family.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GatewayRoute {
+    pub ranges: Vec<RangeInclusive<IpAddr>>,
+    pub gateway: IpAddr,
+    pub link: Uplink,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Uplink {
+    /// The kernel's index, which a new device with the same name does not inherit.
+    pub index: u32,
+    pub name: String,
+    pub mtu: u32,
+}

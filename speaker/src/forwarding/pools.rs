@@ -1,0 +1,148 @@
+//! Plans the forwarder's rules for whole pools, from the configuration and this node's links. Pure.
+
+use std::net::IpAddr;
+use std::ops::RangeInclusive;
+
+use ferrolb_api::views::GatewayView;
+use ferrolb_core::config::{Config, Pool};
+use ferrolb_core::pool_rules::{GatewayRoute, PoolRules, Uplink};
+use ferrolb_core::range::{Family, IpRange};
+use ferrolb_core::selector::{LabelSelector, Labels, any_matches};
+use ferrolb_core::special_use::{SpecialUse, special_use};
+use ipnet::IpNet;
+
+use crate::host::interfaces::{Link, Patterns};
+use crate::layer2::links::LanLink;
+use crate::layer2::liveness::targets::is_network;
+
+/// The most routed ranges that get a rule against loops. A packet between two nodes meets each such rule.
+const MAX_ROUTED: usize = 256;
+
+const NO_LINK: &str = "the gateway is on no working interface of this node. Give the node an address in the gateway's \
+    network, or name the interface in the pool's advertisement";
+
+/// What the pools ask of one node.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct PoolPlan {
+    pub(crate) rules: PoolRules,
+    /// Each gateway of a pool that this node may announce, with the pool's first address.
+    gateways: Vec<(IpAddr, GatewayView)>,
+}
+
+impl PoolPlan {
+    /// `links` are the links in use, and `down` those that have lost their carrier.
+    pub(crate) fn new(config: &Config, labels: &Labels, links: &[Link], down: &[LanLink]) -> Self {
+        let mut plan = Self::default();
+        for pool in &config.pools {
+            for &gateway in &pool.gateways {
+                plan.add(pool, gateway, config, labels, links);
+            }
+        }
+        if !plan.rules.gateways.is_empty() {
+            plan.rules.uplinks = links.iter().map(uplink).collect();
+        }
+        let own = links.iter().flat_map(|link| &link.addresses);
+        let own = own.chain(down.iter().flat_map(|link| &link.subnets));
+        let networks: Vec<&IpNet> = own.filter(|net| is_network(net)).collect();
+        let is_routed = |range: &&IpRange| {
+            (networks.iter()).any(|net| Family::of(net.addr()) == range.family())
+                && !networks.iter().any(|net| overlaps(net, range))
+        };
+        let ranges = config.pools.iter().flat_map(|pool| &pool.ranges);
+        plan.rules.routed = ranges
+            .filter(is_routed)
+            .take(MAX_ROUTED)
+            .map(ends)
+            .collect();
+        plan
+    }
+
+    /// Each gateway with its pool's first address. `obstacle` says why the node can apply no rule at all.
+    pub(crate) fn gateways(
+        &self,
+        obstacle: Option<&str>,
+    ) -> impl Iterator<Item = (IpAddr, GatewayView)> {
+        self.gateways.iter().cloned().map(move |(pool, mut view)| {
+            view.problem = view.problem.or(obstacle.map(str::to_owned));
+            (pool, view)
+        })
+    }
+
+    fn add(
+        &mut self,
+        pool: &Pool,
+        gateway: IpAddr,
+        config: &Config,
+        labels: &Labels,
+        links: &[Link],
+    ) {
+        let is_selected = |nodes: &[LabelSelector]| nodes.is_empty() || any_matches(nodes, labels);
+        let layer_2 = config.l2_advertisements.iter();
+        let layer_2 = Vec::from_iter(
+            layer_2.filter(|ad| ad.pools.selects(pool) && is_selected(&ad.node_selectors)),
+        );
+        let named = Patterns::new(layer_2.iter().flat_map(|ad| ad.interfaces.iter().cloned()));
+        let ranges = pool.ranges.iter();
+        let ranges = Vec::from_iter(ranges.filter(|range| range.family() == Family::of(gateway)));
+        let link = link_of(gateway, &ranges, &named, links);
+        self.rules.gateways.extend(link.map(|link| GatewayRoute {
+            ranges: ranges.iter().copied().map(ends).collect(),
+            gateway,
+            link: uplink(link),
+        }));
+        let mut bgp = config.bgp.advertisements.iter();
+        let may_announce = !layer_2.is_empty()
+            || bgp.any(|ad| ad.pools.selects(pool) && is_selected(&ad.node_selectors));
+        if let Some(first) = pool.ranges.first().filter(|_| may_announce) {
+            let view = GatewayView {
+                pool: pool.name.clone(),
+                gateway,
+                interface: link.map(|link| link.name.clone()),
+                problem: link.is_none().then(|| NO_LINK.to_owned()),
+            };
+            self.gateways.push((first.first(), view));
+        }
+    }
+}
+
+/// The link with the gateway's network. A link-local gateway could be on any link, so the pool's network decides.
+/// Only an advertisement can point to a link without an address.
+fn link_of<'a>(
+    gateway: IpAddr,
+    ranges: &[&IpRange],
+    named: &Patterns,
+    links: &'a [Link],
+) -> Option<&'a Link> {
+    let is_link_local = special_use(gateway) == Some(SpecialUse::LinkLocal);
+    let networks = |link: &'a Link| {
+        let all = link.addresses.iter();
+        all.filter(move |net| is_network(net) && Family::of(net.addr()) == Family::of(gateway))
+    };
+    let leads_there = |net: &IpNet| {
+        net.contains(&gateway) || (is_link_local && ranges.iter().any(|range| overlaps(net, range)))
+    };
+    let by_address = links.iter().find(|link| networks(link).any(leads_there));
+    let mut by_name = links.iter().filter(|link| {
+        named.matching(&link.name).is_some() && (is_link_local || networks(link).next().is_none())
+    });
+    by_address.or_else(|| by_name.next().filter(|_| by_name.next().is_none()))
+}
+
+fn overlaps(net: &IpNet, range: &IpRange) -> bool {
+    net.contains(&range.first()) || range.contains(net.network())
+}
+
+fn ends(range: &IpRange) -> RangeInclusive<IpAddr> {
+    range.first()..=range.last()
+}
+
+fn uplink(link: &Link) -> Uplink {
+    Uplink {
+        index: link.index,
+        name: link.name.clone(),
+        mtu: link.mtu,
+    }
+}
+
+#[cfg(test)]
+mod tests;
