@@ -18,6 +18,7 @@ pub(crate) const FORWARDING: &str = "docs/forwarding.md#when-a-node-cannot-forwa
 pub(crate) const PLANNED_WORK: &str = "docs/planned-work.md";
 pub(crate) const DETOUR: &str = "docs/failed-nodes.md#the-detour";
 pub(crate) const ONE_POD: &str = "docs/one-pod.md";
+pub(crate) const VLAN: &str = "docs/vlan.md";
 pub(crate) const SHARING: &str = "docs/configure.md#a-shared-address";
 pub(crate) const REPLICAS: &str = "docs/with-others.md#run-two-replicas";
 pub(crate) const GATEWAYS: &str = "docs/with-others.md#gateway-api";

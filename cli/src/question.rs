@@ -72,7 +72,8 @@ impl Question {
             Self::Peers => lists::peers(&snapshot(reader, &[Part::Bgp], None).await?),
             Self::Explain(target, detail) => explain(reader, target, *detail).await?,
             Self::Check => {
-                let snapshot = snapshot(reader, &HEALTH, Some(services(None))).await?;
+                let mut snapshot = snapshot(reader, &HEALTH, Some(services(None))).await?;
+                pods::ask_about_pools(reader, &mut snapshot).await;
                 let mut around = surroundings::read(reader, &snapshot).await;
                 (around.api_address, around.guards, around.site_services) = tokio::join!(
                     api_address::read(reader, &snapshot, &around),

@@ -4,6 +4,7 @@
 pub(crate) mod api_address;
 pub(crate) mod bgp;
 pub(crate) mod config;
+pub(crate) mod gateways;
 pub(crate) mod metallb;
 pub(crate) mod network;
 pub(crate) mod obstacles;

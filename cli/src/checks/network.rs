@@ -80,6 +80,7 @@ fn nodes_unless(
     }));
     findings.extend(unhealthy_nodes(snapshot, nodes));
     findings.extend(inert_forwarding(snapshot));
+    findings.extend(super::gateways::unusable(snapshot, |_| true));
     Some(Outcome::new(summary, findings))
 }
 

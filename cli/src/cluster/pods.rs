@@ -99,6 +99,30 @@ async fn state<T: DeserializeOwned>(reader: &Reader<'_>, pod: &Pod, path: &str) 
     )
 }
 
+/// Asks the speakers that have a choice of links where they announce one address of each pool and family. An excerpt
+/// has room for 16 addresses.
+pub(crate) async fn ask_about_pools(reader: &Reader<'_>, snapshot: &mut Snapshot) {
+    let has_choice = |pod: &&Pod| {
+        let speaker = snapshot.speakers.get(node_of(pod));
+        speaker.is_some_and(|speaker| {
+            speaker
+                .links
+                .iter()
+                .any(|link| !link.default_routes.is_empty())
+        })
+    };
+    let asked = snapshot.install.pods(Component::Speaker).filter(has_choice);
+    let ips = snapshot.services_by_ip().into_keys();
+    let samples = BTreeMap::from_iter(
+        ips.filter_map(|ip| Some(((&snapshot.pool_of(ip)?.name, ip.is_ipv6()), ip))),
+    );
+    let path = excerpt(samples.into_values().take(16));
+    for (node, state) in speakers(reader, asked.collect(), &path).await {
+        let known = snapshot.speakers.entry(node);
+        known.and_modify(|known| known.ips.extend(state.ips));
+    }
+}
+
 pub(crate) async fn speakers(
     reader: &Reader<'_>,
     pods: Vec<&Pod>,

@@ -12,7 +12,7 @@ use serde_json::json;
 
 use super::{lists, node_roles, one_pod, source_ranges};
 use crate::book;
-use crate::checks::{bgp, config, network, obstacles, services};
+use crate::checks::{bgp, config, gateways, network, obstacles, services};
 use crate::model::service::Service;
 use crate::model::{Policies, Snapshot};
 use crate::report::cell::{Cell, age, names};
@@ -75,6 +75,7 @@ pub(crate) fn service(
     if is_announced {
         findings.extend(obstacles::find(snapshot, service, policies));
     }
+    findings.extend(gateways::of_service(snapshot, service));
     findings.extend(bgp::pool_warnings(snapshot, service));
     findings.extend(super::detours::findings(snapshot, &service.key()));
     findings.extend(deletion(service));

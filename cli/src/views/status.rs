@@ -3,7 +3,8 @@
 use super::source_ranges;
 use crate::checks::outcome::Outcome;
 use crate::checks::{
-    api_address, bgp, config, metallb, network, pods, policies, services, sites, surroundings,
+    api_address, bgp, config, gateways, metallb, network, pods, policies, services, sites,
+    surroundings,
 };
 use crate::model::install::Component;
 use crate::model::{Snapshot, Surroundings};
@@ -34,6 +35,9 @@ pub(crate) fn check(snapshot: &Snapshot, around: &Surroundings) -> Report {
     let mut checks = cluster(snapshot, around);
     checks.push(("policies", around.guards.as_deref().map(policies::check)));
     checks.extend(installation(snapshot));
+    if let Some((_, Some(nodes))) = checks.iter_mut().find(|(name, _)| *name == "nodes") {
+        nodes.findings.extend(gateways::missing(snapshot, |_| true));
+    }
     if has_peers(snapshot) {
         checks.push(("bgp-failover", bgp::failover(snapshot)));
     }

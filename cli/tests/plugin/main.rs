@@ -8,6 +8,7 @@ mod connection;
 mod dashboard;
 mod drill;
 mod evidence;
+mod gateways;
 mod mock;
 mod obstacles;
 mod odd_objects;
