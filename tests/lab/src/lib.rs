@@ -29,6 +29,6 @@ pub use error::LabError;
 pub use host::{child, files, interrupt, netns, progress, run, wait};
 pub use processes::spawn;
 pub use scenarios::{
-    api_address, bgp, conformance, failed_nodes, forwarding, metallb, one_pod, pauses, policies,
-    router, servers,
+    api_address, bgp, conformance, failed_nodes, firewall, forwarding, metallb, one_pod, pauses,
+    policies, router, servers,
 };

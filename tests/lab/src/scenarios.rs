@@ -4,6 +4,7 @@ pub mod api_address;
 pub mod bgp;
 pub mod conformance;
 pub mod failed_nodes;
+pub mod firewall;
 pub mod forwarding;
 pub mod metallb;
 pub mod one_pod;

@@ -16,7 +16,7 @@ use ferrolb_lab::probe::command::ProbeArgs;
 use ferrolb_lab::progress::Stderr;
 use ferrolb_lab::router::{Router, Software};
 use ferrolb_lab::tools::{Need, Tools};
-use ferrolb_lab::{LabError, bgp, chaos, interrupt, node, probe, relay, spawn, status};
+use ferrolb_lab::{LabError, bgp, chaos, firewall, interrupt, node, probe, relay, spawn, status};
 use nix::sys::signal::Signal;
 
 /// Run a real Kubernetes cluster with FerroLB on a LAN of network namespaces.
@@ -92,6 +92,8 @@ enum Action {
         /// Name of the NIC: eth1, eth2 or eth3.
         nic: String,
     },
+    /// Put a stateful router between the LAN and the spare network, with the clients inside and outside.
+    Firewall,
     /// Send a signal to controller (every replica), speaker-N, or api or etcd (stay down).
     Kill {
         /// Component: controller, speaker-N, api or etcd.
@@ -218,6 +220,7 @@ fn run(lab: &Lab, action: Action) -> Result<ExitCode, LabError> {
         Action::Heal { node } => lab.heal(number(lab, &node)?).map(done),
         Action::Plug { node, nic } => lab.plug(number(lab, &node)?, &nic).map(done),
         Action::Unplug { node, nic } => lab.unplug(number(lab, &node)?, &nic).map(done),
+        Action::Firewall => firewall::start(lab).map(done),
         Action::Kill { component, signal } => lab.signal(&component, signal).map(done),
         Action::Restart { component } => lab.restart(&component).map(done),
         Action::Reload => {
