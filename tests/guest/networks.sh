@@ -11,6 +11,7 @@ shopt -s inherit_errexit
 MAC_1=02:fe:00:77:00:0b
 MAC_2=02:fe:00:77:00:0c
 VLAN_IP=10.100.0.240
+VLAN_IP6=fd10::240
 
 avoid() { lab kubectl -n demo label --overwrite service "$1" "ferrolb.io/avoid-node=$2"; }
 
@@ -79,6 +80,39 @@ add_vlan() {
 link add link $2 name $2.100 up type vlan id 100
 address add $3/24 dev $2.100
 END
+}
+
+# Usage: remove_vlan_addresses NODE INTERFACE. Leaves the routes that docs/vlan.md asks for.
+remove_vlan_addresses() {
+  on "$1" ip -batch - <<END
+address flush dev $2 scope global
+route add 10.100.0.0/24 dev $2
+route add fd10::/64 dev $2
+neighbour flush dev $2
+END
+}
+
+# Usage: use_gateways [MORE-CONFIGURATION]
+use_gateways() {
+  lab kubectl apply --filename=- <<END
+$(<config/samples/pool.yaml)
+      - {name: tagged, addresses: [$VLAN_IP/32, "$VLAN_IP6/128"], autoAssign: false, gateways: [10.100.0.254, "fd10::254"]}
+    ${1:-}
+END
+}
+
+# Prints the size of a download from behind the router.
+download() { on outside curl --silent --globoff --fail --max-time 10 --output /dev/null --write-out '%{size_download}' "http://$1/large" | grep -x 1048576 || echo failed; }
+is_downloaded() { download "$1" | grep -vx failed; }
+
+# Usage: serves_outside OWNER FORMER
+serves_outside() {
+  avoid echo-tagged "$2"
+  await owns "$1" "$VLAN_IP"
+  await owns "$1" "$VLAN_IP6"
+  await state "$1" '.gateways | select(length == 2 and all(.interface and (.problem | not)))'
+  await is_downloaded "$VLAN_IP"
+  await is_downloaded "[$VLAN_IP6]"
 }
 
 # The lab has no option for IPVS. So on this node a script covers kube-proxy, and adds flags when init restarts it.
@@ -151,6 +185,29 @@ show await request "$VLAN_IP"
 expect "$MAC_1" arp_replies eth0.100 "$VLAN_IP"
 expect "" arp_replies eth0 "$VLAN_IP"
 expect "" arp_replies eth0.100 "$local_ip"
+
+step "A gateway: a client behind a stateful router reaches the VLAN"
+show lab firewall
+show add_vlan firewall eth0 10.100.0.254
+for machine in node-1:bond0:11 node-2:eth0:12 firewall:eth0:254; do
+  IFS=: read -r name parent host <<<"$machine"
+  on "$name" ip address add "fd10::$host/64" dev "$parent.100" nodad
+done
+show await state node-1 '.links[] | select(.name == "bond0").defaultRoutes'
+expect failed download "$VLAN_IP"
+show use_gateways
+show lab kubectl -n demo patch service echo-tagged --patch '{"spec": {"ipFamilyPolicy": "RequireDualStack"}}'
+show serves_outside node-1 node-2
+show serves_outside node-2 node-1
+
+step "The same without an address on the VLAN"
+show remove_vlan_addresses node-1 bond0.100
+show remove_vlan_addresses node-2 eth0.100
+show use_gateways 'l2Advertisements: [{name: lan, ipAddressPools: [lan]},
+      {name: tagged, ipAddressPools: [tagged], interfaces: [bond0.100, eth0.100]}]'
+show serves_outside node-1 node-2
+show serves_outside node-2 node-1
+show await on client curl --silent --show-error --fail --max-time 2 "http://$VLAN_IP/"
 
 step "IPVS without strict ARP: the kernel of node-2 answers for $cluster_ip too"
 show restart_proxy_with_ipvs node-2

@@ -1,6 +1,7 @@
 //! Tests of BGP, observed on a real router and on a client behind it.
 
 pub(crate) mod fields;
+pub(crate) mod gateway;
 pub(crate) mod maintenance;
 pub(crate) mod metallb;
 pub(crate) mod mistakes;

@@ -18,6 +18,7 @@ pub(crate) mod source_filter;
 pub(crate) mod spread;
 pub(crate) mod streams;
 pub(crate) mod terminating;
+pub(crate) mod vlan;
 
 use std::io::Write;
 use std::net::{IpAddr, SocketAddr};

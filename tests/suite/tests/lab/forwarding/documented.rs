@@ -53,3 +53,19 @@ pub(super) fn rules_are_documented(
     }
     Ok(())
 }
+
+/// The README has each rule of a table for pools, whose chains are named after the node's devices.
+pub(super) fn rules_of_pools_are_documented(fixture: &Fixture, table: &str) -> Result<(), Failure> {
+    let listed = fixture.on("node-1", &format!("nft --terse list table {table}"))?;
+    let page = files::read(checkout("forwarder/README.md").as_ref())?;
+    let rules = Vec::from_iter(
+        listed
+            .lines()
+            .map(str::trim)
+            .filter(|line| line.contains("@lease")),
+    );
+    ensure(
+        !rules.is_empty() && rules.iter().all(|rule| page.contains(rule)),
+        || format!("the README differs from {listed}"),
+    )
+}

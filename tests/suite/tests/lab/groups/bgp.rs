@@ -32,4 +32,9 @@ pub(super) const TESTS: &[Test] = &[
         "the_migration_and_the_samples_of_metallb_work",
         bgp::metallb::migrates_and_reads_samples,
     ),
+    once(
+        "vlan_gateway_takes_the_replies_of_a_routed_pool",
+        bgp::gateway::takes_the_replies,
+    )
+    .spoils_lab(),
 ];

@@ -6,7 +6,7 @@ use crate::announcing::one_pod;
 use crate::announcing::placement;
 use crate::forwarding::{
     both_policies, detour, faults, flannel, flows, iptables, keep, orphans, outage, pauses,
-    policy_local, reboot, released, reload, source_filter, spread, streams,
+    policy_local, reboot, released, reload, source_filter, spread, streams, vlan,
 };
 use crate::harness::definition::{Test, in_layout, in_own_lab, once};
 use crate::hosts::layouts;
@@ -108,6 +108,26 @@ pub(super) const TESTS: &[Test] = &[
     )
     .spoils_lab(),
     in_own_lab("flannel_streams", streams::never_freeze, streams::one_node),
+    in_own_lab(
+        "vlan_serves_all_traffic",
+        vlan::serves_all_traffic,
+        Options::default,
+    ),
+    in_own_lab(
+        "vlan_names_mistakes",
+        vlan::names_mistakes,
+        Options::default,
+    ),
+    in_own_lab(
+        "vlan_closed_port_causes_no_loop",
+        vlan::a_closed_port_causes_no_loop,
+        Options::default,
+    ),
+    in_own_lab(
+        "previous_release_with_gateways",
+        vlan::keeps_addresses_on_the_way_back,
+        Options::default,
+    ),
     in_own_lab("previous_release", released::both_ways, Options::default),
     in_own_lab(
         "previous_release_during_a_detour",

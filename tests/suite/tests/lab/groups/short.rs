@@ -52,6 +52,10 @@ pub(super) const TESTS: &[Test] = &[
         phones::are_passed_on_by_the_former_owner,
     )
     .without_fault(),
+    once(
+        "vlan_pool_works_from_another_network",
+        forwarding::vlan::works_as_documented,
+    ),
     once("one_pod_outlasts_a_long_pause", one_pod::outlasts_a_pause),
     once(
         "a_pause_breaks_no_connection_and_marks_no_pod",
