@@ -196,7 +196,7 @@ figures: packages ## Measure what the README claims, beside MetalLB, and draw it
 	cargo build --release --locked -p ferrolb-bench
 	tools/figures.sh target/release/ferrolb-bench
 
-BENCHES := $(addprefix bench-,api-address bgp clients failover help ingress memory one-pod planned rest scale terminating)
+BENCHES := $(addprefix bench-,api-address bgp clients failover help ingress memory one-pod planned rest scale terminating vlan)
 .PHONY: $(BENCHES) chaos soak
 bench-api-address bench-failover: PACKAGES += keepalived
 bench-clients bench-one-pod bench-planned soak: PACKAGES += iptables

@@ -30,6 +30,7 @@ mod soak;
 mod stolen;
 mod terminating;
 mod testbed;
+mod vlan;
 mod wire;
 mod workload;
 
@@ -59,6 +60,8 @@ enum What {
     OnePod(one_pod::OnePodArgs),
     /// A laptop, a phone and a client that never follows, while addresses move; beside MetalLB.
     Clients(clients::ClientsArgs),
+    /// A pool on its own network behind a stateful router: connections, downloads and a failover.
+    Vlan(vlan::VlanArgs),
     /// Failover of the API server's address, beside keepalived.
     ApiAddress(api_address::ApiAddressArgs),
     /// Route changes, failover, restarts and memory with BGP, beside MetalLB.
@@ -83,6 +86,7 @@ fn main() -> ExitCode {
         What::Terminating(args) => terminating::run(&args),
         What::OnePod(args) => one_pod::run(&args),
         What::Clients(args) => clients::run(&args),
+        What::Vlan(args) => vlan::run(&args),
         What::ApiAddress(args) => api_address::run(&args),
         What::Bgp(args) => bgp::run(&args),
         What::Rest(args) => rest::run(&args),
