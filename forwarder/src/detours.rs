@@ -123,14 +123,11 @@ impl DetourWriter {
     pub(crate) fn write_for_pods(
         &mut self,
         nft: &mut Nft,
-        uplinks: BTreeSet<u32>,
+        clients: Clients,
         is_able: bool,
         now: Instant,
     ) -> io::Result<()> {
-        if self
-            .pods
-            .write(nft, Clients::Pods { uplinks }, is_able, now)?
-        {
+        if self.pods.write(nft, clients, is_able, now)? {
             self.search = None;
         }
         Ok(())

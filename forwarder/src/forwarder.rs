@@ -10,12 +10,13 @@ use crate::checks::problem::Problem;
 use crate::checks::proxy::KubeProxyCheck;
 use crate::checks::source_filter::SourceFilter;
 use crate::detours::DetourWriter;
-use crate::nft::{Batch, DupMethod, Flow, Nft, Replies};
+use crate::detours::rules::Clients;
+use crate::nft::{Batch, DupMethod, Flow, Nft, Replies, Rewriting};
 use crate::packets::Packets;
 use crate::passing::adopted_flows::AdoptedFlows;
 use crate::passing::closed_flows::ClosedFlows;
 use crate::passing::plan::Plan;
-use crate::pools::PoolTables;
+use crate::pools::{PoolTables, Wanted};
 use crate::resets::rules::Ending;
 use crate::search::Searcher;
 use crate::tables::{RETRY_INTERVAL, Tables, Writer};
@@ -54,6 +55,7 @@ struct Kernel {
     /// What passes packets on. It changes only together with the families or with `refused`, and both make us
     /// write new tables.
     dup_method: DupMethod,
+    rewriting: Rewriting,
     /// For which families we last tried the rules, and when.
     tried: Option<(BTreeSet<Family>, Instant)>,
 }
@@ -77,12 +79,16 @@ impl Forwarder {
             self.count_packets(now);
         }
         let had_lost_rules = self.proxy.rules() == ProxyRules::Lost;
-        if let Some(rules) = update.pools.take() {
-            let links = update.lan.links.keys().copied().collect();
-            self.pools
-                .write(&mut self.nft, &rules, &links, update.lease, now);
-        }
+        let (pools, lease) = (update.pools.take(), update.lease);
+        let links = update.lan.links.keys().copied().collect();
         let failed_writes = self.write(update, now);
+        if let Some(rules) = pools {
+            let wanted = Wanted {
+                rules,
+                rewriting: self.kernel.rewriting,
+            };
+            self.pools.write(&mut self.nft, &wanted, &links, lease, now);
+        }
         if had_lost_rules && self.proxy.rules() == ProxyRules::Seen {
             self.free_untranslated_flows();
         }
@@ -109,7 +115,10 @@ impl Forwarder {
             supported.contains(&Feature::Detour) && self.proxy.problem(Feature::Detour).is_none();
         let ending = self.kernel.ending();
         self.detours.take_plans(&mut update);
-        let uplinks = update.lan.links.keys().copied().collect();
+        let pods = Clients::Pods {
+            uplinks: update.lan.links.keys().copied().collect(),
+            rewriting: self.kernel.rewriting,
+        };
         let detoured = self.detours.write_external(nft, may_detour, now);
 
         let mut samples = std::mem::take(&mut update.samples);
@@ -136,7 +145,7 @@ impl Forwarder {
         let reset = self
             .detours
             .write_resets(nft, families, ending, may_detour, now);
-        let detoured = detoured.and(self.detours.write_for_pods(nft, uplinks, may_detour, now));
+        let detoured = detoured.and(self.detours.write_for_pods(nft, pods, may_detour, now));
         self.detours.free_flows(ending, now);
         if !self.missing.contains_key(&Feature::Forward) {
             self.flows.closed.delete(rerouted);
@@ -234,6 +243,13 @@ impl Kernel {
             _ => Vec::from(Feature::ALL),
         };
         for feature in features {
+            if feature == Feature::Forward {
+                self.rewriting = nft.rewriting();
+                if self.rewriting == Rewriting::Forbidden {
+                    self.refused.insert(feature, Problem::UserNamespace);
+                    continue;
+                }
+            }
             let mut trial =
                 |dup_method| nft.commit(Batch::trial(feature, dup_method, families.clone()));
             let mut outcome = trial(DupMethod::Dup);

@@ -9,8 +9,15 @@ use std::time::{Duration, Instant};
 use ferrolb_core::pool_rules::PoolRules;
 
 use crate::nft::lease::RENEWALS;
-use crate::nft::{Batch, Nft, Table};
+use crate::nft::{Batch, Nft, Rewriting, Table};
 use crate::tables::RETRY_INTERVAL;
+
+/// Everything that decides the tables' chains.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Wanted {
+    pub(crate) rules: PoolRules,
+    pub(crate) rewriting: Rewriting,
+}
 
 #[derive(Debug)]
 pub(crate) struct PoolTable {
@@ -21,7 +28,7 @@ pub(crate) struct PoolTable {
 
 #[derive(Debug)]
 struct Written {
-    rules: PoolRules,
+    wanted: Wanted,
     links: BTreeSet<u32>,
     at: Instant,
     error: Option<String>,
@@ -48,13 +55,13 @@ impl PoolTables {
     pub(crate) fn write(
         &mut self,
         nft: &mut Nft,
-        rules: &PoolRules,
+        wanted: &Wanted,
         links: &BTreeSet<u32>,
         lease: Duration,
         now: Instant,
     ) {
         for table in [&mut self.replies, &mut self.loops] {
-            table.write(nft, rules, links, lease, now);
+            table.write(nft, wanted, links, lease, now);
         }
     }
 }
@@ -68,15 +75,15 @@ impl PoolTable {
     fn write(
         &mut self,
         nft: &mut Nft,
-        rules: &PoolRules,
+        wanted: &Wanted,
         links: &BTreeSet<u32>,
         lease: Duration,
         now: Instant,
     ) {
         let table = self.table;
-        let families = rules::families(table, rules);
+        let families = rules::families(table, &wanted.rules);
         let mut batch = Batch::new(table, families.clone());
-        let same = (self.written.as_ref()).filter(|written| written.rules == *rules);
+        let same = (self.written.as_ref()).filter(|written| written.wanted == *wanted);
         let mut exists =
             || (families.iter()).all(|family| nft.expect_table(table, *family).is_ok());
         match same {
@@ -88,7 +95,7 @@ impl PoolTable {
             }
             _ => {
                 batch.delete_tables();
-                batch.create_for_pools(table, rules);
+                batch.create_for_pools(table, &wanted.rules, wanted.rewriting);
             }
         }
         batch.lease_interfaces(links, lease);
@@ -99,7 +106,7 @@ impl PoolTable {
             tracing::info!(table = table.name(), error, "the kernel refused a table");
         }
         self.written = Some(Written {
-            rules: rules.clone(),
+            wanted: wanted.clone(),
             links: links.clone(),
             at: now,
             error,

@@ -24,6 +24,11 @@ pub(crate) enum Problem {
     )]
     Gateways(String),
     #[error(
+        "the node runs in a user namespace, such as an unprivileged LXC container, where this kernel lets no rule \
+        change a packet's TTL. To keep connections in a move or a pause, use a virtual machine or a privileged container"
+    )]
+    UserNamespace,
+    #[error(
         "the node's firewall drops untracked packets. Accept `ct state untracked` in its output chain; in a \
         Calico host policy, allow egress to the ranges of the pools"
     )]

@@ -10,6 +10,7 @@ use ipnet::IpNet;
 use netlink_packet_netfilter::nftables::InetHookNumber::PreRouting;
 use netlink_packet_netfilter::nftables::MetaKey;
 
+use crate::nft::Rewriting;
 use crate::nft::attributes::goto;
 use crate::nft::batch::Batch;
 use crate::nft::chain::Chain;
@@ -40,7 +41,10 @@ pub(crate) enum Clients {
     /// replies return here.
     External,
     /// This node's pods. They keep their address, which applications and NetworkPolicies need.
-    Pods { uplinks: BTreeSet<u32> },
+    Pods {
+        uplinks: BTreeSet<u32>,
+        rewriting: Rewriting,
+    },
 }
 
 impl Clients {
@@ -127,7 +131,7 @@ impl NewTable<'_> {
         self.batch.create_chain(family, entry(family, clients));
         self.batch
             .create_chain(family, strand(family, rules, clients));
-        if let Clients::Pods { uplinks } = clients {
+        if let Clients::Pods { uplinks, rewriting } = clients {
             let live = rules
                 .all()
                 .flat_map(|detour| &detour.live)
@@ -139,7 +143,8 @@ impl NewTable<'_> {
             );
             self.add_keys(DRAINING, draining(family, rules).map(key));
             if draining(family, rules).next().is_some() {
-                self.batch.create_chain(family, refusals(family));
+                self.batch
+                    .create_chain(family, refusals(family, *rewriting));
             }
             self.add_keys(PROXIES, proxies.filter(in_family).map(octets));
             self.add_keys(
@@ -210,7 +215,7 @@ fn draining(family: Family, rules: &DetourRules) -> impl Iterator<Item = Service
 /// Records that a draining pod has refused a proxy's connection, and hides the refusal. Conntrack has forgotten the
 /// connection, so the repeated SYN reaches a substitute. TCP ignores a reset with a wrong acknowledgement, and Linux
 /// then repeats the SYN at once; after a drop, it would wait for a second.
-fn refusals(family: Family) -> Chain {
+fn refusals(family: Family, rewriting: Rewriting) -> Chain {
     let port = [source(family), PROTOCOL, SOURCE_PORT];
     let refusal = leased()
         .protocol(Protocol::Tcp.number())
@@ -218,16 +223,19 @@ fn refusals(family: Family) -> Chain {
         .is(&[RST | ACK])
         .load(TCP_SEQUENCE)
         .is(&[0; 4]);
+    let recorded = refusal
+        .load(destination(family))
+        .member_of(PROXIES)
+        .load_all(&port)
+        .member_of(DRAINING)
+        .load_all(&port)
+        .record_in(REFUSING);
     let rules = vec![
         Rule::default().conntrack(Conntrack::Translated).accept(),
-        refusal
-            .load(destination(family))
-            .member_of(PROXIES)
-            .load_all(&port)
-            .member_of(DRAINING)
-            .load_all(&port)
-            .record_in(REFUSING)
-            .clear_acknowledgement(),
+        match rewriting {
+            Rewriting::Allowed => recorded.clear_acknowledgement(),
+            Rewriting::Forbidden => recorded.discard(),
+        },
     ];
     Chain::base("refusals", ("filter", PreRouting, AFTER_KUBE_PROXY), rules)
 }

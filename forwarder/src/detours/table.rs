@@ -130,6 +130,7 @@ mod tests {
     fn only_other_rules_or_uplinks_replace_a_table() {
         let pods = |uplink| Clients::Pods {
             uplinks: [uplink].into(),
+            rewriting: Default::default(),
         };
         let written = (DetourPlan::default(), pods(1));
         let difference =

@@ -34,6 +34,15 @@ pub(crate) enum Field {
     TrackedPort(End),
 }
 
+/// Whether a rule may change the fields of a packet's headers.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Rewriting {
+    #[default]
+    Allowed,
+    /// Current kernels forbid it in a user namespace. NAT still works.
+    Forbidden,
+}
+
 /// One end of a connection. Conntrack gives the same answer for the packets of both directions.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum End {

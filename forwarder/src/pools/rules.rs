@@ -14,7 +14,7 @@ use crate::nft::expressions::Rule;
 use crate::nft::family::{Layout, octets};
 use crate::nft::field::{Field, SYN, TCP_FLAGS, destination, source};
 use crate::nft::sets::{self, LEASE};
-use crate::nft::{Batch, Table};
+use crate::nft::{Batch, Rewriting, Table};
 
 const TCP_HEADER_LENGTH: u32 = 20;
 const BEFORE_FILTERS: i32 = -10;
@@ -29,11 +29,19 @@ pub(super) fn families(table: Table, rules: &PoolRules) -> BTreeSet<Family> {
 }
 
 impl Batch {
-    pub(super) fn create_for_pools(&mut self, table: Table, rules: &PoolRules) {
+    pub(super) fn create_for_pools(
+        &mut self,
+        table: Table,
+        rules: &PoolRules,
+        rewriting: Rewriting,
+    ) {
         for family in self.families() {
             let chains = if table == Table::Replies {
                 let links = rules.uplinks.iter();
-                let chains = links.flat_map(|link| [replies(link, rules), requests(link, rules)]);
+                let clamping = links.clone().filter(|_| rewriting == Rewriting::Allowed);
+                let chains = links
+                    .map(|link| replies(link, rules))
+                    .chain(clamping.map(|link| requests(link, rules)));
                 chains.filter(|chain| !chain.rules.is_empty()).collect()
             } else {
                 vec![loops(family, &rules.routed)]

@@ -4,6 +4,7 @@ pub(crate) mod checks;
 pub(crate) mod commits;
 pub(crate) mod flows;
 pub(crate) mod resets;
+pub(crate) mod unprivileged;
 
 use std::collections::BTreeMap;
 use std::io::Write;

@@ -26,7 +26,7 @@ use libtest_mimic::{Arguments, Failed, Trial};
 /// A test; it panics if it does not hold.
 type Test = fn();
 
-const TESTS: [(&str, Test); 70] = [
+const TESTS: [(&str, Test); 71] = [
     (
         "answers_arping_only_for_owned_ips",
         answering::answers_arping_only_for_owned_ips,
@@ -304,6 +304,7 @@ const TESTS: [(&str, Test); 70] = [
         "a_client_with_affinity_keeps_its_detour_when_another_detour_changes",
         forwarding::flows::a_client_with_affinity_keeps_its_detour_when_another_detour_changes,
     ),
+    ("one_refused_rule_takes_no_other_rule_with_it", forwarding::unprivileged::one_refused_rule_takes_no_other_rule_with_it),
 ];
 
 /// Tests that need a kind of link that some kernels lack.
@@ -348,6 +349,10 @@ const KERNELS_CLAIMS: [(&str, &str, Test); 7] = [
 fn main() -> ExitCode {
     if let Some(ip) = process::requested_ip() {
         return process::run(ip);
+    }
+    if std::env::var_os(forwarding::unprivileged::INSIDE).is_some() {
+        forwarding::unprivileged::inside();
+        return ExitCode::SUCCESS;
     }
     let arguments = Arguments::from_args();
     if !arguments.list {
