@@ -70,7 +70,7 @@ impl Forwarder {
             // If the kernel refuses the read, it refuses the write too, and we report that.
             let elements = self.nft.maps().unwrap_or_default();
             self.plan = Some(Plan::recover(&elements));
-            self.flows.adopted = elements.is_empty().then(|| AdoptedFlows::after_boot(now));
+            self.flows.adopted = Some(AdoptedFlows::after_start(now));
         }
         // New detours replace their table, and with it their counter. The resets' table can go at any time.
         let has_detours =
@@ -101,15 +101,13 @@ impl Forwarder {
     /// Returns why the detours or the resets could not be written.
     fn write(&mut self, mut update: Update, now: Instant) -> BTreeMap<Feature, Problem> {
         let nft = &mut self.nft;
-        let lease = update.lease;
-        let hold = update.hold;
+        let (lease, hold) = (update.lease, update.hold);
         let probe_peers = std::mem::take(&mut update.probe_peers);
         // A family gets a table only if the node has a network in that family.
         let networks = update.lan.networks();
         let families: BTreeSet<Family> = networks.map(|net| Family::of(net.addr())).collect();
         self.kernel.try_rules(nft, &families, now);
-        let mut supported = BTreeSet::from(Feature::ALL);
-        supported.retain(|feature| !self.kernel.refused.contains_key(feature));
+        let supported = self.kernel.supported();
 
         let may_detour =
             supported.contains(&Feature::Detour) && self.proxy.problem(Feature::Detour).is_none();
@@ -149,11 +147,10 @@ impl Forwarder {
         self.detours.free_flows(ending, now);
         if !self.missing.contains_key(&Feature::Forward) {
             self.flows.closed.delete(rerouted);
-            self.flows.adopted = self
-                .flows
-                .adopted
-                .take()
-                .and_then(|flows| flows.free(plan, now));
+        }
+        if may_detour {
+            let adopted = self.flows.adopted.take();
+            self.flows.adopted = adopted.and_then(|flows| flows.free(plan, now));
         }
         [(Feature::Detour, detoured), (Feature::Reset, reset)]
             .into_iter()
@@ -227,6 +224,12 @@ impl Forwarder {
 }
 
 impl Kernel {
+    fn supported(&self) -> BTreeSet<Feature> {
+        let all = Feature::ALL.into_iter();
+        all.filter(|feature| !self.refused.contains_key(feature))
+            .collect()
+    }
+
     fn ending(&self) -> Ending {
         match self.refused.get(&Feature::Reset) {
             Some(_) => Ending::Forget,

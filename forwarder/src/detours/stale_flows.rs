@@ -167,6 +167,7 @@ mod tests {
         };
         let flow = Flow {
             client: address(client).ip(),
+            client_port: 1,
             port: port(called),
             endpoint: address(endpoint),
             replies,

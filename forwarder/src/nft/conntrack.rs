@@ -19,6 +19,7 @@ const CLOSE: u8 = 8;
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Flow {
     pub(crate) client: IpAddr,
+    pub(crate) client_port: u16,
     /// The destination before NAT.
     pub(crate) port: ServicePort,
     /// The destination after NAT.
@@ -70,6 +71,7 @@ impl Flow {
         let request = request?;
         Some(Self {
             client: request.source.ip(),
+            client_port: request.source.port(),
             port: ServicePort {
                 address: request.destination,
                 protocol: request.protocol,

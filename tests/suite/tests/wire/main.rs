@@ -26,7 +26,7 @@ use libtest_mimic::{Arguments, Failed, Trial};
 /// A test; it panics if it does not hold.
 type Test = fn();
 
-const TESTS: [(&str, Test); 71] = [
+const TESTS: [(&str, Test); 72] = [
     (
         "answers_arping_only_for_owned_ips",
         answering::answers_arping_only_for_owned_ips,
@@ -305,6 +305,7 @@ const TESTS: [(&str, Test); 71] = [
         forwarding::flows::a_client_with_affinity_keeps_its_detour_when_another_detour_changes,
     ),
     ("one_refused_rule_takes_no_other_rule_with_it", forwarding::unprivileged::one_refused_rule_takes_no_other_rule_with_it),
+    ("an_unanswered_syn_is_forgotten_after_a_boot_and_a_restart", forwarding::flows::an_unanswered_syn_is_forgotten_after_a_boot_and_a_restart),
 ];
 
 /// Tests that need a kind of link that some kernels lack.

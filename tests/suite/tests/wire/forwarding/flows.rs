@@ -74,3 +74,25 @@ pub(crate) fn a_client_with_affinity_keeps_its_detour_when_another_detour_change
         "{rules}"
     );
 }
+
+/// A client that retries from one port keeps the entry of its first SYN, and with it a pod of the former boot.
+pub(crate) fn an_unanswered_syn_is_forgotten_after_a_boot_and_a_restart() {
+    let lan = Lan::new();
+    apply(&lan, &update(), 1);
+    for (client, status) in [("10.8.0.1", ""), ("10.8.0.2", "-u SEEN_REPLY")] {
+        conntrack(
+            &lan,
+            &format!(
+                "-I -p tcp -s {client} -d {KEPT} --sport 900 --dport 80 -r 10.0.2.1 -q {client}
+                --reply-port-src 80 --reply-port-dst 900 --state SYN_SENT {status} -t 120"
+            ),
+        );
+    }
+    let (mut restarted, mut now) = (Forwarder::default(), Instant::now());
+    until("the entry to go", || {
+        now += Duration::from_secs(1);
+        netns::enter(&lan.speaker(), || restarted.apply(update(), now)).unwrap();
+        (!conntrack(&lan, "-L").contains("10.8.0.1")).then_some(())
+    });
+    assert!(conntrack(&lan, "-L").contains("10.8.0.2"));
+}
