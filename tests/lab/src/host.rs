@@ -8,4 +8,5 @@ pub mod netns;
 pub(crate) mod packages;
 pub mod progress;
 pub mod run;
+pub mod stalls;
 pub mod wait;

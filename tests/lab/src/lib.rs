@@ -26,7 +26,7 @@ pub use clients::{connections, crowd, observe, phone, pod, pod_logs, probe, sess
 pub use cluster::{node, relay};
 pub use commands::up::build;
 pub use error::LabError;
-pub use host::{child, files, interrupt, netns, progress, run, wait};
+pub use host::{child, files, interrupt, netns, progress, run, stalls, wait};
 pub use processes::spawn;
 pub use scenarios::{
     api_address, bgp, conformance, failed_nodes, firewall, forwarding, metallb, one_pod, pauses,

@@ -3,6 +3,7 @@
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
+use ferrolb_lab::stalls::{self, Wait};
 use nix::sched::{CpuSet, sched_getaffinity, sched_setaffinity};
 use nix::unistd::Pid;
 
@@ -21,19 +22,22 @@ const TICK: Duration = Duration::from_millis(10);
 
 pub(super) fn run(fixture: &Fixture, test: Test) -> Result<(), Failure> {
     let check = || (test.check)(fixture);
-    let ((result, speakers_wait), delay) = while_watching(fixture, || match test.stalls {
-        Stalls::Tolerated => (check(), None),
+    let ((result, stalls, waits), delays) = while_watching(fixture, || match test.stalls {
+        Stalls::Tolerated => (check(), Vec::new(), Vec::new()),
         Stalls::MissPremise => speakers::watch_for_stalls(&fixture.lab, check),
     });
     if let Err(failure) = result {
         // No stall excuses a panic.
         fixture.logs().show_no_panic()?;
-        let (delay, excusing) = match speakers_wait {
-            Some(wait) => (delay.max(wait), SPEAKER_STALL),
-            None => (delay, CLIENT_STALL),
-        };
-        premise(failure.kind != Kind::Timing || delay < excusing, || {
-            format!("the machine stalled for {delay:.1?}; {failure}")
+        let of_client = delays.iter().map(|wait| wait.length).max();
+        let of_speaker = stalls::longest_cause(&stalls, &[waits, delays].concat());
+        let excuse = (of_client.filter(|delay| *delay >= CLIENT_STALL))
+            .or(of_speaker.filter(|delay| *delay >= SPEAKER_STALL));
+        premise(failure.kind != Kind::Timing || excuse.is_none(), || {
+            format!(
+                "the machine stalled for {:.1?}; {failure}",
+                excuse.unwrap_or_default()
+            )
         })?;
         return Err(failure);
     }
@@ -49,8 +53,8 @@ pub(super) fn run(fixture: &Fixture, test: Test) -> Result<(), Failure> {
     }
 }
 
-/// Runs `work` and follows the logs. Also returns the longest time by which an idle thread woke late on any CPU.
-fn while_watching<T>(fixture: &Fixture, work: impl FnOnce() -> T) -> (T, Duration) {
+/// Runs `work` and follows the logs. Also returns the times by which an idle thread woke late on any CPU.
+fn while_watching<T>(fixture: &Fixture, work: impl FnOnce() -> T) -> (T, Vec<Wait>) {
     let cpus = sched_getaffinity(Pid::from_raw(0)).unwrap_or_default();
     let cpus = (0..CpuSet::count()).filter(|cpu| cpus.is_set(*cpu) == Ok(true));
     std::thread::scope(|scope| {
@@ -59,7 +63,7 @@ fn while_watching<T>(fixture: &Fixture, work: impl FnOnce() -> T) -> (T, Duratio
         let alive = Arc::downgrade(&running);
         let watchers = Vec::from_iter(cpus.map(|cpu| {
             let alive = alive.clone();
-            scope.spawn(move || longest_delay(cpu, &alive))
+            scope.spawn(move || delays_of(cpu, &alive))
         }));
         scope.spawn(move || {
             while alive.strong_count() > 0 {
@@ -72,20 +76,25 @@ fn while_watching<T>(fixture: &Fixture, work: impl FnOnce() -> T) -> (T, Duratio
         let delays = watchers
             .into_iter()
             .filter_map(|watcher| watcher.join().ok()?.ok());
-        (result, delays.max().unwrap_or_default())
+        (result, delays.flatten().collect())
     })
 }
 
 /// A hypervisor can stop one CPU alone.
-fn longest_delay(cpu: usize, alive: &Weak<()>) -> nix::Result<Duration> {
+fn delays_of(cpu: usize, alive: &Weak<()>) -> nix::Result<Vec<Wait>> {
     let mut only = CpuSet::new();
     only.set(cpu)?;
     sched_setaffinity(Pid::from_raw(0), &only)?;
-    let mut longest = Duration::ZERO;
+    let mut delays = Vec::new();
     while alive.strong_count() > 0 {
         let due = Instant::now() + TICK;
         std::thread::sleep(TICK);
-        longest = longest.max(due.elapsed());
+        let length = due.elapsed();
+        delays.extend((length >= TICK).then(|| Wait {
+            node: None,
+            ended: Instant::now(),
+            length,
+        }));
     }
-    Ok(longest)
+    Ok(delays)
 }

@@ -7,40 +7,55 @@ use std::sync::Weak;
 use std::time::{Duration, Instant};
 
 use ferrolb_lab::lab::Lab;
+use ferrolb_lab::stalls::Wait;
 
 /// The kernel publishes only the sum of a thread's waits, so a sample must be too short to add up many.
 const SAMPLE: Duration = Duration::from_millis(10);
 /// Shorter than the start of a speaker.
 const SEARCH_INTERVAL: Duration = Duration::from_millis(500);
 
-/// The longest time for which a speaker's engine was runnable and did not run, for as long as `alive` lasts.
-pub(super) fn longest(lab: &Lab, alive: &Weak<()>) -> Duration {
-    let mut longest = Duration::ZERO;
+/// The times for which a speaker's engine was runnable and did not run, for as long as `alive` lasts.
+pub(super) fn of_speakers(lab: &Lab, alive: &Weak<()>) -> Vec<Wait> {
+    let mut waits = Vec::new();
     while alive.strong_count() > 0 {
-        let (engines, searched) = (engines(lab), Instant::now());
+        let of_node = |node| {
+            engines(lab, node)
+                .into_iter()
+                .map(move |thread| (node, thread))
+        };
+        let (engines, searched) = (
+            Vec::from_iter((1..=lab.nodes()).flat_map(of_node)),
+            Instant::now(),
+        );
         // A search can take long, so no sample spans one.
         let mut totals = BTreeMap::new();
         while searched.elapsed() < SEARCH_INTERVAL {
-            for thread in &engines {
+            for (node, thread) in &engines {
                 let Some(total) = total_wait(thread) else {
                     continue;
                 };
                 let before = totals.insert(thread, total).unwrap_or(total);
-                longest = longest.max(total.saturating_sub(before));
+                let length = total.saturating_sub(before);
+                waits.extend((length >= SAMPLE).then(|| Wait {
+                    node: Some(*node),
+                    ended: Instant::now(),
+                    length,
+                }));
             }
             std::thread::sleep(SAMPLE);
         }
     }
-    longest
+    waits
 }
 
 /// The folders in `/proc` of the threads that detect stalls. Other threads give way on purpose.
-fn engines(lab: &Lab) -> Vec<PathBuf> {
+fn engines(lab: &Lab, node: u8) -> Vec<PathBuf> {
     let is_engine = |thread: &PathBuf| {
         std::fs::read_to_string(thread.join("comm")).is_ok_and(|name| name.trim() == "engine")
     };
-    (1..=lab.nodes())
-        .flat_map(|node| lab.pids(&format!("speaker-{node}")).unwrap_or_default())
+    lab.pids(&format!("speaker-{node}"))
+        .unwrap_or_default()
+        .into_iter()
         .filter_map(|pid| std::fs::read_dir(format!("/proc/{pid}/task")).ok())
         .flatten()
         .filter_map(|entry| Some(entry.ok()?.path()))

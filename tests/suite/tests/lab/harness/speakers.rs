@@ -3,10 +3,11 @@
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::sync::mpsc::{self, RecvTimeoutError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use ferrolb_lab::lab::Lab;
 use ferrolb_lab::plan::{self, Network};
+use ferrolb_lab::stalls::{Stall, Wait};
 
 use crate::harness::cpu_waits;
 use crate::harness::failure::{Failure, ensure};
@@ -47,9 +48,12 @@ pub(crate) fn wait_for_full_membership(fixture: &Fixture) -> Result<(), Failure>
     })
 }
 
-/// Runs `work`. If a speaker counted a stall meanwhile, also returns the speakers' longest wait for a CPU. The
-/// counters are polled, since `work` may replace the speakers.
-pub(crate) fn watch_for_stalls<T>(lab: &Lab, work: impl FnOnce() -> T) -> (T, Option<Duration>) {
+/// Runs `work`. Also returns the stalls that the speakers have counted, and their waits for a CPU. The counters are
+/// polled, since `work` may replace the speakers.
+pub(crate) fn watch_for_stalls<T>(
+    lab: &Lab,
+    work: impl FnOnce() -> T,
+) -> (T, Vec<Stall>, Vec<Wait>) {
     let stalls = |node| {
         read(
             lab,
@@ -59,31 +63,39 @@ pub(crate) fn watch_for_stalls<T>(lab: &Lab, work: impl FnOnce() -> T) -> (T, Op
         )
         .ok()
     };
-    let mut last: Vec<_> = (1..=lab.nodes()).map(|node| (node, stalls(node))).collect();
-    let mut any_rose = move || {
-        last.iter_mut().any(|(node, last)| {
+    let mut last =
+        Vec::from_iter((1..=lab.nodes()).map(|node| (node, Instant::now(), stalls(node))));
+    let mut rises = move || {
+        let rise = |(node, read_at, last): &mut (u8, Instant, Option<f64>)| {
+            let since = std::mem::replace(read_at, Instant::now());
             // A speaker that starts later counts from zero.
             let before = last.unwrap_or(0.0);
             *last = stalls(*node).or(*last);
-            last.is_some_and(|now| now > before)
-        })
+            last.is_some_and(|now| now > before).then(|| Stall {
+                node: *node,
+                between: since..=Instant::now(),
+            })
+        };
+        Vec::from_iter(last.iter_mut().filter_map(rise))
     };
     let (done, is_done) = mpsc::channel::<()>();
     std::thread::scope(|scope| {
         let watcher = scope.spawn(move || {
+            let mut all = Vec::new();
             while is_done.recv_timeout(REFRESH) == Err(RecvTimeoutError::Timeout) {
-                if any_rose() {
-                    return true;
-                }
+                all.extend(rises());
             }
-            any_rose()
+            [all, rises()].concat()
         });
         let running = Arc::new(());
         let alive = Arc::downgrade(&running);
-        let waits = scope.spawn(move || cpu_waits::longest(lab, &alive));
+        let waits = scope.spawn(move || cpu_waits::of_speakers(lab, &alive));
         let result = work();
         drop((done, running));
-        let has_stalled = watcher.join().unwrap_or(false);
-        (result, waits.join().ok().filter(|_| has_stalled))
+        (
+            result,
+            watcher.join().unwrap_or_default(),
+            waits.join().unwrap_or_default(),
+        )
     })
 }
