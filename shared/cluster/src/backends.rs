@@ -20,7 +20,7 @@ use kube::ResourceExt;
 use crate::convert::{self, SERVICE_LABEL};
 
 /// About the bytes that an object takes beside its lists and names.
-const ENTRY: usize = 256;
+const ENTRY: usize = 850;
 /// About the bytes of a port with its name.
 const PORT: usize = 64;
 /// About the bytes of an endpoint, with its entry in the speaker's index of addresses.

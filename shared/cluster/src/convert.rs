@@ -269,8 +269,8 @@ mod tests {
             assert_eq!(view.serving.capacity(), nodes);
             view.size()
         };
-        assert!(size(3) < 500);
-        assert!(size(1_000) < 8_500);
+        assert!(size(3) < 1_100);
+        assert!(size(1_000) < 9_100);
     }
 
     #[test]

@@ -14,8 +14,10 @@ use super::Pods;
 /// from different versions of the object.
 const COPIES: usize = 4;
 
-/// About the bytes that an object takes in them beside its texts.
-const ENTRY: usize = 256;
+/// About the bytes that an object takes in them beside its texts. A slice also counts for its address's state in the
+/// election and in the reports.
+const SERVICE: usize = 500;
+const SLICE: usize = 850;
 
 /// About the bytes that a label takes beside its texts.
 const LABEL: usize = 64;
@@ -70,7 +72,7 @@ impl ServiceView {
     pub fn size(&self) -> usize {
         let labels = self.labels.iter();
         let labels = labels.map(|(name, value)| LABEL + name.len() + value.len());
-        ENTRY + COPIES * length(&self.key) + labels.sum::<usize>()
+        SERVICE + COPIES * length(&self.key) + labels.sum::<usize>()
     }
 }
 
@@ -92,7 +94,7 @@ impl SliceView {
     #[must_use]
     pub fn size(&self) -> usize {
         let names = COPIES * length(&self.key) + length(&self.service);
-        ENTRY + names + size_of::<Endpoint>() * self.serving.len()
+        SLICE + names + size_of::<Endpoint>() * self.serving.len()
     }
 }
 

@@ -49,6 +49,9 @@ pub(crate) struct MemoryArgs {
     /// Numbers of Services, growing, separated by commas; at most 60,000.
     #[arg(long, value_delimiter = ',', default_values_t = [100, 1_000, 10_000])]
     services: Vec<u32>,
+    /// Give each Service the five labels of a Helm chart.
+    #[arg(long)]
+    labels: bool,
     /// Leave out the rows with objects of others.
     #[arg(long)]
     alone: bool,
@@ -75,7 +78,7 @@ async fn measure(args: &MemoryArgs, executables: &Executables) -> Result<()> {
         std::fs::remove_dir_all(&dir).context("cannot remove the last run")?;
     }
     let server = ApiServer::start(&dir)?;
-    let objects = Objects::install(&server).await?;
+    let objects = Objects::install(&server, args.labels).await?;
     let mut table = Table::new(2, &HEAD);
     let mut add = async |what: String, count: u32, forwarding: Forwarding| {
         let programs = Programs::start(executables, forwarding, &server, &dir)?;

@@ -32,11 +32,12 @@ pub(super) struct Objects {
     client: Client,
     /// The address of the next endpoint.
     next_endpoint: AtomicU32,
+    has_labels: bool,
 }
 
 impl Objects {
     /// The kind of the status objects, the configuration, and one Node.
-    pub(super) async fn install(server: &ApiServer) -> Result<Self> {
+    pub(super) async fn install(server: &ApiServer, has_labels: bool) -> Result<Self> {
         let kind = tools::checkout().join("config/crd/servicel2statuses.yaml");
         let mut apply = server.kubectl();
         apply.args(["apply", "--server-side", "-f"]).arg(kind);
@@ -47,6 +48,7 @@ impl Objects {
         let objects = Self {
             client: client(server.kubeconfig()).await?,
             next_endpoint: Ipv4Addr::new(10, 204, 0, 1).to_bits().into(),
+            has_labels,
         };
         let system = json!({"metadata": {"name": SYSTEM}});
         objects.create::<Namespace>(Api::all, system).await?;
@@ -112,6 +114,13 @@ impl Objects {
             "metadata": {"name": &name, "annotations": {"note": "x".repeat(note)}},
             "spec": {"type": kind, "ports": [{"port": 80}]},
         });
+        if self.has_labels {
+            service["metadata"]["labels"] = json!({
+                "app.kubernetes.io/name": "website", "app.kubernetes.io/instance": &name,
+                "app.kubernetes.io/version": "1.27.3", "app.kubernetes.io/managed-by": "Helm",
+                "helm.sh/chart": "website-18.2.4",
+            });
+        }
         if kind == "LoadBalancer" {
             service["spec"]["allocateLoadBalancerNodePorts"] = json!(false);
             if note > 0 {

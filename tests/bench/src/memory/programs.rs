@@ -94,12 +94,18 @@ impl Programs {
         })
     }
 
-    /// Waits until the speaker announces so many IPs.
+    /// Waits until the speaker announces so many IPs, apart from the Services that it ignores.
     pub(super) fn wait_until_announced(&self, count: u32) -> Result<()> {
         wait::until("all IPs to be announced", TIMEOUT, || {
             let metrics = metrics(SPEAKER).map_err(|error| format!("{error:#}"))?;
             let owned = metrics.sum("ferrolb_speaker_owned_ips", "");
-            let all = owned >= f64::from(count);
+            let ignored = metrics
+                .sum("ferrolb_speaker_ignored_objects", r#"watch="services""#)
+                .max(metrics.sum(
+                    "ferrolb_speaker_ignored_objects",
+                    r#"watch="endpointslices""#,
+                ));
+            let all = owned + ignored >= f64::from(count);
             all.then_some(())
                 .ok_or_else(|| format!("{owned} of {count}"))
         })?;
