@@ -314,7 +314,7 @@ migration: packages $(TOOLS)/helm
 	$(CARGO_TEST) --test lab -- migration::
 
 # The suites' unoptimised programs, for about ten minutes.
-SOAK_EVENTS := rollout:shop,edit-services,rollout:broker+rollout:media,rollout:wiki,rollout:cart,pause:1,power-cut:3
+SOAK_EVENTS := rollout:shop,edit-services,rollout:broker+rollout:media,rollout:wiki,rollout:cart,pause:1,long-pause:2,crash:3,power-cut:3
 SOAK_EVENTS := $(SOAK_EVENTS),rollout:traefik,edit-pools+rollout:game,reboot:2,api-server:1,drain:3,shutdown:3+rollout:db
 soak-short: PACKAGES += iptables
 soak-short: packages

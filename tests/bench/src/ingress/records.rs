@@ -1,7 +1,7 @@
 //! From the clients' requests to figures. Pure: all times are seconds of the clients' clock.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::{IpAddr, Ipv4Addr, SocketAddrV4};
 
 use serde::{Deserialize, Serialize};
 
@@ -35,7 +35,7 @@ pub(crate) struct Path {
     pub(crate) address: Ipv4Addr,
     pub(crate) peer: SocketAddrV4,
     /// The proxy's own peer.
-    pub(crate) forwarded: Option<Ipv4Addr>,
+    pub(crate) forwarded: Option<IpAddr>,
     pub(crate) host: String,
 }
 

@@ -1,13 +1,17 @@
 //! The clients of a soak, which run from its first event to its last.
 
+use std::collections::VecDeque;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
+use ferrolb_lab::firewall::OUTSIDE;
 use ferrolb_lab::lab::Lab;
+use ferrolb_lab::phone::PHONE;
 
 use super::events::Workload::{self, Broker, Cart, Db, Game, Media, Shop, Wiki};
+use super::excuses::Site;
 use super::scene::Entrance;
 use super::verdict::Client;
 use super::verdict::Habit::{
@@ -16,24 +20,33 @@ use super::verdict::Habit::{
 use crate::ingress::records::Request;
 use crate::ingress::visitors::{Kind, Route, Visitors, now};
 
-/// The name of each pod that may answer begins with the host.
-const VISITS: [(Workload, &str, &[Habit]); 8] = [
-    (
-        Shop,
-        "shop",
-        &[New, Burst, Http2, WebSocket, Listener, Idle],
-    ),
-    (Wiki, "wiki", &[New, Burst, Http2, Listener]),
-    (Cart, "cart", &[Sticky]),
-    (Db, "db-0", &[New]),
-    (Db, "db-1", &[New]),
-    (Media, "media", &[New, Http2, Listener]),
-    (
-        Broker,
-        "broker",
-        &[New, WebSocket, Listener, Idle, SamePort],
-    ),
-    (Game, "game", &[Udp]),
+/// Who visits.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Visitor {
+    Laptop,
+    LaptopOnIpv6,
+    Phone,
+    BehindRouter,
+}
+
+/// New requests come five times a second.
+pub(super) const NEW_INTERVAL: f64 = 0.2;
+
+#[rustfmt::skip]
+const VISITS: [(Visitor, Workload, &str, &[Habit]); 13] = [
+    (Visitor::Laptop, Shop, "shop", &[New, Burst, Http2, WebSocket, Listener, Idle]),
+    (Visitor::Laptop, Wiki, "wiki", &[New, Burst, Http2, Listener]),
+    (Visitor::Laptop, Cart, "cart", &[Sticky]),
+    (Visitor::Laptop, Db, "db-0", &[New]),
+    (Visitor::Laptop, Db, "db-1", &[New]),
+    (Visitor::Laptop, Media, "media", &[New, Http2, Listener]),
+    (Visitor::Laptop, Broker, "broker", &[New, WebSocket, Listener, Idle, SamePort]),
+    (Visitor::Laptop, Game, "game", &[Udp, WebSocket]),
+    (Visitor::LaptopOnIpv6, Shop, "shop", &[New, WebSocket]),
+    (Visitor::Phone, Shop, "shop", &[New]),
+    (Visitor::Phone, Media, "media", &[New, Http2]),
+    (Visitor::BehindRouter, Shop, "shop", &[New]),
+    (Visitor::BehindRouter, Broker, "broker", &[WebSocket]),
 ];
 
 /// The clients with one habit, host and address.
@@ -42,21 +55,31 @@ pub(super) struct Group {
     pub(super) clients: Vec<Client>,
     log: File,
     unread: String,
+    unjudged: VecDeque<Request>,
     last_request: f64,
 }
 
 pub(super) fn start(lab: &Lab, entrances: &[Entrance], logs: &Path) -> Result<Vec<Group>> {
     let mut groups = Vec::new();
-    for (workload, host, habits) in VISITS {
+    for (visitor, workload, host, habits) in VISITS {
         for entrance in entrances
             .iter()
             .filter(|entrance| entrance.workload == workload.front())
         {
-            let to = (entrance.ip, entrance.workload.port()).into();
+            let ipv6 = entrance.ipv6.filter(|_| visitor == Visitor::LaptopOnIpv6);
+            let site = Site {
+                workload,
+                host,
+                entrance: ipv6.unwrap_or(entrance.ip.into()),
+            };
             let route = Route {
                 name: entrance.policy,
-                from: lab.client_namespace(),
-                to,
+                from: lab.namespace_of(match visitor {
+                    Visitor::Laptop | Visitor::LaptopOnIpv6 => "client",
+                    Visitor::Phone => PHONE,
+                    Visitor::BehindRouter => OUTSIDE,
+                })?,
+                to: (site.entrance, entrance.workload.port()).into(),
             };
             for &habit in habits {
                 let (clients, flags) = program(habit);
@@ -65,12 +88,18 @@ pub(super) fn start(lab: &Lab, entrances: &[Entrance], logs: &Path) -> Result<Ve
                     host,
                     flags,
                 };
-                let visitors = Visitors::start(&format!("{host}, {habit:?}"), kind, &route, logs)?;
+                let visitors = Visitors::start(
+                    &format!("{visitor:?}, {host}, {habit:?}"),
+                    kind,
+                    &route,
+                    logs,
+                )?;
                 groups.push(Group {
                     log: File::open(&visitors.log)?,
                     visitors,
-                    clients: vec![Client::new(workload, host, habit); clients],
+                    clients: vec![Client::new(site, habit); clients],
                     unread: String::new(),
+                    unjudged: VecDeque::new(),
                     last_request: now(),
                 });
             }
@@ -98,8 +127,8 @@ fn program(habit: Habit) -> (usize, &'static str) {
 }
 
 impl Group {
-    /// The requests that have ended since the last call.
-    pub(super) fn news(&mut self) -> Result<Vec<Request>> {
+    /// The further requests that had ended by `end`.
+    pub(super) fn news(&mut self, end: f64) -> Result<Vec<Request>> {
         let name = &self.visitors.name;
         self.log.read_to_string(&mut self.unread)?;
         let complete = self.unread.rfind('\n').map_or(0, |end| end + 1);
@@ -112,6 +141,13 @@ impl Group {
             "the clients `{name}` have stopped"
         );
         let parse = |line| serde_json::from_str(line).with_context(|| format!("{name}: {line}"));
-        lines.lines().map(parse).collect()
+        self.unjudged
+            .extend(lines.lines().map(parse).collect::<Result<Vec<Request>>>()?);
+        let due = self
+            .unjudged
+            .iter()
+            .take_while(|request| request.ended <= end)
+            .count();
+        Ok(self.unjudged.drain(..due).collect())
     }
 }

@@ -10,6 +10,8 @@ use rand_xorshift::XorShiftRng;
 
 /// The nodes that reuse pod addresses. A pod at a reused address may get no substitute, so node 3 does not.
 pub(super) const REUSING: [u8; 2] = [1, 2];
+/// The seconds between the starts of a step's events.
+pub(super) const STAGGER: u8 = 2;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(super) enum Workload {
@@ -36,6 +38,8 @@ pub(super) enum OnNode {
     LongPause,
     Kubelet,
     ApiServer,
+    /// The speaker gets SIGKILL.
+    Crash,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -68,6 +72,15 @@ pub(super) fn name(value: impl ValueEnum) -> String {
 }
 
 impl OnNode {
+    /// The seconds for which the whole machine stands still.
+    pub(super) fn pause(self) -> Option<u8> {
+        match self {
+            Self::Pause => Some(3),
+            Self::LongPause => Some(12),
+            _ => None,
+        }
+    }
+
     pub(super) fn boots(self) -> bool {
         matches!(
             self,
@@ -139,7 +152,8 @@ impl FromStr for Step {
     }
 }
 
-/// An endless series. A restart would hide a leak, so the releases change only at the start, and node 1 never boots.
+/// An endless series. A restart would hide a leak, so the releases change only at the start, and node 1 never boots
+/// or loses its speaker.
 pub(super) fn schedule(seed: u64) -> impl Iterator<Item = Step> {
     let mut random = XorShiftRng::seed_from_u64(seed);
     let mut first = round(&mut random);
@@ -157,7 +171,11 @@ pub(super) fn schedule(seed: u64) -> impl Iterator<Item = Step> {
 fn round(random: &mut XorShiftRng) -> Vec<Step> {
     let mut others = Vec::from([OnCluster::EditServices, OnCluster::EditPools].map(Event::Cluster));
     for &kind in OnNode::value_variants() {
-        let first = if kind.boots() { 2 } else { 1 };
+        let first = if kind.boots() || kind == OnNode::Crash {
+            2
+        } else {
+            1
+        };
         others.push(Event::Node(kind, random.random_range(first..=3)));
     }
     let workloads = Event::of_workloads();

@@ -43,6 +43,23 @@ impl Course {
         }
     }
 
+    /// The quarters that are compared lie half a life apart.
+    pub(super) fn sensitivity(&self) -> String {
+        let longest = self
+            .samples
+            .values()
+            .map(Vec::len)
+            .max()
+            .unwrap_or_default();
+        let hours = INTERVAL.as_secs_f64() * longest as f64 / 3600.0;
+        let (_, slack) = COLUMNS[0];
+        format!(
+            "this run would notice a leak of {:.1} MiB an hour; to notice 3 MiB, a process must live for {:.0} minutes",
+            2.0 * slack / hours,
+            2.0 * slack / 3.0 * 60.0
+        )
+    }
+
     /// Compares the medians of the second and the last quarter of each long life.
     pub(super) fn growth(&self) -> Vec<String> {
         let judged = Vec::from_iter(
@@ -67,7 +84,7 @@ impl Course {
                     let values = Vec::from_iter(quarter.iter().map(|held| held[column]));
                     Figures::of(&values).map_or(0.0, |figures| figures.median)
                 });
-                if after > before * 1.1 + slack {
+                if after > before + slack {
                     grown.push(format!(
                         "{program} on node-{node} grew from {before:.1} to {after:.1} {unit}"
                     ));
@@ -90,4 +107,21 @@ fn role(program: &'static str, pid: i32) -> Option<&'static str> {
     } else {
         "the standby controller"
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_leak_of_three_mib_an_hour_shows_after_ninety_minutes() {
+        for (minutes, is_noticed) in [(40, false), (90, true)] {
+            let held = (0..minutes * 6).map(|sample| [20.0 + f64::from(sample) / 120.0, 30.0, 5.0]);
+            let course = Course {
+                samples: [(("ferrolb-speaker", 1, 1), held.collect())].into(),
+                sampled_at: None,
+            };
+            assert_eq!(!course.growth().is_empty(), is_noticed, "{minutes}");
+        }
+    }
 }

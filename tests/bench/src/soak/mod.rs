@@ -1,8 +1,12 @@
 //! `make soak`: one cluster with the usual workloads lives through a series of ordinary events.
 //! The run fails on harm.
 
+mod bounds;
+mod census;
 mod clients;
 mod events;
+mod evidence;
+mod excuses;
 mod leaks;
 mod observer;
 mod report;
@@ -13,14 +17,14 @@ mod work;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use ferrolb_lab::files;
 use ferrolb_lab::lab::{ControlPlane, Dns, Lab, Options, PodNetwork, Timing};
 use ferrolb_lab::progress::Stderr;
 use ferrolb_lab::tools::{self, Need, Tools};
+use ferrolb_lab::{files, firewall, forwarding};
 
 use self::events::{Event, OnCluster, Step};
+use self::evidence::Span;
 use self::observer::Observer;
-use self::verdict::Span;
 use crate::ingress::visitors::now;
 use crate::proc::Processors;
 use crate::say;
@@ -50,6 +54,12 @@ pub(crate) struct SoakArgs {
     /// The control: no detours, substitutes, resets or marks.
     #[arg(long)]
     no_redirections: bool,
+    /// The control in which addresses do not follow their pods.
+    #[arg(long)]
+    ignore_pod_placement: bool,
+    /// Runs the speakers without a forwarder, as they work beside Cilium.
+    #[arg(long)]
+    no_forwarding: bool,
 }
 
 /// Shows each step, and prints the report also after an error.
@@ -59,7 +69,11 @@ pub(crate) fn run(args: &SoakArgs) -> Result<()> {
     files::remove_dir(&folder)?;
     say::note("starting the workloads and their clients");
     let entrances = scene::deploy(&testbed.lab)?;
+    if !args.no_forwarding {
+        forwarding::expect_active(&testbed.lab)?;
+    }
     let mut observer = Observer::start(&testbed, &entrances, &folder)?;
+    observer.report.evidence.lacks_forwarding = args.no_forwarding;
     if let Err(error) = live(args, &testbed.lab, &mut observer) {
         observer
             .report
@@ -93,6 +107,14 @@ fn up(args: &SoakArgs) -> Result<Testbed> {
     if let Some(release) = &release {
         testbed.lab.add_release(release)?;
     }
+    firewall::connect(&testbed.lab)?;
+    if args.no_forwarding {
+        forwarding::turn_off(&testbed.lab)?;
+    }
+    if args.ignore_pod_placement {
+        let setting = "daemonset/ferrolb-speaker FERROLB_IGNORE_POD_PLACEMENT=true";
+        work::kubectl(&testbed.lab, &format!("-n {SYSTEM} set env {setting}"))?;
+    }
     if args.no_redirections {
         for setting in [
             "deployment/ferrolb-controller FERROLB_MARK_PODS=none",
@@ -101,6 +123,7 @@ fn up(args: &SoakArgs) -> Result<Testbed> {
             work::kubectl(&testbed.lab, &format!("-n {SYSTEM} set env {setting}"))?;
         }
     }
+    testbed.lab.wait_for_ferrolb(Duration::from_secs(180))?;
     Ok(testbed)
 }
 
@@ -121,11 +144,11 @@ fn live(args: &SoakArgs, lab: &Lab, observer: &mut Observer<'_>) -> Result<()> {
             began,
             ended: f64::INFINITY,
         };
-        observer.report.spans.push(span);
+        observer.report.evidence.spans.push(span);
         observer
             .during(|| work::run(lab, &step).and_then(|()| work::rest(GAP)))
             .context(step.to_string())?;
-        observer.report.spans[number - 1].ended = now();
+        observer.report.evidence.spans[number - 1].ended = now();
         let (minutes, took) = (start.elapsed().as_secs() / 60, now() - began);
         let (clock, load) = (
             say::clock(began),

@@ -1,6 +1,7 @@
 //! Watches clients, owners, processes and logs while the events happen, and the cluster after the last event.
 
-use std::net::Ipv4Addr;
+use std::collections::BTreeMap;
+use std::net::{IpAddr, Ipv4Addr};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -8,11 +9,15 @@ use anyhow::{Result, anyhow};
 use ferrolb_lab::lab::Lab;
 use ferrolb_lab::pod_logs::Logs;
 
+use super::census::Census;
 use super::clients::{self, Group};
+use super::excuses::LAG;
 use super::leaks::Course;
 use super::report::Report;
 use super::scene::Entrance;
 use super::work::rest;
+use crate::ingress::visitors::now;
+use crate::say;
 use crate::testbed::Testbed;
 use crate::wire::observed;
 use crate::wire::watcher::Watcher;
@@ -29,6 +34,9 @@ pub(super) struct Observer<'a> {
     groups: Vec<Group>,
     owners: Vec<(Ipv4Addr, Watcher)>,
     course: Course,
+    census: Census,
+    /// The MAC address to which the laptop sends for each address.
+    next_hops: BTreeMap<IpAddr, String>,
     pub(super) logs: Logs,
     pub(super) report: Report,
 }
@@ -45,6 +53,8 @@ impl<'a> Observer<'a> {
         };
         Ok(Self {
             lab,
+            census: Census::start(lab)?,
+            next_hops: BTreeMap::new(),
             groups: clients::start(lab, entrances, &folder.join("clients"))?,
             owners: entrances.iter().map(watch).collect::<Result<_>>()?,
             course: Course::default(),
@@ -68,13 +78,14 @@ impl<'a> Observer<'a> {
     fn look(&mut self) -> Result<()> {
         self.logs.discover();
         self.course.sample(self.lab);
-        let report = &mut self.report;
+        self.gather_evidence()?;
+        let (report, end) = (&mut self.report, now() - LAG);
         for group in &mut self.groups {
-            for request in group.news()? {
+            for request in group.news(end)? {
                 let client = &mut group.clients[request.client];
-                report.count(client, &request);
+                report.count(&group.visitors.name, client, &request);
                 let last = client.last.clone();
-                match client.judge(&request, &report.spans) {
+                match client.judge(&request, &report.evidence) {
                     Some((symptom, Some(excuse))) => {
                         *report.excused.entry((symptom, excuse)).or_default() += 1
                     }
@@ -87,6 +98,8 @@ impl<'a> Observer<'a> {
                 }
             }
         }
+        // A request belongs to the step in which it began.
+        report.judge_outages(self.lab, end - 2.0 * LAG)?;
         for (ip, watcher) in &self.owners {
             if observed::contested(&watcher.since(Instant::now() - OVERLAP)) >= OVERLAP_REQUESTS {
                 report.harm(self.lab, "TwoOwners", &ip.to_string())?;
@@ -95,9 +108,29 @@ impl<'a> Observer<'a> {
         Ok(())
     }
 
+    fn gather_evidence(&mut self) -> Result<()> {
+        let evidence = &mut self.report.evidence;
+        evidence.pods.extend(self.census.lists.try_iter());
+        for line in self
+            .lab
+            .client("ip neighbour show dev eth0".split(' '))?
+            .lines()
+        {
+            if let [ip, "lladdr", mac, ..] = Vec::from_iter(line.split(' '))[..] {
+                let ip = ip.parse()?;
+                let former = self.next_hops.insert(ip, mac.to_owned());
+                evidence
+                    .moves
+                    .extend(former.filter(|former| former != mac).map(|_| (now(), ip)));
+            }
+        }
+        Ok(())
+    }
+
     /// Ends the clients, and checks what remains.
     pub(super) fn end(&mut self) -> Result<()> {
         self.groups.clear();
+        say::print(&self.course.sensitivity());
         let deadline = Instant::now() + QUIET;
         while !self.leftovers()?.is_empty() && Instant::now() < deadline {
             self.during(|| rest(5))?;

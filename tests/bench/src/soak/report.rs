@@ -8,7 +8,11 @@ use anyhow::{Result, ensure};
 use ferrolb_lab::lab::Lab;
 use ferrolb_lab::{files, netns, plan, run};
 
-use super::verdict::{self, Client, Excuse, Habit, Span, Symptom};
+use super::bounds;
+use super::clients::NEW_INTERVAL;
+use super::evidence::Evidence;
+use super::excuses::{self, Excuse, Site};
+use super::verdict::{Client, Habit, Symptom};
 use crate::figures::Table;
 use crate::ingress::records::{Outcome, Request};
 use crate::say;
@@ -20,7 +24,11 @@ const EVIDENCE: &str = "exec 2>&1; date -u +%T.%N; ss -tuanio; ip neighbour; con
 #[derive(Default)]
 pub(super) struct Report {
     folder: PathBuf,
-    pub(super) spans: Vec<Span>,
+    pub(super) evidence: Evidence,
+    /// The seconds of failed new requests, by the index of a step that is not judged yet, and by client.
+    outages: BTreeMap<(usize, String), (Site, f64)>,
+    /// By kind of step: the largest share of its bound that an outage has taken.
+    closest: BTreeMap<String, f64>,
     /// By step and kind: the first harm, and their number.
     harms: BTreeMap<(usize, String), (String, usize)>,
     pub(super) excused: BTreeMap<(Symptom, Excuse), usize>,
@@ -39,31 +47,60 @@ impl Report {
         }
     }
 
-    pub(super) fn count(&mut self, client: &Client, request: &Request) {
+    pub(super) fn count(&mut self, name: &str, client: &Client, request: &Request) {
         if let Some(path) = &request.path {
             self.applications
                 .entry(path.address)
                 .or_default()
-                .insert(client.workload as u8);
-            self.substituted += usize::from(verdict::is_substitute(path));
+                .insert(client.site.workload as u8);
+            self.substituted += usize::from(excuses::is_substitute(path));
         }
         if client.habit == Habit::New
             && let Some(step) = self
+                .evidence
                 .spans
                 .iter()
                 .rposition(|span| span.began <= request.began)
         {
-            let column = 2 * usize::from(client.workload.is_single());
+            let column = 2 * usize::from(client.site.workload.is_single());
             let counts = self.requests.entry(step).or_default();
             counts[column] += usize::from(request.outcome != Outcome::Answered);
             counts[column + 1] += 1;
+            if request.outcome != Outcome::Answered {
+                let outage = self.outages.entry((step, name.to_owned()));
+                outage.or_insert((client.site, 0.0)).1 += NEW_INTERVAL;
+            }
         }
+    }
+
+    /// Compares the failed new requests with their bound, for each step that had ended by `end`.
+    pub(super) fn judge_outages(&mut self, lab: &Lab, end: f64) -> Result<()> {
+        let open = self
+            .evidence
+            .spans
+            .partition_point(|span| span.ended <= end);
+        let later = self.outages.split_off(&(open, String::new()));
+        for ((step, name), (site, seconds)) in std::mem::replace(&mut self.outages, later) {
+            let span = &self.evidence.spans[step];
+            let bound = bounds::seconds(site, span, &self.evidence);
+            let closest = self.closest.entry(span.step.0[0].kind()).or_default();
+            *closest = closest.max(seconds / bound);
+            if seconds > bound + NEW_INTERVAL / 2.0 {
+                let details = format!(
+                    "{name} failed for {seconds:.1} s in step {}, and the bound is {bound:.1} s",
+                    step + 1
+                );
+                self.harm(lab, "Outage", &details)?;
+            }
+        }
+        Ok(())
     }
 
     /// Prints a step's first harm of each kind, and saves the state of all machines for it.
     pub(super) fn harm(&mut self, lab: &Lab, kind: &str, details: &str) -> Result<()> {
-        let number = self.spans.len();
+        let number = self.evidence.spans.len();
         let step = self
+            .evidence
             .spans
             .last()
             .map(|span| span.step.to_string())
@@ -118,8 +155,13 @@ impl Report {
                 .values()
                 .map(|(first, count)| format!("{count:>5} × HARM in {first}")),
         );
-        let steps = Vec::from_iter(self.spans.iter().map(|span| span.step.to_string()));
-        let events: usize = self.spans.iter().map(|span| span.step.0.len()).sum();
+        let steps = Vec::from_iter(self.evidence.spans.iter().map(|span| span.step.to_string()));
+        let events: usize = self
+            .evidence
+            .spans
+            .iter()
+            .map(|span| span.step.0.len())
+            .sum();
         let (harms, reused, substituted) =
             (self.harms.len(), self.reused_addresses(), self.substituted);
         lines.push(format!("to repeat: --events {}", steps.join(",")));
@@ -139,7 +181,7 @@ impl Report {
         let mut kinds: BTreeMap<String, Vec<[usize; 4]>> = BTreeMap::new();
         for (step, counts) in &self.requests {
             kinds
-                .entry(self.spans[*step].step.0[0].kind())
+                .entry(self.evidence.spans[*step].step.0[0].kind())
                 .or_default()
                 .push(*counts);
         }
@@ -152,6 +194,7 @@ impl Report {
                 "sent",
                 "one pod: failed",
                 "sent",
+                "worst, of its bound",
             ],
         );
         for (kind, steps) in kinds {
@@ -162,10 +205,12 @@ impl Report {
                     .sum::<usize>()
                     .to_string()
             });
+            let worst = format!("{:.0} %", 100.0 * self.closest.get(&kind).unwrap_or(&0.0));
             table.row(
                 [kind, steps.len().to_string()]
                     .into_iter()
                     .chain(sums)
+                    .chain([worst])
                     .collect(),
             );
         }

@@ -1,13 +1,13 @@
 //! The workloads of a soak, and their Services.
 
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr};
 
 use anyhow::Result;
 use clap::ValueEnum;
 use ferrolb_core::names::STICKY_COOKIE;
 pub(super) use ferrolb_lab::demo::ingress::NAMESPACE;
 use ferrolb_lab::lab::Lab;
-use ferrolb_lab::{forwarding, observe};
+use ferrolb_lab::observe;
 use serde_json::{Value, json};
 
 use super::events::Workload::{self, Broker, Cart, Db, Game, Media, Shop, Traefik, Wiki};
@@ -26,6 +26,8 @@ pub(super) struct Entrance {
     pub(super) workload: Workload,
     pub(super) policy: &'static str,
     pub(super) ip: Ipv4Addr,
+    /// Only the proxy has both families.
+    pub(super) ipv6: Option<IpAddr>,
 }
 
 impl Workload {
@@ -81,18 +83,38 @@ pub(super) fn deploy(lab: &Lab) -> Result<Vec<Entrance>> {
             service["metadata"]["labels"] = service["spec"]["selector"].clone();
             service["spec"]["type"] = json!("LoadBalancer");
             service["spec"]["externalTrafficPolicy"] = json!(policy);
+            service["metadata"]["annotations"] = json!({"ferrolb.io/allow-shared-ip": name});
+            if workload == Traefik {
+                service["spec"]["ipFamilyPolicy"] = json!("RequireDualStack");
+            }
             apply(lab, &service)?;
             let ip = observe::wait_for_ip(lab, NAMESPACE, &name)?;
+            if workload == Game {
+                apply(lab, &tcp_twin(service, ip))?;
+            }
+            let ips = observe::external_ips(lab, NAMESPACE, &name)?;
             entrances.push(Entrance {
                 workload,
                 policy,
                 ip,
+                ipv6: ips.into_iter().find(IpAddr::is_ipv6),
             });
         }
     }
     kubectl(lab, "rollout status deployments,statefulsets --timeout=15s")?;
-    forwarding::expect_active(lab)?;
     Ok(entrances)
+}
+
+/// A second Service, which shares the address of a UDP Service.
+fn tcp_twin(mut service: Value, ip: Ipv4Addr) -> Value {
+    let metadata = &mut service["metadata"];
+    metadata["name"] = json!(format!(
+        "{}-tcp",
+        metadata["name"].as_str().unwrap_or_default()
+    ));
+    metadata["annotations"]["ferrolb.io/loadBalancerIPs"] = json!(ip);
+    service["spec"]["ports"][0]["protocol"] = json!("TCP");
+    service
 }
 
 fn object(version: &str, kind: &str, name: &str, spec: &Value) -> Value {

@@ -7,21 +7,22 @@ use anyhow::{Result, anyhow};
 use ferrolb_lab::lab::{ControlPlane, FailureMode, Lab};
 use ferrolb_lab::pauses::Pause;
 use ferrolb_lab::progress::Stderr;
-use ferrolb_lab::{files, plan, run, servers, tools, wait};
+use ferrolb_lab::{files, firewall, plan, run, servers, tools, wait};
 use serde_json::json;
 
-use super::events::{Event, OnCluster, OnNode, REUSING, Step, Workload, name};
+use super::events::{Event, OnCluster, OnNode, REUSING, STAGGER, Step, Workload, name};
 use super::scene::NAMESPACE;
 use crate::ingress::site::BOOT_TIMEOUT;
 use crate::pause::pause;
 use crate::planned::pods;
+use crate::testbed::SYSTEM;
 
 /// Starts the events two seconds apart, and returns when all pods are back.
 pub(super) fn run(lab: &Lab, step: &Step) -> Result<()> {
     let before = pods::list(lab)?;
     thread::scope(|scope| {
         let start = |(&event, index)| {
-            scope.spawn(move || rest(2 * index).and_then(|()| happen(lab, event)))
+            scope.spawn(move || rest(u64::from(STAGGER) * index).and_then(|()| happen(lab, event)))
         };
         let threads = Vec::from_iter(step.0.iter().zip(0_u64..).map(start));
         threads
@@ -94,7 +95,8 @@ fn on_node(lab: &Lab, kind: OnNode, node: u8) -> Result<()> {
     let off = |how, seconds| -> Result<()> {
         lab.fail(node, how)?;
         rest(seconds)?;
-        Ok(lab.heal(node)?)
+        lab.heal(node)?;
+        Ok(firewall::route(lab, node)?)
     };
     match kind {
         OnNode::Drain => {
@@ -114,8 +116,14 @@ fn on_node(lab: &Lab, kind: OnNode, node: u8) -> Result<()> {
         OnNode::Shutdown => off(FailureMode::Shutdown, 5)?,
         OnNode::PowerCut => off(FailureMode::Power, 15)?,
         OnNode::Outage => off(FailureMode::Power, 65)?,
-        OnNode::Pause => Pause::Machine.of(lab, node, Duration::from_secs(3))?,
-        OnNode::LongPause => Pause::Machine.of(lab, node, Duration::from_secs(12))?,
+        OnNode::Pause | OnNode::LongPause => {
+            let seconds = kind.pause().unwrap_or_default().into();
+            Pause::Machine.of(lab, node, Duration::from_secs(seconds))?;
+        }
+        OnNode::Crash => {
+            lab.kill(&format!("speaker-{node}"))?;
+            rest(2)?;
+        }
         OnNode::Kubelet => {
             lab.stop_services(node)?;
             rest(5)?;
@@ -132,7 +140,14 @@ fn on_node(lab: &Lab, kind: OnNode, node: u8) -> Result<()> {
 
 fn on_cluster(lab: &Lab, kind: OnCluster) -> Result<()> {
     let install = |manifests: &std::path::Path| -> Result<()> {
-        lab.kubectl(["apply", "-k", &manifests.to_string_lossy()])?;
+        let path = "-ojsonpath={..containers[*].name}";
+        let containers = lab.kubectl(["-n", SYSTEM, "get", "daemonset/ferrolb-speaker", path])?;
+        let overlay = if containers.contains("forwarder") {
+            "."
+        } else {
+            "overlays/no-forwarding"
+        };
+        lab.kubectl(["apply", "-k", &manifests.join(overlay).to_string_lossy()])?;
         Ok(lab.wait_for_ferrolb(BOOT_TIMEOUT)?)
     };
     match kind {

@@ -27,9 +27,14 @@ const RULES: &str = "table inet firewall {
 }
 ";
 
-/// Adds the router and its clients. Each node gets `eth1` on the spare network, and the router as its default gateway
-/// on the LAN.
+/// Adds the router, and gives each node `eth1` on the spare network.
 pub fn start(lab: &Lab) -> Result<(), LabError> {
+    connect(lab)?;
+    (1..=lab.nodes()).try_for_each(|node| lab.plug(node, "eth1"))
+}
+
+/// Adds the router and its clients. The router becomes the default gateway of the LAN.
+pub fn connect(lab: &Lab) -> Result<(), LabError> {
     let dirs = lab.dirs();
     let router = lan::machine(dirs, FIREWALL, HOST)?;
     let [inside, outside] = [INSIDE, OUTSIDE].map(|name| dirs.name(name));
@@ -65,10 +70,7 @@ pub fn start(lab: &Lab) -> Result<(), LabError> {
     for (client, network) in [(outside, 85), (inside, 79), (lab.client_namespace(), 77)] {
         route_by_default(&client, network, HOST)?;
     }
-    (1..=lab.nodes()).try_for_each(|node| {
-        lab.plug(node, "eth1")?;
-        route(lab, node)
-    })
+    (1..=lab.nodes()).try_for_each(|node| route(lab, node))
 }
 
 /// Makes the router a node's default gateway. A power cut undoes that.

@@ -1,80 +1,153 @@
-//! Which symptoms have an excuse.
+//! Which symptoms have an excuse. Each excuse has a planted case that lacks only its evidence.
 
 use serde_json::json;
 
-use super::Habit::{Listener, SamePort, Sticky, WebSocket};
+use super::super::bounds;
+use super::super::events::Workload::{self, Broker, Shop, Traefik, Wiki};
+use super::super::evidence::PodState::{self, Marked, Ready, Terminating, Unready};
+use super::super::evidence::{Pod, Span};
+use super::super::excuses::*;
+use super::Habit::{Listener, New, SamePort, Sticky, Udp, WebSocket};
 use super::Symptom::{Break, Hang, WrongAnswer};
 use super::*;
 
-/// An answer from the shop on node 1, through Traefik on node 2. The next request ends 25 s later. Its `result` is an
-/// outcome, or the answering pod and the address that Traefik has dialled.
-fn verdict(step: &str, habit: Habit, result: &str) -> Option<(Symptom, Option<Excuse>)> {
-    let spans = [Span {
-        step: step.parse().unwrap(),
-        began: 0.0,
-        ended: 9.0,
-    }];
-    let mut client = Client::new(Workload::Shop, "shop", habit);
-    [(1, "shop-a 10.78.1.5:80"), (26, result)].map(|(ended, result)| {
+fn site(workload: Workload) -> Site {
+    let host = match workload {
+        Shop => "shop",
+        Wiki => "wiki",
+        _ => "broker",
+    };
+    let entrance = [10, 77, 0, 240].into();
+    Site {
+        workload,
+        host,
+        entrance,
+    }
+}
+
+/// The workload has a pod on node 1, which is in `state` from the start of the step. Traefik is on node 2, and a
+/// workload with replicas has another pod on node 3.
+fn evidence(workload: Workload, step: &str, state: PodState) -> Evidence {
+    let pods = |state| {
+        let all = [(workload, state), (Traefik, Ready), (workload, Ready)];
+        let all = all
+            .into_iter()
+            .zip(1..)
+            .take(if workload.is_single() { 2 } else { 3 });
+        Vec::from_iter(all.map(|((workload, state), node)| Pod {
+            workload,
+            name: super::super::events::name(workload),
+            address: [10, 78, node, 5].into(),
+            started: 0.0,
+            state,
+        }))
+    };
+    Evidence {
+        spans: vec![Span {
+            step: step.parse().unwrap(),
+            began: 2.0,
+            ended: 30.0,
+        }],
+        pods: vec![(-9.0, pods(Ready)), (2.0, pods(state))],
+        ..Evidence::default()
+    }
+}
+
+/// The pod on node 1 answers, and the next request ends 25 s later. Its `result` is an outcome, or the answering pod
+/// and the address that Traefik has dialled.
+fn verdict(
+    workload: Workload,
+    habit: Habit,
+    evidence: &Evidence,
+    result: &str,
+) -> Option<(Symptom, Option<Excuse>)> {
+    let mut client = Client::new(site(workload), habit);
+    let first = format!("{}-a 10.78.1.5:80", site(workload).host);
+    let (peer, forwarded) = if workload == Broker {
+        ("10.78.1.1:1", None)
+    } else {
+        ("10.78.2.5:1", Some("10.78.2.1"))
+    };
+    [(1, &*first), (26, result)].map(|(ended, result)| {
         let answer = result.split_once(' ');
-        let path = answer.map(|(pod, host)| json!({"pod": pod, "address": "10.78.1.5", "peer": "10.78.2.5:1", "forwarded": "10.78.2.1", "host": host}));
+        let path = answer.map(|(pod, host)| json!({"pod": pod, "address": "10.78.1.5", "peer": peer, "forwarded": forwarded, "host": host}));
         let outcome = answer.map_or(result, |_| "answered");
         let line = json!({"client": 0, "connection": "a", "began": 1, "ended": ended, "outcome": outcome, "path": path});
-        client.judge(&serde_json::from_value(line).unwrap(), &spans)
+        client.judge(&serde_json::from_value(line).unwrap(), evidence)
     })[1]
 }
 
 #[test]
-fn only_an_event_on_the_path_excuses_a_symptom() {
-    for (step, habit, result, symptom, excuse) in [
-        ("reboot:2", WebSocket, "error", Break, Some(ENDED)),
-        ("reboot:3+rollout:wiki", WebSocket, "error", Break, None),
-        ("pause:1+kubelet:2", WebSocket, "error", Break, None),
-        ("outage:1", WebSocket, "timeout", Hang, None),
-        ("outage:1", Listener, "timeout", Hang, Some(LISTENS)),
-        ("rollout:shop", Listener, "timeout", Hang, None),
-    ] {
-        let expected = Some((symptom, excuse));
-        assert_eq!(verdict(step, habit, result), expected, "{step}");
+fn each_excuse_needs_its_evidence() {
+    let (wrong, replica) = ("cart-a 10.78.1.5:80", "shop-b 10.78.3.5:80");
+    #[rustfmt::skip]
+    let cases = [
+        (Shop, WebSocket, "reboot:2", Ready, "error", Break, Some(ENDED)),
+        (Shop, WebSocket, "reboot:3+rollout:wiki", Ready, "error", Break, None),
+        (Shop, WebSocket, "scale:shop", Terminating, "error", Break, Some(ENDED)),
+        (Shop, WebSocket, "scale:shop", Ready, "error", Break, None),
+        (Shop, WebSocket, "long-pause:1", Ready, "error", Break, Some(PAUSED)),
+        (Shop, WebSocket, "pause:1+kubelet:2", Ready, "error", Break, None),
+        (Wiki, WebSocket, "long-pause:2", Ready, "error", Break, Some(PAUSED)),
+        (Wiki, WebSocket, "long-pause:1", Ready, "error", Break, None),
+        (Broker, WebSocket, "long-pause:1", Ready, "error", Break, None),
+        (Broker, Udp, "pause:1", Ready, "broker-a 10.78.1.5:81", Break, None),
+        (Broker, New, "outage:1", Ready, "timeout", Hang, Some(SINGLE)),
+        (Broker, New, "rollout:broker", Ready, "timeout", Hang, None),
+        (Broker, SamePort, "pause:1", Ready, "timeout", Hang, None),
+        (Shop, WebSocket, "outage:1", Ready, "timeout", Hang, None),
+        (Shop, Listener, "outage:1", Ready, "timeout", Hang, Some(LISTENS)),
+        (Shop, Listener, "rollout:shop", Terminating, "timeout", Hang, None),
+        (Broker, Listener, "long-pause:1", Ready, "timeout", Hang, None),
+        (Shop, Sticky, "outage:1", Ready, "timeout", Hang, None),
+        (Shop, Sticky, "kubelet:1", Unready, replica, Break, Some(UNREADY)),
+        (Shop, Sticky, "kubelet:1", Marked, replica, Break, None),
+        (Shop, Sticky, "kubelet:1", Ready, replica, Break, None),
+        (Wiki, New, "reboot:1", Ready, wrong, WrongAnswer, Some(STALE)),
+        (Shop, New, "reboot:1", Ready, wrong, WrongAnswer, None),
+        (Wiki, New, "reboot:1", Ready, "cart-a 10.78.1.6:80", WrongAnswer, None),
+        (Wiki, New, "reboot:2+pause:1", Ready, wrong, WrongAnswer, None),
+    ];
+    for (workload, habit, step, state, result, symptom, excuse) in cases {
+        let found = verdict(workload, habit, &evidence(workload, step, state), result);
+        assert_eq!(
+            found,
+            Some((symptom, excuse)),
+            "{workload:?} {habit:?} {step} {state:?} {result}"
+        );
     }
 }
 
 #[test]
-fn another_pods_answer_is_excused_only_if_the_proxy_has_dialled_that_pod() {
-    for (step, result, symptom, excuse) in [
-        ("reboot:1", "wiki-a 10.78.1.5:80", WrongAnswer, Some(STALE)),
-        ("reboot:1", "wiki-a 10.78.1.6:80", WrongAnswer, None),
-        ("reboot:2+pause:1", "wiki-a 10.78.1.5:80", WrongAnswer, None),
-        ("kubelet:1", "shop-b 10.78.1.5:80", Break, Some(UNREADY)),
-        ("kubelet:1", "shop-b 10.78.1.6:80", Break, None),
-        ("kubelet:2", "shop-b 10.78.1.5:80", Break, None),
+fn without_forwarding_only_a_move_of_the_address_excuses_a_break() {
+    for (workload, moved, excuse) in [
+        (Shop, 240, Some(MOVED)),
+        (Shop, 241, None),
+        (Broker, 240, None),
     ] {
-        let expected = Some((symptom, excuse));
-        assert_eq!(verdict(step, Sticky, result), expected, "{step}: {result}");
+        let evidence = Evidence {
+            moves: vec![(20.0, [10, 77, 0, moved].into())],
+            lacks_forwarding: true,
+            ..evidence(workload, "rollout:traefik", Ready)
+        };
+        assert_eq!(
+            verdict(workload, WebSocket, &evidence, "error"),
+            Some((Break, excuse))
+        );
     }
 }
 
 #[test]
-fn only_a_client_with_one_port_may_hang_long_after_a_boot() {
-    let spans = [Span {
-        step: "reboot:1".parse().unwrap(),
-        began: 0.0,
-        ended: 9.0,
-    }];
-    let path =
-        json!({"pod": "broker-a", "address": "10.78.1.5", "peer": "10.77.0.200:900", "host": ""});
-    let last = Answer {
-        at: 0.0,
-        connection: None,
-        path: serde_json::from_value(path).unwrap(),
-    };
-    for (habit, since, excuse) in [
-        (SamePort, 100.0, Some(PINNED)),
-        (SamePort, 130.0, None),
-        (WebSocket, 100.0, None),
+fn a_single_pod_may_cost_its_absence_and_two_seconds() {
+    for (workload, step, bound) in [
+        (Broker, "long-pause:1", 14.0),
+        (Broker, "power-cut:2", 2.0),
+        (Wiki, "power-cut:2", 5.0),
+        (Shop, "long-pause:1+rollout:shop", 4.0),
     ] {
-        let client = Client::new(Workload::Broker, "broker", habit);
-        assert_eq!(client.excuse_hang(&last, since, &spans), excuse);
+        let evidence = evidence(workload, step, Ready);
+        let seconds = bounds::seconds(site(workload), &evidence.spans[0], &evidence);
+        assert!((seconds - bound).abs() < 0.3, "{step}: {seconds}");
     }
 }
 
@@ -82,7 +155,7 @@ fn only_a_client_with_one_port_may_hang_long_after_a_boot() {
 fn the_book_has_each_excuse() {
     let book = ferrolb_lab::tools::checkout().join("docs");
     for (page, words) in [
-        ENDED, PAUSED, SINGLE, LISTENS, REUSED, SUBSTITUTE, STALE, UNREADY, PINNED,
+        ENDED, PAUSED, SINGLE, LISTENS, REUSED, SUBSTITUTE, STALE, UNREADY, MOVED, NO_RESETS,
     ] {
         let text = std::fs::read_to_string(book.join(page)).unwrap();
         assert!(text.replace('\n', " ").contains(words), "{page}: {words}");

@@ -1,0 +1,36 @@
+//! For how long a client's new requests may fail in one step. Pure.
+
+use super::events::{Event, OnNode};
+use super::evidence::{Evidence, Span};
+use super::excuses::{LAG, Site};
+
+/// What a single pod may cost beyond the time in which it was away.
+const BEYOND_ABSENCE: f64 = 2.0;
+/// Without detours and substitutes, requests fail until the marks and the proxies have caught up.
+const WITHOUT_FORWARDING: f64 = 4.0;
+
+/// The seconds that an event may cost a Service with replicas.
+fn of_event(event: Event) -> f64 {
+    match event {
+        Event::Node(kind, _) if kind.boots() || kind.pause().is_some() => 3.0,
+        Event::Node(OnNode::Drain, _) => 2.0,
+        Event::Node(..) | Event::Rollout(_) | Event::Scale(_) | Event::Cluster(_) => 1.0,
+    }
+}
+
+/// A single pod behind the proxy depends on the proxy's replicas too.
+pub(super) fn seconds(site: Site, span: &Span, evidence: &Evidence) -> f64 {
+    let mut seconds = 0.0;
+    if !site.workload.front().is_single() {
+        let factor = if evidence.lacks_forwarding {
+            WITHOUT_FORWARDING
+        } else {
+            1.0
+        };
+        seconds += factor * span.step.0.iter().copied().map(of_event).sum::<f64>();
+    }
+    if site.workload.is_single() {
+        seconds += evidence.away(site.host, span.began - LAG, span.ended) + BEYOND_ABSENCE;
+    }
+    seconds
+}

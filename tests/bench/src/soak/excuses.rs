@@ -1,0 +1,188 @@
+//! The limits in the book that can explain a symptom, each with the evidence that it needs. Pure.
+
+use std::net::{IpAddr, SocketAddrV4};
+
+use super::events::{OnNode, Workload};
+use super::evidence::{Evidence, PodState, node_of};
+use crate::ingress::records::Path;
+
+/// A page of the book, and its words for a limit.
+pub(super) type Excuse = (&'static str, &'static str);
+pub(super) const ENDED: Excuse = (
+    "forwarding.md",
+    "A connection still ends when its pod stops or its old node goes down",
+);
+pub(super) const PAUSED: Excuse = ("limits.md", "A pause looks like a death");
+pub(super) const SINGLE: Excuse = ("one-pod.md", "a single pod dies with its node");
+pub(super) const LISTENS: Excuse = ("limits.md", "Only a client that sends gets a reset");
+pub(super) const REUSED: Excuse = (
+    "corner-cases.md",
+    "That pod gets no substitute, in a failure either",
+);
+pub(super) const SUBSTITUTE: Excuse = (
+    "detours.md",
+    "after another pod has got the address, or after a restart of the speaker",
+);
+pub(super) const STALE: Excuse = ("corner-cases.md", "the proxy reaches the wrong application");
+pub(super) const UNREADY: Excuse = ("corner-cases.md", "proxies move their sticky sessions");
+pub(super) const MOVED: Excuse = (
+    "forwarding.md",
+    "every move of its addresses breaks their connections",
+);
+pub(super) const NO_RESETS: Excuse = ("forwarding.md", "a node loses **all forwarding,**");
+
+/// The seconds by which the evidence may follow a symptom, and by which a proxy may lag behind the API server.
+pub(super) const LAG: f64 = 2.0;
+/// The seconds that a client needs to notice a break and to connect again.
+const RECONNECT: f64 = 4.0;
+
+/// What a client visits.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Site {
+    pub(super) workload: Workload,
+    /// The name of each pod that may answer begins with this.
+    pub(super) host: &'static str,
+    pub(super) entrance: IpAddr,
+}
+
+/// A pod or a masquerading node that a connection depends on.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Hop {
+    pod: Option<Workload>,
+    address: IpAddr,
+}
+
+/// One symptom: what the client depended on at its last answer, and the time from then to the symptom.
+pub(super) struct Case<'a> {
+    pub(super) evidence: &'a Evidence,
+    pub(super) site: Site,
+    pub(super) hops: Vec<Hop>,
+    pub(super) since: f64,
+    pub(super) until: f64,
+}
+
+/// The pod, the proxy, and the node that has masqueraded the connection.
+pub(super) fn hops(workload: Workload, path: &Path) -> Vec<Hop> {
+    let hop = |pod, address| Hop { pod, address };
+    let proxy = path.forwarded.map(|_| Workload::Traefik);
+    let mut hops = vec![
+        hop(Some(workload), path.address.into()),
+        hop(proxy, (*path.peer.ip()).into()),
+    ];
+    hops.extend(path.forwarded.map(|source| hop(None, source)));
+    hops
+}
+
+/// The pod that the proxy has dialled.
+fn dialled(path: &Path) -> Option<SocketAddrV4> {
+    path.host.parse().ok()
+}
+
+pub(super) fn is_substitute(path: &Path) -> bool {
+    dialled(path).is_some_and(|pod| *pod.ip() != path.address)
+}
+
+impl Case<'_> {
+    pub(super) fn of_break(&self) -> Option<Excuse> {
+        let has_ended = |hop: &Hop| self.has_stopped(hop) || self.has_met(hop, OnNode::boots);
+        // A single pod's connections outlast any pause, unless they depend on the proxy's replicas.
+        let has_replicas = !self.site.workload.front().is_single();
+        let is_paused = |hop: &Hop| {
+            has_replicas
+                && !hop.pod.is_some_and(Workload::is_single)
+                && self.has_met(hop, |kind| self.breaks_replicas(kind))
+        };
+        let has_moved = |(at, ip): &(f64, IpAddr)| {
+            *ip == self.site.entrance && (self.since..self.until + LAG).contains(at)
+        };
+        let is_moved = self.evidence.lacks_forwarding
+            && has_replicas
+            && self.evidence.moves.iter().any(has_moved);
+        (self.hops.iter().any(has_ended).then_some(ENDED))
+            .or(self.hops.iter().any(is_paused).then_some(PAUSED))
+            .or(is_moved.then_some(MOVED))
+    }
+
+    /// Kubernetes has taken the pod of a sticky session for not ready, and FerroLB has not marked that pod.
+    pub(super) fn of_moved_session(&self) -> Option<Excuse> {
+        let mut states = self.states(self.hops.first()?, self.since - LAG)?;
+        let is_ours = states.clone().any(|state| state == Some(PodState::Marked));
+        (!is_ours && states.any(|state| state == Some(PodState::Unready))).then_some(UNREADY)
+    }
+
+    /// The proxy has dialled the wrong pod itself, at an address that Kubernetes still listed for the right
+    /// application. No substitute was owed, because that application had no live pod.
+    pub(super) fn of_wrong_answer(&self, path: &Path) -> Option<Excuse> {
+        let hop = Hop {
+            pod: Some(self.site.workload),
+            address: path.address.into(),
+        };
+        let is_direct = dialled(path).is_some_and(|pod| *pod.ip() == path.address);
+        let is_listed = self
+            .states(&hop, self.until - LAG)?
+            .any(|state| state.is_some());
+        let was_owed = !self.evidence.lacks_forwarding
+            && self.evidence.is_served(self.site.host, self.until - LAG);
+        (is_direct && is_listed && self.has_met(&hop, OnNode::boots) && !was_owed).then_some(STALE)
+    }
+
+    /// TCP doubles its intervals, so a client can wait twice as long as the only pod was away.
+    pub(super) fn of_single_pod(&self, failing_since: f64) -> Option<Excuse> {
+        let away = self
+            .evidence
+            .away(self.site.host, failing_since - LAG, self.until);
+        (self.site.workload.is_single() && self.until - failing_since <= 2.0 * away + RECONNECT)
+            .then_some(SINGLE)
+    }
+
+    pub(super) fn of_sticky_hang(&self) -> Option<Excuse> {
+        let pod = self.hops.first()?;
+        let is_reused = self
+            .evidence
+            .was_reused(self.site.workload, pod.address, self.since);
+        (is_reused && self.is_lost(pod)).then_some(REUSED)
+    }
+
+    /// A connection to a lost node gets no reset if its client only listens, or if the nodes do not forward.
+    pub(super) fn of_missing_reset(&self, only_listens: bool) -> Option<Excuse> {
+        let excuse = only_listens
+            .then_some(LISTENS)
+            .or(self.evidence.lacks_forwarding.then_some(NO_RESETS));
+        excuse.filter(|_| self.hops.iter().any(|hop| self.is_lost(hop)))
+    }
+
+    fn is_lost(&self, hop: &Hop) -> bool {
+        let is_replica =
+            !self.site.workload.front().is_single() && !hop.pod.is_some_and(Workload::is_single);
+        self.has_met(hop, |kind| {
+            kind.boots() || (is_replica && self.breaks_replicas(kind))
+        })
+    }
+
+    fn breaks_replicas(&self, kind: OnNode) -> bool {
+        kind == OnNode::LongPause || (kind == OnNode::Pause && self.evidence.lacks_forwarding)
+    }
+
+    fn has_stopped(&self, hop: &Hop) -> bool {
+        let states = self.states(hop, self.since);
+        states.is_some_and(|mut states| {
+            states.any(|state| state.is_none_or(|state| state == PodState::Terminating))
+        })
+    }
+
+    fn states(
+        &self,
+        hop: &Hop,
+        since: f64,
+    ) -> Option<impl Iterator<Item = Option<PodState>> + Clone> {
+        Some(
+            self.evidence
+                .states(hop.pod?, hop.address, since, self.until + LAG),
+        )
+    }
+
+    fn has_met(&self, hop: &Hop, is_meant: impl Fn(OnNode) -> bool) -> bool {
+        self.evidence
+            .has_met(node_of(hop.address), self.since, is_meant)
+    }
+}
