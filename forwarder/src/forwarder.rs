@@ -214,12 +214,15 @@ impl Forwarder {
             packets: self.packets.take(),
             substituted: self.detours.substituted(),
             reached: std::mem::take(&mut self.proxy.reached),
-            gateway_problem: self
-                .pools
-                .replies
-                .error()
-                .map(|error| Problem::Gateways(error.to_owned()).to_string()),
+            gateway_problem: self.gateway_problem().map(|problem| problem.to_string()),
         }
+    }
+
+    fn gateway_problem(&self) -> Option<Problem> {
+        if self.missing.get(&Feature::Forward) == Some(&Problem::EbpfProxy) {
+            return Some(Problem::GatewaysBesideEbpf);
+        }
+        Some(Problem::Gateways(self.pools.replies.error()?.to_owned()))
     }
 }
 

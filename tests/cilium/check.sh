@@ -178,6 +178,32 @@ check_spread_is_refused() {
   check_policies
 }
 
+check_pool_on_second_network() {
+  local node policy host=240
+  "$LAB" firewall
+  k apply --filename=- <<<'{"apiVersion": "metallb.io/v1beta1", "kind": "IPAddressPool",
+    "metadata": {"name": "vlan", "namespace": "ferrolb-system", "annotations": {"ferrolb.io/gateways": "10.79.0.254"}},
+    "spec": {"addresses": ["10.79.0.240/29"], "autoAssign": false}}'
+  for policy in Cluster Local; do
+    k -n demo create service loadbalancer "vlan-$host" --tcp 80:8080 --dry-run=client --output json |
+      jq --arg ip "10.79.0.$host" --arg policy "$policy" '.metadata.labels = {"pool": "vlan"} | .spec +=
+        {loadBalancerIP: $ip, externalTrafficPolicy: $policy, selector: {"app.kubernetes.io/name": "echo"}}' | k apply --filename=-
+    await 120 request_from inside "10.79.0.$host" >/dev/null
+    ! request_from outside "10.79.0.$host" 2>/dev/null || fail "the gateway works beside Cilium; correct docs/vlan.md"
+    host=$((host + 1))
+  done
+  await 60 gateway_events
+  k -n ferrolb-system annotate ipaddresspool vlan ferrolb.io/gateways-
+  for node in "${NODES[@]}"; do
+    sed -n '/^## With Cilium/,/^## Limits/ { s/eth0.20/eth1/; /^ip /p }' docs/vlan.md | on "$node" sh -e
+  done
+  for host in 240 241; do request_from outside "10.79.0.$host" >/dev/null; done
+  echo "the book's routing rule serves both policies"
+  k -n demo delete services --selector pool=vlan
+}
+request_from() { on "$1" curl --silent --show-error --fail --fail-early --max-time 2 --header 'Connection: close' "http://$2/?[1-10]"; }
+gateway_events() { warnings ,reason=GatewayUnusable | grep 'an eBPF proxy'; }
+
 check_forwarding_off() {
   k -n demo annotate service echo ferrolb.io/spread-
   install_ferrolb deploy/overlays/no-forwarding
@@ -219,6 +245,9 @@ check_one_pod
 
 step "Spread is refused"
 check_spread_is_refused
+
+step "A pool on a second network needs a routing rule"
+check_pool_on_second_network
 
 step "Forwarding is turned off"
 check_forwarding_off

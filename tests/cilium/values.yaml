@@ -11,3 +11,5 @@ l7Proxy: false
 hubble: {enabled: false}
 healthChecking: false
 endpointHealthChecking: {enabled: false}
+# By itself, Cilium uses a veth only if that has the default route.
+devices: eth+

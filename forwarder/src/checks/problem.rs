@@ -24,6 +24,11 @@ pub(crate) enum Problem {
     )]
     Gateways(String),
     #[error(
+        "an eBPF proxy, such as Cilium's, gives a reply the Service's address only after netfilter has seen it. \
+        Replace the pool's gateways by a routing rule on each node"
+    )]
+    GatewaysBesideEbpf,
+    #[error(
         "the node runs in a user namespace, such as an unprivileged LXC container, where this kernel lets no rule \
         change a packet's TTL. To keep connections in a move or a pause, use a virtual machine or a privileged container"
     )]
