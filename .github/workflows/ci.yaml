@@ -1,5 +1,5 @@
-# Runs the same targets as a developer does. If all of them pass for a tag, it also pushes image and
-# chart, and drafts the release. A run that is started by hand on a branch rehearses all of that.
+# Runs the same targets as a developer does. If all of them pass for a tag, it also pushes and signs
+# images and chart, and drafts the release. A run that is started by hand on a branch rehearses all of that.
 name: CI
 on:
   push:
@@ -117,6 +117,8 @@ jobs:
     permissions:
       contents: write
       packages: write
+      # cosign signs with the workflow's identity, so there is no key to keep.
+      id-token: write
     env:
       PROJECT_URL: ${{ github.server_url }}/${{ github.repository }}
       # A rehearsal has its own packages, and its own draft. A draft creates no tag.
@@ -131,6 +133,10 @@ jobs:
         with:
           cache: release
       - uses: mamba-org/setup-micromamba@v2
+      - name: Install cosign
+        run: |
+          micromamba create --yes --prefix "$RUNNER_TEMP/cosign" --channel conda-forge cosign=3.0.4
+          echo "$RUNNER_TEMP/cosign/bin" >>"$GITHUB_PATH"
       - uses: actions/download-artifact@v7
         with:
           pattern: plugin-*
@@ -142,6 +148,19 @@ jobs:
       - uses: ./.github/actions/make
         with:
           target: publish
+        env:
+          REGISTRY_USER: ${{ github.actor }}
+          REGISTRY_PASSWORD: ${{ github.token }}
+      - name: Sign the images and the chart
+        run: |
+          # Forges allow capitals in an owner's name, and registries do not.
+          registry=${REGISTRY,,}
+          version=$(sed -n 's/^appVersion: //p' deploy/helm/ferrolb/Chart.yaml)
+          printf %s "$REGISTRY_PASSWORD" | cosign login "${registry%%/*}" --username "$REGISTRY_USER" --password-stdin
+          for name in ferrolb ferrolb-bgp charts/ferrolb; do
+            digest=$(target/tools/crane digest "$registry/$name:$version")
+            cosign sign --yes "$registry/$name@$digest"
+          done
         env:
           REGISTRY_USER: ${{ github.actor }}
           REGISTRY_PASSWORD: ${{ github.token }}
