@@ -30,3 +30,5 @@ pub(crate) const K3S: &str = "docs/distributions.md#k3s";
 pub(crate) const POLICIES: &str = "docs/install.md#rights-and-their-policies";
 pub(crate) const PLATFORMS: &str = "docs/before-you-install.md#where-it-works";
 pub(crate) const MIGRATE: &str = "docs/migrate.md";
+pub(crate) const OPERATOR: &str = "docs/migrate.md#metallb-by-its-operator";
+pub(crate) const FRR: &str = "docs/migrate.md#before-you-delete-frr-k8s";

@@ -15,7 +15,7 @@ use crate::book;
 use crate::model::manifest::name;
 use crate::model::service::Service;
 use crate::model::workload::Workload;
-use crate::model::{Snapshot, Surroundings};
+use crate::model::{MetalLb, Snapshot, Surroundings};
 use crate::report::cell::{names, plural};
 use crate::report::finding::Finding;
 use crate::report::finding::Level::{Note, Problem, Warning};
@@ -30,6 +30,7 @@ pub(crate) fn differences(snapshot: &Snapshot, around: &Surroundings) -> Option<
     let legacy = map("config").filter(|_| !sources.has_pool_in(namespace));
     let loaded = sources.load(legacy.unwrap_or(&Value::Null), namespace);
     let mut findings = of_reader(&loaded);
+    findings.extend(companions(metallb));
     let class = served_class(around);
     if let Ok(loaded) = &loaded {
         findings.extend(announcements(&loaded.config));
@@ -73,6 +74,37 @@ pub(crate) fn differences(snapshot: &Snapshot, around: &Surroundings) -> Option<
             .see(book::MIGRATE),
     );
     Some(Outcome::new(plural(findings.len(), "difference"), findings))
+}
+
+/// The programs that run beside MetalLB, and that the usual steps would not stop, or would stop too soon.
+fn companions(metallb: &MetalLb) -> impl Iterator<Item = Finding> {
+    let operator = metallb.has_operator.then(|| {
+        let message =
+            "MetalLB's Operator would restore the controller and the speakers that you remove.";
+        let finding = Warning.finding("Operator", "MetalLB", message);
+        finding.next("Stop the Operator first.").see(book::OPERATOR)
+    });
+    let frr = (!metallb.frr_configurations.is_empty()).then(|| {
+        let all = metallb.frr_configurations.iter().map(name);
+        let others = names(all.filter(|name| !name.starts_with("metallb-")));
+        let message =
+            "Deleting frr-k8s ends all of its BGP sessions, and FerroLB learns no routes.";
+        let finding = if others.is_empty() {
+            Note.finding(
+                "FRRInUse",
+                "frr-k8s",
+                format!("{message} Only MetalLB configures frr-k8s."),
+            )
+        } else {
+            Warning.finding(
+                "FRRInUse",
+                "frr-k8s",
+                format!("{message} These FRRConfigurations are not MetalLB's: {others}."),
+            )
+        };
+        finding.see(book::FRR)
+    });
+    operator.into_iter().chain(frr)
 }
 
 /// The value of MetalLB's `--lb-class`.

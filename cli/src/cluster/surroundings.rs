@@ -75,7 +75,17 @@ pub(crate) async fn metallb(reader: &Reader<'_>, around: &Surroundings) -> Optio
     let config_maps = reader
         .list(Query::core("configmaps").within(&namespace))
         .await;
+    // A role that was written for an earlier `check` cannot read these.
+    let frr = reader
+        .try_list(Query::new("frrk8s.metallb.io/v1beta1", "frrconfigurations"))
+        .await;
+    let mut owners = controller["metadata"]["ownerReferences"]
+        .as_array()
+        .into_iter()
+        .flatten();
     Some(MetalLb {
+        has_operator: owners.any(|owner| owner["kind"] == "MetalLB"),
+        frr_configurations: frr.unwrap_or_default(),
         namespace,
         config_maps,
     })

@@ -107,6 +107,9 @@ pub(crate) struct Policies {
 pub(crate) struct MetalLb {
     pub(crate) namespace: String,
     pub(crate) config_maps: Option<Vec<Value>>,
+    /// Whether MetalLB's Operator owns the controller.
+    pub(crate) has_operator: bool,
+    pub(crate) frr_configurations: Vec<Value>,
 }
 
 /// A failed node remains a candidate until gossip forgets the node, although the election skips it.

@@ -89,6 +89,22 @@ fn precheck_lists_only_the_differences_that_apply() {
 }
 
 #[test]
+fn precheck_warns_of_the_operator_and_of_other_users_of_frr_k8s() {
+    let mock = Mock::start();
+    let metadata =
+        json!({"name": "controller", "namespace": "old", "ownerReferences": [{"kind": "MetalLB"}]});
+    mock.list("deployments?metallb", &[json!({"metadata": metadata})]);
+    let all = ["metallb-a", "pod-network"].map(|name| json!({"metadata": {"name": name}}));
+    for (count, finding) in [
+        (1, "frr-k8s: note: FRRInUse"),
+        (2, "frr-k8s: warning: FRRInUse"),
+    ] {
+        mock.list("frrconfigurations", &all[..count]);
+        mock.expect("check --pre", 4, &["MetalLB: warning: Operator", finding]);
+    }
+}
+
+#[test]
 fn rejected_configuration_is_a_problem() {
     let mock = Mock::start();
     mock.object(
