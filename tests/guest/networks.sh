@@ -29,6 +29,8 @@ expect() {
 # Usage: arp_replies INTERFACE ADDRESS. The client broadcasts one request; prints the sender of each reply.
 arp_replies() {
   local output
+  # After a move, the owner sends unicast announcements for nine seconds, and arping would count them as replies.
+  sleep 9
   output=$(on client arping -b -c 1 -I "$1" "$2") || true
   grep -q '^Sent 1 probes' <<<"$output"
   sed -n 's/.* reply from .*\[\(.*\)\].*/\L\1/p' <<<"$output" | sort | xargs
