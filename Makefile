@@ -192,7 +192,7 @@ fuzz: packages ## Fuzz the readers of annotations, configuration, datagrams, fra
 bench: bench-$(or $(NAME),help) ## Run the benchmark NAME with the options in BENCH; without NAME, list them (root)
 
 .PHONY: figures
-figures: packages ## Measure what the README claims, beside MetalLB, and draw its chart; takes about 14 minutes once built (root)
+figures: packages ## Measure the README's power cut, beside MetalLB, and draw its chart; takes about 14 minutes once built (root)
 	cargo build --release --locked -p ferrolb-bench
 	tools/figures.sh target/release/ferrolb-bench
 

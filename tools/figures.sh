@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Usage: tools/figures.sh BENCH
 #
-# Measures what the README claims with the program BENCH (ferrolb-bench), and draws the README's chart.
+# Measures the README's power cut with the program BENCH (ferrolb-bench), and draws the README's chart.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
