@@ -14,7 +14,8 @@ is_served_by() { [[ $(serving_nodes "$1" || echo failed) == "$2" ]]; }
 # The node that answers ARP for an address. Fails unless there is exactly one.
 owner() {
   local macs
-  macs=$(on client arping -b -c 2 -I eth0 "$1" | grep -oiP '\[02:fe:00:77:00:\K..' | sort --unique)
+  # arping fails if it gets more replies than it has asked for, as from a unicast announcement.
+  macs=$({ on client arping -b -c 2 -I eth0 "$1" || true; } | grep -oiP '\[02:fe:00:77:00:\K..' | sort --unique)
   [[ $macs == ?? ]] && echo "node-$((16#$macs - 10))"
 }
 other_node() { tr 12 21 <<<"$1"; }
