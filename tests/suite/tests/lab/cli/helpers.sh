@@ -4,7 +4,8 @@
 # The book tells the reader to run these on a client.
 client() { command ip netns exec "$LAB_CLIENT" "$@"; }
 curl() { client curl --silent --show-error --max-time 3 "$@"; }
-arping() { client arping "$@"; }
+# arping also fails if a unicast announcement adds a reply.
+arping() { { client arping "$@" || true; } | grep --context=9 'reply from'; }
 
 on_lan() { ip netns exec "$LAB_LAN" "$@"; }
 on_node_3() { ip netns exec "$LAB_NODE_3_NS" "$@"; }
