@@ -11,7 +11,7 @@ use super::field::Rewriting;
 use super::{Batch, DupMethod, Nft, Table};
 
 impl Nft {
-    /// Compares a table that sets the TTL with one that only drops, so a missing capability is not mistaken for this.
+    /// Also tries a rule that only drops, because a missing capability makes the kernel refuse both rules.
     pub(crate) fn rewriting(&mut self) -> Rewriting {
         let mut trial = |rule| {
             let mut batch = Batch::new(Table::Trial(Feature::Ping, DupMethod::Dup), [].into());

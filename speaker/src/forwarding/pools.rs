@@ -30,7 +30,7 @@ pub(crate) struct PoolPlan {
 }
 
 impl PoolPlan {
-    /// `links` are the links in use, and `down` those that have lost their carrier.
+    /// `links` has the links in use, and `down` has the links without a carrier.
     pub(crate) fn new(config: &Config, labels: &Labels, links: &[Link], down: &[LanLink]) -> Self {
         let mut plan = Self::default();
         for pool in &config.pools {
