@@ -179,7 +179,7 @@ pub(crate) fn helm_installs_after_a_try_and_creates_policies_before_rights(_: &S
     let chart = format!(
         "ferrolb '{CHECKOUT}/deploy/helm/ferrolb' --set bgp.enabled=true,apiServer.address=192.0.2.9"
     );
-    site.run(&format!("helm install {chart}; helm uninstall ferrolb; helm install {chart} -n lb --create-namespace"));
+    site.run(&format!("helm install {chart}; helm uninstall ferrolb --wait; helm install {chart} -n lb --create-namespace"));
     let order = order_of_changes(&site);
     let is_right = |kind: &String| kind.contains("Role");
     assert!(
