@@ -54,7 +54,7 @@ impl Names {
 }
 
 impl Named {
-    /// Adds a role of an address; false if it is none that users give.
+    /// Adds a role of an address; returns false for a role without a namespace.
     pub(super) fn insert(&mut self, ip: IpAddr, role: &Role) -> bool {
         let Some(namespace) = role.namespace() else {
             return false;
@@ -66,7 +66,7 @@ impl Named {
         true
     }
 
-    /// Removes a role of an address; false if it is none that users give.
+    /// Removes a role of an address; returns false for a role without a namespace.
     pub(super) fn remove(&mut self, ip: IpAddr, role: &Role) -> bool {
         let Some(namespace) = role.namespace() else {
             return false;
@@ -104,7 +104,7 @@ impl Named {
         inside.copied().collect()
     }
 
-    /// What each namespace names that names this address.
+    /// The namespaces that name this address, each with all addresses that it names.
     fn naming(&self, ip: IpAddr) -> impl Iterator<Item = &Names> {
         let all = self.by_address.range((ip, String::new())..);
         all.take_while(move |(other, _)| *other == ip)

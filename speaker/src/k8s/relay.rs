@@ -1,7 +1,7 @@
-//! Between the watches and the engine, so that the engine hears only of what
-//! concerns it and has changed: a Node is written every few minutes for nothing, most
-//! EndpointSlices belong to Services that are not ours, and after an outage all
-//! objects are listed again although few are new. Pure.
+//! Drops watch events that change nothing for the engine. Pure.
+//!
+//! A kubelet updates its Node every few minutes, most EndpointSlices belong to Services that are not ours, and after
+//! an outage the watches list all objects again, although few are new.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -143,7 +143,7 @@ impl Known {
                 if self.hashes.get(&key) == Some(&hash) {
                     return Vec::new();
                 }
-                // Without this the map would keep the old key, and with it texts of its own.
+                // Replaces the key too, to free the strings of the old key.
                 self.hashes.remove(&key);
                 self.hashes.insert(key, hash);
                 vec![Change::Apply(view)]
