@@ -264,7 +264,7 @@ impl Plan {
             (offer, _) => offer,
         };
         let left_to_others = match (&self.node_state, &offer) {
-            (NodeState::Degraded(_) | NodeState::Drained(_), Offer::LastResort(_)) => {
+            (NodeState::OnlyExporter(_) | NodeState::Drained(_), Offer::LastResort(_)) => {
                 served_peers(&self.cluster, &self.filter, ip)
             }
             _ => BTreeSet::new(),
@@ -312,9 +312,9 @@ impl Plan {
                 Offer::LastResort(Ineligible::Draining { taint }.into())
             }
             NodeState::Serving => Offer::Route,
-            NodeState::Unfit(why, _) | NodeState::Degraded(why) | NodeState::Draining(why, _) => {
-                Offer::LastResort(why.clone().into())
-            }
+            NodeState::LastResort(why, _)
+            | NodeState::OnlyExporter(why)
+            | NodeState::Draining(why, _) => Offer::LastResort(why.clone().into()),
             NodeState::Drained(why)
                 if self.exit.is_none() && self.node_state.needs_successors() =>
             {

@@ -16,9 +16,9 @@ pub(crate) enum NodeState {
     Starting(Ineligible),
     Serving,
     /// The node cannot forward. Its routes are a last resort until this time.
-    Unfit(Ineligible, Instant),
+    LastResort(Ineligible, Instant),
     /// The node still cannot forward, and keeps only the routes that no other node exports.
-    Degraded(Ineligible),
+    OnlyExporter(Ineligible),
     /// The routes are a last resort until this time, and are withdrawn then.
     Draining(Ineligible, Instant),
     Drained(Ineligible),
@@ -37,16 +37,20 @@ impl NodeState {
             .trouble()
             .filter(|trouble| *trouble != Trouble::KubeletSilent);
         match (self, drain_reason, trouble) {
-            (Self::Serving | Self::Unfit(..), Some(why), _) => Self::Draining(why, now + drain),
+            (Self::Serving | Self::LastResort(..), Some(why), _) => {
+                Self::Draining(why, now + drain)
+            }
             (Self::Draining(_, until), Some(why), _) if now < *until => Self::Draining(why, *until),
             (Self::Starting(_), _, Some(trouble)) | (Self::Drained(_), None, Some(trouble)) => {
                 Self::Starting(trouble.into())
             }
             (_, Some(why), _) => Self::Drained(why),
             (_, None, Some(trouble)) if fitness == Fitness::Unfit(trouble) => match self {
-                Self::Serving => Self::Unfit(trouble.into(), now + drain),
-                Self::Unfit(_, until) if now < *until => Self::Unfit(trouble.into(), *until),
-                _ => Self::Degraded(trouble.into()),
+                Self::Serving => Self::LastResort(trouble.into(), now + drain),
+                Self::LastResort(_, until) if now < *until => {
+                    Self::LastResort(trouble.into(), *until)
+                }
+                _ => Self::OnlyExporter(trouble.into()),
             },
             (_, None, _) => Self::Serving,
         }
@@ -56,7 +60,7 @@ impl NodeState {
     pub(crate) fn needs_successors(&self) -> bool {
         match self {
             Self::Starting(_) | Self::Serving => false,
-            Self::Unfit(..) | Self::Degraded(_) => true,
+            Self::LastResort(..) | Self::OnlyExporter(_) => true,
             Self::Draining(why, _) | Self::Drained(why) => {
                 matches!(why, Ineligible::Draining { .. } | Ineligible::ShuttingDown)
             }
