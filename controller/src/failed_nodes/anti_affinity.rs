@@ -27,13 +27,13 @@ pub struct Replica {
 /// Remembers the nodes that a deletion was meant for. A node selector or an affinity can bring the new
 /// pod back to the same node, and the controller must not delete that pod again and again.
 #[derive(Debug, Clone, Default)]
-pub struct Spread {
+pub struct StandbyMover {
     tried: BTreeSet<NodeName>,
 }
 
-impl Spread {
+impl StandbyMover {
     /// The pod that the replica `me` should delete now.
-    pub fn surplus<'a>(
+    pub fn standby_to_delete<'a>(
         &mut self,
         me: &str,
         replicas: &'a [Replica],
@@ -67,7 +67,7 @@ mod tests {
 
     /// The active replica runs on node a. Returns whether the standby is deleted.
     fn deletes(
-        spread: &mut Spread,
+        mover: &mut StandbyMover,
         standby: (Option<&str>, &str),
         others: &[(&str, &str)],
     ) -> bool {
@@ -83,35 +83,35 @@ mod tests {
                 taints.split_whitespace().map(str::to_owned).collect(),
             )
         });
-        let surplus = spread.surplus("me", &replicas, &nodes.collect());
-        assert_ne!(surplus, Some("me"));
-        surplus.is_some()
+        let standby = mover.standby_to_delete("me", &replicas, &nodes.collect());
+        assert_ne!(standby, Some("me"));
+        standby.is_some()
     }
 
     const TOGETHER: (Option<&str>, &str) = (Some("a"), "v1");
 
     #[test]
     fn standby_stays_without_another_usable_node_and_during_a_rollout() {
-        let spread = &mut Spread::default();
-        assert!(!deletes(spread, TOGETHER, &[]));
+        let mover = &mut StandbyMover::default();
+        assert!(!deletes(mover, TOGETHER, &[]));
         assert!(!deletes(
-            spread,
+            mover,
             TOGETHER,
             &[("b", "node.kubernetes.io/unschedulable")]
         ));
-        assert!(!deletes(spread, (Some("a"), "v2"), &[("b", "")]));
-        assert!(!deletes(spread, (None, "v1"), &[("b", "")]));
-        assert!(deletes(spread, TOGETHER, &[("b", CONTROL_PLANE)]));
+        assert!(!deletes(mover, (Some("a"), "v2"), &[("b", "")]));
+        assert!(!deletes(mover, (None, "v1"), &[("b", "")]));
+        assert!(deletes(mover, TOGETHER, &[("b", CONTROL_PLANE)]));
     }
 
     #[test]
     fn standby_is_deleted_once_for_each_node_that_becomes_usable() {
-        let (spread, b) = (&mut Spread::default(), [("b", "")]);
-        assert!(deletes(spread, TOGETHER, &b));
-        assert!(!deletes(spread, TOGETHER, &b));
-        assert!(!deletes(spread, TOGETHER, &[]));
-        assert!(deletes(spread, TOGETHER, &b));
-        assert!(!deletes(spread, (Some("b"), "v1"), &b));
-        assert!(deletes(spread, TOGETHER, &b));
+        let (mover, b) = (&mut StandbyMover::default(), [("b", "")]);
+        assert!(deletes(mover, TOGETHER, &b));
+        assert!(!deletes(mover, TOGETHER, &b));
+        assert!(!deletes(mover, TOGETHER, &[]));
+        assert!(deletes(mover, TOGETHER, &b));
+        assert!(!deletes(mover, (Some("b"), "v1"), &b));
+        assert!(deletes(mover, TOGETHER, &b));
     }
 }

@@ -11,7 +11,7 @@ use kube::api::DeleteParams;
 use kube::{Api, ResourceExt};
 use tokio::sync::watch;
 
-use crate::failed_nodes::anti_affinity::{ReadyNodes, Replica, Spread};
+use crate::failed_nodes::anti_affinity::{ReadyNodes, Replica, StandbyMover};
 use crate::k8s::cluster::nodes::Nodes;
 use crate::k8s::leadership::Leadership;
 use crate::k8s::watches::Sources;
@@ -24,7 +24,7 @@ const SETTLE: Duration = Duration::from_secs(5);
 pub(super) async fn run(sources: &Sources, me: &str, mut leadership: watch::Receiver<Leadership>) {
     let pods = Api::namespaced(sources.client.clone(), &sources.namespaces.own);
     let mut all_nodes = sources.nodes.subscribe();
-    let mut spread = Spread::default();
+    let mut mover = StandbyMover::default();
     let mut outage = Outage::default();
     while leadership
         .wait_for(|lease| lease.until.is_some())
@@ -37,7 +37,7 @@ pub(super) async fn run(sources: &Sources, me: &str, mut leadership: watch::Rece
         if until.is_none() || nodes != ready_nodes(&all_nodes.borrow()) {
             continue;
         }
-        match delete_surplus(&pods, me, &nodes, &mut spread).await {
+        match delete_standby(&pods, me, &nodes, &mut mover).await {
             Ok(None) => outage = Outage::default(),
             Ok(Some(pod)) => {
                 tracing::info!(
@@ -66,23 +66,23 @@ pub(super) async fn run(sources: &Sources, me: &str, mut leadership: watch::Rece
 }
 
 /// Returns the name of the deleted pod. A deletion that fails leaves `spread` unchanged.
-async fn delete_surplus(
+async fn delete_standby(
     pods: &Api<Pod>,
     me: &str,
     nodes: &ReadyNodes,
-    spread: &mut Spread,
+    mover: &mut StandbyMover,
 ) -> Result<Option<String>, ReadError> {
     let running = Selection::all()
         .labels(REPLICAS)
         .fields("status.phase!=Failed,status.phase!=Succeeded");
     let replicas = list(pods.clone(), running, replica).await?;
-    let mut next = spread.clone();
-    let surplus = next.surplus(me, &replicas, nodes);
-    if let Some(pod) = surplus {
+    let mut next = mover.clone();
+    let standby = next.standby_to_delete(me, &replicas, nodes);
+    if let Some(pod) = standby {
         pods.delete(pod, &DeleteParams::default()).await?;
     }
-    *spread = next;
-    Ok(surplus.map(str::to_owned))
+    *mover = next;
+    Ok(standby.map(str::to_owned))
 }
 
 fn ready_nodes(nodes: &Nodes) -> ReadyNodes {
