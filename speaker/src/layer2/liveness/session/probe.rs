@@ -17,6 +17,12 @@ use crate::layer2::liveness::timers::{
 };
 use crate::layer2::wire::hello::HelloForm;
 
+/// The ARP frames that a probe includes.
+struct ArpFrames {
+    hello: bool,
+    request: bool,
+}
+
 impl Session {
     /// Counts a probe that is sent now. Returns its adjacency and its frames.
     pub(in crate::layer2::liveness) fn probe(
@@ -37,7 +43,10 @@ impl Session {
             self.arp = ArpProbes::default();
         }
         let needs_arp = self.needs_arp(now);
-        let (arp_hello, request) = self.arp_frames(needs_arp);
+        let ArpFrames {
+            hello: arp_hello,
+            request,
+        } = self.arp_frames(needs_arp);
         let has_room = budget.take(usize::from(arp_hello) + usize::from(request), now);
         self.fallback.is_trial_due &= !has_room;
         if needs_arp && has_room {
@@ -80,17 +89,22 @@ impl Session {
         }
     }
 
-    /// Whether the next probe includes a hello in ARP, and whether it includes a request.
-    fn arp_frames(&self, needs_arp: bool) -> (bool, bool) {
+    fn arp_frames(&self, needs_arp: bool) -> ArpFrames {
         let is_dead = self.target.role == Role::GossipDead;
         if self.fallback.uses_arp_hellos() {
             let suffices = is_dead || self.arp.count < REQUEST_AFTER;
-            return (needs_arp && suffices, needs_arp && !suffices);
+            return ArpFrames {
+                hello: needs_arp && suffices,
+                request: needs_arp && !suffices,
+            };
         }
         // The detect time may expire before a reply to the request could trigger a trial.
         let last_chance = if self.is_filtered() { REQUEST_AFTER } else { 0 };
         let is_last_chance = is_dead && needs_arp && self.arp.count == last_chance;
-        (self.fallback.is_trial_due || is_last_chance, needs_arp)
+        ArpFrames {
+            hello: self.fallback.is_trial_due || is_last_chance,
+            request: needs_arp,
+        }
     }
 
     /// Whether the next probe needs more than a plain hello.
