@@ -2,23 +2,22 @@
 //! the time to find a member depend on how scattered it is, not on how many
 //! numbers there are: an IPv6 /64 is as cheap as an IPv4 /32. Pure.
 
-use std::collections::BTreeMap;
+use rangemap::RangeInclusiveSet;
 
-/// Numbers as maximal intervals, by first number, both ends included.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Intervals(BTreeMap<u128, u128>);
+pub(super) struct Intervals(RangeInclusiveSet<u128>);
 
 impl Intervals {
     /// All numbers from `first` to `last`, both included.
     pub(super) fn full(first: u128, last: u128) -> Self {
-        Self(BTreeMap::from([(first, last)]))
+        Self(RangeInclusiveSet::from([first..=last]))
     }
 
     /// The lowest member that is not `excluded`. Lower excluded members leave the set, so that no later
     /// call visits them again.
     pub(super) fn lowest(&mut self, excluded: impl Fn(u128) -> bool) -> Option<u128> {
         loop {
-            let lowest = *self.0.first_key_value()?.0;
+            let lowest = *self.0.first()?.start();
             if !excluded(lowest) {
                 return Some(lowest);
             }
@@ -29,7 +28,7 @@ impl Intervals {
     /// The same from the other end.
     pub(super) fn highest(&mut self, excluded: impl Fn(u128) -> bool) -> Option<u128> {
         loop {
-            let highest = *self.0.last_key_value()?.1;
+            let highest = *self.0.last()?.end();
             if !excluded(highest) {
                 return Some(highest);
             }
@@ -39,57 +38,25 @@ impl Intervals {
 
     /// Removes a number; false if it was not a member.
     pub(super) fn remove(&mut self, number: u128) -> bool {
-        let Some((&first, &last)) = self.around(number) else {
-            return false;
-        };
-        self.0.remove(&first);
-        if first < number {
-            self.0.insert(first, number - 1);
-        }
-        if number < last {
-            self.0.insert(number + 1, last);
-        }
-        true
+        let was_member = self.0.contains(&number);
+        self.0.remove(number..=number);
+        was_member
     }
 
     /// Removes all numbers from `first` to `last`, and returns the removed members as intervals.
     pub(super) fn remove_range(&mut self, first: u128, last: u128) -> Vec<(u128, u128)> {
-        let overlapping = self.0.range(..=last).rev();
-        let overlapping = overlapping.take_while(|(_, end)| **end >= first);
-        let overlapping: Vec<_> = overlapping.map(|(start, end)| (*start, *end)).collect();
-        let mut removed = Vec::new();
-        for (start, end) in overlapping {
-            self.0.remove(&start);
-            if start < first {
-                self.0.insert(start, first - 1);
-            }
-            if end > last {
-                self.0.insert(last + 1, end);
-            }
-            removed.push((start.max(first), end.min(last)));
-        }
+        let overlapping = self.0.overlapping(first..=last);
+        let removed = overlapping.map(|found| (first.max(*found.start()), last.min(*found.end())));
+        let removed = removed.collect();
+        self.0.remove(first..=last);
         removed
     }
 
     /// Adds a number; false if it was a member already.
     pub(super) fn insert(&mut self, number: u128) -> bool {
-        if self.around(number).is_some() {
-            return false;
-        }
-        let above = number.checked_add(1).and_then(|next| self.0.remove(&next));
-        let last = above.unwrap_or(number);
-        let below = self.0.range(..number).next_back();
-        let first = match below {
-            Some((&first, &end)) if number.checked_sub(1) == Some(end) => first,
-            _ => number,
-        };
-        self.0.insert(first, last);
-        true
-    }
-
-    fn around(&self, number: u128) -> Option<(&u128, &u128)> {
-        let candidate = self.0.range(..=number).next_back();
-        candidate.filter(|&(_, &last)| number <= last)
+        let is_new = !self.0.contains(&number);
+        self.0.insert(number..=number);
+        is_new
     }
 }
 
