@@ -1,7 +1,6 @@
 //! The speaker's metrics.
 
 mod clients;
-mod observed;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +11,6 @@ use ferrolb_runtime::metrics::{InfoGauge, Metrics, MetricsError};
 use prometheus::{Counter, Gauge, Histogram, IntCounter, IntCounterVec, IntGauge, IntGaugeVec};
 
 use self::clients::ClientMetrics;
-pub use self::observed::{observe_gossip, observe_wire};
 use crate::forwarding::detours::cause::DetourCause;
 use crate::layer2::election::Cause;
 use crate::layer2::liveness::state::State;

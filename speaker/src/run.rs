@@ -280,8 +280,7 @@ fn kept_states(
 }
 
 fn open_wire(metrics: &Metrics) -> Result<(Wire, WireEvents), Error> {
-    let counters = Arc::new(WireCounters::default());
-    metrics::observe_wire(metrics, &counters)?;
+    let counters = Arc::new(WireCounters::register(metrics)?);
     Ok(Wire::start(counters)?)
 }
 

@@ -8,7 +8,7 @@ mod info;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use prometheus::core::{Collector, Desc};
+use prometheus::core::Collector;
 use prometheus::process_collector::ProcessCollector;
 use prometheus::proto::{MetricFamily, MetricType};
 use prometheus::{
@@ -94,6 +94,21 @@ impl Metrics {
         self.add("counter", metric)
     }
 
+    /// Registers a counter with one label, and returns the series for each value. A series counts without a lock.
+    ///
+    /// # Errors
+    /// When the name is taken or malformed.
+    pub fn series<const N: usize>(
+        &self,
+        name: &str,
+        help: &str,
+        label: &str,
+        values: [&str; N],
+    ) -> Result<[IntCounter; N], MetricsError> {
+        let metric = self.counters(name, help, label, &values)?;
+        Ok(values.map(|value| metric.with_label_values(&[value])))
+    }
+
     /// Registers a gauge.
     ///
     /// # Errors
@@ -164,26 +179,6 @@ impl Metrics {
         let options = HistogramOpts::new(name, help).buckets(buckets.to_vec());
         let metric = Histogram::with_opts(options)?;
         self.add("histogram", metric)
-    }
-
-    /// Registers a counter whose value is stored elsewhere, such as in the atomics of a time-critical
-    /// thread. `read` returns the value for each label when the metrics are rendered.
-    ///
-    /// # Errors
-    /// When the name is taken or malformed.
-    pub fn observed(
-        &self,
-        name: &str,
-        help: &str,
-        label: &str,
-        read: impl Fn() -> Vec<(&'static str, u64)> + Send + Sync + 'static,
-    ) -> Result<(), MetricsError> {
-        let counters = IntCounterVec::new(Opts::new(name, help), &[label])?;
-        let observed = Observed {
-            counters,
-            read: Arc::new(read),
-        };
-        self.add("counter", observed).map(drop)
     }
 
     fn add<C: Collector + Clone + 'static>(
@@ -270,27 +265,6 @@ impl Description {
     }
 }
 
-/// A counter whose values are read when they are collected.
-#[derive(Clone)]
-struct Observed {
-    counters: IntCounterVec,
-    read: Arc<dyn Fn() -> Vec<(&'static str, u64)> + Send + Sync>,
-}
-
-impl Collector for Observed {
-    fn desc(&self) -> Vec<&Desc> {
-        self.counters.desc()
-    }
-
-    fn collect(&self) -> Vec<MetricFamily> {
-        self.counters.reset();
-        for (label, value) in (self.read)() {
-            self.counters.with_label_values(&[label]).inc_by(value);
-        }
-        self.counters.collect()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::Metrics;
@@ -308,18 +282,6 @@ mod tests {
             "start_time_seconds",
         ] {
             assert!(text.contains(&format!("process_{name} ")), "{name}: {text}");
-        }
-    }
-
-    #[test]
-    fn an_observed_counter_shows_the_value_of_the_moment() {
-        let metrics = Metrics::default();
-        metrics
-            .observed("ferrolb_test_total", "A test", "kind", || vec![("a", 7)])
-            .unwrap();
-        for _ in 0..2 {
-            let text = String::from_utf8(metrics.render().unwrap()).unwrap();
-            assert!(text.contains("ferrolb_test_total{kind=\"a\"} 7"), "{text}");
         }
     }
 }

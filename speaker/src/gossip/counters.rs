@@ -1,6 +1,7 @@
-//! Counters of the gossip transport, for the metrics. Plain atomics.
+//! The metrics of the gossip transport.
 
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use ferrolb_runtime::metrics::{Metrics, MetricsError};
+use prometheus::IntCounter;
 
 /// Why a datagram was dropped unread.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -23,108 +24,95 @@ pub enum DropReason {
     Excessive,
 }
 
-impl DropReason {
-    /// Every reason, in the order of the counters.
-    pub const ALL: [Self; 8] = [
-        Self::TooShort,
-        Self::Version,
-        Self::UnknownKey,
-        Self::Forged,
-        Self::Malformed,
-        Self::Replayed,
-        Self::Stale,
-        Self::Excessive,
-    ];
+/// The label of each [`DropReason`], in its order, and then those of the socket's errors.
+const REASONS: [&str; 10] = [
+    "too_short",
+    "version",
+    "unknown_key",
+    "forged",
+    "malformed",
+    "replayed",
+    "stale",
+    "excessive",
+    "send_error",
+    "receive_error",
+];
 
-    /// The reason as a metric label.
-    #[must_use]
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::TooShort => "too_short",
-            Self::Version => "version",
-            Self::UnknownKey => "unknown_key",
-            Self::Forged => "forged",
-            Self::Malformed => "malformed",
-            Self::Replayed => "replayed",
-            Self::Stale => "stale",
-            Self::Excessive => "excessive",
-        }
+impl DropReason {
+    pub(super) const fn label(self) -> &'static str {
+        REASONS[self as usize]
+    }
+}
+
+/// The traffic in one direction.
+#[derive(Debug)]
+pub(super) struct Traffic {
+    pub(super) datagrams: IntCounter,
+    pub(super) bytes: IntCounter,
+    pub(super) errors: IntCounter,
+}
+
+impl Traffic {
+    /// Counts a datagram with this many bytes of UDP payload.
+    pub(super) fn count(&self, bytes: usize) {
+        self.datagrams.inc();
+        self.bytes.inc_by(bytes as u64);
     }
 }
 
 /// Counts since the speaker started.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct GossipCounters {
-    datagrams_sent: AtomicU64,
-    bytes_sent: AtomicU64,
-    datagrams_received: AtomicU64,
-    bytes_received: AtomicU64,
-    send_errors: AtomicU64,
-    receive_errors: AtomicU64,
-    dropped: [AtomicU64; DropReason::ALL.len()],
+    pub(super) sent: Traffic,
+    /// Includes the datagrams that were dropped.
+    pub(super) received: Traffic,
+    /// In the order of [`DropReason`].
+    dropped: [IntCounter; 8],
 }
 
 impl GossipCounters {
-    /// Datagrams handed to the kernel.
-    #[must_use]
-    pub fn datagrams_sent(&self) -> u64 {
-        self.datagrams_sent.load(Relaxed)
+    /// # Errors
+    /// When a name is taken.
+    pub fn register(metrics: &Metrics) -> Result<Self, MetricsError> {
+        let by_direction =
+            |name, help| metrics.series(name, help, "direction", ["sent", "received"]);
+        let [datagrams_sent, datagrams_received] = by_direction(
+            "ferrolb_speaker_gossip_datagrams_total",
+            "Gossip datagrams, by direction; those received include dropped ones",
+        )?;
+        let [bytes_sent, bytes_received] = by_direction(
+            "ferrolb_speaker_gossip_bytes_total",
+            "UDP payload bytes of gossip, by direction",
+        )?;
+        let [dropped @ .., send_errors, receive_errors] = metrics.series(
+            "ferrolb_speaker_gossip_datagrams_dropped_total",
+            "Gossip datagrams that were not sent, not received or not accepted, by reason",
+            "reason",
+            REASONS,
+        )?;
+        Ok(Self {
+            sent: Traffic {
+                datagrams: datagrams_sent,
+                bytes: bytes_sent,
+                errors: send_errors,
+            },
+            received: Traffic {
+                datagrams: datagrams_received,
+                bytes: bytes_received,
+                errors: receive_errors,
+            },
+            dropped,
+        })
     }
 
-    /// UDP payload bytes handed to the kernel.
-    #[must_use]
-    pub fn bytes_sent(&self) -> u64 {
-        self.bytes_sent.load(Relaxed)
+    pub(super) const fn dropped(&self, reason: DropReason) -> &IntCounter {
+        &self.dropped[reason as usize]
     }
+}
 
-    /// Datagrams received, dropped ones included.
-    #[must_use]
-    pub fn datagrams_received(&self) -> u64 {
-        self.datagrams_received.load(Relaxed)
-    }
-
-    /// UDP payload bytes received, dropped ones included.
-    #[must_use]
-    pub fn bytes_received(&self) -> u64 {
-        self.bytes_received.load(Relaxed)
-    }
-
-    /// Datagrams that could not be sent.
-    #[must_use]
-    pub fn send_errors(&self) -> u64 {
-        self.send_errors.load(Relaxed)
-    }
-
-    #[must_use]
-    pub fn receive_errors(&self) -> u64 {
-        self.receive_errors.load(Relaxed)
-    }
-
-    /// Datagrams dropped for this reason.
-    #[must_use]
-    pub fn dropped(&self, reason: DropReason) -> u64 {
-        self.dropped[reason as usize].load(Relaxed)
-    }
-
-    pub(super) fn count_sent(&self, bytes: usize) {
-        self.datagrams_sent.fetch_add(1, Relaxed);
-        self.bytes_sent.fetch_add(bytes as u64, Relaxed);
-    }
-
-    pub(super) fn count_received(&self, bytes: usize) {
-        self.datagrams_received.fetch_add(1, Relaxed);
-        self.bytes_received.fetch_add(bytes as u64, Relaxed);
-    }
-
-    pub(super) fn count_send_error(&self) {
-        self.send_errors.fetch_add(1, Relaxed);
-    }
-
-    pub(super) fn count_receive_error(&self) {
-        self.receive_errors.fetch_add(1, Relaxed);
-    }
-
-    pub(super) fn count_dropped(&self, reason: DropReason) {
-        self.dropped[reason as usize].fetch_add(1, Relaxed);
+#[cfg(test)]
+impl Default for GossipCounters {
+    fn default() -> Self {
+        Self::register(&Metrics::default()).unwrap()
     }
 }

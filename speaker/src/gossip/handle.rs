@@ -225,7 +225,7 @@ impl Publisher {
             self.signals.published();
         }
         if published.refused > 0 {
-            self.counters.count_dropped(DropReason::Excessive);
+            self.counters.dropped(DropReason::Excessive).inc();
             if self.link.may_log() {
                 let refused = published.refused;
                 error!(refused, "gossip keys are too long or too many to publish");

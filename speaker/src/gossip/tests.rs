@@ -324,9 +324,9 @@ async fn an_unreachable_peer_ends_nothing() {
     let nowhere = SocketAddr::from(([240, 0, 0, 1], 9));
     a.set_peers(BTreeSet::from([nowhere, b.advertised()]));
     until(&a, "b", |view| living(view) == ["a", "b"]).await;
-    assert!(counters.send_errors() > 0);
-    assert!(counters.datagrams_sent() > 0 && counters.bytes_sent() > 0);
-    assert!(counters.datagrams_received() > 0 && counters.bytes_received() > 0);
+    assert!(counters.sent.errors.get() > 0);
+    assert!(counters.sent.datagrams.get() > 0 && counters.sent.bytes.get() > 0);
+    assert!(counters.received.datagrams.get() > 0 && counters.received.bytes.get() > 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -369,10 +369,10 @@ async fn a_restarted_speaker_does_not_gossip_with_its_former_start() {
     meet(&b, &[&a]);
     until(&b, "two", |view| living(view) == ["a", "b"]).await;
     let many = async {
-        while counters.datagrams_received() < 100 {
+        while counters.received.datagrams.get() < 100 {
             tokio::task::yield_now().await;
         }
     };
     timeout(DEADLINE, many).await.unwrap();
-    assert_eq!(counters.dropped(DropReason::Replayed), 0);
+    assert_eq!(counters.dropped(DropReason::Replayed).get(), 0);
 }

@@ -15,7 +15,6 @@ use crate::host::boot::boot_id;
 use crate::keys::{StartKeys, report_others};
 use crate::layer2::gossip_keys;
 use crate::layer2::io::responder::Wire;
-use crate::metrics;
 
 /// Gossip's tasks stay on the runtime on which it is started.
 pub(super) async fn join(
@@ -41,8 +40,7 @@ pub(super) async fn join(
         interval: args.gossip_interval(),
         keyring: keys.keyring.clone(),
     };
-    let counters = Arc::new(GossipCounters::default());
-    metrics::observe_gossip(process.metrics, &counters)?;
+    let counters = Arc::new(GossipCounters::register(process.metrics)?);
     let started = runtime.spawn(Gossip::start(options, counters)).await;
     let gossip = started.map_err(TaskError::Panicked)??;
     // Without `starting`, peers would see a running speaker without claims or a forwarder.

@@ -3,28 +3,16 @@
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv6Addr};
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use prometheus::IntCounter;
 use tokio::task::{AbortHandle, JoinSet};
 
 /// Connections closed before they were done, by reason.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Dropped {
-    limit: AtomicU64,
-    timeout: AtomicU64,
-}
-
-impl Dropped {
-    pub(super) fn timed_out(&self) {
-        self.timeout.fetch_add(1, Ordering::Relaxed);
-    }
-
-    pub(super) fn values(&self) -> Vec<(&'static str, u64)> {
-        let values = [("limit", &self.limit), ("timeout", &self.timeout)];
-        let read = |(label, value): (_, &AtomicU64)| (label, value.load(Ordering::Relaxed));
-        values.map(read).to_vec()
-    }
+    pub(super) limit: IntCounter,
+    pub(super) timeout: IntCounter,
 }
 
 /// Open connections, the oldest first.
@@ -57,7 +45,7 @@ impl Connections {
             && let Some(index) = to_drop(self.open.iter().map(|(source, _)| *source))
         {
             self.open.remove(index).1.abort();
-            dropped.limit.fetch_add(1, Ordering::Relaxed);
+            dropped.limit.inc();
         }
         self.open.push((source(peer), self.tasks.spawn(serve)));
     }
@@ -101,7 +89,7 @@ mod tests {
 
     use tokio::time::Instant;
 
-    use super::{Connections, Dropped, source, to_drop};
+    use super::{Connections, source, to_drop};
 
     fn dropped_of(sources: &[u8]) -> Option<usize> {
         to_drop(sources.iter().map(|last| IpAddr::from([192, 0, 2, *last])))
@@ -124,7 +112,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn no_more_than_the_limit_are_open_and_none_delays_the_end() {
-        let dropped = Dropped::default();
+        let dropped = crate::http::register("test", &crate::metrics::Metrics::default()).unwrap();
         let mut connections = Connections::new(4);
         for _ in 0..100 {
             connections.add([192, 0, 2, 1].into(), pending(), &dropped);
@@ -132,7 +120,7 @@ mod tests {
             assert!(connections.open.len() <= 4);
             assert!(connections.tasks.len() <= 6);
         }
-        assert_eq!(dropped.values(), [("limit", 96), ("timeout", 0)]);
+        assert_eq!((dropped.limit.get(), dropped.timeout.get()), (96, 0));
         let start = Instant::now();
         connections.finish(Duration::from_millis(300)).await;
         assert_eq!(start.elapsed(), Duration::from_millis(300));

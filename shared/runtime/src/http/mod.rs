@@ -157,9 +157,7 @@ fn bind(flag: &'static str, address: SocketAddr) -> Result<TcpListener, HttpErro
 /// # Errors
 /// When the name is taken.
 pub fn register(program: &str, metrics: &Metrics) -> Result<Arc<Dropped>, MetricsError> {
-    let dropped = Arc::new(Dropped::default());
-    let read = Arc::clone(&dropped);
-    metrics.observed(
+    let [limit, timeout] = metrics.series(
         &format!(
             "{}_http_connections_dropped_total",
             program.replace('-', "_")
@@ -167,9 +165,9 @@ pub fn register(program: &str, metrics: &Metrics) -> Result<Arc<Dropped>, Metric
         "HTTP connections closed before they were done: \
          limit (too many were open) or timeout (the client was too slow)",
         "reason",
-        move || read.values(),
+        ["limit", "timeout"],
     )?;
-    Ok(dropped)
+    Ok(Arc::new(Dropped { limit, timeout }))
 }
 
 fn health(readiness: Readiness) -> Router {

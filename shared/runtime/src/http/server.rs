@@ -74,7 +74,7 @@ impl Server {
                     serve(stream, Peer(peer), router, closing),
                 );
                 if let Err(_) | Ok(Outcome::TimedOut) = served.await {
-                    dropped.timed_out();
+                    dropped.timeout.inc();
                 }
             };
             connections.add(peer, serve, &self.dropped);

@@ -139,7 +139,7 @@ impl Link {
         let others = receivers.into_iter().filter(|to| *to != self.own);
         for to in others.filter(|to| (self.filter)(*to)) {
             if let Err(error) = self.send_parts(to, &parts) {
-                self.counters.count_send_error();
+                self.counters.sent.errors.inc();
                 if self.may_log() {
                     warn!(%to, error = %Chain(&error), "cannot send gossip datagram");
                 }
@@ -173,7 +173,7 @@ impl Link {
         let datagram = keyring.seal(Purpose::Gossip, &plain, sessions.nonce(&stamp))?;
         // Never block on a full send buffer: that would delay the heartbeats to all other peers.
         let bytes = self.socket.get_ref().send_to(&datagram, to)?;
-        self.counters.count_sent(bytes);
+        self.counters.sent.count(bytes);
         Ok(())
     }
 
@@ -204,7 +204,7 @@ impl Link {
         if !(self.filter)(from) {
             return Ok(Received::Dropped);
         }
-        self.counters.count_received(length);
+        self.counters.received.count(length);
         let datagram = buffer.get(..length).unwrap_or_default();
         let opened = self.open(datagram);
         Ok(opened.unwrap_or_else(|reason| {
@@ -249,13 +249,13 @@ impl Link {
             .send_datagram(sessions, to, Some(session), &[])
             .is_err()
         {
-            self.counters.count_send_error();
+            self.counters.sent.errors.inc();
         }
     }
 
     /// Counts a datagram or a message that is not used.
     pub(in crate::gossip) fn reject(&self, from: SocketAddr, reason: DropReason) {
-        self.counters.count_dropped(reason);
+        self.counters.dropped(reason).inc();
         // Every speaker that starts makes others drop some stale datagrams.
         if reason != DropReason::Stale && self.may_log() {
             warn!(%from, reason = reason.label(), "gossip datagram dropped");
@@ -274,7 +274,7 @@ impl Link {
 
     /// Counts an error of the socket.
     pub(in crate::gossip) fn receive_failed(&self, error: &io::Error) {
-        self.counters.count_receive_error();
+        self.counters.received.errors.inc();
         if self.may_log() {
             warn!(%error, "cannot receive gossip datagrams");
         }

@@ -21,7 +21,7 @@ async fn a_member_with_another_key_is_never_seen() {
     until(&a, "c", |view| living(view) == ["a", "c"]).await;
     until(&c, "a", |view| living(view) == ["a", "c"]).await;
     let dropped = async {
-        while counters.dropped(DropReason::UnknownKey) < 5 {
+        while counters.dropped(DropReason::UnknownKey).get() < 5 {
             tokio::time::sleep(QUICK).await;
         }
     };
@@ -51,7 +51,7 @@ async fn a_replayed_datagram_introduces_nobody_and_gets_no_answer() {
         recorder.send_to(&recorded[..length], to).await.unwrap();
     }
     let dropped = async {
-        while counters.dropped(DropReason::Stale) < 10 {
+        while counters.dropped(DropReason::Stale).get() < 10 {
             tokio::time::sleep(QUICK).await;
         }
     };
@@ -74,7 +74,7 @@ async fn only_the_speaker_that_missed_a_change_of_keys_hears_newer_ones() {
     let changed = Keyring::from_secret(&[2; 32]).unwrap();
     b.publisher().link.set_keyring(changed);
     let heard = async {
-        while !a.take_newer_keys() || counters.dropped(DropReason::UnknownKey) < 5 {
+        while !a.take_newer_keys() || counters.dropped(DropReason::UnknownKey).get() < 5 {
             tokio::time::sleep(QUICK).await;
         }
     };

@@ -1,42 +1,51 @@
-//! Frame counters of the responder. Plain atomics, written by its thread and by
-//! senders, read by the metrics.
-
-use std::sync::atomic::{AtomicU64, Ordering};
+//! The metrics of the responder's thread and of the senders of frames.
 
 use ferrolb_core::range::Family;
-
-#[derive(Debug, Default)]
-pub struct Counter(AtomicU64);
-
-impl Counter {
-    pub fn increment(&self) {
-        self.add(1);
-    }
-
-    pub fn add(&self, count: u32) {
-        self.0.fetch_add(count.into(), Ordering::Relaxed);
-    }
-
-    #[must_use]
-    pub fn get(&self) -> u64 {
-        self.0.load(Ordering::Relaxed)
-    }
-}
+use ferrolb_runtime::metrics::{Metrics, MetricsError};
+use prometheus::IntCounter;
 
 /// Frames by protocol, and reports to the engine.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct WireCounters {
     pub arp: FrameCounters,
     /// Neighbour discovery, for IPv6.
     pub ndp: FrameCounters,
     pub hello: HelloCounters,
     /// Foreign hosts' claims that were dropped by the rate limit before they reached the engine.
-    pub claims_thinned: Counter,
+    pub claims_thinned: IntCounter,
     /// Reports that the engine had no room for.
-    pub reports_dropped: Counter,
+    pub reports_dropped: IntCounter,
 }
 
 impl WireCounters {
+    /// # Errors
+    /// When a name is taken.
+    pub fn register(metrics: &Metrics) -> Result<Self, MetricsError> {
+        let [claims_thinned, reports_dropped] = metrics.series(
+            "ferrolb_speaker_wire_reports_dropped_total",
+            "Claims, replies and requests from the LAN that the speaker discarded, by reason",
+            "reason",
+            ["limit", "queue_full"],
+        )?;
+        Ok(Self {
+            arp: FrameCounters::register(
+                metrics,
+                "arp",
+                "request",
+                ["reply", "probe", "gratuitous"],
+            )?,
+            ndp: FrameCounters::register(
+                metrics,
+                "ndp",
+                "solicitation",
+                ["advertisement", "solicitation", "unsolicited_advertisement"],
+            )?,
+            hello: HelloCounters::register(metrics)?,
+            claims_thinned,
+            reports_dropped,
+        })
+    }
+
     #[must_use]
     pub const fn of(&self, family: Family) -> &FrameCounters {
         match family {
@@ -47,41 +56,117 @@ impl WireCounters {
 }
 
 /// Frames of one family, by result.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct FrameCounters {
     /// Requests or solicitations for an IP owned on the link they came in on.
-    pub requests: Counter,
-    pub answers: Counter,
+    pub requests: IntCounter,
+    pub answers: IntCounter,
     /// Probes sent, to all or to one host.
-    pub probes_sent: Counter,
+    pub probes_sent: IntCounter,
     /// Gratuitous ARP (requests and replies) or unsolicited advertisements sent.
-    pub announcements_sent: Counter,
+    pub announcements_sent: IntCounter,
     /// Requests left unanswered because the watchdog had expired.
-    pub dropped_mute: Counter,
+    pub dropped_mute: IntCounter,
     /// Frames that are malformed, or not for this family over Ethernet.
-    pub malformed: Counter,
+    pub malformed: IntCounter,
     /// Frames that could not be sent.
-    pub send_errors: Counter,
+    pub send_errors: IntCounter,
     /// Frames that came faster than they were read.
-    pub overflowed: Counter,
+    pub overflowed: IntCounter,
 }
 
-#[derive(Debug, Default)]
+impl FrameCounters {
+    /// `sent` has the protocol's words for an answer, a probe and an announcement.
+    fn register(
+        metrics: &Metrics,
+        protocol: &str,
+        request: &str,
+        sent: [&str; 3],
+    ) -> Result<Self, MetricsError> {
+        let name = |what| format!("ferrolb_speaker_{protocol}_frames_{what}_total");
+        let [requests] = metrics.series(
+            &name("received"),
+            "Requests received for owned IPs, by kind",
+            "kind",
+            [request],
+        )?;
+        let [answers, probes_sent, announcements_sent] =
+            metrics.series(&name("sent"), "Frames sent, by kind", "kind", sent)?;
+        let [dropped_mute, malformed, send_errors, overflowed] = metrics.series(
+            &name("dropped"),
+            "Frames dropped on receipt or on sending, by reason",
+            "reason",
+            ["mute", "malformed", "send_error", "overflow"],
+        )?;
+        Ok(Self {
+            requests,
+            answers,
+            probes_sent,
+            announcements_sent,
+            dropped_mute,
+            malformed,
+            send_errors,
+            overflowed,
+        })
+    }
+}
+
+#[derive(Debug)]
 pub struct HelloCounters {
-    pub requests_sent: Counter,
+    pub requests_sent: IntCounter,
     /// Requests received that name this node.
-    pub requests: Counter,
-    pub answers_sent: Counter,
+    pub requests: IntCounter,
+    pub answers_sent: IntCounter,
     /// Answers received, each counted once.
-    pub answers: Counter,
+    pub answers: IntCounter,
     /// Requests left unanswered because the watchdog had expired.
-    pub dropped_mute: Counter,
+    pub dropped_mute: IntCounter,
     /// Frames that are malformed, for another node, or not sealed with our key.
-    pub refused: Counter,
+    pub refused: IntCounter,
     /// Answers received again, and requests beyond the limit for their sender.
-    pub repeated: Counter,
+    pub repeated: IntCounter,
     /// Frames that could not be sent.
-    pub send_errors: Counter,
+    pub send_errors: IntCounter,
     /// Frames that came faster than they were read.
-    pub overflowed: Counter,
+    pub overflowed: IntCounter,
+}
+
+impl HelloCounters {
+    fn register(metrics: &Metrics) -> Result<Self, MetricsError> {
+        let [requests_sent, requests, answers_sent, answers] = metrics.series(
+            "ferrolb_speaker_hellos_total",
+            "Hellos between speakers on the LAN, by kind",
+            "kind",
+            [
+                "request_sent",
+                "request_received",
+                "answer_sent",
+                "answer_received",
+            ],
+        )?;
+        let [dropped_mute, refused, repeated, send_errors, overflowed] = metrics.series(
+            "ferrolb_speaker_hellos_dropped_total",
+            "Hellos dropped on receipt or on sending, by reason",
+            "reason",
+            ["mute", "refused", "repeated", "send_error", "overflow"],
+        )?;
+        Ok(Self {
+            requests_sent,
+            requests,
+            answers_sent,
+            answers,
+            dropped_mute,
+            refused,
+            repeated,
+            send_errors,
+            overflowed,
+        })
+    }
+}
+
+#[cfg(test)]
+impl Default for WireCounters {
+    fn default() -> Self {
+        Self::register(&Metrics::default()).unwrap()
+    }
 }

@@ -94,7 +94,7 @@ impl PortChecks {
             };
             // If there is no room, the engine has newer answers to read first.
             if answers.try_send(answer).is_err() {
-                counters.reports_dropped.increment();
+                counters.reports_dropped.inc();
             }
         });
     }

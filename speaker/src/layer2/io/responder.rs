@@ -82,7 +82,7 @@ struct Handle {
 }
 
 /// State that the engine writes and the responder's thread reads without waiting.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Shared {
     inbox: Inbox,
     stopping: AtomicBool,
@@ -104,8 +104,13 @@ impl Wire {
         check_privilege()?;
         let (reports, events) = events::channel(Arc::clone(&counters));
         let shared = Arc::new(Shared {
+            inbox: Inbox::default(),
+            stopping: AtomicBool::new(false),
+            tables: Tables::default(),
+            hellos: Hellos::default(),
+            sockets: ArcSwap::default(),
+            watchdog: Watchdog::default(),
             counters,
-            ..Shared::default()
         });
         let (wake, woken) = wake_pair().map_err(WireError::Start)?;
         let for_setup = Arc::clone(&shared);
@@ -249,12 +254,12 @@ impl Shared {
             self.tables.asked(frame.target(), Instant::now());
         }
         if let Err(source) = socket.send(&frame.emit()) {
-            counters.send_errors.increment();
+            counters.send_errors.inc();
             return Err(WireError::Send { link, source });
         }
         match frame.purpose() {
-            Purpose::Probe => counters.probes_sent.increment(),
-            Purpose::Announcement => counters.announcements_sent.increment(),
+            Purpose::Probe => counters.probes_sent.inc(),
+            Purpose::Announcement => counters.announcements_sent.inc(),
             Purpose::Other => {}
         }
         Ok(())
@@ -267,10 +272,10 @@ impl Shared {
         let frame = self.hellos.request(socket.mac(), mac, request)?;
         let counters = &self.counters.hello;
         if let Err(source) = socket.send(&frame) {
-            counters.send_errors.increment();
+            counters.send_errors.inc();
             return Err(WireError::Send { link, source });
         }
-        counters.requests_sent.increment();
+        counters.requests_sent.inc();
         Ok(())
     }
 }

@@ -1,7 +1,6 @@
 //! `docs/metrics.md` is generated from what the programs register. `make reference` writes the page.
 
 use std::fmt::Write;
-use std::sync::Arc;
 
 use ferrolb_controller::metrics::ControllerMetrics;
 use ferrolb_core::names::{BGP, CONTROLLER, SPEAKER};
@@ -11,7 +10,7 @@ use ferrolb_runtime::metrics::{Description, Metrics, MetricsError};
 use ferrolb_runtime::ready::Readiness;
 use ferrolb_speaker::gossip::GossipCounters;
 use ferrolb_speaker::layer2::io::counters::WireCounters;
-use ferrolb_speaker::metrics::{SpeakerMetrics, ignored_objects, observe_gossip, observe_wire};
+use ferrolb_speaker::metrics::{SpeakerMetrics, ignored_objects};
 
 use crate::compare_or_write;
 
@@ -39,8 +38,8 @@ pub(crate) fn speaker() -> Result<Vec<Description>, MetricsError> {
     http::register(SPEAKER, &metrics)?;
     LastAnswers::register(SPEAKER, &metrics, &Readiness::default())?;
     ignored_objects(&metrics)?;
-    observe_wire(&metrics, &Arc::new(WireCounters::default()))?;
-    observe_gossip(&metrics, &Arc::new(GossipCounters::default()))?;
+    WireCounters::register(&metrics)?;
+    GossipCounters::register(&metrics)?;
     Ok(metrics.described())
 }
 

@@ -7,6 +7,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use ferrolb_lab::netns;
+use ferrolb_runtime::metrics::Metrics;
 use ferrolb_speaker::host::interfaces::{Link, Links, Patterns, suitable};
 use ferrolb_speaker::host::links;
 use ferrolb_speaker::layer2::io::counters::WireCounters;
@@ -87,7 +88,7 @@ pub(crate) struct Host {
 impl Host {
     /// Listens on the named links of a namespace, with a renewed watchdog.
     pub(crate) fn new(namespace: &str, names: &[&str]) -> Self {
-        let counters = Arc::new(WireCounters::default());
+        let counters = Arc::new(WireCounters::register(&Metrics::default()).unwrap());
         let counted = Arc::clone(&counters);
         let started = netns::enter(namespace, || Wire::start(counted));
         let (wire, events) = started.unwrap().unwrap();

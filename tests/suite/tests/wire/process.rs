@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use ferrolb_lab::netns;
+use ferrolb_runtime::metrics::Metrics;
 use ferrolb_speaker::host::interfaces::{Link, Links, Patterns};
 use ferrolb_speaker::host::links;
 use ferrolb_speaker::layer2::io::counters::WireCounters;
@@ -31,7 +32,7 @@ pub(crate) fn requested_ip() -> Option<IpAddr> {
 
 /// Runs as the speaker until its input ends.
 pub(crate) fn run(ip: IpAddr) -> ExitCode {
-    let counters = Arc::new(WireCounters::default());
+    let counters = Arc::new(WireCounters::register(&Metrics::default()).unwrap());
     match Wire::start(Arc::clone(&counters)) {
         Ok((wire, events)) => {
             serve(ip, &wire, &counters, events);

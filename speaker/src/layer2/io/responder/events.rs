@@ -184,7 +184,7 @@ impl Reports {
         };
         // Without a receiver the engine is gone and this thread will end.
         if let Err(mpsc::error::TrySendError::Full(_)) = queue.try_send(event) {
-            self.counters.reports_dropped.increment();
+            self.counters.reports_dropped.inc();
             self.dropped.fetch_or(kind(is_answer), Ordering::AcqRel);
         }
     }
@@ -196,7 +196,7 @@ impl Reports {
             .try_send(WireEvent::Asked { ip, client })
             .is_err()
         {
-            self.counters.reports_dropped.increment();
+            self.counters.reports_dropped.inc();
         }
     }
 

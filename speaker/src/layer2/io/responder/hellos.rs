@@ -171,7 +171,7 @@ impl HelloReader {
     ) -> Option<HelloAnswer> {
         let identity = hellos.identity.load_full()?;
         let Some((frame, hello, key)) = identity.open(frame) else {
-            counters.refused.increment();
+            counters.refused.inc();
             return None;
         };
         let form = frame.form;
@@ -179,18 +179,18 @@ impl HelloReader {
         let link = socket.link();
         let at = Instant::now();
         let HelloKind::Answer { revision } = hello.kind else {
-            counters.requests.increment();
+            counters.requests.inc();
             if !may_answer {
-                counters.dropped_mute.increment();
+                counters.dropped_mute.inc();
             } else if !self.repeats.may_answer(link, &hello.from, hello.stamp, at) {
-                counters.repeated.increment();
+                counters.repeated.inc();
             } else {
                 let answer = hello.answer(hellos.revision.load(Ordering::Acquire));
                 // The reply uses the request's key, which the sender certainly has.
                 let answer = seal(key, form, [socket.mac(), mac], &answer).ok();
                 match answer.map(|answer| socket.send(&answer)) {
-                    Some(Ok(())) => counters.answers_sent.increment(),
-                    _ => counters.send_errors.increment(),
+                    Some(Ok(())) => counters.answers_sent.inc(),
+                    _ => counters.send_errors.inc(),
                 }
             }
             return None;
@@ -198,10 +198,10 @@ impl HelloReader {
         let is_new = hellos.is_own_stamp(hello.stamp)
             && self.repeats.is_new_answer(link, &hello.from, hello.stamp);
         if !is_new {
-            counters.repeated.increment();
+            counters.repeated.inc();
             return None;
         }
-        counters.answers.increment();
+        counters.answers.inc();
         Some(HelloAnswer {
             form,
             link,

@@ -145,8 +145,8 @@ impl Responder {
     fn count_lost(&self, protocol: Protocol, lost: u32) {
         let counters = &self.shared.counters;
         match protocol {
-            Protocol::Discovery(family) => counters.of(family).overflowed.add(lost),
-            Protocol::Hello(_) => counters.hello.overflowed.add(lost),
+            Protocol::Discovery(family) => counters.of(family).overflowed.inc_by(lost.into()),
+            Protocol::Hello(_) => counters.hello.overflowed.inc_by(lost.into()),
         }
         self.reports.lost(matches!(protocol, Protocol::Hello(_)));
     }
@@ -173,7 +173,7 @@ impl Responder {
         bytes: &[u8],
     ) {
         let Ok(frame) = Frame::parse(family, bytes) else {
-            return self.shared.counters.of(family).malformed.increment();
+            return self.shared.counters.of(family).malformed.inc();
         };
         if table.is_own_mac(frame.sender()) || table.is_own_mac(frame.eth_src()) {
             return;
@@ -221,20 +221,20 @@ impl Responder {
         match self.sightings.observe(sighting, asked) {
             Observed::Passes => self.reports.send(WireEvent::Seen(sighting)),
             Observed::Kept => {}
-            Observed::Dropped => self.shared.counters.claims_thinned.increment(),
+            Observed::Dropped => self.shared.counters.claims_thinned.inc(),
         }
     }
 
     fn reply(&mut self, table: &SocketTable, socket: &LinkSocket, reply: &Frame) {
         let may_answer = self.may_answer(table, socket);
         let counters = self.shared.counters.of(reply.family());
-        counters.requests.increment();
+        counters.requests.inc();
         if !may_answer {
-            counters.dropped_mute.increment();
+            counters.dropped_mute.inc();
         } else if socket.send(&reply.emit()).is_ok() {
-            counters.answers.increment();
+            counters.answers.inc();
         } else {
-            counters.send_errors.increment();
+            counters.send_errors.inc();
         }
     }
 
