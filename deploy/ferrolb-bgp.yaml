@@ -6,7 +6,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-bgp
 spec:
   failurePolicy: Fail
@@ -46,7 +46,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-bgp
 spec:
   policyName: ferrolb-bgp
@@ -59,7 +59,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: bgpreports.ferrolb.io
 spec:
   group: ferrolb.io
@@ -96,7 +96,7 @@ metadata:
     app.kubernetes.io/component: crd
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: servicebgpstatuses.metallb.io
 spec:
   group: metallb.io
@@ -151,7 +151,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-bgp
   namespace: ferrolb-system
 ---
@@ -161,7 +161,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-bgp
   namespace: ferrolb-system
 rules:
@@ -220,7 +220,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-controller-bgp
   namespace: ferrolb-system
 rules:
@@ -253,7 +253,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-bgp
 rules:
 - apiGroups:
@@ -290,7 +290,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-bgp
   namespace: ferrolb-system
 roleRef:
@@ -308,7 +308,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-controller-bgp
   namespace: ferrolb-system
 roleRef:
@@ -326,7 +326,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-bgp
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -344,7 +344,7 @@ metadata:
     app.kubernetes.io/component: bgp
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-bgp
   namespace: ferrolb-system
 spec:
@@ -360,7 +360,7 @@ spec:
         app.kubernetes.io/component: bgp
         app.kubernetes.io/name: ferrolb
         app.kubernetes.io/part-of: ferrolb
-        app.kubernetes.io/version: 0.7.0
+        app.kubernetes.io/version: 0.8.0
     spec:
       affinity:
         nodeAffinity:
@@ -391,7 +391,7 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.namespace
-        image: ferrolb.local/ferrolb-bgp:0.7.0
+        image: ferrolb.local/ferrolb-bgp:0.8.0
         imagePullPolicy: IfNotPresent
         livenessProbe:
           httpGet:
@@ -446,7 +446,7 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.namespace
-        image: ferrolb.local/ferrolb-bgp:0.7.0
+        image: ferrolb.local/ferrolb-bgp:0.8.0
         imagePullPolicy: IfNotPresent
         name: bird
         resources:

@@ -7,7 +7,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-controller-objects
 spec:
   failurePolicy: Fail
@@ -41,7 +41,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-failed-endpoints
 spec:
   failurePolicy: Fail
@@ -92,7 +92,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-failed-nodes
 spec:
   failurePolicy: Fail
@@ -139,7 +139,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-gossip-port
 spec:
   failurePolicy: Fail
@@ -169,7 +169,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-speaker-events
 spec:
   failurePolicy: Fail
@@ -212,7 +212,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-speaker-statuses
 spec:
   failurePolicy: Fail
@@ -277,7 +277,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-spread-controllers
 spec:
   failurePolicy: Fail
@@ -304,7 +304,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-controller-objects
 spec:
   policyName: ferrolb-controller-objects
@@ -317,7 +317,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-failed-endpoints
 spec:
   policyName: ferrolb-failed-endpoints
@@ -330,7 +330,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-failed-nodes
 spec:
   policyName: ferrolb-failed-nodes
@@ -343,7 +343,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-gossip-port
 spec:
   policyName: ferrolb-gossip-port
@@ -356,7 +356,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-speaker-events
 spec:
   policyName: ferrolb-speaker-events
@@ -369,7 +369,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-speaker-statuses
 spec:
   policyName: ferrolb-speaker-statuses
@@ -382,7 +382,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-spread-controllers
 spec:
   policyName: ferrolb-spread-controllers
@@ -396,7 +396,7 @@ metadata:
     app.kubernetes.io/component: crd
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: bfdprofiles.metallb.io
 spec:
   group: metallb.io
@@ -477,7 +477,7 @@ metadata:
     app.kubernetes.io/component: crd
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: bgpadvertisements.metallb.io
 spec:
   group: metallb.io
@@ -667,7 +667,7 @@ metadata:
     app.kubernetes.io/component: crd
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: bgppeers.metallb.io
 spec:
   group: metallb.io
@@ -1020,7 +1020,7 @@ metadata:
     app.kubernetes.io/component: crd
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: communities.metallb.io
 spec:
   group: metallb.io
@@ -1070,7 +1070,7 @@ metadata:
     app.kubernetes.io/component: crd
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ipaddresspools.metallb.io
 spec:
   group: metallb.io
@@ -1275,7 +1275,7 @@ metadata:
     app.kubernetes.io/component: crd
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: l2advertisements.metallb.io
 spec:
   group: metallb.io
@@ -1494,7 +1494,7 @@ metadata:
     app.kubernetes.io/component: crd
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: servicel2statuses.metallb.io
 spec:
   group: metallb.io
@@ -1564,7 +1564,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
     pod-security.kubernetes.io/audit: privileged
     pod-security.kubernetes.io/enforce: privileged
     pod-security.kubernetes.io/warn: privileged
@@ -1576,7 +1576,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: speakerreports.ferrolb.io
 spec:
   group: ferrolb.io
@@ -1715,7 +1715,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-controller
   namespace: ferrolb-system
 ---
@@ -1725,7 +1725,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-speaker
   namespace: ferrolb-system
 ---
@@ -1735,7 +1735,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-controller
   namespace: ferrolb-system
 rules:
@@ -1813,7 +1813,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-inspector
   namespace: ferrolb-system
 rules:
@@ -1831,7 +1831,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-speaker
   namespace: ferrolb-system
 rules:
@@ -1900,7 +1900,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-spread-controllers
   namespace: ferrolb-system
 rules:
@@ -1917,7 +1917,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-viewer
   namespace: ferrolb-system
 rules:
@@ -1959,7 +1959,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-controller
 rules:
 - apiGroups:
@@ -2083,7 +2083,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-failed-nodes
 rules:
 - apiGroups:
@@ -2111,7 +2111,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-speaker
 rules:
 - apiGroups:
@@ -2155,7 +2155,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-state-reader
 rules:
 - nonResourceURLs:
@@ -2170,7 +2170,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-viewer
 rules:
 - apiGroups:
@@ -2256,7 +2256,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-controller
   namespace: ferrolb-system
 roleRef:
@@ -2274,7 +2274,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-speaker
   namespace: ferrolb-system
 roleRef:
@@ -2292,7 +2292,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-spread-controllers
   namespace: ferrolb-system
 roleRef:
@@ -2310,7 +2310,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-controller
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -2327,7 +2327,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-failed-nodes
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -2344,7 +2344,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-speaker
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -2362,7 +2362,7 @@ metadata:
     app.kubernetes.io/component: speaker
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-speaker
   namespace: ferrolb-system
 spec:
@@ -2380,7 +2380,7 @@ spec:
         app.kubernetes.io/component: speaker
         app.kubernetes.io/name: ferrolb
         app.kubernetes.io/part-of: ferrolb
-        app.kubernetes.io/version: 0.7.0
+        app.kubernetes.io/version: 0.8.0
     spec:
       affinity:
         nodeAffinity:
@@ -2419,7 +2419,7 @@ spec:
           value: /run/ferrolb
         - name: FERROLB_FORWARDER_SOCKET
           value: /run/forwarder/socket
-        image: ferrolb.local/ferrolb:0.7.0
+        image: ferrolb.local/ferrolb:0.8.0
         imagePullPolicy: IfNotPresent
         livenessProbe:
           failureThreshold: 3
@@ -2474,7 +2474,7 @@ spec:
         env:
         - name: FERROLB_FORWARDER_SOCKET
           value: /run/forwarder/socket
-        image: ferrolb.local/ferrolb:0.7.0
+        image: ferrolb.local/ferrolb:0.8.0
         imagePullPolicy: IfNotPresent
         name: forwarder
         resources:
@@ -2528,7 +2528,7 @@ metadata:
     app.kubernetes.io/component: controller
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-controller
   namespace: ferrolb-system
 spec:
@@ -2543,7 +2543,7 @@ spec:
         app.kubernetes.io/component: controller
         app.kubernetes.io/name: ferrolb
         app.kubernetes.io/part-of: ferrolb
-        app.kubernetes.io/version: 0.7.0
+        app.kubernetes.io/version: 0.8.0
     spec:
       containers:
       - command:
@@ -2557,7 +2557,7 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.namespace
-        image: ferrolb.local/ferrolb:0.7.0
+        image: ferrolb.local/ferrolb:0.8.0
         imagePullPolicy: IfNotPresent
         livenessProbe:
           exec:
@@ -2638,7 +2638,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-failed-nodes
 spec:
   distinguisherMethod:
@@ -2692,7 +2692,7 @@ metadata:
     app.kubernetes.io/component: controller
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.7.0
+    app.kubernetes.io/version: 0.8.0
   name: ferrolb-controller
   namespace: ferrolb-system
 spec:
