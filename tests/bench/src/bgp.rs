@@ -38,12 +38,9 @@ pub(crate) struct BgpArgs {
     /// Link failures that are timed.
     #[arg(long, default_value_t = 3)]
     links: usize,
-    /// Drains and power cuts that are timed with FerroLB.
+    /// Drains and power cuts that are timed with each load balancer.
     #[arg(long, default_value_t = 3)]
     cuts: usize,
-    /// The same with MetalLB, where each trial waits for the hold time of 90 seconds.
-    #[arg(long, default_value_t = 3)]
-    metallb_cuts: usize,
     /// Measures only the drains and power cuts.
     #[arg(long)]
     power_only: bool,
@@ -80,7 +77,7 @@ fn measure(args: &BgpArgs, lab: &Lab) -> Result<()> {
     power::with_ferrolb(lab, args.cuts)?;
     if args.power_only {
         replace_by_metallb(lab)?;
-        return power::with_metallb(lab, args.metallb_cuts);
+        return power::with_metallb(lab, args.cuts);
     }
     let bench = Bench {
         args,
@@ -113,7 +110,7 @@ fn measure(args: &BgpArgs, lab: &Lab) -> Result<()> {
     }
     Router::start(lab, Software::Frr)?;
     bench.compare()?;
-    power::with_metallb(lab, args.metallb_cuts)
+    power::with_metallb(lab, args.cuts)
 }
 
 fn replace_by_metallb(lab: &Lab) -> Result<()> {

@@ -25,7 +25,7 @@ pub(super) fn with_ferrolb(lab: &Lab, trials: usize) -> Result<()> {
     measure("FerroLB", lab, &routers, trials)
 }
 
-/// MetalLB runs with its default timers, as in its own smallest setup.
+/// MetalLB gets the hold time of that setup.
 pub(super) fn with_metallb(lab: &Lab, trials: usize) -> Result<()> {
     let routers = Router::start_all(lab)?;
     // The lab's API server cannot reach the webhook in MetalLB's controller.
@@ -33,13 +33,13 @@ pub(super) fn with_metallb(lab: &Lab, trials: usize) -> Result<()> {
         lab,
         "delete validatingwebhookconfiguration metallb-webhook-configuration",
     )?;
-    for router in &routers[1..] {
+    for router in &routers {
         apply(
             lab,
             &json!({
                 "apiVersion": "metallb.io/v1beta2", "kind": "BGPPeer",
                 "metadata": {"name": router.name(), "namespace": "metallb-system"},
-                "spec": {"myASN": 64512, "peerASN": 64513, "peerAddress": router.address()},
+                "spec": {"myASN": 64512, "peerASN": 64513, "peerAddress": router.address(), "holdTime": "9s"},
             }),
         )?;
     }
