@@ -28,6 +28,9 @@ pub(crate) struct OnePodArgs {
     /// Measure these rows instead, with a pod on each node; without a value, all of them.
     #[arg(long, value_enum, value_delimiter = ',', num_args = 0.., conflicts_with = "rows")]
     replicas: Option<Vec<replicas::Row>>,
+    /// Give both Services the traffic policy `Local`.
+    #[arg(long, conflicts_with = "replicas")]
+    local: bool,
     /// Give the speakers this flag, as a control.
     #[arg(long)]
     ignore_pod_placement: bool,
@@ -53,7 +56,7 @@ pub(crate) fn run(args: &OnePodArgs) -> Result<()> {
     if let Some(rows) = &args.replicas {
         return replicas::run(&testbed, rows, args.trials);
     }
-    let scene = Scene::create(&testbed)?;
+    let scene = Scene::create(&testbed, if args.local { "Local" } else { "Cluster" })?;
     let mut results: BTreeMap<Row, Vec<[Cells; 2]>> = BTreeMap::new();
     let mut nodes = (1..=testbed.nodes()).cycle().take(args.trials.into());
     let measured = nodes.try_for_each(|node| {

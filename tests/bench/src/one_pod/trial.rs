@@ -67,17 +67,18 @@ pub(super) struct Scene<'a> {
 }
 
 impl<'a> Scene<'a> {
-    pub(super) fn create(testbed: &'a Testbed) -> Result<Self> {
+    pub(super) fn create(testbed: &'a Testbed, policy: &str) -> Result<Self> {
         let lab = &testbed.lab;
         install_metallb(lab)?;
         one_pod::roll_out(lab, 1, Strategy::Recreate)?;
-        let class = format!(
-            "--overrides={}",
-            json!({"spec": {"loadBalancerClass": METALLB_CLASS}})
-        );
+        let expose = |name, class: Option<&str>| {
+            let spec =
+                json!({"spec": {"loadBalancerClass": class, "externalTrafficPolicy": policy}});
+            one_pod::expose(lab, name, &[&format!("--overrides={spec}")])
+        };
         let ips = [
-            one_pod::expose(lab, "web", &[])?,
-            one_pod::expose(lab, "metallb", &[&class])?,
+            expose("web", None)?,
+            expose("metallb", Some(METALLB_CLASS))?,
         ];
         let node_port = lab
             .kubectl(["get", "service/web", "-ojsonpath={.spec.ports[0].nodePort}"])?
