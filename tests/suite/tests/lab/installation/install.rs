@@ -1,6 +1,9 @@
 //! A test of the book's page on installing: its commands lead to a Service that answers, and
 //! remove everything. `make install-check` follows the whole page from an empty machine.
 
+use std::path::Path;
+
+use ferrolb_lab::lab::Lab;
 use ferrolb_lab::observe;
 
 use crate::harness::commands::{commands, folder, shell};
@@ -21,18 +24,21 @@ const REPLACED: [(&str, &str); 3] = [
     ("--port 80", "--port 80 --target-port 8080"),
 ];
 
+/// Runs a section's commands with the lab's addresses and image, and shows what they print.
+pub(super) fn follow(lab: &Lab, folder: &Path, page: &str, heading: &str) -> Result<(), Failure> {
+    for block in commands(page, heading)? {
+        let replace = |text: String, (from, to): &(&str, &str)| text.replace(from, to);
+        let block = REPLACED.iter().fold(block, replace);
+        note(block.lines().next().unwrap_or_default());
+        note(&shell(lab, folder, &block)?);
+    }
+    Ok(())
+}
+
 pub(crate) fn the_page_leads_to_a_service_that_answers(fixture: &Fixture) -> Result<(), Failure> {
     fixture.remove_ferrolb()?;
     let (lab, folder) = (&fixture.lab, folder()?);
-    let follow = |heading: &str| -> Result<(), Failure> {
-        for block in commands(PAGE, heading)? {
-            let replace = |text: String, (from, to): &(&str, &str)| text.replace(from, to);
-            let block = REPLACED.iter().fold(block, replace);
-            note(block.lines().next().unwrap_or_default());
-            shell(lab, folder.path(), &block)?;
-        }
-        Ok(())
-    };
+    let follow = |heading| follow(lab, folder.path(), PAGE, heading);
     follow("With kubectl")?;
     follow("3. A pool of addresses")?;
     follow("4. The first Service")?;

@@ -1,11 +1,16 @@
 //! A test of replacing MetalLB: the commands of docs/migrate.md on a cluster that runs
 //! the real MetalLB, forth and back.
 
+use std::net::Ipv4Addr;
+use std::path::Path;
+
+use ferrolb_lab::one_pod::{self, Strategy};
 use ferrolb_lab::probe::{Probe, Target};
 use ferrolb_lab::progress::Silent;
 use ferrolb_lab::{metallb, observe};
 use serde_json::{Value, json};
 
+use super::install::follow;
 use crate::cli::shell::answers;
 use crate::harness::commands::{folder, run_all, shell};
 use crate::harness::failure::{Failure, ensure};
@@ -40,6 +45,7 @@ pub(crate) fn every_service_keeps_its_address(fixture: &Fixture) -> Result<(), F
     answers(fixture, "kubectl ferrolb check --pre", 4, &differences)?;
     let ip = observe::wait_for_ip(lab, NAMESPACE, "echo")?;
     observe::wait_for_answer(lab, ip)?;
+    a_trial_leaves_metallbs_services_alone(fixture, folder.path(), ip)?;
     for direction in ["Step by step", "The way back"] {
         let probe = Probe::start(&lab.client_namespace(), Target::udp((ip, 82)))?;
         run_all(lab, folder.path(), DOCUMENT, direction)?;
@@ -66,6 +72,33 @@ pub(crate) fn every_service_keeps_its_address(fixture: &Fixture) -> Result<(), F
     ])?;
     lab.kubectl(["-n", "default", "delete", "service", "front"])?;
     fixture.install_ferrolb()
+}
+
+fn a_trial_leaves_metallbs_services_alone(
+    fixture: &Fixture,
+    folder: &Path,
+    theirs: Ipv4Addr,
+) -> Result<(), Failure> {
+    let lab = &fixture.lab;
+    let versions = || fixture.kubectl("get services -ojsonpath={..resourceVersion}");
+    let before = versions()?;
+    one_pod::roll_out(lab, 2, Strategy::Recreate)?;
+    follow(lab, folder, "docs/try.md", "Beside MetalLB")?;
+    let ours = observe::wait_for_ip(lab, "default", "web-trial")?;
+    ensure(ours.octets() == [10, 77, 0, 230], || ours.to_string())?;
+    let answers_at = |ip| -> Result<(), Failure> {
+        fixture.on("client", "ip neighbour flush all")?;
+        Ok(observe::wait_for_answer(lab, ip).map(drop)?)
+    };
+    answers_at(ours)?;
+    answers_at(theirs)?;
+    follow(lab, folder, "docs/try.md", "End the trial")?;
+    answers_at(theirs)?;
+    lab.kubectl(["delete", "deployment/web"])?;
+    let after = versions()?;
+    ensure(after == before, || {
+        format!("the Services' versions {before} became {after}")
+    })
 }
 
 pub(super) fn pools() -> [(&'static str, Value); 3] {
