@@ -5,7 +5,7 @@ use ferrolb_lab::probe::{Probe, Target};
 use ferrolb_lab::progress::Silent;
 use ferrolb_lab::{files, metallb, observe, tools};
 
-use super::migration::{ADDRESSES, DOCUMENT, pools, services};
+use super::migration::{ADDRESSES, DOCUMENT, metallb_takes_an_edited_pool, pools, services};
 use crate::harness::commands::{below, commands, folder, shell};
 use crate::harness::failure::{Failure, ensure};
 use crate::harness::fixture::{Fixture, NAMESPACE, note};
@@ -30,6 +30,15 @@ pub(crate) fn every_service_keeps_its_address(fixture: &Fixture) -> Result<(), F
     files::link(&metallb::source()?.join("charts/metallb"), &file("chart"))?;
     files::write_json(&file("pools.json"), &metallb::configuration(&pools()))?;
     files::write(&file("keep-crds.sh"), commands(DOCUMENT, HEADING)?.concat())?;
+    files::write(
+        &file("with-bgp.sh"),
+        commands(DOCUMENT, "With BGP")?.concat(),
+    )?;
+    let restore = commands(DOCUMENT, "Restore MetalLB's CRDs")?.concat();
+    files::write(
+        &file("restore-crds.sh"),
+        restore.replace("metallb/metallb", "./chart"),
+    )?;
     let page = files::read(&tools::checkout().join(DOCUMENT))?;
     for (name, block) in BLOCKS.into_iter().zip(below(HEADING, "yaml", &page)) {
         files::write(&file(name), block)?;
@@ -59,6 +68,8 @@ pub(crate) fn every_service_keeps_its_address(fixture: &Fixture) -> Result<(), F
             format!("{commit}: {before} became {after}")
         })?;
     }
+    run("with_validation")?;
+    metallb_takes_an_edited_pool(fixture)?;
     run("finish")?;
     fixture.install_ferrolb()
 }

@@ -55,12 +55,15 @@ commit_4() {
   prune
   exchanged --set crds.install=true --wait
   kubectl get -k .
+  # FerroLB's own CRDs lack the conversion webhook too.
+  grep conversion with-bgp.sh | bash -e
 }
 
 back_1() {
   ferrolb --set speaker.nodeSelector.ferrolb-speaker=null,controller.replicas=0
   kubectl -n ferrolb-system rollout status daemonsets --timeout=120s
   no_controller_in ferrolb-system
+  bash -eo pipefail restore-crds.sh
 }
 
 back_2() {
@@ -68,5 +71,7 @@ back_2() {
   helm uninstall ferrolb -n ferrolb-system --wait
   kubectl -n metallb-system rollout status deployments,daemonsets --timeout=120s
 }
+
+with_validation() { metallb --set crds.enabled=false --wait; }
 
 finish() { helm uninstall "${release[@]}" --wait; }

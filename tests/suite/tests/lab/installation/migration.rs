@@ -59,6 +59,7 @@ pub(crate) fn every_service_keeps_its_address(fixture: &Fixture) -> Result<(), F
             format!("before {before}; after {after}")
         })?;
     }
+    metallb_takes_an_edited_pool(fixture)?;
     shell(lab, folder.path(), REMOVE)?;
     lab.kubectl([
         "-n",
@@ -99,6 +100,31 @@ fn a_trial_leaves_metallbs_services_alone(
     ensure(after == before, || {
         format!("the Services' versions {before} became {after}")
     })
+}
+
+/// A controller that starts without the conversion webhook in its CRD becomes Ready, but never serves its webhooks.
+pub(super) fn metallb_takes_an_edited_pool(fixture: &Fixture) -> Result<(), Failure> {
+    let kubectl = |words: &str| -> Result<String, Failure> {
+        Ok(fixture
+            .lab
+            .kubectl(format!("-n metallb-system {words}").split(' '))?)
+    };
+    kubectl("rollout restart deployments")?;
+    kubectl("rollout status deployments --timeout=120s")?;
+    let edit = |range: &str| {
+        let patch = json!({"spec": {"addresses": [range]}});
+        kubectl(&format!("patch ipaddresspool lan --type=merge -p {patch}"))
+    };
+    fixture.wait("MetalLB's webhook to accept an edit", || {
+        edit("10.77.0.235-10.77.0.250")
+    })?;
+    let refusal = format!("{:?}", edit("10.77.0.180-10.77.0.250"));
+    ensure(refusal.contains("overlaps"), || refusal)?;
+    fixture.apply(&service("later", "echo", "Cluster"))?;
+    let ip = observe::wait_for_ip(&fixture.lab, NAMESPACE, "later")?;
+    ensure(ip.octets() == [10, 77, 0, 235], || ip.to_string())?;
+    observe::wait_for_answer(&fixture.lab, ip)?;
+    fixture.kubectl("delete service later").map(drop)
 }
 
 pub(super) fn pools() -> [(&'static str, Value); 3] {
