@@ -25,13 +25,14 @@ use crate::say;
 const NETWORK: &str = "ferrolb-memory";
 const POOL: &str = "10.200.1.0-10.200.255.254";
 
-const HEAD: [&str; 9] = [
+const HEAD: [&str; 10] = [
     "Services",
     "forwarding",
     "speaker MiB (peak)",
     "threads",
     "stalls",
     "CPU s",
+    "announced",
     "ignored objects",
     "forwarder MiB",
     "controller MiB",
@@ -125,6 +126,7 @@ fn cells(what: String, forwarding: Forwarding, measured: &Measured) -> Vec<Strin
         speaker.threads.to_string(),
         format!("{:.0}", measured.stalls),
         format!("{:.2}", measured.seconds),
+        format!("{:.0}", measured.announced),
         format!("{:.0}", measured.ignored),
         forwarder.map(ToString::to_string).unwrap_or_default(),
         controller.to_string(),

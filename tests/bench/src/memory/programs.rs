@@ -4,7 +4,7 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::process::Command;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use ferrolb_lab::apiserver::ApiServer;
@@ -21,6 +21,8 @@ const CONTROLLER: &str = "127.0.0.1:9616";
 
 /// How long all IPs may take to be announced.
 const TIMEOUT: Duration = Duration::from_secs(900);
+/// Meanwhile the controller may assign addresses only to Services that the speaker ignores.
+const STEADY: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Forwarding {
@@ -39,6 +41,7 @@ pub(super) struct Measured {
     pub(super) speaker: Memory,
     pub(super) forwarder: Option<Memory>,
     pub(super) controller: Memory,
+    pub(super) announced: f64,
     /// Objects beyond the speaker's memory budget.
     pub(super) ignored: f64,
     /// Stalls of the speaker after which it was mute.
@@ -94,19 +97,20 @@ impl Programs {
         })
     }
 
-    /// Waits until the speaker announces so many IPs, apart from the Services that it ignores.
+    /// Waits until the speaker announces so many IPs. If it ignores objects, waits until its number of IPs is steady.
     pub(super) fn wait_until_announced(&self, count: u32) -> Result<()> {
+        let mut last = (0.0, Instant::now());
         wait::until("all IPs to be announced", TIMEOUT, || {
             let metrics = metrics(SPEAKER).map_err(|error| format!("{error:#}"))?;
             let owned = metrics.sum("ferrolb_speaker_owned_ips", "");
-            let ignored = metrics
-                .sum("ferrolb_speaker_ignored_objects", r#"watch="services""#)
-                .max(metrics.sum(
-                    "ferrolb_speaker_ignored_objects",
-                    r#"watch="endpointslices""#,
-                ));
-            let all = owned + ignored >= f64::from(count);
-            all.then_some(())
+            if owned > last.0 {
+                last = (owned, Instant::now());
+            }
+            let is_full = metrics.sum("ferrolb_speaker_ignored_objects", "") > 0.0
+                && owned > 0.0
+                && last.1.elapsed() >= STEADY;
+            (is_full || owned >= f64::from(count))
+                .then_some(())
                 .ok_or_else(|| format!("{owned} of {count}"))
         })?;
         Ok(())
@@ -121,6 +125,7 @@ impl Programs {
         );
         Ok(Measured {
             forwarder: forwarder.map(Memory::of).transpose()?,
+            announced: metrics.sum("ferrolb_speaker_owned_ips", ""),
             ignored: metrics.sum("ferrolb_speaker_ignored_objects", ""),
             speaker: Memory::of(self.speaker.pid())?,
             controller: Memory::of(self.controller.pid())?,
