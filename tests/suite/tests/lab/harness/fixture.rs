@@ -75,9 +75,11 @@ impl Fixture {
         if left == Leaves::FaultHistory {
             self.delete_speakers()?;
         }
-        // One request: `kubectl delete --all` sends five a second.
-        let events = format!("/api/v1/namespaces/{NAMESPACE}/events");
-        self.lab.kubectl(["delete", "--raw", &events])?;
+        // The Events of Nodes are in `default`. One request each: `kubectl delete --all` sends five a second.
+        for namespace in [NAMESPACE, "default"] {
+            let events = format!("/api/v1/namespaces/{namespace}/events");
+            self.lab.kubectl(["delete", "--raw", &events])?;
+        }
         self.settle()?;
         crate::harness::speakers::wait_for_full_membership(self)?;
         Ok(self.logs().excuse_denials()?)
