@@ -192,9 +192,10 @@ fuzz: packages ## Fuzz the readers of annotations, configuration, datagrams, fra
 bench: bench-$(or $(NAME),help) ## Run the benchmark NAME with the options in BENCH; without NAME, list them (root)
 
 .PHONY: figures
-figures: packages ## Measure the README's power cut, beside MetalLB, and draw its chart; takes about 14 minutes once built (root)
+figures: PACKAGES += iptables keepalived
+figures: packages ## Measure the book's TABLES, and keep the output in docs/results; by default the README's power cut, in 14 minutes (root)
 	cargo build --release --locked -p ferrolb-bench
-	tools/figures.sh target/release/ferrolb-bench
+	tools/figures.sh target/release/ferrolb-bench $(TABLES)
 
 BENCHES := $(addprefix bench-,api-address bgp clients failover help ingress memory one-pod planned rest scale terminating vlan)
 .PHONY: $(BENCHES) chaos soak
