@@ -41,11 +41,13 @@ fn a_draining_pod_keeps_the_proxy_and_its_connections(
     let owner = expect_owner(&fixture.lab, external, |_| true)?;
     let curl =
         format!("curl -fsSm3 --fail-early -H 'Connection: close' 'http://{external}/?[1-40]'");
-    fixture.wait("kube-proxy", || {
-        fixture.on("client", &format!("{curl} | grep shop-old"))
-    })?;
     let stray = owner % 3 + 1;
     phone::pin(&fixture.lab, external, stray)?;
+    for client in ["client", phone::PHONE] {
+        fixture.wait("kube-proxy", || {
+            fixture.on(client, &format!("{curl} | grep shop-old"))
+        })?;
+    }
     let mut kept = vec![
         open(fixture, external, 20)?,
         Connections::open(&proxy.network, old, 3)?,
@@ -130,6 +132,12 @@ pub(super) fn start(
 }
 
 fn terminate(fixture: &Fixture, name: &str, address: SocketAddr) -> Result<(), Failure> {
+    // Kubernetes may merge the pod's readiness and its deletion into one change, and then no proxy uses the pod.
+    let ready = "-ojsonpath={.items[*].endpoints[?(@.conditions.ready==true)].targetRef.name}";
+    fixture.shows(
+        &format!("get endpointslices -lkubernetes.io/service-name=shop {ready}"),
+        name,
+    )?;
     fixture.kubectl(&format!("delete pod {name} --wait=false"))?;
     let rule = format!(
         "nft list map ip ferrolb-detour-pods substitutes | grep -Fw {}",
