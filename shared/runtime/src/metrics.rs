@@ -12,11 +12,10 @@ use prometheus::core::Collector;
 use prometheus::process_collector::ProcessCollector;
 use prometheus::proto::{MetricFamily, MetricType};
 use prometheus::{
-    Counter, Encoder, Gauge, Histogram, HistogramOpts, IntCounter, IntCounterVec, Opts, Registry,
-    TextEncoder,
+    Counter, Encoder, Gauge, Histogram, HistogramOpts, IntCounterVec, Opts, Registry, TextEncoder,
 };
 
-pub use prometheus::{Error as MetricsError, IntGauge, IntGaugeVec};
+pub use prometheus::{Error as MetricsError, IntCounter, IntGauge, IntGaugeVec};
 
 pub use self::info::InfoGauge;
 use crate::version::{COMMIT, VERSION};

@@ -1,7 +1,6 @@
 //! The metrics of the gossip transport.
 
-use ferrolb_runtime::metrics::{Metrics, MetricsError};
-use prometheus::IntCounter;
+use ferrolb_runtime::metrics::{IntCounter, Metrics, MetricsError};
 
 /// Why a datagram was dropped unread.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv6Addr};
 use std::time::Duration;
 
-use prometheus::IntCounter;
 use tokio::task::{AbortHandle, JoinSet};
+
+use crate::metrics::IntCounter;
 
 /// Connections closed before they were done, by reason.
 #[derive(Debug)]

@@ -1,8 +1,7 @@
 //! The metrics of the responder's thread and of the senders of frames.
 
 use ferrolb_core::range::Family;
-use ferrolb_runtime::metrics::{Metrics, MetricsError};
-use prometheus::IntCounter;
+use ferrolb_runtime::metrics::{IntCounter, Metrics, MetricsError};
 
 /// Frames by protocol, and reports to the engine.
 #[derive(Debug)]
