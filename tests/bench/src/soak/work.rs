@@ -1,5 +1,6 @@
 //! What each event does to the cluster.
 
+use std::path::Path;
 use std::thread;
 use std::time::Duration;
 
@@ -139,17 +140,6 @@ fn on_node(lab: &Lab, kind: OnNode, node: u8) -> Result<()> {
 }
 
 fn on_cluster(lab: &Lab, kind: OnCluster) -> Result<()> {
-    let install = |manifests: &std::path::Path| -> Result<()> {
-        let path = "-ojsonpath={..containers[*].name}";
-        let containers = lab.kubectl(["-n", SYSTEM, "get", "daemonset/ferrolb-speaker", path])?;
-        let overlay = if containers.contains("forwarder") {
-            "."
-        } else {
-            "overlays/no-forwarding"
-        };
-        lab.kubectl(["apply", "-k", &manifests.join(overlay).to_string_lossy()])?;
-        Ok(lab.wait_for_ferrolb(BOOT_TIMEOUT)?)
-    };
     match kind {
         OnCluster::EditServices => {
             kubectl(
@@ -181,9 +171,30 @@ fn on_cluster(lab: &Lab, kind: OnCluster) -> Result<()> {
             })
         }
         OnCluster::Rollback => {
-            install(&tools::release(tools::PREVIOUS_RELEASE, &Stderr::new())?.manifests)
+            let manifests = tools::release(tools::PREVIOUS_RELEASE, &Stderr::new())?.manifests;
+            let overlay = manifests.with_file_name("lab-no-forwarding");
+            let parts =
+                json!({"resources": ["../lab"], "components": ["../source/deploy/no-forwarding"]});
+            files::write_json(&overlay.join("kustomization.yaml"), &parts)?;
+            install(lab, &manifests, &overlay)
         }
-        OnCluster::Upgrade => install(&tools::checkout().join("deploy")),
+        OnCluster::Upgrade => {
+            let manifests = tools::checkout().join("deploy");
+            install(lab, &manifests, &manifests.join("overlays/no-forwarding"))
+        }
         OnCluster::Rest => rest(60),
     }
+}
+
+/// Applies the kustomization that leaves forwarding as it is.
+fn install(lab: &Lab, with_forwarding: &Path, without_forwarding: &Path) -> Result<()> {
+    let path = "-ojsonpath={..containers[*].name}";
+    let containers = lab.kubectl(["-n", SYSTEM, "get", "daemonset/ferrolb-speaker", path])?;
+    let folder = if containers.contains("forwarder") {
+        with_forwarding
+    } else {
+        without_forwarding
+    };
+    lab.kubectl(["apply", "-k", &folder.to_string_lossy()])?;
+    Ok(lab.wait_for_ferrolb(BOOT_TIMEOUT)?)
 }
