@@ -57,7 +57,7 @@ pub(crate) struct SoakArgs {
     /// The control in which addresses do not follow their pods.
     #[arg(long)]
     ignore_pod_placement: bool,
-    /// Runs the speakers without a forwarder, as they work beside Cilium.
+    /// Runs the speakers without a forwarder and marks all pods, as the book has it beside Cilium.
     #[arg(long)]
     no_forwarding: bool,
 }
@@ -110,6 +110,8 @@ fn up(args: &SoakArgs) -> Result<Testbed> {
     firewall::connect(&testbed.lab)?;
     if args.no_forwarding {
         forwarding::turn_off(&testbed.lab)?;
+        let setting = "deployment/ferrolb-controller FERROLB_MARK_PODS=all";
+        work::kubectl(&testbed.lab, &format!("-n {SYSTEM} set env {setting}"))?;
     }
     if args.ignore_pod_placement {
         let setting = "daemonset/ferrolb-speaker FERROLB_IGNORE_POD_PLACEMENT=true";
