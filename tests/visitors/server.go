@@ -43,6 +43,10 @@ func serveWithPath(response http.ResponseWriter, request *http.Request) {
 }
 
 func serve() error {
+	if *resolve != "" {
+		// Only the query matters: the ARP request for the gateway updates the neighbour entries of other pods.
+		go func() { _, _ = net.LookupHost(*resolve) }()
+	}
 	http.HandleFunc("GET /{$}", func(response http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(response, "pod=%s node=%s\n", os.Getenv("HOSTNAME"), os.Getenv("NODE_NAME"))
 	})
