@@ -167,7 +167,8 @@ impl Client {
 
     fn excuse_hang(&self, last: &Answer, request: &Request, evidence: &Evidence) -> Option<Excuse> {
         let case = self.case(last, request, evidence);
-        let keeps_connection = matches!(self.state, State::Waiting { .. })
+        let keeps_connection = (matches!(self.state, State::Waiting { .. })
+            || (request.connection.is_some() && request.connection == last.connection))
             && !matches!(
                 self.habit,
                 Habit::New | Habit::Burst | Habit::Sticky | Habit::Udp

@@ -55,13 +55,12 @@ fn evidence(workload: Workload, step: &str, state: PodState) -> Evidence {
 
 /// The pod on node 1 answers, and the next request ends 25 s later. Its `result` is an outcome, or the answering pod
 /// and the address that Traefik has dialled.
-fn verdict(
-    workload: Workload,
-    habit: Habit,
+fn judge(
+    client: &mut Client,
     evidence: &Evidence,
     result: &str,
 ) -> Option<(Symptom, Option<Excuse>)> {
-    let mut client = Client::new(site(workload), habit);
+    let workload = client.site.workload;
     let first = format!("{}-a 10.78.1.5:80", site(workload).host);
     let (peer, forwarded) = if workload == Broker {
         ("10.78.1.1:1", None)
@@ -75,6 +74,15 @@ fn verdict(
         let line = json!({"client": 0, "connection": "a", "began": 1, "ended": ended, "outcome": outcome, "path": path});
         client.judge(&serde_json::from_value(line).unwrap(), evidence)
     })[1]
+}
+
+fn verdict(
+    workload: Workload,
+    habit: Habit,
+    evidence: &Evidence,
+    result: &str,
+) -> Option<(Symptom, Option<Excuse>)> {
+    judge(&mut Client::new(site(workload), habit), evidence, result)
 }
 
 #[test]
@@ -134,6 +142,21 @@ fn without_forwarding_only_a_move_of_the_address_excuses_a_break() {
             verdict(workload, WebSocket, &evidence, "error"),
             Some((Break, excuse))
         );
+    }
+}
+
+#[test]
+fn a_connection_without_a_reset_may_go_on_hanging_but_a_new_one_may_not() {
+    let evidence = Evidence {
+        lacks_forwarding: true,
+        ..evidence(Shop, "outage:1", Ready)
+    };
+    for (connection, excuse) in [("a", Some(NO_RESETS)), ("b", None)] {
+        let mut client = Client::new(site(Shop), WebSocket);
+        judge(&mut client, &evidence, "timeout");
+        let line = json!({"client": 0, "connection": connection, "began": 26, "ended": 50, "outcome": "timeout"});
+        let found = client.judge(&serde_json::from_value(line).unwrap(), &evidence);
+        assert_eq!(found, Some((Hang, excuse)));
     }
 }
 
