@@ -29,12 +29,19 @@ pub(super) const MOVED: Excuse = (
     "forwarding.md",
     "every move of its addresses breaks their connections",
 );
+pub(super) const APART: Excuse = ("one-pod.md", "so a move would break connections");
+pub(super) const PINNED: Excuse = (
+    "corner-cases.md",
+    "kube-proxy's conntrack entry can send that client to the former pod",
+);
 pub(super) const NO_RESETS: Excuse = ("forwarding.md", "a node loses **all forwarding,**");
 
 /// The seconds by which the evidence may follow a symptom, and by which a proxy may lag behind the API server.
 pub(super) const LAG: f64 = 2.0;
 /// The seconds that a client needs to notice a break and to connect again.
 const RECONNECT: f64 = 4.0;
+/// The seconds for which conntrack keeps an unanswered SYN.
+const SYN_SENT: f64 = 120.0;
 
 /// What a client visits.
 #[derive(Debug, Clone, Copy)]
@@ -101,6 +108,27 @@ impl Case<'_> {
         (self.hops.iter().any(has_ended).then_some(ENDED))
             .or(self.hops.iter().any(is_paused).then_some(PAUSED))
             .or(is_moved.then_some(MOVED))
+            .or(self.is_apart_in_a_pause().then_some(APART))
+    }
+
+    /// Without forwarding, an address can stay away from its only pod, whose connections then depend on the owner.
+    fn is_apart_in_a_pause(&self) -> bool {
+        let [pod, owner] = &self.hops[..] else {
+            return false;
+        };
+        self.evidence.lacks_forwarding
+            && node_of(pod.address) != node_of(owner.address)
+            && self.has_met(owner, |kind| kind.pause().is_some())
+    }
+
+    /// Only the forwarder deletes the entry of a SYN that went to a lost pod.
+    pub(super) fn of_same_port(&self, failing_since: f64) -> Option<Excuse> {
+        let is_lost = self.has_met(self.hops.first()?, OnNode::boots);
+        let away = self
+            .evidence
+            .away(self.site.host, failing_since - LAG, self.until);
+        let is_in_time = self.until - failing_since <= away + SYN_SENT + RECONNECT;
+        (self.evidence.lacks_forwarding && is_lost && is_in_time).then_some(PINNED)
     }
 
     /// Kubernetes has taken the pod of a sticky session for not ready, and FerroLB has not marked that pod.

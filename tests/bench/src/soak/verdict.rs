@@ -181,6 +181,9 @@ impl Client {
             .of_sticky_hang()
             .filter(|_| self.habit == Habit::Sticky))
         .or(case
+            .of_same_port(self.failing_since)
+            .filter(|_| self.habit == Habit::SamePort))
+        .or(case
             .of_missing_reset(only_listens)
             .filter(|_| keeps_connection))
     }

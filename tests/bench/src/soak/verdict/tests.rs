@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::super::bounds;
-use super::super::events::Workload::{self, Broker, Shop, Traefik, Wiki};
+use super::super::events::Workload::{self, Broker, Media, Shop, Traefik, Wiki};
 use super::super::evidence::PodState::{self, Marked, Ready, Terminating, Unready};
 use super::super::evidence::{Pod, Span};
 use super::super::excuses::*;
@@ -15,6 +15,7 @@ fn site(workload: Workload) -> Site {
     let host = match workload {
         Shop => "shop",
         Wiki => "wiki",
+        Media => "media",
         _ => "broker",
     };
     let entrance = [10, 77, 0, 240].into();
@@ -62,10 +63,11 @@ fn judge(
 ) -> Option<(Symptom, Option<Excuse>)> {
     let workload = client.site.workload;
     let first = format!("{}-a 10.78.1.5:80", site(workload).host);
-    let (peer, forwarded) = if workload == Broker {
-        ("10.78.1.1:1", None)
-    } else {
-        ("10.78.2.5:1", Some("10.78.2.1"))
+    // The address of `media` is on node 2, apart from its pod.
+    let (peer, forwarded) = match workload {
+        Broker => ("10.78.1.1:1", None),
+        Media => ("10.78.2.0:1", None),
+        _ => ("10.78.2.5:1", Some("10.78.2.1")),
     };
     [(1, &*first), (26, result)].map(|(ended, result)| {
         let answer = result.split_once(' ');
@@ -146,6 +148,43 @@ fn without_forwarding_only_a_move_of_the_address_excuses_a_break() {
 }
 
 #[test]
+fn without_forwarding_a_single_pod_is_excused_only_by_a_fault_on_its_path() {
+    for (workload, step, lacks_forwarding, excuse) in [
+        (Media, "pause:2", true, Some(APART)),
+        (Media, "pause:2", false, None),
+        (Media, "long-pause:1", true, None),
+        (Broker, "long-pause:1", true, None),
+    ] {
+        let evidence = Evidence {
+            lacks_forwarding,
+            ..evidence(workload, step, Ready)
+        };
+        assert_eq!(
+            verdict(workload, WebSocket, &evidence, "error"),
+            Some((Break, excuse)),
+            "{workload:?} {step}"
+        );
+    }
+    for (step, lacks_forwarding, excuse) in [
+        ("shutdown:1", true, Some(PINNED)),
+        ("shutdown:1", false, None),
+        ("shutdown:2", true, None),
+    ] {
+        let mut evidence = Evidence {
+            lacks_forwarding,
+            ..evidence(Broker, step, Ready)
+        };
+        // A new pod serves at once.
+        evidence.pods[1].1[0].started = 2.0;
+        assert_eq!(
+            verdict(Broker, SamePort, &evidence, "timeout"),
+            Some((Hang, excuse)),
+            "{step}"
+        );
+    }
+}
+
+#[test]
 fn a_connection_without_a_reset_may_go_on_hanging_but_a_new_one_may_not() {
     let evidence = Evidence {
         lacks_forwarding: true,
@@ -179,6 +218,7 @@ fn the_book_has_each_excuse() {
     let book = ferrolb_lab::tools::checkout().join("docs");
     for (page, words) in [
         ENDED, PAUSED, SINGLE, LISTENS, REUSED, SUBSTITUTE, STALE, UNREADY, MOVED, NO_RESETS,
+        APART, PINNED,
     ] {
         let text = std::fs::read_to_string(book.join(page)).unwrap();
         assert!(text.replace('\n', " ").contains(words), "{page}: {words}");
