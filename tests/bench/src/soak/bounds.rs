@@ -1,8 +1,8 @@
 //! For how long a client's new requests may fail in one step. Pure.
 
 use super::events::{Event, OnNode};
-use super::evidence::{Evidence, Span};
-use super::excuses::{LAG, Site};
+use super::evidence::{Evidence, LAG, Span};
+use super::excuses::Site;
 
 /// What a single pod may cost beyond the time in which it was away.
 const BEYOND_ABSENCE: f64 = 2.0;
@@ -33,4 +33,12 @@ pub(super) fn seconds(site: Site, span: &Span, evidence: &Evidence) -> f64 {
         seconds += evidence.away(site.host, span.began - LAG, span.ended) + BEYOND_ABSENCE;
     }
     seconds
+}
+
+/// The further seconds that the book's limit on reused pod addresses explains. Only replicas have substitutes.
+pub(super) fn of_reused_addresses(site: Site, span: &Span, evidence: &Evidence) -> f64 {
+    if evidence.lacks_forwarding || site.workload.is_single() {
+        return 0.0;
+    }
+    evidence.without_substitute(site.workload, span.began, span.ended)
 }

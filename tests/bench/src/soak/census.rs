@@ -1,4 +1,4 @@
-//! Follows the workloads' pods with a watch, which also shows the states that last only for a moment.
+//! Follows all pods with a watch, which also shows the states that last only for a moment.
 
 use std::collections::BTreeMap;
 use std::sync::mpsc::{self, Receiver, Sender};
@@ -15,7 +15,6 @@ use tokio::runtime::{Builder, Runtime};
 
 use super::events::Workload;
 use super::evidence::{Pod, PodState};
-use super::scene::NAMESPACE;
 use crate::client::client;
 use crate::ingress::visitors::now;
 
@@ -39,7 +38,7 @@ impl Census {
             .enable_all()
             .build()?;
         let client = runtime.block_on(client(&lab.dirs().file("admin.kubeconfig")))?;
-        let api = Api::namespaced(client, NAMESPACE);
+        let api = Api::all(client);
         let (sender, lists) = mpsc::channel();
         runtime.spawn(async move {
             loop {
@@ -93,7 +92,7 @@ fn read(pod: &objects::Pod) -> Option<Pod> {
         .flatten()
         .find(|condition| condition.type_ == "Ready")?;
     Some(Pod {
-        workload: Workload::from_str(&container.name, false).ok()?,
+        workload: Workload::from_str(&container.name, false).ok(),
         name: pod.name_any(),
         address: status.pod_ip.as_ref()?.parse().ok()?,
         started: started.0.as_second() as f64,

@@ -1,9 +1,12 @@
 //! What has happened to the nodes, pods and addresses of a soak, apart from what its clients say. Pure.
 
+use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
 
 use super::events::{Event, OnNode, STAGGER, Step, Workload};
 
+/// The seconds by which the evidence may follow a symptom, and by which a proxy may lag behind the API server.
+pub(super) const LAG: f64 = 2.0;
 /// The seconds between two looks at whether a pod serves.
 const RESOLUTION: f64 = 0.2;
 
@@ -18,7 +21,8 @@ pub(super) struct Span {
 /// A pod with an address, as the API server shows it.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Pod {
-    pub(super) workload: Workload,
+    /// None for the cluster's own pods.
+    pub(super) workload: Option<Workload>,
     pub(super) name: String,
     pub(super) address: Ipv4Addr,
     /// When its container started.
@@ -56,6 +60,14 @@ pub(super) fn node_of(address: IpAddr) -> Option<u8> {
     }
 }
 
+fn seconds_with(since: f64, until: f64, holds: impl Fn(f64) -> bool) -> f64 {
+    let times = (0_u32..).map(|look| since + RESOLUTION * f64::from(look));
+    let times = times
+        .take_while(|time| *time < until)
+        .filter(|time| holds(*time));
+    times.map(|_| RESOLUTION).sum()
+}
+
 impl Evidence {
     /// Whether `node` has had such an event in a step that had not ended by `since`.
     pub(super) fn has_met(
@@ -87,43 +99,64 @@ impl Evidence {
     ) -> impl Iterator<Item = Option<PodState>> + Clone {
         self.lists(since, until).map(move |pods| {
             let mut pods = pods.iter();
-            pods.find(|pod| pod.workload == workload && pod.address == address)
+            pods.find(|pod| pod.workload == Some(workload) && pod.address == address)
                 .map(|pod| pod.state)
         })
     }
 
-    /// Whether another application has had this address before.
+    /// Whether another application has had this address before the workload's last pod there.
     pub(super) fn was_reused(&self, workload: Workload, address: IpAddr, until: f64) -> bool {
-        let mut pods = self.lists(0.0, until).flatten();
-        pods.any(|pod| pod.address == address && pod.workload != workload)
+        let starts = |is_own: bool| {
+            let pods = self.lists(f64::NEG_INFINITY, until).flatten();
+            pods.filter(move |pod| {
+                pod.address == address && (pod.workload == Some(workload)) == is_own
+            })
+            .map(|pod| pod.started)
+        };
+        let own = starts(true).reduce(f64::max);
+        starts(false).any(|other| Some(other) < own)
     }
 
     /// The seconds in which no pod of `host` could serve.
     pub(super) fn away(&self, host: &str, since: f64, until: f64) -> f64 {
-        let times = (0_u32..).map(|look| since + RESOLUTION * f64::from(look));
-        let away = times
-            .take_while(|time| *time < until)
-            .filter(|time| !self.is_served(host, *time));
-        away.map(|_| RESOLUTION).sum()
+        seconds_with(since, until, |time| !self.is_served(host, time))
+    }
+
+    /// The seconds in which a proxy could still dial a former pod of the workload at a reused address.
+    pub(super) fn without_substitute(&self, workload: Workload, since: f64, until: f64) -> f64 {
+        let pods = self.lists(since, until).flatten();
+        let mut addresses = BTreeSet::from_iter(pods.map(|pod| pod.address));
+        addresses.retain(|address| self.was_reused(workload, (*address).into(), until));
+        seconds_with(since, until, |time| {
+            self.lists(time - LAG, time).flatten().any(|listed| {
+                let mut now = self.lists(time, time).flatten();
+                listed.workload == Some(workload)
+                    && listed.state == PodState::Ready
+                    && addresses.contains(&listed.address)
+                    && !now.any(|pod| {
+                        (&pod.name, pod.address) == (&listed.name, listed.address)
+                            && self.serves(pod, time)
+                    })
+            })
+        })
+    }
+
+    pub(super) fn is_served(&self, host: &str, time: f64) -> bool {
+        let mut pods = self.lists(time, time).flatten();
+        pods.any(|pod| pod.name.starts_with(host) && self.serves(pod, time))
     }
 
     /// Kubernetes shows a pod as ready for long after its node has gone, and FerroLB's own mark proves nothing.
-    pub(super) fn is_served(&self, host: &str, time: f64) -> bool {
-        let is_stopped = |pod: &Pod| {
-            self.faults().any(|(_, at, kind, node)| {
-                let lasts = kind
-                    .pause()
-                    .map_or(kind.boots() && pod.started < at, |seconds| {
-                        time < at + f64::from(seconds)
-                    });
-                Some(node) == node_of(pod.address.into()) && at <= time && lasts
-            })
-        };
-        self.lists(time, time).flatten().any(|pod| {
-            pod.name.starts_with(host)
-                && matches!(pod.state, PodState::Ready | PodState::Marked)
-                && !is_stopped(pod)
-        })
+    fn serves(&self, pod: &Pod, time: f64) -> bool {
+        let is_stopped = self.faults().any(|(_, at, kind, node)| {
+            let lasts = kind
+                .pause()
+                .map_or(kind.boots() && pod.started < at, |seconds| {
+                    time < at + f64::from(seconds)
+                });
+            Some(node) == node_of(pod.address.into()) && at <= time && lasts
+        });
+        matches!(pod.state, PodState::Ready | PodState::Marked) && !is_stopped
     }
 
     /// Each event of a node, with its step and its start.

@@ -3,7 +3,7 @@
 use std::net::{IpAddr, SocketAddrV4};
 
 use super::events::{OnNode, Workload};
-use super::evidence::{Evidence, PodState, node_of};
+use super::evidence::{Evidence, LAG, PodState, node_of};
 use crate::ingress::records::Path;
 
 /// A page of the book, and its words for a limit.
@@ -36,8 +36,6 @@ pub(super) const PINNED: Excuse = (
 );
 pub(super) const NO_RESETS: Excuse = ("forwarding.md", "a node loses **all forwarding,**");
 
-/// The seconds by which the evidence may follow a symptom, and by which a proxy may lag behind the API server.
-pub(super) const LAG: f64 = 2.0;
 /// The seconds that a client needs to notice a break and to connect again.
 const RECONNECT: f64 = 4.0;
 /// The seconds for which conntrack keeps an unanswered SYN.
@@ -139,7 +137,8 @@ impl Case<'_> {
     }
 
     /// The proxy has dialled the wrong pod itself, at an address that Kubernetes still listed for the right
-    /// application. No substitute was owed, because that application had no live pod.
+    /// application. No substitute was owed, because that application had no live pod, or its lost pod was at a
+    /// reused address.
     pub(super) fn of_wrong_answer(&self, path: &Path) -> Option<Excuse> {
         let hop = Hop {
             pod: Some(self.site.workload),
@@ -150,7 +149,10 @@ impl Case<'_> {
             .states(&hop, self.until - LAG)?
             .any(|state| state.is_some());
         let was_owed = !self.evidence.lacks_forwarding
-            && self.evidence.is_served(self.site.host, self.until - LAG);
+            && self.evidence.is_served(self.site.host, self.until - LAG)
+            && !self
+                .evidence
+                .was_reused(self.site.workload, hop.address, self.until);
         (is_direct && is_listed && self.has_met(&hop, OnNode::boots) && !was_owed).then_some(STALE)
     }
 

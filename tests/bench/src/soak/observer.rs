@@ -11,7 +11,7 @@ use ferrolb_lab::pod_logs::Logs;
 
 use super::census::Census;
 use super::clients::{self, Group};
-use super::excuses::LAG;
+use super::evidence::LAG;
 use super::leaks::Course;
 use super::report::Report;
 use super::scene::Entrance;

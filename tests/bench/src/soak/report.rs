@@ -83,9 +83,17 @@ impl Report {
         for ((step, name), (site, seconds)) in std::mem::replace(&mut self.outages, later) {
             let span = &self.evidence.spans[step];
             let bound = bounds::seconds(site, span, &self.evidence);
+            let excess = seconds - bound - NEW_INTERVAL / 2.0;
+            if excess > 0.0 && excess <= bounds::of_reused_addresses(site, span, &self.evidence) {
+                *self
+                    .excused
+                    .entry((Symptom::Outage, excuses::REUSED))
+                    .or_default() += 1;
+                continue;
+            }
             let closest = self.closest.entry(span.step.0[0].kind()).or_default();
             *closest = closest.max(seconds / bound);
-            if seconds > bound + NEW_INTERVAL / 2.0 {
+            if excess > 0.0 {
                 let details = format!(
                     "{name} failed for {seconds:.1} s in step {}, and the bound is {bound:.1} s",
                     step + 1

@@ -25,6 +25,8 @@ pub(super) enum Symptom {
     WrongAnswer,
     Hang,
     Break,
+    /// Failed new requests beyond their bound.
+    Outage,
 }
 
 #[derive(Debug, Clone)]

@@ -36,7 +36,7 @@ fn evidence(workload: Workload, step: &str, state: PodState) -> Evidence {
             .zip(1..)
             .take(if workload.is_single() { 2 } else { 3 });
         Vec::from_iter(all.map(|((workload, state), node)| Pod {
-            workload,
+            workload: Some(workload),
             name: super::super::events::name(workload),
             address: [10, 78, node, 5].into(),
             started: 0.0,
@@ -210,6 +210,43 @@ fn a_single_pod_may_cost_its_absence_and_two_seconds() {
         let evidence = evidence(workload, step, Ready);
         let seconds = bounds::seconds(site(workload), &evidence.spans[0], &evidence);
         assert!((seconds - bound).abs() < 0.3, "{step}: {seconds}");
+    }
+}
+
+#[test]
+fn only_a_lost_or_ended_replica_at_a_reused_address_excuses_an_outage() {
+    for (step, state, former, seconds) in [
+        ("outage:1", Ready, None, 28.0),
+        ("pause:1", Ready, None, 3.0),
+        ("rollout:shop", Terminating, Some(Wiki), 2.0),
+        ("outage:1", Ready, Some(Shop), 0.0),
+        ("outage:3", Ready, None, 0.0),
+        ("rollout:wiki", Ready, None, 0.0),
+    ] {
+        let mut evidence = evidence(Shop, step, state);
+        let earlier = Pod {
+            workload: former,
+            started: -99.0,
+            ..evidence.pods[0].1[0].clone()
+        };
+        evidence.pods.insert(0, (-99.0, vec![earlier]));
+        let found = bounds::of_reused_addresses(site(Shop), &evidence.spans[0], &evidence);
+        assert!((found - seconds).abs() < 0.3, "{step} {former:?}: {found}");
+    }
+}
+
+#[test]
+fn the_pod_that_answers_wrongly_does_not_make_an_address_reused() {
+    for (started, excuse) in [(-99.0, Some(STALE)), (20.0, None)] {
+        let mut evidence = evidence(Shop, "reboot:1", Ready);
+        let other = Pod {
+            workload: Some(Wiki),
+            started,
+            ..evidence.pods[0].1[0].clone()
+        };
+        evidence.pods[usize::from(started > 0.0)].1.push(other);
+        let found = verdict(Shop, New, &evidence, "wiki-a 10.78.1.5:80");
+        assert_eq!(found, Some((WrongAnswer, excuse)));
     }
 }
 
