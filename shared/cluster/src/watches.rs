@@ -28,7 +28,7 @@ const WITH_VIRTUAL_IP: &str = "kubernetes.io/service-name,!service.kubernetes.io
 
 /// The fraction of the memory that all objects of one kind may take if tenants write that kind. During a
 /// new list, the objects take twice as much.
-const SHARE: usize = 8;
+const SHARE: usize = 10;
 
 /// Starts watches whose changes become updates of type `U`.
 pub struct Watcher<'a, U> {
