@@ -1,5 +1,5 @@
-// Clients that send HTTP requests at a fixed rate, whether earlier ones are answered or not, and clients that
-// only listen.
+// Clients that send HTTP requests at a fixed rate, whether earlier ones are answered or not, clients that keep
+// a cookie, and clients that only listen.
 
 package main
 
@@ -43,6 +43,11 @@ func visit(client int, transport *http.Transport, jar http.CookieJar) {
 		return err
 	}
 	for ticks := time.Tick(*every); ; <-ticks {
+		// Two requests that overlap could get different cookies, which would look like a moved session.
+		if jar != nil {
+			record(client, read)
+			continue
+		}
 		for range *burst {
 			go record(client, read)
 		}
