@@ -13,7 +13,8 @@ const WITHOUT_FORWARDING: f64 = 4.0;
 fn of_event(event: Event) -> f64 {
     match event {
         Event::Node(kind, _) if kind.boots() || kind.pause().is_some() => 3.0,
-        Event::Node(OnNode::Drain, _) => 2.0,
+        // A drain changes many slices at once, and Kubernetes writes twenty a second.
+        Event::Node(OnNode::Drain, _) => 4.0,
         Event::Node(..) | Event::Rollout(_) | Event::Scale(_) | Event::Cluster(_) => 1.0,
     }
 }
