@@ -119,14 +119,19 @@ impl Case<'_> {
             && self.has_met(owner, |kind| kind.pause().is_some())
     }
 
-    /// Only the forwarder deletes the entry of a SYN that went to a lost pod.
+    /// A SYN has gone to a pod that had just ended. The forwarder deletes such an entry only if the pod's node is lost.
     pub(super) fn of_same_port(&self, failing_since: f64) -> Option<Excuse> {
-        let is_lost = self.has_met(self.hops.first()?, OnNode::boots);
+        let pod = self.hops.first()?;
+        let stays = if self.has_met(pod, OnNode::boots) {
+            self.evidence.lacks_forwarding
+        } else {
+            self.has_stopped(pod)
+        };
         let away = self
             .evidence
             .away(self.site.host, failing_since - LAG, self.until);
         let is_in_time = self.until - failing_since <= away + SYN_SENT + RECONNECT;
-        (self.evidence.lacks_forwarding && is_lost && is_in_time).then_some(PINNED)
+        (stays && is_in_time).then_some(PINNED)
     }
 
     /// Kubernetes has taken the pod of a sticky session for not ready, and FerroLB has not marked that pod.

@@ -185,6 +185,23 @@ fn without_forwarding_a_single_pod_is_excused_only_by_a_fault_on_its_path() {
 }
 
 #[test]
+fn a_client_with_one_port_may_hang_after_its_pod_has_ended() {
+    for (habit, excuse) in [(SamePort, Some(PINNED)), (WebSocket, None)] {
+        let mut evidence = evidence(Broker, "rollout:broker", Terminating);
+        let pods = &mut evidence.pods[1].1;
+        pods.push(Pod {
+            address: [10, 78, 1, 6].into(),
+            state: Ready,
+            ..pods[0].clone()
+        });
+        assert_eq!(
+            verdict(Broker, habit, &evidence, "timeout"),
+            Some((Hang, excuse))
+        );
+    }
+}
+
+#[test]
 fn a_connection_without_a_reset_may_go_on_hanging_but_a_new_one_may_not() {
     let evidence = Evidence {
         lacks_forwarding: true,
