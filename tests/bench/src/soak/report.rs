@@ -27,8 +27,8 @@ pub(super) struct Report {
     pub(super) evidence: Evidence,
     /// The seconds of failed new requests, by the index of a step that is not judged yet, and by client.
     outages: BTreeMap<(usize, String), (Site, f64)>,
-    /// By kind of step: the largest share of its bound that an outage has taken.
-    closest: BTreeMap<String, f64>,
+    /// By kind of step: the largest share of its bound that an outage has taken, with its step and its client.
+    closest: BTreeMap<String, (f64, String)>,
     /// By step and kind: the first harm, and their number.
     harms: BTreeMap<(usize, String), (String, usize)>,
     pub(super) excused: BTreeMap<(Symptom, Excuse), usize>,
@@ -92,7 +92,9 @@ impl Report {
                 continue;
             }
             let closest = self.closest.entry(span.step.0[0].kind()).or_default();
-            *closest = closest.max(seconds / bound);
+            if seconds / bound > closest.0 {
+                *closest = (seconds / bound, format!("{}: {name}", span.step));
+            }
             if excess > 0.0 {
                 let details = format!(
                     "{name} failed for {seconds:.1} s in step {}, and the bound is {bound:.1} s",
@@ -153,6 +155,9 @@ impl Report {
     /// Prints the report, and fails if there was harm.
     pub(super) fn finish(&self) -> Result<()> {
         let mut lines = self.table().lines();
+        for (share, which) in self.closest.values().filter(|(share, _)| *share > 0.5) {
+            lines.push(format!("{:.0} % of the bound in {which}", 100.0 * share));
+        }
         for ((symptom, (page, limit)), count) in &self.excused {
             lines.push(format!(
                 "{count:>5} × {symptom:?}, excused by docs/{page}: \"{limit}\""
@@ -213,7 +218,8 @@ impl Report {
                     .sum::<usize>()
                     .to_string()
             });
-            let worst = format!("{:.0} %", 100.0 * self.closest.get(&kind).unwrap_or(&0.0));
+            let (share, _) = self.closest.get(&kind).cloned().unwrap_or_default();
+            let worst = format!("{:.0} %", 100.0 * share);
             table.row(
                 [kind, steps.len().to_string()]
                     .into_iter()
