@@ -122,12 +122,23 @@ impl Client {
             State::Broken { since } => (since, false),
             State::Hanging => return None,
         };
+        let has_ended =
+            self.habit != Habit::Udp && request.is_break() && request.connection == last.connection;
+        // A reset ends an excused hang, so that the next connection's failures are judged by themselves.
+        if has_ended
+            && self.habit != Habit::SamePort
+            && request.ended - self.failing_since >= HANG
+            && !is_intact
+        {
+            self.failing_since = request.ended;
+            self.state = State::Broken {
+                since: request.ended,
+            };
+            return None;
+        }
         if is_intact {
             self.state = State::Waiting { since };
-            if self.habit != Habit::Udp
-                && request.is_break()
-                && request.connection == last.connection
-            {
+            if has_ended {
                 self.state = State::Broken {
                     since: request.ended,
                 };

@@ -217,6 +217,21 @@ fn a_connection_without_a_reset_may_go_on_hanging_but_a_new_one_may_not() {
 }
 
 #[test]
+fn a_late_reset_gives_the_next_connection_its_own_time() {
+    let evidence = Evidence {
+        lacks_forwarding: true,
+        ..evidence(Shop, "outage:1", Ready)
+    };
+    let mut client = Client::new(site(Shop), WebSocket);
+    judge(&mut client, &evidence, "timeout");
+    let found = [("a", 40, "error"), ("b", 50, "timeout"), ("b", 61, "timeout")].map(|(connection, ended, outcome)| {
+        let line = json!({"client": 0, "connection": connection, "began": ended - 2, "ended": ended, "outcome": outcome});
+        client.judge(&serde_json::from_value(line).unwrap(), &evidence)
+    });
+    assert_eq!(found, [None, None, Some((Hang, None))]);
+}
+
+#[test]
 fn a_single_pod_may_cost_its_absence_and_two_seconds() {
     for (workload, step, bound) in [
         (Broker, "long-pause:1", 14.0),
