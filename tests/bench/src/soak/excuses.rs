@@ -30,6 +30,11 @@ pub(super) const MOVED: Excuse = (
     "every move of its addresses breaks their connections",
 );
 pub(super) const APART: Excuse = ("one-pod.md", "so a move would break connections");
+pub(super) const EARLY: Excuse = ("one-pod.md", "but still depend on the former owner");
+pub(super) const SOURCE: Excuse = (
+    "one-pod.md",
+    "the pod sees them come from another source address",
+);
 pub(super) const PINNED: Excuse = (
     "corner-cases.md",
     "kube-proxy's conntrack entry can send that client to the former pod",
@@ -38,6 +43,8 @@ pub(super) const NO_RESETS: Excuse = ("forwarding.md", "a node loses **all forwa
 
 /// The seconds that a client needs to notice a break and to connect again.
 const RECONNECT: f64 = 4.0;
+/// The seconds in which an address must follow its only pod after the first answer through another node.
+const FOLLOW: f64 = 5.0;
 /// The seconds for which conntrack keeps an unanswered SYN.
 const SYN_SENT: f64 = 120.0;
 
@@ -62,6 +69,8 @@ pub(super) struct Case<'a> {
     pub(super) evidence: &'a Evidence,
     pub(super) site: Site,
     pub(super) hops: Vec<Hop>,
+    /// The first answer on these hops.
+    pub(super) opened: f64,
     pub(super) since: f64,
     pub(super) until: f64,
 }
@@ -97,26 +106,44 @@ impl Case<'_> {
                 && !hop.pod.is_some_and(Workload::is_single)
                 && self.has_met(hop, |kind| self.breaks_replicas(kind))
         };
-        let has_moved = |(at, ip): &(f64, IpAddr)| {
-            *ip == self.site.entrance && (self.since..self.until + LAG).contains(at)
-        };
         let is_moved = self.evidence.lacks_forwarding
             && has_replicas
-            && self.evidence.moves.iter().any(has_moved);
+            && self.has_moved(self.since, self.until + LAG);
         (self.hops.iter().any(has_ended).then_some(ENDED))
             .or(self.hops.iter().any(is_paused).then_some(PAUSED))
             .or(is_moved.then_some(MOVED))
             .or(self.is_apart_in_a_pause().then_some(APART))
+            .or(self.is_early_in_a_pause().then_some(EARLY))
+    }
+
+    /// The node that has accepted a connection to a single pod on another node.
+    fn owner_apart(&self) -> Option<&Hop> {
+        let [pod, owner] = &self.hops[..] else {
+            return None;
+        };
+        (node_of(pod.address) != node_of(owner.address)).then_some(owner)
+    }
+
+    /// The same, if the client came just before the address followed the pod.
+    fn former_owner(&self) -> Option<&Hop> {
+        self.owner_apart()
+            .filter(|_| self.has_moved(self.opened, self.opened + FOLLOW))
     }
 
     /// Without forwarding, an address can stay away from its only pod, whose connections then depend on the owner.
     fn is_apart_in_a_pause(&self) -> bool {
-        let [pod, owner] = &self.hops[..] else {
-            return false;
-        };
-        self.evidence.lacks_forwarding
-            && node_of(pod.address) != node_of(owner.address)
-            && self.has_met(owner, |kind| kind.pause().is_some())
+        let is_paused = |owner| self.has_met(owner, |kind| kind.pause().is_some());
+        self.evidence.lacks_forwarding && self.owner_apart().is_some_and(is_paused)
+    }
+
+    fn is_early_in_a_pause(&self) -> bool {
+        self.former_owner()
+            .is_some_and(|owner| self.has_met(owner, |kind| kind == OnNode::LongPause))
+    }
+
+    /// A UDP session has begun just before the address followed its pod.
+    pub(super) fn of_new_source(&self) -> Option<Excuse> {
+        (self.former_owner().is_some() && self.until <= self.opened + FOLLOW).then_some(SOURCE)
     }
 
     /// A SYN has gone to a pod that had just ended. The forwarder deletes such an entry only if the pod's node is lost.
@@ -183,7 +210,13 @@ impl Case<'_> {
         let excuse = only_listens
             .then_some(LISTENS)
             .or(self.evidence.lacks_forwarding.then_some(NO_RESETS));
-        excuse.filter(|_| self.hops.iter().any(|hop| self.is_lost(hop)))
+        excuse
+            .filter(|_| self.hops.iter().any(|hop| self.is_lost(hop)) || self.is_early_in_a_pause())
+    }
+
+    fn has_moved(&self, since: f64, until: f64) -> bool {
+        let mut moves = self.evidence.moves.iter();
+        moves.any(|(at, ip)| *ip == self.site.entrance && (since..until).contains(at))
     }
 
     fn is_lost(&self, hop: &Hop) -> bool {

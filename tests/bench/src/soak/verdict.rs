@@ -32,6 +32,8 @@ pub(super) enum Symptom {
 #[derive(Debug, Clone)]
 pub(super) struct Answer {
     at: f64,
+    /// The first answer with this connection and this path.
+    opened: f64,
     connection: Option<String>,
     path: Path,
 }
@@ -84,8 +86,11 @@ impl Client {
         else {
             return self.judge_failure(request, evidence);
         };
+        let same = (self.last.as_ref())
+            .filter(|last| last.connection == request.connection && last.path == *path);
         let answer = Answer {
             at: request.began,
+            opened: same.map_or(request.began, |last| last.opened),
             connection: request.connection.clone(),
             path: path.clone(),
         };
@@ -175,6 +180,7 @@ impl Client {
             .or(case
                 .of_moved_session()
                 .filter(|_| self.habit == Habit::Sticky))
+            .or(case.of_new_source().filter(|_| self.habit == Habit::Udp))
             .or((self.habit != Habit::Http2 && is_substitute(&last.path)).then_some(SUBSTITUTE))
     }
 
@@ -206,6 +212,7 @@ impl Client {
             evidence,
             site: self.site,
             hops: excuses::hops(self.site.workload, &last.path),
+            opened: last.opened,
             since: last.at,
             until: request.ended,
         }

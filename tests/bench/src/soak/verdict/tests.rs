@@ -185,6 +185,49 @@ fn without_forwarding_a_single_pod_is_excused_only_by_a_fault_on_its_path() {
 }
 
 #[test]
+fn a_former_owner_excuses_only_a_client_that_came_just_before_the_move() {
+    #[rustfmt::skip]
+    let cases = [
+        (Media, WebSocket, 2.0, "long-pause:2", "error", Break, Some(EARLY)),
+        (Media, WebSocket, 0.0, "long-pause:2", "error", Break, None),
+        (Media, WebSocket, 7.0, "long-pause:2", "error", Break, None),
+        (Media, WebSocket, 2.0, "pause:2", "error", Break, None),
+        (Media, WebSocket, 2.0, "long-pause:1", "error", Break, None),
+        (Broker, WebSocket, 2.0, "long-pause:1", "error", Break, None),
+        (Media, Listener, 2.0, "long-pause:2", "timeout", Hang, Some(LISTENS)),
+        (Media, Listener, 7.0, "long-pause:2", "timeout", Hang, None),
+    ];
+    for (workload, habit, moved, step, result, symptom, excuse) in cases {
+        let evidence = Evidence {
+            moves: vec![(moved, site(workload).entrance)],
+            ..evidence(workload, step, Ready)
+        };
+        assert_eq!(
+            verdict(workload, habit, &evidence, result),
+            Some((symptom, excuse)),
+            "{workload:?} {habit:?} {moved} {step}"
+        );
+    }
+}
+
+#[test]
+fn a_udp_session_may_change_its_source_only_as_the_address_follows_the_pod() {
+    let evidence = Evidence {
+        moves: vec![(2.0, site(Media).entrance)],
+        ..evidence(Media, "rollout:media", Ready)
+    };
+    for (first, changed, excuse) in [(2, 3, Some(SOURCE)), (2, 9, None), (1, 3, None)] {
+        let mut client = Client::new(site(Media), Udp);
+        let found = [(1, first), (changed, 3 - first)].map(|(at, node)| {
+            let path = json!({"pod": "media-a", "address": "10.78.1.5", "peer": format!("10.78.{node}.0:1"), "host": "media"});
+            let line = json!({"client": 0, "began": at, "ended": at, "outcome": "answered", "path": path});
+            client.judge(&serde_json::from_value(line).unwrap(), &evidence)
+        });
+        assert_eq!(found, [None, Some((Break, excuse))], "{first} {changed}");
+    }
+}
+
+#[test]
 fn a_client_with_one_port_may_hang_after_its_pod_has_ended() {
     for (habit, excuse) in [(SamePort, Some(PINNED)), (WebSocket, None)] {
         let mut evidence = evidence(Broker, "rollout:broker", Terminating);
@@ -287,7 +330,7 @@ fn the_book_has_each_excuse() {
     let book = ferrolb_lab::tools::checkout().join("docs");
     for (page, words) in [
         ENDED, PAUSED, SINGLE, LISTENS, REUSED, SUBSTITUTE, STALE, UNREADY, MOVED, NO_RESETS,
-        APART, PINNED,
+        APART, EARLY, SOURCE, PINNED,
     ] {
         let text = std::fs::read_to_string(book.join(page)).unwrap();
         assert!(text.replace('\n', " ").contains(words), "{page}: {words}");
