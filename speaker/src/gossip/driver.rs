@@ -58,7 +58,7 @@ impl Driver {
                 partners = self.roster.partners();
             }
             if is_due {
-                self.signals.set_incarnations(self.roster.key_counts());
+                self.signals.set_incarnations(&self.roster);
                 if recounted_at.elapsed() >= TOMBSTONE_LIFETIME {
                     recounted_at = Instant::now();
                     self.signals.recount_usage(&self.roster);

@@ -15,6 +15,7 @@ use super::{
     DropReason, Filter, Gossip, GossipCounters, GossipError, GossipOptions, Interval, Keyring, View,
 };
 
+mod forgotten;
 mod sealed;
 
 const DEADLINE: Duration = Duration::from_secs(30);

@@ -8,7 +8,7 @@ use std::time::Instant;
 use tokio::sync::Notify;
 
 use super::admission::Admission;
-use super::message::Message;
+use super::message::{DigestEntry, Message};
 use crate::gossip::membership::roster::{Incarnation, Observation, Roster};
 use crate::gossip::membership::rounds::{Partners, Rounds};
 
@@ -34,6 +34,8 @@ struct State {
     rounds: Rounds,
     /// The highest version of each incarnation in any digest.
     max_version: BTreeMap<Incarnation, u64>,
+    /// The incarnations that were not alive at the last round.
+    dead: BTreeSet<Incarnation>,
     /// Our latest heartbeat that each peer has echoed since the last update.
     echoes: BTreeMap<SocketAddr, Option<u64>>,
     /// Peers with which the driver wants an exchange.
@@ -50,6 +52,7 @@ impl Signals {
             admission: Admission::new(own.clone()),
             rounds: Rounds::new(own.addr),
             max_version: BTreeMap::new(),
+            dead: BTreeSet::new(),
             echoes: BTreeMap::new(),
             contacts: BTreeSet::new(),
             greeted: BTreeSet::new(),
@@ -115,18 +118,23 @@ impl Signals {
         self.state().rounds.is_at_rest
     }
 
-    /// Applies the admission limits, and records the digest. Returns whether a limit was exceeded.
+    /// Applies the admission limits, and records and completes the digest. Returns whether a limit was exceeded.
     pub(in crate::gossip) fn restrict(&self, from: SocketAddr, message: &mut Message) -> bool {
         let mut state = self.state();
         let excessive = state.admission.restrict(message);
         if let Message::Syn { digest, .. } | Message::SynAck { digest, .. } = message {
             let own = digest.iter().find(|entry| entry.id == self.own);
+            let heartbeat = own.map(|entry| entry.heartbeat);
             let echo = state.echoes.entry(from).or_default();
-            *echo = own.map(|entry| entry.heartbeat).max(*echo);
+            *echo = heartbeat.max(*echo);
             // Heartbeats also arrive through third members.
-            for entry in digest {
+            for entry in &*digest {
                 let max_version = state.max_version.entry(entry.id.clone()).or_default();
                 *max_version = entry.max_version.max(*max_version);
+            }
+            // A peer that does not know us has just started, and needs the keys of dead incarnations too.
+            if heartbeat.is_some() && !state.dead.is_empty() {
+                add_forgotten(digest, &state.dead);
             }
         }
         excessive
@@ -157,9 +165,11 @@ impl Signals {
         }
     }
 
-    /// Records chitchat's incarnations and their key counts.
-    pub(in crate::gossip) fn set_incarnations(&self, incarnations: BTreeMap<Incarnation, usize>) {
+    /// Records chitchat's incarnations, their key counts, and which of them are dead.
+    pub(in crate::gossip) fn set_incarnations(&self, roster: &Roster) {
+        let incarnations = roster.key_counts();
         let mut state = self.state();
+        state.dead = roster.dead().cloned().collect();
         state
             .max_version
             .retain(|id, _| incarnations.contains_key(id));
@@ -185,4 +195,21 @@ impl Signals {
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// Adds the `dead` incarnations that a peer's digest omits, as if the peer had all their keys.
+///
+/// Each new speaker learns the dead incarnations from its peers, and remembers them for longer than those peers do.
+/// chitchat would send their keys first in every exchange, and leave no room for the keys of live members. A peer
+/// that has not met such an incarnation yet finds it in our digest, and then requests its keys.
+fn add_forgotten(digest: &mut Vec<DigestEntry>, dead: &BTreeSet<Incarnation>) {
+    let listed = BTreeSet::from_iter(digest.iter().map(|entry| &entry.id));
+    let omitted = dead.iter().filter(|id| !listed.contains(id));
+    let entries = Vec::from_iter(omitted.map(|id| DigestEntry {
+        id: id.clone(),
+        heartbeat: 0,
+        last_gc_version: 0,
+        max_version: u64::MAX,
+    }));
+    digest.extend(entries);
 }

@@ -177,6 +177,12 @@ impl Roster {
             .collect()
     }
 
+    /// The incarnations that are not alive.
+    pub(in crate::gossip) fn dead(&self) -> impl Iterator<Item = &Incarnation> {
+        let records = self.records.iter();
+        records.filter_map(|(id, record)| (!record.member.alive).then_some(id))
+    }
+
     /// The keys of each incarnation.
     pub(in crate::gossip) fn states(
         &self,
