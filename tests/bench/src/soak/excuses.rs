@@ -39,6 +39,10 @@ pub(super) const PINNED: Excuse = (
     "corner-cases.md",
     "kube-proxy's conntrack entry can send that client to the former pod",
 );
+pub(super) const RETURNED: Excuse = (
+    "corner-cases.md",
+    "still has the conntrack entry of that connection",
+);
 pub(super) const NO_RESETS: Excuse = ("forwarding.md", "a node loses **all forwarding,**");
 
 /// The seconds that a client needs to notice a break and to connect again.
@@ -47,6 +51,8 @@ const RECONNECT: f64 = 4.0;
 const FOLLOW: f64 = 5.0;
 /// The seconds for which conntrack keeps an unanswered SYN.
 const SYN_SENT: f64 = 120.0;
+/// The seconds for which conntrack keeps a connection with unacknowledged data.
+const UNACKNOWLEDGED: f64 = 300.0;
 
 /// What a client visits.
 #[derive(Debug, Clone, Copy)]
@@ -62,6 +68,13 @@ pub(super) struct Site {
 pub(super) struct Hop {
     pod: Option<Workload>,
     address: IpAddr,
+}
+
+/// The time around the end of a connection whose pod's node has booted.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Death {
+    pub(super) last_answer: f64,
+    pub(super) next_answer: f64,
 }
 
 /// One symptom: what the client depended on at its last answer, and the time from then to the symptom.
@@ -108,7 +121,7 @@ impl Case<'_> {
         };
         let is_moved = self.evidence.lacks_forwarding
             && has_replicas
-            && self.has_moved(self.since, self.until + LAG);
+            && self.moves(self.since, self.until + LAG) > 0;
         (self.hops.iter().any(has_ended).then_some(ENDED))
             .or(self.hops.iter().any(is_paused).then_some(PAUSED))
             .or(is_moved.then_some(MOVED))
@@ -127,7 +140,7 @@ impl Case<'_> {
     /// The same, if the client came just before the address followed the pod.
     fn former_owner(&self) -> Option<&Hop> {
         self.owner_apart()
-            .filter(|_| self.has_moved(self.opened, self.opened + FOLLOW))
+            .filter(|_| self.moves(self.opened, self.opened + FOLLOW) > 0)
     }
 
     /// Without forwarding, an address can stay away from its only pod, whose connections then depend on the owner.
@@ -149,7 +162,7 @@ impl Case<'_> {
     /// A SYN has gone to a pod that had just ended. The forwarder deletes such an entry only if the pod's node is lost.
     pub(super) fn of_same_port(&self, failing_since: f64) -> Option<Excuse> {
         let pod = self.hops.first()?;
-        let stays = if self.has_met(pod, OnNode::boots) {
+        let stays = if self.has_pod_booted() {
             self.evidence.lacks_forwarding
         } else {
             self.has_stopped(pod)
@@ -159,6 +172,19 @@ impl Case<'_> {
             .away(self.site.host, failing_since - LAG, self.until);
         let is_in_time = self.until - failing_since <= away + SYN_SENT + RECONNECT;
         (stays && is_in_time).then_some(PINNED)
+    }
+
+    /// Whether the pod's node has booted since the last answer.
+    pub(super) fn has_pod_booted(&self) -> bool {
+        let pod = self.hops.first();
+        pod.is_some_and(|pod| self.has_met(pod, OnNode::boots))
+    }
+
+    /// A connection from the same port died with its pod's node, and the address has since moved away and on again.
+    pub(super) fn of_returned_address(&self, died: Death) -> Option<Excuse> {
+        let moves = self.moves(died.last_answer, self.until);
+        let is_in_time = self.until <= died.next_answer + UNACKNOWLEDGED;
+        (self.evidence.lacks_forwarding && moves >= 2 && is_in_time).then_some(RETURNED)
     }
 
     /// Kubernetes has taken the pod of a sticky session for not ready, and FerroLB has not marked that pod.
@@ -214,9 +240,11 @@ impl Case<'_> {
             .filter(|_| self.hops.iter().any(|hop| self.is_lost(hop)) || self.is_early_in_a_pause())
     }
 
-    fn has_moved(&self, since: f64, until: f64) -> bool {
-        let mut moves = self.evidence.moves.iter();
-        moves.any(|(at, ip)| *ip == self.site.entrance && (since..until).contains(at))
+    /// How often the laptop has followed the site's address to another node.
+    fn moves(&self, since: f64, until: f64) -> usize {
+        let is_meant =
+            |(at, ip): &&(f64, IpAddr)| *ip == self.site.entrance && (since..until).contains(at);
+        self.evidence.moves.iter().filter(is_meant).count()
     }
 
     fn is_lost(&self, hop: &Hop) -> bool {

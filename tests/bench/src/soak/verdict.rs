@@ -1,7 +1,7 @@
 //! Decides whether a client was harmed, or whether a limit in the book explains what it saw. Pure.
 
 use super::evidence::Evidence;
-use super::excuses::{self, Case, Excuse, SUBSTITUTE, Site, is_substitute};
+use super::excuses::{self, Case, Death, Excuse, SUBSTITUTE, Site, is_substitute};
 use crate::ingress::records::{Outcome, Path, Request};
 
 /// Seconds without an answer. After a death, the grace time and TCP's retransmissions take up to 14.
@@ -60,6 +60,8 @@ pub(super) struct Client {
     state: State,
     /// The start of the first failed request since the last answer.
     failing_since: f64,
+    /// The connections that have died with their pod's node.
+    deaths: Vec<Death>,
 }
 
 impl Client {
@@ -70,6 +72,7 @@ impl Client {
             last: None,
             state: State::Served,
             failing_since: 0.0,
+            deaths: Vec::new(),
         }
     }
 
@@ -102,6 +105,12 @@ impl Client {
             return Some((Symptom::WrongAnswer, excuse));
         }
         let last = self.last.replace(answer)?;
+        if !was_intact && self.case(&last, request, evidence).has_pod_booted() {
+            self.deaths.push(Death {
+                last_answer: last.at,
+                next_answer: request.began,
+            });
+        }
         let has_changed = match self.habit {
             Habit::New | Habit::Burst => false,
             Habit::Sticky => last.path.pod != path.pod,
@@ -201,6 +210,7 @@ impl Client {
             .filter(|_| self.habit == Habit::Sticky))
         .or(case
             .of_same_port(self.failing_since)
+            .or((self.deaths.iter()).find_map(|died| case.of_returned_address(*died)))
             .filter(|_| self.habit == Habit::SamePort))
         .or(case
             .of_missing_reset(only_listens)

@@ -245,6 +245,38 @@ fn a_client_with_one_port_may_hang_after_its_pod_has_ended() {
 }
 
 #[test]
+fn without_forwarding_a_client_with_one_port_may_meet_the_entry_of_its_dead_connection() {
+    for (step, moves, lacks_forwarding, ended, excuse) in [
+        ("power-cut:1", 2, true, 330, Some(RETURNED)),
+        ("power-cut:1", 2, true, 350, None),
+        ("power-cut:1", 2, false, 330, None),
+        ("power-cut:1", 1, true, 330, None),
+        ("power-cut:2", 2, true, 330, None),
+    ] {
+        let mut evidence = Evidence {
+            moves: vec![(35.0, site(Broker).entrance); moves],
+            lacks_forwarding,
+            ..evidence(Broker, step, Ready)
+        };
+        evidence.pods[1].1[0].started = 2.0;
+        let mut client = Client::new(site(Broker), SamePort);
+        judge(&mut client, &evidence, "error");
+        let path = json!({"pod": "broker-b", "address": "10.78.1.5", "peer": "10.78.1.1:1", "host": "broker"});
+        let lines = [
+            json!({"client": 0, "connection": "a", "began": 40, "ended": 40, "outcome": "answered", "path": path}),
+            json!({"client": 0, "began": 41, "ended": ended, "outcome": "timeout"}),
+        ];
+        let found =
+            lines.map(|line| client.judge(&serde_json::from_value(line).unwrap(), &evidence));
+        assert_eq!(
+            found,
+            [None, Some((Hang, excuse))],
+            "{step} {moves} {ended}"
+        );
+    }
+}
+
+#[test]
 fn a_connection_without_a_reset_may_go_on_hanging_but_a_new_one_may_not() {
     let evidence = Evidence {
         lacks_forwarding: true,
@@ -330,7 +362,7 @@ fn the_book_has_each_excuse() {
     let book = ferrolb_lab::tools::checkout().join("docs");
     for (page, words) in [
         ENDED, PAUSED, SINGLE, LISTENS, REUSED, SUBSTITUTE, STALE, UNREADY, MOVED, NO_RESETS,
-        APART, EARLY, SOURCE, PINNED,
+        APART, EARLY, SOURCE, PINNED, RETURNED,
     ] {
         let text = std::fs::read_to_string(book.join(page)).unwrap();
         assert!(text.replace('\n', " ").contains(words), "{page}: {words}");
