@@ -31,6 +31,8 @@ enum Visitor {
 
 /// New requests come five times a second.
 pub(super) const NEW_INTERVAL: f64 = 0.2;
+/// The source port in the flags of the habit `SamePort`.
+pub(super) const ONE_PORT: u16 = 900;
 
 #[rustfmt::skip]
 const VISITS: [(Visitor, Workload, &str, &[Habit]); 13] = [

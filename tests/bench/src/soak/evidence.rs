@@ -47,6 +47,8 @@ pub(super) struct Evidence {
     pub(super) pods: Vec<(f64, Vec<Pod>)>,
     /// When the laptop followed an address to another node.
     pub(super) moves: Vec<(f64, IpAddr)>,
+    /// When the owner of an address had a conntrack entry for the client with one port, and for which pod address.
+    pub(super) pins: Vec<(f64, IpAddr, IpAddr)>,
     pub(super) lacks_forwarding: bool,
 }
 
@@ -144,6 +146,17 @@ impl Evidence {
     pub(super) fn is_served(&self, host: &str, time: f64) -> bool {
         let mut pods = self.lists(time, time).flatten();
         pods.any(|pod| pod.name.starts_with(host) && self.serves(pod, time))
+    }
+
+    /// Whether the client with one port was pinned to a pod address at which no pod of `host` served.
+    pub(super) fn was_pinned(&self, host: &str, entrance: IpAddr, since: f64) -> bool {
+        self.pins.iter().any(|&(at, ip, pinned)| {
+            let mut pods = self.lists(at, at).flatten();
+            let is_live = |pod: &Pod| {
+                pod.address == pinned && pod.name.starts_with(host) && self.serves(pod, at)
+            };
+            at >= since && ip == entrance && self.is_served(host, at) && !pods.any(is_live)
+        })
     }
 
     /// Kubernetes shows a pod as ready for long after its node has gone, and FerroLB's own mark proves nothing.

@@ -39,20 +39,12 @@ pub(super) const PINNED: Excuse = (
     "corner-cases.md",
     "kube-proxy's conntrack entry can send that client to the former pod",
 );
-pub(super) const RETURNED: Excuse = (
-    "corner-cases.md",
-    "still has the conntrack entry of that connection",
-);
 pub(super) const NO_RESETS: Excuse = ("forwarding.md", "a node loses **all forwarding,**");
 
 /// The seconds that a client needs to notice a break and to connect again.
 const RECONNECT: f64 = 4.0;
 /// The seconds in which an address must follow its only pod after the first answer through another node.
 const FOLLOW: f64 = 5.0;
-/// The seconds for which conntrack keeps an unanswered SYN.
-const SYN_SENT: f64 = 120.0;
-/// The seconds for which conntrack keeps a connection with unacknowledged data.
-const UNACKNOWLEDGED: f64 = 300.0;
 
 /// What a client visits.
 #[derive(Debug, Clone, Copy)]
@@ -68,13 +60,6 @@ pub(super) struct Site {
 pub(super) struct Hop {
     pod: Option<Workload>,
     address: IpAddr,
-}
-
-/// The time around the end of a connection whose pod's node has booted.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Death {
-    pub(super) last_answer: f64,
-    pub(super) next_answer: f64,
 }
 
 /// One symptom: what the client depended on at its last answer, and the time from then to the symptom.
@@ -121,7 +106,7 @@ impl Case<'_> {
         };
         let is_moved = self.evidence.lacks_forwarding
             && has_replicas
-            && self.moves(self.since, self.until + LAG) > 0;
+            && self.has_moved(self.since, self.until + LAG);
         (self.hops.iter().any(has_ended).then_some(ENDED))
             .or(self.hops.iter().any(is_paused).then_some(PAUSED))
             .or(is_moved.then_some(MOVED))
@@ -140,7 +125,7 @@ impl Case<'_> {
     /// The same, if the client came just before the address followed the pod.
     fn former_owner(&self) -> Option<&Hop> {
         self.owner_apart()
-            .filter(|_| self.moves(self.opened, self.opened + FOLLOW) > 0)
+            .filter(|_| self.has_moved(self.opened, self.opened + FOLLOW))
     }
 
     /// Without forwarding, an address can stay away from its only pod, whose connections then depend on the owner.
@@ -159,32 +144,13 @@ impl Case<'_> {
         (self.former_owner().is_some() && self.until <= self.opened + FOLLOW).then_some(SOURCE)
     }
 
-    /// A SYN has gone to a pod that had just ended. The forwarder deletes such an entry only if the pod's node is lost.
-    pub(super) fn of_same_port(&self, failing_since: f64) -> Option<Excuse> {
-        let pod = self.hops.first()?;
-        let stays = if self.has_pod_booted() {
-            self.evidence.lacks_forwarding
-        } else {
-            self.has_stopped(pod)
-        };
-        let away = self
-            .evidence
-            .away(self.site.host, failing_since - LAG, self.until);
-        let is_in_time = self.until - failing_since <= away + SYN_SENT + RECONNECT;
-        (stays && is_in_time).then_some(PINNED)
-    }
-
-    /// Whether the pod's node has booted since the last answer.
-    pub(super) fn has_pod_booted(&self) -> bool {
-        let pod = self.hops.first();
-        pod.is_some_and(|pod| self.has_met(pod, OnNode::boots))
-    }
-
-    /// A connection from the same port died with its pod's node, and the address has since moved away and on again.
-    pub(super) fn of_returned_address(&self, died: Death) -> Option<Excuse> {
-        let moves = self.moves(died.last_answer, self.until);
-        let is_in_time = self.until <= died.next_answer + UNACKNOWLEDGED;
-        (self.evidence.lacks_forwarding && moves >= 2 && is_in_time).then_some(RETURNED)
+    /// The owner's conntrack entry has sent the client to a former pod at some time after `since`. A forwarder must
+    /// delete such an entry if the pod's node has booted.
+    pub(super) fn of_same_port(&self, since: f64) -> Option<Excuse> {
+        let (pod, site) = (self.hops.first()?, self.site);
+        let may_stay = self.evidence.lacks_forwarding
+            || (self.has_stopped(pod) && !self.has_met(pod, OnNode::boots));
+        (may_stay && self.evidence.was_pinned(site.host, site.entrance, since)).then_some(PINNED)
     }
 
     /// Kubernetes has taken the pod of a sticky session for not ready, and FerroLB has not marked that pod.
@@ -240,11 +206,9 @@ impl Case<'_> {
             .filter(|_| self.hops.iter().any(|hop| self.is_lost(hop)) || self.is_early_in_a_pause())
     }
 
-    /// How often the laptop has followed the site's address to another node.
-    fn moves(&self, since: f64, until: f64) -> usize {
-        let is_meant =
-            |(at, ip): &&(f64, IpAddr)| *ip == self.site.entrance && (since..until).contains(at);
-        self.evidence.moves.iter().filter(is_meant).count()
+    fn has_moved(&self, since: f64, until: f64) -> bool {
+        let mut moves = self.evidence.moves.iter();
+        moves.any(|(at, ip)| *ip == self.site.entrance && (since..until).contains(at))
     }
 
     fn is_lost(&self, hop: &Hop) -> bool {

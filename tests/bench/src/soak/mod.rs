@@ -9,6 +9,7 @@ mod evidence;
 mod excuses;
 mod leaks;
 mod observer;
+mod pins;
 mod report;
 mod scene;
 mod verdict;

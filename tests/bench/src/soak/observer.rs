@@ -13,6 +13,7 @@ use super::census::Census;
 use super::clients::{self, Group};
 use super::evidence::LAG;
 use super::leaks::Course;
+use super::pins;
 use super::report::Report;
 use super::scene::Entrance;
 use super::work::rest;
@@ -123,6 +124,13 @@ impl<'a> Observer<'a> {
                     .moves
                     .extend(former.filter(|former| former != mac).map(|_| (now(), ip)));
             }
+        }
+        let clients = self.groups.iter().flat_map(|group| &group.clients);
+        for client in clients.filter(|client| client.may_be_pinned()) {
+            let entrance = client.site.entrance;
+            let owner = self.next_hops.get(&entrance);
+            let pod = owner.and_then(|mac| pins::pod_of(self.lab, mac, entrance));
+            evidence.pins.extend(pod.map(|pod| (now(), entrance, pod)));
         }
         Ok(())
     }

@@ -1,7 +1,7 @@
 //! Decides whether a client was harmed, or whether a limit in the book explains what it saw. Pure.
 
 use super::evidence::Evidence;
-use super::excuses::{self, Case, Death, Excuse, SUBSTITUTE, Site, is_substitute};
+use super::excuses::{self, Case, Excuse, PINNED, SUBSTITUTE, Site, is_substitute};
 use crate::ingress::records::{Outcome, Path, Request};
 
 /// Seconds without an answer. After a death, the grace time and TCP's retransmissions take up to 14.
@@ -60,8 +60,6 @@ pub(super) struct Client {
     state: State,
     /// The start of the first failed request since the last answer.
     failing_since: f64,
-    /// The connections that have died with their pod's node.
-    deaths: Vec<Death>,
 }
 
 impl Client {
@@ -72,8 +70,11 @@ impl Client {
             last: None,
             state: State::Served,
             failing_since: 0.0,
-            deaths: Vec::new(),
         }
+    }
+
+    pub(super) fn may_be_pinned(&self) -> bool {
+        self.habit == Habit::SamePort && self.state != State::Served
     }
 
     /// A symptom without an excuse is harm.
@@ -105,12 +106,6 @@ impl Client {
             return Some((Symptom::WrongAnswer, excuse));
         }
         let last = self.last.replace(answer)?;
-        if !was_intact && self.case(&last, request, evidence).has_pod_booted() {
-            self.deaths.push(Death {
-                last_answer: last.at,
-                next_answer: request.began,
-            });
-        }
         let has_changed = match self.habit {
             Habit::New | Habit::Burst => false,
             Habit::Sticky => last.path.pod != path.pod,
@@ -163,6 +158,10 @@ impl Client {
             return None;
         }
         let excuse = self.excuse_hang(last, request, evidence);
+        if excuse == Some(PINNED) {
+            // The pod's absence need not explain this time too.
+            self.failing_since = request.ended;
+        }
         self.state = match excuse {
             Some(_) => State::Broken {
                 since: request.ended,
@@ -209,8 +208,7 @@ impl Client {
             .of_sticky_hang()
             .filter(|_| self.habit == Habit::Sticky))
         .or(case
-            .of_same_port(self.failing_since)
-            .or((self.deaths.iter()).find_map(|died| case.of_returned_address(*died)))
+            .of_same_port(request.ended - HANG)
             .filter(|_| self.habit == Habit::SamePort))
         .or(case
             .of_missing_reset(only_listens)

@@ -165,23 +165,6 @@ fn without_forwarding_a_single_pod_is_excused_only_by_a_fault_on_its_path() {
             "{workload:?} {step}"
         );
     }
-    for (step, lacks_forwarding, excuse) in [
-        ("shutdown:1", true, Some(PINNED)),
-        ("shutdown:1", false, None),
-        ("shutdown:2", true, None),
-    ] {
-        let mut evidence = Evidence {
-            lacks_forwarding,
-            ..evidence(Broker, step, Ready)
-        };
-        // A new pod serves at once.
-        evidence.pods[1].1[0].started = 2.0;
-        assert_eq!(
-            verdict(Broker, SamePort, &evidence, "timeout"),
-            Some((Hang, excuse)),
-            "{step}"
-        );
-    }
 }
 
 #[test]
@@ -228,50 +211,34 @@ fn a_udp_session_may_change_its_source_only_as_the_address_follows_the_pod() {
 }
 
 #[test]
-fn a_client_with_one_port_may_hang_after_its_pod_has_ended() {
-    for (habit, excuse) in [(SamePort, Some(PINNED)), (WebSocket, None)] {
-        let mut evidence = evidence(Broker, "rollout:broker", Terminating);
+fn a_client_with_one_port_may_hang_while_conntrack_sends_it_to_a_former_pod() {
+    // The former pod has the address 5, and the new one 6.
+    for (habit, step, lacks_forwarding, (at, pinned), excuse) in [
+        (SamePort, "rollout:broker", false, (20.0, 5), Some(PINNED)),
+        (SamePort, "rollout:broker", false, (20.0, 6), None),
+        (SamePort, "rollout:broker", false, (5.0, 5), None),
+        (WebSocket, "rollout:broker", false, (20.0, 5), None),
+        (SamePort, "shutdown:1", false, (20.0, 5), None),
+        (SamePort, "shutdown:1", true, (20.0, 5), Some(PINNED)),
+    ] {
+        let mut evidence = Evidence {
+            pins: vec![(at, site(Broker).entrance, [10, 78, 1, pinned].into())],
+            lacks_forwarding,
+            ..evidence(Broker, step, Terminating)
+        };
         let pods = &mut evidence.pods[1].1;
         pods.push(Pod {
             address: [10, 78, 1, 6].into(),
+            started: 2.0,
             state: Ready,
             ..pods[0].clone()
         });
-        assert_eq!(
-            verdict(Broker, habit, &evidence, "timeout"),
-            Some((Hang, excuse))
-        );
-    }
-}
-
-#[test]
-fn without_forwarding_a_client_with_one_port_may_meet_the_entry_of_its_dead_connection() {
-    for (step, moves, lacks_forwarding, ended, excuse) in [
-        ("power-cut:1", 2, true, 330, Some(RETURNED)),
-        ("power-cut:1", 2, true, 350, None),
-        ("power-cut:1", 2, false, 330, None),
-        ("power-cut:1", 1, true, 330, None),
-        ("power-cut:2", 2, true, 330, None),
-    ] {
-        let mut evidence = Evidence {
-            moves: vec![(35.0, site(Broker).entrance); moves],
-            lacks_forwarding,
-            ..evidence(Broker, step, Ready)
-        };
-        evidence.pods[1].1[0].started = 2.0;
-        let mut client = Client::new(site(Broker), SamePort);
-        judge(&mut client, &evidence, "error");
-        let path = json!({"pod": "broker-b", "address": "10.78.1.5", "peer": "10.78.1.1:1", "host": "broker"});
-        let lines = [
-            json!({"client": 0, "connection": "a", "began": 40, "ended": 40, "outcome": "answered", "path": path}),
-            json!({"client": 0, "began": 41, "ended": ended, "outcome": "timeout"}),
-        ];
-        let found =
-            lines.map(|line| client.judge(&serde_json::from_value(line).unwrap(), &evidence));
+        let mut client = Client::new(site(Broker), habit);
+        let found = judge(&mut client, &evidence, "timeout");
         assert_eq!(
             found,
-            [None, Some((Hang, excuse))],
-            "{step} {moves} {ended}"
+            Some((Hang, excuse)),
+            "{habit:?} {step} {at} {pinned}"
         );
     }
 }
@@ -362,7 +329,7 @@ fn the_book_has_each_excuse() {
     let book = ferrolb_lab::tools::checkout().join("docs");
     for (page, words) in [
         ENDED, PAUSED, SINGLE, LISTENS, REUSED, SUBSTITUTE, STALE, UNREADY, MOVED, NO_RESETS,
-        APART, EARLY, SOURCE, PINNED, RETURNED,
+        APART, EARLY, SOURCE, PINNED,
     ] {
         let text = std::fs::read_to_string(book.join(page)).unwrap();
         assert!(text.replace('\n', " ").contains(words), "{page}: {words}");
