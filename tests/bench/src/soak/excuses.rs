@@ -202,8 +202,8 @@ impl Case<'_> {
         let excuse = only_listens
             .then_some(LISTENS)
             .or(self.evidence.lacks_forwarding.then_some(NO_RESETS));
-        excuse
-            .filter(|_| self.hops.iter().any(|hop| self.is_lost(hop)) || self.is_early_in_a_pause())
+        let has_lost_owner = self.is_apart_in_a_pause() || self.is_early_in_a_pause();
+        excuse.filter(|_| has_lost_owner || self.hops.iter().any(|hop| self.is_lost(hop)))
     }
 
     fn has_moved(&self, since: f64, until: f64) -> bool {

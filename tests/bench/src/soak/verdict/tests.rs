@@ -164,6 +164,11 @@ fn without_forwarding_a_single_pod_is_excused_only_by_a_fault_on_its_path() {
             Some((Break, excuse)),
             "{workload:?} {step}"
         );
+        assert_eq!(
+            verdict(workload, Listener, &evidence, "timeout"),
+            Some((Hang, excuse.and(Some(LISTENS)))),
+            "{workload:?} {step}"
+        );
     }
 }
 
