@@ -75,6 +75,9 @@ pub(crate) fn run(args: &SoakArgs) -> Result<()> {
     }
     let mut observer = Observer::start(&testbed, &entrances, &folder)?;
     observer.report.evidence.lacks_forwarding = args.no_forwarding;
+    if args.no_forwarding {
+        observer.logs.expect_no_forwarder();
+    }
     if let Err(error) = live(args, &testbed.lab, &mut observer) {
         observer
             .report

@@ -13,6 +13,8 @@ const PANIC: &str = "panicked at";
 /// The logs of one lab.
 pub struct Logs {
     lab: PathBuf,
+    /// The containers that must have a log.
+    programs: &'static [&'static str],
     /// By inode, which a rotation keeps.
     containers: BTreeMap<u64, Log>,
 }
@@ -33,8 +35,14 @@ impl Logs {
     pub const fn new(lab: PathBuf) -> Self {
         Self {
             lab,
+            programs: &["-controller-", "-speaker-", "-forwarder-"],
             containers: BTreeMap::new(),
         }
+    }
+
+    /// The speakers' pods have no forwarder.
+    pub const fn expect_no_forwarder(&mut self) {
+        self.programs = &["-controller-", "-speaker-"];
     }
 
     /// Opens the logs of new containers. A file that has just gone is no error.
@@ -107,7 +115,7 @@ impl Logs {
     fn lack(&mut self, mark: &str, part: fn(&Log) -> &[u8]) -> io::Result<()> {
         self.read()?;
         // Without these logs, the search would prove nothing.
-        for program in ["-controller-", "-speaker-", "-forwarder-"] {
+        for program in self.programs {
             let mut logs = self.containers.values();
             ensure(
                 logs.any(|log| log.name.contains(program) && !log.bytes.is_empty()),
