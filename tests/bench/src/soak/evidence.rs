@@ -5,8 +5,10 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use super::events::{Event, OnNode, STAGGER, Step, Workload};
 
-/// The seconds by which the evidence may follow a symptom, and by which a proxy may lag behind the API server.
+/// The seconds by which the evidence may follow a symptom.
 pub(super) const LAG: f64 = 2.0;
+/// The seconds by which Traefik may lag behind a pod's status: one for the slice, and two for Traefik's own throttle.
+pub(super) const PROXY_LAG: f64 = 3.0;
 /// The seconds between two looks at whether a pod serves.
 const RESOLUTION: f64 = 0.2;
 
@@ -130,7 +132,7 @@ impl Evidence {
         let mut addresses = BTreeSet::from_iter(pods.map(|pod| pod.address));
         addresses.retain(|address| self.was_reused(workload, (*address).into(), until));
         seconds_with(since, until, |time| {
-            self.lists(time - LAG, time).flatten().any(|listed| {
+            self.lists(time - PROXY_LAG, time).flatten().any(|listed| {
                 let mut now = self.lists(time, time).flatten();
                 listed.workload == Some(workload)
                     && listed.state == PodState::Ready

@@ -3,7 +3,7 @@
 use std::net::{IpAddr, SocketAddrV4};
 
 use super::events::{OnNode, Workload};
-use super::evidence::{Evidence, LAG, PodState, node_of};
+use super::evidence::{Evidence, LAG, PROXY_LAG, PodState, node_of};
 use crate::ingress::records::Path;
 
 /// A page of the book, and its words for a limit.
@@ -155,7 +155,7 @@ impl Case<'_> {
 
     /// Kubernetes has taken the pod of a sticky session for not ready, and FerroLB has not marked that pod.
     pub(super) fn of_moved_session(&self) -> Option<Excuse> {
-        let mut states = self.states(self.hops.first()?, self.since - LAG)?;
+        let mut states = self.states(self.hops.first()?, self.since - PROXY_LAG)?;
         let is_ours = states.clone().any(|state| state == Some(PodState::Marked));
         (!is_ours && states.any(|state| state == Some(PodState::Unready))).then_some(UNREADY)
     }
@@ -170,7 +170,7 @@ impl Case<'_> {
         };
         let is_direct = dialled(path).is_some_and(|pod| *pod.ip() == path.address);
         let is_listed = self
-            .states(&hop, self.until - LAG)?
+            .states(&hop, self.until - PROXY_LAG)?
             .any(|state| state.is_some());
         let was_owed = !self.evidence.lacks_forwarding
             && self.evidence.is_served(self.site.host, self.until - LAG)

@@ -297,7 +297,7 @@ fn only_a_lost_or_ended_replica_at_a_reused_address_excuses_an_outage() {
     for (step, state, former, seconds) in [
         ("outage:1", Ready, None, 28.0),
         ("pause:1", Ready, None, 3.0),
-        ("rollout:shop", Terminating, Some(Wiki), 2.0),
+        ("rollout:shop", Terminating, Some(Wiki), 3.0),
         ("outage:1", Ready, Some(Shop), 0.0),
         ("outage:3", Ready, None, 0.0),
         ("rollout:wiki", Ready, None, 0.0),
@@ -326,6 +326,16 @@ fn the_pod_that_answers_wrongly_does_not_make_an_address_reused() {
         evidence.pods[usize::from(started > 0.0)].1.push(other);
         let found = verdict(Shop, New, &evidence, "wiki-a 10.78.1.5:80");
         assert_eq!(found, Some((WrongAnswer, excuse)));
+    }
+}
+
+#[test]
+fn a_proxy_may_dial_an_address_for_its_throttle_and_one_second_after_its_removal() {
+    for (removed, excuse) in [(23.5, Some(STALE)), (22.5, None)] {
+        let mut evidence = evidence(Wiki, "reboot:1", Ready);
+        evidence.pods.push((removed, Vec::new()));
+        let found = verdict(Wiki, New, &evidence, "cart-a 10.78.1.5:80");
+        assert_eq!(found, Some((WrongAnswer, excuse)), "{removed}");
     }
 }
 
