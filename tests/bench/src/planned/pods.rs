@@ -58,20 +58,28 @@ pub(crate) fn wait_until_back(
     affected: impl Fn(&Pod) -> bool,
 ) -> Result<()> {
     expect(lab, "the pods to be back", |pods| {
-        for pod in pods {
-            let is_old = before
-                .iter()
-                .any(|old| affected(old) && old.container == pod.container);
-            ensure!(pod.is_ready && !pod.is_terminating && !is_old, "{pod:?}");
-        }
-        ensure!(
-            pods.len() >= before.len(),
-            "{} of {} exist",
-            pods.len(),
-            before.len()
-        );
-        Ok(())
+        ensure_back(pods, before, &affected)
     })
+}
+
+pub(crate) fn ensure_back(
+    pods: &[Pod],
+    before: &[Pod],
+    affected: impl Fn(&Pod) -> bool,
+) -> Result<()> {
+    for pod in pods {
+        let is_old = before
+            .iter()
+            .any(|old| affected(old) && old.container == pod.container);
+        ensure!(pod.is_ready && !pod.is_terminating && !is_old, "{pod:?}");
+    }
+    ensure!(
+        pods.len() >= before.len(),
+        "{} of {} exist",
+        pods.len(),
+        before.len()
+    );
+    Ok(())
 }
 
 pub(super) fn wait_for_deployments(lab: &Lab) -> Result<()> {
@@ -132,7 +140,7 @@ fn misplaced<'a>(pods: &'a [Pod], workload: &str, nodes: &[String]) -> Vec<&'a P
         .collect()
 }
 
-fn expect(lab: &Lab, what: &str, check: impl Fn(&[Pod]) -> Result<()>) -> Result<()> {
+pub(crate) fn expect(lab: &Lab, what: &str, check: impl Fn(&[Pod]) -> Result<()>) -> Result<()> {
     Ok(wait::until(what, BOOT_TIMEOUT, || {
         list(lab).and_then(|pods| check(&pods)).map_err(|error| {
             std::thread::sleep(POLL_PAUSE);

@@ -30,19 +30,30 @@ pub(super) fn run(lab: &Lab, step: &Step) -> Result<()> {
             .into_iter()
             .try_for_each(|thread| thread.join().map_err(|_| anyhow!("{step} panicked"))?)
     })?;
-    pods::wait_until_back(lab, &before, |pod| {
+    let is_affected = |pod: &pods::Pod| {
         step.0.iter().any(|event| match *event {
             Event::Rollout(workload) => pod.workload == name(workload),
             Event::Node(kind, node) => kind.boots() && pod.node == plan::node_name(node),
             Event::Scale(_) | Event::Cluster(_) => false,
         })
+    };
+    pods::expect(lab, "the pods to be back", |pods| {
+        if pods.len() < before.len() {
+            delete_ended_pods(lab)?;
+        }
+        pods::ensure_back(pods, &before, is_affected)
     })?;
-    // Kubernetes stalls a Recreate update for minutes while the Deployment has a pod that a shutdown has ended.
+    delete_ended_pods(lab)?;
+    Ok(servers::wait_for_api_servers(lab)?)
+}
+
+/// Kubernetes stalls a Recreate update for minutes while the Deployment has a pod that a shutdown has ended. That
+/// can be an update of this step, or of a later step.
+fn delete_ended_pods(lab: &Lab) -> Result<()> {
     kubectl(
         lab,
         "delete pods --field-selector=status.phase!=Running,status.phase!=Pending --wait=false",
-    )?;
-    Ok(servers::wait_for_api_servers(lab)?)
+    )
 }
 
 /// Makes the plugin host-local start over at a node's lowest free pod address.
