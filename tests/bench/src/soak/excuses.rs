@@ -197,6 +197,21 @@ impl Case<'_> {
         (is_reused && self.is_lost(pod)).then_some(REUSED)
     }
 
+    /// Each request from `first` to `last` can have met a replica without a substitute, at a live proxy. A kept
+    /// connection through a lost node is owed a reset.
+    pub(super) fn of_unlucky_requests(
+        &self,
+        (first, last): (f64, f64),
+        keeps_connection: bool,
+    ) -> Option<Excuse> {
+        let workload = self.site.workload;
+        let is_stuck = keeps_connection && self.hops.iter().any(|hop| self.is_lost(hop));
+        let seconds = self
+            .evidence
+            .without_substitute(workload, first, last + LAG);
+        (!workload.is_single() && !is_stuck && seconds > last - first).then_some(REUSED)
+    }
+
     /// A connection to a lost node gets no reset if its client only listens, or if the nodes do not forward.
     pub(super) fn of_missing_reset(&self, only_listens: bool) -> Option<Excuse> {
         let excuse = only_listens

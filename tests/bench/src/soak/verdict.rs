@@ -157,7 +157,8 @@ impl Client {
         if request.ended - since < HANG {
             return None;
         }
-        let excuse = self.excuse_hang(last, request, evidence);
+        let excuse = (self.excuse_hang(last, request, evidence))
+            .or_else(|| self.excuse_unlucky(last, request, since, evidence));
         if excuse == Some(PINNED) {
             // The pod's absence need not explain this time too.
             self.failing_since = request.ended;
@@ -177,13 +178,7 @@ impl Client {
         request: &Request,
         evidence: &Evidence,
     ) -> Option<Excuse> {
-        let mut case = self.case(last, request, evidence);
-        match self.habit {
-            // A cookie names only the pod, and HTTP/2 ends at the proxy.
-            Habit::Sticky => case.hops.truncate(1),
-            Habit::Http2 if last.path.forwarded.is_some() => drop(case.hops.remove(0)),
-            _ => {}
-        }
+        let case = self.kept_case(last, request, evidence);
         (case.of_break())
             .or(case
                 .of_moved_session()
@@ -194,12 +189,7 @@ impl Client {
 
     fn excuse_hang(&self, last: &Answer, request: &Request, evidence: &Evidence) -> Option<Excuse> {
         let case = self.case(last, request, evidence);
-        let keeps_connection = (matches!(self.state, State::Waiting { .. })
-            || (request.connection.is_some() && request.connection == last.connection))
-            && !matches!(
-                self.habit,
-                Habit::New | Habit::Burst | Habit::Sticky | Habit::Udp
-            );
+        let keeps_connection = self.keeps_connection(last, request);
         let only_listens = keeps_connection && self.habit == Habit::Listener;
         (case
             .of_single_pod(self.failing_since)
@@ -213,6 +203,39 @@ impl Client {
         .or(case
             .of_missing_reset(only_listens)
             .filter(|_| keeps_connection))
+    }
+
+    fn excuse_unlucky(
+        &self,
+        last: &Answer,
+        request: &Request,
+        since: f64,
+        evidence: &Evidence,
+    ) -> Option<Excuse> {
+        let case = self.kept_case(last, request, evidence);
+        let requests = (since.min(request.began), request.began);
+        case.of_unlucky_requests(requests, self.keeps_connection(last, request))
+    }
+
+    fn keeps_connection(&self, last: &Answer, request: &Request) -> bool {
+        (matches!(self.state, State::Waiting { .. })
+            || (request.connection.is_some() && request.connection == last.connection))
+            && !matches!(
+                self.habit,
+                Habit::New | Habit::Burst | Habit::Sticky | Habit::Udp
+            )
+    }
+
+    /// The case with only those hops that the client's connection or session depends on.
+    fn kept_case<'a>(&self, last: &Answer, request: &Request, evidence: &'a Evidence) -> Case<'a> {
+        let mut case = self.case(last, request, evidence);
+        match self.habit {
+            // A cookie names only the pod, and HTTP/2 ends at the proxy.
+            Habit::Sticky => case.hops.truncate(1),
+            Habit::Http2 if last.path.forwarded.is_some() => drop(case.hops.remove(0)),
+            _ => {}
+        }
+        case
     }
 
     fn case<'a>(&self, last: &Answer, request: &Request, evidence: &'a Evidence) -> Case<'a> {
