@@ -7,7 +7,7 @@ use super::super::events::Workload::{self, Broker, Media, Shop, Traefik, Wiki};
 use super::super::evidence::PodState::{self, Marked, Ready, Terminating, Unready};
 use super::super::evidence::{Pod, Span};
 use super::super::excuses::*;
-use super::Habit::{Listener, New, SamePort, Sticky, Udp, WebSocket};
+use super::Habit::{Http2, Listener, New, SamePort, Sticky, Udp, WebSocket};
 use super::Symptom::{Break, Hang, WrongAnswer};
 use super::*;
 
@@ -311,6 +311,37 @@ fn only_a_lost_or_ended_replica_at_a_reused_address_excuses_an_outage() {
         evidence.pods.insert(0, (-99.0, vec![earlier]));
         let found = bounds::of_reused_addresses(site(Shop), &evidence.spans[0], &evidence);
         assert!((found - seconds).abs() < 0.3, "{step} {former:?}: {found}");
+    }
+}
+
+#[test]
+fn only_a_replica_without_a_substitute_excuses_the_hang_of_further_requests() {
+    for (habit, step, former, excuse) in [
+        (New, "outage:1", Wiki, Some(REUSED)),
+        (Http2, "outage:1", Wiki, Some(REUSED)),
+        (WebSocket, "outage:1", Wiki, None),
+        (New, "outage:1", Shop, None),
+        (New, "outage:3", Wiki, None),
+        (New, "pause:1", Wiki, None),
+    ] {
+        let mut evidence = evidence(Shop, step, Ready);
+        let earlier = Pod {
+            workload: Some(former),
+            started: -99.0,
+            ..evidence.pods[0].1[0].clone()
+        };
+        evidence.pods.insert(0, (-99.0, vec![earlier]));
+        let mut client = Client::new(site(Shop), habit);
+        judge(&mut client, &evidence, "shop-a 10.78.1.5:80");
+        let found = [3, 22].map(|began| {
+            let line = json!({"client": 0, "connection": "a", "began": began, "ended": began + 2, "outcome": "timeout"});
+            client.judge(&serde_json::from_value(line).unwrap(), &evidence)
+        });
+        assert_eq!(
+            found,
+            [None, Some((Hang, excuse))],
+            "{habit:?} {step} {former:?}"
+        );
     }
 }
 
