@@ -104,14 +104,18 @@ impl Case<'_> {
                 && !hop.pod.is_some_and(Workload::is_single)
                 && self.has_met(hop, |kind| self.breaks_replicas(kind))
         };
-        let is_moved = self.evidence.lacks_forwarding
-            && has_replicas
-            && self.has_moved(self.since, self.until + LAG);
         (self.hops.iter().any(has_ended).then_some(ENDED))
             .or(self.hops.iter().any(is_paused).then_some(PAUSED))
-            .or(is_moved.then_some(MOVED))
+            .or(self.of_move(self.until))
             .or(self.is_apart_in_a_pause().then_some(APART))
             .or(self.is_early_in_a_pause().then_some(EARLY))
+    }
+
+    /// Without forwarding, the address of replicas has moved between the last answer and `until`. The new owner sends
+    /// no reset if it still has a conntrack entry of an earlier connection from the same port.
+    pub(super) fn of_move(&self, until: f64) -> Option<Excuse> {
+        let may_break = self.evidence.lacks_forwarding && !self.site.workload.front().is_single();
+        (may_break && self.has_moved(self.since, until + LAG)).then_some(MOVED)
     }
 
     /// The node that has accepted a connection to a single pod on another node.

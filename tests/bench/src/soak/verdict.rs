@@ -202,6 +202,7 @@ impl Client {
             .filter(|_| self.habit == Habit::SamePort))
         .or(case
             .of_missing_reset(only_listens)
+            .or(case.of_move(self.failing_since))
             .filter(|_| keeps_connection))
     }
 

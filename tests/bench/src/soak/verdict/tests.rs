@@ -129,20 +129,26 @@ fn each_excuse_needs_its_evidence() {
 }
 
 #[test]
-fn without_forwarding_only_a_move_of_the_address_excuses_a_break() {
-    for (workload, moved, excuse) in [
-        (Shop, 240, Some(MOVED)),
-        (Shop, 241, None),
-        (Broker, 240, None),
+fn without_forwarding_only_a_move_of_the_address_excuses_a_lost_connection() {
+    for (workload, habit, (at, moved), lacks_forwarding, symptom, excuse) in [
+        (Shop, WebSocket, (20.0, 240), true, Break, Some(MOVED)),
+        (Shop, WebSocket, (20.0, 241), true, Break, None),
+        (Broker, WebSocket, (20.0, 240), true, Break, None),
+        (Shop, Listener, (2.0, 240), true, Hang, Some(MOVED)),
+        (Shop, Listener, (2.0, 240), false, Hang, None),
+        (Shop, Listener, (20.0, 240), true, Hang, None),
+        (Shop, New, (2.0, 240), true, Hang, None),
     ] {
         let evidence = Evidence {
-            moves: vec![(20.0, [10, 77, 0, moved].into())],
-            lacks_forwarding: true,
+            moves: vec![(at, [10, 77, 0, moved].into())],
+            lacks_forwarding,
             ..evidence(workload, "rollout:traefik", Ready)
         };
+        let result = if symptom == Hang { "timeout" } else { "error" };
         assert_eq!(
-            verdict(workload, WebSocket, &evidence, "error"),
-            Some((Break, excuse))
+            verdict(workload, habit, &evidence, result),
+            Some((symptom, excuse)),
+            "{workload:?} {habit:?} {at} {moved}"
         );
     }
 }
