@@ -39,6 +39,10 @@ pub(super) const PINNED: Excuse = (
     "corner-cases.md",
     "kube-proxy's conntrack entry can send that client to the former pod",
 );
+pub(super) const REPEATED: Excuse = (
+    "corner-cases.md",
+    "A later connection from the same port goes to the lost pod too",
+);
 pub(super) const NO_RESETS: Excuse = ("forwarding.md", "a node loses **all forwarding,**");
 
 /// The seconds that a client needs to notice a break and to connect again.

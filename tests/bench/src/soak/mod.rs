@@ -1,6 +1,7 @@
 //! `make soak`: one cluster with the usual workloads lives through a series of ordinary events.
 //! The run fails on harm.
 
+mod attempts;
 mod bounds;
 mod census;
 mod clients;

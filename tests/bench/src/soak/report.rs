@@ -8,6 +8,7 @@ use anyhow::{Result, ensure};
 use ferrolb_lab::lab::Lab;
 use ferrolb_lab::{files, netns, plan, run};
 
+use super::attempts::Attempts;
 use super::bounds;
 use super::clients::NEW_INTERVAL;
 use super::evidence::Evidence;
@@ -27,6 +28,7 @@ pub(super) struct Report {
     pub(super) evidence: Evidence,
     /// The seconds of failed new requests, by the index of a step that is not judged yet, and by client.
     outages: BTreeMap<(usize, String), (Site, f64)>,
+    attempts: Attempts,
     /// By kind of step: the largest share of its bound that an outage has taken, with its step and its client.
     closest: BTreeMap<String, (f64, String)>,
     /// By step and kind: the first harm, and their number.
@@ -55,6 +57,9 @@ impl Report {
                 .insert(client.site.workload as u8);
             self.substituted += usize::from(excuses::is_substitute(path));
         }
+        // With forwarding, the owner deletes such entries.
+        let meets_entry = self.evidence.lacks_forwarding
+            && self.attempts.is_repeated(request, client.site.entrance);
         if client.habit == Habit::New
             && let Some(step) = self
                 .evidence
@@ -66,7 +71,10 @@ impl Report {
             let counts = self.requests.entry(step).or_default();
             counts[column] += usize::from(request.outcome != Outcome::Answered);
             counts[column + 1] += 1;
-            if request.outcome != Outcome::Answered {
+            if meets_entry {
+                let excuse = (Symptom::Outage, excuses::REPEATED);
+                *self.excused.entry(excuse).or_default() += 1;
+            } else if request.outcome != Outcome::Answered {
                 let outage = self.outages.entry((step, name.to_owned()));
                 outage.or_insert((client.site, 0.0)).1 += NEW_INTERVAL;
             }
