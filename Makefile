@@ -56,7 +56,8 @@ PURE := unit layers config allocation
 BESIDE_LAB := wire api kubectl manifests
 SHORT := lint $(PURE) sim $(BESIDE_LAB) lab
 BESIDE_LONG_LABS := api-cases
-LONG_LABS := lab-tool migration cilium-check lab-forwarding lab-cli lab-bgp lab-hosts lab-long soak-short
+# The suites that first compile the previous release, MetalLB or Cilium come later, so that results appear early.
+LONG_LABS := lab-tool lab-hosts lab-bgp lab-forwarding lab-cli migration cilium-check lab-long soak-short
 FULL := docs sim-large $(BESIDE_LONG_LABS) $(LONG_LABS)
 BEFORE_GUEST := image-check publish-check
 BESIDE_GUEST := conformance go-vet install-check kind-check
