@@ -62,6 +62,8 @@ pub struct Silence {
     pub sent: usize,
     /// Number of probes without an answer.
     pub lost: usize,
+    /// When the first and the last of those probes were sent.
+    pub lost_between: Option<(Duration, Duration)>,
     /// The longest period in which probes kept failing: from one lost probe to a later one, with
     /// less than a second between losses. With policy Cluster, only a share fails in that period.
     pub failing: Duration,
@@ -82,6 +84,8 @@ pub fn silence(samples: &[Sample]) -> Silence {
     let last = samples.last().map_or(first, |s| s.sent);
     let end = answers.last().map_or(last, |answer| answer.at.max(last));
     let (from, index) = longest(first, end, &answers);
+    let lost = samples.iter().filter(|sample| sample.answer.is_none());
+    let lost: Vec<Duration> = lost.map(|sample| sample.sent).collect();
     let by = |index: Option<usize>| {
         index
             .and_then(|i| answers.get(i))
@@ -96,8 +100,9 @@ pub fn silence(samples: &[Sample]) -> Silence {
         before: by(index.checked_sub(1)),
         after: by(Some(index)),
         sent: samples.len(),
-        lost: samples.len() - answers.len(),
-        failing: failing(samples),
+        lost: lost.len(),
+        lost_between: lost.first().copied().zip(lost.last().copied()),
+        failing: failing(&lost),
         probed: end.saturating_sub(first),
         stalled: stalled(samples),
     }
@@ -119,9 +124,7 @@ fn longest(first: Duration, end: Duration, answers: &[&Answer]) -> (Duration, us
     (found.1, found.2)
 }
 
-fn failing(samples: &[Sample]) -> Duration {
-    let lost = samples.iter().filter(|sample| sample.answer.is_none());
-    let lost: Vec<Duration> = lost.map(|sample| sample.sent).collect();
+fn failing(lost: &[Duration]) -> Duration {
     let periods = lost.chunk_by(|one, next| *next < *one + Duration::from_secs(1));
     let lengths = periods.filter_map(|period| period.last()?.checked_sub(*period.first()?));
     lengths.max().unwrap_or_default()

@@ -278,4 +278,5 @@ fn a_share_of_lost_probes_is_one_period_and_a_straggler_is_not_part_of_it() {
     };
     let samples: Vec<Sample> = (0..300).map(sample).collect();
     assert_eq!(silence(&samples).failing, Duration::from_millis(1_200));
+    assert_eq!(silence(&samples).lost_between, Some((ms(600), ms(4_000))));
 }

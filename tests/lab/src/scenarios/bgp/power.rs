@@ -77,6 +77,12 @@ pub struct Outcome {
     /// The requests without an answer.
     pub lost: usize,
     pub sent: usize,
+    /// When the client sent the first and the last of the lost requests, counted from its start before the notice.
+    pub lost_between: Option<(Duration, Duration)>,
+    /// When the node lost its power, on the same clock.
+    pub cut_at: Duration,
+    /// The longest time in which the client did not get to send a request.
+    pub stalled: Duration,
 }
 
 fn held(routers: &[Router<'_>]) -> Result<Vec<Held>, LabError> {
@@ -96,6 +102,7 @@ pub fn cut(routers: &[Router<'_>], notice: Notice) -> Result<Vec<Outcome>, CutEr
     kubectl(lab, "-n demo rollout restart deployment/web")?;
     kubectl(lab, "-n demo rollout status deployment/web --timeout=120s")?;
     expect(routers, WEB, &all)?;
+    let began = Instant::now();
     let probes = routers
         .iter()
         .map(|router| Probe::start(&router.client(), Target::http(HTTP)));
@@ -134,6 +141,9 @@ pub fn cut(routers: &[Router<'_>], notice: Notice) -> Result<Vec<Outcome>, CutEr
             gone_after: gone[index].unwrap_or(TIMEOUT),
             lost: seen.lost,
             sent: seen.sent,
+            lost_between: seen.lost_between,
+            cut_at: start - began,
+            stalled: seen.stalled,
         });
     }
     lab.heal(node)?;
