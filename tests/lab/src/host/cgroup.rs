@@ -146,11 +146,12 @@ impl Group {
         })
     }
 
+    /// Also true while the group is still freezing.
     #[must_use]
     pub(crate) fn is_frozen(&self) -> bool {
         self.freezer().is_ok_and(|(dir, freezer)| {
-            let (frozen, _) = freezer.frozen;
-            files::read(&dir.join(freezer.control)).is_ok_and(|value| value.trim() == frozen)
+            let (thawed, _) = freezer.thawed;
+            files::read(&dir.join(freezer.control)).is_ok_and(|value| value.trim() != thawed)
         })
     }
 
