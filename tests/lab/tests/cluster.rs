@@ -100,6 +100,7 @@ fn starts_fails_heals_and_is_removed_completely() {
     assert_eq!(lab.node(1).exec(["hostname"]).unwrap().trim(), "node-1");
     a_nic_can_be_added_and_removed(lab);
     services_stay_stopped_while_the_kernel_answers(lab);
+    a_node_freezes_while_it_starts_programs(lab);
     every_failure_heals(lab);
     the_api_server_comes_back_at_its_address(lab);
 
@@ -150,6 +151,22 @@ fn services_stay_stopped_while_the_kernel_answers(lab: &Lab) {
         lab.heal(1).unwrap();
         wait_for_node(lab, "True");
     }
+}
+
+/// The freezer of cgroup v1 can miss a process that is about to wait in vfork(2).
+fn a_node_freezes_while_it_starts_programs(lab: &Lab) {
+    let script = "group=/sys/fs/cgroup/freezer/init/cgroup.procs; \
+                  if [ -e $group ]; then echo $$ >$group; fi; \
+                  until [ -e /run/enough ]; do /bin/true; done";
+    let node = lab.node(1);
+    let mut command = node.command(["dash", "-ec", script]).unwrap();
+    let mut programs = command.spawn().unwrap();
+    for _ in 0..50 {
+        lab.fail(1, FailureMode::Freeze).unwrap();
+        lab.heal(1).unwrap();
+    }
+    node.exec(["touch", "/run/enough"]).unwrap();
+    assert!(programs.wait().unwrap().success());
 }
 
 fn every_failure_heals(lab: &Lab) {

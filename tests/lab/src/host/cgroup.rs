@@ -138,8 +138,10 @@ impl Group {
         } else {
             freezer.thawed
         };
-        files::write_existing(&dir.join(freezer.control), value)?;
         wait::until("the cgroup to freeze or thaw", DEADLINE, || {
+            // On v1, a process that was about to wait in vfork(2) freezes only on another request.
+            files::write_existing(&dir.join(freezer.control), value)
+                .map_err(|error| error.sentence())?;
             let state = files::read(&dir.join(freezer.state)).map_err(|error| error.sentence())?;
             let is_reached = state.lines().any(|line| line == reached);
             is_reached.then_some(()).ok_or(state)
