@@ -190,6 +190,11 @@ impl Lab {
         faults::fail(&self.dirs, node, how)
     }
 
+    /// Lets the nodes have the CPUs before the control plane and the clients, until the lab is removed.
+    pub fn favour_nodes(&self) -> Result<(), LabError> {
+        (1..=self.nodes()).try_for_each(|number| node::favour(&self.dirs, number))
+    }
+
     /// Undoes every [`Lab::fail`] of a node.
     pub fn heal(&self, node: u8) -> Result<(), LabError> {
         faults::heal(&self.dirs, node, &self.options()?)

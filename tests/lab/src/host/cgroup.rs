@@ -130,6 +130,17 @@ impl Group {
         pids
     }
 
+    /// Gives the group `times` the default weight in the competition for CPUs.
+    pub(crate) fn weigh(&self, times: u32) -> Result<(), LabError> {
+        for (name, default) in [("cpu.shares", 1024), ("cpu.weight", 100)] {
+            let paths = self.dirs.iter().map(|dir| dir.join(name));
+            for path in paths.filter(|path| path.exists()) {
+                files::write_existing(&path, &(times * default).to_string())?;
+            }
+        }
+        Ok(())
+    }
+
     /// Freezes or thaws the whole group.
     pub(crate) fn freeze(&self, frozen: bool) -> Result<(), LabError> {
         let (dir, freezer) = self.freezer()?;

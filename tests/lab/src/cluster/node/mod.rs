@@ -154,6 +154,11 @@ pub(crate) fn exec<S: AsRef<std::ffi::OsStr>>(
     Ok(command)
 }
 
+/// Gives a node a larger share of scarce CPUs than the machine's other programs.
+pub(crate) fn favour(dirs: &Dirs, node: u8) -> Result<(), LabError> {
+    cgroup_records::read(dirs, &plan::node_name(node))?.weigh(8)
+}
+
 /// PATH on a node: the lab's tools first.
 fn node_path() -> String {
     format!(

@@ -30,6 +30,9 @@ pub(crate) fn none_moves_between_healthy_nodes(fixture: &Fixture) -> Result<(), 
 
 /// Leaves its Services behind: deleting them takes longer than starting a new lab.
 pub(crate) fn each_has_one_owner(fixture: &Fixture) -> Result<(), Failure> {
+    // On two cores, the API server and the clients would leave each node less than half a core for
+    // minutes, and a speaker would wait for a CPU for longer than its detect time.
+    fixture.lab.favour_nodes()?;
     let watch = prepare(fixture, 1_000)?;
     nothing_moves_while_they_are_created(fixture, &watch, 1_000)?;
     others_take_over(fixture, &watch)
