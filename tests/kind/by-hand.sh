@@ -33,6 +33,7 @@ follow 'Pull the plug'
 await_nodes 20 1
 failed=$(grep -c failed "$ANSWERS" || true)
 echo "$OWNER is disconnected; failed requests: $failed"
+echo "the loop's last answers:" && tail -n 30 "$ANSWERS"
 ((failed <= 2)) || fail "the page promises at most two"
 kubectl wait --for=condition=Ready "node/$OWNER" --timeout=0
 follow 'Bring the node back'
