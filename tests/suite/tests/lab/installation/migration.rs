@@ -81,7 +81,8 @@ fn a_trial_leaves_metallbs_services_alone(
     theirs: Ipv4Addr,
 ) -> Result<(), Failure> {
     let lab = &fixture.lab;
-    let versions = || fixture.kubectl("get services -ojsonpath={..resourceVersion}");
+    let versions =
+        || fixture.kubectl("get services -ojsonpath={.items[*].metadata.resourceVersion}");
     let before = versions()?;
     one_pod::roll_out(lab, 2, Strategy::Recreate)?;
     follow(lab, folder, "docs/try.md", "Beside MetalLB")?;
