@@ -57,7 +57,7 @@ BESIDE_LAB := wire api kubectl manifests
 SHORT := lint $(PURE) sim $(BESIDE_LAB) lab
 BESIDE_LONG_LABS := api-cases
 # The suites that first compile the previous release, MetalLB or Cilium come later, so that results appear early.
-LONG_LABS := lab-tool lab-hosts lab-bgp lab-forwarding lab-cli migration cilium-check lab-long soak-short
+LONG_LABS := lab-tool soak-short lab-hosts lab-bgp lab-forwarding lab-cli migration cilium-check lab-long
 FULL := docs sim-large $(BESIDE_LONG_LABS) $(LONG_LABS)
 BEFORE_GUEST := image-check publish-check
 BESIDE_GUEST := conformance go-vet install-check kind-check
