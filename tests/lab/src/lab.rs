@@ -190,9 +190,9 @@ impl Lab {
         faults::fail(&self.dirs, node, how)
     }
 
-    /// Lets the nodes have the CPUs before the control plane and the clients, until the lab is removed.
-    pub fn favour_nodes(&self) -> Result<(), LabError> {
-        (1..=self.nodes()).try_for_each(|number| node::favour(&self.dirs, number))
+    /// Gives each node `times` the CPU weight of the control plane, and of any other program.
+    pub fn weigh_nodes(&self, times: u32) -> Result<(), LabError> {
+        (1..=self.nodes()).try_for_each(|number| node::weigh(&self.dirs, number, times))
     }
 
     /// Undoes every [`Lab::fail`] of a node.

@@ -154,9 +154,9 @@ pub(crate) fn exec<S: AsRef<std::ffi::OsStr>>(
     Ok(command)
 }
 
-/// Gives a node a larger share of scarce CPUs than the machine's other programs.
-pub(crate) fn favour(dirs: &Dirs, node: u8) -> Result<(), LabError> {
-    cgroup_records::read(dirs, &plan::node_name(node))?.weigh(8)
+/// Gives a node `times` the default share of scarce CPUs.
+pub(crate) fn weigh(dirs: &Dirs, node: u8, times: u32) -> Result<(), LabError> {
+    cgroup_records::read(dirs, &plan::node_name(node))?.weigh(times)
 }
 
 /// PATH on a node: the lab's tools first.

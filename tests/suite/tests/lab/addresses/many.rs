@@ -21,6 +21,9 @@ const SHARE: usize = 125;
 const OVERLAP: Duration = Duration::from_secs(3);
 /// How long the addresses must stay on their nodes after the last one is announced.
 const STEADY: Duration = Duration::from_secs(10);
+/// On two cores, the API server, the clients and the suites beside the lab would leave each node
+/// less than half a core, and a speaker would wait for a CPU for longer than its detect time.
+const NODE_WEIGHT: u32 = 8;
 
 pub(crate) fn none_moves_between_healthy_nodes(fixture: &Fixture) -> Result<(), Failure> {
     let watch = prepare(fixture, 100)?;
@@ -30,16 +33,15 @@ pub(crate) fn none_moves_between_healthy_nodes(fixture: &Fixture) -> Result<(), 
 
 /// Leaves its Services behind: deleting them takes longer than starting a new lab.
 pub(crate) fn each_has_one_owner(fixture: &Fixture) -> Result<(), Failure> {
-    // On two cores, the API server and the clients would leave each node less than half a core for
-    // minutes, and a speaker would wait for a CPU for longer than its detect time.
-    fixture.lab.favour_nodes()?;
     let watch = prepare(fixture, 1_000)?;
     nothing_moves_while_they_are_created(fixture, &watch, 1_000)?;
     others_take_over(fixture, &watch)
 }
 
-/// Adds the pool and the namespace, and starts to request the IPs of so many Services.
+/// Gives the nodes the CPUs first, adds the pool and the namespace, and starts to request the IPs
+/// of so many Services.
 fn prepare(fixture: &Fixture, services: u32) -> Result<Watch, Failure> {
+    fixture.lab.weigh_nodes(NODE_WEIGHT)?;
     let pool = "- name: many\n  addresses: [10.200.0.0/21]\n";
     fixture.apply(&configuration(pool))?;
     fixture.lab.kubectl(["create", "namespace", NAMESPACE])?;
@@ -47,6 +49,7 @@ fn prepare(fixture: &Fixture, services: u32) -> Result<Watch, Failure> {
 }
 
 fn remove(fixture: &Fixture) -> Result<(), Failure> {
+    fixture.lab.weigh_nodes(1)?;
     let delete = ["delete", "namespace", NAMESPACE, "--timeout=300s"];
     fixture.lab.kubectl(delete)?;
     Ok(())
