@@ -315,13 +315,11 @@ lab-cli: packages
 migration: packages $(TOOLS)/helm
 	$(CARGO_TEST) --test lab -- migration::
 
-# The suites' unoptimised programs, for about ten minutes.
+# About ten minutes. The programs are optimised, because the bounds need CPUs that two cores would otherwise lack.
 SOAK_EVENTS := rollout:shop,edit-services,rollout:broker+rollout:media,rollout:wiki,rollout:cart,pause:1,long-pause:2,crash:3,power-cut:3
 SOAK_EVENTS := $(SOAK_EVENTS),rollout:traefik,edit-pools+rollout:game,reboot:2,api-server:1,drain:3,shutdown:3+rollout:db
-soak-short: PACKAGES += iptables
-soak-short: packages
-	cargo build --workspace --locked --bin ferrolb-bench
-	target/debug/ferrolb-bench soak --events $(SOAK_EVENTS)
+soak-short:
+	$(MAKE) soak BENCH="--events $(SOAK_EVENTS)"
 
 cilium-check: cilium-programs
 	cargo lab build
