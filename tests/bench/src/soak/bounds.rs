@@ -6,6 +6,8 @@ use super::excuses::Site;
 
 /// What a single pod may cost beyond the time in which it was away.
 const BEYOND_ABSENCE: f64 = 2.0;
+/// A drain changes many slices at once. Kubernetes writes twenty a second, and kube-proxy falls behind too.
+const DRAIN: f64 = 4.0;
 /// Without detours and substitutes, requests fail until the marks and the proxies have caught up.
 const WITHOUT_FORWARDING: f64 = 4.0;
 
@@ -13,8 +15,7 @@ const WITHOUT_FORWARDING: f64 = 4.0;
 fn of_event(event: Event) -> f64 {
     match event {
         Event::Node(kind, _) if kind.boots() || kind.pause().is_some() => 3.0,
-        // A drain changes many slices at once, and Kubernetes writes twenty a second.
-        Event::Node(OnNode::Drain, _) => 4.0,
+        Event::Node(OnNode::Drain, _) => DRAIN,
         Event::Node(..) | Event::Rollout(_) | Event::Scale(_) | Event::Cluster(_) => 1.0,
     }
 }
@@ -31,9 +32,20 @@ pub(super) fn seconds(site: Site, span: &Span, evidence: &Evidence) -> f64 {
         seconds += factor * span.step.0.iter().copied().map(of_event).sum::<f64>();
     }
     if site.workload.is_single() {
-        seconds += evidence.away(site.host, span.began - LAG, span.ended) + BEYOND_ABSENCE;
+        seconds +=
+            evidence.away(site.host, span.began - LAG, span.ended) + beyond_absence(site, span);
     }
     seconds
+}
+
+/// Behind the proxy, the seconds of the replicas already cover a drain.
+fn beyond_absence(site: Site, span: &Span) -> f64 {
+    let is_drain = |event: &Event| matches!(event, Event::Node(OnNode::Drain, _));
+    if site.workload.front().is_single() && span.step.0.iter().any(is_drain) {
+        DRAIN
+    } else {
+        BEYOND_ABSENCE
+    }
 }
 
 /// The further seconds that the book's limit on reused pod addresses explains. Only replicas have substitutes.

@@ -285,11 +285,13 @@ fn a_late_reset_gives_the_next_connection_its_own_time() {
 }
 
 #[test]
-fn a_single_pod_may_cost_its_absence_and_two_seconds() {
+fn a_single_pod_may_cost_its_absence_and_a_few_seconds() {
     for (workload, step, bound) in [
         (Broker, "long-pause:1", 14.0),
         (Broker, "power-cut:2", 2.0),
         (Wiki, "power-cut:2", 5.0),
+        (Broker, "drain:2", 4.0),
+        (Wiki, "drain:2", 6.0),
         (Shop, "long-pause:1+rollout:shop", 4.0),
     ] {
         let evidence = evidence(workload, step, Ready);
