@@ -315,7 +315,7 @@ lab-cli: packages
 migration: packages $(TOOLS)/helm
 	$(CARGO_TEST) --test lab -- migration::
 
-# About ten minutes. The programs are optimised, because the bounds need CPUs that two cores would otherwise lack.
+# The short soak takes about ten minutes. It runs optimised programs, because unoptimised ones overload two cores.
 SOAK_EVENTS := rollout:shop,edit-services,rollout:broker+rollout:media,rollout:wiki,rollout:cart,pause:1,long-pause:2,crash:3,power-cut:3
 SOAK_EVENTS := $(SOAK_EVENTS),rollout:traefik,edit-pools+rollout:game,reboot:2,api-server:1,drain:3,shutdown:3+rollout:db
 soak-short:
