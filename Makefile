@@ -269,7 +269,7 @@ layers config allocation wire kubectl manifests:
 
 kubectl: $(TOOLS)/helm
 
-manifests: $(TOOLS)/helm $(TOOLS)/kustomize $(TOOLS)/promtool $(BIRD)
+manifests: $(TOOLS)/helm $(TOOLS)/helm3 $(TOOLS)/kustomize $(TOOLS)/promtool $(BIRD)
 
 unit:
 	$(CARGO_TEST) --lib --bins --test parsers --test former_variables --test plugin -- $(UNIT_FILTER)
@@ -378,7 +378,7 @@ target/guest/%/disk: tests/guest/system.sh | packages
 
 # Built in advance, so that no compiler runs beside a test of a failover.
 .PHONY: suite-programs
-suite-programs: $(TOOLS)/helm $(TOOLS)/kustomize $(TOOLS)/promtool $(BIRD)
+suite-programs: $(TOOLS)/helm $(TOOLS)/helm3 $(TOOLS)/kustomize $(TOOLS)/promtool $(BIRD)
 	$(CARGO_TEST) --no-run $(addprefix --test ,$(BESIDE_LAB) lab)
 	cargo lab build
 
@@ -400,7 +400,7 @@ cilium-programs: packages $(TOOLS)/helm
 all-images: packages
 	$(MAKE) images ARCH="amd64 arm64"
 
-$(addprefix $(TOOLS)/,cargo-cyclonedx cargo-deny crane docker-registry helm kube-apiserver kustomize mdbook promtool shellcheck): tools/fetch.sh tools/render/go.sum
+$(addprefix $(TOOLS)/,cargo-cyclonedx cargo-deny crane docker-registry helm helm3 kube-apiserver kustomize mdbook promtool shellcheck): tools/fetch.sh tools/render/go.sum
 	tools/fetch.sh $@
 $(TOOLS)/kube-apiserver: deploy/helm/ferrolb/Chart.yaml
 

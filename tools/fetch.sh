@@ -41,14 +41,17 @@ from_debian() {
   return 1
 }
 
+# Each source gives the newest version that it has, and conda-forge is often behind.
 rm -rf "$program" "$prefix"
 case $name in
 cargo-cyclonedx) from_crate cargo-cyclonedx@0.5.10 ;;
-cargo-deny) from_conda cargo-deny=0.19.0 || from_crate cargo-deny@0.19.0 ;;
-mdbook) from_conda mdbook=0.5.2 || from_crate mdbook@0.5.2 ;;
-helm) from_conda kubernetes-helm=3.19.0 || from_go_module helm.sh/helm/v3/cmd/helm ;;
+cargo-deny) from_conda cargo-deny=0.19.0 || from_crate cargo-deny@0.22.3 ;;
+mdbook) from_conda mdbook=0.5.2 || from_crate mdbook@0.5.4 ;;
+helm) from_conda kubernetes-helm=4.2.0 || from_go_module helm.sh/helm/v4/cmd/helm ;;
+# The chart must work with this major version too.
+helm3) name=helm && { from_conda kubernetes-helm=3.19.0 || from_go_package helm.sh/helm/v3/cmd/helm@v3.22.2; } ;;
 kustomize) from_conda kustomize=5.8.1 || from_go_module sigs.k8s.io/kustomize/kustomize/v5 ;;
-crane) from_conda crane=0.21.6 || from_go_package github.com/google/go-containerregistry/cmd/crane@v0.21.6 ;;
+crane) from_conda crane=0.21.6 || from_go_package github.com/google/go-containerregistry/cmd/crane@v0.22.1 ;;
 docker-registry) from_debian docker-registry ;;
 shellcheck) from_conda shellcheck=0.11.0 || from_debian shellcheck ;;
 # A package of its own since Debian 13. Installing `prometheus` would start a server.
@@ -60,6 +63,6 @@ kube-apiserver)
   ;;
 *) echo "no source is known for $name" >&2 && exit 2 ;;
 esac
-ln -s "$name.d/bin/$name" "$program"
+ln -s "$(basename "$prefix")/bin/$name" "$program"
 # Packages keep the time of their build, and make would take the program for outdated.
 touch "$program"

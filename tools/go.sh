@@ -5,7 +5,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-VERSION=1.26.8
+VERSION=1.27.5
 export GOTOOLCHAIN=local
 PATH=$PWD/target/go/bin:$PATH
 

@@ -19,7 +19,7 @@ runs:
       shell: bash
     - uses: actions/setup-go@v6
       with:
-        go-version: "1.26"
+        go-version: "1.27"
         cache: false
     - id: cache
       uses: actions/cache@v5

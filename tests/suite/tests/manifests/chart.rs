@@ -12,7 +12,11 @@ pub(crate) const CHART: &str = "deploy/helm/ferrolb";
 
 /// The command that renders the chart, tests of the chart left out.
 fn template() -> Command {
-    let mut helm = tool("helm", ["template", "any", CHART]);
+    template_by("helm")
+}
+
+fn template_by(program: &str) -> Command {
+    let mut helm = tool(program, ["template", "any", CHART]);
     helm.args([
         "--namespace=ferrolb-system",
         "--no-hooks",
@@ -64,10 +68,22 @@ const CONTROLLER: &str = "Deployment ferrolb-system/ferrolb-controller";
 
 #[test]
 fn the_chart_is_without_faults() {
-    output(&mut tool(
-        "helm",
-        ["lint", "--strict", "--kube-version=1.36", CHART],
-    ));
+    for helm in ["helm", "helm3"] {
+        output(&mut tool(
+            helm,
+            ["lint", "--strict", "--kube-version=1.36", CHART],
+        ));
+    }
+}
+
+#[test]
+fn helm_3_and_helm_4_render_the_same_objects() {
+    let everything = "bgp.enabled=true,apiServer.address=192.0.2.9,config.pools[0].name=lan,config.pools[0].addresses={192.0.2.8/29}";
+    for values in ["bgp.enabled=false", everything] {
+        let [new, old] = ["helm", "helm3"]
+            .map(|helm| Objects::of(&output(template_by(helm).args(["--set", values]))));
+        assert_eq!(new.difference(&old), Vec::<String>::new(), "{values}");
+    }
 }
 
 #[test]
