@@ -10,8 +10,8 @@ use crate::error::LabError;
 use crate::host::progress::Progress;
 use crate::host::{files, run};
 
-/// The last commit of 0.7.0, which stores format 6.
-pub const PREVIOUS_RELEASE: &str = "8a0d99d21b3760fb75b90cd99d05942d813323d4";
+/// The last commit of 0.8.0, which stores format 6.
+pub const PREVIOUS_RELEASE: &str = "e0b14846c8df6c281b4cf3715f4ed664fd2d0d08";
 
 /// A release that a lab can install.
 #[derive(Debug, Clone)]

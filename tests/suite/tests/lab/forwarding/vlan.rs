@@ -233,10 +233,7 @@ pub(crate) fn keeps_addresses_on_the_way_back(fixture: &Fixture) -> Result<(), F
     lab.add_release(&release)?;
     lab.kubectl(["apply", "-k", &release.manifests.to_string_lossy()])?;
     fixture.settle()?;
-    fixture.shows(&format!("-n {SYSTEM} get events"), "pools[2].gateways")?;
-    for ip in ips {
-        download(fixture, INSIDE, ip)?;
-    }
+    serves_all_clients(fixture, &ips)?;
     forwarding::turn_on(lab)?;
     serves_all_clients(fixture, &ips)
 }
