@@ -7,7 +7,7 @@
 # tools/image defines the image's files, here and for `make images`, which needs no container engine.
 
 # Any Debian with rustup, gcc and libc6-dev will do.
-ARG RUST_IMAGE=docker.io/library/rust:1.95-slim-bookworm
+ARG RUST_IMAGE=docker.io/library/rust:1.100-slim-bookworm
 # Or ferrolb-bgp, or the sample workload ferrolb-echo.
 ARG IMAGE=ferrolb
 

@@ -14,7 +14,7 @@ permissions:
   contents: read
 env:
   # A newer clippy has new lints, which would fail a change that is not at fault.
-  RUSTUP_TOOLCHAIN: "1.95.0"
+  RUSTUP_TOOLCHAIN: "1.100.1"
   # Optional.
   DEBIAN_MIRROR: ${{ vars.DEBIAN_MIRROR }}
 jobs:

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket};
 
+use ferrolb_cluster::netlink;
 use ferrolb_core::config::{BgpPeer, Neighbour};
 use ferrolb_core::mac::Mac;
-use futures::TryStreamExt;
 use ipnet::IpNet;
 use netlink_packet_route::neighbour::{
     NeighbourAddress, NeighbourAttribute, NeighbourFlags, NeighbourMessage, NeighbourState,
@@ -193,11 +193,7 @@ pub(crate) async fn resolutions() -> io::Result<BTreeMap<IpAddr, Resolution>> {
 }
 
 async fn neighbour_cache() -> io::Result<Vec<NeighbourMessage>> {
-    let (connection, handle, _) = rtnetlink::new_connection()?;
-    tokio::select! {
-        () = connection => Err(io::ErrorKind::UnexpectedEof.into()),
-        all = handle.neighbours().get().execute().try_collect() => all.map_err(netlink_error),
-    }
+    netlink::dump(|kernel| kernel.neighbour().dump().execute()).await
 }
 
 fn destination(entry: &NeighbourMessage) -> Option<IpAddr> {
@@ -219,11 +215,4 @@ fn mac(entry: &NeighbourMessage) -> Option<Mac> {
             NeighbourAttribute::LinkLayerAddress(octets) => octets[..].try_into().ok().map(Mac),
             _ => None,
         })
-}
-
-fn netlink_error(error: rtnetlink::Error) -> io::Error {
-    match error {
-        rtnetlink::Error::NetlinkError(refusal) => refusal.to_io(),
-        other => io::Error::other(other),
-    }
 }

@@ -1,7 +1,6 @@
 //! Supplies gossip and hellos with the keys from the Secret, saves them for this node's next speaker, and reports
 //! speakers that have other keys.
 
-use std::convert::Infallible;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
@@ -78,7 +77,7 @@ impl StartKeys {
         gossip: Publisher,
         wire: Wire,
         cancel: CancellationToken,
-    ) -> Result<(), Infallible> {
+    ) -> Result<(), !> {
         let storage = self.storage;
         let changed = move |store: &KeyStore, keyring: Keyring| {
             wire.set_keyring(node.clone(), keyring);

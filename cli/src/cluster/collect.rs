@@ -9,8 +9,8 @@ use ferrolb_core::names::{
     ACCEPTED_CONFIG_MAP, CONFIG_KEY, CONFIG_MAP, LEASE, MADE_FROM, METALLB_GROUP, NAMESPACE,
 };
 use futures::future::join_all;
-use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
+use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use serde::de::DeserializeOwned;
 

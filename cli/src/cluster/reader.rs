@@ -5,8 +5,8 @@ use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Result, anyhow};
 use ferrolb_core::text::Chain;
-use jiff::Timestamp;
-use jiff::fmt::rfc2822::DateTimeParser;
+use k8s_openapi::jiff::Timestamp;
+use k8s_openapi::jiff::fmt::rfc2822::DateTimeParser;
 use kube::api::ListParams;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;

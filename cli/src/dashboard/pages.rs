@@ -1,7 +1,7 @@
 //! What each page of the dashboard reads and shows.
 
 use anyhow::Result;
-use jiff::Timestamp;
+use k8s_openapi::jiff::Timestamp;
 use maud::{Markup, html};
 
 use super::html::{findings, gaps, report, section};

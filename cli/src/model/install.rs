@@ -6,10 +6,10 @@ use ferrolb_api::settings::{SETTINGS, SETTINGS_OF, Settings};
 use ferrolb_core::class::{Classes, Installation};
 use ferrolb_core::ineligible::Ineligible;
 use ferrolb_eligibility::{DRAIN_TAINTS, NodeFilter, NodeView};
-use jiff::Timestamp;
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 
 use super::migration;

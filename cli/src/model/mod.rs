@@ -20,11 +20,11 @@ use ferrolb_api::views::{ControllerState, IpView, SpeakerState};
 use ferrolb_core::bgp::Outcome;
 use ferrolb_core::config::{Config, Pool};
 use ferrolb_core::selector::Labels;
-use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use k8s_openapi::apimachinery::pkg::version::Info;
+use k8s_openapi::jiff::Timestamp;
 use serde_json::Value;
 
 use guards::Tested;

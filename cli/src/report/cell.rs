@@ -3,7 +3,7 @@
 use std::fmt::Display;
 
 use ferrolb_core::text::listed;
-use jiff::Timestamp;
+use k8s_openapi::jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::finding::Level;

@@ -2,8 +2,8 @@
 
 use std::cmp::Reverse;
 
-use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Event;
+use k8s_openapi::jiff::Timestamp;
 
 use crate::model::objects::event_time;
 use crate::report::Section;

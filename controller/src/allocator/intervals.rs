@@ -10,7 +10,7 @@ pub(super) struct Intervals(RangeInclusiveSet<u128>);
 impl Intervals {
     /// All numbers from `first` to `last`, both included.
     pub(super) fn full(first: u128, last: u128) -> Self {
-        Self(RangeInclusiveSet::from([first..=last]))
+        Self(std::iter::once(first..=last).collect())
     }
 
     /// The lowest member that is not `excluded`. Lower excluded members leave the set, so that no later

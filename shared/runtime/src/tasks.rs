@@ -1,7 +1,6 @@
 //! Supervised tasks: each has a name, and one that exits before shutdown stops
 //! the program instead of dying unnoticed.
 
-use std::convert::Infallible;
 use std::error::Error;
 use std::future::Future;
 use std::time::Duration;
@@ -66,7 +65,7 @@ impl Tasks {
     {
         self.spawn(name, async move {
             task.await;
-            Ok::<(), Infallible>(())
+            Ok::<(), !>(())
         });
     }
 
@@ -128,14 +127,13 @@ fn judge(joined: Joined, stopping: bool) -> Result<(), TaskError> {
 
 #[cfg(test)]
 mod tests {
-    use std::convert::Infallible;
 
     use tokio::time::{Instant, sleep};
     use tokio_util::sync::CancellationToken;
 
     use super::{ENDING, TaskError, Tasks};
 
-    async fn until(token: CancellationToken) -> Result<(), Infallible> {
+    async fn until(token: CancellationToken) -> Result<(), !> {
         token.cancelled().await;
         Ok(())
     }
@@ -179,7 +177,7 @@ mod tests {
     async fn a_task_that_ends_early_is_a_failure() {
         let cancel = CancellationToken::new();
         let mut tasks = Tasks::default();
-        tasks.spawn("watch", async { Ok::<(), Infallible>(()) });
+        tasks.spawn("watch", async { Ok::<(), !>(()) });
         let error = tasks.run(&cancel).await.unwrap_err();
         assert!(matches!(error, TaskError::Ended { name: "watch" }));
     }

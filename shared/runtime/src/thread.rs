@@ -55,7 +55,6 @@ pub fn give_way() -> io::Result<()> {
 
 #[cfg(test)]
 mod tests {
-    use std::convert::Infallible;
     use std::sync::mpsc;
     use std::time::Duration;
 
@@ -75,7 +74,7 @@ mod tests {
                 tokio::time::sleep(Duration::from_millis(1)).await;
                 sender.send(tick).unwrap();
             }
-            Ok::<(), Infallible>(())
+            Ok::<(), !>(())
         });
         // Blocks this runtime, as a long computation does.
         let seen: Vec<i32> = (0..3)
@@ -103,7 +102,7 @@ mod tests {
         let mut tasks = Tasks::default();
         let waiting = cancel.clone();
         tasks.spawn_infallible("worker", async move { waiting.cancelled().await });
-        tasks.spawn_on(own.handle(), "engine", async { Ok::<(), Infallible>(()) });
+        tasks.spawn_on(own.handle(), "engine", async { Ok::<(), !>(()) });
         let error = tasks.run(&cancel).await.unwrap_err();
         assert_eq!(error.to_string(), "task engine exited unexpectedly");
     }

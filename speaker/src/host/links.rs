@@ -2,16 +2,14 @@
 //! `Links`. Needs no privilege.
 //!
 //! It subscribes first, then lists everything, then follows events, so nothing is
-//! missed. When the kernel reports that it dropped messages, it lists everything
+//! missed. When the kernel reports that it dropped messages, it subscribes and lists
 //! again. Suitable links are also queried periodically: the kernel reports a
 //! second change of carrier up to a second late, whichever link the first one concerned.
 
-use std::future::Future;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::channel::mpsc::UnboundedReceiver;
 use futures::{StreamExt, TryStreamExt};
 use ipnet::IpNet;
 use netlink_packet_route::address::{AddressAttribute, AddressHeaderFlags, AddressMessage};
@@ -19,9 +17,9 @@ use netlink_packet_route::link::{
     self, LinkAttribute, LinkFlags, LinkInfo, LinkLayerType, LinkMessage,
 };
 use netlink_packet_route::{AddressFamily, RouteNetlinkMessage};
-use rtnetlink::packet_core::{NetlinkMessage, NetlinkPayload};
-use rtnetlink::sys::SocketAddr;
-use rtnetlink::{Handle, MulticastGroup, new_multicast_connection};
+use rtnetlink::packet_core::NetlinkPayload;
+use rtnetlink::proto::NetlinkUnsolicitedStream;
+use rtnetlink::{Handle, MulticastGroup, new_connection, new_multicast_connection};
 use thiserror::Error;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
@@ -29,6 +27,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::host::interfaces::{Link, LinkKind, Links, Patterns, suitable};
 use crate::host::{default_routes, reverse_path};
+use ferrolb_cluster::netlink;
 use ferrolb_core::mac::Mac;
 
 const GROUPS: [MulticastGroup; 3] = [
@@ -47,7 +46,10 @@ const RECHECK_SETTINGS: Duration = Duration::from_secs(5);
 /// For how long after a change the kernel may report the next one late, and some more.
 const LATE: Duration = Duration::from_millis(1500);
 
-type Events = UnboundedReceiver<(NetlinkMessage<RouteNetlinkMessage>, SocketAddr)>;
+type Events = NetlinkUnsolicitedStream<RouteNetlinkMessage>;
+
+/// The kernel has dropped events, because the socket's buffer was full.
+struct Overrun;
 
 /// The links can no longer be followed.
 #[derive(Debug, Error)]
@@ -57,7 +59,7 @@ pub enum LinksError {
     Open(#[source] std::io::Error),
     /// The kernel did not list them.
     #[error("cannot list links and addresses over netlink")]
-    List(#[source] rtnetlink::Error),
+    List(#[source] std::io::Error),
     #[error("the netlink socket for link events was closed")]
     Closed,
 }
@@ -72,16 +74,19 @@ pub async fn watch(
     exclude: Patterns,
     cancel: CancellationToken,
 ) -> Result<(), LinksError> {
-    let (connection, handle, events) = open()?;
-    tokio::select! {
-        () = cancel.cancelled() => Ok(()),
-        () = connection => Err(LinksError::Closed),
-        ended = publish(&handle, events, &exclude, &out) => ended,
+    loop {
+        // After an overrun, the old socket still has events that are older than the next list.
+        let (subscription, _, events) =
+            new_multicast_connection(&GROUPS).map_err(LinksError::Open)?;
+        // On a socket that events have filled, the kernel would drop the answer to a query too.
+        let (queries, handle, _) = new_connection().map_err(LinksError::Open)?;
+        let Overrun = tokio::select! {
+            () = cancel.cancelled() => return Ok(()),
+            _ = subscription => return Err(LinksError::Closed),
+            _ = queries => return Err(LinksError::Closed),
+            ended = publish(&handle, events, &exclude, &out) => ended?,
+        };
     }
-}
-
-fn open() -> Result<(impl Future<Output = ()>, Handle, Events), LinksError> {
-    new_multicast_connection(&GROUPS).map_err(LinksError::Open)
 }
 
 async fn publish(
@@ -89,8 +94,8 @@ async fn publish(
     mut events: Events,
     exclude: &Patterns,
     out: &watch::Sender<Arc<Links>>,
-) -> Result<(), LinksError> {
-    let mut links = list(handle).await?;
+) -> Result<Overrun, LinksError> {
+    let mut links = list().await.map_err(LinksError::List)?;
     let mut changed_at = Instant::now();
     let mut checked_at = Instant::now();
     let mut settings_at = Instant::now();
@@ -113,9 +118,9 @@ async fn publish(
         let recheck_at = checked_at + recheck_after(changed_at.elapsed());
         tokio::select! {
             event = events.next() => {
-                let (event, _) = event.ok_or(LinksError::Closed)?;
+                let (event, _) = event.and_then(Result::ok).ok_or(LinksError::Closed)?;
                 match event.payload {
-                    NetlinkPayload::Overrun(_) => links = list(handle).await?,
+                    NetlinkPayload::Overrun(_) => return Ok(Overrun),
                     NetlinkPayload::InnerMessage(message) => apply(&mut links, &message),
                     _ => {}
                 }
@@ -143,7 +148,7 @@ async fn recheck_suitable(handle: &Handle, exclude: &Patterns, links: &mut Links
         .filter(|link| suitable(link, exclude).is_ok());
     let indices: Vec<u32> = relevant.map(|link| link.index).collect();
     for index in indices {
-        let mut answer = handle.link().get().match_index(index).execute();
+        let mut answer = handle.link().dump().match_ifindex(index).execute();
         // A link that has just gone is an error here; its event follows.
         if let Ok(Some(link)) = answer.try_next().await {
             set_link(links, &link);
@@ -151,14 +156,12 @@ async fn recheck_suitable(handle: &Handle, exclude: &Patterns, links: &mut Links
     }
 }
 
-async fn list(handle: &Handle) -> Result<Links, LinksError> {
+async fn list() -> std::io::Result<Links> {
     let mut links = Links::new();
-    let mut answers = handle.link().get().execute();
-    while let Some(link) = answers.try_next().await.map_err(LinksError::List)? {
+    for link in netlink::dump(|kernel| kernel.link().dump().execute()).await? {
         set_link(&mut links, &link);
     }
-    let answers = handle.address().get().execute();
-    let mut addresses: Vec<_> = answers.try_collect().await.map_err(LinksError::List)?;
+    let mut addresses = addresses().await?;
     addresses.sort_by_key(created);
     for address in &addresses {
         set_address(&mut links, address, true);
@@ -166,8 +169,18 @@ async fn list(handle: &Handle) -> Result<Links, LinksError> {
     Ok(links)
 }
 
-/// When an address was added, in hundredths of a second since the kernel's start.
-pub(super) fn created(address: &AddressMessage) -> Option<u32> {
+async fn addresses() -> std::io::Result<Vec<AddressMessage>> {
+    netlink::dump(|kernel| kernel.address().dump().execute()).await
+}
+
+/// When this node got an address, in hundredths of a second since the kernel's start.
+pub(super) async fn created_at(ip: IpAddr) -> Option<u32> {
+    let is_it =
+        |message: &&AddressMessage| read_address(message).is_some_and(|net| net.addr() == ip);
+    addresses().await.ok()?.iter().find(is_it).and_then(created)
+}
+
+fn created(address: &AddressMessage) -> Option<u32> {
     address
         .attributes
         .iter()
@@ -217,7 +230,7 @@ fn read_link(message: &LinkMessage) -> Link {
     let has = |flag| message.header.flags.contains(flag);
     let kind = if has(LinkFlags::Loopback) {
         LinkKind::Loopback
-    } else if has(LinkFlags::Noarp) {
+    } else if has(LinkFlags::NoArp) {
         LinkKind::NoArp
     } else if infos(message).any(is_bond) {
         LinkKind::Bond
@@ -290,7 +303,7 @@ fn set_address(links: &mut Links, message: &AddressMessage, present: bool) {
 /// The kernel then sends another event.
 fn is_tentative(message: &AddressMessage) -> bool {
     let flags = message.header.flags;
-    flags.intersects(AddressHeaderFlags::Tentative | AddressHeaderFlags::Dadfailed)
+    flags.intersects(AddressHeaderFlags::Tentative | AddressHeaderFlags::DadFailed)
 }
 
 fn is_link_local(address: IpNet) -> bool {

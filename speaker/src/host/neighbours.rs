@@ -4,12 +4,11 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
-use futures::TryStreamExt;
 use netlink_packet_route::neighbour::{NeighbourAddress, NeighbourAttribute, NeighbourMessage};
-use rtnetlink::new_connection;
 use tokio::runtime::Handle;
 use tokio::time::timeout;
 
+use ferrolb_cluster::netlink;
 use ferrolb_core::mac::Mac;
 
 /// The engine waits for the list, and a speaker whose engine stands still for longer is mute.
@@ -26,13 +25,8 @@ pub async fn neighbours() -> Vec<(IpAddr, Mac)> {
 }
 
 async fn list() -> Option<Vec<(IpAddr, Mac)>> {
-    let (connection, handle, _events) = new_connection().ok()?;
-    let answers = handle.neighbours().get().execute();
-    let messages = tokio::select! {
-        () = connection => None,
-        messages = answers.try_collect::<Vec<_>>() => messages.ok(),
-    };
-    Some(messages?.iter().filter_map(neighbour).collect())
+    let messages = netlink::dump(|kernel| kernel.neighbour().dump().execute()).await;
+    Some(messages.ok()?.iter().filter_map(neighbour).collect())
 }
 
 /// An unanswered neighbour entry has no hardware address, and a multicast entry has a group address.
@@ -53,7 +47,7 @@ fn neighbour(message: &NeighbourMessage) -> Option<(IpAddr, Mac)> {
             _ => {}
         }
     }
-    Some((ip?, mac)).filter(|_| mac.is_unicast())
+    mac.is_unicast().then_some((ip?, mac))
 }
 
 #[cfg(test)]

@@ -179,6 +179,7 @@ fn handshake(testbed: &Testbed) -> Result<Fetch> {
     roots.add(CertificateDer::from_pem_file(
         testbed.lab.dirs().file("pki/ca.crt"),
     )?)?;
+    #[expect(deprecated, reason = "the handshake uses ring, as kube does")]
     let mut config = ClientConfig::builder()
         .with_root_certificates(roots)
         .with_no_client_auth();

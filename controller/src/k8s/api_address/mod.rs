@@ -185,7 +185,6 @@ fn report(result: kube::Result<()>, outage: &mut Outage) {
 
 #[cfg(test)]
 mod tests {
-    use std::convert::Infallible;
     use std::future::pending;
 
     use kube::client::Body;
@@ -194,7 +193,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_write_without_an_answer_is_an_error() {
-        let hanging = tower::service_fn(|_| pending::<Result<hyper::Response<Body>, Infallible>>());
+        let hanging = tower::service_fn(|_| pending::<Result<hyper::Response<Body>, !>>());
         let slices = Api::default_namespaced(kube::Client::new(hanging, "default"));
         let written = apply(slices, &Slice::default(), [192, 0, 2, 1].into()).await;
         assert!(written.is_err());

@@ -34,7 +34,7 @@ fn world(objects: Vec<PoolObject>) -> World {
 
 /// The counts that were to be written, all done now.
 fn written(world: &mut World) -> Vec<IPAddressPoolStatus> {
-    let background: Vec<BackgroundWrite> = world.background.drain(..).collect();
+    let background: Vec<BackgroundWrite> = std::mem::take(&mut world.background);
     let done = background.iter().filter_map(|write| {
         world.controller.background_ended(write, true);
         match write {

@@ -189,7 +189,6 @@ impl AccessDecision {
 
 #[cfg(test)]
 mod tests {
-    use std::convert::Infallible;
     use std::net::IpAddr;
     use std::sync::Arc;
     use std::sync::atomic::{AtomicUsize, Ordering};
@@ -215,7 +214,7 @@ mod tests {
                     .unwrap();
                 let mut review: Value = serde_json::from_slice(&body).unwrap();
                 review["status"] = answer(&review["spec"]);
-                Ok::<_, Infallible>(Response::new(Body::from(review.to_string())))
+                Ok::<_, !>(Response::new(Body::from(review.to_string())))
             }
         });
         (Access::new(Client::new(server, "default")), asked)

@@ -1,7 +1,6 @@
 //! The listeners against clients that keep connections open, over real sockets.
 
 use std::collections::VecDeque;
-use std::convert::Infallible;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -48,7 +47,7 @@ struct Flags {
 }
 
 /// An API server that is never asked: every client of these tests is on this host.
-async fn unasked(_: Request<kube::client::Body>) -> Result<Response<Body>, Infallible> {
+async fn unasked(_: Request<kube::client::Body>) -> Result<Response<Body>, !> {
     std::future::pending().await
 }
 

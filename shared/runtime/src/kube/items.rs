@@ -102,7 +102,6 @@ impl Items {
 
 #[cfg(test)]
 mod tests {
-    use std::convert::Infallible;
 
     use serde_json::{Value, json};
 
@@ -114,7 +113,7 @@ mod tests {
         for part in text.as_bytes().chunks(size) {
             let each = |item: &[u8]| {
                 found.push(serde_json::from_slice(item).unwrap());
-                Ok::<_, Infallible>(())
+                Ok::<_, !>(())
             };
             items.push(part, each).unwrap();
         }

@@ -5,7 +5,6 @@
 //! waits for a page without a timeout, and does not report when a quiet watch was last answered.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::fmt::Debug;
 use std::future::Future;
 use std::time::Duration;
@@ -178,7 +177,7 @@ where
         &mut self,
         view: &impl Fn(K) -> Option<V>,
         sink: &mut impl FnMut(Change<V>) -> F,
-    ) -> Result<Infallible, ReadError> {
+    ) -> Result<!, ReadError> {
         loop {
             let limit = self.limit.as_ref();
             let is_free_again = limit.is_some_and(|limit| self.budget.is_free_again(limit.bytes));

@@ -68,7 +68,7 @@ fn the_reference_has_the_reasons_of_events_and_no_others() {
     assert_eq!(given, documented, "some reasons exist only in the table");
     let literals = source.lines().flat_map(|line| {
         let parts: Vec<_> = line.split('"').collect();
-        let pairs = parts.chunks_exact(2).map(|pair| (pair[0], pair[1]));
+        let pairs = parts.as_chunks().0.iter().map(|[one, two]| (*one, *two));
         pairs.collect::<Vec<_>>()
     });
     let reasons = literals.filter(|(before, _)| BEFORE.iter().any(|word| before.ends_with(*word)));

@@ -69,3 +69,49 @@ pub(crate) fn notices_a_new_nic_its_addresses_and_its_end() {
         followed.find("eth1").is_none().then_some(())
     });
 }
+
+/// The event that adds an address is still in the socket's buffer when the kernel drops the event that removes it.
+pub(crate) fn forgets_an_address_whose_removal_was_dropped() {
+    let lan = Lan::new();
+    let speaker = lan.speaker();
+    let followed = Followed::new(&speaker);
+    followed.suitable("eth0");
+    {
+        // The thread that follows the links stands still at its next change.
+        let _reading = followed.links.borrow();
+        ip(&speaker, "link add first type veth");
+        ip(&speaker, "addr add 198.51.100.7/24 dev eth0");
+        for number in 0..150 {
+            ip(&speaker, &format!("link add pod{number} type veth"));
+        }
+        ip(&speaker, "addr del 198.51.100.7/24 dev eth0");
+    }
+    // A list may find the first of these links, but the second follows all older events.
+    for name in ["listed", "reported"] {
+        ip(&speaker, &format!("link add {name} type veth"));
+        until("the new link is known", || followed.find(name));
+    }
+    let addresses = followed.suitable("eth0").addresses;
+    let removed = "198.51.100.7/24".parse().unwrap();
+    assert!(!addresses.contains(&removed), "{addresses:?}");
+}
+
+/// The kernel marks a list as interrupted if a link comes or goes between two of its datagrams.
+pub(crate) fn lists_links_while_pods_come_and_go() {
+    let lan = Lan::new();
+    let speaker = lan.speaker();
+    for number in 0..50 {
+        ip(&speaker, &format!("link add pod{number} type veth"));
+    }
+    std::thread::scope(|scope| {
+        let pods = scope.spawn(|| {
+            for _ in 0..40 {
+                ip(&speaker, "link add brief type veth");
+                ip(&speaker, "link del brief");
+            }
+        });
+        while !pods.is_finished() {
+            Followed::new(&speaker).suitable("eth0");
+        }
+    });
+}

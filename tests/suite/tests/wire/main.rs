@@ -26,7 +26,7 @@ use libtest_mimic::{Arguments, Failed, Trial};
 /// A test; it panics if it does not hold.
 type Test = fn();
 
-const TESTS: [(&str, Test); 72] = [
+const TESTS: [(&str, Test); 74] = [
     (
         "answers_arping_only_for_owned_ips",
         answering::answers_arping_only_for_owned_ips,
@@ -151,6 +151,14 @@ const TESTS: [(&str, Test); 72] = [
     (
         "notices_a_new_nic_its_addresses_and_its_end",
         following::notices_a_new_nic_its_addresses_and_its_end,
+    ),
+    (
+        "forgets_an_address_whose_removal_was_dropped",
+        following::forgets_an_address_whose_removal_was_dropped,
+    ),
+    (
+        "lists_links_while_pods_come_and_go",
+        following::lists_links_while_pods_come_and_go,
     ),
     (
         "follows_a_bridge_that_comes_later_and_its_members",

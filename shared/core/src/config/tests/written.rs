@@ -103,10 +103,8 @@ fn ranges() -> impl Strategy<Value = Vec<IpRange>> {
     let family = prop_oneof![Just(Family::V4), Just(Family::V6)];
     btree_set((family, any::<u32>()), 2..12).prop_map(|bounds| {
         let bounds: Vec<_> = bounds.into_iter().collect();
-        let ends = bounds.chunks_exact(2).filter_map(|pair| {
-            let [(family, low), (_, high)] = pair else {
-                return None;
-            };
+        let ends = bounds.as_chunks::<2>().0.iter().filter_map(|pair| {
+            let [(family, low), (_, high)] = pair;
             let end = |bits: u32| family.address(u128::from(bits));
             IpRange::new(end(*low)?, end(*high)?).ok()
         });

@@ -3,7 +3,7 @@
 mod outages;
 
 use std::collections::VecDeque;
-use std::convert::{Infallible, identity};
+use std::convert::identity;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -36,7 +36,7 @@ enum Answer {
 
 impl Answer {
     fn response(self) -> Response<Body> {
-        let text = |text: String| stream::iter([Ok::<_, Infallible>(Bytes::from(text))]);
+        let text = |text: String| stream::iter([Ok::<_, !>(Bytes::from(text))]);
         let (code, body) = match self {
             Self::Complete(all) => (200, Body::from(all)),
             Self::Hangs(part) => (200, Body::from_stream(text(part).chain(stream::pending()))),
@@ -68,7 +68,7 @@ fn client(answers: Vec<Answer>) -> (Client, Arc<Mutex<Vec<String>>>) {
         let answer = answers.lock().unwrap().pop_front();
         async move {
             match answer {
-                Some(answer) => Ok::<_, Infallible>(answer.response()),
+                Some(answer) => Ok::<_, !>(answer.response()),
                 None => std::future::pending().await,
             }
         }

@@ -106,7 +106,7 @@ impl Hellos {
         let update = |last| Some(next(last));
         let last = self
             .last_stamp
-            .fetch_update(Ordering::AcqRel, Ordering::Acquire, update);
+            .try_update(Ordering::AcqRel, Ordering::Acquire, update);
         next(last.unwrap_or_else(|last| last))
     }
 

@@ -32,12 +32,7 @@ pub(crate) const FENCED: [(&str, &[&str]); 6] = [
     ),
     (
         "rtnetlink",
-        &[
-            "bgp/src/host.rs",
-            "speaker/src/host/boot.rs",
-            "speaker/src/host/links.rs",
-            "speaker/src/host/neighbours.rs",
-        ],
+        &["shared/cluster/src/netlink.rs", "speaker/src/host/links.rs"],
     ),
     (
         "socket2",
