@@ -15,7 +15,7 @@ use crate::forwarding;
 use crate::gossip::Interval;
 use crate::layer2::agent::Settings;
 use crate::layer2::announcer::AnnounceOptions;
-use crate::layer2::arp_budget::ArpLimit;
+use crate::layer2::arp_budget::{ArpLimit, UnicastArp};
 use crate::layer2::liveness::timers;
 use crate::report::l2_status::publisher::ReportWriter;
 use ferrolb_core::key::ObjectKey;
@@ -140,10 +140,10 @@ pub struct Args {
     #[arg(long, env = "FERROLB_ANNOUNCE_RATE", default_value_t = 3_000)]
     pub announce_rate: u32,
 
-    /// The switch's limit of ARP frames per second and port, 15 or more. The speaker
-    /// slows its probes and announcements to stay below it. Without the flag, only the probes of other
-    /// nodes stay below 15.
-    #[arg(long, env = "FERROLB_ARP_LIMIT", value_parser = value_parser!(u16).range(15..))]
+    /// The switch's limit of ARP frames per second and port, 15 or more, or 0 if the switch has no limit. The speaker
+    /// slows its probes and announcements to stay below it. Without the flag, the probes of other
+    /// nodes and the announcements to single clients stay below 15.
+    #[arg(long, env = "FERROLB_ARP_LIMIT", value_parser = arp_limit)]
     pub arp_limit: Option<u16>,
 
     /// Directory for saved state, which lets a speaker restart while the API server is down.
@@ -177,6 +177,13 @@ pub struct Args {
     /// same on every node. They are reset after that time.
     #[arg(long, env = "FERROLB_GRACE_SECONDS", default_value_t = 5, value_parser = value_parser!(u64).range(..=60))]
     pub grace_seconds: u64,
+}
+
+fn arp_limit(text: &str) -> Result<u16, &'static str> {
+    match text.parse() {
+        Ok(limit @ (0 | 15..)) => Ok(limit),
+        _ => Err("expected 15 to 65535, or 0 for a switch without a limit"),
+    }
 }
 
 impl Args {
@@ -219,7 +226,11 @@ impl Args {
                 refresh: (self.announce_refresh_seconds > 0)
                     .then(|| Duration::from_secs(self.announce_refresh_seconds)),
                 rate: self.announce_rate,
-                arp_limit: self.arp_limit.map(ArpLimit),
+                arp_limit: self.arp_limit.filter(|limit| *limit > 0).map(ArpLimit),
+                unicast_arp: match self.arp_limit {
+                    None => UnicastArp::Capped,
+                    Some(_) => UnicastArp::AnnounceRate,
+                },
             },
             initial_probe: Duration::from_millis(self.initial_probe_ms),
             rebalance: self.rebalance,

@@ -161,6 +161,7 @@ impl Engine {
             }
             WireEvent::Hello(answer) => self.agent.hello_answered(&answer),
             WireEvent::Asked { ip, client } => self.agent.client_asked(ip, client, Instant::now()),
+            WireEvent::KernelArp => self.agent.kernel_sent_arp(Instant::now()),
             WireEvent::Dropped { hellos } => {
                 tracing::debug!(hellos, "frames or reports from the LAN were lost");
                 self.agent.events_dropped(hellos);

@@ -16,7 +16,7 @@ use std::ops::Bound;
 use std::time::{Duration, Instant};
 
 use self::defences::Defences;
-use crate::layer2::arp_budget::ArpLimit;
+use crate::layer2::arp_budget::{ArpLimit, UnicastArp};
 use crate::layer2::wire::frame::Form;
 use crate::layer2::wire::rate::{Rate, Used};
 
@@ -48,6 +48,7 @@ pub struct AnnounceOptions {
     pub rate: u32,
     /// The switch's limit for ARP frames, if it has one.
     pub arp_limit: Option<ArpLimit>,
+    pub unicast_arp: UnicastArp,
 }
 
 impl Default for AnnounceOptions {
@@ -56,6 +57,7 @@ impl Default for AnnounceOptions {
             refresh: Some(Duration::from_secs(60)),
             rate: 3_000,
             arp_limit: None,
+            unicast_arp: UnicastArp::Capped,
         }
     }
 }
@@ -233,6 +235,11 @@ impl Announcer {
         let is_allowed = !self.is_ready(now) && self.used.take(self.rate, now);
         self.spare_at = (!is_allowed).then(|| now + BATCH.max(self.rate.gap));
         is_allowed
+    }
+
+    /// The next announcement of each IP that has not reached its refreshes, in the order in which they are sent.
+    pub fn planned(&self) -> impl Iterator<Item = (Instant, IpAddr)> {
+        self.queue.iter().map(|turn| (turn.due, turn.ip))
     }
 
     /// Since when the next IP waits that was taken over and has not been announced since.

@@ -3,15 +3,37 @@
 //!
 //! The probes of peers always stay below that number. With `--arp-limit`, the probes and announcements
 //! of IPs are paced to fit a share too, and a fifth of the limit is left for replies and for the kernel.
+//! Without that flag, unicast announcements get only what all other frames leave.
 //! A budget covers all links, because VLANs share a port.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
+use crate::layer2::clients::LATEST;
 use crate::layer2::election::Timing;
+use crate::layer2::wire::rate::{Rate, Used};
 
 /// Longer than the switch's second, because frames are not equally delayed on their way.
 const WINDOW: Duration = Duration::from_millis(1050);
+
+/// Unicast announcements fill a window up to this many frames. The rest is for the frames that nobody can foresee.
+const UNICAST_CAP: usize = 12;
+
+/// The kernel often resolves a client as soon as that client follows. So the announcements are spread over the
+/// window, and those requests count in time. Thirty clients take less than five seconds.
+const UNICAST_PACE: Rate = Rate {
+    gap: Duration::from_millis(150),
+    burst: LATEST as u32,
+};
+
+/// What limits the unicast ARP frames that tell single clients of a move.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum UnicastArp {
+    /// The switch's limit is unknown, so these frames stay below the usual one.
+    Capped,
+    /// Only the rate of all announcements.
+    AnnounceRate,
+}
 
 /// The most ARP frames a second that the switch accepts from a port.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -79,5 +101,41 @@ impl ArpBudget {
             self.sent.extend(std::iter::repeat_n(now, frames));
         }
         has_room
+    }
+}
+
+/// The latest ARP frames of this node's port, whatever their purpose.
+#[derive(Debug, Default)]
+pub struct Leftover {
+    sent: VecDeque<Instant>,
+    pace: Used,
+}
+
+impl Leftover {
+    pub fn count(&mut self, frames: usize, now: Instant) {
+        self.sent
+            .extend(std::iter::repeat_n(now, frames.min(UNICAST_CAP)));
+        self.sent
+            .drain(..self.sent.len().saturating_sub(UNICAST_CAP));
+    }
+
+    /// Whether a unicast announcement of so many `frames` may be sent. It must fit into the window that ends now,
+    /// and into each window that ends with one of the `planned` broadcasts, which come in the order of their times.
+    pub fn allows(
+        &mut self,
+        frames: usize,
+        planned: impl Iterator<Item = (Instant, usize)>,
+        now: Instant,
+    ) -> bool {
+        let planned = planned.take_while(|(due, _)| *due < now + WINDOW);
+        let mut ahead = frames;
+        let fits = std::iter::once((now, 0))
+            .chain(planned)
+            .all(|(end, broadcasts)| {
+                ahead += broadcasts;
+                let behind = self.sent.iter().filter(|at| **at + WINDOW > end.max(now));
+                behind.count() + ahead <= UNICAST_CAP
+            });
+        fits && self.pace.take(UNICAST_PACE, now)
     }
 }

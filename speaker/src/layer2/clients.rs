@@ -21,6 +21,8 @@ const MOST_PER_NODE: usize = 8_192;
 const MOST_PER_CLUSTER: usize = 32_768;
 /// How many of the newest entries take turns in a full list.
 const NEWCOMERS: usize = 32;
+/// So many of the latest requesters are told first. They need not be steady, so invented ones delay the others little.
+pub const LATEST: usize = 3;
 /// A client is steady once it asks again after this time. Retransmissions come sooner.
 const STEADY_AFTER: Duration = Duration::from_secs(5);
 /// A client is forgotten after so many full hours without a request.
@@ -37,6 +39,8 @@ struct Entry {
     is_steady: bool,
     /// How often the lists have aged since the last request.
     idle_hours: u8,
+    /// The number of the last request. A successor goes on counting where the former owner stopped.
+    request: u64,
 }
 
 /// The figures for the metrics.
@@ -67,6 +71,8 @@ pub struct Clients {
     age_at: Instant,
     /// The entries that did not fit, since the last [`trim`](Self::trim).
     dropped: usize,
+    /// The highest number of a request.
+    requests: u64,
 }
 
 impl Clients {
@@ -81,6 +87,7 @@ impl Clients {
             share_at: now,
             age_at: now,
             dropped: 0,
+            requests: 0,
         }
     }
 
@@ -92,11 +99,21 @@ impl Clients {
 
     /// This node has answered a client's request.
     pub fn asked(&mut self, ip: IpAddr, client: Client, now: Instant) {
-        let list = self.lists.get_mut(&ip);
-        if let Some(entry) = list.and_then(|list| list.get_mut(&client)) {
-            entry.idle_hours = 0;
-            if !entry.is_steady && entry.first.is_none_or(|first| now >= first + STEADY_AFTER) {
-                entry.is_steady = true;
+        self.requests = self.requests.saturating_add(1);
+        if let Some(list) = self.lists.get_mut(&ip)
+            && let Some(&former) = list.get(&client)
+        {
+            let mut later = list.values().filter(|other| other.request > former.request);
+            let was_overtaken = later.nth(LATEST - 1).is_some();
+            let entry = Entry {
+                is_steady: former.is_steady
+                    || former.first.is_none_or(|first| now >= first + STEADY_AFTER),
+                idle_hours: 0,
+                request: self.requests,
+                ..former
+            };
+            list.insert(client, entry);
+            if entry.is_steady && (was_overtaken || !former.is_steady) {
                 self.changed(ip);
             }
             return;
@@ -105,6 +122,7 @@ impl Clients {
             first: Some(now),
             is_steady: false,
             idle_hours: 0,
+            request: self.requests,
         };
         if self.insert(ip, client, entry) && self.len <= self.most && !self.overfull.contains(&ip) {
             self.changed(ip);
@@ -113,18 +131,22 @@ impl Clients {
 
     /// Adds the clients from a list that another speaker has published.
     pub fn adopt(&mut self, ip: IpAddr, list: &str) {
-        for (client, entry) in list.split(',').take(MOST_PER_IP).filter_map(read) {
+        for (client, entry) in read_list(list) {
+            self.requests = self.requests.max(entry.request);
             if self.insert(ip, client, entry) {
                 self.changed(ip);
             }
         }
     }
 
-    /// The clients of these IPs, with the steady and the recent clients last.
+    /// The clients of these IPs, in the reverse of the order in which they are told: the latest requesters, then the
+    /// steady clients, and then the others. Within each group, the more recent client comes first.
     #[must_use]
     pub fn of(&self, ips: &BTreeSet<IpAddr>) -> Vec<(IpAddr, Client)> {
         let mut entries = self.entries(ips.iter());
-        entries.sort_by_key(|(_, _, entry)| (entry.is_steady, Reverse(entry.idle_hours)));
+        entries.sort_by_key(|(_, _, entry)| (Reverse(entry.idle_hours), entry.request));
+        let earlier = entries.len().saturating_sub(LATEST);
+        entries[..earlier].sort_by_key(|(_, _, entry)| entry.is_steady);
         let pairs = entries.into_iter().map(|(ip, client, _)| (ip, client));
         pairs.collect()
     }
@@ -164,7 +186,7 @@ impl Clients {
     pub fn share(&mut self, now: Instant) -> Option<KeyChange> {
         let ip = self.unshared.pop_front_if(|_| now >= self.share_at)?;
         let list = self.lists.get(&ip);
-        let text = list.map(|list| Vec::from_iter(list.iter().map(write)).join(","));
+        let text = list.map(write_list);
         let bytes = text.as_ref().map_or(0, String::len);
         self.share_at = now + SHARE_GAP + SHARE_GAP_PER_BYTE * bytes.try_into().unwrap_or(u32::MAX);
         Some((gossip_keys::clients_of(ip), text))
@@ -181,6 +203,7 @@ impl Clients {
         let known = list.entry(client).or_insert(entry);
         known.is_steady |= entry.is_steady;
         known.idle_hours = known.idle_hours.min(entry.idle_hours);
+        known.request = known.request.max(entry.request);
         self.len += usize::from(is_new);
         if list.len() > MOST_PER_IP {
             self.overfull.insert(ip);
@@ -222,20 +245,43 @@ impl Clients {
     }
 }
 
-fn write((client, entry): (&Client, &Entry)) -> String {
-    let (mac, address) = (client.mac(), client.address());
-    let steady = u8::from(entry.is_steady);
-    format!("{mac} {address} {} {steady}", entry.idle_hours)
+/// The latest requester comes first. Only its entry has the number of its request, for lack of room.
+fn write_list(list: &List) -> String {
+    let mut entries = Vec::from_iter(list);
+    entries.sort_by_key(|(_, entry)| Reverse(entry.request));
+    let texts = entries
+        .into_iter()
+        .enumerate()
+        .map(|(place, (client, entry))| {
+            let (mac, address) = (client.mac(), client.address());
+            let steady = u8::from(entry.is_steady);
+            let text = format!("{mac} {address} {} {steady}", entry.idle_hours);
+            match place {
+                0 => format!("{text} {}", entry.request),
+                _ => text,
+            }
+        });
+    Vec::from_iter(texts).join(",")
 }
 
-/// Ignores further fields, which a newer version may add.
-fn read(text: &str) -> Option<(Client, Entry)> {
+fn read_list(list: &str) -> impl Iterator<Item = (Client, Entry)> {
+    let mut next = 0;
+    list.split(',').take(MOST_PER_IP).filter_map(move |text| {
+        let (client, entry) = read(text, next)?;
+        next = entry.request.saturating_sub(1);
+        Some((client, entry))
+    })
+}
+
+/// `request` applies if the entry has no number. Ignores further fields, which a newer version may add.
+fn read(text: &str, request: u64) -> Option<(Client, Entry)> {
     let mut fields = text.split(' ');
     let client = Client::new(fields.next()?.parse().ok()?, fields.next()?.parse().ok()?)?;
     let entry = Entry {
         first: None,
         idle_hours: fields.next()?.parse().ok()?,
         is_steady: fields.next()? == "1",
+        request: (fields.next().and_then(|number| number.parse().ok())).unwrap_or(request),
     };
     Some((client, entry))
 }

@@ -279,7 +279,7 @@ impl<'a> Scene<'a> {
         let start = Instant::now();
         lab.fail(FROM, FailureMode::Link)?;
         let figure = match crowd.follow(&ips, FROM, 15 * SECOND) {
-            Ok(last) => format!("{:.2}", (last - start).as_secs_f64()),
+            Ok(followed) => format!("{:.2}", (followed.all - start).as_secs_f64()),
             Err(missing) => format!("({missing} missing)"),
         };
         lab.heal(FROM)?;

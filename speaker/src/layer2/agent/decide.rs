@@ -247,10 +247,16 @@ impl Agent {
         }
         let mut frames = outputs.take();
         frames.retain(|frame| !frame.is_arp() || self.transmissions.budget.take(1, now));
+        self.monitoring.send_due(&self.peers, links, now, outputs);
+        frames.extend(outputs.take());
+        let arp_frames = frames.iter().filter(|frame| frame.is_arp()).count();
+        self.transmissions.leftover.count(arp_frames, now);
         self.outputs.extend(frames);
-        self.monitoring
-            .send_due(&self.peers, links, now, &mut self.outputs);
         let answering = self.published.answering();
+        if !mute {
+            self.transmissions
+                .send_unicasts(&routes, answering, now, &mut self.outputs);
+        }
         self.transmissions
             .unicasts
             .maintain(answering, &self.peers, now, &mut self.outputs);

@@ -236,9 +236,15 @@ impl Agent {
 
     /// The responder has answered a request for an IP. Other speakers are no clients.
     pub fn client_asked(&mut self, ip: IpAddr, client: Client, at: Instant) {
+        self.transmissions.leftover.count(ip.is_ipv4().into(), at);
         if self.peers.members().with_mac(client.mac()).is_none() {
             self.transmissions.unicasts.clients.asked(ip, client, at);
         }
+    }
+
+    /// This node's kernel has probably sent an ARP frame.
+    pub fn kernel_sent_arp(&mut self, at: Instant) {
+        self.transmissions.leftover.count(1, at);
     }
 
     /// A host that claims or probes an IP has the address of a node's speaker, according to the API

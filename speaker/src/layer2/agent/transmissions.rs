@@ -8,7 +8,7 @@ use super::output::{Output, Outputs};
 use super::published::{OnBehalf, Published};
 use super::unicasts::Unicasts;
 use crate::layer2::announcer::{AnnounceOptions, Announcer};
-use crate::layer2::arp_budget::{ArpBudget, Share};
+use crate::layer2::arp_budget::{ArpBudget, Leftover, Share, UnicastArp};
 use crate::layer2::candidates::AnsweredOn;
 use crate::layer2::election::{Action, Cause};
 use crate::layer2::links::LanLink;
@@ -17,6 +17,7 @@ use crate::layer2::prober::Prober;
 use crate::layer2::wire::frame::{Form, Frame};
 use crate::layer2::wire::sightings::Sighting;
 use ferrolb_core::mac::Mac;
+use ferrolb_core::range::Family;
 
 /// The delay from a new IP's first announcement to the check for proxy ARP, and the shortest
 /// interval between such checks.
@@ -31,6 +32,8 @@ pub(super) struct Transmissions {
     /// When we last scheduled a check for proxy ARP.
     proxy_checked: Option<Instant>,
     pub(super) budget: ArpBudget,
+    pub(super) leftover: Leftover,
+    unicast_arp: UnicastArp,
     /// A probe is a single frame, to fit the budget.
     probes_once: bool,
 }
@@ -44,6 +47,8 @@ impl Transmissions {
             unicasts: Unicasts::new(now),
             proxy_checked: None,
             budget: ArpBudget::new(Share::Ips, options.arp_limit),
+            leftover: Leftover::default(),
+            unicast_arp: options.unicast_arp,
             probes_once: options.arp_limit.is_some(),
         }
     }
@@ -149,9 +154,35 @@ impl Transmissions {
         for ip in self.announcer.take_announced() {
             self.unicasts.announced(ip, peers);
         }
-        let answering = published.answering();
-        while let Some((ip, client)) = self.unicasts.next(answering, || self.announcer.spare(now)) {
-            routes.send(ip, |link| client.announcement(ip, link.mac), outputs);
+    }
+
+    /// Tells single clients of a move. Call this after all other frames have been counted.
+    pub(super) fn send_unicasts(
+        &mut self,
+        routes: &Routes<'_>,
+        answering: &AnsweredOn,
+        now: Instant,
+        outputs: &mut Outputs,
+    ) {
+        let links = |ip: IpAddr| answering.get(&ip).map_or(0, |links| links.len());
+        let arp_frames = |ip: IpAddr| usize::from(ip.is_ipv4()) * links(ip);
+        for family in Family::ALL {
+            let is_capped = family == Family::V4 && self.unicast_arp == UnicastArp::Capped;
+            while let Some((ip, client)) = self.unicasts.next(family, answering, |ip| {
+                let broadcasts = |(due, ip)| (due, arp_frames(ip) * Form::of(ip).len());
+                let fits = !is_capped
+                    || (self.leftover).allows(
+                        links(ip),
+                        self.announcer.planned().map(broadcasts),
+                        now,
+                    );
+                fits && self.announcer.spare(now)
+            }) {
+                if self.budget.take(arp_frames(ip), now) {
+                    self.leftover.count(arp_frames(ip), now);
+                    routes.send(ip, |link| client.announcement(ip, link.mac), outputs);
+                }
+            }
         }
     }
 }

@@ -1,9 +1,11 @@
 //! Follows each announcement of an IP with a unicast frame to each of its recent clients, and exchanges the lists
 //! of clients with gossip. Pure.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
+
+use ferrolb_core::range::Family;
 
 use super::output::{Note, Outputs};
 use crate::layer2::candidates::AnsweredOn;
@@ -18,23 +20,44 @@ const INHERIT_AFTER: Duration = Duration::from_secs(5);
 #[derive(Debug)]
 pub(super) struct Unicasts {
     pub(super) clients: Clients,
-    /// The IPs that have been announced since the round began.
-    announced: BTreeSet<IpAddr>,
-    /// The clients that wait in this round, with the next one last. A repeat waits for the next round, so that
-    /// a slow rate starves no client.
-    round: Vec<(IpAddr, Client)>,
+    /// One for each family, so that the cap of ARP delays no neighbour advertisement.
+    rounds: BTreeMap<Family, Round>,
     inherit_at: Option<Instant>,
     /// The frames since the last note, and the number of clients in that note.
     sent: usize,
     noted: usize,
 }
 
+#[derive(Debug, Default)]
+struct Round {
+    /// The IPs that have been announced since their clients were last queued.
+    announced: BTreeSet<IpAddr>,
+    has_news: bool,
+    /// The clients that wait, with the next one last.
+    waiting: Vec<(IpAddr, Client)>,
+}
+
+impl Round {
+    /// Queues the clients of the announced IPs. A repeat waits until its IP's clients have had their turn, so that a
+    /// slow rate starves no client.
+    fn refill(&mut self, clients: &Clients) {
+        if !std::mem::take(&mut self.has_news) && !self.waiting.is_empty() {
+            return;
+        }
+        let waiting = BTreeSet::from_iter(self.waiting.iter().copied());
+        let begun = BTreeSet::from_iter(waiting.iter().map(|(ip, _)| *ip));
+        self.waiting = clients.of(&(&self.announced | &begun));
+        self.waiting
+            .retain(|entry| !begun.contains(&entry.0) || waiting.contains(entry));
+        self.announced.retain(|ip| begun.contains(ip));
+    }
+}
+
 impl Unicasts {
     pub(super) const fn new(now: Instant) -> Self {
         Self {
             clients: Clients::new(now),
-            announced: BTreeSet::new(),
-            round: Vec::new(),
+            rounds: BTreeMap::new(),
             inherit_at: None,
             sent: 0,
             noted: 0,
@@ -49,20 +72,21 @@ impl Unicasts {
     /// An IP has been announced by broadcast. Gossip may have brought more clients since the last time.
     pub(super) fn announced(&mut self, ip: IpAddr, peers: &Peers) {
         self.adopt(ip, peers);
-        self.announced.insert(ip);
+        let round = self.rounds.entry(Family::of(ip)).or_default();
+        round.has_news |= round.announced.insert(ip);
     }
 
-    /// The next client to tell, if the rate `allows` a frame.
+    /// The next client to tell in a family, if the rate `allows` a frame for its IP.
     pub(super) fn next(
         &mut self,
+        family: Family,
         answering: &AnsweredOn,
-        allows: impl FnOnce() -> bool,
+        allows: impl FnOnce(IpAddr) -> bool,
     ) -> Option<(IpAddr, Client)> {
-        if self.round.is_empty() {
-            self.round = self.clients.of(&std::mem::take(&mut self.announced));
-        }
-        while (self.round.pop_if(|(ip, _)| !answering.contains_key(ip))).is_some() {}
-        let next = self.round.pop_if(|_| allows())?;
+        let round = self.rounds.get_mut(&family)?;
+        round.refill(&self.clients);
+        while (round.waiting.pop_if(|(ip, _)| !answering.contains_key(ip))).is_some() {}
+        let next = round.waiting.pop_if(|(ip, _)| allows(*ip))?;
         self.sent += 1;
         Some(next)
     }

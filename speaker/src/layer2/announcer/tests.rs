@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::time::{Duration, Instant};
 
-use super::{AnnounceOptions, Announcer};
+use super::{AnnounceOptions, Announcer, UnicastArp};
 use crate::layer2::wire::frame::Form;
 
 const MINUTE: Duration = Duration::from_secs(60);
@@ -16,6 +16,7 @@ fn ip(number: u32) -> IpAddr {
 fn announcer(refresh: u64, rate: u32) -> Announcer {
     Announcer::new(AnnounceOptions {
         arp_limit: None,
+        unicast_arp: UnicastArp::Capped,
         refresh: (refresh > 0).then(|| Duration::from_secs(refresh)),
         rate,
     })

@@ -48,7 +48,11 @@ fn invented_requesters_displace_no_earlier_client_and_stop_causing_gossip() {
         clients.asked(ip, host(2), start);
         clients.asked(ip, host(2), start + STEADY_AFTER);
         assert_eq!(flood(&mut clients, ips, start + STEADY_AFTER), 0);
-        assert_eq!(known(&clients, ip)[0], host(2), "steady clients go first");
+        assert_eq!(
+            known(&clients, ip)[LATEST],
+            host(2),
+            "steady clients go next"
+        );
         assert!(known(&clients, ip).contains(&host(1)));
     }
 }
@@ -157,4 +161,19 @@ fn an_entry_that_cannot_be_read_or_names_a_group_is_skipped() {
     let list = ",x,ff:ff:ff:ff:ff:ff 10.0.0.3 0 1,02:00:00:00:00:02 224.0.0.1 0 1,02:00:00:00:00:01 10.0.0.1 3 0 more";
     clients.adopt(IP, list);
     assert_eq!(known(&clients, IP), [host(1)]);
+}
+
+#[test]
+fn a_successor_knows_the_latest_requester_even_beside_an_older_list() {
+    let start = Instant::now();
+    let [mut former, mut owner, mut successor] = [(); 3].map(|()| Clients::new(start));
+    (1..=30).for_each(|number| former.asked(IP, host(number), start));
+    let older = former.share(start).unwrap().1.unwrap();
+    owner.adopt(IP, &older);
+    (1..=30).for_each(|number| owner.asked(IP, host(number), start));
+    owner.share(start).unwrap();
+    owner.asked(IP, host(7), start + SECOND);
+    successor.adopt(IP, &owner.share(start + SECOND).unwrap().1.unwrap());
+    successor.adopt(IP, &older);
+    assert_eq!(known(&successor, IP)[..4], [7, 30, 29, 28].map(host));
 }

@@ -26,6 +26,14 @@ pub struct Crowd {
     size: u32,
 }
 
+/// When the phones heard of a move.
+#[derive(Debug, Clone, Copy)]
+pub struct Followed {
+    /// The phone that had resolved the addresses last.
+    pub latest_requester: Instant,
+    pub all: Instant,
+}
+
 impl Crowd {
     /// Lets each of `size` phones resolve each of `ips`.
     pub fn resolve(lab: &Lab, size: u32, ips: &[Ipv4Addr]) -> Result<Self, LabError> {
@@ -47,13 +55,19 @@ impl Crowd {
     }
 
     /// Waits until each phone has heard that each of `ips` is on another node than `former`. Returns when the
-    /// last phone did, or else how many pairs of phone and address are missing.
-    pub fn follow(&self, ips: &[Ipv4Addr], former: u8, within: Duration) -> Result<Instant, usize> {
+    /// phones did, or else how many pairs of phone and address are missing.
+    pub fn follow(
+        &self,
+        ips: &[Ipv4Addr],
+        former: u8,
+        within: Duration,
+    ) -> Result<Followed, usize> {
         let former = Network::Lan.mac(plan::node_host(former));
         let mut missing: BTreeSet<(Mac, Ipv4Addr)> = (0..self.size)
             .flat_map(|number| ips.iter().map(move |ip| (addresses(number).0, *ip)))
             .collect();
         let end = Instant::now() + within;
+        let mut latest_requester = end;
         while !missing.is_empty() && Instant::now() < end {
             let mut frame = [0; 42];
             if recv(self.socket.as_raw_fd(), &mut frame, MsgFlags::empty()).is_ok()
@@ -62,11 +76,17 @@ impl Crowd {
                 && phone == Mac([a, b, c, d, e, f])
                 && let Some((owner, ip)) = frames::reply_to(address, &frame)
                 && owner.to_string() != former
+                && missing.remove(&(phone, ip))
+                && phone == addresses(self.size - 1).0
             {
-                missing.remove(&(phone, ip));
+                latest_requester = Instant::now();
             }
         }
-        missing.is_empty().then(Instant::now).ok_or(missing.len())
+        missing.is_empty().ok_or(missing.len())?;
+        Ok(Followed {
+            latest_requester,
+            all: Instant::now(),
+        })
     }
 }
 

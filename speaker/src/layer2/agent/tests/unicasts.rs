@@ -1,7 +1,7 @@
 //! Tests of the announcements to single clients.
 
 use super::*;
-use crate::layer2::arp_budget::ArpLimit;
+use crate::layer2::arp_budget::{ArpLimit, UnicastArp};
 use crate::layer2::wire::client::Client;
 use crate::layer2::wire::frame::Frame;
 
@@ -65,6 +65,7 @@ fn with_an_arp_limit_every_client_has_its_turn_before_any_client_gets_a_repeat()
     let now = Instant::now();
     let mut settings = settings();
     settings.announce.arp_limit = Some(ArpLimit(15));
+    settings.announce.unicast_arp = UnicastArp::AnnounceRate;
     let mut agent = successor(settings, 40, now);
     let mut told = Vec::new();
     for second in 0..20 {
@@ -95,4 +96,84 @@ fn another_speaker_is_no_client() {
     agent.client_asked(IP, speaker.unwrap(), now);
     let sent = destinations(&run(&mut agent, now, SECOND));
     assert_eq!(sent, [Mac::BROADCAST; 2]);
+}
+
+const STEP: Duration = Duration::from_millis(10);
+
+/// The destinations of the port's ARP frames in each step of twelve seconds. If the phones are `active`, the kernel
+/// resolves each phone that follows.
+fn arp_frames(agent: &mut Agent, are_active: bool, now: Instant) -> Vec<Vec<Mac>> {
+    let mut resolved = BTreeSet::new();
+    let step = |number| {
+        let at = now + STEP * number;
+        agent.poll(at);
+        let outputs = agent.take_outputs().into_iter();
+        let mut sent = Vec::from_iter(outputs.filter_map(|output| match output {
+            Output::Send(_, Frame::Arp(frame)) => Some(frame.eth_dst),
+            _ => None,
+        }));
+        for mac in sent.clone() {
+            if are_active && mac.is_unicast() && resolved.insert(mac) {
+                agent.kernel_sent_arp(at);
+                sent.push(Mac::BROADCAST);
+            }
+        }
+        sent
+    };
+    (0..1_200).map(step).collect()
+}
+
+fn peak(steps: &[Vec<Mac>]) -> usize {
+    let seconds = steps.windows(100);
+    seconds.map(|second| second.concat().len()).max().unwrap()
+}
+
+#[test]
+fn thirty_phones_follow_within_five_seconds_and_the_latest_at_once() {
+    let now = Instant::now();
+    let steps = arp_frames(&mut successor(settings(), 30, now), false, now);
+    let takeover = steps.iter().position(|sent| sent.len() > 1).unwrap();
+    let told = |number| {
+        let mut after = steps[takeover..].iter();
+        STEP * after
+            .position(|sent| sent.contains(&phone(number).mac()))
+            .unwrap() as u32
+    };
+    assert_eq!(told(30), Duration::ZERO);
+    assert!((1..=30).all(|number| told(number) < SECOND * 9 / 2));
+}
+
+#[test]
+fn unicast_gets_what_broadcasts_and_the_kernel_leave_of_twelve_frames_a_second() {
+    let now = Instant::now();
+    for (ips, are_active) in (1..=7).flat_map(|ips| [(ips, false), (ips, true)]) {
+        let [control, with_phones] = [0, 200].map(|phones| {
+            let mut agent = successor(settings(), phones, now);
+            let desired = agent.candidates.desired().get(&IP).cloned();
+            let more =
+                (1..ips).map(|last| (IpAddr::from([192, 0, 2, 200 + last]), desired.clone()));
+            agent.desired_changed(more.collect());
+            arp_frames(&mut agent, are_active, now)
+        });
+        let told = with_phones
+            .concat()
+            .into_iter()
+            .filter(|mac| mac.is_unicast());
+        assert!(told.count() >= 20, "{ips} IPs");
+        // The kernel's requests for the first phones come before the speaker can count them.
+        let most = if are_active { 15 } else { 12 };
+        let [control, with_phones] = [peak(&control), peak(&with_phones)];
+        assert!(
+            with_phones <= control.max(most),
+            "{ips} IPs: {with_phones} frames, {control} without phones"
+        );
+    }
+}
+
+#[test]
+fn without_the_cap_all_phones_are_told_at_once() {
+    let now = Instant::now();
+    let mut settings = settings();
+    settings.announce.unicast_arp = UnicastArp::AnnounceRate;
+    assert!(peak(&arp_frames(&mut successor(settings, 200, now), false, now)) > 200);
 }

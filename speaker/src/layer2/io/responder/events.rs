@@ -48,6 +48,9 @@ pub enum WireEvent {
     Hello(HelloAnswer),
     /// The responder has answered a client's request.
     Asked { ip: IpAddr, client: Client },
+    /// An ARP frame came to this node alone, and the responder has not answered it. The kernel has either
+    /// asked for that frame, or answers it.
+    KernelArp,
     /// Frames or reports were lost since the last event of this kind, perhaps answers
     /// to questions of this node: that there was none proves nothing.
     Dropped {
@@ -84,7 +87,11 @@ impl WireEvent {
         let state_of = |event: &Self| match event {
             Self::LinkFailed { link, .. } | Self::LinkOpened { link } => Some((*link, false)),
             Self::GroupFailed { link, .. } => Some((*link, true)),
-            Self::Seen(_) | Self::Hello(_) | Self::Asked { .. } | Self::Dropped { .. } => None,
+            Self::Seen(_)
+            | Self::Hello(_)
+            | Self::Asked { .. }
+            | Self::KernelArp
+            | Self::Dropped { .. } => None,
         };
         state_of(self).is_some() && state_of(self) == state_of(older)
     }
@@ -189,13 +196,9 @@ impl Reports {
         }
     }
 
-    /// Reports a client's request, if there is room.
-    pub(super) fn asked(&self, ip: IpAddr, client: Client) {
-        if self
-            .requests
-            .try_send(WireEvent::Asked { ip, client })
-            .is_err()
-        {
+    /// Reports a client's request or the kernel's ARP frame, if there is room.
+    pub(super) fn send_quietly(&self, event: WireEvent) {
+        if self.requests.try_send(event).is_err() {
             self.counters.reports_dropped.inc();
         }
     }

@@ -184,6 +184,8 @@ impl Responder {
         let reply = answer(&frame, mac, |ip| tables.mac_of(ip, link, mac));
         if let Some(reply) = &reply {
             self.reply(table, socket, reply);
+        } else if matches!(frame, Frame::Arp(arp) if arp.eth_dst == mac) {
+            self.reports.send_quietly(WireEvent::KernelArp);
         }
         if frame.purpose() == Purpose::Probe {
             let target = frame.target();
@@ -192,7 +194,8 @@ impl Responder {
             if let Some(client) = Client::of(&frame) {
                 self.shared.tables.resolved(target, client.mac(), now);
                 if reply.is_some() {
-                    self.reports.asked(target, client);
+                    self.reports
+                        .send_quietly(WireEvent::Asked { ip: target, client });
                 }
             }
         }

@@ -93,6 +93,10 @@ pub(crate) fn are_not_displaced_by_invented_requesters(fixture: &Fixture) -> Res
     let ips = used_by_phone(fixture)?;
     let ip: Ipv4Addr = ips[0].to_string().parse()?;
     let owner = expect_owner(lab, ip.into(), |_| true)?;
+    // A client is steady once it asks again after five seconds.
+    std::thread::sleep(Duration::from_secs(5));
+    phone::forget(lab)?;
+    fetch(fixture, ip.into())?;
     let before = metric(lab, owner, KNOWN)?;
     Crowd::resolve(lab, 100_000, &[ip])?;
     let added = metric(lab, owner, KNOWN)? - before;

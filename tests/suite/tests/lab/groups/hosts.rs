@@ -61,6 +61,10 @@ pub(super) const TESTS: &[Test] = &[
         arp_inspection::only_the_arp_limit_keeps_all_ports_open,
     ),
     once(
+        "thirty_phones_follow_and_no_port_is_shut",
+        arp_inspection::phones_follow_and_no_port_is_shut,
+    ),
+    once(
         "a_release_works_in_another_namespace_with_proxy_variables",
         helm::a_release_works_in_another_namespace_with_proxy_variables,
     )
