@@ -31,7 +31,7 @@ pub(super) struct Driver {
 }
 
 impl Driver {
-    /// Runs until cancelled, or until chitchat ends by itself: then the view's
+    /// Runs until cancelled, or until gossip cannot go on: then the view's
     /// channel closes.
     pub(super) async fn run(mut self, cancel: CancellationToken) {
         let ended = self.cluster.ended();
@@ -50,6 +50,12 @@ impl Driver {
                     Ok(()) => self.contact_silent(round),
                     Err(_) => return,
                 },
+            }
+            // The peers would ignore every key and heartbeat of this generation, so only a new process can rejoin.
+            if self.link.is_reverted() {
+                return error!(
+                    "this node was reverted to a snapshot, so the speaker exits and starts afresh"
+                );
             }
             // Update the view at once for new keys; heartbeats alone may wait for the round.
             let is_due = self.signals.next_round(&partners) <= Instant::now();

@@ -16,6 +16,9 @@
 //! several, so that keys can be rotated without a gap. The keys are those of the
 //! Secret, each bound to the cluster: a copy of the Secret is of no use in another one.
 //!
+//! The middle eight bytes of the nonce depend on the message. A virtual machine that is reverted to a snapshot
+//! repeats its counters, and perhaps its random numbers, but then repeats a nonce only with the same message.
+//!
 //! A replayed datagram is opened again: nothing here keeps state. `session` refuses it,
 //! by numbers that gossip puts into the nonce.
 
@@ -40,6 +43,7 @@ const VERSION: u8 = 2;
 const KEY_LEN: usize = 32;
 const ID_LEN: usize = 4;
 const ID_DOMAIN: &[u8] = b"ferrolb gossip key id 1";
+const NONCE_DOMAIN: &[u8] = b"ferrolb nonce 1";
 const CLUSTER_DOMAIN: &[u8] = b"ferrolb gossip key of a cluster 1";
 const HEADER_LEN: usize = 1 + ID_LEN + NONCE_LEN;
 const TAG_LEN: usize = 16;
@@ -113,6 +117,8 @@ pub enum OpenError {
 pub struct Key {
     id: [u8; ID_LEN],
     cipher: XChaCha20Poly1305,
+    /// A hash that has absorbed the key, for the nonces.
+    keyed_hash: Sha256,
 }
 
 impl Key {
@@ -133,6 +139,7 @@ impl Key {
         Self {
             id: std::array::from_fn(|index| digest[index]),
             cipher: XChaCha20Poly1305::new(&bytes.into()),
+            keyed_hash: Sha256::new_with_prefix(NONCE_DOMAIN).chain_update(bytes),
         }
     }
 
@@ -148,7 +155,7 @@ impl Key {
         [VERSION, a, b, c, d]
     }
 
-    /// Seals a message. A nonce must never be used twice with one key.
+    /// Seals a message. The first and the last eight bytes of the nonce reach the receiver unchanged.
     ///
     /// # Errors
     /// When the message is longer than the cipher takes, far beyond any datagram.
@@ -156,8 +163,11 @@ impl Key {
         &self,
         purpose: Purpose,
         plain: &[u8],
-        nonce: [u8; NONCE_LEN],
+        mut nonce: [u8; NONCE_LEN],
     ) -> Result<Vec<u8>, SealError> {
+        let hash = self.keyed_hash.clone().chain_update([purpose as u8]);
+        let hash = hash.chain_update(nonce).chain_update(plain).finalize();
+        nonce[8..16].copy_from_slice(&hash[..8]);
         let mut datagram = Vec::with_capacity(OVERHEAD + plain.len());
         datagram.extend(self.head());
         datagram.extend(nonce);

@@ -9,6 +9,9 @@
 //!
 //! A sender that names the wrong session gets a greeting, and repeats the exchange. Replies go to the
 //! gossip address inside the sealed datagram, never to the UDP source, which can be forged.
+//!
+//! A speaker whose virtual machine was reverted to a snapshot repeats its numbers. So a refusal tells the sender the
+//! highest number of its session, and a sender that has not reached that number knows of the revert.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
@@ -26,6 +29,9 @@ const GREETINGS_MAX: u32 = 1_000;
 const SECOND: Duration = Duration::from_secs(1);
 /// The most sessions that are tracked.
 const SESSIONS_MAX: usize = 4_096;
+
+/// Begins a refusal. No fragment begins so, because a message has at least one fragment.
+const REFUSAL: [u8; 6] = [0; 6];
 
 /// The sessions and the sequence number of one datagram.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -133,6 +139,29 @@ impl Sessions {
         ReplayCheck::Accept
     }
 
+    /// The contents of the reply to a refused datagram, if that datagram gets one.
+    pub(in crate::gossip) fn refusal(
+        &mut self,
+        stamp: &Stamp,
+        contents: &[u8],
+        now: Instant,
+    ) -> Option<Vec<u8>> {
+        let latest = self.windows.get(&stamp.by)?.latest;
+        let is_due = read_refusal(contents).is_none() && self.may_greet(now);
+        is_due.then(|| [&REFUSAL[..], &latest.to_be_bytes()].concat())
+    }
+
+    /// Whether a peer that has seen this number has seen more than this speaker remembers having sent.
+    pub(in crate::gossip) const fn is_behind(&self, seen: u64) -> bool {
+        seen >= self.next
+    }
+
+    /// Forgets the sent datagrams, as a revert does.
+    #[cfg(test)]
+    pub(in crate::gossip) const fn revert(&mut self) {
+        self.next = 1;
+    }
+
     fn session(&self) -> SessionId {
         let [session @ .., _, _, _, _, _, _, _, _] = self.own;
         SessionId::from_be_bytes(session)
@@ -197,6 +226,12 @@ pub(in crate::gossip) fn read_header(datagram: &[u8]) -> Option<(SessionId, Sock
     let ip = IpAddr::from(*ip).to_canonical();
     let sender = SocketAddr::new(ip, u16::from_be_bytes(*port));
     Some((SessionId::from_be_bytes(*to), sender, rest))
+}
+
+/// The highest number that the sender of a refusal has seen; none for other contents.
+pub(in crate::gossip) fn read_refusal(contents: &[u8]) -> Option<u64> {
+    let number = contents.strip_prefix(&REFUSAL)?.try_into().ok()?;
+    Some(u64::from_be_bytes(number))
 }
 
 #[cfg(test)]

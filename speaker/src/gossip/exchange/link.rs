@@ -70,6 +70,8 @@ pub(in crate::gossip) struct Link {
 
 struct State {
     sessions: Sessions,
+    /// A peer has proved that this process was reverted to an earlier state.
+    is_reverted: bool,
     messages: u32,
     /// Senders whose key is not on the keyring.
     other_keys: BTreeSet<IpAddr>,
@@ -102,6 +104,7 @@ impl Link {
             filter,
             state: Mutex::new(State {
                 sessions: sessions()?,
+                is_reverted: false,
                 messages: 0,
                 other_keys: BTreeSet::new(),
                 newer_keys: BTreeSet::new(),
@@ -227,30 +230,50 @@ impl Link {
         {
             state.sessions = fresh;
         }
-        match state.sessions.receive(&stamp, from, Instant::now()) {
+        let now = Instant::now();
+        match state.sessions.receive(&stamp, from, now) {
+            ReplayCheck::Accept if let Some(seen) = session::read_refusal(fragment) => {
+                state.is_reverted |= state.sessions.is_behind(seen);
+                Ok(Received::Dropped)
+            }
             ReplayCheck::Accept => Ok(Received::Part {
                 from,
                 fragment: fragment.to_vec(),
             }),
-            ReplayCheck::Refuse => Err(DropReason::Replayed),
+            ReplayCheck::Refuse => {
+                if let Some(refusal) = state.sessions.refusal(&stamp, fragment, now) {
+                    self.reply(&mut state.sessions, from, stamp.by, &refusal);
+                }
+                Err(DropReason::Replayed)
+            }
             ReplayCheck::Greet => {
                 if !fragment.is_empty() {
-                    self.greet(&mut state.sessions, from, stamp.by);
+                    self.reply(&mut state.sessions, from, stamp.by, &[]);
                 }
                 Err(DropReason::Stale)
             }
         }
     }
 
-    /// Tells a peer this speaker's session id.
-    fn greet(&self, sessions: &mut Sessions, to: SocketAddr, session: SessionId) {
-        // The peer's next datagram triggers another greeting.
+    /// Sends a refusal, or an empty greeting, which tells a peer this speaker's session id.
+    fn reply(&self, sessions: &mut Sessions, to: SocketAddr, session: SessionId, contents: &[u8]) {
+        // The peer's next datagram triggers another reply.
         if self
-            .send_datagram(sessions, to, Some(session), &[])
+            .send_datagram(sessions, to, Some(session), contents)
             .is_err()
         {
             self.counters.sent.errors.inc();
         }
+    }
+
+    /// Whether the peers know more of this speaker's gossip than the speaker does.
+    pub(in crate::gossip) fn is_reverted(&self) -> bool {
+        self.state().is_reverted
+    }
+
+    #[cfg(test)]
+    pub(in crate::gossip) fn revert(&self) {
+        self.state().sessions.revert();
     }
 
     /// Counts a datagram or a message that is not used.

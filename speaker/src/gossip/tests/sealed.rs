@@ -63,6 +63,25 @@ async fn a_replayed_datagram_introduces_nobody_and_gets_no_answer() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_reverted_member_ends_its_gossip_and_its_successor_joins() {
+    let [a, b, _c] = three(QUICK).await;
+    let mut view = b.view();
+    b.publisher().link.revert();
+    let ended = async { while view.changed().await.is_ok() {} };
+    timeout(DEADLINE, ended).await.unwrap();
+    drop(b);
+    let mut next = options("b", QUICK);
+    next.generation += 1;
+    let next = start(next).await;
+    next.publish(set("claim", "new")).await;
+    meet(&next, &[&a]);
+    until(&a, "the successor", |view| {
+        value_of(view, "b", "claim").is_some()
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn only_the_speaker_that_missed_a_change_of_keys_hears_newer_ones() {
     let counters = Arc::<GossipCounters>::default();
     let all: Filter = Arc::new(|_| true);

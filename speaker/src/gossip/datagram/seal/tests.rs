@@ -37,7 +37,7 @@ fn the_layout_is_as_documented() {
     assert_eq!(datagram.len(), OVERHEAD + 4);
     assert_eq!(datagram[0], 2);
     assert_eq!(&datagram[1..5], &ring(7).send.id);
-    assert_eq!(&datagram[5..29], &[9; NONCE_LEN]);
+    assert_eq!([&datagram[5..13], &datagram[21..29]], [&[9; 8]; 2]);
 }
 
 #[test]
@@ -109,6 +109,14 @@ fn a_message_opens_only_for_the_purpose_it_was_sealed_for() {
         assert_eq!(ring(7).open(sealed_for, &sealed).unwrap(), b"beat");
         assert_eq!(ring(7).open(other, &sealed), Err(OpenError::Forged));
     }
+}
+
+#[test]
+fn a_repeated_counter_gives_another_message_another_nonce() {
+    let nonce =
+        |purpose, plain| ring(7).seal(purpose, plain, [1; NONCE_LEN]).unwrap()[5..29].to_vec();
+    assert_ne!(nonce(Gossip, b"before"), nonce(Gossip, b"after!"));
+    assert_ne!(nonce(Gossip, b"before"), nonce(Hello, b"before"));
 }
 
 proptest! {

@@ -4,7 +4,10 @@
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-use super::{GREETINGS_MAX, ReplayCheck, SESSIONS_MAX, Sessions, Stamp, read_header, write_header};
+use super::{
+    GREETINGS_MAX, ReplayCheck, SESSIONS_MAX, Sessions, Stamp, read_header, read_refusal,
+    write_header,
+};
 
 fn at(host: u8) -> SocketAddr {
     ([10, 0, 0, host], 9618).into()
@@ -31,6 +34,19 @@ fn a_datagram_is_accepted_once() {
     assert_eq!(b.receive(&stamp, at(1), now), ReplayCheck::Accept);
     assert_eq!(b.receive(&stamp, at(1), now), ReplayCheck::Refuse);
     assert_eq!(b.receive(&stamp, at(9), now), ReplayCheck::Refuse);
+}
+
+#[test]
+fn the_refusal_of_a_copy_does_not_look_like_a_revert_and_gets_no_refusal() {
+    let (mut a, mut b, now) = acquainted();
+    let stamp = a.stamp(at(2), None);
+    b.receive(&stamp, at(1), now);
+    let refusal = b.refusal(&stamp, b"fragment", now).unwrap();
+    let seen = read_refusal(&refusal).unwrap();
+    assert!(!a.is_behind(seen));
+    assert_eq!(b.refusal(&stamp, &refusal, now), None);
+    a.revert();
+    assert!(a.is_behind(seen));
 }
 
 #[test]
