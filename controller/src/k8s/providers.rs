@@ -15,7 +15,7 @@ use super::writers::events::EventSender;
 /// addresses that provider wrote.
 pub async fn report(client: Client, events: EventSender, written: BTreeMap<&'static str, usize>) {
     let mut running: BTreeMap<&'static str, bool> = BTreeMap::new();
-    for sign in SIGNS {
+    for sign in SIGNS.into_iter().filter(Sign::is_for_controller) {
         let provider = sign.provider;
         match is_there(&client, sign).await {
             Ok(found) => *running.entry(provider).or_default() |= found,

@@ -20,6 +20,15 @@ pub struct Sign {
     pub labels: &'static str,
 }
 
+impl Sign {
+    /// Whether the controller looks for this sign too, and not only the plugin. The DaemonSets have no fixed names,
+    /// so it would need the right to read all of them, with any secrets in their specs.
+    #[must_use]
+    pub fn is_for_controller(&self) -> bool {
+        self.resource != DAEMON_SETS
+    }
+}
+
 const DEPLOYMENTS: [&str; 4] = ["apps", "v1", "Deployment", "deployments"];
 const DAEMON_SETS: [&str; 4] = ["apps", "v1", "DaemonSet", "daemonsets"];
 

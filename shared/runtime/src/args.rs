@@ -30,8 +30,8 @@ pub struct CommonArgs {
     #[arg(long, env = "FERROLB_PROBE_LISTEN", default_value = "127.0.0.1:9619")]
     pub probe_listen: SocketAddr,
 
-    /// Restrict /metrics like /state: to clients on the same host, and
-    /// accounts that may `get` the non-resource URL.
+    /// Restrict all of /metrics like /state: to clients on the same host, and accounts that may `get` the
+    /// non-resource URL. Without the flag, that applies to the series that name Services or their addresses.
     #[arg(long, env = "FERROLB_RESTRICT_METRICS")]
     pub restrict_metrics: bool,
 

@@ -20,6 +20,9 @@ pub use prometheus::{Error as MetricsError, IntCounter, IntGauge, IntGaugeVec};
 pub use self::info::InfoGauge;
 use crate::version::{COMMIT, VERSION};
 
+/// The labels that name a Service or its address.
+const PRIVATE_LABELS: [&str; 2] = ["ip", "service"];
+
 #[derive(Debug, Clone, Default)]
 pub struct Metrics {
     registry: Registry,
@@ -140,7 +143,7 @@ impl Metrics {
         self.add("gauge", metric)
     }
 
-    /// Registers a gauge with very many series of the value 1.
+    /// Registers a gauge with very many series of the value 1. Such a gauge is never public.
     ///
     /// # Errors
     /// When the name is taken or malformed.
@@ -230,6 +233,22 @@ impl Metrics {
         for info in &*self.infos.lock().unwrap_or_else(PoisonError::into_inner) {
             info.render(&mut text)?;
         }
+        Ok(text)
+    }
+
+    /// The metrics that any host may read, because they name no Service and no Service's address.
+    ///
+    /// # Errors
+    /// When a collector returns something that cannot be encoded.
+    pub fn render_public(&self) -> Result<Vec<u8>, MetricsError> {
+        let mut families = self.registry.gather();
+        families.retain(|family| {
+            let series = family.get_metric().iter().take(1);
+            let mut labels = series.flat_map(|series| series.get_label());
+            !labels.any(|label| PRIVATE_LABELS.contains(&label.name()))
+        });
+        let mut text = Vec::new();
+        TextEncoder::new().encode(&families, &mut text)?;
         Ok(text)
     }
 }

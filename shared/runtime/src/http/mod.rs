@@ -2,8 +2,8 @@
 //!
 //! `/livez` returns 200 while the process and its runtime respond. `/readyz` returns 200 once every
 //! condition in [`Readiness`] is met, and otherwise 503 with the missing conditions. `/metrics` and
-//! `/state` are rendered at most once per `cache` lifetime. `/state` names Services of all tenants, so
-//! `access` restricts its readers.
+//! `/state` are rendered at most once per `cache` lifetime. `/state` and some metrics name Services of
+//! all tenants, so `access` restricts their readers.
 //!
 //! Every host that reaches the node can exhaust the connections of `--http-listen`. If the kubelet's
 //! probes used that listener, the kubelet would then kill the program. So the probes have their own
@@ -117,16 +117,18 @@ fn servers(args: &CommonArgs, pages: Pages) -> Result<(Server, Server), HttpErro
     let metrics = Page {
         path: "/metrics",
         content_type: PROMETHEUS_TEXT,
-        text: text(pages.metrics),
+        text: text(pages.metrics.clone(), Metrics::render),
+        public_text: (!args.restrict_metrics).then(|| text(pages.metrics, Metrics::render_public)),
         excerpts: None,
-        access: args.restrict_metrics.then(|| Arc::clone(&access)),
+        access: Arc::clone(&access),
     };
     let state = Page {
         path: "/state",
         content_type: JSON,
         excerpts: Some(Excerpts::new(Arc::clone(&pages.state))),
         text: Cached::new(pages.state, STATE_LIFETIME),
-        access: Some(access),
+        public_text: None,
+        access,
     };
     let public = Server {
         listener: public,
@@ -182,9 +184,10 @@ struct Page {
     path: &'static str,
     content_type: &'static str,
     text: Cached,
+    /// What the readers without access get in place of a refusal.
+    public_text: Option<Cached>,
     excerpts: Option<Excerpts>,
-    /// None for a public page.
-    access: Option<Arc<Access>>,
+    access: Arc<Access>,
 }
 
 impl Page {
@@ -198,12 +201,13 @@ impl Page {
     }
 
     async fn answer(&self, Peer(peer): Peer, uri: &Uri, headers: &HeaderMap) -> Response {
-        if let Some(access) = &self.access {
-            let token = headers.get(AUTHORIZATION);
-            let token = token.and_then(|value| value.to_str().ok()?.strip_prefix("Bearer "));
-            if let Some(refusal) = access.check(peer, token, self.path).await.refusal() {
-                return refusal.into_response();
-            }
+        let token = headers.get(AUTHORIZATION);
+        let token = token.and_then(|value| value.to_str().ok()?.strip_prefix("Bearer "));
+        if let Some(refusal) = self.access.check(peer, token, self.path).await.refusal() {
+            return match &self.public_text {
+                Some(text) => show(self.content_type, text.get().await),
+                None => refusal.into_response(),
+            };
         }
         match self
             .excerpts
@@ -229,9 +233,9 @@ fn show(content_type: &'static str, text: Option<axum::body::Bytes>) -> Response
     }
 }
 
-fn text(metrics: Metrics) -> Cached {
+fn text(metrics: Metrics, render: fn(&Metrics) -> Result<Vec<u8>, MetricsError>) -> Cached {
     let render: Render = Arc::new(move |_| {
-        let text = metrics.render().ok();
+        let text = render(&metrics).ok();
         Box::pin(async move { String::from_utf8(text?).ok() })
     });
     Cached::new(render, METRICS_LIFETIME)

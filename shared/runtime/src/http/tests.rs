@@ -299,6 +299,29 @@ async fn restricted_metrics_are_for_those_who_may_read_the_state() {
     }
 }
 
+#[tokio::test]
+async fn a_stranger_gets_the_metrics_without_the_names_and_addresses_of_services() {
+    let pages = pages(quick());
+    let spread = pages.metrics.gauges("spread", "help", &["ip", "node"]);
+    spread
+        .unwrap()
+        .with_label_values(&["192.0.2.7", "a"])
+        .set(1);
+    let announced = pages.metrics.info("announced", "help", &["service"]);
+    announced.unwrap().insert(&["bank/web".to_owned()]);
+    let flags = Flags::parse_from(["test", "--http-listen", ANY, "--probe-listen", ANY]);
+    let (public, _) = servers(&flags.common, pages).unwrap();
+    for (peer, sees_names) in [([192, 0, 2, 1], false), ([127, 0, 0, 1], true)] {
+        let mut request = Request::get("/metrics").body(Body::empty()).unwrap();
+        request.extensions_mut().insert(Peer(peer.into()));
+        let answer = tower::ServiceExt::oneshot(public.router.clone(), request).await;
+        let text = axum::body::to_bytes(answer.unwrap().into_body(), usize::MAX).await;
+        let text = String::from_utf8(text.unwrap().into()).unwrap();
+        let shown = ["ferrolb_build_info", "192.0.2.7", "bank/web"].map(|part| text.contains(part));
+        assert_eq!(shown, [true, sees_names, sees_names], "{text}");
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_program_probes_itself() {
     let server = start(quick());

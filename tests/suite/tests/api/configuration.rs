@@ -8,7 +8,7 @@ use ferrolb_core::names::{
 };
 use ferrolb_lab::run;
 use k8s_openapi::ByteString;
-use k8s_openapi::api::apps::v1::{DaemonSet, Deployment};
+use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::authorization::v1::SelfSubjectAccessReview;
 use k8s_openapi::api::core::v1::{Node, Secret, Service};
 use kube::Api;
@@ -285,30 +285,26 @@ pub(crate) async fn another_load_balancer_that_runs_is_named_at_the_start(
         "metadata": {"labels": {"app": "it"}},
         "spec": {"containers": [{"name": "it", "image": "it"}]},
     });
-    let object = |name: &str, label: &str| {
+    let object = |name: &str, replicas: u8| {
         let selector = json!({"matchLabels": {"app": "it"}});
-        json!({
-            "metadata": {"name": name, "labels": {label: "metallb"}},
-            "spec": {"replicas": 0, "selector": selector, "template": pod},
-        })
+        serde_json::from_value::<Deployment>(json!({
+            "metadata": {"name": name, "labels": {"app": "metallb"}},
+            "spec": {"replicas": replicas, "selector": selector, "template": pod},
+        }))
     };
-    let stopped: Deployment = serde_json::from_value(object("controller", "app"))?;
-    // A DaemonSet has no replicas.
-    let label = "svccontroller.k3s.cattle.io/svcname";
-    let runs: DaemonSet = serde_json::from_value(object("svclb-metallb", label))?;
     let deployments: Api<Deployment> = Api::default_namespaced(cluster.admin.clone());
-    let daemon_sets: Api<DaemonSet> = Api::default_namespaced(cluster.admin.clone());
     let (create, delete) = (PostParams::default(), DeleteParams::default());
-    deployments.create(&create, &stopped).await?;
-    daemon_sets.create(&create, &runs).await?;
+    let runs = "kube-vip-cloud-provider";
+    deployments
+        .create(&create, &object("controller", 0)?)
+        .await?;
+    deployments.create(&create, &object(runs, 1)?).await?;
 
     cluster.configure(LAN).await?;
     let controller = cluster.controller().await?;
-    let named = cluster
-        .event(CONFIG_MAP, "OtherProvider", &["K3s ServiceLB"])
-        .await;
+    let named = cluster.event(CONFIG_MAP, "OtherProvider", &[runs]).await;
     deployments.delete("controller", &delete).await?;
-    daemon_sets.delete("svclb-metallb", &delete).await?;
+    deployments.delete(runs, &delete).await?;
     let note = named?.note.unwrap_or_default();
     assert!(!note.contains("MetalLB"), "{note}");
     controller.stop().await
