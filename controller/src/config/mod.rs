@@ -7,6 +7,7 @@ mod advice;
 mod api_pool;
 mod bgp_crds;
 mod event;
+mod implied;
 mod maps;
 mod namespaces;
 mod objects;

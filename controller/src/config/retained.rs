@@ -199,9 +199,6 @@ impl Retained {
             self.objects.extend(rest.is_some().then_some((key, stay)));
             ads.extend(rest);
         }
-        if !ads.is_empty() {
-            narrow_implied(config, in_force, &ads);
-        }
         config.l2_advertisements.extend(ads);
         config.pools.extend(pools);
     }
@@ -243,24 +240,6 @@ fn still_served(
         rest.pools.selectors.clear();
     }
     Some(rest)
-}
-
-/// Beside deleted advertisements, the implied advertisement selects only pools that were added
-/// since the deletion and would not be announced otherwise.
-fn narrow_implied(config: &mut Config, in_force: &Config, deleted: &[L2Advertisement]) {
-    let is_implied = |ad: &L2Advertisement| ad.name == IMPLIED_ADVERTISEMENT;
-    let before = in_force.l2_advertisements.iter().find(|ad| is_implied(ad));
-    let added = config.pools.iter().filter(|pool| {
-        before.is_some_and(|ad| ad.pools.selects(pool))
-            || in_force.pools.iter().all(|old| old.name != pool.name)
-    });
-    let unselected = added.filter(|pool| !deleted.iter().any(|ad| ad.pools.selects(pool)));
-    let names: BTreeSet<String> = unselected.map(|pool| pool.name.clone()).collect();
-    let ads = &mut config.l2_advertisements;
-    ads.retain(|ad| !is_implied(ad) || !names.is_empty());
-    if let Some(implied) = ads.iter_mut().find(|ad| is_implied(ad)) {
-        implied.pools.names = names;
-    }
 }
 
 /// What is left of a deleted pool beside the pools of a configuration.

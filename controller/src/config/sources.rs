@@ -12,7 +12,7 @@ use super::maps::{LEGACY_CONFIG_MAP, Map, MapState};
 use super::objects::Objects;
 use super::retained::Retained;
 use super::{ConfigLog, ConfigNotice, ConfigObject, ConfigOutput, Namespaces, SourceEvent};
-use super::{advice, api_pool};
+use super::{advice, api_pool, implied};
 use crate::reconcile::{ConfigState, InvalidConfig};
 
 /// What is known of all sources.
@@ -194,7 +194,13 @@ impl ConfigSources {
                     if !lost.is_empty() {
                         return self.rejected_for(&lost, outputs);
                     }
-                    self.retained.add(&mut loaded.config, in_force, self.now);
+                    let config = &mut loaded.config;
+                    let written = config.pools.clone();
+                    self.retained.add(config, in_force, self.now);
+                    if loaded.implies_advertisement {
+                        let silent = implied::narrow(config, &written, in_force, &self.objects);
+                        loaded.warnings.extend(silent);
+                    }
                 }
                 if let Err(faults) = api_pool::add(&mut loaded.config, &self.namespaces) {
                     return self.rejected(faults, outputs);

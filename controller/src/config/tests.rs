@@ -18,6 +18,7 @@ const POOL: Kind = Kind::IpAddressPool;
 
 mod accepted;
 mod bgp_crds;
+mod implied;
 mod legacy;
 mod orphans;
 mod retained;

@@ -16,7 +16,7 @@ fn delete(name: &str) -> SourceEvent {
 }
 
 /// With these pools as objects.
-fn with(pools: &[(&str, &str)]) -> ConfigSources {
+pub(super) fn with(pools: &[(&str, &str)]) -> ConfigSources {
     let mut sources = sources();
     sources.apply(no_config_map());
     sources.apply(SourceEvent::Served(vec![POOL]));
@@ -25,7 +25,7 @@ fn with(pools: &[(&str, &str)]) -> ConfigSources {
     sources
 }
 
-fn advertisement(name: &str, pools: &[&str]) -> ConfigObject {
+pub(super) fn advertisement(name: &str, pools: &[&str]) -> ConfigObject {
     let mut object = ours(name, "");
     object.object.kind = Kind::L2Advertisement;
     object.object.spec = json!({"ipAddressPools": pools});

@@ -43,7 +43,7 @@ pub struct Config {
     pub pools: Vec<Pool>,
     /// The layer 2 advertisements, in the same order. If the sources define no
     /// advertisement of any kind, there is one named [`IMPLIED_ADVERTISEMENT`]
-    /// that announces every pool on every node.
+    /// that announces every pool on every node. The controller leaves out the pools that were silent before.
     pub l2_advertisements: Vec<L2Advertisement>,
     #[serde(flatten)]
     pub bgp: Bgp,
@@ -58,6 +58,8 @@ pub struct Loaded {
     pub config: Config,
     /// Remarks that do not prevent its use.
     pub warnings: Vec<Warning>,
+    /// Whether the sources define no advertisement, so that `config` has the implied one.
+    pub implies_advertisement: bool,
 }
 
 impl Config {

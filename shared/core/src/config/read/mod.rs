@@ -29,17 +29,20 @@ pub(super) fn load(sources: &Sources, of_newer_version: bool) -> Result<Loaded, 
         of_newer_version,
         ..Findings::default()
     };
-    let config = config(sources, &mut found);
+    let reader = read(sources, &mut found);
+    let implies_advertisement = !reader.has_advertisement();
+    let config = reader.finish(&mut found);
     if !found.faults.is_empty() {
         return Err(found.faults);
     }
     Ok(Loaded {
         config,
         warnings: found.warnings,
+        implies_advertisement,
     })
 }
 
-fn config(sources: &Sources, found: &mut Findings) -> Config {
+fn read(sources: &Sources, found: &mut Findings) -> Reader {
     let mut tree = sources
         .text
         .as_deref()
@@ -61,7 +64,7 @@ fn config(sources: &Sources, found: &mut Findings) -> Config {
             reader.entry(object.kind, &entry, found);
         }
     }
-    reader.finish(found)
+    reader
 }
 
 /// The configuration read so far, and the paths needed by later checks.
@@ -119,15 +122,19 @@ impl Reader {
         }
     }
 
+    fn has_advertisement(&self) -> bool {
+        self.has_advertisement_section
+            || !self.config.l2_advertisements.is_empty()
+            || !self.config.bgp.advertisements.is_empty()
+    }
+
     fn finish(mut self, found: &mut Findings) -> Config {
+        let is_explicit = self.has_advertisement();
         overlap::reject(self.locations, found);
         let pools = &self.config.pools;
         gateways::finish(&self.gateways, pools, found);
         bgp::finish(&self.config.bgp, pools, &self.bgp_locations, found);
         selection::check_pool_references(&self.references, pools, found);
-        let is_explicit = self.has_advertisement_section
-            || !self.config.l2_advertisements.is_empty()
-            || !self.config.bgp.advertisements.is_empty();
         if !is_explicit {
             self.config.l2_advertisements.push(L2Advertisement {
                 name: IMPLIED_ADVERTISEMENT.to_owned(),
