@@ -1,5 +1,6 @@
 # A speaker on every node. It has no CPU limit on purpose: a throttled speaker
-# answers late and stops answering when it detects the stall.
+# answers late and stops answering when it detects the stall. With a memory limit, it
+# would ignore the Services that do not fit.
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -108,8 +109,6 @@ spec:
               # 270 ms with 20m, and 50 to 120 ms with 100m. After 90 ms it stops answering.
               cpu: 200m
               memory: 32Mi
-            limits:
-              memory: 128Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -134,9 +133,6 @@ spec:
             requests:
               cpu: 50m
               memory: 16Mi
-            limits:
-              # The kernel charges the tables to this container.
-              memory: 128Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

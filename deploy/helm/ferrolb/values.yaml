@@ -57,8 +57,6 @@ controller:
     requests:
       cpu: 20m
       memory: 32Mi
-    limits:
-      memory: 256Mi
 
 speaker:
   # Flags without the leading dashes, for example {profile: fast, gossip-port: 9700}.
@@ -83,12 +81,11 @@ speaker:
   # down count too.
   maxUnavailable: 34%
   # No CPU limit: a throttled speaker stops answering. The schema refuses one.
+  # With a memory limit, a speaker ignores the Services that do not fit: see docs/limits.md.
   resources:
     requests:
       cpu: 200m
       memory: 32Mi
-    limits:
-      memory: 128Mi
 
 # The DaemonSet ferrolb-bgp: see docs/bgp.md.
 bgp:

@@ -169,9 +169,6 @@ spec:
             requests:
               cpu: 50m
               memory: 16Mi
-            limits:
-              # The kernel charges the tables to this container.
-              memory: 128Mi
             {{- end }}
           securityContext:
             allowPrivilegeEscalation: false

@@ -71,10 +71,10 @@ impl Programs {
                 .env("KUBECONFIG", server.kubeconfig());
             ChildGuard::start(command, &dir.join(log))
         };
-        let mut controller = with_budget_of(256, &executables.controller);
+        let mut controller = without_limit(&executables.controller);
         // A short lease, so that the next controller need not wait long after a kill.
         controller.arg("--lease-seconds=3");
-        let mut speaker = with_budget_of(128, &executables.speaker);
+        let mut speaker = without_limit(&executables.speaker);
         speaker.args([
             "--node-name=node-1",
             "--gossip-address=10.200.0.1",
@@ -135,15 +135,11 @@ impl Programs {
     }
 }
 
-/// The program reads this memory limit where a container has it, and sizes its budgets accordingly. The kernel does
-/// not enforce the limit, so a higher peak shows in the table.
-fn with_budget_of(mebibytes: u32, program: &Path) -> Command {
-    let script = format!(
-        r#"mount -t tmpfs none /sys/fs/cgroup && echo {} >/sys/fs/cgroup/memory.max && exec "$0" "$@""#,
-        mebibytes << 20
-    );
+/// The manifests set no memory limit, so the program must not find the limit of this machine's control group.
+fn without_limit(program: &Path) -> Command {
+    let script = r#"mount -t tmpfs none /sys/fs/cgroup && exec "$0" "$@""#;
     let mut command = Command::new("unshare");
-    command.args(["--mount", "sh", "-c", &script]).arg(program);
+    command.args(["--mount", "sh", "-c", script]).arg(program);
     command
 }
 
