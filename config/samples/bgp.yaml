@@ -16,6 +16,7 @@ spec:
   myASN: 64512
   peerASN: 64513
   peerAddress: 10.77.0.2
+  # Keeps the routes while a pod is replaced. GoBGP must not offer it: see docs/bgp.md.
   enableGracefulRestart: true
   bfdProfile: fast
 ---

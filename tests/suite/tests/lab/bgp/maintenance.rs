@@ -15,7 +15,7 @@ use crate::harness::failure::{Failure, ensure};
 use crate::harness::fixture::{Fixture, configuration, note};
 
 /// What `peers` says of the smallest setup, and a second for the router and for polling it.
-const STATED: (&str, Duration) = ("9s-29s", Duration::from_secs(30));
+const STATED: (&str, Duration) = ("9s", Duration::from_secs(10));
 
 pub(crate) fn loses_nothing(fixture: &Fixture) -> Result<(), Failure> {
     with_plain_routers(fixture, |routers| {
