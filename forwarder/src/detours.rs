@@ -11,7 +11,7 @@ use std::io;
 use std::sync::mpsc::{self, Receiver};
 use std::time::{Duration, Instant};
 
-use ferrolb_core::forwarding::{DetourRules, ResetPlan, Scope, Substituted, Update};
+use ferrolb_core::forwarding::{DetourRules, ResetPlan, Scope, Update};
 use ferrolb_core::range::Family;
 
 use self::rules::Clients;
@@ -65,14 +65,6 @@ impl DetourWriter {
         self.resets
             .as_ref()
             .is_some_and(|resets| !resets.selectors().is_empty())
-    }
-
-    /// Includes the connections that must end, because a proxy has to send a segment to get its reset.
-    pub(crate) fn substituted(&self) -> Substituted {
-        let pairs = self.resets.iter().flat_map(Resets::substitutions);
-        pairs
-            .map(|(port, proxy)| (port.address.ip(), proxy))
-            .collect()
     }
 
     pub(crate) fn write_external(

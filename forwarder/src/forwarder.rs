@@ -115,7 +115,6 @@ impl Forwarder {
         self.detours.take_plans(&mut update);
         let pods = Clients::Pods {
             uplinks: update.lan.links.keys().copied().collect(),
-            rewriting: self.kernel.rewriting,
         };
         let detoured = self.detours.write_external(nft, may_detour, now);
 
@@ -212,7 +211,6 @@ impl Forwarder {
             kube_proxy: self.proxy.rules(),
             answers_probes: self.tables.hears_peers() && self.proxy.needs_probes(false),
             packets: self.packets.take(),
-            substituted: self.detours.substituted(),
             reached: std::mem::take(&mut self.proxy.reached),
             gateway_problem: self.gateway_problem().map(|problem| problem.to_string()),
         }

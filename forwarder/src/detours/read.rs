@@ -8,7 +8,7 @@ use ferrolb_core::forwarding::ServicePort;
 
 use crate::nft::elements::port_of_key;
 use crate::nft::family::from_octets;
-use crate::nft::sets::{PROXIES, REFUSING, STRANDED, SUBSTITUTES};
+use crate::nft::sets::{PROXIES, STRANDED, SUBSTITUTES};
 use crate::nft::{Nft, Table};
 
 impl Nft {
@@ -20,11 +20,6 @@ impl Nft {
     /// The pods that take those substitutes.
     pub(crate) fn proxies(&mut self) -> io::Result<BTreeSet<IpAddr>> {
         self.keys(Table::PodDetour, PROXIES, from_octets)
-    }
-
-    /// The ports of draining pods that have refused a connection.
-    pub(crate) fn refusing(&mut self, table: Table) -> io::Result<BTreeSet<ServicePort>> {
-        self.keys(table, REFUSING, port_of_key)
     }
 
     /// The clients with session affinity that take a detour, each with the address of its Service.

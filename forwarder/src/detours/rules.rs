@@ -4,27 +4,21 @@
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 
-use ferrolb_core::forwarding::{Action, Detour, DetourRules, Protocol, ServicePort, SpreadBy};
+use ferrolb_core::forwarding::{Action, Detour, DetourRules, SpreadBy};
 use ferrolb_core::range::Family;
 use ipnet::IpNet;
 use netlink_packet_netfilter::nftables::InetHookNumber::PreRouting;
 use netlink_packet_netfilter::nftables::MetaKey;
 
-use crate::nft::Rewriting;
 use crate::nft::attributes::goto;
 use crate::nft::batch::Batch;
 use crate::nft::chain::Chain;
 use crate::nft::elements::{Entry, key};
 use crate::nft::expressions::{Conntrack, Rule};
 use crate::nft::family::octets;
-use crate::nft::field::{
-    ACK, DESTINATION_PORT, End, Field, PROTOCOL, RST, SOURCE_PORT, TCP_FLAGS, TCP_SEQUENCE,
-    destination, source,
-};
+use crate::nft::field::{DESTINATION_PORT, End, Field, PROTOCOL, SOURCE_PORT, destination, source};
 use crate::nft::lease::leased;
-use crate::nft::sets::{
-    self, DRAINING, HAIRPINS, PORTS, PROXIES, REFUSING, STRANDED, SUBSTITUTES, UPLINKS,
-};
+use crate::nft::sets::{self, HAIRPINS, PORTS, PROXIES, STRANDED, SUBSTITUTES, UPLINKS};
 use crate::nft::table::Table;
 
 const BEFORE_KUBE_PROXY: i32 = -105;
@@ -41,10 +35,7 @@ pub(crate) enum Clients {
     /// replies return here.
     External,
     /// This node's pods. They keep their address, which applications and NetworkPolicies need.
-    Pods {
-        uplinks: BTreeSet<u32>,
-        rewriting: Rewriting,
-    },
+    Pods { uplinks: BTreeSet<u32> },
 }
 
 impl Clients {
@@ -81,21 +72,9 @@ impl Batch {
         }
     }
 
-    /// Carries the `refusing` ports of a former table over. A pod whose network is gone would not refuse again.
-    pub(crate) fn keep_refusing(&mut self, refusing: &BTreeSet<ServicePort>, rules: &DetourRules) {
-        for family in self.families() {
-            let entries = draining(family, rules)
-                .filter(|port| refusing.contains(port))
-                .map(|port| Entry::key(key(port)));
-            self.add_entries(family, REFUSING, &Vec::from_iter(entries));
-        }
-    }
-
-    /// Without proxies, no rule hides a refusal either.
     pub(crate) fn end_substitutes(&mut self) {
         for family in self.families() {
             self.replace_entries(family, SUBSTITUTES, std::iter::empty());
-            self.replace_entries(family, PROXIES, std::iter::empty());
         }
     }
 }
@@ -122,8 +101,7 @@ impl NewTable<'_> {
                 .filter(|detour| in_family(&detour.port.address.ip()));
             let mut entries = Vec::new();
             for (detour, number) in detours.zip(&mut numbers) {
-                let chain =
-                    self.create_chains(detour, rules.draining.contains(&detour.port), number);
+                let chain = self.create_chains(detour, number);
                 entries.push(Entry::mapping(key(detour.port), goto(&chain)));
             }
             self.batch.add_entries(family, map, &entries);
@@ -131,7 +109,7 @@ impl NewTable<'_> {
         self.batch.create_chain(family, entry(family, clients));
         self.batch
             .create_chain(family, strand(family, rules, clients));
-        if let Clients::Pods { uplinks, rewriting } = clients {
+        if let Clients::Pods { uplinks } = clients {
             let live = rules
                 .all()
                 .flat_map(|detour| &detour.live)
@@ -141,11 +119,6 @@ impl NewTable<'_> {
                 HAIRPINS,
                 live.filter(in_family).map(|ip| octets(ip).repeat(2)),
             );
-            self.add_keys(DRAINING, draining(family, rules).map(key));
-            if draining(family, rules).next().is_some() {
-                self.batch
-                    .create_chain(family, refusals(family, *rewriting));
-            }
             self.add_keys(PROXIES, proxies.filter(in_family).map(octets));
             self.add_keys(
                 UPLINKS,
@@ -155,17 +128,17 @@ impl NewTable<'_> {
     }
 
     /// Returns the name of the detour's first chain.
-    fn create_chains(&mut self, detour: &Detour, is_draining: bool, number: usize) -> String {
+    fn create_chains(&mut self, detour: &Detour, number: usize) -> String {
         let family = self.family;
         let endpoints = format!("endpoints_{number}");
         let rules = choice(family, detour, self.clients);
         self.batch
             .create_chain(family, Chain::regular(endpoints.clone(), rules));
-        if detour.by == SpreadBy::Flow && detour.source_ranges.is_none() && !is_draining {
+        if detour.by == SpreadBy::Flow && detour.source_ranges.is_none() {
             return endpoints;
         }
         let first = format!("port_{number}");
-        let rules = admission(family, detour, is_draining, &endpoints);
+        let rules = admission(family, detour, &endpoints);
         self.batch
             .create_chain(family, Chain::regular(first.clone(), rules));
         first
@@ -204,42 +177,6 @@ fn entry(family: Family, clients: &Clients) -> Chain {
     Chain::base("entry", ("nat", PreRouting, BEFORE_KUBE_PROXY), rules)
 }
 
-/// A port without a substitute must keep its refusals.
-fn draining(family: Family, rules: &DetourRules) -> impl Iterator<Item = ServicePort> {
-    let ports = rules.substitutes.iter().map(|detour| detour.port);
-    ports.filter(move |port| {
-        rules.draining.contains(port) && Family::of(port.address.ip()) == family
-    })
-}
-
-/// Records that a draining pod has refused a proxy's connection, and hides the refusal. Conntrack has forgotten the
-/// connection, so the repeated SYN reaches a substitute. TCP ignores a reset with a wrong acknowledgement, and Linux
-/// then repeats the SYN at once; after a drop, it would wait for a second.
-fn refusals(family: Family, rewriting: Rewriting) -> Chain {
-    let port = [source(family), PROTOCOL, SOURCE_PORT];
-    let refusal = leased()
-        .protocol(Protocol::Tcp.number())
-        .load(TCP_FLAGS)
-        .is(&[RST | ACK])
-        .load(TCP_SEQUENCE)
-        .is(&[0; 4]);
-    let recorded = refusal
-        .load(destination(family))
-        .member_of(PROXIES)
-        .load_all(&port)
-        .member_of(DRAINING)
-        .load_all(&port)
-        .record_in(REFUSING);
-    let rules = vec![
-        Rule::default().conntrack(Conntrack::Translated).accept(),
-        match rewriting {
-            Rewriting::Allowed => recorded.clear_acknowledgement(),
-            Rewriting::Forbidden => recorded.discard(),
-        },
-    ];
-    Chain::base("refusals", ("filter", PreRouting, AFTER_KUBE_PROXY), rules)
-}
-
 /// The rules for the first packet of a connection, after NAT has chosen its endpoint.
 fn strand(family: Family, detours: &DetourRules, clients: &Clients) -> Chain {
     let mut rules = vec![Rule::default().conntrack(Conntrack::Confirmed).accept()];
@@ -258,11 +195,8 @@ fn strand(family: Family, detours: &DetourRules, clients: &Clients) -> Chain {
 
 /// Selects the clients that take the detour. kube-proxy refuses those outside the source ranges, and
 /// keeps a client with session affinity on its live endpoint.
-fn admission(family: Family, detour: &Detour, is_draining: bool, endpoints: &str) -> Vec<Rule> {
+fn admission(family: Family, detour: &Detour, endpoints: &str) -> Vec<Rule> {
     let clients = match detour.by {
-        _ if is_draining => Rule::default()
-            .load_all(&[destination(family), PROTOCOL, DESTINATION_PORT])
-            .member_of(REFUSING),
         SpreadBy::Flow => Rule::default(),
         SpreadBy::Client => Rule::default()
             .load_all(&[source(family), destination(family)])

@@ -154,7 +154,6 @@ mod tests {
         let rules = DetourRules {
             services: vec![detour(CLUSTER_IP), detour(DNS_SERVICE)],
             substitutes: vec![detour(LOST)],
-            draining: [].into(),
             proxies: [address(PROXY).ip()].into(),
         };
         let paused = DetourPlan {

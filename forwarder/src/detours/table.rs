@@ -98,7 +98,6 @@ impl DetourTable {
             batch.delete_tables();
             batch.create_detours(&wanted.rules, &clients);
             batch.keep_stranded(&nft.stranded(table)?, &wanted.rules);
-            batch.keep_refusing(&nft.refusing(table)?, &wanted.rules);
         }
         if has_changed || is_renewal_due {
             batch.lease_protocols(LEASE);
@@ -130,7 +129,6 @@ mod tests {
     fn only_other_rules_or_uplinks_replace_a_table() {
         let pods = |uplink| Clients::Pods {
             uplinks: [uplink].into(),
-            rewriting: Default::default(),
         };
         let written = (DetourPlan::default(), pods(1));
         let difference =

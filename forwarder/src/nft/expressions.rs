@@ -197,15 +197,6 @@ impl Rule {
         }
     }
 
-    /// `tcp ackseq set 0`
-    pub(crate) fn clear_acknowledgement(self) -> Self {
-        const NUMBER: u32 = 8;
-        const CHECKSUM: u32 = 16;
-        let source = Payload::SourceRegister(VALUE.into());
-        self.immediate(VALUE.into(), value(&[0; 4]))
-            .store(payload(source, TRANSPORT_HEADER, NUMBER, 4), CHECKSUM)
-    }
-
     /// Loads `KEY . jhash HASHED`.
     pub(crate) fn load_with_bucket(self, key: &[Field], hashed: &[Field]) -> Self {
         let (rule, bucket) = self.concatenate(key, VALUE);

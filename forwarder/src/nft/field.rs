@@ -9,13 +9,11 @@ pub(crate) const PROTOCOL: Field = Field::Meta(MetaKey::L4Proto);
 pub(crate) const SOURCE_PORT: Field = Field::transport(0, 2);
 pub(crate) const DESTINATION_PORT: Field = Field::transport(2, 2);
 pub(crate) const ICMP_TYPE: Field = Field::transport(0, 1);
-pub(crate) const TCP_SEQUENCE: Field = Field::transport(4, 4);
 pub(crate) const TCP_FLAGS: Field = Field::transport(13, 1);
 
 pub(crate) const FIN: u8 = 1;
 pub(crate) const SYN: u8 = 2;
 pub(crate) const RST: u8 = 4;
-pub(crate) const ACK: u8 = 16;
 
 /// A value that belongs to a packet.
 #[derive(Debug, Clone, Copy)]

@@ -60,10 +60,6 @@ pub(crate) const PORTS: &str = "ports";
 pub(crate) const STRANDED: &str = "stranded";
 /// The chain of each lost endpoint that has substitutes.
 pub(crate) const SUBSTITUTES: &str = "substitutes";
-/// The ports of terminating pods whose substitutes wait for a refusal.
-pub(crate) const DRAINING: &str = "draining";
-/// The draining ports that have refused a connection.
-pub(crate) const REFUSING: &str = "refusing";
 /// This node's pods that are a proxy.
 pub(crate) const PROXIES: &str = "proxies";
 /// The interfaces on the LAN. No pod is behind them.
@@ -172,8 +168,6 @@ pub(crate) fn of_detours(family: Family, is_for_pods: bool) -> Vec<Declaration> 
     if is_for_pods {
         sets.extend(named([
             (SUBSTITUTES, verdicts(&port)),
-            (DRAINING, key(&port)),
-            (REFUSING, with(key(&port), SetFlags::Eval)),
             (PROXIES, key(&[address(family)])),
             (UPLINKS, interfaces()),
             (HAIRPINS, key(&pair)),

@@ -36,8 +36,8 @@ pub(crate) enum Kind {
     Service,
     /// A dead endpoint's port, and a proxy.
     Proxy,
-    /// A lost endpoint's port, and a proxy that got substitutes for it. No rule reads this set, but the next
-    /// forwarder does.
+    /// A lost endpoint's port, and a proxy that got substitutes for it. These connections end with the lease, because
+    /// nobody would notice any more that the address is in use again.
     Substituted,
     /// The same, once the lost address is in use again.
     Ended,
@@ -155,10 +155,9 @@ fn chains(family: Family, ending: Ending) -> Vec<Chain> {
         // The proxy must not reach a former substitute while the search for its entry runs.
         Ending::Forget => (&[], tcp.discard()),
     };
-    let from_client = dead
-        .iter()
-        .chain(&[Kind::Ended])
-        .map(|kind| kind.load(family).member_of(kind.set()).goto("finish"));
+    let finish = |kind: &Kind| kind.load(family).member_of(kind.set()).goto("finish");
+    let from_client = dead.iter().chain(&[Kind::Ended]).map(finish);
+    let abandoned = [Kind::Substituted, Kind::Ended].iter().map(finish);
     let from_endpoint = dead
         .iter()
         .map(|kind| kind.load(family).delete_from(kind.set()));
@@ -167,11 +166,15 @@ fn chains(family: Family, ending: Ending) -> Vec<Chain> {
         leased()
             .conntrack(Conntrack::Established)
             .goto("from_client"),
+        Rule::default()
+            .conntrack(Conntrack::Established)
+            .goto("abandoned"),
     ];
     vec![
         // `nft` cannot read its own listing of a rule with both a tracked port and a reject.
         Chain::regular("finish".to_owned(), vec![end]),
         Chain::regular("from_client".to_owned(), from_client.collect()),
+        Chain::regular("abandoned".to_owned(), abandoned.collect()),
         Chain::regular("from_endpoint".to_owned(), from_endpoint.collect()),
         Chain::base("entry", ("filter", PreRouting, BEFORE_NAT), entry),
     ]

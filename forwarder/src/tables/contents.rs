@@ -9,7 +9,6 @@ use ferrolb_core::range::Family;
 
 use crate::checks::rules as probes;
 use crate::detours::rules::Clients;
-use crate::nft::Rewriting;
 use crate::nft::batch::Batch;
 use crate::nft::chain::Chain;
 use crate::nft::dup_method::{DupMethod, chain_of_node, tee};
@@ -40,7 +39,6 @@ impl Batch {
                     &rules,
                     &Clients::Pods {
                         uplinks: BTreeSet::new(),
-                        rewriting: Rewriting::Forbidden,
                     },
                 );
             }

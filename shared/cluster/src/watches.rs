@@ -30,6 +30,9 @@ const WITH_VIRTUAL_IP: &str = "kubernetes.io/service-name,!service.kubernetes.io
 /// new list, the objects take twice as much.
 const SHARE: usize = 10;
 
+/// The names of the watches of all Services and of all their EndpointSlices.
+pub const BACKEND_WATCHES: [&str; 2] = ["service ports", "endpoint addresses"];
+
 /// Starts watches whose changes become updates of type `U`.
 pub struct Watcher<'a, U> {
     pub client: &'a Client,
@@ -97,12 +100,13 @@ impl<U: Send + 'static> Watcher<'_, U> {
         wrap_service: fn(Change<Frontend>) -> U,
         wrap_slice: fn(Change<Backends>) -> U,
     ) {
-        let services = self.of_tenants("service ports", Selection::all(), Frontend::size);
+        let [ports, addresses] = BACKEND_WATCHES;
+        let services = self.of_tenants(ports, Selection::all(), Frontend::size);
         let read = move |object| Frontend::read(&object, &installation);
         self.watch(services, read, wrap_service);
         // An Ingress proxy also uses the slices of headless Services.
         let selection = Selection::all().labels(convert::SERVICE_LABEL);
-        let slices = self.of_tenants("endpoint addresses", selection, Backends::size);
+        let slices = self.of_tenants(addresses, selection, Backends::size);
         self.watch(slices, |object| Backends::read(&object), wrap_slice);
     }
 

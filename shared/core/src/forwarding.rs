@@ -52,9 +52,6 @@ pub type PingSources = BTreeMap<IpAddr, Vec<IpNet>>;
 /// Each peer's addresses on this node's networks, with the gossip port, which firewalls leave open.
 pub type ProbePeers = BTreeMap<NodeName, Vec<SocketAddr>>;
 
-/// Pairs of a pod's address and a proxy that has, or can get, connections to a substitute under that address.
-pub type Substituted = BTreeSet<(IpAddr, IpAddr)>;
-
 /// Which addresses an update names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Scope {
@@ -76,7 +73,6 @@ pub enum Reply {
         answers_probes: bool,
         /// The packets that the rules have counted since the previous reply.
         packets: BTreeMap<Action, u64>,
-        substituted: Substituted,
         /// The address of each sample that was probed since the previous reply, with the address to which kube-proxy's
         /// rules sent the probe.
         reached: BTreeSet<(IpAddr, IpAddr)>,
@@ -203,7 +199,7 @@ pub struct ResetPlan {
     pub of_services: BTreeSet<(ServicePort, IpAddr)>,
     /// The connections that lead to a dead endpoint's port, and come from a proxy's address.
     pub of_proxies: BTreeSet<(ServicePort, IpAddr)>,
-    /// The lost addresses that no live pod has. Only the connections to their substitutes go on.
+    /// The lost addresses that no live pod can have. Only the connections to their substitutes go on.
     pub unused: BTreeSet<IpAddr>,
 }
 
@@ -214,8 +210,6 @@ pub struct DetourRules {
     pub services: Vec<Detour>,
     /// The detours whose port is a lost endpoint itself. Only `proxies` take these detours.
     pub substitutes: Vec<Detour>,
-    /// The ports of terminating pods that may still accept connections. Their substitutes begin with a refusal.
-    pub draining: BTreeSet<ServicePort>,
     /// This node's pods that are an Ingress or Gateway proxy.
     pub proxies: BTreeSet<IpAddr>,
 }

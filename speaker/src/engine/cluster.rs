@@ -190,6 +190,7 @@ impl ClusterState {
             | Update::Failing(_)
             | Update::Listed(_)
             | Update::Frontend(_)
+            | Update::Ignoring(_)
             | Update::Backends(_) => {}
             Update::Pod(change) => match change {
                 Change::Apply((key, pod)) => drop(self.pods.insert(key, pod)),

@@ -4,7 +4,6 @@ mod report;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use ferrolb_api::views::GatewayView;
@@ -27,7 +26,6 @@ use crate::layer2::forwarder_key::{
     flag,
 };
 use crate::layer2::gossip_keys::{self, KeyChange};
-use crate::layer2::io::pod_bridges::PodBridges;
 
 /// With the option off, this only warns about annotations that have no effect.
 pub(super) struct Forwarding {
@@ -59,7 +57,6 @@ struct Published {
 struct Enabled {
     agent: ForwardingAgent,
     exchange: Exchange,
-    bridges: PodBridges,
     /// The packets that the forwarder has counted since the last report.
     packets: BTreeMap<Action, u64>,
     /// All stray connections since this speaker started.
@@ -75,7 +72,6 @@ impl Forwarding {
             enabled: settings.map(|settings| Enabled {
                 exchange: Exchange::new(settings.socket, now),
                 agent: ForwardingAgent::new(node.clone(), settings.grace, restart_limit, now),
-                bridges: PodBridges::default(),
                 packets: BTreeMap::new(),
                 strays: 0,
                 has_new_pools: false,
@@ -107,10 +103,9 @@ impl Forwarding {
         }
     }
 
-    pub(super) fn links_changed(&mut self, links: &Arc<Links>) {
+    pub(super) fn links_changed(&mut self, links: &Links) {
         if let Some(enabled) = &mut self.enabled {
             enabled.agent.uses_ipvs = uses_ipvs(links);
-            enabled.bridges.links = Arc::clone(links);
         }
     }
 
@@ -146,7 +141,6 @@ impl Forwarding {
         let Some(Enabled {
             agent,
             exchange,
-            bridges,
             packets,
             strays,
             has_new_pools,
@@ -156,12 +150,9 @@ impl Forwarding {
         };
         if let Some(reply) = exchange.take_reply(now) {
             if let Reply::Applied {
-                packets: counted,
-                substituted,
-                ..
+                packets: counted, ..
             } = &reply
             {
-                bridges.answer_for(substituted);
                 *strays += counted.get(&Action::Stray).unwrap_or(&0);
                 for (action, count) in counted {
                     *packets.entry(*action).or_default() += count;

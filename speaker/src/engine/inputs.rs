@@ -32,6 +32,9 @@ impl Engine {
             Update::Frontend(change) => {
                 return self.forwarding.tell(|agent| agent.services_changed(change));
             }
+            Update::Ignoring(ignores) => {
+                return self.forwarding.tell(|agent| agent.objects_ignored(ignores));
+            }
             Update::Backends(change) => {
                 return self
                     .forwarding

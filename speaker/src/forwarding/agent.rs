@@ -77,6 +77,10 @@ impl ForwardingAgent {
         }
     }
 
+    pub const fn objects_ignored(&mut self, lacks_objects: bool) {
+        self.index.objects_ignored(lacks_objects);
+    }
+
     pub fn forwarder_replied(&mut self, reply: Reply, now: Instant) {
         if let Reply::Applied { reached, .. } = &reply {
             self.proxy_lag.observe(reached, &self.index, now);

@@ -123,19 +123,10 @@ impl Detours {
             outage: &self.outage,
         };
         let before = std::mem::take(&mut self.terminating.avoided);
-        let [external, mut for_pods] = self.terminating.plan(&around, now);
-        self.outage
-            .addresses
-            .admit(&mut for_pods.substitutes, index, now);
-        let substituted = for_pods
-            .substitutes
-            .iter()
-            .map(|detour| detour.port.address.ip());
-        self.terminating.avoided.extend(substituted);
+        let external = self.terminating.plan(&around, now);
         *self.begun.entry(DetourCause::Termination).or_default() +=
             self.terminating.avoided.difference(&before).count();
         self.external.avoid_terminating(external);
-        self.pods.avoid_terminating(for_pods);
     }
 
     /// Follows the absent nodes.
@@ -149,7 +140,7 @@ impl Detours {
         } else {
             (Duration::ZERO, REFRESH)
         };
-        if self.outage.follow_nodes(absences, index, now) {
+        if self.outage.follow_nodes(absences, now) {
             for node in self.outage.nodes().filter(|node| node.since == now) {
                 *self.begun.entry(node.cause).or_default() += 1;
             }
@@ -285,10 +276,11 @@ impl Detours {
                 .iter()
                 .flat_map(|entry| planner.for_pods(entry, index)),
         );
-        let mut substitutes = if proxies.is_empty() {
+        // An ignored Service or slice could have narrowed the choice.
+        let mut substitutes = if proxies.is_empty() || index.lacks_objects() {
             Vec::new()
         } else {
-            substitutes::plan(&entries, &mut planner)
+            substitutes::plan(self.me, &entries, index, &mut planner)
         };
         services.extend(
             others
@@ -299,7 +291,6 @@ impl Detours {
         let rules = DetourRules {
             services: one_per_port(services),
             substitutes,
-            draining: BTreeSet::new(),
             proxies,
         };
         self.pods.set(DetourPlan { rules, dead });

@@ -50,6 +50,8 @@ pub(crate) struct EndpointIndex {
     changes: u64,
     /// An address outside of these networks belongs to another load balancer.
     pools: Option<Vec<IpNet>>,
+    /// Whether the watches ignore some objects for lack of memory.
+    lacks_objects: bool,
 }
 
 impl EndpointIndex {
@@ -107,6 +109,15 @@ impl EndpointIndex {
 
     pub(crate) fn pools_changed(&mut self, networks: Vec<IpNet>) {
         self.pools = Some(networks);
+    }
+
+    pub(crate) const fn objects_ignored(&mut self, lacks_objects: bool) {
+        self.changes += 1;
+        self.lacks_objects = lacks_objects;
+    }
+
+    pub(super) const fn lacks_objects(&self) -> bool {
+        self.lacks_objects
     }
 
     pub(super) const fn is_complete(&self) -> bool {

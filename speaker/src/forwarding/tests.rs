@@ -47,7 +47,6 @@ fn applied<const N: usize>(missing: [(Feature, String); N]) -> Reply {
         kube_proxy: ProxyRules::Unseen,
         answers_probes: true,
         packets: [].into(),
-        substituted: [].into(),
         reached: [].into(),
         gateway_problem: None,
     }

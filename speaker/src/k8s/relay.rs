@@ -39,6 +39,7 @@ impl Relay {
             }
             Update::Frontend(_)
             | Update::Backends(_)
+            | Update::Ignoring(_)
             | Update::Pod(_)
             | Update::Config(_)
             | Update::Access(_)

@@ -20,6 +20,8 @@ pub enum Update {
     Frontend(Change<Frontend>),
     /// The addresses in an EndpointSlice; only with forwarding.
     Backends(Change<Backends>),
+    /// Whether the watches for forwarding ignore some objects for lack of memory.
+    Ignoring(bool),
     Node(Change<NodeView>),
     /// A speaker's pod, by name.
     Pod(Change<(ObjectKey, SpeakerPod)>),

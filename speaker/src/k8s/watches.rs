@@ -4,11 +4,11 @@
 use std::time::Instant;
 
 use ferrolb_cluster::convert;
-use ferrolb_cluster::watches::{Watched, Watcher};
+use ferrolb_cluster::watches::{BACKEND_WATCHES, Watched, Watcher};
 use ferrolb_core::class::Installation;
 use ferrolb_runtime::kube::objects::Pod;
 use ferrolb_runtime::kube::{LastAnswers, Relister, Selection, object_key};
-use ferrolb_runtime::metrics::IntGaugeVec;
+use ferrolb_runtime::metrics::{IntGauge, IntGaugeVec};
 use ferrolb_runtime::ready::Readiness;
 use ferrolb_runtime::tasks::Tasks;
 use kube::{Api, Client};
@@ -46,7 +46,8 @@ pub struct Watches<'a> {
 impl Watches<'_> {
     pub fn spawn(self, tasks: &mut Tasks, namespace: &str, installation: Installation) {
         let (seen, relayed) = mpsc::channel(BACKLOG);
-        tasks.spawn_infallible("relay", relay(relayed, self.updates.clone()));
+        let ignored = BACKEND_WATCHES.map(|watch| self.ignored.with_label_values(&[watch]));
+        tasks.spawn_infallible("relay", relay(relayed, self.updates.clone(), ignored));
         let answers = self.answers.clone();
         let updates = self.updates.clone();
         let task = access::report_changes(answers, updates, self.cancel.clone());
@@ -87,10 +88,18 @@ impl Watches<'_> {
 }
 
 /// Passes on what concerns the engine, until all watches have ended.
-async fn relay(mut seen: mpsc::Receiver<Update>, updates: mpsc::Sender<Update>) {
+async fn relay(
+    mut seen: mpsc::Receiver<Update>,
+    updates: mpsc::Sender<Update>,
+    ignored: [IntGauge; 2],
+) {
     let mut relay = Relay::default();
+    let mut was_ignoring = false;
     while let Some(update) = seen.recv().await {
-        for update in relay.pass(update) {
+        let is_ignoring = ignored.iter().any(|objects| objects.get() > 0);
+        let has_changed = std::mem::replace(&mut was_ignoring, is_ignoring) != is_ignoring;
+        let notice = has_changed.then_some(Update::Ignoring(is_ignoring));
+        for update in notice.into_iter().chain(relay.pass(update)) {
             // The engine outlives the watches, but for the moment of shutdown.
             updates.send(update).await.unwrap_or_default();
         }

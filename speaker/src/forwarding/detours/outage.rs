@@ -102,12 +102,7 @@ impl Outage {
     }
 
     /// Returns whether anything has changed.
-    pub(super) fn follow_nodes(
-        &mut self,
-        absences: &Absences,
-        index: &EndpointIndex,
-        now: Instant,
-    ) -> bool {
+    pub(super) fn follow_nodes(&mut self, absences: &Absences, now: Instant) -> bool {
         let mut former = std::mem::take(&mut self.nodes);
         let mut has_changed = self.is_majority != absences.is_majority();
         self.is_majority = absences.is_majority();
@@ -136,25 +131,23 @@ impl Outage {
         }
         has_changed |= !former.is_empty();
         if has_changed {
-            self.update_lost_pods(index, now);
+            self.update_lost_pods(now);
         }
         has_changed
     }
 
-    fn update_lost_pods(&mut self, index: &EndpointIndex, now: Instant) {
+    fn update_lost_pods(&mut self, now: Instant) {
         for ip in Vec::from_iter(self.addresses.lost().map(|(ip, _)| ip)) {
             self.addresses.edit(ip, |lost| {
                 lost.pod = match (lost.pod, self.nodes.get(&lost.node).map(|node| node.pods)) {
                     (Pod::Gone(_), _) => lost.pod,
                     (_, Some(Pods::Replaced)) => Pod::Gone(now + MEMORY),
                     (_, Some(pods)) => Pod::Lost(pods),
-                    (_, None) => {
-                        if takes_its_clients_back(ip, lost, index) {
-                            lost.end_connections(now);
-                        }
-                        Pod::Reported
-                    }
+                    (_, None) => Pod::Reported,
                 };
+                if !lost.is_address_idle() {
+                    lost.end_connections(now);
+                }
             });
         }
         self.has_lost_pods = self.addresses.lost().next().is_some();
@@ -273,17 +266,6 @@ impl Outage {
             .find(|(_, node)| node.addresses.contains(&backend.ip));
         found.map_or(self.no_node, |(key, _)| *key)
     }
-}
-
-/// Whether the connections to a pod's substitutes end with its node's return. A false alarm about a shutdown ends no
-/// connection, unless a session would reach two pods.
-fn takes_its_clients_back(ip: IpAddr, lost: &Record, index: &EndpointIndex) -> bool {
-    let mut services = lost
-        .listings
-        .services()
-        .filter_map(|key| index.service(key));
-    index.endpoints_at(ip).any(|pod| !pod.is_terminating)
-        && (!lost.is_stopping() || services.any(|service| service.is_sticky))
 }
 
 fn all_mentions<'a>(entries: &Entries<'a>) -> impl Iterator<Item = Mention<'a>> {

@@ -1,7 +1,7 @@
 //! What this node remembers about one pod address, beyond the current slices. Pure.
 //!
 //! A proxy pools its connection to a substitute under the former pod's address. So that connection must end as soon
-//! as another pod has the address, and no later substitute may revive it.
+//! as another pod can have the address, and no later substitute may revive it.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -95,6 +95,22 @@ impl Record {
             self.pod,
             Pod::Lost(Pods::Stopping | Pods::Stopped | Pods::Restarting)
         )
+    }
+
+    /// Whether the node has no way to give the address to a new pod: it is away, shuts down, or has not started even
+    /// its speaker.
+    pub(super) const fn is_address_idle(&self) -> bool {
+        match self.pod {
+            Pod::Reported | Pod::Gone(_) | Pod::Lost(Pods::Restarting | Pods::Replaced) => false,
+            Pod::Lost(
+                Pods::Waiting(_)
+                | Pods::Doubtful
+                | Pods::Stopping
+                | Pods::Stopped
+                | Pods::Dead
+                | Pods::Unproven,
+            ) => true,
+        }
     }
 
     pub(super) fn is_terminating(&self, now: Instant) -> bool {

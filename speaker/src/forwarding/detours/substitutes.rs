@@ -3,6 +3,9 @@
 //! We do not know which Service the proxy means. So a substitute must be a ready endpoint of every Service
 //! that lists the lost endpoint. A Service for one member, a canary or an invented slice can only narrow
 //! the choice.
+//!
+//! A substitute lasts only while the lost pod's node cannot start a pod. Our watch may lag behind the proxy's, so it
+//! cannot tell us in time that another application has the address.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
@@ -13,20 +16,29 @@ use ferrolb_core::forwarding::{Detour, ServicePort, SpreadBy};
 use super::listings::Listing;
 use super::outage::{AbsentNode, Outage};
 use super::planner::Planner;
-use crate::forwarding::endpoint_index::{Entries, Entry, endpoints};
+use crate::forwarding::endpoint_index::{EndpointIndex, Entries, Entry, endpoints};
 use crate::layer2::election::rank;
 
-pub(super) fn plan(entries: &Entries<'_>, planner: &mut Planner<'_>) -> Vec<Detour> {
+/// The pods of node `me` get no substitutes, because on a bridge the proxy could not resolve their addresses.
+pub(super) fn plan(
+    me: NodeId,
+    entries: &Entries<'_>,
+    index: &EndpointIndex,
+    planner: &mut Planner<'_>,
+) -> Vec<Detour> {
     let outage = planner.outage;
     let mut detours = Vec::new();
     for (_, lost) in outage.addresses.lost() {
-        if !outage.node(lost.node).is_some_and(AbsentNode::is_long_lost) {
+        if lost.node == me
+            || !lost.is_address_idle()
+            || !outage.node(lost.node).is_some_and(AbsentNode::is_long_lost)
+        {
             continue;
         }
         let moves_sessions = lost.is_dead() || lost.is_stopping();
         let ports = lost.listings.0.iter();
         detours.extend(ports.filter_map(|(port, listings)| {
-            substitute(*port, moves_sessions, listings, entries, planner)
+            substitute(*port, moves_sessions, listings, entries, index, planner)
         }));
     }
     detours
@@ -85,6 +97,7 @@ fn substitute(
     moves_sessions: bool,
     listings: &BTreeSet<Listing>,
     entries: &Entries<'_>,
+    index: &EndpointIndex,
     planner: &mut Planner<'_>,
 ) -> Option<Detour> {
     let mut services = listings
@@ -104,7 +117,7 @@ fn substitute(
         .then(|| in_place_of(lost, live))
 }
 
-pub(super) fn in_place_of(lost: ServicePort, live: Vec<SocketAddr>) -> Detour {
+fn in_place_of(lost: ServicePort, live: Vec<SocketAddr>) -> Detour {
     Detour {
         port: lost,
         by: SpreadBy::Flow,

@@ -37,13 +37,11 @@ impl Table {
     pub(super) fn take(&mut self, needs_all: bool) -> Option<DetourPlan> {
         let is_due = std::mem::take(&mut self.is_unsent) || needs_all;
         let DetourPlan { rules, dead } = self.current.as_ref().filter(|_| is_due)?;
-        let first = &self.around_terminating;
+        let first = &self.around_terminating.services;
         Some(DetourPlan {
             rules: DetourRules {
-                services: one_per_port([&*first.services, &rules.services].concat()),
-                substitutes: one_per_port([&*first.substitutes, &rules.substitutes].concat()),
-                draining: first.draining.clone(),
-                proxies: &first.proxies | &rules.proxies,
+                services: one_per_port([&**first, &rules.services].concat()),
+                ..rules.clone()
             },
             dead: dead.clone(),
         })

@@ -1,27 +1,24 @@
 //! Keeps new TCP connections from a pod that has just begun to terminate. Pure.
 //!
-//! The pod gets SIGTERM at once, but kube-proxy goes on using it for up to a second, and Traefik for two. These
-//! detours only do what both will do when they have caught up. A proxy may keep a session with the pod on purpose,
-//! so it gets a substitute only in place of an error.
+//! The pod gets SIGTERM at once, but kube-proxy goes on using it for up to a second. These detours only do what
+//! kube-proxy will do when it has caught up. A proxy gets no substitute: the pod's node can give the address to another
+//! application at any time, and only a watch that may lag would tell us.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::Instant;
 
 use ferrolb_cluster::backends::{Frontend, NodeId};
-use ferrolb_core::forwarding::{Detour, DetourRules, Protocol, ServicePort};
+use ferrolb_core::forwarding::{Detour, DetourRules, Protocol};
 
 use super::addresses::{Addresses, MAX_RECORDS};
-use super::outage::{AbsentNode, Outage};
+use super::outage::Outage;
 use super::planner::detour;
 use super::record::Record;
-use super::substitutes::{equivalents, in_place_of, proxies};
 use crate::forwarding::endpoint_index::{EndpointIndex, Entries, Entry};
 
-/// The most rules for terminating pods in each table. They are written again with each change.
+/// The most rules for terminating pods. They are written again with each change.
 const MAX_TERMINATING_RULES: usize = 2_000;
-/// The most substitutes for one port of a pod.
-const MAX_SUBSTITUTES: usize = 16;
 
 #[derive(Debug, Default)]
 pub(super) struct Terminating {
@@ -59,8 +56,8 @@ impl Terminating {
         }
     }
 
-    /// The rules for the clients of external addresses, and for this node's pods.
-    pub(super) fn plan(&mut self, around: &Surroundings<'_>, now: Instant) -> [DetourRules; 2] {
+    /// The rules for the clients of external addresses.
+    pub(super) fn plan(&mut self, around: &Surroundings<'_>, now: Instant) -> DetourRules {
         let index = around.index;
         let is_ready = |ip| index.endpoints_at(ip).any(|pod| pod.is_ready);
         let mut pods = Vec::from_iter(terminating(&around.outage.addresses, now));
@@ -72,7 +69,7 @@ impl Terminating {
             pods,
             avoided: BTreeSet::new(),
         };
-        let rules = [plan.external(), plan.for_proxies()];
+        let rules = plan.external();
         self.avoided = plan.avoided;
         rules
     }
@@ -132,56 +129,6 @@ impl Plan<'_> {
             }
         }
         rules
-    }
-
-    fn for_proxies(&self) -> DetourRules {
-        let Surroundings { me, index, outage } = self.around;
-        let proxies = proxies(&self.entries, *me);
-        let mut substitutes = Vec::new();
-        let mut room = MAX_TERMINATING_RULES;
-        // The pods of one rollout have the same equivalents.
-        let mut known = BTreeMap::new();
-        for &(ip, Record { listings: all, .. }) in &self.pods {
-            let has_proxy = proxies.iter().any(|proxy| proxy.is_ipv4() == ip.is_ipv4());
-            for (&port, listings) in all
-                .0
-                .iter()
-                .filter(|(port, _)| has_proxy && port.protocol == Protocol::Tcp)
-            {
-                let live = known.entry((listings, ip.is_ipv4())).or_insert_with(|| {
-                    let mut services = listings
-                        .iter()
-                        .filter_map(|listing| index.service(&listing.service));
-                    let live = equivalents(port, listings, &self.entries, outage)
-                        .filter(|_| services.all(may_redirect));
-                    Vec::from_iter(live.into_iter().flatten())
-                });
-                let count = live.len().min(MAX_SUBSTITUTES);
-                if (1..=room).contains(&count) {
-                    room -= count;
-                    substitutes.push(in_place_of(port, live[..count].into()));
-                    live.rotate_left(count);
-                }
-            }
-        }
-        if substitutes.is_empty() {
-            return DetourRules::default();
-        }
-        let ports = substitutes.iter().map(|detour| detour.port);
-        DetourRules {
-            services: Vec::new(),
-            draining: ports.filter(|port| self.may_accept(*port)).collect(),
-            substitutes,
-            proxies,
-        }
-    }
-
-    fn may_accept(&self, port: ServicePort) -> bool {
-        let Surroundings { index, outage, .. } = self.around;
-        index.endpoints_at(port.address.ip()).any(|pod| {
-            let absence = outage.node_of_lost(pod);
-            pod.is_serving && !absence.is_some_and(AbsentNode::is_long_lost)
-        })
     }
 }
 

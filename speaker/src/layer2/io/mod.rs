@@ -2,7 +2,6 @@
 //! which frame gets which answer.
 
 pub mod counters;
-pub(crate) mod pod_bridges;
 pub mod port;
 mod protocol;
 pub mod responder;

@@ -3,9 +3,8 @@
 use std::net::IpAddr;
 
 use super::arp::{ArpFrame, Operation};
-use super::frame::{Frame, FrameKind, is_for};
+use super::frame::{Frame, is_for};
 use super::ndp::{Message, NdpFrame};
-use ferrolb_core::forwarding::Substituted;
 use ferrolb_core::mac::Mac;
 
 /// The answer to `frame`, if any. The frame arrived on a link with the address `link_mac`. `mac_of`
@@ -27,21 +26,6 @@ pub fn answer(
         Frame::Arp(frame) => arp(frame, link_mac, mac_of).map(Frame::Arp),
         Frame::Ndp(frame) => ndp(frame, link_mac, mac_of).map(Frame::Ndp),
     }
-}
-
-/// The answer of a pods' bridge to a proxy that resolves a substituted address. A new pod's duplicate-address probe
-/// gets no answer. IPv6 confirms a known neighbour by unicast, from a link-local address.
-pub(crate) fn answer_proxy(frame: &Frame, bridge: Mac, substituted: &Substituted) -> Option<Frame> {
-    let (sender, FrameKind::Request) = frame.claim() else {
-        return None;
-    };
-    let is_confirmation = matches!(frame, Frame::Ndp(request) if request.eth_dst == bridge);
-    answer(frame, bridge, |target| {
-        let mut of_target = substituted.iter().filter(|(pod, _)| *pod == target);
-        of_target
-            .any(|(_, proxy)| *proxy == sender || is_confirmation)
-            .then_some(bridge)
-    })
 }
 
 /// Probes (RFC 5227 §1.1) and other hosts' claims in request form are answered like any request. A host

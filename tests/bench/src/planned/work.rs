@@ -177,7 +177,7 @@ impl<'a> Work<'a> {
         Ok(())
     }
 
-    /// The connections that all nodes have sent to a substitute or on a detour.
+    /// The connections that all nodes have sent on a detour.
     fn detoured(&self) -> Result<f64> {
         let of_node = |node| {
             let metrics = Metrics::fetch(

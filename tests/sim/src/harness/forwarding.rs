@@ -66,7 +66,6 @@ impl Forwarding {
             kube_proxy: ProxyRules::Seen,
             answers_probes: false,
             packets: BTreeMap::new(),
-            substituted: [].into(),
             reached: [].into(),
             gateway_problem: None,
         };

@@ -16,7 +16,6 @@ pub(crate) mod reload;
 mod site;
 pub(crate) mod source_filter;
 pub(crate) mod spread;
-pub(crate) mod streams;
 pub(crate) mod terminating;
 pub(crate) mod vlan;
 

@@ -281,8 +281,8 @@ const TESTS: [(&str, Test); 74] = [
         forwarding::resets::only_a_local_detour_keeps_the_address_of_an_external_client,
     ),
     (
-        "a_draining_pod_keeps_the_proxy_until_it_refuses_a_connection",
-        forwarding::resets::a_draining_pod_keeps_the_proxy_until_it_refuses_a_connection,
+        "a_connection_to_a_substitute_ends_without_a_speaker",
+        forwarding::resets::a_connection_to_a_substitute_ends_without_a_speaker,
     ),
     (
         "no_segment_stays_on_the_owner_while_the_spread_map_changes",

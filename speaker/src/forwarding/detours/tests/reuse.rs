@@ -25,6 +25,8 @@ enum Event {
     Return,
     Boot,
     Wait(Duration),
+    /// Until the next absence, the speaker sees no change of the slices.
+    Lag,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -43,6 +45,7 @@ struct Pod {
 struct Cluster {
     node: Node,
     silent: &'static str,
+    lags: bool,
     pods: BTreeMap<IpAddr, Pod>,
     /// The slices still list these pods from before a boot.
     stale: BTreeMap<IpAddr, Pod>,
@@ -60,6 +63,7 @@ impl Cluster {
         Self {
             node: site(app(), &[]),
             silent: "",
+            lags: false,
             pods: [([10, 0, 2, 1].into(), first)].into(),
             stale: BTreeMap::new(),
             pool: BTreeMap::new(),
@@ -106,14 +110,20 @@ impl Cluster {
                 self.stale = std::mem::take(&mut self.pods);
             }
             Event::Wait(time) => self.node.now += time,
+            Event::Lag => self.lags = true,
         }
-        self.node.list(&slices(&[self.slice(0), self.slice(1)]));
+        self.lags &= !matches!(event, Event::Silence(_) | Event::Shutdown);
+        if !self.lags {
+            self.node.list(&slices(&[self.slice(0), self.slice(1)]));
+        }
         self.node.after(Duration::ZERO, self.silent);
     }
 
     fn advance(&mut self, ip: IpAddr, app: usize) {
         let (app, phase) = match self.pods.remove(&ip).map(|pod| (pod.app, pod.phase)) {
-            None if self.silent.is_empty() => (app, Phase::Starting),
+            None if self.silent.is_empty() && self.node.shutting_down.is_empty() => {
+                (app, Phase::Starting)
+            }
             Some((app, Phase::Starting)) => (app, Phase::Ready),
             Some((app, Phase::Ready)) => (app, Phase::Terminating),
             None | Some((_, Phase::Terminating)) => return,
@@ -150,6 +160,7 @@ fn event() -> impl Strategy<Value = Event> {
         1 => Just(Event::Delete),
         1 => Just(Event::Boot),
         1 => Just(Event::Report),
+        1 => Just(Event::Lag),
     ]
 }
 

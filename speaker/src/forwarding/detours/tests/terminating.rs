@@ -1,4 +1,4 @@
-//! The detours of node `a` around terminating pods, and the connections to their substitutes.
+//! The detours of node `a` around terminating pods, and the end of the connections to substitutes.
 
 use super::pods::*;
 use super::*;
@@ -53,48 +53,32 @@ fn a_terminating_pod_is_avoided_at_once_and_until_the_proxies_have_caught_up() {
         let mut node = site(exposed(), &[]);
         assert_eq!(
             node.rules(&[terminating("app-1", "aBc")], AT_ONCE),
-            [EXTERNAL, SUBSTITUTE]
+            [EXTERNAL]
         );
         assert!(node.detours.views().is_empty() && node.detours.pods_view().is_none());
         let later = [terminating("app-1", later)];
-        assert_eq!(
-            node.rules(&later, CATCH_UP_TIME - REFRESH),
-            [EXTERNAL, SUBSTITUTE]
-        );
+        assert_eq!(node.rules(&later, CATCH_UP_TIME - REFRESH), [EXTERNAL]);
         assert_eq!(node.rules(&later, REFRESH), NONE);
         assert_eq!(node.rules(&later, Duration::from_secs(60)), NONE);
-        assert!(node.keeps_substituted_connections());
+        assert!(!node.keeps_substituted_connections());
     }
 }
 
 #[test]
-fn the_substitutes_follow_the_rollout_and_avoid_a_failed_node() {
-    let mut node = site(app(), &[]);
+fn the_detour_avoids_a_failed_node_too() {
+    let mut node = site(exposed(), &[]);
     node.rules(&[terminating("app-1", "aBc")], AT_ONCE);
     node.after(AT_ONCE, "c");
-    let substitutes = node.detours.take(true).pods.unwrap().rules.substitutes;
-    assert_eq!(format!("{:?}", substitutes[0].live), "[10.0.1.1:8080]");
-    assert_eq!(
-        node.rules(&[terminating("app-1", "Ae")], AT_ONCE),
-        [
-            "10.0.1.1:8080 to [10.0.5.1:8080]",
-            "10.0.2.1:8080 to [10.0.5.1:8080]"
-        ]
-    );
-}
-
-#[test]
-fn a_node_without_a_proxy_writes_only_the_rules_for_external_clients() {
-    let changed = [terminating("app-1", "aBc"), managed("proxy-1", "e")];
-    let mut node = site(exposed(), &[]);
-    assert_eq!(node.rules(&changed, AT_ONCE), [EXTERNAL]);
+    let detours = node.detours.take(true).external.unwrap().rules.services;
+    assert_eq!(format!("{:?}", detours[0].live), "[10.0.1.1:8080]");
 }
 
 #[test]
 fn sticky_services_and_opt_outs_are_left_alone() {
     let cookie = json!({"traefik.ingress.kubernetes.io/service.sticky.cookie": "true"});
     for (part, field, value, expected) in [
-        ("metadata", "annotations", cookie, &NONE[..]),
+        ("metadata", "annotations", json!({}), &[EXTERNAL][..]),
+        ("metadata", "annotations", cookie, &NONE),
         (
             "metadata",
             "annotations",
@@ -102,12 +86,7 @@ fn sticky_services_and_opt_outs_are_left_alone() {
             &NONE,
         ),
         ("spec", "sessionAffinity", json!("ClientIP"), &NONE),
-        (
-            "spec",
-            "externalTrafficPolicy",
-            json!("Local"),
-            &[SUBSTITUTE],
-        ),
+        ("spec", "externalTrafficPolicy", json!("Local"), &NONE),
     ] {
         let mut app = exposed();
         app[part][field] = value;
@@ -148,8 +127,8 @@ fn udp_the_last_pod_and_a_pod_that_is_only_unready_are_left_alone() {
 }
 
 #[test]
-fn a_pod_stays_in_use_while_any_service_lists_it_as_ready_and_each_service_narrows_the_choice() {
-    let mut node = site(app(), &[managed("other-1", "bc")]);
+fn a_pod_stays_in_use_while_any_service_lists_it_as_ready() {
+    let mut node = site(exposed(), &[managed("other-1", "bc")]);
     let mut with_other = |pods| {
         node.rules(
             &[terminating("app-1", "aBc"), managed("other-1", pods)],
@@ -157,67 +136,55 @@ fn a_pod_stays_in_use_while_any_service_lists_it_as_ready_and_each_service_narro
         )
     };
     assert_eq!(with_other("bc"), NONE);
-    assert_eq!(with_other("c"), ["10.0.2.1:8080 to [10.0.3.1:8080]"]);
+    assert_eq!(with_other("c"), [EXTERNAL]);
 }
 
 #[test]
-fn the_next_pod_at_the_address_ends_the_substitute_and_its_connections_before_it_is_ready() {
-    for time in [AT_ONCE, POOL_TIME] {
-        for heir in [managed("other-1", "Be"), terminating("app-1", "abBc")] {
-            let mut node = site(app(), &[]);
-            let old = terminating("app-1", "aBc");
-            node.rules(std::slice::from_ref(&old), AT_ONCE);
-            node.rules(std::slice::from_ref(&old), time);
-            node.list(&slices(&[old.clone(), heir.clone()]));
-            assert!(node.detours.has_changes());
-            assert_eq!(node.rules(&[old, heir], AT_ONCE), NONE);
-            assert!(!node.keeps_substituted_connections());
-        }
-    }
-}
-
-#[test]
-fn the_termination_of_the_next_pod_revives_no_connection_to_the_former_application() {
-    for (time, expected) in [
-        (AT_ONCE, &NONE[..]),
-        (Duration::from_secs(59 * 60), &NONE),
-        (POOL_TIME, &["10.0.2.1:8080 to [10.0.5.1:8080]"]),
+fn the_failure_of_the_next_pod_revives_no_connection_to_the_former_application() {
+    for (time, substitutes) in [
+        (AT_ONCE, 0),
+        (Duration::from_secs(59 * 60), 0),
+        (POOL_TIME, 1),
     ] {
         let mut node = site(app(), &[]);
-        node.rules(&[terminating("app-1", "aBc")], AT_ONCE);
-        let with_other = |pods| [managed("app-1", "ac"), terminating("other-1", pods)];
-        node.rules(&with_other("be"), time);
-        assert_eq!(node.rules(&with_other("Be"), AT_ONCE), expected);
-    }
-}
-
-#[test]
-fn a_pause_ends_the_connections_to_substitutes_only_if_the_pod_returns() {
-    for (pods, are_kept) in [("abc", false), ("aBc", true)] {
-        let mut node = site(app(), &[]);
-        node.rules(&[terminating("app-1", pods)], AT_ONCE);
-        node.after(CATCH_UP_TIME, "b");
-        assert!(node.keeps_substituted_connections());
+        node.after(REFRESH, "b");
         node.after(REFRESH, "");
-        assert_eq!(node.keeps_substituted_connections(), are_kept);
+        node.rules(&[managed("app-1", "ac"), managed("other-1", "be")], time);
+        node.after(REFRESH, "b");
+        let rules = node.detours.take(true).pods.unwrap().rules;
+        assert_eq!(rules.substitutes.len(), substitutes, "{time:?}");
+    }
+}
+
+/// The slices never change, as with a watch that lags.
+#[test]
+fn substitutes_and_their_connections_end_once_the_node_can_start_a_pod() {
+    for (silent, shutting_down, boots) in [("b", "", 0), ("b", "", 1), ("", "b", 0), ("", "b", 1)] {
+        let mut node = site(app(), &[]);
+        node.shutting_down = shutting_down;
+        for time in [AT_ONCE, GRACE * 2] {
+            assert_eq!(node.for_pods(time, silent), [CLUSTER_IP, SUBSTITUTE]);
+        }
+        assert!(node.keeps_substituted_connections());
+        node.shutting_down = "";
+        node.generation += boots;
+        assert!(!node.for_pods(AT_ONCE, "").contains(&SUBSTITUTE.to_owned()));
+        assert!(!node.keeps_substituted_connections());
     }
 }
 
 #[test]
-fn a_cancelled_shutdown_keeps_the_connections_to_substitutes() {
+fn there_is_no_substitute_while_an_object_is_ignored() {
     let mut node = site(app(), &[]);
-    node.shutting_down = "b";
-    for time in [AT_ONCE, GRACE * 2] {
-        assert_eq!(node.rules(&[], time), [CLUSTER_IP, SUBSTITUTE]);
-    }
-    node.shutting_down = "";
-    assert_eq!(node.rules(&[], AT_ONCE), NONE);
-    assert!(node.keeps_substituted_connections());
+    node.endpoint_index.objects_ignored(true);
+    assert_eq!(node.for_pods(REFRESH, "b"), [CLUSTER_IP]);
+    node.endpoint_index.objects_ignored(false);
+    assert_eq!(node.for_pods(REFRESH, "b"), [CLUSTER_IP, SUBSTITUTE]);
 }
 
 #[test]
 fn a_failure_a_shutdown_and_a_termination_are_counted_apart_and_once() {
-    let mut node = site(app(), &[]);
+    let mut node = site(exposed(), &[]);
     node.list(&slices(&[terminating("app-1", "abcd")]));
     node.list(&slices(&[terminating("app-1", "abcD")]));
     node.after(REFRESH, "c");
@@ -236,8 +203,6 @@ fn a_failure_a_shutdown_and_a_termination_are_counted_apart_and_once() {
 fn a_pod_with_a_name_of_its_own_gets_no_substitute_whatever_takes_it_away() {
     // The pods of the application, those of its headless Service, the silent nodes, and the nodes that shut down.
     for case @ (pods, members, silent, shutting_down) in [
-        ("aBc", "aBc", "", ""),
-        ("aBc", "ac", "", ""),
         ("abc", "abc", "b", ""),
         ("abc", "ac", "b", ""),
         ("abc", "abc", "", "b"),
@@ -275,30 +240,5 @@ fn the_next_pod_at_a_named_pods_address_gets_substitutes() {
     let mut node = site(app(), &[managed("app-1", "ac"), named]);
     node.rules(&[managed("app-1", "ac")], AT_ONCE);
     node.rules(&[managed("app-1", "abc")], AT_ONCE);
-    assert_eq!(
-        node.rules(&[terminating("app-1", "aBc")], AT_ONCE),
-        [SUBSTITUTE]
-    );
-}
-
-#[test]
-fn a_substitute_waits_for_a_refusal_while_the_pod_may_accept_connections() {
-    let mut stopped = terminating("app-1", "aBc");
-    stopped["endpoints"][1]["conditions"]["serving"] = json!(false);
-    for (later, silent, draining) in [
-        (terminating("app-1", "aBc"), "", 1),
-        (terminating("app-1", "aBc"), "b", 0),
-        (terminating("app-1", "ac"), "", 0),
-        (stopped, "", 0),
-    ] {
-        let mut node = site(app(), &[]);
-        node.rules(&[terminating("app-1", "aBc")], AT_ONCE);
-        node.list(&slices(&[later]));
-        node.after(AT_ONCE, silent);
-        let rules = node.detours.take(true).pods.unwrap().rules;
-        assert_eq!(
-            [rules.substitutes.len(), rules.draining.len()],
-            [1, draining]
-        );
-    }
+    assert_eq!(node.for_pods(REFRESH, "b"), [CLUSTER_IP, SUBSTITUTE]);
 }

@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-use super::{ArpFrame, Frame, Mac, Message, NdpFrame, Operation, answer, answer_proxy};
+use super::{ArpFrame, Frame, Mac, Message, NdpFrame, Operation, answer};
 
 const LINK: u32 = 3;
 const OWNED: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 7);
@@ -189,44 +189,4 @@ fn never_answers_a_solicitation_of_our_own() {
     let mut relayed = solicitation();
     relayed.eth_src = OURS;
     assert_eq!(advertised_on(LINK, &relayed), None);
-}
-
-#[test]
-fn a_bridge_answers_only_the_proxy_and_never_a_new_pods_probe() {
-    let proxy_v6 = Ipv6Addr::new(0x2001, 0xdb8, 0, 0, 0, 0, 1, 1);
-    let substituted = [
-        (OWNED.into(), request().sender_ip.into()),
-        (OWNED_V6.into(), proxy_v6.into()),
-    ]
-    .into();
-    let other = Ipv4Addr::new(192, 0, 2, 9);
-    let solicitation = |src| {
-        Frame::Ndp(NdpFrame {
-            src,
-            ..NdpFrame::probe(OWNED_V6, THEIRS, Some(ASKER))
-        })
-    };
-    for (frame, is_answered) in [
-        (request().into(), true),
-        (request().sent_from(other).into(), false),
-        (
-            ArpFrame {
-                target_ip: other,
-                ..request()
-            }
-            .into(),
-            false,
-        ),
-        (ArpFrame::probe(OWNED, THEIRS).into(), false),
-        (solicitation(proxy_v6), true),
-        (solicitation(ASKER), false),
-        (solicitation(Ipv6Addr::UNSPECIFIED), false),
-        (
-            NdpFrame::request(OWNED_V6, THEIRS, Some(ASKER), OURS).into(),
-            true,
-        ),
-    ] {
-        let mac = answer_proxy(&frame, OURS, &substituted).map(|reply| reply.sender());
-        assert_eq!(mac, is_answered.then_some(OURS), "{frame:?}");
-    }
 }

@@ -3,7 +3,7 @@
 use std::io::ErrorKind;
 use std::net::{SocketAddr, TcpStream};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use ferrolb_lab::connections::{self, Connections};
 use ferrolb_lab::failed_nodes::wait_for_pods;
@@ -18,6 +18,7 @@ use crate::harness::failure::{Failure, ensure, premise};
 use crate::harness::fixture::{Fixture, NAMESPACE};
 
 const PAUSE: Duration = Duration::from_secs(30);
+const BOOT: Duration = Duration::from_secs(8);
 
 pub(crate) fn to_its_end(fixture: &Fixture) -> Result<(), Failure> {
     let site = Site::create(fixture)?;
@@ -62,14 +63,18 @@ impl Site<'_> {
         let [mut busy, mut idle] = [self.connect(self.lost[1])?, self.connect(self.lost[0])?];
         lab.fail(FAILING, FailureMode::Power)?;
         is_reset(&mut busy, "a busy connection")?;
+        // The substitute lasts until the node can start pods.
+        let kubelet_starts = Instant::now() + BOOT;
         thread::scope(|scope| {
             let boot = scope.spawn(|| {
-                lab.boot_slowly(FAILING, Duration::from_secs(8))?;
+                lab.boot_slowly(FAILING, BOOT)?;
                 self.recover()
             });
             while !boot.is_finished() {
                 answers(&self.app, self.cluster_ips[0], "")?;
-                answers(&self.proxy, self.lost[0], "")?;
+                if Instant::now() < kubelet_starts {
+                    answers(&self.proxy, self.lost[0], "")?;
+                }
                 thread::sleep(Duration::from_millis(500));
             }
             boot.join().map_err(|_| Failure::new("the boot panicked"))?

@@ -1,15 +1,14 @@
 //! Pods terminate while kube-proxy and a proxy lag behind. The workload `echo` plays the proxy.
 
-use std::io::ErrorKind;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
-use ferrolb_lab::connections::{self, Connections};
+use ferrolb_lab::connections::Connections;
 use ferrolb_lab::forwarding::{expect_owner, expect_ready_for_pauses};
+use ferrolb_lab::phone;
 use ferrolb_lab::pod::Pod;
-use ferrolb_lab::{netns, phone};
 use serde_json::{Value, json};
 
-use super::site::{HERE, HTTP, all_survive, answers};
+use super::site::{HERE, HTTP, all_survive, answers, connects};
 use super::{expose, open};
 use crate::harness::failure::{Failure, ensure, premise};
 use crate::harness::fixture::{Fixture, NAMESPACE};
@@ -54,7 +53,7 @@ fn a_draining_pod_keeps_the_proxy_and_its_connections(
     ];
 
     fixture.on_nodes("kill -STOP $(pidof kube-proxy)")?;
-    terminate(fixture, "shop-old", old)?;
+    terminate(fixture, "shop-old")?;
     fixture.wait(
         "the detours of the owner and of the pinned client's node",
         || {
@@ -77,13 +76,20 @@ fn a_draining_pod_keeps_the_proxy_and_its_connections(
     all_survive(kept)
 }
 
+/// The rules on the proxy's node stand still, as with a lagging watch, while the bank gets the address.
 fn another_application_gets_the_address(fixture: &Fixture, proxy: &Pod) -> Result<(), Failure> {
     let address = start(fixture, "shop-brief", 1, 0)?;
     fixture
         .kubectl("expose pod shop-new --name=bank --selector=pod=bank-heir --labels=exposed=yes")?;
-    terminate(fixture, "shop-brief", address)?;
-    fixture.wait("the pod's end", || is_served_by(proxy, address, "shop-new"))?;
-    let (_, mut pooled) = netns::enter(&proxy.network, || connections::connect(address))??;
+    terminate(fixture, "shop-brief")?;
+    let here = format!("node-{HERE}");
+    fixture.wait("the detours", || {
+        fixture.on(&here, "nft list table ip ferrolb-detour")
+    })?;
+    fixture.on(&here, "kill -STOP $(pidof ferrolb-forwarder)")?;
+    fixture.wait("the pod's end", || {
+        ensure(!connects(proxy, address)?, || format!("{address} answers"))
+    })?;
     let IpAddr::V4(ip) = address.ip() else {
         return Err(Failure::new("the pod has no IPv4 address"));
     };
@@ -95,15 +101,9 @@ fn another_application_gets_the_address(fixture: &Fixture, proxy: &Pod) -> Resul
     fixture.wait("a free address", || fixture.on("node-1", &rewind))?;
     let heir = start(fixture, "bank-heir", 1, 0)?;
     premise(heir == address, || format!("{heir} is not {address}"))?;
-    fixture.shows(
-        "get endpointslices -lkubernetes.io/service-name=bank",
-        &ip.to_string(),
-    )?;
-    let answer = connections::ask(&mut pooled).map_err(|error| error.kind());
-    ensure(answer == Err(ErrorKind::ConnectionReset), || {
-        format!("the pooled connection got {answer:?}")
-    })?;
-    is_served_by(proxy, address, "bank-heir")
+    let served = is_served_by(proxy, address, "bank-heir");
+    fixture.on(&here, "kill -CONT $(pidof ferrolb-forwarder)")?;
+    served
 }
 
 /// Starts a pod of the application with which its name begins. The pod serves for `drain` seconds after SIGTERM.
@@ -131,24 +131,19 @@ pub(super) fn start(
     Ok(SocketAddr::new(ip.parse()?, HTTP))
 }
 
-fn terminate(fixture: &Fixture, name: &str, address: SocketAddr) -> Result<(), Failure> {
+fn terminate(fixture: &Fixture, name: &str) -> Result<(), Failure> {
     // Kubernetes may merge the pod's readiness and its deletion into one change, and then no proxy uses the pod.
     let ready = "-ojsonpath={.items[*].endpoints[?(@.conditions.ready==true)].targetRef.name}";
     fixture.shows(
         &format!("get endpointslices -lkubernetes.io/service-name=shop {ready}"),
         name,
     )?;
-    fixture.kubectl(&format!("delete pod {name} --wait=false"))?;
-    let rule = format!(
-        "nft list map ip ferrolb-detour-pods substitutes | grep -Fw {}",
-        address.ip()
-    );
-    fixture.wait("a substitute", || {
-        fixture.on(&format!("node-{HERE}"), &rule).map(drop)
-    })
+    fixture
+        .kubectl(&format!("delete pod {name} --wait=false"))
+        .map(drop)
 }
 
-pub(super) fn is_served_by(from: &Pod, address: SocketAddr, pod: &str) -> Result<(), Failure> {
+fn is_served_by(from: &Pod, address: SocketAddr, pod: &str) -> Result<(), Failure> {
     let found = answers(from, address, "")?;
     ensure(found.iter().all(|answer| answer.contains(pod)), || {
         format!("{address} led to {found:?}, not to {pod}")

@@ -6,7 +6,7 @@ use crate::announcing::one_pod;
 use crate::announcing::placement;
 use crate::forwarding::{
     both_policies, detour, faults, flannel, flows, iptables, keep, orphans, outage, pauses,
-    policy_local, reboot, released, reload, source_filter, spread, streams, vlan,
+    policy_local, reboot, released, reload, source_filter, spread, vlan,
 };
 use crate::harness::definition::{Test, in_layout, in_own_lab, once};
 use crate::hosts::layouts;
@@ -107,7 +107,6 @@ pub(super) const TESTS: &[Test] = &[
         flannel::layout,
     )
     .spoils_lab(),
-    in_own_lab("flannel_streams", streams::never_freeze, streams::one_node),
     in_own_lab(
         "vlan_serves_all_traffic",
         vlan::serves_all_traffic,

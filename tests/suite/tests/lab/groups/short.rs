@@ -70,7 +70,7 @@ pub(super) const TESTS: &[Test] = &[
         restarts::two_rollouts_break_no_connection,
     ),
     once(
-        "a_terminating_pod_is_replaced_only_when_it_refuses",
+        "a_terminating_pod_is_avoided_and_its_address_leads_to_no_other_pod",
         forwarding::terminating::is_avoided,
     ),
     once(

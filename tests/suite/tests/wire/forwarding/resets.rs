@@ -118,19 +118,6 @@ impl Site {
         Connection(client, pod)
     }
 
-    /// The pod that gets a new connection to the lost pod's address.
-    fn reached(&self) -> IpAddr {
-        let Connection(_, pod) = self.connect(LOST);
-        pod.local_addr().unwrap().ip().to_canonical()
-    }
-
-    /// Replaces the pods' listener. A child of another test can hold the former one for a moment.
-    fn listen(&mut self, address: SocketAddr) {
-        self.pods = TcpListener::bind("127.0.0.1:0").unwrap();
-        let bind = || until("the port", || TcpListener::bind(address).ok()).0;
-        self.pods = netns::enter(&self.lan.bridge(), bind).unwrap();
-    }
-
     fn apply(&mut self) -> BTreeMap<Feature, String> {
         let apply = || self.forwarder.apply(self.update.clone(), self.now);
         let node = self.lan.speaker();
@@ -268,57 +255,20 @@ pub(crate) fn a_connection_to_a_substitute_lives_until_the_lost_address_is_in_us
     }
 }
 
-pub(crate) fn a_draining_pod_keeps_the_proxy_until_it_refuses_a_connection() {
-    for mut site in Site::in_each_family() {
-        let [lost, live] = [LOST, LIVE].map(|host| site.port(host));
+pub(crate) fn a_connection_to_a_substitute_ends_without_a_speaker() {
+    let mut sites = Vec::from_iter(Site::in_each_family().map(|mut site| {
+        let direct = site.connect(LIVE);
         site.substitute();
-        site.update
-            .pod_detours
-            .as_mut()
-            .unwrap()
-            .rules
-            .draining
-            .insert(lost);
-        assert_eq!(site.apply(), [].into());
-        let listed = nft(&site.lan, "list ruleset\n");
-        nft(&site.lan, &format!("flush ruleset\n{listed}"));
-        site.forwarder = Forwarder::default();
-        site.apply();
-
-        // A reset of an established connection is no refusal.
-        let Connection(mut client, pod) = site.connect(LOST);
-        client.write_all(b"?").unwrap();
-        until("unread data", || pod.peek(&mut [0]).ok());
-        drop(pod);
+        let mut pooled = site.connect(LOST);
+        assert_eq!(pooled.request(), Ok(()));
+        (site, [direct, pooled])
+    }));
+    std::thread::sleep(Duration::from_millis(10_100));
+    for (_, connections) in &mut sites {
         assert_eq!(
-            client.read_exact(&mut [0]).map_err(|error| error.kind()),
-            RESET
+            connections.each_mut().map(Connection::request),
+            [Ok(()), RESET]
         );
-        assert_eq!(site.reached(), lost.address.ip());
-
-        // The control: a connection that can get no substitute gets its refusal.
-        site.listen(live.address);
-        let service = site.port(SERVICE).address;
-        let refused = netns::enter(&site.lan.peer(), || {
-            TcpStream::connect_timeout(&service, TIMEOUT)
-        });
-        assert_eq!(
-            refused.unwrap().unwrap_err().kind(),
-            ErrorKind::ConnectionRefused
-        );
-        assert_eq!(site.reached(), live.address.ip());
-
-        // A new table remembers the refusal.
-        site.listen("[::]:80".parse().unwrap());
-        site.update
-            .pod_detours
-            .as_mut()
-            .unwrap()
-            .rules
-            .proxies
-            .insert(live.address.ip());
-        site.apply();
-        assert_eq!(site.reached(), live.address.ip());
     }
 }
 

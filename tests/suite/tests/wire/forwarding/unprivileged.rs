@@ -20,13 +20,6 @@ pub(crate) fn inside() {
     let control = "table ip control { chain control { ip ttl set 1; }; }\n";
     let may_rewrite = run::with_input(&mut run::words("nft -f-"), control).is_ok();
 
-    let mut plan = detours();
-    let draining = port("10.0.3.1", Protocol::Tcp);
-    plan.rules.draining.insert(draining);
-    plan.rules.substitutes.push(Detour {
-        port: draining,
-        ..plan.rules.services[0].clone()
-    });
     let [wide, narrow] = [(2, "eth0", 9000), (3, "eth1", 1500)].map(|(index, name, mtu)| Uplink {
         index,
         name: name.to_owned(),
@@ -42,18 +35,14 @@ pub(crate) fn inside() {
         routed: Vec::new(),
     };
     let update = Update {
-        pod_detours: Some(plan),
+        pod_detours: Some(detours()),
         pools: Some(pools),
         ..update()
     };
     let missing = missing(Forwarder::default().apply(update, Instant::now()));
     assert!(!missing.contains_key(&Feature::Detour), "{missing:?}");
     let rules = run::line("nft list ruleset").unwrap();
-    for part in [
-        "192.0.2.241 . tcp . 80",
-        "chain refusals",
-        "fwd ip to 192.0.2.1",
-    ] {
+    for part in ["192.0.2.241 . tcp . 80", "fwd ip to 192.0.2.1"] {
         assert!(rules.contains(part), "{part}: {rules}");
     }
     let names_cause =
