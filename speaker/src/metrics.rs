@@ -341,6 +341,7 @@ pub fn ignored_objects(metrics: &Metrics) -> Result<IntGaugeVec, MetricsError> {
     for watch in [
         "endpoint addresses",
         "endpointslices",
+        "routes",
         "service ports",
         "services",
     ] {

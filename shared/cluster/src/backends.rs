@@ -6,9 +6,9 @@ use std::net::{IpAddr, SocketAddr};
 
 use ferrolb_core::class::Installation;
 use ferrolb_core::forwarding::{Protocol, ServicePort, SpreadBy};
-use ferrolb_core::ingress::ProxySign;
+use ferrolb_core::ingress::{ProxySign, is_sticky_annotation};
 use ferrolb_core::key::ObjectKey;
-use ferrolb_core::names::{MARK_PODS, STICKY_COOKIE};
+use ferrolb_core::names::MARK_PODS;
 use ferrolb_core::range::Family;
 use ferrolb_core::switch;
 use ferrolb_runtime::kube::object_key;
@@ -49,7 +49,7 @@ pub struct Frontend {
     pub source_ranges: Box<[SourceRange]>,
     /// What selects an endpoint.
     pub by: SpreadBy,
-    /// Whether a proxy is known to keep each client on one endpoint.
+    /// Whether the Service itself says that each client stays on one endpoint. A route can say so too.
     pub is_sticky: bool,
     /// Whether clients should avoid the endpoints on a silent node. `publishNotReadyAddresses` has no say in that,
     /// because it is about readiness.
@@ -131,6 +131,7 @@ impl Frontend {
         }
         let served = convert::service(service, installation);
         let switch = |name| switch::read(name, service.annotations().get(name).map(String::as_str));
+        let mut annotations = service.annotations().iter();
         let has_affinity = spec.session_affinity.as_deref() == Some("ClientIP");
         let proxy_sign = ProxySign::annotated(service.annotations()).or_else(|| {
             served.as_ref()?;
@@ -160,7 +161,8 @@ impl Frontend {
             } else {
                 SpreadBy::Flow
             },
-            is_sticky: has_affinity || switch(STICKY_COOKIE) == Ok(Some(true)),
+            is_sticky: has_affinity
+                || annotations.any(|(name, value)| is_sticky_annotation(name, value)),
             avoids_silent_nodes: switch(MARK_PODS) != Ok(Some(false)),
             is_proxy: proxy_sign.map(ProxySign::is_proxy),
             has_selector: spec.selector.is_some(),

@@ -5,4 +5,5 @@ pub mod backends;
 pub mod convert;
 pub mod netlink;
 pub mod proxy_watch;
+pub mod sticky_routes;
 pub mod watches;

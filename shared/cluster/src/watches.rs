@@ -30,6 +30,12 @@ const WITH_VIRTUAL_IP: &str = "kubernetes.io/service-name,!service.kubernetes.io
 /// new list, the objects take twice as much.
 const SHARE: usize = 10;
 
+/// The bytes that all objects of one such kind may take.
+#[must_use]
+pub fn memory_budget() -> usize {
+    memory::limit() / SHARE
+}
+
 /// The names of the watches of all Services and of all their EndpointSlices.
 pub const BACKEND_WATCHES: [&str; 2] = ["service ports", "endpoint addresses"];
 
@@ -160,7 +166,7 @@ impl<U: Send + 'static> Watcher<'_, U> {
             size,
         } = watched;
         let limit = size.map(|size| Limit {
-            bytes: memory::limit() / SHARE,
+            bytes: memory_budget(),
             size,
             owner: identity,
             evicted: self.ignored.with_label_values(&[what]),

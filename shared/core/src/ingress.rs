@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-use crate::names::PROXY;
+use crate::names::{PROXY, STICKY_COOKIE};
 use crate::selector::Labels;
 use crate::switch;
 
@@ -92,6 +92,27 @@ fn is_known(key: &str, value: &str) -> bool {
             .any(|version| version.starts_with(|first: char| first.is_ascii_digit())),
         _ => false,
     }
+}
+
+/// The annotations of an Ingress or a Service that keep a client on one pod, with any value but `false`. Traefik's
+/// counts only on a Service.
+pub const STICKY_ANNOTATIONS: [&str; 9] = [
+    STICKY_COOKIE,
+    "nginx.ingress.kubernetes.io/affinity",
+    "nginx.ingress.kubernetes.io/upstream-hash-by",
+    "nginx.com/sticky-cookie-services",
+    "nginx.org/sticky-cookie-services",
+    "haproxy.org/cookie-persistence",
+    "haproxy.com/cookie-persistence",
+    "haproxy-ingress.github.io/affinity",
+    "ingress.kubernetes.io/affinity",
+];
+
+#[must_use]
+pub fn is_sticky_annotation(name: &str, value: &str) -> bool {
+    STICKY_ANNOTATIONS.contains(&name)
+        && !value.is_empty()
+        && switch::read(name, Some(value)) != Ok(Some(false))
 }
 
 #[cfg(test)]

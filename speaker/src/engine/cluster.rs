@@ -190,6 +190,7 @@ impl ClusterState {
             | Update::Failing(_)
             | Update::Listed(_)
             | Update::Frontend(_)
+            | Update::Route(..)
             | Update::Ignoring(_)
             | Update::Backends(_) => {}
             Update::Pod(change) => match change {

@@ -32,6 +32,11 @@ impl Engine {
             Update::Frontend(change) => {
                 return self.forwarding.tell(|agent| agent.services_changed(change));
             }
+            Update::Route(kind, change) => {
+                return self
+                    .forwarding
+                    .tell(|agent| agent.routes_changed(kind, change));
+            }
             Update::Ignoring(ignores) => {
                 return self.forwarding.tell(|agent| agent.objects_ignored(ignores));
             }

@@ -8,6 +8,7 @@ use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use ferrolb_cluster::backends::{Backends, Frontend};
+use ferrolb_cluster::sticky_routes::{RouteKind, StickyRoute};
 use ferrolb_core::change::Change;
 use ferrolb_core::forwarding::{Reply, Scope, Update};
 use ferrolb_core::key::NodeName;
@@ -75,6 +76,10 @@ impl ForwardingAgent {
         for slice in self.index.slices_changed(change) {
             self.detours.slice_changed(&slice, &self.index, now);
         }
+    }
+
+    pub fn routes_changed(&mut self, kind: RouteKind, change: Change<StickyRoute>) {
+        self.index.routes_changed(kind, change);
     }
 
     pub const fn objects_ignored(&mut self, lacks_objects: bool) {

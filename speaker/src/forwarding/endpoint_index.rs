@@ -1,11 +1,13 @@
 //! The ports and endpoints of Services, as the API server last reported them. Pure.
 
 mod slices;
+mod sticky;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 
 use ferrolb_cluster::backends::{Backend, Backends, Frontend, Port};
+use ferrolb_cluster::sticky_routes::{RouteKind, StickyRoute};
 use ferrolb_core::change::Change;
 use ferrolb_core::forwarding::ServicePort;
 use ferrolb_core::key::ObjectKey;
@@ -13,6 +15,7 @@ use ipnet::IpNet;
 
 pub(super) use self::slices::SliceChange;
 use self::slices::Slices;
+use self::sticky::StickyServices;
 
 /// One Service could be too new for kube-proxy, or belong to another proxy.
 const SAMPLES: usize = 3;
@@ -46,6 +49,7 @@ pub(crate) struct EndpointIndex {
     /// The Services that say whether their pods are a proxy.
     proxy_services: BTreeSet<ObjectKey>,
     slices: Option<Slices>,
+    sticky: StickyServices,
     /// Counts the changes of all Services and slices.
     changes: u64,
     /// An address outside of these networks belongs to another load balancer.
@@ -109,6 +113,16 @@ impl EndpointIndex {
 
     pub(crate) fn pools_changed(&mut self, networks: Vec<IpNet>) {
         self.pools = Some(networks);
+    }
+
+    pub(crate) fn routes_changed(&mut self, kind: RouteKind, change: Change<StickyRoute>) {
+        self.changes += 1;
+        self.sticky.apply(kind, change);
+    }
+
+    /// Whether a proxy keeps each client of a Service on one pod.
+    pub(super) fn is_sticky_behind_proxy(&self, service: &Frontend) -> bool {
+        service.is_sticky || self.sticky.contains(&service.key)
     }
 
     pub(crate) const fn objects_ignored(&mut self, lacks_objects: bool) {

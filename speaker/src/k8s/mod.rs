@@ -6,6 +6,7 @@ mod other_slices;
 mod pods;
 mod relay;
 mod relist;
+mod routes;
 mod secret;
 mod update;
 mod watches;

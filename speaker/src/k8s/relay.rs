@@ -39,6 +39,7 @@ impl Relay {
             }
             Update::Frontend(_)
             | Update::Backends(_)
+            | Update::Route(..)
             | Update::Ignoring(_)
             | Update::Pod(_)
             | Update::Config(_)

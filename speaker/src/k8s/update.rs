@@ -4,6 +4,7 @@ use std::time::Instant;
 
 use ferrolb_cluster::backends::{Backends, Frontend};
 use ferrolb_cluster::convert::Accepted;
+use ferrolb_cluster::sticky_routes::{RouteKind, StickyRoute};
 use ferrolb_core::change::Change;
 use ferrolb_core::key::ObjectKey;
 
@@ -20,6 +21,8 @@ pub enum Update {
     Frontend(Change<Frontend>),
     /// The addresses in an EndpointSlice; only with forwarding.
     Backends(Change<Backends>),
+    /// A route that makes Services sticky; only with forwarding.
+    Route(RouteKind, Change<StickyRoute>),
     /// Whether the watches for forwarding ignore some objects for lack of memory.
     Ignoring(bool),
     Node(Change<NodeView>),

@@ -1,4 +1,4 @@
-//! The speaker's watches: Services, EndpointSlices and Nodes of the cluster,
+//! The speaker's watches: Services, EndpointSlices, routes and Nodes of the cluster,
 //! and of our own namespace the speaker pods and the accepted configuration.
 
 use std::time::Instant;
@@ -17,7 +17,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::relay::Relay;
 use super::update::Update;
-use super::{access, pods, relist};
+use super::{access, pods, relist, routes};
 use ferrolb_eligibility::ServiceView;
 
 const SPEAKER_PODS: &str = "app.kubernetes.io/name=ferrolb,app.kubernetes.io/component=speaker";
@@ -46,7 +46,19 @@ pub struct Watches<'a> {
 impl Watches<'_> {
     pub fn spawn(self, tasks: &mut Tasks, namespace: &str, installation: Installation) {
         let (seen, relayed) = mpsc::channel(BACKLOG);
-        let ignored = BACKEND_WATCHES.map(|watch| self.ignored.with_label_values(&[watch]));
+        let ([ports, addresses], routes) = (BACKEND_WATCHES, routes::ROUTES);
+        let ignored =
+            [ports, addresses, routes].map(|watch| self.ignored.with_label_values(&[watch]));
+        if self.forwards {
+            let ignored = self.ignored.with_label_values(&[routes]);
+            let task = routes::watch(
+                self.client.clone(),
+                self.answers.clone(),
+                ignored,
+                seen.clone(),
+            );
+            tasks.spawn_until(routes, self.cancel, task);
+        }
         tasks.spawn_infallible("relay", relay(relayed, self.updates.clone(), ignored));
         let answers = self.answers.clone();
         let updates = self.updates.clone();
@@ -91,7 +103,7 @@ impl Watches<'_> {
 async fn relay(
     mut seen: mpsc::Receiver<Update>,
     updates: mpsc::Sender<Update>,
-    ignored: [IntGauge; 2],
+    ignored: [IntGauge; 3],
 ) {
     let mut relay = Relay::default();
     let mut was_ignoring = false;

@@ -4,7 +4,8 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use ferrolb_core::names::{ANNOTATION_PREFIXES, STICKY_COOKIE, TOO_LARGE};
+use ferrolb_core::ingress::STICKY_ANNOTATIONS;
+use ferrolb_core::names::{ANNOTATION_PREFIXES, TOO_LARGE};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{
     FieldsV1, ManagedFieldsEntry, ObjectMeta, Time,
 };
@@ -124,7 +125,7 @@ impl<'de> Deserialize<'de> for OurAnnotations {
                     .iter()
                     .chain(&OTHER_PROVIDERS)
                     .any(|prefix| name.starts_with(prefix))
-                    || name == STICKY_COOKIE
+                    || STICKY_ANNOTATIONS.contains(&name)
             },
         };
         deserializer.deserialize_map(ours).map(Self)

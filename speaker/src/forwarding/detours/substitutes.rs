@@ -105,7 +105,7 @@ fn substitute(
         .filter_map(|listing| entries.get(&listing.service));
     let affected = services.clone().find(|entry| planner.needs_detour(entry))?;
     let mut live = Vec::from_iter(equivalents(lost, listings, entries, planner.outage)?);
-    if services.any(|entry| entry.service.is_sticky) {
+    if services.any(|entry| index.is_sticky_behind_proxy(entry.service)) {
         // A session waits for its own pod during the grace time. Then all nodes choose the same successor.
         let successor = live
             .into_iter()

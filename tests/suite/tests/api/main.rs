@@ -175,6 +175,7 @@ fn trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
         readers::the_state_page_is_for_those_whom_kubernetes_allows,
         authors::a_status_that_somebody_deletes_is_back_within_seconds,
         reporting::a_repeated_event_is_counted_in_one_object,
+        watching::a_speaker_finds_the_sticky_routes_of_each_kind,
         watching::a_speaker_reads_all_it_needs_with_the_rights_it_is_shipped_with,
     ]
 }

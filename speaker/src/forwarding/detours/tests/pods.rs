@@ -1,5 +1,7 @@
 //! The detours for the pods of node `a`: ClusterIPs, and substitutes for a proxy.
 
+use ferrolb_cluster::sticky_routes::{RouteKind, StickyRoute};
+
 use super::*;
 
 pub(super) const CLUSTER_IP: &str = "10.96.0.9:80 to [10.0.1.1:8080, 10.0.3.1:8080]";
@@ -89,6 +91,33 @@ fn substitutes_and_sticky_clients_wait_for_a_long_silence() {
         assert_eq!(node.for_pods(REFRESH, "b"), brief);
         node.silence = Silence::Long;
         assert_eq!(node.for_pods(Duration::ZERO, "b"), long);
+    }
+}
+
+#[test]
+fn a_service_waits_for_the_grace_time_while_any_route_makes_it_sticky() {
+    let key = ObjectKey::new("demo", "route");
+    let route = StickyRoute {
+        key: key.clone(),
+        services: [ObjectKey::new("demo", "app")].into(),
+    };
+    let mut node = site(app(), &[]);
+    for (kind, change, expected) in [
+        (
+            RouteKind::Ingress,
+            Change::Reset(vec![route.clone()]),
+            &[CLUSTER_IP][..],
+        ),
+        (RouteKind::HttpRoute, Change::Apply(route), &[CLUSTER_IP]),
+        (RouteKind::Ingress, Change::Reset(Vec::new()), &[CLUSTER_IP]),
+        (
+            RouteKind::HttpRoute,
+            Change::Delete(key),
+            &[CLUSTER_IP, SUBSTITUTE],
+        ),
+    ] {
+        node.endpoint_index.routes_changed(kind, change);
+        assert_eq!(node.for_pods(REFRESH, "b"), expected, "{kind:?}");
     }
 }
 

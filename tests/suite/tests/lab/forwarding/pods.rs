@@ -27,6 +27,7 @@ pub(crate) fn avoid_a_failed_server(fixture: &Fixture) -> Result<(), Failure> {
     let external = expose_on_other_nodes(fixture)?;
     let site = Site::create(fixture)?;
     site.survives_a_pause()?;
+    site.a_sticky_route_waits_for_its_pod()?;
     site.survives_a_death(&external, || site.reaches_an_api_server())?;
     fixture.unexpose()
 }
@@ -59,6 +60,22 @@ impl Site<'_> {
         expect_ready_for_pauses(lab)?;
         let marks = marks(lab)?;
         ensure(marks.is_empty(), || format!("{marks:?}"))
+    }
+
+    /// The control is the pause without the Ingress, in which the proxy gets substitutes.
+    fn a_sticky_route_waits_for_its_pod(&self) -> Result<(), Failure> {
+        let lab = &self.fixture.lab;
+        let sticky = "--annotation=nginx.ingress.kubernetes.io/affinity=cookie";
+        self.fixture
+            .kubectl(&format!("create ingress cart --rule=/=app:80 {sticky}"))?;
+        let has_moved = Pause::Frames.during(lab, FAILING, PAUSE, || {
+            expect_pod_detours(lab, HERE, true)?;
+            std::thread::sleep(ANSWER / 2);
+            connects(&self.proxy, self.lost[0])
+        })??;
+        ensure(!has_moved, || "a sticky session got a substitute".into())?;
+        self.fixture.kubectl("delete ingress cart")?;
+        Ok(expect_ready_for_pauses(lab)?)
     }
 
     /// Runs `meanwhile` during the detour.

@@ -71,6 +71,8 @@ impl Fixture {
 
     /// Removes what an earlier test has left in a healthy cluster.
     pub(crate) fn reset(&self, left: Leaves) -> Result<(), Failure> {
+        // A pool that a test has silenced stays silent until an advertisement selects it.
+        self.apply(&configuration("l2Advertisements: [{name: all}]"))?;
         self.apply(&configuration(""))?;
         if left == Leaves::FaultHistory {
             self.delete_speakers()?;
