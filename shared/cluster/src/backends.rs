@@ -41,7 +41,8 @@ pub struct Frontend {
     pub ips: Box<[IpAddr]>,
     /// `externalTrafficPolicy` is `Local`.
     pub is_local: bool,
-    /// The ClusterIPs, if kube-proxy sends their clients to the endpoints on all nodes.
+    /// The ClusterIPs, if kube-proxy sends their clients to the endpoints on all nodes. An installation that serves only
+    /// its own class leaves those of other Services alone, unless they ask for marks.
     pub cluster_ips: Box<[IpAddr]>,
     /// The TCP and UDP ports.
     pub ports: Box<[Port]>,
@@ -149,11 +150,16 @@ impl Frontend {
             },
             clients: text.trim().parse().ok(),
         });
+        let concerns_us = installation.classes.includes_unset()
+            || served.is_some()
+            || switch(MARK_PODS) == Ok(Some(true));
         Some(Self {
             key: object_key(service),
             is_local: served.as_ref().is_some_and(|view| view.local),
             ips: served.map(|view| view.ips.into()).unwrap_or_default(),
-            cluster_ips: cluster_ips(service, spec),
+            cluster_ips: concerns_us
+                .then(|| cluster_ips(service, spec))
+                .unwrap_or_default(),
             ports: ports.collect(),
             source_ranges: ranges.collect(),
             by: if has_affinity {
@@ -270,4 +276,36 @@ fn cluster_ips(service: &Service, spec: &ServiceSpec) -> Box<[IpAddr]> {
 
 fn length(key: &ObjectKey) -> usize {
     key.namespace.len() + key.name.len()
+}
+
+#[cfg(test)]
+mod tests {
+    use ferrolb_core::class::{Classes, Installation};
+    use serde_json::{from_value, json};
+
+    use super::Frontend;
+
+    #[test]
+    fn a_trial_with_its_own_class_redirects_no_cluster_ip_of_another_service() {
+        for (class, marks, is_default, cluster_ips) in [
+            (None, None, false, 0),
+            (Some("other"), None, false, 0),
+            (Some("trial"), None, false, 1),
+            (None, Some("true"), false, 1),
+            (Some("other"), None, true, 1),
+        ] {
+            let service = json!({
+                "metadata": {"name": "web", "annotations": marks.map(|marks| json!({"ferrolb.io/mark-pods": marks}))},
+                "spec": {"type": "LoadBalancer", "loadBalancerClass": class, "clusterIPs": ["10.96.0.9"]},
+                "status": {"loadBalancer": {"ingress": [{"ip": "192.0.2.1"}]}},
+            });
+            let installation = Installation::new("lb", Classes::new("trial", is_default));
+            let read = Frontend::read(&from_value(service).unwrap(), &installation).unwrap();
+            assert_eq!(
+                read.cluster_ips.len(),
+                cluster_ips,
+                "{class:?} {marks:?} {is_default}"
+            );
+        }
+    }
 }
