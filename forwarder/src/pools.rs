@@ -1,5 +1,5 @@
-//! Writes the tables for whole pools: `ferrolb-replies` and `ferrolb-loops`. Neither needs conntrack or kube-proxy,
-//! and each exists only while a pool needs it.
+//! Writes the tables for whole pools: `ferrolb-replies` and `ferrolb-loops`, and `ferrolb-ranges` for source
+//! ranges. None needs conntrack or kube-proxy, and each exists only while it has rules.
 
 mod rules;
 
@@ -34,20 +34,26 @@ struct Written {
     error: Option<String>,
 }
 
-/// The two tables, which the kernel accepts or refuses separately.
+/// The three tables, which the kernel accepts or refuses separately.
 #[derive(Debug)]
 pub(crate) struct PoolTables {
     pub(crate) replies: PoolTable,
     loops: PoolTable,
+    ranges: PoolTable,
 }
 
 impl Default for PoolTables {
     fn default() -> Self {
-        let [replies, loops] = [Table::Replies, Table::Loops].map(|table| PoolTable {
-            table,
-            written: None,
-        });
-        Self { replies, loops }
+        let [replies, loops, ranges] =
+            [Table::Replies, Table::Loops, Table::Ranges].map(|table| PoolTable {
+                table,
+                written: None,
+            });
+        Self {
+            replies,
+            loops,
+            ranges,
+        }
     }
 }
 
@@ -60,7 +66,16 @@ impl PoolTables {
         lease: Duration,
         now: Instant,
     ) {
-        for table in [&mut self.replies, &mut self.loops] {
+        // The ranges of an earlier process stay until the speaker knows the Services.
+        let ranges = wanted
+            .rules
+            .restricted
+            .is_some()
+            .then_some(&mut self.ranges);
+        for table in [&mut self.replies, &mut self.loops]
+            .into_iter()
+            .chain(ranges)
+        {
             table.write(nft, wanted, links, lease, now);
         }
     }

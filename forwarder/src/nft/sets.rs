@@ -186,7 +186,7 @@ pub(crate) fn of_resets(family: Family, names: [&str; 4]) -> Vec<Declaration> {
     sets
 }
 
-/// The sets of `ferrolb-replies` and `ferrolb-loops`.
+/// The sets of `ferrolb-replies`, `ferrolb-loops` and `ferrolb-ranges`.
 pub(crate) fn of_pools() -> Vec<Declaration> {
     named([(LEASE, with(interfaces(), SetFlags::Timeout))])
 }

@@ -15,6 +15,7 @@ pub(crate) enum Table {
     Reset,
     Replies,
     Loops,
+    Ranges,
     /// Exists only within a transaction.
     Trial(Feature, DupMethod),
 }
@@ -27,6 +28,7 @@ impl Table {
             Self::Reset => "ferrolb-reset",
             Self::Replies => "ferrolb-replies",
             Self::Loops => "ferrolb-loops",
+            Self::Ranges => "ferrolb-ranges",
             Self::PodDetour => "ferrolb-detour-pods",
             Self::Trial(Feature::Forward, DupMethod::Dup) => "ferrolb-trial-passing",
             Self::Trial(Feature::Forward, DupMethod::Tee) => "ferrolb-trial-tee",
@@ -53,7 +55,7 @@ impl Table {
             }
             Self::Detour | Self::PodDetour | Self::Trial(Feature::Detour, _) => &[Action::Detoured],
             Self::Reset | Self::Trial(Feature::Reset, _) => &[Action::Reset],
-            Self::Replies | Self::Loops | Self::Trial(Feature::Ping, _) => &[],
+            Self::Replies | Self::Loops | Self::Ranges | Self::Trial(Feature::Ping, _) => &[],
         }
     }
 }

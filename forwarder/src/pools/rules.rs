@@ -1,4 +1,4 @@
-//! The chains of `ferrolb-replies` and `ferrolb-loops`. `forwarder/README.md` shows them. Pure.
+//! The chains of `ferrolb-replies`, `ferrolb-loops` and `ferrolb-ranges`. `forwarder/README.md` shows them. Pure.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -7,22 +7,31 @@ use std::ops::RangeInclusive;
 use ferrolb_core::forwarding::Protocol;
 use ferrolb_core::pool_rules::{GatewayRoute, PoolRules, Uplink};
 use ferrolb_core::range::Family;
+use ipnet::IpNet;
 use netlink_packet_netfilter::nftables::{DevHookNumber, InetHookNumber, MetaKey, Operator};
 
 use crate::nft::chain::Chain;
 use crate::nft::expressions::Rule;
 use crate::nft::family::{Layout, octets};
-use crate::nft::field::{Field, SYN, TCP_FLAGS, destination, source};
+use crate::nft::field::{DESTINATION_PORT, Field, SYN, TCP_FLAGS, destination, source};
 use crate::nft::sets::{self, LEASE};
 use crate::nft::{Batch, Rewriting, Table};
 
 const TCP_HEADER_LENGTH: u32 = 20;
 const BEFORE_FILTERS: i32 = -10;
+/// The kernel has reassembled the fragments by then.
+const BEFORE_CONNTRACK: i32 = -310;
 
 /// The families that need the table. One `netdev` table serves both, and counts as that of IPv4.
 pub(super) fn families(table: Table, rules: &PoolRules) -> BTreeSet<Family> {
     if table == Table::Replies {
         return rules.gateways.iter().map(|_| Family::V4).collect();
+    }
+    if table == Table::Ranges {
+        let ports = rules.restricted.iter().flatten();
+        return ports
+            .map(|(port, _)| Family::of(port.address.ip()))
+            .collect();
     }
     let ranges = rules.routed.iter();
     ranges.map(|range| Family::of(*range.start())).collect()
@@ -43,6 +52,8 @@ impl Batch {
                     .map(|link| replies(link, rules))
                     .chain(clamping.map(|link| requests(link, rules)));
                 chains.filter(|chain| !chain.rules.is_empty()).collect()
+            } else if table == Table::Ranges {
+                vec![source_ranges(family, rules)]
             } else {
                 vec![loops(family, &rules.routed)]
             };
@@ -108,6 +119,25 @@ fn loops(family: Family, routed: &[RangeInclusive<IpAddr>]) -> Chain {
     let drop = |range| within(on_lan.clone().load(destination(family)), range).discard();
     let hook = ("filter", InetHookNumber::Forward, BEFORE_FILTERS);
     Chain::base("unclaimed", hook, ranges.map(drop).collect())
+}
+
+/// Drops the packets of other clients on the LAN before any rule translates them or passes them on.
+fn source_ranges(family: Family, rules: &PoolRules) -> Chain {
+    let ports = rules.restricted.iter().flatten();
+    let ports = ports.filter(|(port, _)| Family::of(port.address.ip()) == family);
+    let rules = ports.flat_map(|(port, clients)| {
+        let to_port = leased(Rule::default(), MetaKey::Iif)
+            .load(destination(family))
+            .is(&octets(port.address.ip()))
+            .protocol(port.protocol.number())
+            .load(DESTINATION_PORT)
+            .is(&port.address.port().to_be_bytes());
+        let admit = |range: &IpNet| to_port.clone().comes_from(*range).accept();
+        let admitted = Vec::from_iter(clients.iter().map(admit));
+        admitted.into_iter().chain([to_port.discard()])
+    });
+    let hook = ("filter", InetHookNumber::PreRouting, BEFORE_CONNTRACK);
+    Chain::base("clients", hook, rules.collect())
 }
 
 fn leased(rule: Rule, link: MetaKey) -> Rule {

@@ -5,7 +5,7 @@ use ferrolb_core::range::Family;
 use ipnet::IpNet;
 
 /// What is wrong with an address of a restricted family that is also an external IP.
-pub const BYPASS: &str = "is also in spec.externalIPs, so kube-proxy in iptables mode admits clients outside loadBalancerSourceRanges";
+pub const BYPASS: &str = "is also in spec.externalIPs, so kube-proxy in iptables mode admits clients outside loadBalancerSourceRanges, and only FerroLB's forwarder stops them";
 
 /// The user's next step.
 pub const CURE: &str = "Request the address with the annotation ferrolb.io/loadBalancerIPs, and remove it from spec.externalIPs or the Gateway's spec.addresses";

@@ -48,6 +48,8 @@ pub struct Frontend {
     pub ports: Box<[Port]>,
     /// `loadBalancerSourceRanges`.
     pub source_ranges: Box<[SourceRange]>,
+    /// Whether the Service has `externalIPs`, to which kube-proxy applies no source ranges in iptables mode.
+    pub has_external_ips: bool,
     /// What selects an endpoint.
     pub by: SpreadBy,
     /// Whether the Service itself says that each client stays on one endpoint. A route can say so too.
@@ -157,11 +159,17 @@ impl Frontend {
             key: object_key(service),
             is_local: served.as_ref().is_some_and(|view| view.local),
             ips: served.map(|view| view.ips.into()).unwrap_or_default(),
-            cluster_ips: concerns_us
-                .then(|| cluster_ips(service, spec))
-                .unwrap_or_default(),
+            cluster_ips: if concerns_us {
+                cluster_ips(service, spec)
+            } else {
+                Box::default()
+            },
             ports: ports.collect(),
             source_ranges: ranges.collect(),
+            has_external_ips: spec
+                .external_ips
+                .as_ref()
+                .is_some_and(|ips| !ips.is_empty()),
             by: if has_affinity {
                 SpreadBy::Client
             } else {

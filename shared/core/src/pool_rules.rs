@@ -1,9 +1,12 @@
-//! The forwarder's rules for whole pools. They depend only on the configuration and on a node's links. Pure.
+//! The forwarder's rules that follow no route of an address: for whole pools, and for source ranges. Pure.
 
 use std::net::IpAddr;
 use std::ops::RangeInclusive;
 
+use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
+
+use crate::forwarding::ServicePort;
 
 /// The rules of one node.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -13,7 +16,12 @@ pub struct PoolRules {
     pub uplinks: Vec<Uplink>,
     /// The ranges that are on none of the node's networks.
     pub routed: Vec<RangeInclusive<IpAddr>>,
+    /// None until the speaker knows the Services.
+    pub restricted: Option<Restricted>,
 }
+
+/// The ports whose source ranges kube-proxy may not apply, each with the only clients that may connect.
+pub type Restricted = Vec<(ServicePort, Vec<IpNet>)>;
 
 /// The way of the replies from one pool in one family.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use ferrolb_api::views::GatewayView;
 use ferrolb_core::forwarding::{Action, ProxyRules, Reply, Update};
 use ferrolb_core::key::NodeName;
+use ferrolb_core::pool_rules::PoolRules;
 use ferrolb_core::proxy::ProxyHealth;
 
 use crate::forwarding::Settings;
@@ -165,7 +166,10 @@ impl Forwarding {
             && let Some(update) = agent.take_update(scope, &self.annotated, state, now)
         {
             *has_new_pools = false;
-            let pools = self.pools.as_ref().map(|plan| plan.rules.clone());
+            let pools = self.pools.as_ref().map(|plan| PoolRules {
+                restricted: agent.source_ranges.restricted.clone(),
+                ..plan.rules.clone()
+            });
             exchange.send(Update { pools, ..update });
         }
     }

@@ -19,9 +19,9 @@ use super::detours::{Detours, all_peers_detour};
 use super::endpoint_index::EndpointIndex;
 use super::health::Health;
 use super::pauses::{Pause, Pauses};
-use super::ping::Ping;
 use super::proxy_lag::ProxyLag;
 use super::routes::Routes;
+use super::source_ranges::SourceRanges;
 use crate::layer2::agent::AgentState;
 use crate::layer2::election::Touched;
 use crate::layer2::peers::Peers;
@@ -36,7 +36,7 @@ pub struct ForwardingAgent {
     pub(crate) routes: Routes,
     absences: Absences,
     pub(crate) detours: Detours,
-    ping: Ping,
+    pub(crate) source_ranges: SourceRanges,
     pub(crate) proxy_lag: ProxyLag,
     pauses: Pauses,
     /// The pauses that have broken connections since the last report.
@@ -54,7 +54,7 @@ impl ForwardingAgent {
             routes: Routes::new(node.clone(), grace),
             absences: Absences::new(grace),
             detours: Detours::new(&node),
-            ping: Ping::default(),
+            source_ranges: SourceRanges::default(),
             proxy_lag: ProxyLag::default(),
             pauses: Pauses::default(),
             costly_pauses: Vec::new(),
@@ -135,13 +135,17 @@ impl ForwardingAgent {
         let routes = self
             .routes
             .update(scope, lease, spread, state, &self.absences, now);
+        self.source_ranges.update(&self.index);
         let plans = self.detours.take(scope == Scope::All);
         Some(Update {
             samples,
             detours: plans.external,
             pod_detours: plans.pods,
             resets: plans.resets,
-            ping_sources: self.ping.take(&self.index, scope == Scope::All),
+            ping_sources: self
+                .source_ranges
+                .ping
+                .take(&self.index, scope == Scope::All),
             ..routes
         })
     }

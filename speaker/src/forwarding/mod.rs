@@ -16,6 +16,7 @@ mod ping;
 pub(crate) mod pools;
 mod proxy_lag;
 pub(crate) mod routes;
+mod source_ranges;
 #[cfg(test)]
 mod tests;
 pub(crate) mod warnings;

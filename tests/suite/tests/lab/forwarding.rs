@@ -15,6 +15,7 @@ pub(crate) mod released;
 pub(crate) mod reload;
 mod site;
 pub(crate) mod source_filter;
+pub(crate) mod source_ranges;
 pub(crate) mod spread;
 pub(crate) mod terminating;
 pub(crate) mod vlan;

@@ -6,7 +6,7 @@ use crate::announcing::one_pod;
 use crate::announcing::placement;
 use crate::forwarding::{
     both_policies, detour, faults, flannel, flows, iptables, keep, orphans, outage, pauses,
-    policy_local, reboot, released, reload, source_filter, spread, vlan,
+    policy_local, reboot, released, reload, source_filter, source_ranges, spread, vlan,
 };
 use crate::harness::definition::{Test, in_layout, in_own_lab, once};
 use crate::hosts::layouts;
@@ -99,6 +99,11 @@ pub(super) const TESTS: &[Test] = &[
     in_own_lab("fails_safe", faults::all, Options::default),
     in_own_lab("detour", detour::all_kinds, Options::default),
     in_layout("iptables", both_policies, iptables),
+    in_layout(
+        "source_ranges_of_an_external_ip",
+        source_ranges::apply_to_an_external_ip,
+        iptables,
+    ),
     in_layout("detour_iptables", detour::all_kinds, iptables).spoils_lab(),
     in_own_lab("bridge", policy_local, layouts::bridged),
     in_layout(

@@ -32,7 +32,7 @@ pub(crate) fn inside() {
             link: narrow.clone(),
         }],
         uplinks: vec![wide, narrow],
-        routed: Vec::new(),
+        ..PoolRules::default()
     };
     let update = Update {
         pod_detours: Some(detours()),
