@@ -8,12 +8,13 @@ use ferrolb_core::forwarding::{DetourPlan, ServicePort};
 use ferrolb_core::range::Family;
 
 use super::rules::Clients;
-use crate::nft::lease::RENEWALS;
 use crate::nft::{Batch, Nft, Table};
 
 /// How long a detour outlives the last update: long enough for a restart of the pod. A detour bypasses
 /// kube-proxy, so a forgotten one would serve deleted Services and ignore new source ranges.
-const LEASE: Duration = Duration::from_secs(20);
+const LEASE: Duration = Duration::from_secs(30);
+/// Each renewal makes kube-proxy's `nft` start its listing again, which can take seconds on a slow node.
+const RENEWAL: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Default)]
 pub(crate) struct DetourTable {
@@ -69,7 +70,7 @@ impl DetourTable {
         let table = clients.table();
         let is_renewal_due = self.next_renewal.is_none_or(|due| now >= due);
         if is_renewal_due {
-            self.next_renewal = Some(now + LEASE / RENEWALS);
+            self.next_renewal = Some(now + RENEWAL);
         }
         let wanted = match &self.wanted {
             Some(wanted) if is_able => wanted,
