@@ -412,8 +412,6 @@ spec:
             port: probes
           periodSeconds: 2
         resources:
-          limits:
-            memory: 128Mi
           requests:
             cpu: 50m
             memory: 16Mi
@@ -450,8 +448,6 @@ spec:
         imagePullPolicy: IfNotPresent
         name: bird
         resources:
-          limits:
-            memory: 128Mi
           requests:
             cpu: 50m
             memory: 16Mi

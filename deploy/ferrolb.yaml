@@ -2046,12 +2046,6 @@ rules:
   verbs:
   - list
 - apiGroups:
-  - apps
-  resources:
-  - daemonsets
-  verbs:
-  - list
-- apiGroups:
   - cilium.io
   resources:
   - ciliumloadbalancerippools
@@ -2126,6 +2120,36 @@ rules:
   - discovery.k8s.io
   resources:
   - endpointslices
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - networking.k8s.io
+  resources:
+  - ingresses
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - traefik.io
+  resources:
+  - ingressroutes
+  - traefikservices
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - gateway.networking.k8s.io
+  resources:
+  - httproutes
+  - grpcroutes
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - gateway.networking.x-k8s.io
+  resources:
+  - xbackendtrafficpolicies
   verbs:
   - list
   - watch
@@ -2444,8 +2468,6 @@ spec:
             port: probes
           periodSeconds: 1
         resources:
-          limits:
-            memory: 128Mi
           requests:
             cpu: 200m
             memory: 32Mi
@@ -2478,8 +2500,6 @@ spec:
         imagePullPolicy: IfNotPresent
         name: forwarder
         resources:
-          limits:
-            memory: 128Mi
           requests:
             cpu: 50m
             memory: 16Mi
@@ -2579,8 +2599,6 @@ spec:
           periodSeconds: 5
           timeoutSeconds: 5
         resources:
-          limits:
-            memory: 256Mi
           requests:
             cpu: 20m
             memory: 32Mi

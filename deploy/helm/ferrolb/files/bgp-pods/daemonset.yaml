@@ -54,7 +54,6 @@ spec:
             periodSeconds: 2
           resources: &resources
             requests: {cpu: 50m, memory: 16Mi}
-            limits: {memory: 128Mi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

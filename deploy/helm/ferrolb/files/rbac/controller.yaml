@@ -45,14 +45,10 @@ rules:
     resources: [configmaps]
     resourceNames: [cluster-info]
     verbs: [list, watch]
-  # Listed once when it becomes active, to warn about other load balancers. The DaemonSets are
-  # those of kube-vip, and of k3s, which have the names of Services.
+  # Listed once when it becomes active, to warn about other load balancers.
   - apiGroups: [apps]
     resources: [deployments]
     resourceNames: [controller, metallb-controller, kube-vip-cloud-provider]
-    verbs: [list]
-  - apiGroups: [apps]
-    resources: [daemonsets]
     verbs: [list]
   - apiGroups: [cilium.io]
     resources: [ciliumloadbalancerippools]
