@@ -6,7 +6,7 @@ mod rules;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use ferrolb_core::pool_rules::PoolRules;
+use ferrolb_core::forwarding::pool_rules::PoolRules;
 
 use crate::nft::lease::RENEWALS;
 use crate::nft::{Batch, Nft, Rewriting, Table};

@@ -1,6 +1,6 @@
 //! A chain with its rules. Pure.
 
-use ferrolb_core::pool_rules::Uplink;
+use ferrolb_core::forwarding::pool_rules::Uplink;
 use netlink_packet_netfilter::nftables::{DevHookNumber, Hook, HookNumber, InetHookNumber};
 
 use super::expressions::Rule;

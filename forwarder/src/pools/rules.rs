@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use std::ops::RangeInclusive;
 
 use ferrolb_core::forwarding::Protocol;
-use ferrolb_core::pool_rules::{GatewayRoute, PoolRules, Uplink};
+use ferrolb_core::forwarding::pool_rules::{GatewayRoute, PoolRules, Uplink};
 use ferrolb_core::range::Family;
 use ipnet::IpNet;
 use netlink_packet_netfilter::nftables::{DevHookNumber, InetHookNumber, MetaKey, Operator};

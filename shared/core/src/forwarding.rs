@@ -1,6 +1,8 @@
 //! What a speaker tells the forwarder in its pod, and the forwarder's reply. Both come from one
 //! image, so this format is not versioned. Pure.
 
+pub mod pool_rules;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
@@ -8,8 +10,8 @@ use std::time::Duration;
 use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 
+use self::pool_rules::PoolRules;
 use crate::key::NodeName;
-use crate::pool_rules::PoolRules;
 
 /// The most addresses that are spread.
 pub const MAX_SPREAD: usize = 1_000;

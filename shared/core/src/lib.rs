@@ -16,7 +16,6 @@ pub mod ingress;
 pub mod key;
 pub mod mac;
 pub mod names;
-pub mod pool_rules;
 pub mod providers;
 pub mod proxy;
 pub mod range;

@@ -7,9 +7,9 @@ use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use ferrolb_api::views::GatewayView;
+use ferrolb_core::forwarding::pool_rules::PoolRules;
 use ferrolb_core::forwarding::{Action, ProxyRules, Reply, Update};
 use ferrolb_core::key::NodeName;
-use ferrolb_core::pool_rules::PoolRules;
 use ferrolb_core::proxy::ProxyHealth;
 
 use crate::forwarding::Settings;

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 
 use ferrolb_api::views::GatewayView;
 use ferrolb_core::config::{Config, Pool};
-use ferrolb_core::pool_rules::{GatewayRoute, PoolRules, Uplink};
+use ferrolb_core::forwarding::pool_rules::{GatewayRoute, PoolRules, Uplink};
 use ferrolb_core::range::{Family, IpRange};
 use ferrolb_core::selector::{LabelSelector, Labels, any_matches};
 use ferrolb_core::special_use::{SpecialUse, special_use};

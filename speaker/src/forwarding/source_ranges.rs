@@ -1,7 +1,7 @@
 //! The source ranges that the forwarder applies: to ping, and to some ports. In iptables mode, kube-proxy admits every
 //! client to an address that is also in `externalIPs`. Pure.
 
-use ferrolb_core::pool_rules::Restricted;
+use ferrolb_core::forwarding::pool_rules::Restricted;
 
 use super::endpoint_index::{EndpointIndex, ports_on};
 use super::ping::Ping;

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use ferrolb_core::pool_rules::{GatewayRoute, PoolRules, Uplink};
+use ferrolb_core::forwarding::pool_rules::{GatewayRoute, PoolRules, Uplink};
 
 use super::*;
 
