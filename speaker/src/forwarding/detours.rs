@@ -277,7 +277,7 @@ impl Detours {
                 .flat_map(|entry| planner.for_pods(entry, index)),
         );
         // An ignored Service or slice could have narrowed the choice.
-        let mut substitutes = if proxies.is_empty() || index.lacks_objects() {
+        let mut substitutes = if proxies.is_empty() || index.lacks_objects {
             Vec::new()
         } else {
             substitutes::plan(self.me, &entries, index, &mut planner)

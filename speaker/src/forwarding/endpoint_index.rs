@@ -55,7 +55,7 @@ pub(crate) struct EndpointIndex {
     /// An address outside of these networks belongs to another load balancer.
     pools: Option<Vec<IpNet>>,
     /// Whether the watches ignore some objects for lack of memory.
-    lacks_objects: bool,
+    pub(super) lacks_objects: bool,
 }
 
 impl EndpointIndex {
@@ -128,10 +128,6 @@ impl EndpointIndex {
     pub(crate) const fn objects_ignored(&mut self, lacks_objects: bool) {
         self.changes += 1;
         self.lacks_objects = lacks_objects;
-    }
-
-    pub(super) const fn lacks_objects(&self) -> bool {
-        self.lacks_objects
     }
 
     pub(super) const fn is_complete(&self) -> bool {

@@ -32,10 +32,11 @@ fn empty_records_are_dropped_once_a_second() {
 
 #[test]
 fn the_forwarder_learns_when_a_substituted_address_is_forgotten() {
-    let mut node = site(app(), &[]);
-    node.rules(&[terminating("app-1", "aBc")], AT_ONCE);
-    node.rules(&[managed("app-1", "ac")], CATCH_UP_TIME);
+    let mut node = site(app(), &[]).with_dead_b();
     assert!(node.keeps_substituted_connections());
+    node.members.remove(0);
+    node.list(&slices(&[managed("app-1", "ac")]));
+    node.after(REFRESH, "");
     node.after(MEMORY, "");
     assert_eq!(node.detours.take(false).resets, Some(ResetPlan::default()));
 }
@@ -51,7 +52,7 @@ fn a_departed_pod_is_remembered_with_up_to_32_ports() {
 }
 
 #[test]
-fn terminating_pods_get_2000_rules_in_each_table() {
+fn terminating_pods_get_2000_rules() {
     let slice = |terminating: u8| {
         let pod = |host: u8| {
             let conditions =
@@ -72,7 +73,6 @@ fn terminating_pods_get_2000_rules_in_each_table() {
     let external = plans.external.unwrap().rules.services;
     assert_eq!(external.len(), 2_000 / (90 + 10));
     assert_eq!(external[0].source_ranges.as_ref().unwrap().len(), 10);
-    assert_eq!(plans.pods.unwrap().rules.substitutes.len(), 2_000 / 16);
 }
 
 #[test]

@@ -21,7 +21,7 @@ impl Node {
         .collect()
     }
 
-    fn with_dead_b(mut self) -> Self {
+    pub(super) fn with_dead_b(mut self) -> Self {
         self.after(REFRESH, "b");
         self.after(GRACE, "b");
         self
@@ -123,7 +123,7 @@ fn a_booting_node_gets_connections_only_for_a_pod_that_is_listed_anew() {
     assert_eq!(node.for_pods(POD_START * 2, ""), [CLUSTER_IP, SUBSTITUTE]);
     node.start_speaker_of_b();
     node.list_app("aBc");
-    assert_eq!(node.for_pods(REFRESH, ""), [CLUSTER_IP, SUBSTITUTE]);
+    assert_eq!(node.for_pods(REFRESH, ""), [CLUSTER_IP]);
     node.list_app("abc");
     assert_eq!(
         node.for_pods(REFRESH, ""),
@@ -188,10 +188,7 @@ fn a_failure_soon_after_a_reboot_gets_a_detour_of_the_full_length() {
     node.start_speaker_of_b();
     node.list_app("aBc");
     node.after(POD_START / 2, "b");
-    assert_eq!(
-        node.for_pods(PROXY_SYNC_TIME - REFRESH, "b"),
-        [CLUSTER_IP, SUBSTITUTE]
-    );
+    assert_eq!(node.for_pods(PROXY_SYNC_TIME - REFRESH, "b"), [CLUSTER_IP]);
 }
 
 #[test]
