@@ -15,14 +15,8 @@ pub(super) const ENDED: Excuse = (
 pub(super) const PAUSED: Excuse = ("limits.md", "A pause looks like a death");
 pub(super) const SINGLE: Excuse = ("one-pod.md", "a single pod dies with its node");
 pub(super) const LISTENS: Excuse = ("limits.md", "Only a client that sends gets a reset");
-pub(super) const REUSED: Excuse = (
-    "corner-cases.md",
-    "That pod gets no substitute, in a failure either",
-);
-pub(super) const SUBSTITUTE: Excuse = (
-    "detours.md",
-    "after another pod has got the address, or after a restart of the speaker",
-);
+pub(super) const REUSED: Excuse = ("corner-cases.md", "That pod gets no substitute");
+pub(super) const SUBSTITUTE: Excuse = ("detours.md", "A connection to a substitute is reset");
 pub(super) const STALE: Excuse = ("corner-cases.md", "the proxy reaches the wrong application");
 pub(super) const UNREADY: Excuse = ("corner-cases.md", "proxies move their sticky sessions");
 pub(super) const MOVED: Excuse = (
@@ -169,8 +163,7 @@ impl Case<'_> {
     }
 
     /// The proxy has dialled the wrong pod itself, at an address that Kubernetes still listed for the right
-    /// application. No substitute was owed, because that application had no live pod, or its lost pod was at a
-    /// reused address.
+    /// application. No substitute is owed on a node that can start pods.
     pub(super) fn of_wrong_answer(&self, path: &Path) -> Option<Excuse> {
         let hop = Hop {
             pod: Some(self.site.workload),
@@ -180,12 +173,7 @@ impl Case<'_> {
         let is_listed = self
             .states(&hop, self.until - PROXY_LAG)?
             .any(|state| state.is_some());
-        let was_owed = !self.evidence.lacks_forwarding
-            && self.evidence.is_served(self.site.host, self.until - LAG)
-            && !self
-                .evidence
-                .was_reused(self.site.workload, hop.address, self.until);
-        (is_direct && is_listed && self.has_met(&hop, OnNode::boots) && !was_owed).then_some(STALE)
+        (is_direct && is_listed && self.has_met(&hop, OnNode::boots)).then_some(STALE)
     }
 
     /// TCP doubles its intervals, so a client can wait twice as long as the only pod was away.

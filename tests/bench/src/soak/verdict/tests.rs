@@ -114,7 +114,7 @@ fn each_excuse_needs_its_evidence() {
         (Shop, Sticky, "kubelet:1", Marked, replica, Break, None),
         (Shop, Sticky, "kubelet:1", Ready, replica, Break, None),
         (Wiki, New, "reboot:1", Ready, wrong, WrongAnswer, Some(STALE)),
-        (Shop, New, "reboot:1", Ready, wrong, WrongAnswer, None),
+        (Shop, New, "reboot:1", Ready, wrong, WrongAnswer, Some(STALE)),
         (Wiki, New, "reboot:1", Ready, "cart-a 10.78.1.6:80", WrongAnswer, None),
         (Wiki, New, "reboot:2+pause:1", Ready, wrong, WrongAnswer, None),
     ];
@@ -350,21 +350,6 @@ fn only_a_replica_without_a_substitute_excuses_the_hang_of_further_requests() {
             [None, Some((Hang, excuse))],
             "{habit:?} {step} {former:?}"
         );
-    }
-}
-
-#[test]
-fn the_pod_that_answers_wrongly_does_not_make_an_address_reused() {
-    for (started, excuse) in [(-99.0, Some(STALE)), (20.0, None)] {
-        let mut evidence = evidence(Shop, "reboot:1", Ready);
-        let other = Pod {
-            workload: Some(Wiki),
-            started,
-            ..evidence.pods[0].1[0].clone()
-        };
-        evidence.pods[usize::from(started > 0.0)].1.push(other);
-        let found = verdict(Shop, New, &evidence, "wiki-a 10.78.1.5:80");
-        assert_eq!(found, Some((WrongAnswer, excuse)));
     }
 }
 
