@@ -193,10 +193,10 @@ pub(crate) fn a_detour_has_a_short_lease_that_a_running_forwarder_renews() {
     for detours in [Some(detours()), None] {
         (update.detours, forwarder) = (detours, Forwarder::default());
         for round in 0..3 {
-            let now = start + round * Duration::from_secs(5);
+            let now = start + round * Duration::from_secs(11);
             netns::enter(&lan.speaker(), || forwarder.apply(update.clone(), now)).unwrap();
             let lease = detour_lease(&lan);
-            assert!(matches!(lease, Some(10..=20)), "round {round}: {lease:?}");
+            assert!(matches!(lease, Some(20..=30)), "round {round}: {lease:?}");
             set_lease("add element SET { tcp timeout 5s }");
         }
     }

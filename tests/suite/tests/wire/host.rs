@@ -142,9 +142,9 @@ impl Host {
         self.wire.set_watched(vec![(ip.into(), true)]);
     }
 
-    /// The next event, if one is waiting.
+    /// The next event, if one is waiting. Any unicast ARP frame can cause a `KernelArp`, so that one is left out.
     pub(crate) fn event(&mut self) -> Option<WireEvent> {
-        self.events.try_recv()
+        std::iter::from_fn(|| self.events.try_recv()).find(|event| *event != WireEvent::KernelArp)
     }
 
     /// Skips events until the right one comes.
