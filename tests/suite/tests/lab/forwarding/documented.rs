@@ -16,6 +16,16 @@ fn block<'a>(lines: &[&'a str], head: &str) -> Vec<&'a str> {
     inside.copied().collect()
 }
 
+/// An administrator may save the whole ruleset, and one error at the next boot would reject that file.
+fn the_listing_loads_again(fixture: &Fixture, node: &str) -> Result<(), Failure> {
+    let boot = "ip link add eth0 type veth && nft -f -";
+    fixture.on(
+        node,
+        &format!("nft list ruleset | unshare --net sh -c '{boot}'"),
+    )?;
+    Ok(())
+}
+
 /// The README names every set and chain of `table` that has no number, and has the rules of `chains` in
 /// their order. In the README, `…` stands for rules that are left out.
 pub(super) fn rules_are_documented(
@@ -23,6 +33,7 @@ pub(super) fn rules_are_documented(
     table: &str,
     chains: &[&str],
 ) -> Result<(), Failure> {
+    the_listing_loads_again(fixture, "node-2")?;
     let listed = fixture.on("node-2", &format!("nft --terse list table ip {table}"))?;
     let page = files::read(checkout("forwarder/README.md").as_ref())?;
     let [kernel, book] = [&listed, &page].map(|text| {
