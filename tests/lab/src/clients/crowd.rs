@@ -94,5 +94,8 @@ impl Crowd {
 fn addresses(number: u32) -> (Mac, Ipv4Addr) {
     let [a, b, c, d] = number.to_be_bytes();
     let first = Ipv4Addr::new(198, 18, 0, 0).to_bits();
-    (Mac([2, 0xfd, a, b, c, d]), (first + number).into())
+    (
+        Mac([2, 0xfd, a, b, c, d]),
+        first.wrapping_add(number).into(),
+    )
 }
