@@ -40,7 +40,7 @@ pub(crate) fn apply_to_an_external_ip(fixture: &Fixture) -> Result<(), Failure> 
     let control = fixture.on("client", CURL);
     fixture.on(&owner, "kill -CONT $(pidof ferrolb-forwarder)")?;
     control?;
-    fixture.unexpose()?;
+    fixture.kubectl("delete service gateway")?;
     fixture.wait("the end of the table", || {
         fixture.on_nodes("! nft list tables | grep ferrolb-ranges")
     })
