@@ -147,7 +147,10 @@ impl<'a> Scene<'a> {
 
     fn trial(&self, row: Row) -> Result<Lines> {
         let lab = self.lab;
-        self.testbed.wait_until_ready()?;
+        self.testbed.set_variable(match row {
+            Row::Crowd => "FERROLB_ARP_LIMIT=0",
+            _ => "FERROLB_ARP_LIMIT-",
+        })?;
         lab.kubectl(
             "-n metallb-system rollout status daemonset/speaker --timeout=180s".split(' '),
         )?;

@@ -120,6 +120,14 @@ impl Testbed {
         Ok(())
     }
 
+    /// Sets a variable of the speakers, or removes it (`NAME-`), and waits until all is ready.
+    pub(crate) fn set_variable(&self, variable: &str) -> Result<()> {
+        let speakers = "daemonset/ferrolb-speaker";
+        self.lab
+            .kubectl(["-n", SYSTEM, "set", "env", speakers, variable])?;
+        self.wait_until_ready()
+    }
+
     /// Waits until kube-proxy has the rules and the endpoints of the Services with these IPs
     /// on every node: without them a successor answers ARP but no traffic.
     pub(crate) fn wait_until_served(&self, ips: &[IpAddr]) -> Result<()> {

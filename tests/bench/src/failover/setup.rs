@@ -30,7 +30,7 @@ pub(super) fn enter(testbed: &Testbed, row: Row) -> Result<Prepared<'_>> {
     let (mut keepalived, mut announcer) = (None, Announcer::Ferrolb);
     match row.setup() {
         Setup::Default => {}
-        Setup::Fast => profile(testbed, "FERROLB_PROFILE=fast")?,
+        Setup::Fast => testbed.set_variable("FERROLB_PROFILE=fast")?,
         Setup::SecondNic => plug(testbed)?,
         Setup::SecondNetwork => second_network(testbed)?,
         Setup::WithoutApi => testbed.lab.kill("api")?,
@@ -79,7 +79,7 @@ pub(super) fn leave(prepared: Prepared<'_>, row: Row) -> Result<Left> {
     drop(prepared.keepalived);
     match row.setup() {
         Setup::Default | Setup::Keepalived(_) => {}
-        Setup::Fast => profile(testbed, "FERROLB_PROFILE-")?,
+        Setup::Fast => testbed.set_variable("FERROLB_PROFILE-")?,
         Setup::SecondNic => unplug(testbed)?,
         Setup::SecondNetwork => one_network(testbed)?,
         Setup::WithoutApi => {
@@ -89,13 +89,6 @@ pub(super) fn leave(prepared: Prepared<'_>, row: Row) -> Result<Left> {
         Setup::Metallb => return Ok(Left::Spent),
     }
     Ok(Left::Restored)
-}
-
-/// Sets a variable of the speakers, or removes it (`NAME-`).
-fn profile(testbed: &Testbed, variable: &str) -> Result<()> {
-    let set = ["-n", SYSTEM, "set", "env", SPEAKERS, variable];
-    testbed.lab.kubectl(set)?;
-    testbed.wait_until_ready()
 }
 
 /// Gives every node a NIC on the spare network.
