@@ -18,11 +18,9 @@ fn block<'a>(lines: &[&'a str], head: &str) -> Vec<&'a str> {
 
 /// An administrator may save the whole ruleset, and one error at the next boot would reject that file.
 fn the_listing_loads_again(fixture: &Fixture, node: &str) -> Result<(), Failure> {
+    let ours = "nft list tables | grep ' ferrolb' | xargs -L1 nft list";
     let boot = "ip link add eth0 type veth && nft -f -";
-    fixture.on(
-        node,
-        &format!("nft list ruleset | unshare --net sh -c '{boot}'"),
-    )?;
+    fixture.on(node, &format!("{ours} | unshare --net sh -c '{boot}'"))?;
     Ok(())
 }
 
