@@ -1,5 +1,6 @@
 //! For how long a client's new requests may fail in one step. Pure.
 
+use super::events::Workload::Shop;
 use super::events::{Event, OnNode};
 use super::evidence::{Evidence, LAG, Span};
 use super::excuses::Site;
@@ -24,12 +25,12 @@ fn of_event(event: Event) -> f64 {
 pub(super) fn seconds(site: Site, span: &Span, evidence: &Evidence) -> f64 {
     let mut seconds = 0.0;
     if !site.workload.front().is_single() {
-        let factor = if evidence.lacks_forwarding {
-            WITHOUT_FORWARDING
-        } else {
-            1.0
-        };
-        seconds += factor * span.step.0.iter().copied().map(of_event).sum::<f64>();
+        for &event in &span.step.0 {
+            // The shop has no `preStop` hook, and the proxy gets no substitute for a terminating pod.
+            let ends_pods = matches!(event, Event::Rollout(Shop) | Event::Scale(Shop));
+            let is_unaided = evidence.lacks_forwarding || (ends_pods && site.workload == Shop);
+            seconds += of_event(event) * if is_unaided { WITHOUT_FORWARDING } else { 1.0 };
+        }
     }
     if site.workload.is_single() {
         seconds +=
