@@ -5,7 +5,6 @@ use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use ferrolb_core::names::PROXY;
 use ferrolb_lab::lab::{ControlPlane, Lab, Options, Timing};
 use ferrolb_lab::{bgp, forwarding, observe, plan};
 use futures::{StreamExt, TryStreamExt};
@@ -93,10 +92,9 @@ pub(crate) fn run(args: &TerminatingArgs) -> Result<()> {
     Ok(())
 }
 
-/// Gives the measured node a proxy, and the address of the Service whose pods terminate.
+/// Gives the measured node the address of the Service whose pods terminate.
 fn prepare(testbed: &Testbed) -> Result<()> {
     let lab = &testbed.lab;
-    lab.kubectl(format!("-n {DEMO} annotate service echo {PROXY}=true").split(' '))?;
     // It would delete slices that have its label and no pods.
     kill(pid(lab, 1, "kube-controller-manager")?, Signal::SIGSTOP)?;
     apply(lab, &service(DEMO, "web", "web"))?;
@@ -110,18 +108,16 @@ fn prepare(testbed: &Testbed) -> Result<()> {
     (1..=lab.nodes()).try_for_each(|node| Ok(kill(pid(lab, node, "kube-proxy")?, Signal::SIGSTOP)?))
 }
 
-/// Lets a pod terminate, and returns whether a detour of the measured node then names its address.
+/// Lets a pod terminate, and returns whether a detour of the measured node then leads only to other pods.
 fn terminate(lab: &Lab, pod: u16) -> Result<bool> {
     apply(lab, &slice(pod, true))?;
     pause(EVERY)?;
     let rules = lab.node(OWNER).exec(["nft", "list", "ruleset", "ip"])?;
-    let ip = address(pod).to_string();
+    let names = |table: &str, pod| table.contains(&format!("to {}", address(pod)));
     Ok(rules
         .split("table ip ")
-        .filter(|table| table.starts_with("ferrolb-detour"))
-        .any(|table| {
-            table.contains(&ip) || table.contains(&format!("{:x}", address(pod).to_bits()))
-        }))
+        .filter(|table| table.starts_with("ferrolb-detour "))
+        .any(|table| names(table, pod + 1) && !names(table, pod)))
 }
 
 /// Each address has the same length, so that none is the beginning of another.
