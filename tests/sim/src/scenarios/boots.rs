@@ -5,7 +5,7 @@ use crate::harness::replay::{ensure, on_seeds, picked};
 use crate::harness::silence::Verdict::{Detour, Substitute};
 use crate::harness::size::Mode;
 use crate::scenarios::detours::{at_rest, ms};
-use crate::scenarios::outages::{ALL, ensure_held, list};
+use crate::scenarios::outages::{BOOTED, ensure_held, list};
 
 #[test]
 fn a_speaker_that_restarts_during_an_absence_proves_no_reboot() {
@@ -29,7 +29,7 @@ fn a_speaker_that_restarts_during_an_absence_proves_no_reboot() {
 
 #[test]
 fn a_node_that_boots_within_the_grace_time_is_avoided_until_its_pods_are_back() {
-    for (names_its_boot, with_speaker) in [(true, &ALL[..]), (false, &[Detour, Substitute])] {
+    for (names_its_boot, with_speaker) in [(true, &BOOTED[..]), (false, &[Detour])] {
         on_seeds(3, |seed| {
             let mut world = at_rest(3, Mode::Forwarding, 0.0, seed);
             let node = picked(&world, seed);

@@ -13,6 +13,8 @@ use crate::harness::world::World;
 use crate::scenarios::detours::{at_rest, ensure_none, ms};
 
 pub(super) const ALL: [Verdict; 3] = [Detour, Substitute, Reset(1)];
+/// A node that has started its speaker can give its former pods' addresses to other pods.
+pub(super) const BOOTED: [Verdict; 2] = [Detour, Reset(1)];
 
 /// Each other station has held these verdicts without a break, and holds no other of [`ALL`].
 pub(super) fn ensure_held(
@@ -53,14 +55,14 @@ fn a_booting_node_is_avoided_until_its_pods_are_listed_anew() {
     on_seeds(6, |seed| {
         let mut world = at_rest(if seed <= 4 { 3 } else { 2 }, Mode::Forwarding, 0.0, seed);
         let node = picked(&world, seed);
-        for (fault, time) in [
-            (Fault::Off(node), 20_000),
-            (Fault::Boot(node), 12_000),
-            (Fault::Start(node), 3_000),
+        for (fault, time, held) in [
+            (Fault::Off(node), 20_000, &ALL[..]),
+            (Fault::Boot(node), 12_000, &ALL),
+            (Fault::Start(node), 3_000, &BOOTED),
         ] {
             world.apply(fault);
             world.run(ms(time));
-            ensure_held(&world, node, &ALL, &format!("{fault:?}"))?;
+            ensure_held(&world, node, held, &format!("{fault:?}"))?;
         }
         list(&mut world, node, 1, false);
         if seed % 2 == 0 {

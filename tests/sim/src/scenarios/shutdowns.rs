@@ -9,7 +9,7 @@ use crate::harness::silence::Verdict::{Detour, Mark, Reset, Substitute};
 use crate::harness::size::{Mode, Size};
 use crate::harness::world::World;
 use crate::scenarios::detours::{at_rest, ensure_none, ms};
-use crate::scenarios::outages::{ALL, ensure_held, list};
+use crate::scenarios::outages::{ALL, BOOTED, ensure_held, list};
 
 type Script = fn(usize) -> [(Duration, Fault); 2];
 
@@ -64,10 +64,14 @@ fn a_node_that_shuts_down_is_left_at_once_and_its_connections_end_with_its_kerne
                     &[Detour, Substitute],
                     "while the kernel stays",
                 )?;
-                for fault in [Off(node), Boot(node), Start(node)] {
+                for (fault, held) in [
+                    (Off(node), &ALL[..]),
+                    (Boot(node), &ALL),
+                    (Start(node), &BOOTED),
+                ] {
                     world.apply(fault);
                     world.run(ms(1_500));
-                    ensure_held(&world, node, &ALL, &format!("{fault:?}"))?;
+                    ensure_held(&world, node, held, &format!("{fault:?}"))?;
                 }
                 list(&mut world, node, 1, false);
                 list(&mut world, node, 1, true);
@@ -143,12 +147,7 @@ fn a_restart_of_both_at_once_costs_one_move_and_resets_nothing() {
         world.play(&BOTH_RESTART(node));
         world.play(&[(ms(30_000), Start(node))]);
         world.run(ms(5_000));
-        ensure_held(
-            &world,
-            node,
-            &[Detour, Substitute],
-            "the pods may have been killed",
-        )?;
+        ensure_held(&world, node, &[Detour], "the pods may have been killed")?;
         world.run(ms(57_000));
         ensure_held(&world, node, &[], "a minute later")?;
         ensure(&world, world.taken_since(from).count() == 1, "one move")?;
@@ -160,7 +159,7 @@ fn a_restart_of_both_at_once_costs_one_move_and_resets_nothing() {
 #[test]
 fn a_kubelet_that_returns_without_a_speaker_ends_the_shutdown() {
     for script in [REBOOT, KILL_ALL, BOTH_RESTART] {
-        for (time, verdicts) in [(3_000, &[Detour, Substitute][..]), (63_000, &[])] {
+        for (time, verdicts) in [(3_000, &[Detour][..]), (63_000, &[])] {
             on_seeds(2, |seed| {
                 let mut world = at_rest(3, Mode::Forwarding, 0.0, seed);
                 let node = owner(&world);
@@ -186,8 +185,10 @@ fn all_nodes_avoid_the_pods_of_a_reported_shutdown_until_it_is_cancelled() {
     on_seeds(3, |seed| {
         let mut world = at_rest(3, Mode::Forwarding, 0.0, seed);
         world.apply(Notice(1, true));
-        let reached = world.verdicts.reached(Substitute, 1, &[0, 1, 2]);
-        ensure(&world, reached.is_some(), "no substitute")?;
+        for (verdict, stations) in [(Detour, &[0, 1, 2][..]), (Substitute, &[0, 2])] {
+            let reached = world.verdicts.reached(verdict, 1, stations);
+            ensure(&world, reached.is_some(), &format!("no {verdict:?}"))?;
+        }
         world.play(&[(ms(20_000), Notice(1, false))]);
         ensure_held(&world, 1, &[], "cancelled")?;
         ensure_none(&world, Reset(1), "cancelled")
