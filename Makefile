@@ -400,7 +400,7 @@ cilium-programs: packages $(TOOLS)/helm
 all-images: packages
 	$(MAKE) images ARCH="amd64 arm64"
 
-$(addprefix $(TOOLS)/,cargo-cyclonedx cargo-deny crane docker-registry helm helm3 kube-apiserver kustomize mdbook promtool shellcheck): tools/fetch.sh tools/render/go.sum
+$(addprefix $(TOOLS)/,cargo-cyclonedx cargo-deny crane docker-registry helm helm3 kube-apiserver kustomize mdbook promtool shellcheck): tools/fetch.sh
 	tools/fetch.sh $@
 $(TOOLS)/kube-apiserver: deploy/helm/ferrolb/Chart.yaml
 

@@ -18,11 +18,6 @@ from_conda() {
 # Unoptimised: compiling these tools takes far longer than running them.
 from_crate() { CARGO_PROFILE_DEV_DEBUG=false cargo install --debug --locked --root "$prefix" "$1"; }
 
-# In the version that tools/render/go.mod pins.
-from_go_module() {
-  CGO_ENABLED=0 go -C tools/render build -trimpath -ldflags "-s -w" -o "$prefix/bin/$name" "$1"
-}
-
 from_go_package() { CGO_ENABLED=0 GOBIN=$prefix/bin go install -trimpath "$1"; }
 
 # From the first of these packages that the distribution has.
@@ -47,10 +42,10 @@ case $name in
 cargo-cyclonedx) from_crate cargo-cyclonedx@0.5.10 ;;
 cargo-deny) from_conda cargo-deny=0.19.0 || from_crate cargo-deny@0.22.3 ;;
 mdbook) from_conda mdbook=0.5.2 || from_crate mdbook@0.5.4 ;;
-helm) from_conda kubernetes-helm=4.2.0 || from_go_module helm.sh/helm/v4/cmd/helm ;;
+helm) from_conda kubernetes-helm=4.2.0 || from_go_package helm.sh/helm/v4/cmd/helm@v4.3.3 ;;
 # The chart must work with this major version too.
 helm3) name=helm && { from_conda kubernetes-helm=3.19.0 || from_go_package helm.sh/helm/v3/cmd/helm@v3.22.2; } ;;
-kustomize) from_conda kustomize=5.8.1 || from_go_module sigs.k8s.io/kustomize/kustomize/v5 ;;
+kustomize) from_conda kustomize=5.8.1 || from_go_package sigs.k8s.io/kustomize/kustomize/v5@v5.8.3 ;;
 crane) from_conda crane=0.21.6 || from_go_package github.com/google/go-containerregistry/cmd/crane@v0.22.1 ;;
 docker-registry) from_debian docker-registry ;;
 shellcheck) from_conda shellcheck=0.11.0 || from_debian shellcheck ;;

@@ -9,7 +9,7 @@ VERSION=1.27.5
 export GOTOOLCHAIN=local
 PATH=$PWD/target/go/bin:$PATH
 
-needed=$(sed -n 's/^go /go/p' {tests,tools}/*/go.mod | sort --version-sort | tail -n 1)
+needed=$(sed -n 's/^go /go/p' tests/*/go.mod | sort --version-sort | tail -n 1)
 installed=$(go env GOVERSION)
 if printf '%s\n' "$needed" "$installed" | sort --version-sort --check=quiet; then exit; fi
 

@@ -33,7 +33,7 @@ runs:
           target/*-linux-musl
           target/lab-tools
           target/tools
-        key: ${{ inputs.cache }}-${{ env.RUSTUP_TOOLCHAIN }}-${{ hashFiles('Cargo.*', 'tests/*/go.sum', 'tools/*/go.sum', 'tools/fetch.sh', 'tests/lab/src/tools/*') }}
+        key: ${{ inputs.cache }}-${{ env.RUSTUP_TOOLCHAIN }}-${{ hashFiles('Cargo.*', 'tests/*/go.sum', 'tools/fetch.sh', 'tests/lab/src/tools/*') }}
     # The checkout is newer than the cache, so make would fetch each tool again.
     - run: touch --no-create target/tools/*
       shell: bash
