@@ -292,7 +292,8 @@ fn a_single_pod_may_cost_its_absence_and_a_few_seconds() {
         (Wiki, "power-cut:2", 5.0),
         (Broker, "drain:2", 4.0),
         (Wiki, "drain:2", 6.0),
-        (Shop, "long-pause:1+rollout:shop", 4.0),
+        (Shop, "long-pause:1+rollout:shop", 7.0),
+        (Shop, "long-pause:1+rollout:traefik", 4.0),
     ] {
         let evidence = evidence(workload, step, Ready);
         let seconds = bounds::seconds(site(workload), &evidence.spans[0], &evidence);
