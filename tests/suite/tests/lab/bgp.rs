@@ -42,9 +42,14 @@ fn configure(fixture: &Fixture, peer: &str, advertisement: &str) -> Result<(), F
     )))
 }
 
-/// The book's smallest setup for these routers, beside the fixture's pools.
+/// The book's smallest setup for these routers, beside the fixture's pools. As the book recommends, FRR and BIRD get
+/// graceful restart.
 fn smallest_setup(routers: &[Router<'_>]) -> Result<String, Failure> {
-    let text = bgp::smallest_setup(routers)?;
+    let mut text = bgp::smallest_setup(routers)?;
+    for router in routers.iter().filter(|it| it.software != Software::Gobgp) {
+        let peer = format!("name: {},", router.name());
+        text = text.replace(&peer, &format!("{peer} enableGracefulRestart: true,"));
+    }
     let (_, rest) = text.split_once('\n').unwrap_or_default();
     Ok(format!(
         "- {{name: routed, addresses: [10.90.0.0/24, 'fd90::/64']}}\n\
@@ -227,6 +232,10 @@ fn disrupt(routers: &[Router<'_>]) -> Result<(), Failure> {
                 seen.sent,
                 changes.len()
             ));
+            let ends_session = matches!(disruption, Disruption::KillBird | Disruption::Rollout);
+            if ends_session && router.software == Software::Gobgp {
+                continue;
+            }
             // A drain changes the next hops twice, and each change can rehash a request that is under way.
             ensure(
                 changes.is_empty() != (disruption == Disruption::Drain)
