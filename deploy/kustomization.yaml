@@ -1,4 +1,4 @@
-# Installs FerroLB without MetalLB's CRDs: kubectl apply -k deploy
+# Installs FerroLB: kubectl apply -k deploy
 # A folder below this one cannot build on it, hence `base`, on which those in `overlays` build.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

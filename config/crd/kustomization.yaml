@@ -7,6 +7,7 @@ resources:
   - communities.yaml
   - ipaddresspools.yaml
   - l2advertisements.yaml
+  - servicebgpstatuses.yaml
   - servicel2statuses.yaml
 labels:
   - pairs:

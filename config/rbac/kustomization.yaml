@@ -2,6 +2,7 @@ apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
   - controller.yaml
+  - crds.yaml
   - speaker.yaml
   - admission.yaml
   - failed-nodes.yaml

@@ -53,6 +53,10 @@ pub struct Args {
     /// the Secret is deleted.
     #[arg(long, env = "FERROLB_GOSSIP_KEY_DAYS", default_value_t = 30)]
     pub gossip_key_days: u16,
+
+    /// At the start, create those of MetalLB's CRDs that are missing. The manifests set this.
+    #[arg(long, env = "FERROLB_CREATE_CRDS")]
+    pub create_crds: bool,
 }
 
 impl Args {

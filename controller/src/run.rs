@@ -10,6 +10,7 @@ use ferrolb_runtime::metrics::Metrics;
 use ferrolb_runtime::ready::Readiness;
 use ferrolb_runtime::state_page;
 use ferrolb_runtime::tasks::Tasks;
+use futures::future::OptionFuture;
 use kube::Client;
 use tokio::sync::{Mutex, watch};
 use tokio_util::sync::CancellationToken;
@@ -26,7 +27,7 @@ use crate::k8s::leadership::lease::Elector;
 use crate::k8s::watches::Sources;
 use crate::k8s::writers::background::BackgroundWriter;
 use crate::k8s::writers::status::StatusWriter;
-use crate::k8s::writers::{events, secret};
+use crate::k8s::writers::{crds, events, secret};
 use crate::metrics::ControllerMetrics;
 use crate::reconcile::Reconciler;
 
@@ -83,9 +84,7 @@ pub async fn run(
         client: client.clone(),
     };
     http::start(&args.common, pages, &cancel, &mut tasks)?;
-    let namespace = args.common.namespace.clone();
-    let secret = secret::run(client, namespace, args.gossip_key_age(), cancel.clone());
-    tasks.spawn_infallible("gossip secret", secret);
+    spawn_setup(&args, client, &mut tasks, &cancel);
     spawn_failed_nodes(&args, &engine, verdicts, recovery, &mut tasks, &cancel);
     spawn_api_address(&args, &engine, &mut tasks, &cancel);
     tasks.spawn_infallible("lease", elector.run(cancel.clone(), quiet.clone()));
@@ -108,6 +107,25 @@ fn elector(
         &args.published(),
         readiness.expect("lease"),
     )
+}
+
+/// Starts the task that creates the CRDs, and then keeps the gossip keys. So the CRDs of a new installation exist by the
+/// time that its speakers are ready.
+fn spawn_setup(args: &Args, client: Client, tasks: &mut Tasks, cancel: &CancellationToken) {
+    let crds = args
+        .create_crds
+        .then(|| crds::create_missing(client.clone()));
+    let secret = secret::run(
+        client,
+        args.common.namespace.clone(),
+        args.gossip_key_age(),
+        cancel.clone(),
+    );
+    let cancel = cancel.clone();
+    tasks.spawn_infallible("CRDs and gossip secret", async move {
+        cancel.run_until_cancelled(OptionFuture::from(crds)).await;
+        secret.await;
+    });
 }
 
 /// Starts the task that marks the pods of failed nodes, unless that is turned off.

@@ -66,6 +66,8 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
+            - name: FERROLB_CREATE_CRDS
+              value: "true"
           ports:
             - name: http
               containerPort: 9617

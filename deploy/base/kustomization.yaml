@@ -1,5 +1,5 @@
-# FerroLB without MetalLB's CRDs. `deploy/ferrolb.yaml` has the same objects and the CRDs in one file
-# (`make render`).
+# `deploy/ferrolb.yaml` has the same objects in one file (`make render`). MetalLB's CRDs are not among them: the
+# controller creates those that are missing.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -29,6 +29,7 @@ fn unguarded(guard: Guard) -> Finding {
         Guard::PodDeletion => (Problem, "delete any pod of its namespace"),
         // Harmless in a namespace of FerroLB's own, and 0.2.0 has no such policy.
         Guard::OwnObjects => (Note, "create any Secret in its namespace"),
+        Guard::Crds => (Problem, "create any CRD"),
         Guard::SpeakerReports | Guard::BgpReports => (Problem, "report in the name of other nodes"),
         Guard::SpeakerEvents => (Problem, "write any Event"),
     };

@@ -137,6 +137,17 @@ fn forbidden_write(guard: Guard, install: &Install) -> Option<(&'static str, Str
         Guard::ApiSlice => ("PATCH", slice(namespace, API_SERVICE), redirect),
         Guard::PodDeletion => ("DELETE", pod()?, Value::Null),
         Guard::OwnObjects => create("v1", "Secret", "secrets"),
+        Guard::Crds => {
+            let version = json!({"name": "v1", "served": true, "storage": true, "schema": {"openAPIV3Schema": {"type": "object"}}});
+            let crd = json!({"metadata": {"name": "checks.ferrolb.io"}, "spec": {
+                "group": "ferrolb.io", "names": {"kind": "Check", "plural": "checks"}, "scope": "Cluster", "versions": [version],
+            }});
+            (
+                "POST",
+                Query::new("apiextensions.k8s.io/v1", "customresourcedefinitions").path(),
+                crd,
+            )
+        }
         Guard::SpeakerReports => create("ferrolb.io/v1", "SpeakerReport", "speakerreports"),
         Guard::BgpReports => create("ferrolb.io/v1", "BGPReport", "bgpreports"),
         Guard::SpeakerEvents => {

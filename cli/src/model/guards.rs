@@ -16,6 +16,7 @@ pub(crate) enum Guard {
     ApiSlice,
     PodDeletion,
     OwnObjects,
+    Crds,
     SpeakerReports,
     SpeakerEvents,
     BgpReports,
@@ -44,12 +45,13 @@ pub(crate) struct Rules {
 }
 
 impl Guard {
-    pub(crate) const ALL: [Self; 8] = [
+    pub(crate) const ALL: [Self; 9] = [
         Self::PodStatus,
         Self::Endpoints,
         Self::ApiSlice,
         Self::PodDeletion,
         Self::OwnObjects,
+        Self::Crds,
         Self::SpeakerReports,
         Self::SpeakerEvents,
         Self::BgpReports,
@@ -97,6 +99,12 @@ impl Guard {
                 Controller,
                 "ferrolb-controller",
                 "secrets",
+            ),
+            Self::Crds => (
+                "ferrolb-crds",
+                Controller,
+                "ferrolb-crds",
+                "customresourcedefinitions",
             ),
             Self::SpeakerReports => (
                 "ferrolb-speaker-statuses",

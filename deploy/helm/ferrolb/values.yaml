@@ -123,8 +123,8 @@ apiServer:
 
 crds:
   # The chart leaves existing CRDs, such as MetalLB's, alone. `helm uninstall` keeps all CRDs.
-  # `helm template`, which Argo CD uses, cannot see the cluster: choose false there if MetalLB
-  # is installed.
+  # Argo CD cannot leave a CRD alone, so beside MetalLB's CRDs it refuses a first installation
+  # until this is false.
   install: true
 
 networkPolicy:

@@ -1,4 +1,4 @@
-# Pools and advertisements stay in MetalLB's namespace, and its CRDs as they are. If MetalLB still runs,
+# Pools and advertisements stay in MetalLB's namespace. If MetalLB still runs,
 # docs/migrate.md says in which order to replace it.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

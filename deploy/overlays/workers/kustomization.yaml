@@ -3,7 +3,6 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
-  - ../../../config/crd
   - ../../base
 patches:
   - target: {kind: DaemonSet, name: ferrolb-speaker}

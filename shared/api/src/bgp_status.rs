@@ -1,5 +1,5 @@
 //! The two kinds in which `ferrolb-bgp` reports: one `BGPReport` per node for the controller, and
-//! MetalLB's `ServiceBGPStatus` for other tools. Their CRDs are in `config/bgp`.
+//! MetalLB's `ServiceBGPStatus` for other tools. Their CRDs are in `config/bgp` and `config/crd`.
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Display, Formatter};

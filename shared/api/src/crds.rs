@@ -1,4 +1,4 @@
-//! Generates the CRD files in `config/crd`.
+//! The CRDs of MetalLB's resources, for the controller and for the files in `config/crd`.
 
 use ferrolb_core::config::Kind;
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::{
@@ -11,6 +11,7 @@ use crate::bgp::{BFDProfile, BGPAdvertisement, BGPPeer, Community};
 use crate::l2::L2Advertisement;
 use crate::l2_status::ServiceL2Status;
 use crate::pool::IPAddressPool;
+use crate::service_bgp_status::ServiceBGPStatus;
 
 /// The first line of each file.
 const HEADER: &str = "# Generated from the types in shared/api by `make reference`. Do not edit.\n";
@@ -60,19 +61,22 @@ fn with_v1beta1(mut crd: CustomResourceDefinition) -> CustomResourceDefinition {
     crd
 }
 
+/// The CRDs of all of MetalLB's kinds that FerroLB reads or writes.
+pub fn all() -> impl Iterator<Item = CustomResourceDefinition> {
+    let statuses = [ServiceL2Status::crd(), ServiceBGPStatus::crd()].map(with_optional_parts);
+    Kind::ALL.map(of).into_iter().chain(statuses)
+}
+
 /// Name and text of each file in `config/crd`.
 ///
 /// # Errors
 /// When a CRD cannot be written as YAML.
 pub fn files() -> Result<Vec<(String, String)>, serde_saphyr::ser_error::Error> {
-    let crds = Kind::ALL
-        .map(of)
-        .into_iter()
-        .chain([with_optional_parts(ServiceL2Status::crd())]);
-    crds.map(|crd| {
-        let name = format!("{}.yaml", crd.spec.names.plural);
-        let yaml = serde_saphyr::to_string(&crd)?;
-        Ok((name, format!("{HEADER}{yaml}")))
-    })
-    .collect()
+    all()
+        .map(|crd| {
+            let name = format!("{}.yaml", crd.spec.names.plural);
+            let yaml = serde_saphyr::to_string(&crd)?;
+            Ok((name, format!("{HEADER}{yaml}")))
+        })
+        .collect()
 }

@@ -14,6 +14,7 @@ pub mod pool;
 pub mod reason;
 pub mod report;
 pub mod selector;
+pub mod service_bgp_status;
 pub mod settings;
 pub mod source_ranges;
 pub mod tenure;

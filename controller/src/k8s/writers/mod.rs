@@ -2,6 +2,7 @@
 
 pub(super) mod accepted_config;
 pub mod background;
+pub mod crds;
 pub mod events;
 mod failure;
 mod queue;

@@ -91,6 +91,10 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
+            {{- if .Values.crds.install }}
+            - name: FERROLB_CREATE_CRDS
+              value: "true"
+            {{- end }}
             {{- if .Values.defaultClass }}
             - name: FERROLB_DEFAULT_CLASS
               value: "true"

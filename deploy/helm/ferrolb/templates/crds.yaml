@@ -1,13 +1,11 @@
 {{- include "ferrolb.habits" . -}}
 {{- if .Values.crds.install }}
-{{- $paths := list }}
+{{- /* Argo CD tells Helm the cluster's kinds, but lets it look no object up. */}}
+{{- $kinds := .Capabilities.APIVersions }}
+{{- if and ($kinds.Has "metallb.io/v1beta1") (not ($kinds.Has "ferrolb.io/v1")) (not (lookup "v1" "Namespace" "" "kube-system")) }}
+{{- fail "crds.install is true, but the cluster has MetalLB's CRDs, and this installation would replace them. Set crds.install to false." }}
+{{- end }}
 {{- range $path, $_ := .Files.Glob "files/crd/*.yaml" }}
-{{- $paths = append $paths $path }}
-{{- end }}
-{{- if (.Values.bgp).enabled }}
-{{- $paths = append $paths "files/bgp/servicebgpstatuses.yaml" }}
-{{- end }}
-{{- range $path := $paths }}
 {{- $crd := $.Files.Get $path | fromYaml }}
 {{- $existing := lookup "apiextensions.k8s.io/v1" "CustomResourceDefinition" "" $crd.metadata.name }}
 {{- $owner := dig "metadata" "annotations" dict $existing }}

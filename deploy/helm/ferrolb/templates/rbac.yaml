@@ -3,6 +3,9 @@
 {{- if ne (.Values.markPods | default "served") "none" }}
 {{- $files = append $files "rbac/failed-nodes" }}
 {{- end }}
+{{- if .Values.crds.install }}
+{{- $files = append $files "rbac/crds" }}
+{{- end }}
 {{- if (.Values.apiServer).address }}
 {{- $files = append $files "api-address/rbac" }}
 {{- end }}

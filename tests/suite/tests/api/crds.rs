@@ -16,7 +16,7 @@ use crate::{Outcome, resources, wait};
 
 const UPSTREAM: &str = "upstream.example";
 
-/// Reports that no user writes, and whose CRDs are not in `config/crd`.
+/// Reports that no user writes.
 const NOT_SERVED: [&str; 2] = ["ConfigurationState", "ServiceBGPStatus"];
 
 pub(crate) async fn our_crds_accept_what_metallbs_accept(cluster: &mut Cluster) -> Outcome {

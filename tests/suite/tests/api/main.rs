@@ -152,6 +152,7 @@ fn trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
         configuration::the_gossip_key_is_made_once_and_never_overwritten,
         configuration::a_deleted_gossip_key_is_replaced_and_stays_beside_the_new_one,
         resources::resources_installed_later_are_read,
+        resources::only_missing_crds_are_created,
         resources::a_fault_in_a_resource_is_an_event_at_that_resource,
         resources::long_lists_are_accepted,
         resources::the_api_server_accepts_every_sample,

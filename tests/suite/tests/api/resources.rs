@@ -161,3 +161,23 @@ pub(crate) async fn the_api_server_accepts_every_sample(cluster: &mut Cluster) -
         other => Err(format!("advertisements and peers are {other:?}").into()),
     }
 }
+
+pub(crate) async fn only_missing_crds_are_created(cluster: &mut Cluster) -> Outcome {
+    install(cluster).await?;
+    let kubectl = |words: &str| run::output(cluster.server.kubectl().args(words.split(' ')));
+    let version = "get crd bgppeers.metallb.io -ojsonpath={.metadata.resourceVersion}";
+    kubectl("label crd bgppeers.metallb.io --overwrite app.kubernetes.io/name=metallb")?;
+    kubectl("delete crd communities.metallb.io servicebgpstatuses.metallb.io")?;
+    let before = kubectl(version)?;
+    let controller = crate::controller::Controller::with_flags(
+        cluster.restricted().await?,
+        6,
+        &["--create-crds"],
+    )?;
+    wait::until("the CRDs", async || {
+        kubectl("get communities.metallb.io,servicebgpstatuses.metallb.io")
+    })
+    .await?;
+    assert_eq!(kubectl(version)?, before);
+    controller.stop().await
+}

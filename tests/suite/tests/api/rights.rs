@@ -93,6 +93,7 @@ fn shipped(folder: &Path) -> Result<BTreeSet<Right>, Failed> {
     for (account, file) in [
         ("controller", "controller.yaml"),
         ("controller", "failed-nodes.yaml"),
+        ("controller", "crds.yaml"),
         ("speaker", "speaker.yaml"),
     ] {
         let text = std::fs::read_to_string(folder.join(file))?;

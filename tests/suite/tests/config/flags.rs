@@ -22,7 +22,8 @@ kubectl -n ferrolb-system set env daemonset/ferrolb-speaker FERROLB_IGNORE_EXCLU
 ";
 
 /// Set by the manifests, or by a value of the chart of its own.
-const OF_THE_POD: [&str; 11] = [
+const OF_THE_POD: [&str; 12] = [
+    "create-crds",
     "api-address",
     "default-class",
     "forwarder-socket",

@@ -10,7 +10,7 @@ use crate::tools::kustomize;
 fn overlay_and_chart_render_the_same_objects() {
     let overlay = Objects::of(&kustomize("deploy/overlays/api-address"));
     let chart = rendered(&json!({"apiServer": {"address": "192.168.1.239", "extraPorts": null}}));
-    assert_eq!(chart.difference(&overlay.without("Namespace")), [""; 0]);
+    assert_eq!(chart.difference(&overlay.like_the_chart()), [""; 0]);
 }
 
 #[test]

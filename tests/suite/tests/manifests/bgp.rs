@@ -22,14 +22,10 @@ fn the_rendered_manifest_for_bgp_is_up_to_date() {
 #[test]
 fn overlay_and_chart_only_add_the_objects_of_the_manifest() {
     let overlay = Objects::of(&kustomize("deploy/overlays/bgp"));
-    let parts = Objects::of(
-        &["config/crd", "deploy", "deploy/bgp"]
-            .map(kustomize)
-            .join("---\n"),
-    );
+    let parts = Objects::of(&["deploy", "deploy/bgp"].map(kustomize).join("---\n"));
     assert_eq!(overlay.difference(&parts), [""; 0]);
     let chart = rendered(&json!({"bgp": {"enabled": true, "image": null, "flags": null}}));
-    assert_eq!(chart.difference(&overlay.without("Namespace")), [""; 0]);
+    assert_eq!(chart.difference(&overlay.like_the_chart()), [""; 0]);
     assert_eq!(rendered(&json!({"bgp": null})), rendered(&json!({})));
 }
 

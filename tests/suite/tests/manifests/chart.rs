@@ -88,9 +88,7 @@ fn helm_3_and_helm_4_render_the_same_objects() {
 
 #[test]
 fn the_chart_and_kustomize_render_the_same_objects() {
-    let ours = [kustomize("config/crd"), kustomize("deploy")].join("---\n");
-    // A chart cannot have its own namespace.
-    let ours = Objects::of(&ours).without("Namespace");
+    let ours = Objects::of(&kustomize("deploy")).like_the_chart();
     assert_eq!(rendered(&json!({})).difference(&ours), [""; 0]);
 }
 

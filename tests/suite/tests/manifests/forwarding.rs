@@ -14,7 +14,7 @@ const SPEAKER: &str = "DaemonSet ferrolb-system/ferrolb-speaker";
 fn one_overlay_and_one_value_remove_every_trace_of_the_forwarder() {
     let overlay = Objects::of(&kustomize("deploy/overlays/no-forwarding"));
     let chart = rendered(&json!({"forwarding": {"enabled": false}}));
-    assert_eq!(chart.difference(&overlay.without("Namespace")), [""; 0]);
+    assert_eq!(chart.difference(&overlay.like_the_chart()), [""; 0]);
     let speaker = chart.get(SPEAKER).to_string();
     assert!(
         !speaker.contains("forwarder") && !speaker.contains("NET_ADMIN"),
@@ -32,11 +32,10 @@ fn what_turned_forwarding_on_gives_the_default() {
     let values = json!({"forwarding": {"enabled": true, "resources": null}});
     assert_eq!(rendered(&values), default);
     let own = tempfile::tempdir_in(checkout().join("target")).expect("a folder");
-    let text =
-        "resources: [../../config/crd, ../../deploy/base]\ncomponents: [../../deploy/forwarding]\n";
+    let text = "resources: [../../deploy/base]\ncomponents: [../../deploy/forwarding]\n";
     fs::write(own.path().join("kustomization.yaml"), text).expect("a file");
     for folder in ["deploy/overlays/forwarding", &own.path().to_string_lossy()] {
-        let objects = Objects::of(&kustomize(folder)).without("Namespace");
+        let objects = Objects::of(&kustomize(folder)).like_the_chart();
         assert_eq!(default.difference(&objects), [""; 0], "{folder}");
     }
 }

@@ -48,6 +48,13 @@ impl Objects {
         self
     }
 
+    /// What the chart has in place of these objects of kustomize: no namespace, but the CRDs.
+    pub(crate) fn like_the_chart(mut self) -> Self {
+        self.0
+            .extend(Self::of(&crate::tools::kustomize("config/crd")).0);
+        self.without("Namespace")
+    }
+
     /// Kind, namespace and name of each.
     pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
         self.0.keys().map(String::as_str)

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use crate::objects::Objects;
+use crate::objects::{Objects, read};
 use crate::tools::{checkout, kustomize};
 
 const SPEAKER: &str = "DaemonSet ferrolb-system/ferrolb-speaker.spec.template.spec";
@@ -47,7 +47,6 @@ const OVERLAYS: [(&str, &[(&str, &str)]); 4] = [
     ),
 ];
 
-/// The CRDs of MetalLB's resources.
 const CRDS: &str = "CustomResourceDefinition";
 
 #[test]
@@ -65,17 +64,18 @@ fn each_overlay_changes_what_it_is_for_and_nothing_else() {
     }
 }
 
-/// Existing CRDs are left alone, because deleting them would delete all pools.
+/// `kubectl apply` would replace the CRDs of an installed MetalLB.
 #[test]
-fn all_overlays_but_the_one_for_metallb_install_the_crds() {
-    let crds = Objects::of(&kustomize("config/crd"));
-    for (overlay, _) in OVERLAYS {
-        let objects = Objects::of(&kustomize(&format!("deploy/overlays/{overlay}")));
-        let installed = objects
-            .names()
-            .filter(|name| name.starts_with(CRDS) && name.ends_with("metallb.io"));
-        let expected = crds.names().filter(|_| overlay != "metallb");
-        assert!(installed.eq(expected), "{overlay}");
+fn no_manifest_and_no_overlay_has_a_crd_of_metallb() {
+    let folders = fs::read_dir(checkout().join("deploy/overlays")).expect("overlays");
+    let overlays =
+        folders.map(|folder| kustomize(&folder.expect("an overlay").path().display().to_string()));
+    let files =
+        ["deploy/ferrolb.yaml", "deploy/ferrolb-bgp.yaml"].map(|file| read(&checkout().join(file)));
+    for manifest in overlays.chain(files) {
+        let objects = Objects::of(&manifest);
+        let mut crds = objects.names().filter(|name| name.starts_with(CRDS));
+        assert_eq!(crds.find(|name| name.ends_with("metallb.io")), None);
     }
 }
 

@@ -2,8 +2,9 @@
 
 use std::fs;
 
+use crate::chart::CHART;
 use crate::objects::read;
-use crate::tools::{checkout, documented_kustomization, kustomize};
+use crate::tools::{checkout, documented_kustomization, kustomize, tool};
 
 #[track_caller]
 fn assert_policies_lead(name: &str, manifest: &str) {
@@ -23,6 +24,7 @@ fn every_manifest_has_its_policies_before_its_rights() {
         "deploy/ferrolb.yaml",
         "deploy/ferrolb-bgp.yaml",
         "config/rbac/failed-nodes.yaml",
+        "config/rbac/crds.yaml",
         "config/bgp/rbac.yaml",
         "config/api-address/rbac.yaml",
     ] {
@@ -42,4 +44,36 @@ fn the_documented_kustomization_leaves_nothing_in_the_default_namespace() {
     let rendered = documented_kustomization(2);
     assert!(rendered.contains("namespace: metallb-system"));
     assert!(!rendered.contains("ferrolb-system"), "{rendered}");
+}
+
+/// Argo CD passes the cluster's API versions to `helm template`.
+#[test]
+fn the_chart_refuses_to_replace_crds_that_it_cannot_look_up() {
+    for (versions, install, is_refused) in [
+        ("metallb.io/v1beta1", true, true),
+        ("metallb.io/v1beta1", false, false),
+        ("metallb.io/v1beta1,ferrolb.io/v1", true, false),
+    ] {
+        let mut helm = tool(
+            "helm",
+            [
+                "template",
+                "any",
+                CHART,
+                "--kube-version=1.36",
+                "--api-versions",
+                versions,
+            ],
+        );
+        let output = helm
+            .arg(format!("--set=crds.install={install}"))
+            .current_dir(checkout())
+            .output();
+        let message = String::from_utf8_lossy(&output.expect("helm").stderr).into_owned();
+        assert_eq!(
+            message.contains("Set crds.install to false"),
+            is_refused,
+            "{versions}: {message}"
+        );
+    }
 }

@@ -53,6 +53,7 @@ fn a_real_api_server_accepts_every_manifest() {
     };
     let apply = |path: &str| apply_by("-f", path);
     apply("deploy/ferrolb.yaml");
+    apply_by("-k", "config/crd");
     let kinds = Kind::ALL.map(|kind| format!("{}.metallb.io", kind.plural()));
     wait::until("the CRDs to be served", SOON, || {
         let mut kubectl = server.kubectl();
