@@ -1,6 +1,7 @@
 //! Checks the node's settings, its firewall, its Service proxy and its network. Our rules record and drop the
 //! probes, so that only those for a source filter leave the node.
 
+pub(crate) mod peers;
 pub(crate) mod problem;
 pub(crate) mod proxy;
 mod read;
@@ -9,7 +10,7 @@ pub(crate) mod source_filter;
 
 use std::collections::BTreeSet;
 use std::io;
-use std::net::{IpAddr, SocketAddr, UdpSocket};
+use std::net::{IpAddr, SocketAddr};
 use std::os::fd::{AsRawFd, OwnedFd};
 
 use ferrolb_core::forwarding::{Lan, Protocol, ServicePort};
@@ -17,22 +18,19 @@ use ferrolb_core::range::Family;
 use nix::errno::Errno;
 use nix::net::if_::{if_indextoname, if_nametoindex};
 use nix::sys::socket::{
-    AddressFamily, MsgFlags, SockFlag, SockType, SockaddrStorage, bind, connect, send, setsockopt,
+    AddressFamily, MsgFlags, SockFlag, SockType, SockaddrStorage, connect, send, setsockopt,
     socket, sockopt,
 };
 
 use self::problem::Problem;
 use self::proxy::ProbeResult;
-use self::rules::{PEER_TTL, PROBE_TTL, SAMPLE_TTL};
-use self::source_filter::{Kind, Outgoing, foreign_source};
+use self::rules::{PROBE_TTL, SAMPLE_TTL};
 use crate::nft::Nft;
 
 const DISCARD_PORT: u16 = 9;
 const TCP_LOOSE: &str = "netfilter/nf_conntrack_tcp_loose";
 /// Every node of OVN-Kubernetes has this interface.
 const OVN_LINK: &str = "ovn-k8s-mp0";
-/// The copies of a question with a foreign source. A lost frame must not look like a filter.
-const FOREIGN_COPIES: usize = 3;
 
 /// Why this node must not pass packets on. `ips` has one Service address of each family, and `tcp_ports` a few
 /// ports of Services.
@@ -80,28 +78,6 @@ pub(crate) fn reverse_path(lan: &Lan) -> Option<Problem> {
     strict.map(Problem::ReversePathFilter)
 }
 
-/// Sends a datagram to another forwarder. A question needs its twin, or the answer would report a filter.
-pub(crate) fn send_to_peer(datagram: Outgoing) -> io::Result<()> {
-    let payload = datagram.kind.payload();
-    let mut port = 0;
-    if datagram.kind == Kind::Question {
-        let twin = peer_socket(SocketAddr::new(
-            foreign_source(Family::of(datagram.from)),
-            0,
-        ))?;
-        port = twin.local_addr()?.port();
-        for _ in 0..FOREIGN_COPIES {
-            match twin.send_to(&payload, datagram.to) {
-                // This node's own firewall is a filter too.
-                Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {}
-                outcome => drop(outcome?),
-            }
-        }
-    }
-    let own = peer_socket(SocketAddr::new(datagram.from, port))?;
-    own.send_to(&payload, datagram.to).map(drop)
-}
-
 /// Starts a connection to each sample, and reads what netfilter saw. An eBPF proxy has already changed
 /// the destination in the socket.
 pub(crate) fn proxy(nft: &mut Nft, samples: &[ServicePort]) -> io::Result<Option<ProbeResult>> {
@@ -127,14 +103,6 @@ fn probe(port: ServicePort, ttl: u8) -> Result<(), Errno> {
     let socket = open(port.protocol, Family::of(port.address.ip()), ttl)?;
     connect(socket.as_raw_fd(), &SockaddrStorage::from(port.address))?;
     send(socket.as_raw_fd(), &[], MsgFlags::empty()).map(drop)
-}
-
-/// `IP_TRANSPARENT` permits any source address, also in IPv6.
-fn peer_socket(source: SocketAddr) -> io::Result<UdpSocket> {
-    let socket = open(Protocol::Udp, Family::of(source.ip()), PEER_TTL)?;
-    setsockopt(&socket, sockopt::IpTransparent, &true)?;
-    bind(socket.as_raw_fd(), &SockaddrStorage::from(source))?;
-    Ok(socket.into())
 }
 
 fn open(protocol: Protocol, family: Family, ttl: u8) -> Result<OwnedFd, Errno> {

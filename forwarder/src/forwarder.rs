@@ -11,7 +11,7 @@ use crate::checks::proxy::KubeProxyCheck;
 use crate::checks::source_filter::SourceFilter;
 use crate::detours::DetourWriter;
 use crate::detours::rules::Clients;
-use crate::nft::{Batch, DupMethod, Flow, Nft, Replies, Rewriting};
+use crate::nft::{Batch, DupMethod, Flow, Nft, Replies, Rewriting, Table};
 use crate::packets::Packets;
 use crate::passing::adopted_flows::AdoptedFlows;
 use crate::passing::closed_flows::ClosedFlows;
@@ -98,11 +98,30 @@ impl Forwarder {
         self.reply(failed_writes)
     }
 
+    /// Deletes the tables. The table of resets stays, because it ends the connections to substitutes.
+    pub(crate) fn uninstall(mut self) {
+        tracing::info!("the DaemonSet is deleted; removing the tables");
+        for table in [
+            Table::Main,
+            Table::Detour,
+            Table::PodDetour,
+            Table::Replies,
+            Table::Loops,
+            Table::Ranges,
+        ] {
+            let mut batch = Batch::new(table, Family::ALL.into());
+            batch.delete_tables();
+            if let Err(error) = self.nft.commit(batch) {
+                tracing::warn!(%error, table = table.name(), "cannot remove the table");
+            }
+        }
+    }
+
     /// Returns why the detours or the resets could not be written.
     fn write(&mut self, mut update: Update, now: Instant) -> BTreeMap<Feature, Problem> {
         let nft = &mut self.nft;
         let (lease, hold) = (update.lease, update.hold);
-        let probe_peers = std::mem::take(&mut update.probe_peers);
+        let probe_peers = std::mem::take(&mut update.probes.peers);
         // A family gets a table only if the node has a network in that family.
         let networks = update.lan.networks();
         let families: BTreeSet<Family> = networks.map(|net| Family::of(net.addr())).collect();
@@ -118,7 +137,7 @@ impl Forwarder {
         };
         let detoured = self.detours.write_external(nft, may_detour, now);
 
-        let mut samples = std::mem::take(&mut update.samples);
+        let mut samples = std::mem::take(&mut update.probes.samples);
         samples.retain(|sample| families.contains(&Family::of(sample.address.ip())));
         let plan = self.plan.get_or_insert_default();
         let mut changes = plan.apply(update);

@@ -18,4 +18,4 @@ mod server;
 mod tables;
 
 pub use forwarder::Forwarder;
-pub use server::serve;
+pub use server::Server;

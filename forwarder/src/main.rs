@@ -1,9 +1,11 @@
 //! The forwarder program; everything is in the library.
 
 use std::io;
+use std::sync::Arc;
 
 use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser};
+use ferrolb_forwarder::Server;
 use ferrolb_forwarder::args::Args;
 use ferrolb_runtime::{logs, shutdown};
 
@@ -22,12 +24,13 @@ async fn main() {
     shutdown::exit(outcome.is_ok())
 }
 
-/// The rules stay at the exit, so that a restart breaks no connection.
 async fn run(args: &Args) -> io::Result<()> {
     let leave = shutdown::on_signal()?;
-    let path = args.forwarder_socket.clone();
+    let server = Arc::new(Server::default());
+    let (serving, path) = (Arc::clone(&server), args.forwarder_socket.clone());
     tokio::select! {
-        () = leave.cancelled() => Ok(()),
-        served = tokio::task::spawn_blocking(move || ferrolb_forwarder::serve(&path)) => served?,
+        () = leave.cancelled() => server.stop(),
+        served = tokio::task::spawn_blocking(move || serving.serve(&path)) => served??,
     }
+    Ok(())
 }

@@ -3,7 +3,11 @@
 use std::io::{self, BufReader, Read, Write};
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
+
+use ferrolb_core::forwarding::Update;
 
 use crate::forwarder::Forwarder;
 
@@ -11,27 +15,67 @@ use crate::forwarder::Forwarder;
 const LONGEST_UPDATE: u64 = 16 << 20;
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Applies updates, one at a time.
-///
-/// # Errors
-/// When the socket cannot be opened, or stops accepting connections.
-pub fn serve(path: &Path) -> io::Result<()> {
-    if path.exists() {
-        std::fs::remove_file(path)?;
-    }
-    let listener = UnixListener::bind(path)?;
-    tracing::info!("waiting for the speaker");
-    let mut forwarder = Forwarder::default();
-    loop {
-        if let Err(error) = answer(listener.accept()?.0, &mut forwarder) {
-            tracing::warn!(%error, "an exchange with the speaker failed");
+/// Applies the speaker's updates, one at a time.
+#[derive(Debug)]
+pub struct Server {
+    /// None once the rules are removed.
+    forwarder: Mutex<Option<Forwarder>>,
+    /// What the latest update said. It has no lock, so that a hanging update delays no ordinary exit.
+    is_uninstalled: AtomicBool,
+}
+
+impl Default for Server {
+    fn default() -> Self {
+        Self {
+            forwarder: Mutex::new(Some(Forwarder::default())),
+            is_uninstalled: AtomicBool::new(false),
         }
     }
 }
 
-fn answer(mut stream: UnixStream, forwarder: &mut Forwarder) -> io::Result<()> {
-    stream.set_read_timeout(Some(READ_TIMEOUT))?;
-    let update = serde_json::from_reader(BufReader::new((&stream).take(LONGEST_UPDATE)))?;
-    let reply = forwarder.apply(update, Instant::now());
-    stream.write_all(&serde_json::to_vec(&reply)?)
+impl Server {
+    /// # Errors
+    /// When the socket cannot be opened, or stops accepting connections.
+    pub fn serve(&self, path: &Path) -> io::Result<()> {
+        if path.exists() {
+            std::fs::remove_file(path)?;
+        }
+        let listener = UnixListener::bind(path)?;
+        tracing::info!("waiting for the speaker");
+        loop {
+            if let Err(error) = self.answer(listener.accept()?.0) {
+                tracing::warn!(%error, "an exchange with the speaker failed");
+            }
+        }
+    }
+
+    /// Call this before the exit. The rules stay for the next pod, unless FerroLB is being uninstalled.
+    pub fn stop(&self) {
+        if self.is_uninstalled.load(Ordering::Relaxed)
+            && let Some(forwarder) = self.lock().take()
+        {
+            forwarder.uninstall();
+        }
+    }
+
+    fn answer(&self, mut stream: UnixStream) -> io::Result<()> {
+        stream.set_read_timeout(Some(READ_TIMEOUT))?;
+        let update: Update =
+            serde_json::from_reader(BufReader::new((&stream).take(LONGEST_UPDATE)))?;
+        self.is_uninstalled
+            .store(update.is_uninstalled, Ordering::Relaxed);
+        let reply = self
+            .lock()
+            .as_mut()
+            .map(|forwarder| forwarder.apply(update, Instant::now()));
+        reply.map_or(Ok(()), |reply| {
+            stream.write_all(&serde_json::to_vec(&reply)?)
+        })
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Option<Forwarder>> {
+        self.forwarder
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+    }
 }

@@ -12,7 +12,7 @@ use ferrolb_core::range::Family;
 use crate::checks;
 use crate::checks::problem::Problem;
 use crate::checks::proxy::KubeProxyCheck;
-use crate::checks::source_filter::SourceFilter;
+use crate::checks::source_filter::{Form, SourceFilter};
 use crate::nft::lease::RENEWALS;
 use crate::nft::{Batch, DupMethod, Nft, Table};
 use crate::passing::plan::{Changes, Plan};
@@ -237,11 +237,20 @@ impl Writer<'_> {
         let filter = &mut *self.source_filter;
         let mut datagrams = filter.receive(&self.nft.heard()?, lan, &self.probe_peers);
         if filter.is_due(self.now) {
+            let form = if self.plan.has_spread() {
+                Form::Spread
+            } else {
+                Form::Kept
+            };
+            let ports = self.samples.iter().filter(|sample| {
+                sample.protocol == Protocol::Tcp && self.plan.has_address(sample.address.ip())
+            });
+            let segments = Vec::from_iter(ports.map(|sample| form(sample.address.port())));
             let networks = self.plan.networks_in_use();
-            datagrams.extend(filter.ask(&networks, lan, &self.probe_peers, self.now));
+            datagrams.extend(filter.ask(networks, &segments, lan, &self.probe_peers, self.now));
         }
         for datagram in datagrams {
-            if let Err(error) = checks::send_to_peer(datagram) {
+            if let Err(error) = checks::peers::send(datagram) {
                 tracing::debug!(%error, peer = %datagram.to, "cannot probe for a source filter");
             }
         }

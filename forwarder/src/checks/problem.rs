@@ -70,7 +70,8 @@ pub(crate) enum Problem {
     #[error(
         "the network {0} drops packets with a foreign source address, as port security and IP source guard \
         do. To keep connections in a move or a pause, allow any source on the nodes' ports. A firewall \
-        between the nodes must admit UDP from {source} to the gossip port",
+        between the nodes must admit UDP from {source} to the gossip port, and TCP from {source} to the ports of \
+        Services. Spread also needs that firewall to admit invalid packets",
         source = foreign_source(Family::of(.0.addr()))
     )]
     SourceFilter(IpNet),
@@ -97,6 +98,6 @@ const fn modules(feature: Feature) -> &'static str {
         }
         Feature::Reset => "nft_reject_ipv4, nft_reject_ipv6 and nft_objref, of Linux 5.9 or later",
         Feature::Ping => "nft_chain_nat and nft_nat",
-        Feature::Detour => "nft_chain_nat, nft_nat, nft_hash and nft_objref",
+        Feature::Detour => "nft_chain_nat, nft_nat, nft_masq, nft_hash and nft_objref",
     }
 }

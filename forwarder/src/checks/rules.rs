@@ -12,7 +12,8 @@ use crate::nft::chain::Chain;
 use crate::nft::expressions::{Conntrack, Rule};
 use crate::nft::family::{from_octets, octets};
 use crate::nft::field::{
-    DESTINATION_PORT, End, Field, PROTOCOL, SOURCE_PORT, destination, source, ttl,
+    ACK, DESTINATION_PORT, End, Field, PROTOCOL, SOURCE_PORT, SYN, TCP_FLAGS, destination, source,
+    ttl,
 };
 use crate::nft::sets::{
     ADDRESSES, HEARD, PROBED, REACHED, SAMPLES, SEEN, TRACKED, TRANSLATED, UNTRACKED,
@@ -25,9 +26,14 @@ pub(crate) const PROBE_TTL: u8 = SPREAD_TTL + 1;
 pub(crate) const SAMPLE_TTL: u8 = PROBE_TTL + 1;
 /// The TTL of a datagram between forwarders. No packet from beyond a router has this TTL (RFC 5082).
 pub(crate) const PEER_TTL: u8 = u8::MAX;
+/// The maximum segment size by which a peer knows a SYN as a question. No link has the matching MTU.
+pub(crate) const QUESTION_MSS: u16 = 777;
 
 const PEERS: &str = "probe_peers";
 const UDP: u8 = Protocol::Udp.number();
+const TCP: u8 = Protocol::Tcp.number();
+/// Linux begins the options of a SYN with the maximum segment size.
+const FIRST_MSS: Field = Field::transport(22, 2);
 const UDP_LENGTH: Field = Field::transport(4, 2);
 const PAYLOAD: Field = Field::transport(8, 4);
 /// The UDP header, and a payload of four bytes.
@@ -57,6 +63,7 @@ pub(crate) fn of_this_node(family: Family) -> [Chain; 3] {
         probe.clone().other("notrack", []),
         // Like a passed packet, this datagram must not be masqueraded.
         foreign.other("notrack", []),
+        question_in_tcp(with_ttl(family, PEER_TTL)).other("notrack", []),
         sample(current).load(current).record_in(SEEN),
     ];
     let translated = sample(original).conntrack(Conntrack::Translated);
@@ -84,26 +91,42 @@ pub(crate) fn of_this_node(family: Family) -> [Chain; 3] {
 
 /// The rule that hands a peer's datagram to [`of_peers`]. Any other packet returns from there.
 pub(crate) fn from_peer(family: Family) -> Rule {
-    with_ttl(family, PEER_TTL)
-        .protocol(UDP)
-        .load(UDP_LENGTH)
-        .is(&DATAGRAM_LENGTH.to_be_bytes())
-        .jump(PEERS)
+    with_ttl(family, PEER_TTL).jump(PEERS)
 }
 
-/// Records the datagrams of other forwarders, before this node's firewall or gossip sees them. The mark only
+/// Records the probes of other forwarders, before this node's firewall or gossip sees them. The mark only
 /// carries the kind into the set.
 pub(crate) fn of_peers(family: Family) -> Chain {
-    let rules = Kind::ALL.map(|kind| {
-        Rule::default()
-            .load(PAYLOAD)
-            .is(&kind.payload())
-            .set_mark(u32::from_ne_bytes(kind.payload()))
+    let record = |rule: Rule, kind: Kind| {
+        rule.set_mark(u32::from_ne_bytes(kind.payload()))
             .load_all(&[source(family), SOURCE_PORT, Field::Meta(MetaKey::Mark)])
             .record_in(HEARD)
             .discard()
-    });
-    Chain::regular(PEERS.to_owned(), rules.into())
+    };
+    let datagram = Rule::default()
+        .protocol(UDP)
+        .load(UDP_LENGTH)
+        .is(&DATAGRAM_LENGTH.to_be_bytes());
+    let datagrams =
+        Kind::ALL.map(|kind| record(datagram.clone().load(PAYLOAD).is(&kind.payload()), kind));
+    let foreign = Rule::default()
+        .load(source(family))
+        .is(&octets(foreign_source(family)))
+        .protocol(TCP);
+    let segments = [
+        record(question_in_tcp(Rule::default()), Kind::Question),
+        record(foreign.clone().load(TCP_FLAGS).is(&[ACK]), Kind::Question),
+        foreign.discard(),
+    ];
+    Chain::regular(PEERS.to_owned(), [datagrams, segments].concat())
+}
+
+fn question_in_tcp(rule: Rule) -> Rule {
+    let syn = rule
+        .protocol(TCP)
+        .load(TCP_FLAGS)
+        .masked_is(&[SYN | ACK], &[SYN]);
+    syn.load(FIRST_MSS).is(&QUESTION_MSS.to_be_bytes())
 }
 
 /// Reads an element of the set `heard`.

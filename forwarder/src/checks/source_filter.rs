@@ -1,8 +1,9 @@
-//! Finds a network that drops packets with a foreign source address, and so every packet that we pass. Pure.
+//! Finds a network that drops the packets that we pass: by their foreign source address, on the ports of Services, or
+//! for lack of a handshake. Pure.
 //!
 //! A node asks a peer twice from the same port: first with a foreign source, then with its own. The peer
 //! answers whether the first question has arrived too. So a peer that is away, or a closed port, proves
-//! nothing.
+//! nothing. A filter is in front of the node on which all its peers agree.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -47,6 +48,17 @@ pub(crate) struct Datagram {
     pub(crate) kind: Kind,
 }
 
+/// What a question imitates.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Form {
+    /// Any passed packet. Answers have this form too.
+    Datagram,
+    /// A segment of a kept connection to this port of a Service.
+    Kept(u16),
+    /// A spread connection to this port: the SYN and then a segment, without the replies.
+    Spread(u16),
+}
+
 /// A datagram for another forwarder.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Outgoing {
@@ -54,6 +66,7 @@ pub(crate) struct Outgoing {
     pub(crate) from: IpAddr,
     pub(crate) to: SocketAddr,
     pub(crate) kind: Kind,
+    pub(crate) form: Form,
 }
 
 /// No host has these addresses: IPv4's dummy address (RFC 7600), and IPv6's discard prefix (RFC 6666).
@@ -66,11 +79,16 @@ pub(crate) const fn foreign_source(family: Family) -> IpAddr {
 
 #[derive(Debug, Default)]
 pub(crate) struct SourceFilter {
-    /// For each network in use, the answers in a row that have reported a drop.
-    drops: BTreeMap<IpNet, u8>,
+    networks: BTreeSet<IpNet>,
+    /// For each peer that we ask, its answers in a row that have reported a drop.
+    outgoing: BTreeMap<IpAddr, u8>,
+    /// The same for our answers to each peer that asks us.
+    incoming: BTreeMap<IpAddr, u8>,
     /// The kernel shows a datagram for several seconds.
     handled: BTreeSet<Datagram>,
     last_round: Option<Instant>,
+    /// The forms take turns, but a form stays while it is being dropped.
+    turn: usize,
 }
 
 impl SourceFilter {
@@ -81,67 +99,89 @@ impl SourceFilter {
         lan: &Lan,
         peers: &ProbePeers,
     ) -> Vec<Outgoing> {
+        let peer_at = |ip: IpAddr| peers.values().flatten().find(|peer| peer.ip() == ip);
         self.handled.retain(|datagram| heard.contains(datagram));
+        self.incoming.retain(|ip, _| peer_at(*ip).is_some());
         let mut answers = Vec::new();
         for datagram in heard {
             let ip = datagram.source.ip();
-            let Some(&peer) = peers.values().flatten().find(|peer| peer.ip() == ip) else {
+            let Some(&peer) = peer_at(ip).filter(|_| self.handled.insert(*datagram)) else {
                 continue;
             };
-            if !self.handled.insert(*datagram) {
-                continue;
-            }
-            let drops = self.drops.iter_mut().find(|(net, _)| net.contains(&ip));
-            match (datagram.kind, drops) {
-                (Kind::Question, _) => {
-                    answers.extend(outgoing(lan, peer, answer(*datagram, heard)))
+            let (kind, drops) = match datagram.kind {
+                Kind::Question => {
+                    let kind = answer(*datagram, heard);
+                    answers.extend(outgoing(lan, peer, kind, Form::Datagram));
+                    (kind, self.incoming.entry(ip).or_default())
                 }
-                (Kind::Arrived, Some((_, drops))) => *drops = 0,
-                (Kind::Dropped, Some((_, drops))) => *drops = drops.saturating_add(1),
-                (_, None) => {}
-            }
+                kind => (kind, self.outgoing.entry(ip).or_default()),
+            };
+            *drops = if kind == Kind::Dropped {
+                drops.saturating_add(1)
+            } else {
+                0
+            };
         }
         answers
     }
 
     pub(crate) fn is_due(&self, now: Instant) -> bool {
-        let is_unsure = self.drops.values().any(|drops| (1..DROPS).contains(drops));
+        let is_unsure = self
+            .outgoing
+            .values()
+            .any(|drops| (1..DROPS).contains(drops));
         is_unsure || self.last_round.is_none_or(|last| now >= last + INTERVAL)
     }
 
-    /// The questions of one round. On each network, they go to the peers that follow this node by name.
+    /// The questions of one round. On each network, they go to the peers that follow this node by name. `segments`
+    /// has the forms other than the datagram.
     pub(crate) fn ask(
         &mut self,
-        networks: &BTreeSet<IpNet>,
+        networks: BTreeSet<IpNet>,
+        segments: &[Form],
         lan: &Lan,
         peers: &ProbePeers,
         now: Instant,
     ) -> Vec<Outgoing> {
-        self.drops.retain(|net, _| networks.contains(net));
+        if self.last_round.is_some() && self.outgoing.values().all(|drops| *drops == 0) {
+            self.turn = (self.turn + 1) % (segments.len() + 1);
+        }
+        let form = self
+            .turn
+            .checked_sub(1)
+            .and_then(|index| segments.get(index));
+        let form = form.copied().unwrap_or(Form::Datagram);
         let (before, after): (Vec<_>, Vec<_>) = peers.iter().partition(|(node, _)| **node < lan.me);
         let mut questions = Vec::new();
-        for net in networks {
-            self.drops.entry(*net).or_default();
+        for net in &networks {
             let near = after.iter().chain(&before).filter_map(|(_, addresses)| {
                 addresses.iter().find(|peer| net.contains(&peer.ip()))
             });
             questions.extend(
                 near.take(PEERS)
-                    .filter_map(|peer| outgoing(lan, *peer, Kind::Question)),
+                    .filter_map(|peer| outgoing(lan, *peer, Kind::Question, form)),
             );
         }
+        self.networks = networks;
         if !questions.is_empty() {
             self.last_round = Some(now);
+            self.outgoing
+                .retain(|ip, _| questions.iter().any(|question| question.to.ip() == *ip));
         }
         questions
     }
 
-    /// A network that drops this node's packets.
+    /// A network that drops this node's packets, or the packets for this node. A single peer whose packets do not
+    /// arrive stops passing by itself.
     pub(crate) fn filtered(&self) -> Option<IpNet> {
-        self.drops
-            .iter()
-            .find(|(_, drops)| **drops >= DROPS)
-            .map(|(net, _)| *net)
+        self.networks.iter().copied().find(|net| {
+            [(&self.outgoing, 1), (&self.incoming, PEERS)]
+                .into_iter()
+                .any(|(drops, quorum)| {
+                    let mut near = drops.iter().filter(|(ip, _)| net.contains(*ip));
+                    near.clone().count() >= quorum && near.all(|(_, drops)| *drops >= DROPS)
+                })
+        })
     }
 }
 
@@ -156,10 +196,15 @@ fn answer(question: Datagram, heard: &BTreeSet<Datagram>) -> Kind {
     }
 }
 
-fn outgoing(lan: &Lan, to: SocketAddr, kind: Kind) -> Option<Outgoing> {
+fn outgoing(lan: &Lan, to: SocketAddr, kind: Kind, form: Form) -> Option<Outgoing> {
     let net = lan.networks().find(|net| net.contains(&to.ip()))?;
     let from = *lan.addresses.iter().find(|own| net.contains(*own))?;
-    Some(Outgoing { from, to, kind })
+    Some(Outgoing {
+        from,
+        to,
+        kind,
+        form,
+    })
 }
 
 #[cfg(test)]
@@ -192,7 +237,7 @@ mod tests {
         let (lan_b, peers_b) = node("b", 2, "a", 1);
         let [mut a, mut b] = [(); 2].map(|()| SourceFilter::default());
         let [mut heard_a, mut heard_b] = [(); 2].map(|()| BTreeSet::new());
-        let networks = lan_a.networks().copied().collect();
+        let networks = BTreeSet::from_iter(lan_a.networks().copied());
         let start = Instant::now();
         let mut is_stopped = |round: &usize| {
             let now = start + Duration::from_secs(2 * *round as u64);
@@ -201,7 +246,7 @@ mod tests {
                 kind,
             };
             if a.is_due(now) && rounds[*round] != Down {
-                for question in a.ask(&networks, &lan_a, &peers_a, now) {
+                for question in a.ask(networks.clone(), &[], &lan_a, &peers_a, now) {
                     heard_b.insert(datagram(question.from, question.kind));
                     if rounds[*round] == Open {
                         heard_b.insert(datagram(foreign_source(Family::V4), question.kind));
@@ -226,6 +271,34 @@ mod tests {
     fn lost_frames_and_an_absent_peer_prove_nothing() {
         let rounds = [&[Filters; 2][..], &[Down; 9], &[Open; 5], &[Filters; 2]].concat();
         assert_eq!(stops(&rounds), [0; 0]);
+    }
+
+    #[test]
+    fn a_node_stops_if_the_packets_of_both_its_peers_are_filtered_but_not_for_one_peer() {
+        for (filtered_hosts, stops) in [(&[2, 3][..], true), (&[2], false)] {
+            let (lan, mut peers) = node("a", 1, "b", 2);
+            peers.extend(node("a", 1, "c", 3).1);
+            let mut filter = SourceFilter::default();
+            filter.ask(
+                lan.networks().copied().collect(),
+                &[],
+                &lan,
+                &peers,
+                Instant::now(),
+            );
+            let mut heard = BTreeSet::new();
+            for (round, host) in (0..u16::from(DROPS)).flat_map(|round| [(round, 2), (round, 3)]) {
+                let twin = (!filtered_hosts.contains(&host)).then(|| foreign_source(Family::V4));
+                heard.extend(twin.into_iter().chain([[10, 0, 0, host].into()]).map(|ip| {
+                    Datagram {
+                        source: SocketAddr::new(ip, round * 10 + u16::from(host)),
+                        kind: Kind::Question,
+                    }
+                }));
+            }
+            filter.receive(&heard, &lan, &peers);
+            assert_eq!(filter.filtered().is_some(), stops);
+        }
     }
 
     #[test]

@@ -7,7 +7,7 @@ use std::net::{IpAddr, SocketAddr};
 use ferrolb_core::forwarding::{Action, Detour, DetourRules, SpreadBy};
 use ferrolb_core::range::Family;
 use ipnet::IpNet;
-use netlink_packet_netfilter::nftables::InetHookNumber::PreRouting;
+use netlink_packet_netfilter::nftables::InetHookNumber::{PostRouting, PreRouting};
 use netlink_packet_netfilter::nftables::MetaKey;
 
 use crate::nft::attributes::goto;
@@ -23,7 +23,8 @@ use crate::nft::table::Table;
 
 const BEFORE_KUBE_PROXY: i32 = -105;
 const AFTER_KUBE_PROXY: i32 = -90;
-/// kube-proxy masquerades the packets with this mark, and its forward chain accepts them.
+const AFTER_KUBE_PROXYS_MASQUERADE: i32 = 105;
+/// With its default `masqueradeBit`, kube-proxy masquerades the packets with this mark, and its forward chain accepts them.
 const MASQUERADE: u32 = 0x4000;
 /// `ARPHRD_ETHER`. A VPN's interface has another type.
 const ETHERNET: u16 = 1;
@@ -109,6 +110,7 @@ impl NewTable<'_> {
         self.batch.create_chain(family, entry(family, clients));
         self.batch
             .create_chain(family, strand(family, rules, clients));
+        self.batch.create_chain(family, source_nat());
         if let Clients::Pods { uplinks } = clients {
             let live = rules
                 .all()
@@ -191,6 +193,19 @@ fn strand(family: Family, detours: &DetourRules, clients: &Clients) -> Chain {
         }
     }
     Chain::base("strand", ("filter", PreRouting, AFTER_KUBE_PROXY), rules)
+}
+
+/// Masquerades the marked connections that kube-proxy has not, because it uses another bit.
+fn source_nat() -> Chain {
+    let marked = leased()
+        .load(Field::Meta(MetaKey::Mark))
+        .has_any(MASQUERADE.to_ne_bytes());
+    let rule = marked.conntrack(Conntrack::Translated).other("masq", []);
+    Chain::base(
+        "source_nat",
+        ("nat", PostRouting, AFTER_KUBE_PROXYS_MASQUERADE),
+        vec![rule],
+    )
 }
 
 /// Selects the clients that take the detour. kube-proxy refuses those outside the source ranges, and

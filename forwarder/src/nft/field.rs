@@ -14,6 +14,7 @@ pub(crate) const TCP_FLAGS: Field = Field::transport(13, 1);
 pub(crate) const FIN: u8 = 1;
 pub(crate) const SYN: u8 = 2;
 pub(crate) const RST: u8 = 4;
+pub(crate) const ACK: u8 = 16;
 
 /// A value that belongs to a packet.
 #[derive(Debug, Clone, Copy)]

@@ -32,10 +32,7 @@ pub struct Update {
     pub lan: Lan,
     /// The addresses of Services; no route removes an address.
     pub routes: BTreeMap<IpAddr, Option<Route>>,
-    /// A few ports with ready endpoints. Probes to them show whether the Service proxy uses netfilter.
-    pub samples: Vec<ServicePort>,
-    /// The gossip addresses of the peers that answer probes for a source filter.
-    pub probe_peers: ProbePeers,
+    pub probes: Probes,
     /// The detours of external addresses, if they have changed.
     pub detours: Option<DetourPlan>,
     /// The detours for this node's pods, if they have changed.
@@ -46,6 +43,17 @@ pub struct Update {
     pub ping_sources: Option<PingSources>,
     /// None while the speaker has no configuration.
     pub pools: Option<PoolRules>,
+    /// No further pod will follow this one, so the rules must not outlive the forwarder.
+    pub is_uninstalled: bool,
+}
+
+/// Where the forwarder sends its probes.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Probes {
+    /// A few ports with ready endpoints. Probes to them show whether the Service proxy uses netfilter.
+    pub samples: Vec<ServicePort>,
+    /// The gossip addresses of the peers that answer probes for a source filter.
+    pub peers: ProbePeers,
 }
 
 /// The only clients that may ping each address. Any client may ping the other addresses.

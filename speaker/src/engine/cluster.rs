@@ -192,6 +192,7 @@ impl ClusterState {
             | Update::Frontend(_)
             | Update::Route(..)
             | Update::Ignoring(_)
+            | Update::Uninstalled(_)
             | Update::Backends(_) => {}
             Update::Pod(change) => match change {
                 Change::Apply((key, pod)) => drop(self.pods.insert(key, pod)),

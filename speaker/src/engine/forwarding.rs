@@ -20,6 +20,7 @@ use crate::forwarding::pools::PoolPlan;
 use crate::forwarding::warnings::Warnings;
 use crate::host::interfaces::Links;
 use crate::host::strict_arp::uses_ipvs;
+use crate::k8s;
 use crate::layer2::agent::AgentState;
 use crate::layer2::election::Touched;
 use crate::layer2::forwarder_key::{
@@ -62,8 +63,10 @@ struct Enabled {
     packets: BTreeMap<Action, u64>,
     /// All stray connections since this speaker started.
     strays: u64,
-    /// Whether the plan for the pools has changed since the last update.
-    has_new_pools: bool,
+    /// The speakers' DaemonSet has been deleted.
+    is_uninstalled: bool,
+    /// Whether that, or the plan for the pools, has changed since the last update.
+    has_news: bool,
 }
 
 impl Forwarding {
@@ -75,7 +78,8 @@ impl Forwarding {
                 agent: ForwardingAgent::new(node.clone(), settings.grace, restart_limit, now),
                 packets: BTreeMap::new(),
                 strays: 0,
-                has_new_pools: false,
+                is_uninstalled: false,
+                has_news: false,
             }),
             node,
             annotated: BTreeSet::new(),
@@ -110,9 +114,28 @@ impl Forwarding {
         }
     }
 
+    /// Takes a change that only concerns forwarding.
+    pub(super) fn updated(&mut self, update: k8s::Update) {
+        let Some(enabled) = &mut self.enabled else {
+            return;
+        };
+        let agent = &mut enabled.agent;
+        match update {
+            k8s::Update::Frontend(change) => agent.services_changed(change),
+            k8s::Update::Route(kind, change) => agent.routes_changed(kind, change),
+            k8s::Update::Ignoring(ignores) => agent.objects_ignored(ignores),
+            k8s::Update::Backends(change) => agent.slices_changed(change, Instant::now()),
+            k8s::Update::Uninstalled(is_uninstalled) => {
+                enabled.is_uninstalled = is_uninstalled;
+                enabled.has_news = true;
+            }
+            _ => {}
+        }
+    }
+
     pub(super) fn pools_planned(&mut self, plan: Option<PoolPlan>) {
         if let Some(enabled) = &mut self.enabled {
-            enabled.has_new_pools |= self.pools != plan;
+            enabled.has_news |= self.pools != plan;
         }
         self.pools = plan;
     }
@@ -144,7 +167,8 @@ impl Forwarding {
             exchange,
             packets,
             strays,
-            has_new_pools,
+            is_uninstalled,
+            has_news,
         }) = &mut self.enabled
         else {
             return;
@@ -162,15 +186,19 @@ impl Forwarding {
             agent.forwarder_replied(reply, now);
         }
         agent.poll(touched, state, now);
-        if let Some(scope) = exchange.due(*has_new_pools || agent.has_changes(state), now)
+        if let Some(scope) = exchange.due(*has_news || agent.has_changes(state), now)
             && let Some(update) = agent.take_update(scope, &self.annotated, state, now)
         {
-            *has_new_pools = false;
+            *has_news = false;
             let pools = self.pools.as_ref().map(|plan| PoolRules {
                 restricted: agent.source_ranges.restricted.clone(),
                 ..plan.rules.clone()
             });
-            exchange.send(Update { pools, ..update });
+            exchange.send(Update {
+                pools,
+                is_uninstalled: *is_uninstalled,
+                ..update
+            });
         }
     }
 

@@ -29,21 +29,12 @@ impl Engine {
             }
             Update::Failing(fails) => self.agent.api_server_fails(fails, Instant::now()),
             Update::Listed(at) => self.agent.listed(at),
-            Update::Frontend(change) => {
-                return self.forwarding.tell(|agent| agent.services_changed(change));
-            }
-            Update::Route(kind, change) => {
-                return self
-                    .forwarding
-                    .tell(|agent| agent.routes_changed(kind, change));
-            }
-            Update::Ignoring(ignores) => {
-                return self.forwarding.tell(|agent| agent.objects_ignored(ignores));
-            }
-            Update::Backends(change) => {
-                return self
-                    .forwarding
-                    .tell(|agent| agent.slices_changed(change, Instant::now()));
+            Update::Frontend(_)
+            | Update::Route(..)
+            | Update::Ignoring(_)
+            | Update::Backends(_)
+            | Update::Uninstalled(_) => {
+                return self.forwarding.updated(update);
             }
             _ => {}
         }
@@ -151,6 +142,9 @@ impl Engine {
         }
         self.reporter.touch(touched);
         self.agent.links_changed(self.links.lan_links(), now);
+        let suitable = self.links.suitable().iter();
+        let routers = suitable.filter_map(|link| Some((link.index, link.default_routes.router?)));
+        self.agent.routers_changed(routers.collect());
         if flapped {
             self.agent.carrier_flapped(now);
         }

@@ -89,7 +89,7 @@ impl LocalLinks {
                 bridge: unsuitable.is_none()
                     && link.kind != LinkKind::Bond
                     && links.values().any(is_port),
-                default_routes: link.default_routes.clone(),
+                default_routes: link.default_routes.families.clone(),
                 unsuitable,
             });
         }
@@ -213,7 +213,7 @@ mod tests {
             carrier_changes: 1,
             kind: LinkKind::Plain,
             mtu: 1500,
-            default_routes: Vec::new(),
+            default_routes: crate::host::interfaces::DefaultRoutes::default(),
             drops_clients: false,
             master: None,
             addresses: addresses.clone(),

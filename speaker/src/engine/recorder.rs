@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
+use ferrolb_core::mac::Mac;
+
 use super::takeovers::Takeovers;
 use crate::layer2::agent::Note;
 use crate::layer2::election::{Action, Cause};
@@ -89,6 +91,8 @@ impl Recorder {
         match note {
             Note::Action { .. } => {}
             Note::ProbeAnswered => self.count_probe(ProbeResult::Answered),
+            Note::ProxyFound(mac) => log_proxy(*mac),
+            Note::AnswersLost(node) => log_lost_answers(node),
             Note::Stalled { gap, mute } => {
                 tracing::warn!(
                     stalled_ms = gap.as_millis(),
@@ -285,6 +289,17 @@ fn log_action(action: &Action, services: impl Fn(IpAddr) -> String) {
             "another host is probing this IP and may start to use it"
         ),
     }
+}
+
+fn log_proxy(mac: Mac) {
+    tracing::warn!(%mac, "this host answers for every address, and competes with the speakers; turn off its proxy ARP");
+}
+
+fn log_lost_answers(node: &str) {
+    tracing::warn!(
+        node,
+        "the network drops the answers on behalf of this restarting speaker; moving its IPs"
+    );
 }
 
 fn log_isolation(isolated: bool) {

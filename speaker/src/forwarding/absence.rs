@@ -234,6 +234,8 @@ pub(crate) struct Absences {
     peers: BTreeMap<NodeName, AbsentPeer>,
     /// With most nodes silent, the network or this node is the likelier cause.
     is_majority: bool,
+    /// The default router votes with the silent nodes.
+    is_router_silent: bool,
 }
 
 #[derive(Debug)]
@@ -249,11 +251,13 @@ impl Absences {
             grace,
             peers: BTreeMap::new(),
             is_majority: false,
+            is_router_silent: false,
         }
     }
 
     /// Follows the agent of node `me`.
     pub(crate) fn update(&mut self, me: &str, state: &AgentState<'_>, now: Instant) {
+        self.is_router_silent = state.silence.may_be_cut_off;
         let members = state.peers.members();
         let dead = members
             .iter()
@@ -298,8 +302,8 @@ impl Absences {
         }
         let was_majority = std::mem::replace(&mut self.is_majority, silent * 2 > nodes);
         // While we may be cut off ourselves, no grace time runs out.
-        let is_cut_off = was_majority || self.is_majority;
-        let grace = if is_cut_off {
+        let is_cut_off = was_majority || self.is_majority || self.is_router_silent;
+        let grace = if was_majority || self.is_majority {
             self.grace.max(REJOIN)
         } else {
             self.grace
@@ -308,7 +312,7 @@ impl Absences {
             let known = self.peers.remove(&node);
             let mut state = known.as_ref().map(|peer| peer.absence);
             if is_cut_off && let Some(Absence::Away { grace_ends, .. }) = &mut state {
-                *grace_ends = now + grace;
+                *grace_ends = now + grace.max(Duration::from_millis(1));
             }
             if let Some(absence) = Absence::next(state, evidence(&node), grace, now) {
                 let addresses = known.map_or_else(|| addresses(&node), |peer| peer.addresses);

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use ferrolb_cluster::backends::{Backends, Frontend};
 use ferrolb_cluster::sticky_routes::{RouteKind, StickyRoute};
 use ferrolb_core::change::Change;
-use ferrolb_core::forwarding::{Reply, Scope, Update};
+use ferrolb_core::forwarding::{Probes, Reply, Scope, Update};
 use ferrolb_core::key::NodeName;
 use ipnet::IpNet;
 
@@ -138,7 +138,10 @@ impl ForwardingAgent {
         self.source_ranges.update(&self.index);
         let plans = self.detours.take(scope == Scope::All);
         Some(Update {
-            samples,
+            probes: Probes {
+                samples,
+                ..routes.probes
+            },
             detours: plans.external,
             pod_detours: plans.pods,
             resets: plans.resets,

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-use ferrolb_core::forwarding::{MAX_NODE_SETS, MAX_SPREAD, Route, Scope, Spread, Update};
+use ferrolb_core::forwarding::{MAX_NODE_SETS, MAX_SPREAD, Probes, Route, Scope, Spread, Update};
 use ferrolb_core::key::NodeName;
 
 use super::absence::Absences;
@@ -82,8 +82,11 @@ impl Routes {
                 .into_iter()
                 .map(|ip| (ip, self.route(ip, state)))
                 .collect(),
-            samples: Vec::new(),
-            probe_peers: self.members.probe_peers(state),
+            probes: Probes {
+                samples: Vec::new(),
+                peers: self.members.probe_peers(state),
+            },
+            is_uninstalled: false,
             detours: None,
             pod_detours: None,
             resets: None,

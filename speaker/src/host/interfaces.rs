@@ -2,6 +2,7 @@
 //! them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 
 use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
@@ -32,8 +33,7 @@ pub struct Link {
     pub carrier_changes: u32,
     pub kind: LinkKind,
     pub mtu: u32,
-    /// The families whose default route uses this link; empty if the node has no other link in use.
-    pub default_routes: Vec<Family>,
+    pub default_routes: DefaultRoutes,
     /// The reverse path filter drops the packets of IPv4 clients on this link.
     pub drops_clients: bool,
     /// Index of the bridge or bond that this link is a port of. A VRF does not
@@ -41,6 +41,15 @@ pub struct Link {
     pub master: Option<u32>,
     /// IPv4 and IPv6 addresses with their prefix lengths, the oldest first.
     pub addresses: Vec<IpNet>,
+}
+
+/// The default routes that use a link.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct DefaultRoutes {
+    /// Empty if the node has no other link in use.
+    pub families: Vec<Family>,
+    /// The next hop of the first route.
+    pub router: Option<IpAddr>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -25,7 +25,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-use crate::host::interfaces::{Link, LinkKind, Links, Patterns, suitable};
+use crate::host::interfaces::{DefaultRoutes, Link, LinkKind, Links, Patterns, suitable};
 use crate::host::{default_routes, reverse_path};
 use ferrolb_cluster::netlink;
 use ferrolb_core::mac::Mac;
@@ -246,7 +246,7 @@ fn read_link(message: &LinkMessage) -> Link {
         carrier_changes: 0,
         kind,
         mtu: 0,
-        default_routes: Vec::new(),
+        default_routes: DefaultRoutes::default(),
         drops_clients: false,
         master: None,
         addresses: Vec::new(),

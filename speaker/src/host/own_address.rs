@@ -225,7 +225,7 @@ mod tests {
             carrier_changes: 1,
             kind: crate::host::interfaces::LinkKind::Plain,
             mtu: 1500,
-            default_routes: Vec::new(),
+            default_routes: crate::host::interfaces::DefaultRoutes::default(),
             drops_clients: false,
             master: None,
             addresses: Vec::from_iter(addresses.split_whitespace().map(|net| net.parse().unwrap())),

@@ -80,7 +80,7 @@ mod tests {
             carrier_changes: 0,
             kind: crate::host::interfaces::LinkKind::NoArp,
             mtu: 1500,
-            default_routes: Vec::new(),
+            default_routes: crate::host::interfaces::DefaultRoutes::default(),
             drops_clients: false,
             master: None,
             addresses: Vec::new(),

@@ -8,6 +8,7 @@ mod relay;
 mod relist;
 mod routes;
 mod secret;
+mod uninstall;
 mod update;
 mod watches;
 

@@ -41,6 +41,7 @@ impl Relay {
             | Update::Backends(_)
             | Update::Route(..)
             | Update::Ignoring(_)
+            | Update::Uninstalled(_)
             | Update::Pod(_)
             | Update::Config(_)
             | Update::Access(_)

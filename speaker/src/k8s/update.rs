@@ -25,6 +25,8 @@ pub enum Update {
     Route(RouteKind, Change<StickyRoute>),
     /// Whether the watches for forwarding ignore some objects for lack of memory.
     Ignoring(bool),
+    /// Whether the speakers' DaemonSet has been deleted; only with forwarding.
+    Uninstalled(bool),
     Node(Change<NodeView>),
     /// A speaker's pod, by name.
     Pod(Change<(ObjectKey, SpeakerPod)>),

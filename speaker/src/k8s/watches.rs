@@ -17,7 +17,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::relay::Relay;
 use super::update::Update;
-use super::{access, pods, relist, routes};
+use super::{access, pods, relist, routes, uninstall};
 use ferrolb_eligibility::ServiceView;
 
 const SPEAKER_PODS: &str = "app.kubernetes.io/name=ferrolb,app.kubernetes.io/component=speaker";
@@ -58,6 +58,10 @@ impl Watches<'_> {
                 seen.clone(),
             );
             tasks.spawn_until(routes, self.cancel, task);
+            let api = Api::namespaced(self.client.clone(), namespace);
+            let speakers = Selection::all().labels(SPEAKER_PODS);
+            let task = uninstall::watch(api, speakers, self.answers.clone(), seen.clone());
+            tasks.spawn_until("DaemonSet", self.cancel, task);
         }
         tasks.spawn_infallible("relay", relay(relayed, self.updates.clone(), ignored));
         let answers = self.answers.clone();

@@ -168,12 +168,14 @@ impl Peers {
 
     /// The members that report about other nodes, without the members that only count as alive during a
     /// restart. The agent calls this in every turn, so members without reports are filtered out first.
-    fn reporting(&self) -> impl Iterator<Item = &Peer> {
+    pub fn reporting(&self) -> impl Iterator<Item = &Peer> {
         let speaks = |node: &NodeName| {
             let both = self.view.members.get(node).zip(self.read.get(node));
             both.is_some_and(|(member, read)| member.alive && member.generation == read.generation)
         };
-        let reports = |peer: &Peer| !peer.restarting.is_empty() || !peer.failed.is_empty();
+        let reports = |peer: &Peer| {
+            !(peer.restarting.is_empty() && peer.failed.is_empty() && peer.unhelped.is_empty())
+        };
         let peers = self.peers.iter();
         let reporting = peers.filter(move |(node, peer)| reports(peer) && speaks(node));
         reporting.map(|(_, peer)| peer)

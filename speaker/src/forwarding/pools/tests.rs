@@ -22,7 +22,7 @@ fn plan(pool: &str, advertisement: &str) -> PoolPlan {
         carrier_changes: 1,
         kind: LinkKind::Plain,
         mtu: 1500,
-        default_routes: Vec::new(),
+        default_routes: crate::host::interfaces::DefaultRoutes::default(),
         drops_clients: false,
         master: None,
         addresses: addresses.iter().map(|net| net.parse().unwrap()).collect(),

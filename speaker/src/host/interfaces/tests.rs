@@ -16,7 +16,7 @@ fn lan_nic() -> Link {
         carrier_changes: 1,
         kind: LinkKind::Plain,
         mtu: 1500,
-        default_routes: Vec::new(),
+        default_routes: crate::host::interfaces::DefaultRoutes::default(),
         drops_clients: false,
         master: None,
         addresses: Vec::new(),

@@ -229,8 +229,9 @@ impl Agent {
     }
 
     pub(super) fn send_due(&mut self, mute: bool, now: Instant) {
-        let links = self.links.in_use();
         let outputs = &mut Outputs::default();
+        self.links.send_due(&self.peers, now, outputs);
+        let links = self.links.in_use();
         let links_of = self.candidates.links();
         let routes = Routes { links, links_of };
         let is_new = |ip| is_new(ip, self.peers.members(), &self.election);

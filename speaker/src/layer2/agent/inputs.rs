@@ -1,6 +1,6 @@
 //! The messages that the agent receives. Each records a change; the next poll decides.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -9,19 +9,16 @@ use ferrolb_core::announcement::ForeignHost;
 use ferrolb_core::key::NodeName;
 use ferrolb_eligibility::Placement;
 
-use super::decide::is_new;
 use super::membership::StopCause;
 use super::up_delay::REPORTED_WITHIN;
 use super::{Agent, Note};
 use crate::gossip::View;
-use crate::layer2::election::Action;
 use crate::layer2::links::LanLink;
 use crate::layer2::liveness::monitor::Loss;
 use crate::layer2::liveness::restart::PortAnswer;
 use crate::layer2::peers::ListedNodes;
 use crate::layer2::policy::DesiredIp;
 use crate::layer2::wire::client::Client;
-use crate::layer2::wire::frame::FrameKind;
 use crate::layer2::wire::hello::HelloAnswer;
 use crate::layer2::wire::sightings::Sighting;
 
@@ -81,6 +78,11 @@ impl Agent {
         }
     }
 
+    /// Replaces the default routers, by the kernel index of their links.
+    pub fn routers_changed(&mut self, routers: BTreeMap<u32, IpAddr>) {
+        self.links.uplink.routers = routers;
+    }
+
     /// A link lost carrier and regained it before we noticed, so a peer may have taken our IPs
     /// over.
     pub fn carrier_flapped(&mut self, now: Instant) {
@@ -95,59 +97,6 @@ impl Agent {
         } else {
             Loss::ArpReplies
         });
-    }
-
-    /// Another host claimed an IP on the LAN. Any such frame also shows that our switch port
-    /// forwards.
-    pub fn observe(&mut self, seen: &Sighting) {
-        if self.monitoring.silence.take_reply(seen) {
-            return;
-        }
-        let ip = seen.ip;
-        let mac = seen.mac;
-        let now = seen.at;
-        self.links.received(seen.link, now);
-        let is_watched = self.candidates.desired().contains_key(&ip) || self.monitoring.watches(ip);
-        if !is_watched || self.monitoring.ignored_hosts.contains(&mac) {
-            return;
-        }
-        let members = self.peers.members();
-        let is_foreign = members.with_mac(mac).is_none();
-        if is_foreign {
-            let hello = self.monitoring.unheard.ask(&self.node, seen);
-            self.outputs.extend(hello);
-        }
-        let tests = matches!(seen.kind, FrameKind::ArpProbe | FrameKind::DadProbe);
-        // A foreign host that probes an address while we do may take it (RFC 5227 §2.1.1); of two
-        // speakers, one gives way. Clients without an address use the same form to resolve an IP
-        // that is in use.
-        let tests_too =
-            tests && self.election.is_probing(ip) && is_new(ip, members, &self.election);
-        let rival = members.with_mac(mac).filter(|_| tests_too);
-        if rival.is_some_and(|node| self.election.break_tie(ip, node, now)) {
-            self.transmissions.stop_probing(ip);
-        }
-        if tests && !(is_foreign && tests_too) {
-            if is_foreign && seen.kind == FrameKind::DadProbe && self.election.answers(ip) {
-                self.apply(vec![Action::Tested { ip, mac }], now);
-            }
-            return;
-        }
-        let announced = self.election.answers(ip);
-        let links = self.links.in_use();
-        self.monitoring.observe(seen, announced, &self.peers, links);
-        let was_probing = self.election.is_probing(ip);
-        let lan = &self.monitoring.lan;
-        let host = ForeignHost { mac, tests };
-        let mut actions = self.election.claim_seen(ip, host, members, lan, now);
-        if is_foreign && self.transmissions.defend(seen, self.published.on_behalf()) {
-            actions.push(Action::Conflict { ip, mac });
-        }
-        if was_probing && !self.election.is_probing(ip) {
-            self.transmissions.stop_probing(ip);
-            self.outputs.note(Note::ProbeAnswered);
-        }
-        self.apply(actions, now);
     }
 
     /// A speaker replied to a hello. Gossip may not know that speaker.
@@ -239,6 +188,12 @@ impl Agent {
         self.transmissions.leftover.count(ip.is_ipv4().into(), at);
         if self.peers.members().with_mac(client.mac()).is_none() {
             self.transmissions.unicasts.clients.asked(ip, client, at);
+            if self.published.on_behalf().contains_key(&ip)
+                && let Some(claim) = self.peers.members().claims_on(ip).live
+            {
+                let restarts = &mut self.monitoring.restarts;
+                restarts.answered(claim.node, ip, client.mac(), at, &mut self.outputs);
+            }
         }
     }
 

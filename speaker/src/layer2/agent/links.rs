@@ -6,8 +6,10 @@ use std::time::Instant;
 
 use super::output::{Note, Outputs};
 use super::up_delay::DelayedLinks;
+use super::uplink::Uplink;
 use crate::layer2::gossip_keys;
 use crate::layer2::links::LanLink;
+use crate::layer2::peers::Peers;
 
 #[derive(Debug, Default)]
 pub(super) struct OwnLinks {
@@ -16,6 +18,7 @@ pub(super) struct OwnLinks {
     /// The links with carrier that are not delayed.
     in_use: Vec<LanLink>,
     pub(super) delayed: DelayedLinks,
+    pub(super) uplink: Uplink,
     /// Links whose new MAC address we have not announced yet.
     new_macs: BTreeSet<u32>,
 }
@@ -44,6 +47,12 @@ impl OwnLinks {
     /// A frame of another station was received on a link.
     pub(super) fn received(&mut self, link: u32, at: Instant) {
         self.delayed.received(link, at);
+    }
+
+    /// Asks other stations whether our ports forward, where that is unknown.
+    pub(super) fn send_due(&mut self, peers: &Peers, now: Instant, outputs: &mut Outputs) {
+        self.uplink
+            .send_due(&self.in_use, self.delayed.quiet(), peers, now, outputs);
     }
 
     /// Ends the delays that are over. Returns true if there were any.

@@ -4,10 +4,10 @@
 //! engine carries the outputs out on the LAN and in gossip; the simulation does so in virtual
 //! networks. The cost of a poll is proportional to what has changed.
 //!
-//! - `inputs` receives messages, and `changes` tracks what they made out of date.
+//! - `inputs` and `sightings` receive messages, and `changes` tracks what they made out of date.
 //! - `decide` runs the election.
 //! - `membership` and `access` track the speaker's life cycle and its access to the API server.
-//! - `links` and `up_delay` choose the links to use.
+//! - `links` and `up_delay` choose the links to use, and `uplink` tests their switch ports.
 //! - `monitoring` connects the neighbour table.
 //! - `transmissions` schedules probes and announcements for IPs, and `unicasts` repeats those to clients.
 //! - `published` tracks what gossip and the responder know.
@@ -20,12 +20,15 @@ mod decide;
 mod helping;
 mod inputs;
 mod links;
+mod lost_answers;
 mod membership;
 mod monitoring;
 mod output;
 mod probe_frames;
+mod proxy_arp;
 mod published;
 mod restart_reports;
+mod sightings;
 mod stall;
 mod state;
 #[cfg(test)]
@@ -34,6 +37,7 @@ mod transmissions;
 mod unheard;
 mod unicasts;
 mod up_delay;
+mod uplink;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -181,6 +185,7 @@ impl Agent {
         if self.links.release(|| peers.live_addresses(), now, outputs) {
             self.changes.links = true;
         }
+        self.end_proxy_test(now);
         self.settle(now);
         self.refresh(now);
         self.decide(&KeptClaims::default(), now);
@@ -188,6 +193,10 @@ impl Agent {
         self.published.isolated(isolated, &mut self.outputs);
         let mute = self.is_confirming(now);
         self.send_due(mute, now);
+        let silence = &mut self.monitoring.silence;
+        let is_alone =
+            self.peers.members().live().next().is_none() && silence.to_detour().next().is_some();
+        silence.may_be_cut_off = self.links.uplink.is_in_doubt(is_alone, now);
         // Renew even while mute, so that the responder knows that the engine runs.
         let until = if mute {
             now

@@ -76,6 +76,10 @@ pub enum Note {
     },
     /// Another host answered for an IP that was being probed.
     ProbeAnswered,
+    /// This host answers for every address, so we disregard its answers to our probes.
+    ProxyFound(Mac),
+    /// Clients do not receive our answers for this node, whose speaker is restarting.
+    AnswersLost(NodeName),
     Stalled {
         /// The length of the stall.
         gap: Duration,

@@ -1,11 +1,13 @@
 //! Combines our own evidence of peers' restarts with the reports of other peers, and publishes ours.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::time::{Duration, Instant};
 
 use ferrolb_core::key::NodeName;
+use ferrolb_core::mac::Mac;
 
+use super::lost_answers::LostAnswers;
 use super::output::{Note, Outputs};
 use crate::layer2::gossip_keys::{self, Stage};
 use crate::layer2::liveness::table::Neighbours;
@@ -15,6 +17,8 @@ use crate::layer2::peers::Peers;
 /// A peer can withdraw its report before the news reaches us that the next speaker is ready. Until then we
 /// see a dead speaker, or a new one without claims, so the report counts for this much longer.
 const NEWS_DELAY: Duration = Duration::from_millis(250);
+/// For how long we publish that our answers for a node are lost. Each watcher then ends that restart.
+const LOSS_REPORT: Duration = Duration::from_secs(2);
 
 /// The reports about restarts that we receive and publish.
 #[derive(Debug)]
@@ -27,15 +31,40 @@ pub(super) struct RestartReports {
     published: BTreeMap<NodeName, u64>,
     /// When other peers last reported each restart.
     last_reported: BTreeMap<NodeName, Instant>,
+    answers: LostAnswers,
+    /// The nodes for which we answer in vain, each with the end of that report.
+    unhelped: BTreeMap<NodeName, Instant>,
 }
 
 impl RestartReports {
-    pub(super) const fn new(limit: Duration) -> Self {
+    pub(super) fn new(limit: Duration) -> Self {
         Self {
             limit,
             exited: BTreeSet::new(),
             published: BTreeMap::new(),
             last_reported: BTreeMap::new(),
+            answers: LostAnswers::default(),
+            unhelped: BTreeMap::new(),
+        }
+    }
+
+    /// We have answered a `client` on behalf of `owner`. If such answers are lost, the owner's IPs must move.
+    pub(super) fn answered(
+        &mut self,
+        owner: &NodeName,
+        ip: IpAddr,
+        client: Mac,
+        now: Instant,
+        outputs: &mut Outputs,
+    ) {
+        if self.answers.answered(ip, client, now)
+            && self
+                .unhelped
+                .insert(owner.clone(), now + LOSS_REPORT)
+                .is_none()
+        {
+            outputs.note(Note::AnswersLost(owner.clone()));
+            outputs.publish(vec![gossip_keys::unhelped(owner, true)]);
         }
     }
 
@@ -69,9 +98,17 @@ impl RestartReports {
         }
         let reported: BTreeSet<&NodeName> = peers.reported_restarts().collect();
         self.adopt(table, &reported, peers);
-        halted
-            .iter()
-            .for_each(|node| table.give_up_restart(node, now));
+        for (node, _) in self.unhelped.extract_if(.., |_, until| *until <= now) {
+            outputs.publish(vec![gossip_keys::unhelped(&node, false)]);
+        }
+        let unhelped = self
+            .unhelped
+            .keys()
+            .chain(peers.reporting().flat_map(|peer| &peer.unhelped));
+        let unhelped = unhelped.filter(|node| peers.restarting().contains(*node));
+        for node in halted.iter().chain(unhelped) {
+            table.give_up_restart(node, now);
+        }
         let has_exited = |node: &str| {
             let member = peers.view().members.get(node);
             member.is_some_and(|member| self.exited.contains(&member.addr))

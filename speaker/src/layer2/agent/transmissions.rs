@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use super::output::{Output, Outputs};
+use super::proxy_arp::Proxies;
 use super::published::{OnBehalf, Published};
 use super::unicasts::Unicasts;
 use crate::layer2::announcer::{AnnounceOptions, Announcer};
@@ -29,6 +30,7 @@ pub(super) struct Transmissions {
     prober: Prober,
     pub(super) announcer: Announcer,
     pub(super) unicasts: Unicasts,
+    pub(super) proxies: Proxies,
     /// When we last scheduled a check for proxy ARP.
     proxy_checked: Option<Instant>,
     pub(super) budget: ArpBudget,
@@ -45,6 +47,7 @@ impl Transmissions {
             prober: Prober::default(),
             announcer: Announcer::new(options),
             unicasts: Unicasts::new(now),
+            proxies: Proxies::default(),
             proxy_checked: None,
             budget: ArpBudget::new(Share::Ips, options.arp_limit),
             leftover: Leftover::default(),
@@ -61,6 +64,7 @@ impl Transmissions {
             Action::Probe { ip, from, until } => self.prober.start(*ip, *from, *until),
             Action::TakeOver { ip, cause, .. } => {
                 self.announcer.start(*ip, last_sign.unwrap_or(now), now);
+                self.unicasts.set_moved(*ip, *cause != Cause::Fresh);
                 if *cause == Cause::Fresh {
                     self.check_for_proxy(*ip, now);
                 }
@@ -73,6 +77,7 @@ impl Transmissions {
             Action::Withdraw { ip, .. } => {
                 self.announcer.stop(*ip);
                 self.prober.stop(*ip);
+                self.unicasts.set_moved(*ip, false);
             }
             Action::Conflict { .. } | Action::Tested { .. } => {}
         }

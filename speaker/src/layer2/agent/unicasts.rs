@@ -33,13 +33,15 @@ struct Round {
     /// The IPs that have been announced since their clients were last queued.
     announced: BTreeSet<IpAddr>,
     has_news: bool,
+    /// The IPs that we have taken over, and whose clients have not all been told once.
+    moved: BTreeSet<IpAddr>,
     /// The clients that wait, with the next one last.
     waiting: Vec<(IpAddr, Client)>,
 }
 
 impl Round {
-    /// Queues the clients of the announced IPs. A repeat waits until its IP's clients have had their turn, so that a
-    /// slow rate starves no client.
+    /// Queues the clients of the announced IPs. A repeat waits until its IP's clients have had their turn, and stands
+    /// behind the clients of any moved IP that have not. So a slow rate starves no client.
     fn refill(&mut self, clients: &Clients) {
         if !std::mem::take(&mut self.has_news) && !self.waiting.is_empty() {
             return;
@@ -49,6 +51,7 @@ impl Round {
         self.waiting = clients.of(&(&self.announced | &begun));
         self.waiting
             .retain(|entry| !begun.contains(&entry.0) || waiting.contains(entry));
+        self.waiting.sort_by_key(|(ip, _)| self.moved.contains(ip));
         self.announced.retain(|ip| begun.contains(ip));
     }
 }
@@ -69,6 +72,16 @@ impl Unicasts {
         self.inherit_at = Some(now + INHERIT_AFTER);
     }
 
+    /// This node has taken an IP over, or has withdrawn it.
+    pub(super) fn set_moved(&mut self, ip: IpAddr, is_taken: bool) {
+        let moved = &mut self.rounds.entry(Family::of(ip)).or_default().moved;
+        if is_taken {
+            moved.insert(ip);
+        } else {
+            moved.remove(&ip);
+        }
+    }
+
     /// An IP has been announced by broadcast. Gossip may have brought more clients since the last time.
     pub(super) fn announced(&mut self, ip: IpAddr, peers: &Peers) {
         self.adopt(ip, peers);
@@ -87,6 +100,10 @@ impl Unicasts {
         round.refill(&self.clients);
         while (round.waiting.pop_if(|(ip, _)| !answering.contains_key(ip))).is_some() {}
         let next = round.waiting.pop_if(|(ip, _)| allows(*ip))?;
+        if round.moved.contains(&next.0) && !round.waiting.iter().rev().any(|(ip, _)| *ip == next.0)
+        {
+            round.moved.remove(&next.0);
+        }
         self.sent += 1;
         Some(next)
     }

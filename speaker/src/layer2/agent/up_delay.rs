@@ -3,7 +3,8 @@
 //!
 //! Carrier returns before the switch or the kernel forwards frames: spanning tree blocks a port for
 //! half a minute. A node that hears no peer during that time would take every IP. If an earlier
-//! peer is gone for good, a frame from any other station shows that the port forwards.
+//! peer is gone for good, a frame from any other station shows that the port forwards, and
+//! `uplink` asks for one.
 //!
 //! We remember a link without carrier, because it shows that its network exists. Otherwise we would
 //! announce that network's IPs on any link, as we do for routed pools. All nodes may lose the same
@@ -104,6 +105,15 @@ impl DelayedLinks {
     pub(super) fn any_is_due(&self, now: Instant) -> bool {
         let mut all = self.0.iter();
         all.any(|delayed| delayed.has_carrier || now - delayed.since > MAX_UP_DELAY)
+    }
+
+    /// The links that have their carrier again, but no sign that the switch forwards.
+    pub(super) fn quiet(&self) -> impl Iterator<Item = &LanLink> {
+        let quiet = self
+            .0
+            .iter()
+            .filter(|delayed| delayed.has_carrier && delayed.forwards_since.is_none());
+        quiet.map(|delayed| &delayed.link)
     }
 
     /// The delayed links, as they were when they lost carrier.

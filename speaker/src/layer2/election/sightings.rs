@@ -5,6 +5,7 @@ use std::time::Instant;
 
 use ferrolb_core::announcement::ForeignHost;
 use ferrolb_core::key::NodeName;
+use ferrolb_core::mac::Mac;
 
 use super::context::ClaimSource;
 use super::{Action, Election, LanState, Members, Reachability, YIELDING, rank};
@@ -58,6 +59,23 @@ impl Election {
             state.claim_seen(host, source, ctx);
         });
         actions
+    }
+
+    /// Forgets that a foreign host has answered our probes, and returns the IPs that we may probe again.
+    pub fn disregard(&mut self, host: Mac, now: Instant) -> Vec<IpAddr> {
+        let is_blocked = |ip: &IpAddr| {
+            self.foreign_host(*ip)
+                .is_some_and(|other| other.mac == host)
+        };
+        let blocked = Vec::from_iter(self.ips.keys().copied().filter(is_blocked));
+        for ip in &blocked {
+            self.change(*ip, now, &mut Vec::new(), |state, _| {
+                if let Some(candidate) = state.candidate_mut() {
+                    candidate.forget_obstacles();
+                }
+            });
+        }
+        blocked
     }
 
     /// The peer `node` probes a new IP while we do. Returns true if we give way.

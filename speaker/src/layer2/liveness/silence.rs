@@ -66,6 +66,8 @@ pub struct SilenceWatch {
     coverage: Coverage,
     kernels: BTreeMap<NodeName, Kernel>,
     budget: ArpBudget,
+    /// Our default router is silent too, so the fault may be our own.
+    pub may_be_cut_off: bool,
 }
 
 #[derive(Debug, Default)]
@@ -174,6 +176,7 @@ impl SilenceWatch {
             coverage,
             kernels: BTreeMap::new(),
             budget: ArpBudget::new(Share::Kernels, arp_limit),
+            may_be_cut_off: false,
         }
     }
 
@@ -294,7 +297,10 @@ impl SilenceWatch {
 
     /// The nodes to report to the controller.
     pub fn to_report(&self) -> impl Iterator<Item = &NodeName> {
-        let watched = self.kernels.iter().filter(|(_, kernel)| kernel.is_watched);
+        let watched = self
+            .kernels
+            .iter()
+            .filter(|(_, kernel)| kernel.is_watched && !self.may_be_cut_off);
         let confirmed = watched.filter(|(_, kernel)| kernel.silence == Some(Silence::Confirmed));
         confirmed.map(|(node, _)| node)
     }

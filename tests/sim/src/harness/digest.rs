@@ -6,6 +6,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::Write;
 use std::time::Instant;
 
+use ferrolb_core::forwarding::Update;
 use ferrolb_speaker::layer2::agent::{Note, Output};
 use ferrolb_speaker::layer2::election::Action;
 
@@ -51,6 +52,13 @@ impl Digest {
                 ..
             }) => (ip, *from - start, *until - start).hash(hash),
             other => format!("{other:?}").hash(hash),
+        }
+    }
+
+    /// Adds an update for a station's forwarder.
+    pub(crate) fn add_update(&mut self, station: usize, update: &Update, now: Instant) {
+        if self.file.is_some() {
+            (station, now - self.start, format!("{update:?}")).hash(&mut self.hash);
         }
     }
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use ferrolb_core::change::Change;
-use ferrolb_core::forwarding::{DetourPlan, ProxyRules, Reply, ResetPlan, Scope};
+use ferrolb_core::forwarding::{DetourPlan, ProxyRules, Reply, ResetPlan, Scope, Update};
 use ferrolb_speaker::ForwardingAgent;
 use ferrolb_speaker::layer2::agent::Agent;
 
@@ -42,7 +42,13 @@ impl Forwarding {
     }
 
     /// Follows the agent of layer 2. Returns whether the forwarder has got other plans.
-    pub(crate) fn poll(&mut self, layer2: &mut Agent, site: &Site, now: Instant) -> bool {
+    pub(crate) fn poll(
+        &mut self,
+        layer2: &mut Agent,
+        site: &Site,
+        record: impl FnOnce(&Update),
+        now: Instant,
+    ) -> bool {
         if std::mem::replace(&mut self.listed, site.version) != site.version {
             self.agent
                 .slices_changed(Change::Reset(site.slices.clone()), now);
@@ -60,6 +66,7 @@ impl Forwarding {
         let Some(update) = self.agent.take_update(scope, &BTreeSet::new(), &state, now) else {
             return false;
         };
+        record(&update);
         self.updated = Some(now);
         let reply = Reply::Applied {
             missing: BTreeMap::new(),

@@ -9,6 +9,7 @@ use ferrolb_core::key::NodeName;
 use ferrolb_speaker::layer2::agent::Agent;
 
 use crate::harness::controller::Controller;
+use crate::harness::digest::Digest;
 use crate::harness::forwarding::Forwarding;
 use crate::harness::member::{Who, station_of};
 use crate::harness::site::{Site, pod_at};
@@ -95,6 +96,7 @@ impl Verdicts {
         who: Who,
         agent: &mut Agent,
         grace: Option<Duration>,
+        digest: &mut Digest,
         now: Instant,
     ) {
         let (by, _) = who;
@@ -105,7 +107,12 @@ impl Verdicts {
         let silent = BTreeSet::from_iter(agent.state().silence.to_report().cloned());
         let (mut has_plans, mut wait) = (false, Duration::ZERO);
         if let Some(forwarding) = &mut engine.forwarding {
-            has_plans = forwarding.poll(agent, &self.site, now);
+            has_plans = forwarding.poll(
+                agent,
+                &self.site,
+                |update| digest.add_update(by, update, now),
+                now,
+            );
             wait = forwarding
                 .agent
                 .grace_for_marks(agent.state().peers, &silent, now);
@@ -174,6 +181,7 @@ impl World {
                 (station, process.start),
                 &mut process.speaker.agent,
                 grace,
+                &mut self.digest,
                 self.now,
             );
         }

@@ -125,8 +125,13 @@ impl Crowd {
                 continue;
             };
             agent.poll(self.now);
-            self.verdicts
-                .note((station, 1), agent, self.mode.grace(station), self.now);
+            self.verdicts.note(
+                (station, 1),
+                agent,
+                self.mode.grace(station),
+                &mut self.digest,
+                self.now,
+            );
             for output in agent.take_outputs() {
                 self.probes.add(station, &output, self.now);
                 self.digest.add(station, &output, self.now);

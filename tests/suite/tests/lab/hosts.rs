@@ -1,6 +1,7 @@
 //! Tests of the kernels, NICs and switches of real machines.
 
 pub(crate) mod arp_inspection;
+pub(crate) mod hostile_lans;
 pub(crate) mod kernels;
 pub(crate) mod layouts;
 pub(crate) mod nics;

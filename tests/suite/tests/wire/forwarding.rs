@@ -2,6 +2,7 @@
 
 pub(crate) mod checks;
 pub(crate) mod commits;
+pub(crate) mod filters;
 pub(crate) mod flows;
 pub(crate) mod resets;
 pub(crate) mod unprivileged;
@@ -59,8 +60,8 @@ fn update() -> Update {
         routes: routes
             .map(|(address, spread)| (ip(address), Some(route(spread))))
             .into(),
-        samples: Vec::new(),
-        probe_peers: [].into(),
+        probes: ferrolb_core::forwarding::Probes::default(),
+        is_uninstalled: false,
         detours: Some(DetourPlan::default()),
         pod_detours: Some(DetourPlan::default()),
         resets: None,
@@ -249,7 +250,7 @@ pub(crate) fn ping_is_answered_only_within_the_source_ranges() {
 /// Without its rules the forwarder sees no probe, just as beside an eBPF proxy.
 pub(crate) fn flushed_rules_are_written_again() {
     let (lan, mut update) = (Lan::new(), update());
-    update.samples = vec![port(KEPT, Protocol::Tcp)];
+    update.probes.samples = vec![port(KEPT, Protocol::Tcp)];
     let (mut forwarder, start) = (Forwarder::default(), Instant::now());
     for round in 0..3 {
         let now = start + round * Duration::from_secs(2);

@@ -26,7 +26,7 @@ use libtest_mimic::{Arguments, Failed, Trial};
 /// A test; it panics if it does not hold.
 type Test = fn();
 
-const TESTS: [(&str, Test); 74] = [
+const TESTS: [(&str, Test); 76] = [
     (
         "answers_arping_only_for_owned_ips",
         answering::answers_arping_only_for_owned_ips,
@@ -230,7 +230,15 @@ const TESTS: [(&str, Test); 74] = [
     ),
     (
         "a_source_filter_stops_only_the_node_behind_it",
-        forwarding::checks::a_source_filter_stops_only_the_node_behind_it,
+        forwarding::filters::a_source_filter_stops_only_the_node_behind_it,
+    ),
+    (
+        "a_firewall_between_nodes_is_found_if_it_would_drop_passed_segments",
+        forwarding::filters::a_firewall_between_nodes_is_found_if_it_would_drop_passed_segments,
+    ),
+    (
+        "a_detour_masquerades_without_kube_proxy",
+        forwarding::checks::a_detour_masquerades_without_kube_proxy,
     ),
     (
         "a_strict_reverse_path_filter_stops_passing_across_links",

@@ -175,3 +175,49 @@ fn clients_probe_during_verification_is_no_conflict() {
         .filter(|output| matches!(output, Output::Note(_)));
     assert_eq!(notes.count(), 0, "{outputs:?}");
 }
+
+/// The foreign host answers the probes for these addresses at once.
+fn owns_the_ip_beside(answers_for: impl Fn(IpAddr) -> bool, router: Option<IpAddr>) -> bool {
+    let start = Instant::now();
+    let mut agent = testing([], start);
+    agent.routers_changed(router.map(|ip| (2, ip)).into_iter().collect());
+    for now in (0..100).map(|step| start + STALL_LIMIT / 4 * step) {
+        agent.poll(now);
+        for output in agent.take_outputs() {
+            if let Output::Send(_, frame) = output
+                && frame.purpose() == Purpose::Probe
+                && answers_for(frame.target())
+            {
+                agent.observe(&Sighting {
+                    ip: frame.target(),
+                    ..sighting(FrameKind::Reply, now)
+                });
+            }
+        }
+    }
+    agent.state().election.owned() == 1
+}
+
+#[test]
+fn only_a_host_that_answers_for_the_whole_subnet_is_disregarded() {
+    let is_near = |ip: IpAddr| {
+        "192.0.2.96/27"
+            .parse::<ipnet::IpNet>()
+            .unwrap()
+            .contains(&ip)
+    };
+    let is_elsewhere = |ip: IpAddr| !link(1).subnets[0].contains(&ip);
+    assert!(owns_the_ip_beside(|_| true, None));
+    assert!(
+        !owns_the_ip_beside(|_| true, Some(IP)),
+        "the router's own address"
+    );
+    assert!(
+        !owns_the_ip_beside(is_near, None),
+        "a host with many addresses"
+    );
+    assert!(
+        !owns_the_ip_beside(|ip| ip == IP || is_elsewhere(ip), None),
+        "ordinary proxy ARP"
+    );
+}

@@ -72,3 +72,27 @@ fn what_another_helper_announces_with_the_owners_address_is_no_claim() {
     let is_action = |output: &Output| matches!(output, Output::Note(Note::Action { .. }));
     assert!(!outputs.iter().any(is_action), "{outputs:?}");
 }
+
+#[test]
+fn only_a_client_that_retransmits_twice_shows_that_the_answers_are_lost() {
+    let client =
+        crate::layer2::wire::client::Client::new(FOREIGN_MAC, [192, 0, 2, 9].into()).unwrap();
+    for (gap, requests, are_lost) in [
+        (1_000, 3, true),
+        (1_000, 2, false),
+        (250, 20, false),
+        (5_000, 9, false),
+    ] {
+        let now = Instant::now();
+        let mut agent = helper(now);
+        (0..requests).for_each(|count| {
+            agent.client_asked(IP, client, now + Duration::from_millis(gap * count))
+        });
+        let report = Output::Publish(vec![gossip_keys::unhelped("b", true)]);
+        assert_eq!(
+            agent.take_outputs().contains(&report),
+            are_lost,
+            "{requests} requests, {gap} ms apart"
+        );
+    }
+}

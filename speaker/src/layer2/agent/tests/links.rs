@@ -28,11 +28,17 @@ fn returning_link_is_delayed_until_earlier_peers_are_heard() {
     for after in [0, 400, 800, 1900] {
         agent.poll(now + Duration::from_millis(after));
     }
-    let order = order(&agent.take_outputs());
-    assert!(
-        !order.contains(&"probe") && !order.contains(&"claim"),
-        "{order:?}"
+    let outputs = agent.take_outputs();
+    let asked = outputs.iter().filter_map(|output| match output {
+        Output::Send(_, frame) => Some(frame.target()),
+        _ => None,
+    });
+    assert_eq!(
+        Vec::from_iter(asked),
+        [link(2).subnets[0].addr(); 3],
+        "only a sign of the port"
     );
+    assert!(!order(&outputs).contains(&"claim"));
     let mut owner = member_b();
     owner.state.extend(gossip_keys::claims_of([(IP, 2)]));
     agent.view_changed(seeing(owner));

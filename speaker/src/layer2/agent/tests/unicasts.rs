@@ -177,3 +177,23 @@ fn without_the_cap_all_phones_are_told_at_once() {
     settings.announce.unicast_arp = UnicastArp::AnnounceRate;
     assert!(peak(&arp_frames(&mut successor(settings, 200, now), false, now)) > 200);
 }
+
+/// A failure makes the successor announce its own addresses again, whose clients have nothing to learn.
+#[test]
+fn the_clients_of_a_moved_address_come_before_more_recent_clients_of_other_addresses() {
+    let (now, own) = (Instant::now(), IpAddr::from([192, 0, 2, 201]));
+    let mut unicasts = crate::layer2::agent::unicasts::Unicasts::new(now);
+    (1..=3).for_each(|number| unicasts.clients.asked(IP, phone(number), now));
+    (4..=9).for_each(|number| unicasts.clients.asked(own, phone(number), now));
+    let answering = [IP, own].map(|ip| (ip, [2].into())).into();
+    let peers = crate::layer2::peers::Peers::default();
+    unicasts.set_moved(IP, true);
+    let mut round = || {
+        unicasts.announced(own, &peers);
+        unicasts.announced(IP, &peers);
+        let next = || unicasts.next(ferrolb_core::range::Family::V4, &answering, |_| true);
+        Vec::from_iter(std::iter::from_fn(next).map(|(ip, _)| ip))
+    };
+    assert_eq!(round()[..3], [IP; 3]);
+    assert_eq!(round()[..3], [own; 3], "repeats go by recency");
+}

@@ -219,7 +219,7 @@ impl Candidate {
     }
 
     /// Forgets the other hosts and all timers, except for a probe in progress.
-    pub(super) fn forget_obstacles(&mut self) {
+    pub(in super::super) fn forget_obstacles(&mut self) {
         let phase = if self.is_probing() {
             self.phase
         } else {

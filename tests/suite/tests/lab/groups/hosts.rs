@@ -4,7 +4,7 @@ use crate::announcing::fitness;
 use crate::control_plane::{api_address, restore, servers};
 use crate::forwarding::pauses;
 use crate::harness::definition::{Test, in_layout, in_own_lab, once, unless_stalled};
-use crate::hosts::{arp_inspection, kernels, layouts, nics, own_address};
+use crate::hosts::{arp_inspection, hostile_lans, kernels, layouts, nics, own_address};
 use crate::installation::helm;
 
 pub(super) const TESTS: &[Test] = &[
@@ -65,6 +65,14 @@ pub(super) const TESTS: &[Test] = &[
         arp_inspection::phones_follow_and_no_port_is_shut,
     ),
     once(
+        "a_proxy_blocks_no_new_address",
+        hostile_lans::a_proxy_blocks_no_new_address,
+    ),
+    once(
+        "an_address_moves_if_its_helper_is_not_heard",
+        hostile_lans::an_address_moves_if_its_helper_is_not_heard,
+    ),
+    once(
         "a_release_works_in_another_namespace_with_proxy_variables",
         helm::a_release_works_in_another_namespace_with_proxy_variables,
     )
@@ -85,6 +93,16 @@ pub(super) const TESTS: &[Test] = &[
         restore::both_programs_follow_a_restored_etcd,
     )
     .spoils_lab(),
+    in_layout(
+        "the_cut_off_node_of_two_marks_no_pod",
+        hostile_lans::the_cut_off_node_of_two_marks_no_pod,
+        hostile_lans::pair,
+    ),
+    in_layout(
+        "a_link_that_returns_to_a_quiet_lan_is_used_within_seconds",
+        hostile_lans::a_link_that_returns_to_a_quiet_lan_is_used_within_seconds,
+        hostile_lans::pair,
+    ),
     in_own_lab(
         "two_nodes_without_ipv4_fail_over",
         layouts::two_nodes_without_ipv4_fail_over,

@@ -166,10 +166,16 @@ impl Fixture {
             .map(drop)
     }
 
-    /// Removes FerroLB and MetalLB's CRDs, as `docs/install.md` says.
+    /// Removes FerroLB and MetalLB's CRDs.
     pub(crate) fn remove_ferrolb(&self) -> Result<(), Failure> {
         let manifest = checkout("deploy/ferrolb.yaml");
         self.lab.kubectl(["delete", "-f", &manifest])?;
+        self.lab.kubectl([
+            "delete",
+            "--ignore-not-found",
+            "-k",
+            &checkout("config/crd"),
+        ])?;
         Ok(self.logs().excuse_denials()?)
     }
 

@@ -45,12 +45,13 @@ pub(crate) fn the_page_leads_to_a_service_that_answers(fixture: &Fixture) -> Res
     let ip = observe::wait_for_ip(lab, "default", "web")?;
     observe::wait_for_answer(lab, ip)?;
     fixture.logs().show_no_denial()?;
-    follow("Remove it")?;
     fixture.on_nodes("nft list tables | grep -w ferrolb")?;
+    follow("Remove it")?;
+    let removed = "! nft list tables | grep -w ferrolb | grep -v ferrolb-reset";
+    fixture.on_nodes(removed)?;
     for block in commands(PAGE, "Delete the nodes' tables")? {
         fixture.on_nodes(&block)?;
     }
-    fixture.on_nodes("! nft list tables | grep -w ferrolb")?;
     follow("Clear the Services' status")?;
     let left = lab.kubectl([
         "get",

@@ -6,15 +6,15 @@ use super::*;
 use crate::lan::ip as configure;
 
 /// A forwarder that gets an update every two seconds of its own time.
-struct Node {
-    namespace: String,
+pub(super) struct Node {
+    pub(super) namespace: String,
     forwarder: Forwarder,
-    update: Update,
+    pub(super) update: Update,
     now: Instant,
 }
 
 impl Node {
-    fn new(namespace: String) -> Self {
+    pub(super) fn new(namespace: String) -> Self {
         Self {
             namespace,
             forwarder: Forwarder::default(),
@@ -23,7 +23,7 @@ impl Node {
         }
     }
 
-    fn round(&mut self) -> Reply {
+    pub(super) fn round(&mut self) -> Reply {
         self.now += Duration::from_secs(2);
         let apply = || self.forwarder.apply(self.update.clone(), self.now);
         netns::enter(&self.namespace, apply).unwrap()
@@ -31,7 +31,7 @@ impl Node {
 }
 
 /// A table with one rule for the node's own packets to a sample.
-fn output_rule(sample: ServicePort, kind: &str, priority: i32, action: &str) -> String {
+pub(super) fn output_rule(sample: ServicePort, kind: &str, priority: i32, action: &str) -> String {
     let family = if sample.address.is_ipv4() {
         "ip"
     } else {
@@ -66,7 +66,7 @@ pub(crate) fn only_a_proxy_in_netfilter_lets_a_node_forward() {
         ] {
             let lan = Lan::new();
             let mut update = update();
-            update.samples = vec![sample];
+            update.probes.samples = vec![sample];
             update.detours = Some(detours());
             configure(&lan.speaker(), &format!("link add {link} type bridge"));
             nft(&lan, &rules);
@@ -95,7 +95,7 @@ pub(crate) fn lost_rules_are_reported_and_leave_no_flow_without_an_endpoint() {
     let lan = Lan::new();
     let mut node = Node::new(lan.speaker());
     let sample = port(KEPT, Protocol::Tcp);
-    node.update.samples = vec![sample];
+    node.update.probes.samples = vec![sample];
     let kube_proxy = output_rule(sample, "nat", -100, "dnat to 192.0.2.20");
     let mut rules_after = |commands: &str| {
         nft(&lan, commands);
@@ -126,41 +126,35 @@ pub(crate) fn lost_rules_are_reported_and_leave_no_flow_without_an_endpoint() {
     });
 }
 
-pub(crate) fn a_source_filter_stops_only_the_node_behind_it() {
-    for (family, own, advice) in [
-        ("ip", "192.0.2.10", "UDP from 192.0.0.8"),
-        ("ip6", "{ 2001:db8::10, fe80::/10, :: }", "UDP from 100::1"),
-    ] {
-        let lan = Lan::new();
-        let addresses =
-            |host| [format!("192.0.2.{host}"), format!("2001:db8::{host}")].map(|text| ip(&text));
-        let mut nodes =
-            [(lan.speaker(), 10, 20), (lan.peer(), 20, 10)].map(|(namespace, host, peer)| {
-                let mut node = Node::new(namespace);
-                node.update.lan.addresses = addresses(host).into();
-                let peer = addresses(peer).map(|ip| SocketAddr::new(ip, 9618));
-                node.update.probe_peers = [("peer".to_owned(), peer.into())].into();
-                node
-            });
-        let mut expect = |commands: &str, stopped: [bool; 2]| {
-            run::output(&mut netns::exec(&lan.bridge(), ["nft", commands])).unwrap();
-            until("the verdicts", || {
-                let causes = nodes
-                    .each_mut()
-                    .map(|node| missing(node.round()).into_values().collect::<String>());
-                (causes.map(|cause| cause.contains(advice)) == stopped).then_some(())
-            });
-        };
-        let hook = "type filter hook prerouting priority 0";
-        let rule = format!("iifname s0 {family} saddr != {own} drop");
-        expect(
-            &format!("table bridge guard {{ chain from {{ {hook}; {rule}; }}; }}"),
-            [true, false],
-        );
-        let lease = nft(&lan, "list set ip ferrolb lease\n");
-        assert!(!lease.contains("eth0"), "{lease}");
-        expect("delete table bridge guard", [false; 2]);
-    }
+/// No kube-proxy acts on our mark here, as with another `masqueradeBit`.
+pub(crate) fn a_detour_masquerades_without_kube_proxy() {
+    let lan = Lan::new();
+    let mut node = Node::new(lan.speaker());
+    let mut plan = DetourPlan::default();
+    plan.rules.services.push(Detour {
+        port: port(KEPT, Protocol::Udp),
+        by: SpreadBy::Flow,
+        source_ranges: None,
+        is_local: false,
+        live: vec!["192.0.2.21:8080".parse().unwrap()],
+        lost: Vec::new(),
+    });
+    node.update.detours = Some(plan);
+    node.round();
+    run::output(&mut netns::exec(
+        &lan.speaker(),
+        ["sh", "-c", "echo 1 >/proc/sys/net/ipv4/ip_forward"],
+    ))
+    .unwrap();
+    configure(&lan.peer(), "address add 192.0.2.21/24 dev eth0");
+    configure(&lan.peer(), &format!("route add {KEPT} via 192.0.2.10"));
+    let source = netns::enter(&lan.peer(), || {
+        let pod = std::net::UdpSocket::bind("192.0.2.21:8080")?;
+        pod.set_read_timeout(Some(Duration::from_secs(5)))?;
+        std::net::UdpSocket::bind("192.0.2.20:0")?.send_to(&[0], (KEPT, 80))?;
+        pod.recv_from(&mut [0])
+    });
+    assert_eq!(source.unwrap().unwrap().1.ip(), ip("192.0.2.10"));
 }
 
 /// The second link has no address, like a VLAN for the clients of a routed pool.
@@ -262,7 +256,7 @@ pub(crate) fn a_full_conntrack_table_is_no_loss_of_rules() {
     for sample in [port(KEPT, Protocol::Tcp), port(KEPT, Protocol::Udp)] {
         let lan = Lan::new();
         let mut node = Node::new(lan.speaker());
-        node.update.samples = vec![sample];
+        node.update.probes.samples = vec![sample];
         nft(
             &lan,
             &output_rule(sample, "nat", -100, "dnat to 192.0.2.20"),
@@ -296,7 +290,7 @@ pub(crate) fn a_firewall_that_stops_only_one_protocol_is_found() {
             configure(&lan.speaker(), "link set lo up");
             let mut node = Node::new(lan.speaker());
             let sample = port(address, Protocol::Tcp);
-            node.update.samples = vec![sample];
+            node.update.probes.samples = vec![sample];
             nft(
                 &lan,
                 &output_rule(sample, "nat", -100, &format!("dnat to {pod}")),
