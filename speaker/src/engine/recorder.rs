@@ -9,6 +9,7 @@ use ferrolb_core::mac::Mac;
 use super::takeovers::Takeovers;
 use crate::layer2::agent::Note;
 use crate::layer2::election::{Action, Cause};
+use crate::layer2::liveness::lives::LifeChange;
 use crate::layer2::liveness::state::{State, Transition};
 use crate::metrics::{ProbeResult, SpeakerMetrics};
 use crate::report::table_answers::TableAnswers;
@@ -134,6 +135,7 @@ impl Recorder {
             Note::KubeletHidden(address) => {
                 tracing::info!(%address, "cannot connect to this kubelet, so a shutdown of its node may look like a restart of its speaker")
             }
+            Note::Life(change) => log_life(change),
             Note::Transition(transition) => self.transition(transition),
             Note::OwnerFailed(node) => {
                 self.metrics.peers.silent.inc();
@@ -289,6 +291,10 @@ fn log_action(action: &Action, services: impl Fn(IpAddr) -> String) {
             "another host is probing this IP and may start to use it"
         ),
     }
+}
+
+fn log_life(LifeChange { peer, life, cause }: &LifeChange) {
+    tracing::info!(peer, state = life.label(), ?cause, "node changed its state");
 }
 
 fn log_proxy(mac: Mac) {

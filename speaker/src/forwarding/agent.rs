@@ -14,7 +14,6 @@ use ferrolb_core::forwarding::{Probes, Reply, Scope, Update};
 use ferrolb_core::key::NodeName;
 use ipnet::IpNet;
 
-use super::absence::Absences;
 use super::detours::{Detours, all_peers_detour};
 use super::endpoint_index::EndpointIndex;
 use super::health::Health;
@@ -34,7 +33,6 @@ pub struct ForwardingAgent {
     index: EndpointIndex,
     pub(crate) health: Health,
     pub(crate) routes: Routes,
-    absences: Absences,
     pub(crate) detours: Detours,
     pub(crate) source_ranges: SourceRanges,
     pub(crate) proxy_lag: ProxyLag,
@@ -52,7 +50,6 @@ impl ForwardingAgent {
             index: EndpointIndex::default(),
             health: Health::new(restart_limit, now),
             routes: Routes::new(node.clone(), grace),
-            absences: Absences::new(grace),
             detours: Detours::new(&node),
             source_ranges: SourceRanges::default(),
             proxy_lag: ProxyLag::default(),
@@ -96,8 +93,7 @@ impl ForwardingAgent {
     /// Acts on all changes. Call this after each poll of the agent of layer 2.
     pub fn poll(&mut self, touched: &Touched, state: &AgentState<'_>, now: Instant) {
         self.routes.touch(touched);
-        self.absences.update(&self.node, state, now);
-        self.detours.update(&self.absences, &self.index, now);
+        self.detours.update(state.lives, &self.index, now);
         if state.silence.is_on() {
             self.detours.avoid_terminating(&self.index, now);
         }
@@ -132,9 +128,7 @@ impl ForwardingAgent {
             (annotated, [self.index.samples(), moved].concat())
         };
         let lease = self.health.lease;
-        let routes = self
-            .routes
-            .update(scope, lease, spread, state, &self.absences, now);
+        let routes = self.routes.update(scope, lease, spread, state, now);
         self.source_ranges.update(&self.index);
         let plans = self.detours.take(scope == Scope::All);
         Some(Update {

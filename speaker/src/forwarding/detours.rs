@@ -28,8 +28,8 @@ use self::outage::Outage;
 use self::substitutes::proxies;
 use self::table::{Table, one_per_port};
 use self::terminating::{Surroundings, Terminating};
-use super::absence::Absences;
 use super::endpoint_index::{EndpointIndex, Entries, SliceChange};
+use crate::layer2::liveness::lives::Lives;
 use crate::layer2::liveness::targets::adjacencies;
 use crate::layer2::peers::Peers;
 
@@ -130,7 +130,7 @@ impl Detours {
     }
 
     /// Follows the absent nodes.
-    pub(crate) fn update(&mut self, absences: &Absences, index: &EndpointIndex, now: Instant) {
+    pub(crate) fn update(&mut self, lives: &Lives, index: &EndpointIndex, now: Instant) {
         self.outage.addresses.expire(now);
         if !index.is_complete() {
             return;
@@ -140,7 +140,7 @@ impl Detours {
         } else {
             (Duration::ZERO, REFRESH)
         };
-        if self.outage.follow_nodes(absences, now) {
+        if self.outage.follow_nodes(lives, now) {
             for node in self.outage.nodes().filter(|node| node.since == now) {
                 *self.begun.entry(node.cause).or_default() += 1;
             }

@@ -8,10 +8,9 @@ use ferrolb_core::forwarding::{Lan, ProbePeers};
 use ferrolb_core::key::NodeName;
 use ipnet::IpNet;
 
-use super::absence::{Absences, Standing};
-use super::evidence::{Evidence, is_live};
 use super::health::guaranteed_lease;
 use super::passing::Passing;
+use super::presence::Presence;
 use crate::layer2::agent::AgentState;
 use crate::layer2::forwarder_key::ANSWERS_PROBES;
 use crate::layer2::gossip_keys::has_settled;
@@ -43,13 +42,7 @@ impl Members {
     }
 
     /// A link that is down keeps its rules, because the node needs them in the moment of its return.
-    pub(super) fn update(
-        &mut self,
-        state: &AgentState<'_>,
-        absences: &Absences,
-        lease: Duration,
-        now: Instant,
-    ) {
+    pub(super) fn update(&mut self, state: &AgentState<'_>, lease: Duration, now: Instant) {
         let own_links = || state.links.iter().chain(state.delayed.iter());
         self.lan.links = own_links()
             .map(|link| (link.index, networks(link)))
@@ -69,17 +62,17 @@ impl Members {
                 passing.insert(node.clone(), part);
                 continue;
             }
-            let Some(evidence) = peer.forwarder.and_then(|_| Evidence::about(node, state)) else {
+            let Some(signs) = peer.forwarder.and_then(|_| state.sensors().about(node)) else {
                 continue;
             };
-            let standing = Standing::of(
-                absences.of(node),
-                evidence,
+            let presence = Presence::of(
+                state.lives.of(node),
+                signs,
                 self.grace,
                 guaranteed_lease(lease),
                 now,
             );
-            let part = self.next_part(node, standing, now);
+            let part = self.next_part(node, presence, now);
             let addresses = addresses(state, &self.lan, node, &peer.links);
             let mut known = former.get(node).into_iter().flatten();
             // A peer that still gossips over another network can lose the carrier of one link.
@@ -104,7 +97,7 @@ impl Members {
     pub(super) fn probe_peers(&self, state: &AgentState<'_>) -> ProbePeers {
         let members = state.peers.view().members.iter();
         let answering = members.filter(|(node, member)| {
-            member.state.contains_key(ANSWERS_PROBES) && is_live(state, node)
+            member.state.contains_key(ANSWERS_PROBES) && state.sensors().is_live(node)
         });
         let peers = answering.filter_map(|(node, member)| {
             let addresses = addresses(state, &self.lan, node, &state.peers.get(node)?.links);
@@ -123,8 +116,9 @@ impl Members {
     /// Whether a peer gets packets although its kernel has turned out to be silent.
     pub(super) fn has_silent_suspect(&self, silence: &SilenceWatch) -> bool {
         let mut silent = silence.long_silent();
-        silent
-            .any(|node| matches!(self.part(node), Some(Passing::Absent(lapse)) if lapse.may_serve))
+        silent.any(
+            |node| matches!(self.part(node), Some(Passing::Absent(downtime)) if downtime.may_serve),
+        )
     }
 
     /// Whether a node may get new connections to `ip`.
@@ -141,15 +135,15 @@ impl Members {
         self.passing.as_ref()?.get(node).copied()
     }
 
-    fn next_part(&mut self, node: &str, standing: Standing, now: Instant) -> Option<Passing> {
+    fn next_part(&mut self, node: &str, presence: Presence, now: Instant) -> Option<Passing> {
         let Some(known) = self.part(node) else {
-            return match (&self.passing, standing) {
+            return match (&self.passing, presence) {
                 // The previous speaker on this node has used the peer already.
-                (None, Standing::Up { .. }) => Some(Passing::Present(now)),
-                _ => Passing::of_new(standing, now),
+                (None, Presence::Up { .. }) => Some(Passing::Present(now)),
+                _ => Passing::of_new(presence, now),
             };
         };
-        let (next, hold) = known.next(standing, self.grace, now);
+        let (next, hold) = known.next(presence, self.grace, now);
         self.hold_ends = self.hold_ends.max(Some(now + hold));
         next
     }
@@ -157,12 +151,12 @@ impl Members {
 
 /// Whether a kernel that has served all along has a new speaker, which has not published all its keys yet.
 fn awaits_keys(part: Passing, node: &str, state: &AgentState<'_>) -> bool {
-    let (Passing::Absent(lapse), Some(member)) = (part, state.peers.view().members.get(node))
+    let (Passing::Absent(downtime), Some(member)) = (part, state.peers.view().members.get(node))
     else {
         return false;
     };
-    lapse.may_serve
-        && member.generation != lapse.start.generation
+    downtime.may_serve
+        && member.generation != downtime.start.generation
         && !has_settled(member)
         && state.silence.of(node).is_none()
 }

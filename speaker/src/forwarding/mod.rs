@@ -2,11 +2,9 @@
 //! detour. The forwarder, a container of its own, writes the rules. Only `exchange`, which talks to that
 //! container, does I/O.
 
-mod absence;
 pub(crate) mod agent;
 pub(crate) mod detours;
 mod endpoint_index;
-mod evidence;
 pub(crate) mod exchange;
 pub(crate) mod health;
 mod members;
@@ -14,6 +12,7 @@ mod passing;
 pub(crate) mod pauses;
 mod ping;
 pub(crate) mod pools;
+mod presence;
 mod proxy_lag;
 pub(crate) mod routes;
 mod source_ranges;

@@ -1,10 +1,10 @@
 //! Whether a peer that forwards gets packets, and for how long unknown connections wait for it. Both follow from
-//! the peer's [absence](super::absence); this module adds only the delays of a join and a return. Pure.
+//! the peer's [life](crate::layer2::liveness::life); this module adds only the delays of a join and a return. Pure.
 
 use std::time::{Duration, Instant};
 
-use super::absence::{Lapse, Standing};
-use super::evidence::Gap;
+use super::presence::{Downtime, Presence};
+use crate::layer2::liveness::signs::Gap;
 
 /// How long a peer's tables may need to name the other nodes. Until then, the peer would reset their connections.
 pub(super) const JOIN_DELAY: Duration = Duration::from_secs(2);
@@ -19,15 +19,15 @@ pub(super) enum Passing {
     /// The peer gets packets, and from this time on new connections too.
     Present(Instant),
     /// The peer gets packets for as long as its kernel may serve them.
-    Absent(Lapse),
+    Absent(Downtime),
     /// The peer is back after the grace time. It gets no packets before this time.
     Returning(Instant),
 }
 
 impl Passing {
     /// The state of a peer that was not tracked.
-    pub(super) fn of_new(standing: Standing, now: Instant) -> Option<Self> {
-        matches!(standing, Standing::Up { is_ready: true, .. })
+    pub(super) fn of_new(presence: Presence, now: Instant) -> Option<Self> {
+        matches!(presence, Presence::Up { is_ready: true, .. })
             .then_some(Self::Joining(now + JOIN_DELAY))
     }
 
@@ -35,7 +35,7 @@ impl Passing {
         matches!(
             self,
             Self::Present(_)
-                | Self::Absent(Lapse {
+                | Self::Absent(Downtime {
                     may_serve: true,
                     ..
                 })
@@ -45,37 +45,37 @@ impl Passing {
     /// The next state, and for how long unknown connections must wait from now on.
     pub(super) fn next(
         self,
-        standing: Standing,
+        presence: Presence,
         grace: Duration,
         now: Instant,
     ) -> (Option<Self>, Duration) {
-        use Standing::{Missing, Unproven, Up};
+        use Presence::{Missing, Unproven, Up};
         let settling = if grace.is_zero() { grace } else { SETTLING };
-        let (next, hold) = match (self, standing) {
+        let (next, hold) = match (self, presence) {
             (Self::Joining(_), Missing(_)) => return (None, Duration::ZERO),
             (Self::Joining(from) | Self::Returning(from), Up { .. }) if now >= from => {
                 (Self::Present(now), Duration::ZERO)
             }
-            (Self::Returning(_), Missing(lapse)) => {
-                let lapse = Lapse {
+            (Self::Returning(_), Missing(downtime)) => {
+                let downtime = Downtime {
                     may_serve: false,
                     grace_ends: now,
-                    ..lapse
+                    ..downtime
                 };
-                (Self::Absent(lapse), Duration::ZERO)
+                (Self::Absent(downtime), Duration::ZERO)
             }
-            (Self::Present(_), Missing(lapse)) => (Self::Absent(lapse), lapse.wait),
-            (Self::Absent(known), Missing(lapse) | Unproven(lapse))
-                if known.may_serve && !lapse.may_serve =>
+            (Self::Present(_), Missing(downtime)) => (Self::Absent(downtime), downtime.wait),
+            (Self::Absent(known), Missing(downtime) | Unproven(downtime))
+                if known.may_serve && !downtime.may_serve =>
             {
-                (Self::Absent(lapse), lapse.wait)
+                (Self::Absent(downtime), downtime.wait)
             }
             // A rebooted node knows no connection, and would cut the trails that pass it.
             (Self::Absent(known), Up { start, .. })
                 if !known.may_serve
                     && matches!(known.start.gap_to(start), Gap::Reboot | Gap::Unknown) =>
             {
-                return (Self::of_new(standing, now), Duration::ZERO);
+                return (Self::of_new(presence, now), Duration::ZERO);
             }
             (Self::Absent(known), Up { .. }) if known.may_serve || now < known.grace_ends => {
                 (Self::Present(now + JOIN_DELAY), settling)
@@ -90,9 +90,9 @@ impl Passing {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::forwarding::absence::Absence;
-    use crate::forwarding::evidence::Speaker::{self, Down, Stopped, Unproven};
-    use crate::forwarding::evidence::{Evidence, Start};
+    use crate::layer2::liveness::life::Life;
+    use crate::layer2::liveness::signs::Speaker::{self, Down, Stopped, Unproven};
+    use crate::layer2::liveness::signs::{Signs, Start};
     use crate::layer2::liveness::silence::KernelSign::{self, MayReply, Silent, Unprobed};
 
     const UP: Speaker = Speaker::Up { is_ready: true };
@@ -102,14 +102,13 @@ mod tests {
     fn states(grace: u64, steps: &[(u64, Speaker, u64, KernelSign)]) -> String {
         let start = Instant::now();
         let [grace, lease] = [grace, 240].map(Duration::from_secs);
-        let absence = Absence::Suspect {
+        let life = Life::Mute {
             grace_ends: start + grace,
-            start: Evidence::PRESENT.start,
         };
         let mut part = Some(Passing::Present(start));
         let states = steps.iter().map(|&(second, speaker, generation, kernel)| {
             let now = start + Duration::from_secs(second);
-            let evidence = Evidence {
+            let signs = Signs {
                 speaker,
                 start: Start {
                     generation,
@@ -118,17 +117,17 @@ mod tests {
                 kernel,
                 silence: None,
                 silent_since: (speaker != UP).then_some(start),
-                ..Evidence::PRESENT
+                ..Signs::PRESENT
             };
-            let standing = Standing::of(Some(absence), evidence, grace, lease, now);
+            let presence = Presence::of(life, signs, grace, lease, now);
             let hold;
             (part, hold) = match part {
-                Some(known) => known.next(standing, grace, now),
-                None => (Passing::of_new(standing, now), Duration::ZERO),
+                Some(known) => known.next(presence, grace, now),
+                None => (Passing::of_new(presence, now), Duration::ZERO),
             };
             let name = match part {
                 None => "None".to_owned(),
-                Some(Passing::Absent(lapse)) if lapse.may_serve => "Suspect".to_owned(),
+                Some(Passing::Absent(downtime)) if downtime.may_serve => "Suspect".to_owned(),
                 Some(state) => format!("{state:?}"),
             };
             format!(

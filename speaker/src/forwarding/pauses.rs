@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 
 use ferrolb_core::key::NodeName;
 
-use super::evidence::is_live;
 use crate::layer2::agent::AgentState;
 use crate::layer2::liveness::timers::{MAX_DETECT_TIME_MS, detect_time};
 
@@ -66,7 +65,7 @@ impl Pauses {
     pub(crate) fn update(&mut self, me: &str, state: &AgentState<'_>, now: Instant) -> Vec<Pause> {
         let members = state.peers.members();
         let peers = members.iter().filter_map(|(node, member)| {
-            let is_live = is_live(state, node);
+            let is_live = state.sensors().is_live(node);
             let session = state.monitor.table.session(node);
             Some(Observation {
                 node,

@@ -7,7 +7,6 @@ use std::time::{Duration, Instant};
 use ferrolb_core::forwarding::{MAX_NODE_SETS, MAX_SPREAD, Probes, Route, Scope, Spread, Update};
 use ferrolb_core::key::NodeName;
 
-use super::absence::Absences;
 use super::members::Members;
 use crate::layer2::agent::AgentState;
 use crate::layer2::election::{Preference, Touched};
@@ -47,10 +46,9 @@ impl Routes {
         lease: Duration,
         annotated: &BTreeSet<IpAddr>,
         state: &AgentState<'_>,
-        absences: &Absences,
         now: Instant,
     ) -> Update {
-        self.members.update(state, absences, lease, now);
+        self.members.update(state, lease, now);
         let mut ips = std::mem::take(&mut self.unsent).ips;
         if scope == Scope::All {
             ips.extend(state.candidates.desired().keys());

@@ -12,7 +12,6 @@ use clap::Parser;
 use ferrolb_core::forwarding::{Feature, ProxyRules, Reply, Scope, SpreadBy, Update};
 use ferrolb_core::mac::Mac;
 
-use super::absence::Absences;
 use super::detours::all_peers_detour;
 use super::health::{Health, Status};
 use super::passing::JOIN_DELAY;
@@ -24,6 +23,7 @@ use crate::layer2::agent::Agent;
 use crate::layer2::forwarder_key::{self, Forwarder};
 use crate::layer2::gossip_keys::{self, KeyChange};
 use crate::layer2::links::LanLink;
+use crate::layer2::liveness::lives::Lives;
 use crate::layer2::liveness::targets::Role;
 use crate::layer2::peers::Peers;
 use crate::layer2::policy::{DesiredIp, NodeEligibility};
@@ -121,7 +121,6 @@ impl Node {
             SECOND,
             &[IP].into(),
             &self.agent.state(),
-            &Absences::new(5 * SECOND),
             self.start + after,
         )
     }

@@ -8,8 +8,8 @@ use ferrolb_cluster::backends::NodeId;
 use ferrolb_core::forwarding::Detour;
 
 use super::record::Record;
-use crate::forwarding::absence::MEMORY;
 use crate::forwarding::endpoint_index::EndpointIndex;
+use crate::layer2::liveness::life::MEMORY;
 
 /// The most records, apart from those of lost pods.
 pub(super) const MAX_RECORDS: usize = 1_000;

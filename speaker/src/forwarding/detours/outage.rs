@@ -13,8 +13,9 @@ use ferrolb_core::key::{NodeName, ObjectKey};
 use super::addresses::Addresses;
 use super::cause::DetourCause;
 use super::record::{Pod, Record};
-use crate::forwarding::absence::{Absences, MEMORY, Pods};
 use crate::forwarding::endpoint_index::{EndpointIndex, Entries};
+use crate::layer2::liveness::life::{MEMORY, Pods};
+use crate::layer2::liveness::lives::Lives;
 use crate::layer2::liveness::silence::Silence;
 
 /// The most listings of all lost endpoints together.
@@ -102,11 +103,11 @@ impl Outage {
     }
 
     /// Returns whether anything has changed.
-    pub(super) fn follow_nodes(&mut self, absences: &Absences, now: Instant) -> bool {
+    pub(super) fn follow_nodes(&mut self, lives: &Lives, now: Instant) -> bool {
         let mut former = std::mem::take(&mut self.nodes);
-        let mut has_changed = self.is_majority != absences.is_majority();
-        self.is_majority = absences.is_majority();
-        for (name, pods, addresses) in absences.with_lost_pods(now) {
+        let mut has_changed = self.is_majority != lives.is_majority();
+        self.is_majority = lives.is_majority();
+        for (name, pods, addresses) in lives.with_lost_pods(now) {
             let key = NodeId::new(Some(name));
             let known = former.remove(&key);
             has_changed |= known.as_ref().is_none_or(|node| node.pods != pods);

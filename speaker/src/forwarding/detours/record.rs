@@ -11,8 +11,8 @@ use ferrolb_cluster::backends::{Backend, Backends, NodeId};
 use ferrolb_core::key::ObjectKey;
 
 use super::listings::Listings;
-use crate::forwarding::absence::Pods;
 use crate::forwarding::endpoint_index::EndpointIndex;
+use crate::layer2::liveness::life::Pods;
 
 /// How long after the beginning of its termination a pod is avoided.
 pub(super) const CATCH_UP_TIME: Duration = Duration::from_secs(10);

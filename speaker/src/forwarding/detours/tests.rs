@@ -16,7 +16,7 @@ use std::net::IpAddr;
 
 use super::affected::PROXY_SYNC_TIME;
 use super::*;
-use crate::forwarding::evidence::{Evidence, Speaker, Start};
+use crate::layer2::liveness::signs::{Signs, Speaker, Start};
 use crate::layer2::liveness::silence::Silence;
 
 const GRACE: Duration = Duration::from_secs(5);
@@ -51,7 +51,7 @@ fn slice(name: &str, pods: &str) -> Value {
 
 struct Node {
     endpoint_index: EndpointIndex,
-    absences: Absences,
+    lives: Lives,
     detours: Detours,
     members: Vec<NodeName>,
     silence: Silence,
@@ -66,7 +66,7 @@ impl Node {
     fn new(services: &[Value], slices: &[Value]) -> Self {
         let mut node = Self {
             endpoint_index: EndpointIndex::default(),
-            absences: Absences::new(GRACE),
+            lives: Lives::new(GRACE),
             detours: Detours::new("a"),
             speaker_of_b: None,
             generation: 1,
@@ -112,13 +112,13 @@ impl Node {
     /// The detours after this time, if these nodes are silent.
     fn after(&mut self, time: Duration, silent: &str) -> Vec<String> {
         self.now += time;
-        let evidence = |node: &str| {
+        let signs = |node: &str| {
             let silence = silent.contains(node).then_some(self.silence);
             let usual = silence.map_or(Speaker::Up { is_ready: true }, |_| Speaker::Down);
             self.members
                 .iter()
                 .any(|member| member == node)
-                .then_some(Evidence {
+                .then_some(Signs {
                     speaker: self.speaker_of_b.filter(|_| node == "b").unwrap_or(usual),
                     start: Start {
                         generation: self.generation,
@@ -127,13 +127,13 @@ impl Node {
 
                     silence,
                     shuts_down: self.shutting_down.contains(node),
-                    ..Evidence::PRESENT
+                    ..Signs::PRESENT
                 })
         };
         let addresses = |node: &str| vec![[172, 16, 0, node.as_bytes()[0] - b'a' + 1].into()];
         let nodes = self.members.len() + 1;
-        (self.absences).judge(self.members.iter(), nodes, evidence, addresses, self.now);
-        (self.detours).update(&self.absences, &self.endpoint_index, self.now);
+        (self.lives).judge(self.members.iter(), nodes, signs, addresses, self.now);
+        (self.detours).update(&self.lives, &self.endpoint_index, self.now);
         self.detours
             .avoid_terminating(&self.endpoint_index, self.now);
         let detours = self

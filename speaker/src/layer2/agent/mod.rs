@@ -197,6 +197,8 @@ impl Agent {
         let is_alone =
             self.peers.members().live().next().is_none() && silence.to_detour().next().is_some();
         silence.may_be_cut_off = self.links.uplink.is_in_doubt(is_alone, now);
+        self.monitoring
+            .judge_lives(&self.peers, now, &mut self.outputs);
         // Renew even while mute, so that the responder knows that the engine runs.
         let until = if mute {
             now

@@ -17,9 +17,11 @@ use super::unheard::Unheard;
 use crate::layer2::election::{FailedOn, LanState, MemberState, Reachability};
 use crate::layer2::gossip_keys;
 use crate::layer2::links::LanLink;
+use crate::layer2::liveness::lives::Lives;
 use crate::layer2::liveness::monitor::Monitor;
 use crate::layer2::liveness::paused::PausedPeers;
 use crate::layer2::liveness::shutdown::ShutdownWatch;
+use crate::layer2::liveness::signs::Sensors;
 use crate::layer2::liveness::silence::{Coverage, KernelProbe, SilenceWatch};
 use crate::layer2::liveness::state::State;
 use crate::layer2::liveness::targets::{Role, Targets};
@@ -37,6 +39,7 @@ pub(super) struct Monitoring {
     pub(super) monitor: Monitor,
     pub(super) silence: SilenceWatch,
     pub(super) shutdowns: ShutdownWatch,
+    pub(super) lives: Lives,
     paused: PausedPeers,
     /// The links that had IPs when the targets were chosen.
     pub(super) used_links: BTreeSet<u32>,
@@ -78,6 +81,7 @@ impl Monitoring {
                 settings.announce.arp_limit,
             ),
             shutdowns: ShutdownWatch::default(),
+            lives: Lives::new(settings.grace.unwrap_or_default()),
             paused: PausedPeers::default(),
             used_links: BTreeSet::new(),
             lan: LanState::default(),
@@ -152,6 +156,18 @@ impl Monitoring {
         let changed = lan != self.lan;
         self.lan = lan;
         changed
+    }
+
+    /// Applies the transition table to each peer.
+    pub(super) fn judge_lives(&mut self, peers: &Peers, now: Instant, outputs: &mut Outputs) {
+        let sensors = Sensors {
+            peers,
+            lan: &self.lan,
+            silence: &self.silence,
+            shutdowns: &self.shutdowns,
+        };
+        let changes = self.lives.update(&self.node, &sensors, now).into_iter();
+        outputs.extend(changes.map(|change| Output::Note(Note::Life(change))));
     }
 
     /// Whether an IP is a target's own address.

@@ -9,6 +9,7 @@ use ferrolb_core::key::NodeName;
 use crate::layer2::clients::Counts;
 use crate::layer2::election::Action;
 use crate::layer2::gossip_keys::KeyChange;
+use crate::layer2::liveness::lives::LifeChange;
 use crate::layer2::liveness::state::Transition;
 use crate::layer2::wire::frame::Frame;
 use crate::layer2::wire::hello::{HelloForm, HelloRequest};
@@ -121,6 +122,7 @@ pub enum Note {
     KubeletHidden(SocketAddr),
     /// A peer changed its state in the neighbour table.
     Transition(Transition),
+    Life(LifeChange),
     /// A peer that is alive in gossip is down on the LAN.
     OwnerFailed(NodeName),
     /// A peer replies on other links, but not on the link with this kernel index.

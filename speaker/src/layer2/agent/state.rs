@@ -10,8 +10,10 @@ use super::up_delay::DelayedLinks;
 use crate::layer2::candidates::{AnsweredOn, CandidateTable};
 use crate::layer2::election::{Election, LanState, Reachability};
 use crate::layer2::links::LanLink;
+use crate::layer2::liveness::lives::Lives;
 use crate::layer2::liveness::monitor::Monitor;
 use crate::layer2::liveness::shutdown::ShutdownWatch;
+use crate::layer2::liveness::signs::Sensors;
 use crate::layer2::liveness::silence::SilenceWatch;
 use crate::layer2::peers::Peers;
 
@@ -39,11 +41,22 @@ pub struct AgentState<'a> {
     /// What the probes of other nodes' kernels show.
     pub silence: &'a SilenceWatch,
     pub shutdowns: &'a ShutdownWatch,
+    pub lives: &'a Lives,
     /// Since when an IP that we took over has waited for its first announcement.
     pub unannounced_since: Option<Instant>,
 }
 
 impl AgentState<'_> {
+    #[must_use]
+    pub const fn sensors(&self) -> Sensors<'_> {
+        Sensors {
+            peers: self.peers,
+            lan: self.lan,
+            silence: self.silence,
+            shutdowns: self.shutdowns,
+        }
+    }
+
     /// The node that announces an IP, as far as node `me` knows.
     #[must_use]
     pub fn owner(&self, ip: IpAddr, me: &NodeName) -> Option<NodeName> {
@@ -105,6 +118,7 @@ impl Agent {
             lan: &self.monitoring.lan,
             silence: &self.monitoring.silence,
             shutdowns: &self.monitoring.shutdowns,
+            lives: &self.monitoring.lives,
             unannounced_since: self.transmissions.announcer.waiting_since(),
         }
     }

@@ -18,7 +18,9 @@
 //! | `monitor` | takes replies and time, returns probes and transitions |
 //! | `timers` | all intervals and thresholds |
 
+pub mod life;
 mod link_health;
+pub mod lives;
 pub mod method;
 pub mod monitor;
 mod paths;
@@ -27,6 +29,7 @@ pub mod restart;
 mod rounds;
 pub mod session;
 pub mod shutdown;
+pub mod signs;
 pub mod silence;
 pub mod state;
 pub mod table;

@@ -36,7 +36,9 @@ impl Digest {
     /// Adds an output of a station. Times count from the start of the run. Transitions of peers are
     /// left out, since only logs and metrics use them.
     pub(crate) fn add(&mut self, station: usize, output: &Output, now: Instant) {
-        if self.file.is_none() || matches!(output, Output::Note(Note::Transition(_))) {
+        if self.file.is_none()
+            || matches!(output, Output::Note(Note::Transition(_) | Note::Life(_)))
+        {
             return;
         }
         let (start, hash) = (self.start, &mut self.hash);

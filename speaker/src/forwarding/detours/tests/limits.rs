@@ -3,9 +3,9 @@
 use super::pods::*;
 use super::terminating::{AT_ONCE, exposed, terminating};
 use super::*;
-use crate::forwarding::absence::MEMORY;
 use crate::forwarding::detours::addresses::Addresses;
 use crate::forwarding::detours::record::CATCH_UP_TIME;
+use crate::layer2::liveness::life::MEMORY;
 
 const POD: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 0, 2, 1));
 

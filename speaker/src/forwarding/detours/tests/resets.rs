@@ -2,7 +2,7 @@
 
 use super::pods::*;
 use super::*;
-use crate::forwarding::absence::{MEMORY, POD_START};
+use crate::layer2::liveness::life::{MEMORY, POD_START};
 
 const OF_SERVICE: &str = "10.96.0.9:80 at 10.0.2.1";
 const OF_PROXY: &str = "10.0.2.1:8080 from 10.0.1.7";
@@ -163,7 +163,7 @@ fn after_a_reboot_the_former_pods_stay_dead_and_the_new_pods_get_a_grace_time() 
 fn a_node_that_was_cut_off_resets_nothing_even_without_a_grace_time() {
     for grace in [GRACE, Duration::ZERO] {
         let mut node = site(app(), &[]);
-        node.absences = Absences::new(grace);
+        node.lives = Lives::new(grace);
         for (time, silent) in [(REFRESH, "bc"), (HOUR, "bc"), (HOUR, "b"), (REFRESH, "b")] {
             assert_eq!(node.resets(time, silent), NONE, "{grace:?} {silent}");
         }

@@ -1,4 +1,4 @@
-//! Two applications on one port take turns at the addresses of node `b`, through terminations, absences and boots.
+//! Two applications on one port take turns at the addresses of node `b`, through terminations, lives and boots.
 
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;

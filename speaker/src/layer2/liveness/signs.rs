@@ -2,15 +2,16 @@
 
 use std::time::Instant;
 
-use crate::layer2::agent::AgentState;
-use crate::layer2::election::Reachability;
+use super::shutdown::ShutdownWatch;
+use super::silence::{KernelSign, Silence, SilenceWatch};
+use crate::layer2::election::{LanState, Reachability};
 use crate::layer2::forwarder_key::Forwarder;
 use crate::layer2::gossip_keys::{self, Stage};
-use crate::layer2::liveness::silence::{KernelSign, Silence};
+use crate::layer2::peers::Peers;
 
 /// The state of a peer's speaker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Speaker {
+pub enum Speaker {
     /// The speaker runs. With `is_ready`, its forwarder runs too.
     Up {
         is_ready: bool,
@@ -23,15 +24,15 @@ pub(super) enum Speaker {
 }
 
 /// Identifies one start of a speaker, and the boot in which that speaker runs.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Start {
-    pub(super) generation: u64,
-    pub(super) boot: Option<u64>,
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Start {
+    pub generation: u64,
+    pub boot: Option<u64>,
 }
 
 /// What lies between two starts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Gap {
+pub enum Gap {
     /// Both are the same start.
     None,
     /// Only the speaker has restarted.
@@ -42,7 +43,8 @@ pub(super) enum Gap {
 }
 
 impl Start {
-    pub(super) fn gap_to(self, later: Self) -> Gap {
+    #[must_use]
+    pub fn gap_to(self, later: Self) -> Gap {
         match self.boot.zip(later.boot) {
             _ if self.generation == later.generation => Gap::None,
             Some((before, after)) if before == after => Gap::Restart,
@@ -54,20 +56,21 @@ impl Start {
 
 /// All that is known about a peer.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Evidence {
-    pub(super) speaker: Speaker,
-    pub(super) start: Start,
-    pub(super) kernel: KernelSign,
+pub struct Signs {
+    pub speaker: Speaker,
+    pub start: Start,
+    pub kernel: KernelSign,
     /// None unless the kernel fails to reply.
-    pub(super) silence: Option<Silence>,
+    pub silence: Option<Silence>,
     /// The speaker's last heartbeat, if it is dead in gossip. A restart can delay the verdict by minutes.
-    pub(super) silent_since: Option<Instant>,
+    pub silent_since: Option<Instant>,
     /// The node shuts down, and its pods should be avoided.
-    pub(super) shuts_down: bool,
+    pub shuts_down: bool,
+    pub is_restarting: bool,
 }
 
-impl Evidence {
-    pub(super) const PRESENT: Self = Self {
+impl Signs {
+    pub const PRESENT: Self = Self {
         speaker: Speaker::Up { is_ready: true },
         start: Start {
             generation: 1,
@@ -77,69 +80,83 @@ impl Evidence {
         silence: None,
         silent_since: None,
         shuts_down: false,
+        is_restarting: false,
     };
+}
 
+/// Where the signs come from.
+#[derive(Debug, Clone, Copy)]
+pub struct Sensors<'a> {
+    pub peers: &'a Peers,
+    pub lan: &'a LanState,
+    pub silence: &'a SilenceWatch,
+    pub shutdowns: &'a ShutdownWatch,
+}
+
+impl Sensors<'_> {
     /// None if gossip does not know the peer.
-    pub(super) fn about(node: &str, state: &AgentState<'_>) -> Option<Self> {
-        let member = state.peers.members().get(node)?;
-        let in_gossip = state.peers.view().members.get(node);
+    #[must_use]
+    pub fn about(&self, node: &str) -> Option<Signs> {
+        let member = self.peers.members().get(node)?;
+        let in_gossip = self.peers.view().members.get(node);
         let stage = in_gossip.map(|member| gossip_keys::stage(member));
-        let is_known = state.peers.restarting().contains(node)
+        let is_known = self.peers.restarting().contains(node)
             || in_gossip.is_some_and(|member| gossip_keys::has_introduced_itself(member));
-        let speaker = match (is_live(state, node), stage) {
+        let speaker = match (self.is_live(node), stage) {
             (true, _) if member.alive && is_known => Speaker::Up {
-                is_ready: state.peers.get(node)?.forwarder == Some(Forwarder::Ready),
+                is_ready: self.peers.get(node)?.forwarder == Some(Forwarder::Ready),
             },
             (true, _) => Speaker::Unproven,
             (false, Some(Stage::Draining | Stage::Restarting))
-                if !state.shutdowns.is_kubelet_back(node) =>
+                if !self.shutdowns.is_kubelet_back(node) =>
             {
                 Speaker::Stopped
             }
             (false, _)
-                if state.shutdowns.contains(node)
-                    || state.peers.members().deleted.contains(node) =>
+                if self.shutdowns.contains(node) || self.peers.members().deleted.contains(node) =>
             {
                 Speaker::Stopped
             }
             (false, _) => Speaker::Down,
         };
-        Some(Self {
+        Some(Signs {
             speaker,
             start: Start {
                 generation: member.generation,
-                boot: state.peers.get(node)?.boot,
+                boot: self.peers.get(node)?.boot,
             },
-            kernel: state.silence.sign(node),
-            silence: state.silence.of(node),
+            kernel: self.silence.sign(node),
+            silence: self.silence.of(node),
             silent_since: in_gossip.and_then(|member| member.silent_since),
-            shuts_down: shuts_down(state, node),
+            shuts_down: self.shuts_down(node),
+            is_restarting: self.peers.restarting().contains(node),
         })
     }
 
     /// This node's own proxy can outlive the other pods in a graceful shutdown.
-    pub(super) fn about_self(me: &str, state: &AgentState<'_>) -> Self {
-        Self {
-            shuts_down: shuts_down(state, me),
-            ..Self::PRESENT
+    pub(super) fn about_self(&self, me: &str) -> Signs {
+        Signs {
+            shuts_down: self.shuts_down(me),
+            ..Signs::PRESENT
         }
     }
-}
 
-/// The switch for the probes of kernels turns all detours off.
-fn shuts_down(state: &AgentState<'_>, node: &str) -> bool {
-    state.silence.is_on() && state.shutdowns.contains(node)
-}
+    /// The switch for the probes of kernels turns all detours off.
+    fn shuts_down(&self, node: &str) -> bool {
+        self.silence.is_on() && self.shutdowns.contains(node)
+    }
 
-/// The probes on the LAN decide. Gossip decides only about a peer that we do not probe.
-pub(super) fn is_live(state: &AgentState<'_>, node: &str) -> bool {
-    match state.lan.of(node) {
-        Reachability::Failed => false,
-        Reachability::Reachable | Reachability::Probing => true,
-        Reachability::Unknown => state
-            .peers
-            .members()
-            .get(node)
-            .is_some_and(|member| member.alive),
+    /// The probes on the LAN decide. Gossip decides only about a peer that we do not probe.
+    #[must_use]
+    pub fn is_live(&self, node: &str) -> bool {
+        match self.lan.of(node) {
+            Reachability::Failed => false,
+            Reachability::Reachable | Reachability::Probing => true,
+            Reachability::Unknown => self
+                .peers
+                .members()
+                .get(node)
+                .is_some_and(|member| member.alive),
+        }
     }
 }

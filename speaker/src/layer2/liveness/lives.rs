@@ -1,0 +1,180 @@
+//! One record for each peer that is not simply up. The records follow the table in [`life`], and hold the speaker's only
+//! clock of the grace time. Pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+use std::time::{Duration, Instant};
+
+use ferrolb_core::key::NodeName;
+
+use super::life::{self, Cause, Life, Pods};
+use super::signs::{Gap, Sensors, Signs, Speaker, Start};
+use crate::layer2::links::LanLink;
+use crate::layer2::peers::Peers;
+
+/// A node that was cut off hears its peers again one by one, within this time.
+const REJOIN: Duration = Duration::from_secs(2);
+
+#[derive(Debug)]
+pub struct Lives {
+    grace: Duration,
+    records: BTreeMap<NodeName, Record>,
+    /// With most nodes silent, the network or this node is the likelier cause.
+    is_majority: bool,
+    /// The default router votes with the silent nodes.
+    is_router_silent: bool,
+}
+
+#[derive(Debug)]
+struct Record {
+    life: Life,
+    /// The speaker that the peer had when it was last present.
+    start: Start,
+    /// The node's own addresses.
+    addresses: Vec<IpAddr>,
+}
+
+/// A peer has entered another state.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LifeChange {
+    pub peer: NodeName,
+    pub life: Life,
+    pub cause: Cause,
+}
+
+impl Lives {
+    #[must_use]
+    pub const fn new(grace: Duration) -> Self {
+        Self {
+            grace,
+            records: BTreeMap::new(),
+            is_majority: false,
+            is_router_silent: false,
+        }
+    }
+
+    /// Follows the sensors of node `me`.
+    pub fn update(&mut self, me: &str, sensors: &Sensors<'_>, now: Instant) -> Vec<LifeChange> {
+        self.is_router_silent = sensors.silence.may_be_cut_off;
+        let members = sensors.peers.members();
+        let dead = members.iter().filter(|(_, member)| !member.alive);
+        let suspects = (dead.map(|(node, _)| node))
+            .chain(sensors.silence.to_detour().map(|(node, _)| node))
+            .chain(sensors.lan.reachability.keys())
+            .chain(sensors.shutdowns.all())
+            .chain(sensors.peers.restarting());
+        let signs = |node: &str| {
+            if node == me {
+                Some(sensors.about_self(me))
+            } else {
+                sensors.about(node)
+            }
+        };
+        let nodes = members.iter().count() + 1;
+        self.judge(
+            suspects,
+            nodes,
+            signs,
+            |node| addresses(node, sensors.peers),
+            now,
+        )
+    }
+
+    /// Judges the `suspects` and the peers with a record. Gossip knows `nodes` nodes, including this one.
+    pub fn judge<'a>(
+        &mut self,
+        suspects: impl Iterator<Item = &'a NodeName>,
+        mut nodes: usize,
+        signs: impl Fn(&str) -> Option<Signs>,
+        addresses: impl Fn(&str) -> Vec<IpAddr>,
+        now: Instant,
+    ) -> Vec<LifeChange> {
+        let names = BTreeSet::from_iter(suspects.cloned().chain(self.records.keys().cloned()));
+        // Count the silent nodes. A node that left in order is no sign of a broken network.
+        let mut silent = 0;
+        for peer in names.iter().filter_map(|node| signs(node)) {
+            match (peer.silence, peer.speaker) {
+                (Some(_), Speaker::Stopped) => nodes -= 1,
+                (Some(_), _) => silent += 1,
+                (None, _) => {}
+            }
+        }
+        let was_majority = std::mem::replace(&mut self.is_majority, silent * 2 > nodes);
+        // While we may be cut off ourselves, no grace time runs out.
+        let (is_cut_off, grace) = match (was_majority || self.is_majority, self.is_router_silent) {
+            (true, _) => (true, self.grace.max(REJOIN)),
+            (false, true) => (true, self.grace.max(Duration::from_millis(1))),
+            (false, false) => (false, self.grace),
+        };
+        let mut changes = Vec::new();
+        for node in names {
+            let signs = signs(&node);
+            let mut record = self.records.remove(&node).unwrap_or_else(|| Record {
+                life: Life::Up,
+                start: Start::default(),
+                addresses: addresses(&node),
+            });
+            if is_cut_off && let Life::Away { grace_ends, .. } = &mut record.life {
+                *grace_ends = now + grace;
+            }
+            if let Some(cause) = record.follow(signs.as_ref(), grace, now) {
+                changes.push(LifeChange {
+                    peer: node.clone(),
+                    life: record.life,
+                    cause,
+                });
+            }
+            if record.life != Life::Up {
+                self.records.insert(node, record);
+            }
+        }
+        changes
+    }
+
+    #[must_use]
+    pub const fn is_majority(&self) -> bool {
+        self.is_majority
+    }
+
+    #[must_use]
+    pub fn of(&self, node: &str) -> Life {
+        self.records
+            .get(node)
+            .map_or(Life::Up, |record| record.life)
+    }
+
+    /// The nodes with lost pods, each with its own addresses.
+    pub fn with_lost_pods(
+        &self,
+        now: Instant,
+    ) -> impl Iterator<Item = (&NodeName, Pods, &[IpAddr])> {
+        let records = self.records.iter();
+        records.filter_map(move |(node, record)| {
+            Some((node, record.life.pods(now)?, &*record.addresses))
+        })
+    }
+}
+
+impl Record {
+    /// Returns the cause if the peer has entered another state.
+    fn follow(&mut self, signs: Option<&Signs>, grace: Duration, now: Instant) -> Option<Cause> {
+        if let Some(signs) = signs.filter(|_| self.life.is_present()) {
+            self.start = signs.start;
+        }
+        let gap = signs.map_or(Gap::Unknown, |signs| self.start.gap_to(signs.start));
+        let (life, cause) = life::next(self.life, signs, gap, grace, now)?;
+        let before = std::mem::replace(&mut self.life, life);
+        (before.label() != life.label()).then_some(cause)
+    }
+}
+
+fn addresses(node: &str, peers: &Peers) -> Vec<IpAddr> {
+    let links = peers.get(node).into_iter().flat_map(|peer| &peer.links);
+    let on_links = links.flat_map(LanLink::own_addresses).map(|net| net.addr());
+    let of_gossip = peers
+        .view()
+        .members
+        .get(node)
+        .map(|member| member.addr.ip());
+    on_links.chain(of_gossip).collect()
+}
