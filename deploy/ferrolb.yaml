@@ -224,7 +224,7 @@ spec:
       ''HandedOver'', ''AddressConflict'', ''NoCommonNode'', ''ReversePathFilter'',
       ''InterfacesDiffer'', ''NotSpread'', ''NoDetour''] : object.regarding.kind ==
       ''Node'' && object.reason in [''StrictARPDisabled'', ''GossipBlocked'', ''ARPAnsweredFromTables'',
-      ''OtherGossipKey'', ''LinkUnusable'', ''NotForwarding'', ''NodePaused'', ''NodeShuttingDown'',
+      ''OtherGossipKey'', ''LinkUnusable'', ''NotForwarding'', ''NodeShuttingDown'',
       ''NodeAddressChanged'', ''GatewayUnusable'']'
     message: a speaker reports about Services and Nodes, with certain reasons only
   variables:
@@ -491,8 +491,7 @@ spec:
                 maxProperties: 64
                 type: object
               graceSeconds:
-                description: For how long the marks of those nodes' pods may wait,
-                  because all live nodes take detours.
+                description: For how long the marks of those nodes' pods must wait.
                 maximum: 60
                 minimum: 0
                 type: integer
@@ -505,6 +504,10 @@ spec:
               node:
                 description: The reporting node.
                 type: string
+              podsLackDetours:
+                description: This node's pods get no detours around those nodes, so
+                  the marks should cover all Services.
+                type: boolean
               serviceName:
                 description: The Service that is not announced.
                 type: string

@@ -12,6 +12,7 @@ shift
 declare -A commands=(
   [api-address]='api-address --trials 3'
   [bgp]='bgp'
+  [busy]='busy'
   [clients]='clients'
   [failover]='failover --trials 21 --rows link,keepalived,keepalived-fast,metallb'
   [ingress]='ingress'

@@ -22,7 +22,6 @@ pub(crate) const VLAN: &str = "docs/vlan.md";
 pub(crate) const SHARING: &str = "docs/configure.md#a-shared-address";
 pub(crate) const REPLICAS: &str = "docs/with-others.md#run-two-replicas";
 pub(crate) const GATEWAYS: &str = "docs/with-others.md#gateway-api";
-pub(crate) const MARKS: &str = "docs/failed-nodes.md#choose-the-pods";
 pub(crate) const API_ADDRESS: &str = "docs/api-address.md";
 pub(crate) const PREPARE: &str = "docs/before-you-install.md";
 pub(crate) const INSTALL: &str = "docs/install.md";

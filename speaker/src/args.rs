@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use clap::{ArgAction, Parser, ValueEnum, value_parser};
 use ferrolb_api::settings;
+use ferrolb_api::views::DetectReason;
 use ferrolb_core::mac::Mac;
 use ferrolb_runtime::args::CommonArgs;
 use ferrolb_runtime::version;
@@ -16,7 +17,7 @@ use crate::gossip::Interval;
 use crate::layer2::agent::Settings;
 use crate::layer2::announcer::AnnounceOptions;
 use crate::layer2::arp_budget::{ArpLimit, UnicastArp};
-use crate::layer2::liveness::timers;
+use crate::layer2::liveness::timers::{self, MuteTime};
 use crate::report::l2_status::publisher::ReportWriter;
 use ferrolb_core::key::ObjectKey;
 use ferrolb_core::names::API_SERVICE;
@@ -67,7 +68,8 @@ pub struct Args {
     pub profile: Profile,
 
     /// Milliseconds of silence after which other nodes take this node's IPs, 50 to 5000. Overrides
-    /// `--profile`. Without either flag it is 112, or 1000 on a node with a bond.
+    /// `--profile`. Without either flag it is 112, or 1000 on a node with a bond, or 5000 while any
+    /// node cannot forward.
     #[arg(long, env = "FERROLB_DETECT_TIME_MS", value_parser = value_parser!(u64).range(50..=timers::MAX_DETECT_TIME_MS))]
     pub detect_time_ms: Option<u64>,
 
@@ -154,8 +156,8 @@ pub struct Args {
 
     /// Seconds for which a node keeps its IPs while its speaker
     /// restarts, at most 300; the same on every node. The kernel keeps forwarding, and a peer answers ARP
-    /// and neighbour discovery with the node's MAC address. 0 hands the IPs over at once, for
-    /// switches that drop such answers.
+    /// and neighbour discovery with the node's MAC address. 0 hands the IPs over at once, also
+    /// when the speaker is only late.
     #[arg(long, env = "FERROLB_RESTART_LIMIT_SECONDS", default_value_t = 300, value_parser = value_parser!(u64).range(..=300))]
     pub restart_limit_seconds: u64,
 
@@ -174,7 +176,7 @@ pub struct Args {
     pub forwarder_socket: Option<PathBuf>,
 
     /// Seconds for which the established connections of an absent node wait for its return, at most 60; the
-    /// same on every node. They are reset after that time.
+    /// same on every node. After that time they are reset, and the node's pods are marked.
     #[arg(long, env = "FERROLB_GRACE_SECONDS", default_value_t = 5, value_parser = value_parser!(u64).range(..=60))]
     pub grace_seconds: u64,
 }
@@ -206,13 +208,20 @@ impl Args {
 
     /// The length of a stall that mutes this speaker. The detect time follows from it.
     #[must_use]
-    pub fn mute_after(&self, has_bond: bool) -> Duration {
-        match (self.detect_time_ms, self.profile) {
-            (Some(chosen), _) => timers::mute_after(Duration::from_millis(chosen)),
-            (None, Profile::Fast) => timers::FAST_MUTE_AFTER,
-            (None, Profile::Default) if has_bond => timers::mute_after(timers::BOND_DETECT_TIME),
-            (None, Profile::Default) => timers::DEFAULT_MUTE_AFTER,
-        }
+    pub fn mute_after(&self, has_bond: bool) -> MuteTime {
+        let (time, reason) = match (self.detect_time_ms, self.profile) {
+            (Some(chosen), _) => (
+                timers::mute_after(Duration::from_millis(chosen)),
+                DetectReason::Configured,
+            ),
+            (None, Profile::Fast) => (timers::FAST_MUTE_AFTER, DetectReason::Configured),
+            (None, Profile::Default) if has_bond => (
+                timers::mute_after(timers::BOND_DETECT_TIME),
+                DetectReason::Bond,
+            ),
+            (None, Profile::Default) => (timers::DEFAULT_MUTE_AFTER, DetectReason::Default),
+        };
+        MuteTime { time, reason }
     }
 
     /// The settings of the agent; `generation` is the number of this start, and `former` what
@@ -236,7 +245,7 @@ impl Args {
             rebalance: self.rebalance,
             follows_pods: !self.ignore_pod_placement,
             restart_limit: Duration::from_secs(self.restart_limit_seconds),
-            grace: self.forwarding().map(|forwarding| forwarding.grace),
+            grace: Duration::from_secs(self.grace_seconds),
             node_silence: (self.node_silence_ms > 0)
                 .then(|| Duration::from_millis(self.node_silence_ms)),
             kept_claims: former
@@ -317,7 +326,7 @@ mod tests {
             (&["--profile=fast", "--detect-time-ms=5000"], false, 5_000),
         ];
         for (flags, has_bond, expected) in cases {
-            let time = super::timers::detect_time(args(flags).mute_after(has_bond));
+            let time = super::timers::detect_time(args(flags).mute_after(has_bond).time);
             assert_eq!(time.as_millis(), expected, "{flags:?}, bond: {has_bond}");
         }
     }

@@ -6,8 +6,9 @@ cd -P "$(dirname "$0")/../.."
 . tests/cilium/cluster.sh
 . tests/cilium/client.sh
 
-# The bound of the lab's tests for a single failover.
-OUTAGE_MS=5000
+# The speakers wait five seconds for a silent node, and its pods are marked after that.
+SILENCE_MS=5500
+OUTAGE_MS=8000
 
 # The sysctls of the whole machine that the agent can write.
 machine_sysctls() { sysctl --all --pattern 'bpf|timer_migration|fb_tunnels|default_qdisc' 2>/dev/null; }
@@ -52,7 +53,7 @@ check_failovers() {
   local node
   node=$(cut_owner udp "$local_ip:82")
   report failover "\"Local: $node loses its link; \(.after.node) answers after a silence of \(.longest_ms | round) ms\""
-  report failover ".longest_ms < $OUTAGE_MS" >/dev/null || fail "the silence is longer than $OUTAGE_MS ms"
+  report failover ".longest_ms < $SILENCE_MS" >/dev/null || fail "the silence is longer than $SILENCE_MS ms"
   node=$(cut_owner http "$cluster_ip:80")
   report failover "\"Cluster: $node loses its link; \(.lost) requests fail, within \(.failing_ms | round) ms\""
   report failover "[.longest_ms, .failing_ms] | max < $OUTAGE_MS" >/dev/null || fail "requests fail for more than $OUTAGE_MS ms"
@@ -122,19 +123,30 @@ check_forwarding_is_inert() {
   echo "no probe, no warning, and the plugin exits with 0"
 }
 
-check_a_pause_is_explained() {
-  local node events
-  node=$(owner "$local_ip")
-  "$LAB" fail "$node" --how link
-  sleep 2
+check_a_pause_breaks_nothing() {
+  local node client before
+  "$PLUGIN" nodes | grep -F '5000ms (a node cannot forward)' || fail "the plugin does not explain the detect time"
+  node=$(owner "$cluster_ip")
+  keep_connection "$cluster_ip" 60 2>"$LAB_DIR/connects" &
+  client=$!
+  await 10 has_more_requests 0
+  "$LAB" kill "speaker-${node#node-}" --signal SIGSTOP
+  sleep 4
+  "$LAB" kill "speaker-${node#node-}" --signal SIGCONT
+  sleep 1
+  "$LAB" fail "$node" --how partition
+  "$LAB" fail "$node" --how freeze
+  sleep 3.5
+  before=$(wc -l <"$LAB_DIR/connects")
   "$LAB" heal "$node"
-  events=$(await 60 pause_events)
-  echo "$events"
-  [[ $events =~ ^"NodePaused: Node $node was away for "[2-3]\.[0-9]" s".*--detect-time-ms=[2-5][0-9]{3}[^$'\n']*$ ]] ||
-    fail "expected one Event about $node, with the length of the pause and a detect time"
+  await 60 has_more_requests $((before + 5))
+  kill "$client"
+  awk '{ opened += $1 } END { exit opened != 1 }' "$LAB_DIR/connects" || fail "the client had to connect again"
+  [[ $(owner "$cluster_ip") == "$node" ]] || fail "$cluster_ip has left $node"
+  [[ $(k get pods --all-namespaces --output json) != *FerroLBNodeSilent* ]] || fail "a pod was marked"
+  echo "a stalled speaker and a paused machine keep $cluster_ip and its connection"
   await 120 is_settled >/dev/null
 }
-pause_events() { warnings ,reason=NodePaused | grep .; }
 
 check_one_pod() {
   local node ip client before
@@ -232,7 +244,7 @@ step "Forwarding is inert and quiet"
 check_forwarding_is_inert
 
 step "The owner of an address pauses"
-check_a_pause_is_explained
+check_a_pause_breaks_nothing
 
 step "Cilium's agent restarts"
 check_agent_restart

@@ -53,6 +53,9 @@ trial() {
 }
 
 start_cluster
+k -n ferrolb-system set env daemonset/ferrolb-speaker FERROLB_DETECT_TIME_MS=112 >/dev/null
+k -n ferrolb-system rollout status daemonset/ferrolb-speaker --timeout 10m | tail -n 1
+await 120 is_settled >/dev/null
 ip=$(address echo-cluster)
 # Without direct server return, the pods on other nodes would see the owner's address.
 await 60 is_served_by "$ip" "${NODES[*]}"

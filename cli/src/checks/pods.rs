@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ferrolb_api::settings::Settings;
+use ferrolb_api::views::SpeakerState;
+use ferrolb_core::forwarding::Feature;
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::{Value, json};
 
 use super::outcome::Outcome;
-use super::sites::detours_pods;
 use crate::book;
 use crate::model::Snapshot;
 use crate::model::install::{Component, Install, is_ready, node_of, version_of};
@@ -113,6 +114,16 @@ pub(crate) fn placement(snapshot: &Snapshot) -> Option<Finding> {
     let level = if replicas == 1 { Note } else { Warning };
     let finding = level.finding("ControllersOnOneNode", "controller", message);
     Some(finding.next(step).see(book::FAILOVER))
+}
+
+/// Cilium handles the pods' packets in eBPF, even beside kube-proxy.
+fn detours_pods(speaker: &SpeakerState) -> bool {
+    let has_cilium = speaker.links.iter().any(|link| link.name == "cilium_host");
+    !has_cilium
+        && speaker
+            .forwarding
+            .as_ref()
+            .is_some_and(|view| view.features.contains(&Feature::Detour))
 }
 
 /// A flag that must have the same value in all pods.

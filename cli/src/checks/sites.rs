@@ -1,13 +1,10 @@
 //! Whether the web sites survive the death of any one node. All findings are notes.
 
-use ferrolb_api::views::SpeakerState;
-use ferrolb_core::forwarding::Feature;
-
 use super::outcome::Outcome;
 use crate::book;
 use crate::model::objects::{only_node, ready_nodes};
 use crate::model::{SiteRole, SiteService, Snapshot, Surroundings};
-use crate::report::cell::{names, plural};
+use crate::report::cell::plural;
 use crate::report::finding::Finding;
 use crate::report::finding::Level::Note;
 
@@ -16,7 +13,7 @@ pub(crate) fn check(snapshot: &Snapshot, around: &Surroundings) -> Option<Outcom
         return Some(Outcome::new("the cluster has one node", []));
     }
     let services = around.site_services.as_ref()?;
-    let mut findings = Vec::from_iter(
+    let findings = Vec::from_iter(
         services
             .iter()
             .filter_map(|service| on_one_node(service, services)),
@@ -26,7 +23,6 @@ pub(crate) fn check(snapshot: &Snapshot, around: &Surroundings) -> Option<Outcom
         plural(services.len(), "Service"),
         findings.len()
     );
-    findings.extend(without_detour(snapshot));
     Some(Outcome::new(summary, findings))
 }
 
@@ -66,29 +62,4 @@ fn on_one_node(service: &SiteService, all: &[SiteService]) -> Option<Finding> {
                 book::REPLICAS
             }),
     )
-}
-
-fn without_detour(snapshot: &Snapshot) -> Option<Finding> {
-    let speakers = snapshot
-        .speakers
-        .values()
-        .filter(|speaker| speaker.settled && !detours_pods(speaker));
-    let nodes = names(speakers.map(|speaker| &speaker.node));
-    let message = "Pods on these nodes get no detour. Unless markPods is all, a proxy and the clients of ClusterIPs use a dead node's pods for about 50 s.";
-    let cure = "Set the Helm value markPods: all, or the controller's --mark-pods=all. The price: even a short pause of a node makes its pods not ready for some seconds.";
-    (!nodes.is_empty()).then(|| {
-        Note.finding("NoPodDetour", &nodes, message)
-            .next(cure)
-            .see(book::MARKS)
-    })
-}
-
-/// Cilium handles the pods' packets in eBPF, even beside kube-proxy.
-pub(super) fn detours_pods(speaker: &SpeakerState) -> bool {
-    let has_cilium = speaker.links.iter().any(|link| link.name == "cilium_host");
-    !has_cilium
-        && speaker
-            .forwarding
-            .as_ref()
-            .is_some_and(|view| view.features.contains(&Feature::Detour))
 }

@@ -207,14 +207,12 @@ fn address(snapshot: &Snapshot, service: &Service, ip: IpAddr) -> Record {
         }
     };
     let ownership = view.and_then(|view| view.ownership.as_ref());
-    let since = ownership.and_then(|ownership| {
-        snapshot
-            .now
-            .checked_sub(Duration::from_secs(ownership.since_seconds))
-            .ok()
-    });
+    let age = ownership.map(|ownership| Duration::from_secs(ownership.since_seconds));
+    let since = age.and_then(|age| snapshot.now.checked_sub(age).ok());
     let since = since.or_else(|| snapshot.owners.as_ref()?.get(&ip)?.since);
     let placement = view.and_then(|view| one_pod::placement(view, service));
+    let detect_time =
+        owner.and_then(|owner| node_roles::detect_time(snapshot.speakers.get(owner)?));
     let spread = view
         .iter()
         .flat_map(|view| &view.spread)
@@ -246,6 +244,7 @@ fn address(snapshot: &Snapshot, service: &Service, ip: IpAddr) -> Record {
             if_owned(since.map(|time| Cell::since(Some(time), snapshot.now))),
         ),
         ("cause", if_owned(ownership.map(cause))),
+        ("detectTime", detect_time.unwrap_or_default()),
         (
             "lastRequest",
             if_owned(ownership.map(|ownership| last_request(ownership, ip))),

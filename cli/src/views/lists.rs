@@ -10,6 +10,7 @@ use ferrolb_core::config::{BgpPeer, Config, Neighbour, PeerAsn, Pool};
 use ferrolb_core::range::Family;
 use serde_json::json;
 
+use super::node_roles;
 use crate::checks::outcome::Outcome;
 use crate::checks::{bgp, config, network, pods, services};
 use crate::model::Snapshot;
@@ -174,10 +175,11 @@ pub(crate) fn nodes(snapshot: &Snapshot) -> Report {
         "addresses",
         "members",
         "interfaces",
+        "detectTime",
         "version",
         "unusedInterfaces",
     ];
-    let table = Section::table("nodes", columns, 6, rows);
+    let table = Section::table("nodes", columns, 7, rows);
     let checks = [
         network::nodes(snapshot),
         network::gossip(snapshot),
@@ -186,7 +188,7 @@ pub(crate) fn nodes(snapshot: &Snapshot) -> Report {
     Report::new("NodeList", vec![table], findings(checks)).requires(snapshot.nodes.as_ref())
 }
 
-fn node(snapshot: &Snapshot, node: &Node) -> [Cell; 8] {
+fn node(snapshot: &Snapshot, node: &Node) -> [Cell; 9] {
     let install = &snapshot.install;
     let name = &node.view.name;
     let pod = install.speaker_on(name);
@@ -219,6 +221,7 @@ fn node(snapshot: &Snapshot, node: &Node) -> [Cell; 8] {
         ),
         reported(state.map(|speaker| Cell::count(1 + speaker.live_members().count()))),
         reported(state.map(suitable_links)),
+        reported(state.and_then(node_roles::detect_time)),
         reported(pod.map(version_of).map(Cell::text)),
         reported(state.map(unsuitable_links)),
     ]

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use ferrolb_api::views::IpView;
+use ferrolb_api::views::{DetectReason, IpView, SpeakerState};
 use ferrolb_core::bgp::Outcome;
 use ferrolb_core::config::Protocols;
 use ferrolb_core::ineligible::Ineligible;
@@ -152,4 +152,18 @@ fn bgp(outcome: &Outcome, node: &str) -> Role {
         Cell::text("exports").at(Level::Ok),
         Cell::text(names(routes.chain(obstacle))),
     )
+}
+
+/// How long the other nodes wait before they take a silent node's addresses, and why.
+pub(super) fn detect_time(speaker: &SpeakerState) -> Option<Cell> {
+    let time = speaker.detect_time?;
+    let reason = match time.reason {
+        DetectReason::Default => "default",
+        DetectReason::Bond => "bond",
+        DetectReason::Configured => "configured",
+        DetectReason::Stalls => "repeated stalls",
+        DetectReason::NoForwarding => "a node cannot forward",
+    };
+    let text = format!("{}ms ({reason})", time.milliseconds);
+    Some(Cell::new(text, serde_json::json!(time)))
 }

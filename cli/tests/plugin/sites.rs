@@ -58,25 +58,6 @@ fn a_role_without_slices_leaves_no_gap() {
 }
 
 #[test]
-fn check_names_the_marks_where_pods_get_no_detour() {
-    let able = json!({"active": true, "abilities": ["detour"]});
-    for (forwarding, link, has_note) in [
-        (&able, "cni0", false),
-        (&able, "cilium_host", true),
-        (&json!({"active": false}), "cni0", true),
-        (&Value::Null, "cni0", true),
-    ] {
-        let mock = with_nodes(&["a", "b"]);
-        let mut own = state("a");
-        own["forwarding"] = forwarding.clone();
-        own["links"] = json!([{"name": link}]);
-        mock.set(SPEAKER, Reply::State(own));
-        let text = mock.expect("check", 0, &[]);
-        assert_eq!(text.contains("markPods: all"), has_note, "{text}");
-    }
-}
-
-#[test]
 fn explain_says_why_a_service_is_a_proxy() {
     let mock = Mock::start();
     let mut web = traefik();

@@ -10,7 +10,7 @@ use ferrolb_core::switch;
 /// The Services whose pods are marked, unless a Service's annotation says otherwise.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Scope {
-    /// The Services of type LoadBalancer that FerroLB serves.
+    /// The Services of type LoadBalancer that FerroLB serves; where pods get no detours, all Services.
     Served,
     /// All Services.
     All,
@@ -70,19 +70,18 @@ pub enum Priority {
     Served,
     /// The pod is only behind other Services.
     Other,
-    /// Detours take the pod's clients elsewhere, so its mark waits for the grace time. A false mark would cost
-    /// ten seconds of readiness.
+    /// Nobody has asked for a quick mark, so the mark waits for the grace time. A false mark would cost ten seconds of
+    /// readiness.
     AfterGrace,
     /// The pod is among the last ready endpoints of a Service, and is not marked until that changes.
     Spared,
 }
 
-/// Whether all live nodes send new connections around the silent node.
+/// Whether the pods on the live nodes get detours around the silent node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DetourCoverage {
-    /// All nodes take detours for the Services that FerroLB serves.
     Everywhere,
-    /// Some clients need the marks.
+    /// Some pods need the marks, whichever Service they call.
     Lacking,
 }
 
@@ -137,8 +136,9 @@ pub fn markable<'a>(
         };
         let lost = slice.ready.iter().filter(|endpoint| is_lost(endpoint));
         let pods = lost.filter_map(|endpoint| endpoint.pod.as_deref());
+        let is_asked_for = service.is_served || service.choice == Choice::In;
         let is_in_scope = match scope {
-            Scope::Served => service.is_served || service.choice == Choice::In,
+            Scope::Served => is_asked_for || detours == DetourCoverage::Lacking,
             Scope::All => true,
             Scope::None => false,
         };
@@ -148,8 +148,8 @@ pub fn markable<'a>(
         if service.choice == Choice::Out {
             opted_out.extend(pods);
         } else if is_in_scope {
-            let priority = match (scope, service.choice, detours) {
-                (Scope::Served, Choice::Unset, DetourCoverage::Everywhere) => Priority::AfterGrace,
+            let priority = match (scope, service.choice) {
+                (Scope::Served, Choice::Unset) => Priority::AfterGrace,
                 _ if service.is_served => Priority::Served,
                 _ => Priority::Other,
             };

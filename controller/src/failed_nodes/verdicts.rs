@@ -26,8 +26,9 @@ pub struct NodeReport {
     /// The nodes that the speaker finds silent. An object without any still shows that its node
     /// runs a speaker.
     pub silent: BTreeSet<NodeName>,
-    /// For how long the marks of those nodes' pods may wait.
+    /// For how long the marks of those nodes' pods must wait.
     pub grace_seconds: Option<u64>,
+    pub pods_lack_detours: bool,
 }
 
 /// The evidence and the verdicts.
@@ -110,8 +111,11 @@ impl Verdicts {
                 .clone()
                 .filter(|report| report.silent.contains(node))
                 .map(|report| report.grace_seconds)
-                .min()
+                .max()
                 .flatten(),
+            pods_lack_detours: reports
+                .clone()
+                .any(|report| report.pods_lack_detours && report.silent.contains(node)),
             reported_by: by.into_iter().cloned().collect(),
         });
         self.nodes = nodes.collect();
@@ -137,6 +141,7 @@ mod tests {
             by: by.to_string(),
             silent: silent.chars().map(String::from).collect(),
             grace_seconds: None,
+            pods_lack_detours: false,
         }
     }
 
@@ -212,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn marks_wait_only_if_every_reporter_says_that_they_may() {
+    fn marks_wait_as_long_as_any_reporter_asks() {
         let mut verdicts = cluster("abcd", &[('a', "c"), ('b', "c")], &[('c', Silent)]);
         let graces = ['a', 'b'].map(|by| {
             let patient = NodeReport {
@@ -222,7 +227,7 @@ mod tests {
             verdicts.reports_changed(0, Change::Apply(patient));
             verdicts.nodes()[0].grace_seconds
         });
-        assert_eq!(graces, [None, Some(5)]);
+        assert_eq!(graces, [Some(5); 2]);
     }
 
     #[test]

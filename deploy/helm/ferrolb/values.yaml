@@ -20,7 +20,8 @@ loadBalancerClass: ""
 defaultClass: false
 
 # Which pods are marked not ready when their node fails: `served` (behind the Services that FerroLB
-# serves), `all` (behind any Service) or `none`. `none` drops the right to mark pods, and also turns
+# serves, or behind any Service where pods get no detours; after the grace time), `all` (behind any
+# Service, at once) or `none`. `none` drops the right to mark pods, and also turns
 # off resets and all detours: around a node that fails or shuts down, and around a terminating pod.
 markPods: served
 

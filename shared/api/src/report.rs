@@ -45,9 +45,12 @@ pub struct Report {
     /// The other nodes whose kernel replies to no probe.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub silent_nodes: BTreeSet<NodeName>,
-    /// For how long the marks of those nodes' pods may wait, because all live nodes take detours.
+    /// For how long the marks of those nodes' pods must wait.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub grace_seconds: Option<u64>,
+    /// This node's pods get no detours around those nodes, so the marks should cover all Services.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub pods_lack_detours: bool,
     /// The speaker's settings, in the report with the networks.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub settings: Option<Box<Settings>>,

@@ -37,9 +37,12 @@ pub struct SilentNode {
     pub verdict: Verdict,
     /// The nodes whose speakers report it.
     pub reported_by: Vec<NodeName>,
-    /// For how long the marks wait, because detours take new connections around the node.
+    /// For how long the marks wait.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub grace_seconds: Option<u64>,
+    /// The pods on some reporting node get no detours, so the marks cover all Services.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub pods_lack_detours: bool,
 }
 
 /// What the controller concludes about a node that is reported as silent.
@@ -135,6 +138,28 @@ pub struct SpeakerState {
     /// The gateways of the pools that this node may announce.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub gateways: Vec<GatewayView>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub detect_time: Option<DetectTime>,
+}
+
+/// The silence after which the other nodes take a node's addresses.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DetectTime {
+    pub milliseconds: u64,
+    pub reason: DetectReason,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum DetectReason {
+    Default,
+    Bond,
+    /// `--detect-time-ms` or `--profile` sets the time.
+    Configured,
+    /// Some node cannot pass packets on, so a move would break connections.
+    NoForwarding,
+    /// The speaker has stalled twice within a few seconds.
+    Stalls,
 }
 
 /// Whether a node sends a pool's replies through one of the pool's gateways.
@@ -174,7 +199,7 @@ pub struct ForwardingView {
     /// The nodes to which this node passes packets.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub peers: Vec<NodeName>,
-    /// Whether this node's detours are known to work, so that marks can wait for the grace time.
+    /// Whether this node's detours are known to work, and the grace time is not 0.
     #[serde(default, rename = "defersMarks")]
     pub defers_marks: bool,
     /// The live nodes, including this one, whose probes show that kube-proxy's rules are gone.
@@ -249,6 +274,9 @@ pub struct MemberView {
     /// Hellos do not reach this member. Only ARP or neighbour discovery shows whether the member answers
     /// on the LAN, so its failure is noticed later.
     pub hellos_dropped: bool,
+    /// The state in the transition table, such as `up`, `late`, `away` or `dead`.
+    #[serde(default)]
+    pub state: String,
     /// The member's entry in the neighbour table; absent if this speaker does not probe the member.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lan: Option<LanView>,

@@ -54,9 +54,8 @@ pub struct Frontend {
     pub by: SpreadBy,
     /// Whether the Service itself says that each client stays on one endpoint. A route can say so too.
     pub is_sticky: bool,
-    /// Whether clients should avoid the endpoints on a silent node. `publishNotReadyAddresses` has no say in that,
-    /// because it is about readiness.
-    pub avoids_silent_nodes: bool,
+    /// The annotation `ferrolb.io/mark-pods`.
+    pub mark_pods: Option<bool>,
     /// Whether the Service's pods are a proxy; none if nothing says yes or no.
     pub is_proxy: Option<bool>,
     has_selector: bool,
@@ -177,10 +176,17 @@ impl Frontend {
             },
             is_sticky: has_affinity
                 || annotations.any(|(name, value)| is_sticky_annotation(name, value)),
-            avoids_silent_nodes: switch(MARK_PODS) != Ok(Some(false)),
+            mark_pods: switch(MARK_PODS).ok().flatten(),
             is_proxy: proxy_sign.map(ProxySign::is_proxy),
             has_selector: spec.selector.is_some(),
         })
+    }
+
+    /// Whether clients should avoid the endpoints on a silent node. `publishNotReadyAddresses` has no say in that,
+    /// because it is about readiness.
+    #[must_use]
+    pub fn avoids_silent_nodes(&self) -> bool {
+        self.mark_pods != Some(false)
     }
 
     /// Whether Kubernetes keeps this slice of the Service equal to the selected pods. Any other slice can

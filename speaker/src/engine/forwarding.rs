@@ -29,6 +29,9 @@ use crate::layer2::forwarder_key::{
 };
 use crate::layer2::gossip_keys::{self, KeyChange};
 
+/// The interfaces of Cilium, Antrea and Kube-OVN, which balance the pods' connections even beside kube-proxy.
+const POD_PROXIES: [&str; 3] = ["cilium_host", "antrea-gw0", "ovn0"];
+
 /// With the option off, this only warns about annotations that have no effect.
 pub(super) struct Forwarding {
     node: NodeName,
@@ -111,6 +114,9 @@ impl Forwarding {
     pub(super) fn links_changed(&mut self, links: &Links) {
         if let Some(enabled) = &mut self.enabled {
             enabled.agent.uses_ipvs = uses_ipvs(links);
+            enabled.agent.has_pod_proxy = links
+                .values()
+                .any(|link| POD_PROXIES.contains(&&*link.name));
         }
     }
 

@@ -110,7 +110,8 @@ impl Engine {
         let dropping_before = self.links.dropping_clients();
         let left_out_before = self.links.over_limit();
         let lost_before = self.links.own_address.lost_on();
-        let flapped = self.links.update(links, now);
+        let patience = self.agent.state().mute_time.carrier_wait();
+        let flapped = self.links.update(links, patience, now);
         if lost_before.is_none() && self.links.own_address.lost_on().is_some() {
             tracing::warn!(
                 "this node has lost its own address, and gives up the IPs on that interface; check its DHCP lease"

@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use ferrolb_api::views::LinkView;
 use ferrolb_core::mac::Mac;
 use ipnet::IpNet;
 
+use crate::host::carrier_wait::CarrierWait;
 use crate::host::interfaces::{
     Link, LinkKind, Links, Patterns, Unsuitable, flapped, own_networks, suitable,
 };
@@ -23,6 +24,7 @@ const ADDRESSES: usize = 384;
 pub(super) struct LocalLinks {
     exclude: Patterns,
     pub(super) own_address: OwnAddress,
+    pub(super) carrier: CarrierWait,
     suitable: Vec<Link>,
     /// How many more are suitable than can be used.
     over_limit: usize,
@@ -41,6 +43,7 @@ impl LocalLinks {
         Self {
             exclude,
             own_address: OwnAddress::new(own_address),
+            carrier: CarrierWait::Present,
             suitable: Vec::new(),
             over_limit: 0,
             down: Vec::new(),
@@ -51,10 +54,12 @@ impl LocalLinks {
     }
 
     /// Takes all links of the node. True if the carrier of one of the suitable
-    /// ones was lost and came back in between.
-    pub(super) fn update(&mut self, links: &Links, now: Instant) -> bool {
+    /// ones was lost and came back in between. The node's own link may lack its carrier for `patience`.
+    pub(super) fn update(&mut self, links: &Links, patience: Duration, now: Instant) -> bool {
         let mut links = links.clone();
         self.own_address.update(&mut links, now);
+        self.carrier
+            .update(&mut links, self.own_address.ip, patience, now);
         for link in links.values_mut() {
             put_own_first(&mut link.addresses, self.own_address.ip);
         }
@@ -188,7 +193,7 @@ pub(super) fn addresses(links: &Links) -> BTreeSet<IpNet> {
 #[cfg(test)]
 mod tests {
     use std::net::Ipv6Addr;
-    use std::time::Instant;
+    use std::time::{Duration, Instant};
 
     use ferrolb_core::mac::Mac;
     use ipnet::{IpNet, Ipv6Net};
@@ -222,10 +227,29 @@ mod tests {
     }
 
     #[test]
+    fn only_the_link_with_the_own_address_outlasts_a_short_loss_of_carrier() {
+        let (mut links, start) = (links(2, 1), Instant::now());
+        let own: IpNet = "192.0.2.1/24".parse().unwrap();
+        links.values_mut().next().unwrap().addresses = vec![own];
+        links.values_mut().for_each(|link| link.carrier = false);
+        for (patience, after, usable) in [(5, 4, 1), (5, 5, 0), (0, 0, 0)] {
+            let mut local = LocalLinks::new(Patterns::default(), own.addr());
+            for seconds in [0, after] {
+                local.update(
+                    &links,
+                    Duration::from_secs(patience),
+                    start + Duration::from_secs(seconds),
+                );
+            }
+            assert_eq!(local.lan_links().len(), usable, "{after} s of {patience}");
+        }
+    }
+
+    #[test]
     fn what_a_node_publishes_about_its_links_fits_into_gossip_however_many_there_are() {
         for (count, addresses) in [(1, 5_000), (5, 300), (600, 1), (600, 50)] {
             let mut local = LocalLinks::new(Patterns::default(), [192, 0, 2, 1].into());
-            local.update(&links(count, addresses), Instant::now());
+            local.update(&links(count, addresses), Duration::ZERO, Instant::now());
             let used = local.lan_links();
             let value = gossip_keys::links(&used).1.unwrap();
             assert!(value.len() <= VALUE_MAX, "{} bytes", value.len());
@@ -277,12 +301,12 @@ mod tests {
             .entry(port)
             .and_modify(|link| (link.master, link.mac) = (Some(bond), mac));
         let mut local = LocalLinks::new(Patterns::default(), [192, 0, 2, 1].into());
-        local.update(&links, Instant::now());
+        local.update(&links, Duration::ZERO, Instant::now());
         assert!(local.bond_macs.is_empty(), "a bridge rewrites nothing");
         links
             .entry(bond)
             .and_modify(|link| link.kind = LinkKind::Bond);
-        local.update(&links, Instant::now());
+        local.update(&links, Duration::ZERO, Instant::now());
         assert_eq!(local.bond_macs, [mac].into());
     }
 }

@@ -18,6 +18,7 @@ mod takeovers;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use ferrolb_api::report::Report;
 use ferrolb_core::key::NodeName;
 use ferrolb_core::proxy::ProxyHealth;
 use thiserror::Error;
@@ -33,7 +34,6 @@ pub use self::parts::{Checkpoints, Guards, Inputs, Parts};
 use self::recorder::Recorder;
 use self::report::ReportSources;
 pub use self::report::Reporter;
-use self::silent_nodes::SilentNodes;
 use self::state::StatePage;
 use crate::gossip::Gossip;
 use crate::layer2::agent::{Agent, Leaving};
@@ -71,7 +71,8 @@ pub struct Engine {
     gossip: Gossip,
     wire: Wire,
     port_checks: PortChecks,
-    silent_nodes: SilentNodes,
+    /// The last report about silent nodes.
+    silent_nodes: Report,
     /// The nodes whose shutdown has been reported.
     shutdowns: BTreeSet<NodeName>,
     forwarding: Forwarding,
@@ -105,7 +106,7 @@ impl Engine {
             gossip: parts.gossip,
             wire: parts.wire,
             port_checks: parts.port_checks,
-            silent_nodes: SilentNodes::default(),
+            silent_nodes: Report::default(),
             shutdowns: BTreeSet::new(),
             recorder: Recorder::new(parts.metrics),
             reporter: parts.reporter,
@@ -131,6 +132,7 @@ impl Engine {
             self.check_own_kubelet(Instant::now());
             if self.search_unchanged_peer(Instant::now()).await
                 || self.links.own_address.is_due(Instant::now())
+                || self.links.carrier.is_due(Instant::now())
             {
                 inputs.links.mark_changed();
             }

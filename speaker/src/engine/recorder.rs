@@ -137,17 +137,19 @@ impl Recorder {
             }
             Note::Life(change) => log_life(change),
             Note::Transition(transition) => self.transition(transition),
-            Note::OwnerFailed(node) => {
-                self.metrics.peers.silent.inc();
-                tracing::warn!(
-                    node,
-                    "member stopped answering on the LAN although this node's link works"
-                );
-            }
+            Note::OwnerFailed(node) => self.owner_failed(node),
             Note::PathFailed(..) => self.metrics.peers.silent.inc(),
             Note::Isolated(isolated) => log_isolation(*isolated),
             Note::LinksChanged(names) => log_links(names),
         }
+    }
+
+    fn owner_failed(&self, node: &str) {
+        self.metrics.peers.silent.inc();
+        tracing::warn!(
+            node,
+            "member stopped answering on the LAN although this node's link works"
+        );
     }
 
     /// Transitions to and from `down` are rare and important. A lossy LAN causes many other transitions.
@@ -174,12 +176,9 @@ impl Recorder {
         match before {
             Some(before) if before < time => tracing::info!(
                 mute_after_ms,
-                "process was delayed; raising the detect time, which slows a failover of this node"
+                "raising the detect time, because a node cannot forward or this process keeps stalling"
             ),
-            Some(_) => tracing::info!(
-                mute_after_ms,
-                "no recent delays; detect time is back to normal"
-            ),
+            Some(_) => tracing::info!(mute_after_ms, "lowering the detect time again"),
             None => {}
         }
     }

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
+use ferrolb_api::report::Report;
 use ferrolb_core::ineligible::Unannounced;
 use ferrolb_core::key::NodeName;
 use ferrolb_runtime::kube::events::{EventNote, EventSender};
@@ -162,9 +163,8 @@ impl Reporter {
     }
 
     /// Reports at once that these nodes are silent, and no others.
-    pub(super) fn silent_nodes(&self, nodes: BTreeSet<NodeName>, grace: Duration) {
-        self.statuses
-            .send(of_silent_nodes(&self.node, nodes, grace));
+    pub(super) fn silent_nodes(&self, report: Report) {
+        self.statuses.send(of_silent_nodes(&self.node, report));
     }
 
     /// Remembers an action for the next report.

@@ -1,20 +1,13 @@
 //! Reports silent nodes to the controller, and shutdowns to the user.
 
 use std::collections::BTreeSet;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
+use ferrolb_api::report::Report;
 use ferrolb_core::key::NodeName;
 
 use super::Engine;
 use crate::report::events;
-
-/// The last report about silent nodes.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct SilentNodes {
-    nodes: BTreeSet<NodeName>,
-    /// For how long the marks of their pods may wait.
-    grace: Duration,
-}
 
 impl Engine {
     /// The first of the remaining speakers writes the Event.
@@ -45,21 +38,31 @@ impl Engine {
 
     /// Reports any change.
     pub(super) fn report_silent_nodes(&mut self) {
-        let nodes: BTreeSet<NodeName> = self.agent.state().silence.to_report().cloned().collect();
-        let grace = self.forwarding.agent().map_or(Duration::ZERO, |agent| {
-            agent.grace_for_marks(self.agent.state().peers, &nodes, Instant::now())
-        });
-        let report = SilentNodes { nodes, grace };
+        let state = self.agent.state();
+        let silent_nodes: BTreeSet<NodeName> = state.silence.to_report().cloned().collect();
+        let grace = state.lives.grace_for_marks(&silent_nodes, state.peers);
+        let has_detours = || {
+            self.forwarding
+                .agent()
+                .is_some_and(|agent| agent.can_detour_pods(Instant::now()))
+        };
+        let report = Report {
+            grace_seconds: (grace > 0).then_some(grace),
+            pods_lack_detours: !silent_nodes.is_empty() && !has_detours(),
+            silent_nodes,
+            ..Report::default()
+        };
         if report == self.silent_nodes {
             return;
         }
-        for node in report.nodes.difference(&self.silent_nodes.nodes) {
+        let (before, now) = (&self.silent_nodes.silent_nodes, &report.silent_nodes);
+        for node in now.difference(before) {
             tracing::warn!(node, "node is unreachable on every path; reporting it");
         }
-        for node in self.silent_nodes.nodes.difference(&report.nodes) {
+        for node in before.difference(now) {
             tracing::info!(node, "no longer reporting node as unreachable");
         }
-        self.reporter.silent_nodes(report.nodes.clone(), grace);
+        self.reporter.silent_nodes(report.clone());
         self.silent_nodes = report;
     }
 }

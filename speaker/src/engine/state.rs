@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use ferrolb_api::views::{
-    Candidate, IpView, LanView, LastRequest, MemberView, Ownership, SpeakerState,
+    Candidate, DetectTime, IpView, LanView, LastRequest, MemberView, Ownership, SpeakerState,
 };
 use ferrolb_core::ineligible::Unannounced;
 
@@ -17,6 +17,7 @@ use crate::host::strict_arp::IPVS_LINK;
 use crate::host::strict_arp_watch::{self, SETTINGS};
 use crate::layer2::election::rank;
 use crate::layer2::liveness::session::Session;
+use crate::layer2::liveness::timers::detect_time;
 use crate::layer2::policy::DesiredIp;
 use crate::report::unannounced::ReasonSources;
 
@@ -91,6 +92,7 @@ impl Engine {
                 node: node.clone(),
                 alive: member.alive,
                 hellos_dropped: session.is_some_and(|session| session.fallback.is_behind_filter()),
+                state: shown.lives.of(node).label().to_owned(),
                 lan: session.map(lan_view),
             }
         });
@@ -113,6 +115,13 @@ impl Engine {
             held: owned.chain([own]).collect(),
             loose_arp: loose.map(|cause| cause.to_string()),
             proxy: self.forwarding.proxy_health(self.proxy),
+            detect_time: Some(DetectTime {
+                milliseconds: detect_time(shown.mute_time.time)
+                    .as_millis()
+                    .try_into()
+                    .unwrap_or(u64::MAX),
+                reason: shown.mute_time.reason,
+            }),
             gateways: self.forwarding.gateways().map(|(_, view)| view).collect(),
         }
     }

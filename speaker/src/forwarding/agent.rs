@@ -10,25 +10,22 @@ use std::time::{Duration, Instant};
 use ferrolb_cluster::backends::{Backends, Frontend};
 use ferrolb_cluster::sticky_routes::{RouteKind, StickyRoute};
 use ferrolb_core::change::Change;
-use ferrolb_core::forwarding::{Probes, Reply, Scope, Update};
+use ferrolb_core::forwarding::{Feature, Probes, Reply, Scope, Update};
 use ferrolb_core::key::NodeName;
 use ipnet::IpNet;
 
-use super::detours::{Detours, all_peers_detour};
+use super::detours::Detours;
 use super::endpoint_index::EndpointIndex;
 use super::health::Health;
-use super::pauses::{Pause, Pauses};
 use super::proxy_lag::ProxyLag;
 use super::routes::Routes;
 use super::source_ranges::SourceRanges;
 use crate::layer2::agent::AgentState;
 use crate::layer2::election::Touched;
-use crate::layer2::peers::Peers;
 
 /// The state of forwarding on a node that has a forwarder.
 #[derive(Debug)]
 pub struct ForwardingAgent {
-    node: NodeName,
     pub(crate) grace: Duration,
     index: EndpointIndex,
     pub(crate) health: Health,
@@ -36,11 +33,10 @@ pub struct ForwardingAgent {
     pub(crate) detours: Detours,
     pub(crate) source_ranges: SourceRanges,
     pub(crate) proxy_lag: ProxyLag,
-    pauses: Pauses,
-    /// The pauses that have broken connections since the last report.
-    pub(crate) costly_pauses: Vec<Pause>,
     /// IPVS works with all rules except spread, and makes our probes of the proxy meaningless.
     pub(crate) uses_ipvs: bool,
+    /// The network plugin balances the pods' connections itself.
+    pub(crate) has_pod_proxy: bool,
 }
 
 impl ForwardingAgent {
@@ -49,14 +45,12 @@ impl ForwardingAgent {
         Self {
             index: EndpointIndex::default(),
             health: Health::new(restart_limit, now),
-            routes: Routes::new(node.clone(), grace),
             detours: Detours::new(&node),
+            routes: Routes::new(node, grace),
             source_ranges: SourceRanges::default(),
             proxy_lag: ProxyLag::default(),
-            pauses: Pauses::default(),
-            costly_pauses: Vec::new(),
             uses_ipvs: false,
-            node,
+            has_pod_proxy: false,
             grace,
         }
     }
@@ -96,10 +90,6 @@ impl ForwardingAgent {
         self.detours.update(state.lives, &self.index, now);
         if state.silence.is_on() {
             self.detours.avoid_terminating(&self.index, now);
-        }
-        if touched.nodes && self.health.is_refused() {
-            self.costly_pauses
-                .extend(self.pauses.update(&self.node, state, now));
         }
     }
 
@@ -152,18 +142,8 @@ impl ForwardingAgent {
         self.health.can_detour(now) && self.detours.external.is_complete()
     }
 
-    /// For how long the marks of the `silent` nodes' pods may wait, because no client needs them.
-    #[must_use]
-    pub fn grace_for_marks(
-        &self,
-        peers: &Peers,
-        silent: &BTreeSet<NodeName>,
-        now: Instant,
-    ) -> Duration {
-        if !silent.is_empty() && self.can_detour(now) && all_peers_detour(peers, silent) {
-            self.grace
-        } else {
-            Duration::ZERO
-        }
+    /// Whether the connections of this node's pods pass our rules.
+    pub(crate) fn can_detour_pods(&self, now: Instant) -> bool {
+        !self.has_pod_proxy && self.health.features(now).contains(&Feature::Detour)
     }
 }

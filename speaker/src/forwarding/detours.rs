@@ -30,8 +30,6 @@ use self::table::{Table, one_per_port};
 use self::terminating::{Surroundings, Terminating};
 use super::endpoint_index::{EndpointIndex, Entries, SliceChange};
 use crate::layer2::liveness::lives::Lives;
-use crate::layer2::liveness::targets::adjacencies;
-use crate::layer2::peers::Peers;
 
 /// How often the detours follow the EndpointSlices while a node is silent.
 const REFRESH: Duration = Duration::from_millis(250);
@@ -302,16 +300,6 @@ fn is_system(service: &ObjectKey) -> bool {
         (&*service.namespace, &*service.name),
         ("kube-system", _) | ("default", "kubernetes")
     )
-}
-
-/// Whether all other live nodes send new connections around the `silent` nodes. A node needs a shared link
-/// to find another node silent.
-pub(crate) fn all_peers_detour(peers: &Peers, silent: &BTreeSet<NodeName>) -> bool {
-    let live = peers.members().live();
-    live.filter_map(|(node, _)| peers.get(node)).all(|peer| {
-        let mut silent = silent.iter().filter_map(|node| peers.get(node));
-        peer.detours && silent.all(|silent| !adjacencies(&peer.links, &silent.links).is_empty())
-    })
 }
 
 #[cfg(test)]

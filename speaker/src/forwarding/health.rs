@@ -126,11 +126,6 @@ impl Health {
             )
     }
 
-    /// Whether the forwarder replies, but the node's kernel, firewall or proxy keeps it from passing packets.
-    pub(crate) fn is_refused(&self) -> bool {
-        matches!(&self.reply, Reply::Applied { missing, .. } if missing.contains_key(&Feature::Forward))
-    }
-
     /// Why the rules for the pools' gateways do not apply.
     pub(crate) fn gateway_problem(&self, now: Instant) -> Option<&str> {
         match &self.reply {

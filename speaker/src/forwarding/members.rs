@@ -62,7 +62,10 @@ impl Members {
                 passing.insert(node.clone(), part);
                 continue;
             }
-            let Some(signs) = peer.forwarder.and_then(|_| state.sensors().about(node)) else {
+            let Some(signs) = peer
+                .forwarder
+                .and_then(|_| state.sensors().about(node, now))
+            else {
                 continue;
             };
             let presence = Presence::of(

@@ -9,7 +9,6 @@ pub(crate) mod exchange;
 pub(crate) mod health;
 mod members;
 mod passing;
-pub(crate) mod pauses;
 mod ping;
 pub(crate) mod pools;
 mod presence;

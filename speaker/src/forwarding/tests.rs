@@ -12,7 +12,6 @@ use clap::Parser;
 use ferrolb_core::forwarding::{Feature, ProxyRules, Reply, Scope, SpreadBy, Update};
 use ferrolb_core::mac::Mac;
 
-use super::detours::all_peers_detour;
 use super::health::{Health, Status};
 use super::passing::JOIN_DELAY;
 use super::routes::Routes;
@@ -25,7 +24,6 @@ use crate::layer2::gossip_keys::{self, KeyChange};
 use crate::layer2::links::LanLink;
 use crate::layer2::liveness::lives::Lives;
 use crate::layer2::liveness::targets::Role;
-use crate::layer2::peers::Peers;
 use crate::layer2::policy::{DesiredIp, NodeEligibility};
 
 const IP: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 100));
@@ -180,42 +178,6 @@ fn a_restarted_speaker_uses_its_peers_at_once_and_then_sends_only_changes() {
     );
     assert_eq!(routes[&PEER], None);
     assert!(node.sees(Some(Forwarder::Ready), SECOND).routes.is_empty());
-}
-
-#[test]
-fn marks_wait_only_if_every_live_peer_detours_and_can_probe_the_silent_node() {
-    let member = |node: &str, host: u8, network: &str, detours: bool| {
-        let link = LanLink {
-            subnets: vec![format!("{network}.{host}/24").parse().unwrap()],
-            ..link(host)
-        };
-        let keys = forwarder_key::keys(None, detours);
-        (
-            node.to_owned(),
-            Arc::new(peer(node, node != "silent", link, keys)),
-        )
-    };
-    for (network, detours, expected) in [
-        ("192.0.2", true, true),
-        ("192.0.2", false, false),
-        ("198.51.100", true, false),
-    ] {
-        let mut peers = Peers::new("a".to_owned());
-        let members = [
-            member("b", 2, network, detours),
-            member("silent", 3, "192.0.2", false),
-        ];
-        peers.update(Arc::new(View {
-            members: members.into(),
-            ..View::default()
-        }));
-        let silent = ["silent".to_owned()].into();
-        assert_eq!(
-            all_peers_detour(&peers, &silent),
-            expected,
-            "{network} {detours}"
-        );
-    }
 }
 
 #[test]

@@ -4,6 +4,7 @@
 //! `neighbours` ask once, and the other modules read `/proc`.
 
 pub mod boot;
+pub mod carrier_wait;
 mod default_routes;
 pub mod interfaces;
 pub mod links;

@@ -17,6 +17,7 @@
 //! | `helper` | `1` if it answers for the IPs of nodes whose speaker is being restarted |
 //! | `restarting` | `1` when it is about to stop, and the next speaker on its node will go on |
 //! | `restarting/NODE` | while that node's speaker is being restarted: its last `revision` |
+//! | `late/NODE` | `1` while that node's speaker misses its hellos, but that node's kernel accepts its connections |
 //! | `unhelped/NODE` | `1` for a moment after clients have missed its answers on behalf of that node |
 //! | `forced/IP` | how often in quick succession it took each of these 64 IPs from live nodes (`claim_blocks.rs`) |
 //! | `follows-pods` | `1` if it lets IPs follow their pods; published before `starting` |
@@ -69,6 +70,7 @@ const FAILED: &str = "failed/";
 const HELPER: &str = "helper";
 const RESTARTING: &str = "restarting";
 const RESTARTING_OTHER: &str = "restarting/";
+const LATE: &str = "late/";
 const UNHELPED: &str = "unhelped/";
 const FORCED: &str = "forced/";
 const FOLLOWS_PODS: &str = "follows-pods";
@@ -188,6 +190,12 @@ pub fn restarting(restarting: bool) -> KeyChange {
 pub fn restarting_other(node: &str, revision: Option<u64>) -> KeyChange {
     let key = format!("{RESTARTING_OTHER}{node}");
     (key, revision.map(|revision| revision.to_string()))
+}
+
+/// Whether this node has found the speaker of another node late.
+#[must_use]
+pub fn late(node: &str, is_late: bool) -> KeyChange {
+    flag(format!("{LATE}{node}"), is_late)
 }
 
 /// Whether clients miss this node's answers on behalf of another node.

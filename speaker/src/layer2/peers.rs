@@ -1,5 +1,5 @@
 //! The other speakers as gossip shows them. Only the differences between two views are read. A member
-//! whose speaker is restarting keeps its former state. Pure.
+//! whose speaker is restarting or late keeps its former state. Pure.
 
 mod changes;
 mod nodes;
@@ -22,14 +22,24 @@ use crate::layer2::links::LanLink;
 
 type Keys = BTreeMap<String, String>;
 
+/// Whose probes show that a speaker is late.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Evidence {
+    Own,
+    /// A watcher's.
+    Reported,
+}
+
 #[derive(Debug, Default)]
 pub struct Peers {
     me: NodeName,
     view: Arc<View>,
     /// The members as they were last read.
     read: BTreeMap<NodeName, Arc<Member>>,
-    /// The nodes whose speaker is restarting.
+    /// The nodes whose speaker is restarting or late.
     restarting: BTreeSet<NodeName>,
+    /// Those of them whose speaker is only late.
+    pub(super) late: BTreeMap<NodeName, Evidence>,
     pub(super) nodes: Nodes,
     members: Members,
     peers: BTreeMap<NodeName, Peer>,
@@ -134,7 +144,7 @@ impl Peers {
         }
     }
 
-    /// The nodes whose speaker is being restarted.
+    /// The nodes whose speaker is restarting or late.
     #[must_use]
     pub fn restarting(&self) -> &BTreeSet<NodeName> {
         &self.restarting
@@ -174,7 +184,10 @@ impl Peers {
             both.is_some_and(|(member, read)| member.alive && member.generation == read.generation)
         };
         let reports = |peer: &Peer| {
-            !(peer.restarting.is_empty() && peer.failed.is_empty() && peer.unhelped.is_empty())
+            !(peer.restarting.is_empty()
+                && peer.failed.is_empty()
+                && peer.unhelped.is_empty()
+                && peer.late.is_empty())
         };
         let peers = self.peers.iter();
         let reporting = peers.filter(move |(node, peer)| reports(peer) && speaks(node));

@@ -13,6 +13,7 @@ mod figures;
 mod ingress;
 mod keepalived;
 mod lab_lock;
+mod load;
 mod manifests;
 mod members;
 mod memory;
@@ -58,6 +59,8 @@ enum What {
     Terminating(terminating::TerminatingArgs),
     /// A Service with one pod through reboots, pauses and rollouts, or replicas through pauses, beside MetalLB.
     OnePod(one_pod::OnePodArgs),
+    /// False alarms: a stalled speaker, a paused node and a busy node, beside MetalLB with default and with fast timers.
+    Busy(busy::BusyArgs),
     /// A laptop, a phone and a client that never follows, while addresses move; beside MetalLB.
     Clients(clients::ClientsArgs),
     /// A pool on its own network behind a stateful router: connections, downloads and a failover.
@@ -85,6 +88,7 @@ fn main() -> ExitCode {
         What::Planned(args) => planned::run(&args),
         What::Terminating(args) => terminating::run(&args),
         What::OnePod(args) => one_pod::run(&args),
+        What::Busy(args) => busy::run(&args),
         What::Clients(args) => clients::run(&args),
         What::Vlan(args) => vlan::run(&args),
         What::ApiAddress(args) => api_address::run(&args),

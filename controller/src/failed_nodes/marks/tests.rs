@@ -38,7 +38,13 @@ fn objects(services: &[(bool, Choice, &str)]) -> (Vec<Service>, Vec<Slice>) {
 fn marked(scope: Scope, services: &[(bool, Choice, &str)]) -> String {
     let (services, slices) = objects(services);
     let silent = ["x".to_owned(), "y".to_owned()].into();
-    let wanted = markable(scope, DetourCoverage::Lacking, &services, &slices, &silent);
+    let wanted = markable(
+        scope,
+        DetourCoverage::Everywhere,
+        &services,
+        &slices,
+        &silent,
+    );
     let mut pods = Vec::from_iter(wanted.keys().copied());
     pods.retain(|pod| wanted[pod] != Priority::Spared);
     pods.sort_by_key(|pod| wanted[pod]);
@@ -110,7 +116,7 @@ fn scope_and_annotations_choose_the_services() {
         (false, In, "a3 x3"),
         (true, Out, "a4 x4"),
     ];
-    assert_eq!(marked(Scope::Served, &services), "x1 x3");
+    assert_eq!(marked(Scope::Served, &services), "x3 x1");
     assert_eq!(marked(Scope::All, &services), "x1 x2 x3");
     assert_eq!(marked(Scope::None, &services), "");
 }
@@ -132,7 +138,7 @@ fn only_pods_that_would_be_marked_count_as_spared() {
     assert_eq!(
         spared(&markable(
             Scope::Served,
-            DetourCoverage::Lacking,
+            DetourCoverage::Everywhere,
             &services,
             &slices,
             &silent
@@ -193,4 +199,24 @@ fn a_pass_marks_each_due_pod_once_and_names_the_next_priority() {
         assert_eq!(Vec::from_iter(due.iter().map(|pod| &pod.uid)), expected);
         assert_eq!((marked, left), (["marked"].into(), Some(next)));
     }
+}
+
+#[test]
+fn without_detours_the_marks_cover_all_services_but_still_wait_for_the_grace_time() {
+    let (services, slices) = objects(&[
+        (true, Unset, "a1 x1"),
+        (false, Unset, "a1 x2"),
+        (false, Out, "a1 x3"),
+    ]);
+    let wanted = markable(
+        Scope::Served,
+        DetourCoverage::Lacking,
+        &services,
+        &slices,
+        &["x".to_owned()].into(),
+    );
+    assert_eq!(
+        wanted,
+        [("x1", Priority::AfterGrace), ("x2", Priority::AfterGrace)].into()
+    );
 }

@@ -25,7 +25,7 @@ use super::slices;
 use crate::decide::is_ours;
 use crate::failed_nodes::grace::Grace;
 use crate::failed_nodes::marks::{
-    self, Choice, NodePod, Priority, Scope, Slice, lagging, markable, sort, spared,
+    self, Choice, DetourCoverage, NodePod, Priority, Scope, Slice, lagging, markable, sort, spared,
 };
 use crate::failed_nodes::rollouts::outdated;
 use crate::failed_nodes::steps::Step;
@@ -285,7 +285,13 @@ impl Namespace<'_> {
 
     /// The endpoints on any reported node may be lost, unless that node replies.
     fn markable<'s>(&self, slices: &'s [Slice]) -> BTreeMap<&'s str, Priority> {
-        let detours = self.grace.detours();
+        // An installation that serves only its own class leaves other Services alone.
+        let serves_all = self.marker.installation.classes.includes_unset();
+        let detours = if serves_all {
+            self.grace.detours
+        } else {
+            DetourCoverage::Everywhere
+        };
         let verdicts = self.verdicts.borrow();
         let lost = verdicts
             .iter()

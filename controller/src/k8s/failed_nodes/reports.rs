@@ -46,6 +46,7 @@ fn report(object: DynamicObject) -> Option<NodeReport> {
         name,
         silent: content.silent_nodes,
         grace_seconds: content.grace_seconds,
+        pods_lack_detours: content.pods_lack_detours,
         by: node?,
     })
 }

@@ -17,6 +17,7 @@ fn the_state_of_a_speaker_is_read_back_as_it_was() {
             node: "b".to_owned(),
             alive: true,
             hellos_dropped: false,
+            state: "up".to_owned(),
             lan: None,
         }],
         links: vec![LinkView {
@@ -40,6 +41,7 @@ fn the_state_of_a_speaker_is_read_back_as_it_was() {
         loose_arp: None,
         proxy: None,
         gateways: Vec::new(),
+        detect_time: None,
     };
     let json = serde_json::to_value(&state).unwrap();
     assert_eq!(json["ips"][0]["ineligible"]["b"]["reason"], "Draining");

@@ -15,7 +15,6 @@ use crate::engine::report::{ReportSources, Reporter};
 use crate::forwarding::agent::ForwardingAgent;
 use crate::forwarding::detours::MAX_RULES;
 use crate::forwarding::health::Status;
-use crate::forwarding::pauses::Pause;
 use crate::forwarding::warnings::Subject;
 use crate::gossip::View;
 use crate::layer2::agent::AgentState;
@@ -121,7 +120,6 @@ impl Forwarding {
         let metrics = &sources.metrics.forwarding;
         metrics.set(status == Status::Active, &self.serving, &serving);
         metrics.set_detours(self.detours().len());
-        let mut pauses = Vec::new();
         if let Some(Enabled { agent, packets, .. }) = &mut self.enabled {
             let features = agent.health.features(now);
             metrics.set_abilities(&features);
@@ -130,14 +128,10 @@ impl Forwarding {
                 metrics.add_detours(&begun);
             }
             metrics.add_packets(&std::mem::take(packets));
-            pauses.append(&mut agent.costly_pauses);
         }
         self.serving = serving;
         for (subject, problem) in self.warnings.update(problems, now) {
             self.warn(&subject, &problem, sources, reporter);
-        }
-        for pause in pauses {
-            warn_of_pause(&pause, reporter);
         }
     }
 
@@ -235,30 +229,4 @@ impl Forwarding {
         };
         self.agent().filter(is_able)
     }
-}
-
-fn warn_of_pause(pause: &Pause, reporter: &Reporter) {
-    let note = pause_note(pause);
-    tracing::warn!(node = pause.node, "{note}");
-    reporter.event(events::node_warning(
-        &pause.node,
-        "NodePaused",
-        "Forward",
-        note,
-    ));
-}
-
-fn pause_note(pause: &Pause) -> String {
-    let advice = match pause.detect_time_ms() {
-        Some(time) => format!(
-            "The speakers' flag --detect-time-ms={time} would have kept them, and slows every failover to that time"
-        ),
-        None => "No detect time is long enough to keep them".to_owned(),
-    };
-    format!(
-        "Node {} was away for {:.1} s, and its addresses moved. That broke their connections, because forwarding \
-         does not work in this cluster. {advice} (docs/forwarding.md)",
-        pause.node,
-        pause.length.as_secs_f64()
-    )
 }

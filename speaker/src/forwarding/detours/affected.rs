@@ -26,7 +26,7 @@ impl Affected {
     pub(super) fn update(&mut self, entries: &Entries<'_>, outage: &Outage, now: Instant) {
         for (key, entry) in entries
             .iter()
-            .filter(|(_, entry)| entry.service.avoids_silent_nodes)
+            .filter(|(_, entry)| entry.service.avoids_silent_nodes())
         {
             for backend in entry.backends() {
                 let may_move = |node: &&AbsentNode| node.is_long_lost() || !entry.service.is_sticky;

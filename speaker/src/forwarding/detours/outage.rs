@@ -39,6 +39,7 @@ pub(super) struct AbsentNode {
     pub(super) cause: DetourCause,
     addresses: Vec<IpAddr>,
     pods: Pods,
+    is_written_off: bool,
 }
 
 /// One appearance of an address in a slice.
@@ -110,12 +111,19 @@ impl Outage {
         for (name, pods, addresses) in lives.with_lost_pods(now) {
             let key = NodeId::new(Some(name));
             let known = former.remove(&key);
-            has_changed |= known.as_ref().is_none_or(|node| node.pods != pods);
+            let is_written_off = lives.is_written_off(name);
+            has_changed |= known
+                .as_ref()
+                .is_none_or(|node| (node.pods, node.is_written_off) != (pods, is_written_off));
             // A failure after a reboot is another outage.
             let node = match known.filter(|node| {
                 node.pods == pods || !matches!(node.pods, Pods::Replaced | Pods::Restarting)
             }) {
-                Some(node) => AbsentNode { pods, ..node },
+                Some(node) => AbsentNode {
+                    pods,
+                    is_written_off,
+                    ..node
+                },
                 None => AbsentNode {
                     name: name.clone(),
                     since: now,
@@ -126,6 +134,7 @@ impl Outage {
                     },
                     addresses: addresses.into(),
                     pods,
+                    is_written_off,
                 },
             };
             self.nodes.insert(key, node);
@@ -245,6 +254,12 @@ impl Outage {
 
     pub(super) fn is_live(&self, backend: &Backend) -> bool {
         backend.is_ready && !self.is_lost(backend)
+    }
+
+    /// Whether a pause cannot explain an endpoint's silence, or has lasted so long that Kubernetes has given up too.
+    pub(super) fn is_death_proven(&self, lost: &Record) -> bool {
+        matches!(lost.pod, Pod::Gone(_))
+            || self.node(lost.node).is_some_and(|node| node.is_written_off)
     }
 
     /// The lost endpoints whose grace time is over.

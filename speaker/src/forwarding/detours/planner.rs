@@ -45,7 +45,7 @@ impl Planner<'_> {
 
     pub(super) fn needs_detour(&self, entry: &Entry<'_>) -> bool {
         !self.outage.is_majority()
-            && entry.service.avoids_silent_nodes
+            && entry.service.avoids_silent_nodes()
             && self.affected.has_service(&entry.service.key)
     }
 

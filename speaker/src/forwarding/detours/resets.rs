@@ -28,17 +28,18 @@ pub(super) fn plan(
         let former = former
             .iter()
             .map(|(port, listings)| (port, listings, !current.contains_key(port)));
-        current
+        let all = current
             .iter()
             .map(|(port, listings)| (port, listings, true))
-            .chain(former)
+            .chain(former);
+        all.map(|port| (port, outage.is_death_proven(lost)))
     });
-    for (&port, listings, is_for_proxies) in
-        ports.filter(|(port, ..)| port.protocol == Protocol::Tcp)
+    for ((&port, listings, is_for_proxies), is_proven) in
+        ports.filter(|((port, ..), _)| port.protocol == Protocol::Tcp)
     {
         let ip = port.address.ip();
         for listing in listings {
-            let fronts = served_fronts(port, listing, outage, entries, index);
+            let fronts = served_fronts(port, listing, is_proven, outage, entries, index);
             plan.of_services
                 .extend(fronts.into_iter().flatten().map(|front| (front, ip)));
         }
@@ -57,16 +58,22 @@ pub(super) fn plan(
 fn served_fronts(
     dead: ServicePort,
     listing: &Listing,
+    is_proven: bool,
     outage: &Outage,
     entries: &Entries<'_>,
     index: &EndpointIndex,
 ) -> Option<Vec<ServicePort>> {
     let entry = entries
         .get(&listing.service)
-        .filter(|entry| entry.service.avoids_silent_nodes)?;
+        .filter(|entry| entry.service.avoids_silent_nodes())?;
     endpoints(entry.slices.iter().copied(), dead, &listing.port_name)
         .find(|(_, backend)| outage.is_live(backend))?;
+    // Without FerroLB, a pod's connection would survive a pause of any length.
+    let key = &entry.service.key;
+    let is_api_server = (&*key.namespace, &*key.name) == ("default", "kubernetes");
+    let resets_pods = is_proven || is_api_server || entry.service.mark_pods == Some(true);
     let fronts = ports_on(entry.service, entry.service.cluster_ips.iter())
+        .filter(|_| resets_pods)
         .chain(index.ports(entry.service))
         .filter(|(front, port)| {
             port.name == listing.port_name && front.address.is_ipv4() == dead.address.is_ipv4()

@@ -78,7 +78,7 @@ pub(super) fn equivalents(
     for listing in listings {
         let entry = entries
             .get(&listing.service)
-            .filter(|entry| entry.service.avoids_silent_nodes)?;
+            .filter(|entry| entry.service.avoids_silent_nodes())?;
         let live = endpoints(entry.slices.iter().copied(), lost, &listing.port_name)
             .filter(|(_, backend)| outage.is_live(backend))
             .map(|(address, _)| address)

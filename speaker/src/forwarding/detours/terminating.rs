@@ -144,6 +144,6 @@ fn within_policy(mut detour: Detour, entry: &Entry<'_>, me: NodeId) -> Option<De
 }
 
 /// A sticky session may stay with a terminating pod on purpose.
-const fn may_redirect(service: &Frontend) -> bool {
-    service.avoids_silent_nodes && !service.is_sticky
+fn may_redirect(service: &Frontend) -> bool {
+    service.avoids_silent_nodes() && !service.is_sticky
 }

@@ -59,6 +59,8 @@ struct Node {
     speaker_of_b: Option<Speaker>,
     generation: u64,
     shutting_down: &'static str,
+    /// Whether the Nodes of absent nodes are still Ready.
+    are_ready: bool,
     now: Instant,
 }
 
@@ -71,6 +73,7 @@ impl Node {
             speaker_of_b: None,
             generation: 1,
             shutting_down: "",
+            are_ready: false,
             members: vec!["b".to_owned(), "c".to_owned()],
             silence: Silence::Long,
             now: Instant::now(),
@@ -124,8 +127,8 @@ impl Node {
                         generation: self.generation,
                         boot: None,
                     },
-
                     silence,
+                    is_given_up: !self.are_ready,
                     shuts_down: self.shutting_down.contains(node),
                     ..Signs::PRESENT
                 })

@@ -21,8 +21,8 @@ use crate::layer2::forwarder_key::Forwarder;
 use crate::layer2::gossip_keys;
 use crate::layer2::links::{LanLink, reserved};
 use crate::layer2::liveness::monitor::Loss;
-use crate::layer2::liveness::targets::{choose_targets, false_alarm, is_network};
-use crate::layer2::peers::Peers;
+use crate::layer2::liveness::targets::{choose_targets, is_network};
+use crate::layer2::peers::{Evidence, Peers};
 
 impl Agent {
     /// Ends the start-up phase if possible, and resumes the claims of this node's previous speaker.
@@ -53,16 +53,26 @@ impl Agent {
 
     /// Refreshes all inputs of the election.
     pub(super) fn refresh(&mut self, now: Instant) {
+        self.refresh_once(now);
+        // A late speaker counts as a member, which changes the other inputs.
+        if self.monitoring.lives.late() != self.peers.late {
+            self.refresh_once(now);
+        }
+    }
+
+    fn refresh_once(&mut self, now: Instant) {
         let restarts = &mut self.monitoring.restarts;
         let monitor = &mut self.monitoring.monitor;
         let halted = self.monitoring.shutdowns.halted();
-        let restarting = restarts.update(
+        let mut restarting = restarts.update(
             &mut monitor.table,
             &self.peers,
             halted,
             now,
             &mut self.outputs,
         );
+        self.follow_late_speakers(&restarting);
+        restarting.extend(self.peers.late.keys().cloned());
         self.changes.peers(self.peers.set_restarting(restarting));
         if std::mem::take(&mut self.changes.links) {
             let lan = live_lan(&self.node, &self.peers, &self.links);
@@ -77,8 +87,7 @@ impl Agent {
             let mut links = self.links.in_use().to_vec();
             links.retain(|link| used.is_empty() || used.contains(&link.index));
             let lan = &self.candidates.lan().links;
-            let false_alarm = false_alarm(&self.peers, self.monitoring.grace);
-            let targets = choose_targets(&self.node, &self.peers, &links, lan, false_alarm);
+            let targets = choose_targets(&self.node, &self.peers, &links, lan);
             self.monitoring.set(targets, &self.peers, &mut self.outputs);
             self.monitoring.used_links = used;
             let passing = passing_lan(&self.node, &self.peers, self.links.in_use());
@@ -89,6 +98,21 @@ impl Agent {
         }
         if self.monitoring.update(&self.peers, now, &mut self.outputs) {
             self.changes.nodes();
+        }
+    }
+
+    /// Takes the speakers that are late and not `restarting`, and publishes those that we have found ourselves.
+    fn follow_late_speakers(&mut self, restarting: &BTreeSet<NodeName>) {
+        let mut late = self.monitoring.lives.late();
+        late.retain(|node, _| !restarting.contains(node));
+        let before = std::mem::replace(&mut self.peers.late, late);
+        self.changes.targets |= before != self.peers.late;
+        for node in BTreeSet::from_iter(before.keys().chain(self.peers.late.keys())) {
+            let [was_own, is_own] =
+                [&before, &self.peers.late].map(|late| late.get(node) == Some(&Evidence::Own));
+            if was_own != is_own {
+                self.outputs.publish(vec![gossip_keys::late(node, is_own)]);
+            }
         }
     }
 

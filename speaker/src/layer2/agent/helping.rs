@@ -1,4 +1,4 @@
-//! Answers ARP and NDP for a node whose speaker is restarting.
+//! Answers ARP and NDP for a node whose speaker is restarting or late.
 //!
 //! The node's kernel keeps forwarding, so only the answers are missing. One peer, the helper,
 //! answers with the owner's MAC address, and no IP moves.

@@ -13,6 +13,8 @@ use super::membership::StopCause;
 use super::up_delay::REPORTED_WITHIN;
 use super::{Agent, Note};
 use crate::gossip::View;
+use crate::layer2::forwarder_key::Forwarder;
+use crate::layer2::gossip_keys::has_settled;
 use crate::layer2::links::LanLink;
 use crate::layer2::liveness::monitor::Loss;
 use crate::layer2::liveness::restart::PortAnswer;
@@ -28,6 +30,11 @@ impl Agent {
         let view = table.complete(view, self.peers.view());
         let view = self.peers.without_replaced(view);
         table.view_changed(&view);
+        let mut settled = view
+            .members
+            .values()
+            .filter(|member| member.alive && has_settled(member));
+        self.stall.do_all_forward = settled.all(|member| Forwarder::read(&member.state).is_some());
         self.monitoring.shutdowns.wake();
         self.changes.peers(self.peers.update(view));
     }

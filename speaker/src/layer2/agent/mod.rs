@@ -51,8 +51,7 @@ use crate::layer2::candidates::CandidateTable;
 use crate::layer2::election::{Election, Epoch, KeptClaims, Timing, Touched};
 use crate::layer2::gossip_keys::{self, KeyChange};
 use crate::layer2::liveness::monitor::Loss;
-use crate::layer2::liveness::targets::false_alarm;
-use crate::layer2::liveness::timers::tolerated_outage;
+use crate::layer2::liveness::timers::{MuteTime, tolerated_outage};
 use crate::layer2::peers::Peers;
 use changes::Changes;
 use links::OwnLinks;
@@ -72,7 +71,7 @@ pub struct Settings {
     pub node: NodeName,
     /// A stall of this length mutes the responder. Peers wait longer than that before they take our
     /// IPs over.
-    pub mute_after: Duration,
+    pub mute_after: MuteTime,
     pub announce: AnnounceOptions,
     /// How long we probe an IP that no node has announced before.
     pub initial_probe: Duration,
@@ -82,8 +81,8 @@ pub struct Settings {
     pub follows_pods: bool,
     /// How long a node keeps its IPs while its speaker restarts; zero hands them over at once.
     pub restart_limit: Duration,
-    /// How long the connections of an absent node wait; none if the pod has no forwarder.
-    pub grace: Option<Duration>,
+    /// How long the connections and the pods of an absent node wait.
+    pub grace: Duration,
     /// The silence after which another node's kernel is unreachable; none if no kernel is probed.
     pub node_silence: Option<Duration>,
     /// The claims that the previous speaker on this node stored.
@@ -120,7 +119,7 @@ impl Agent {
             initial_probe: settings.initial_probe,
             rebalance: settings.rebalance,
             // An outage of our own port isolates our only peer too, and that peer reports it sooner.
-            isolation: Timing::default().isolation + tolerated_outage(settings.mute_after),
+            isolation: Timing::default().isolation + tolerated_outage(settings.mute_after.time),
             ..Timing::default()
         };
         let timing = settings
@@ -159,8 +158,7 @@ impl Agent {
     /// Acts on all changes. Call this after each message, and at
     /// [`next_timeout`](Self::next_timeout).
     pub fn poll(&mut self, now: Instant) {
-        let grace = self.monitoring.grace;
-        match self.stall.poll(now, || false_alarm(&self.peers, grace)) {
+        match self.stall.poll(now) {
             Gap::Short => {}
             Gap::Long => self.monitoring.monitor.discard_misses(Loss::Hellos),
             Gap::Stall { gap, muted_for } => {
@@ -178,7 +176,7 @@ impl Agent {
         let peers = &self.peers;
         let outputs = &mut self.outputs;
         self.published
-            .mute_after(self.stall.published_mute_time(), outputs);
+            .mute_after(self.stall.published.time, outputs);
         if self.membership.access.poll(peers.members(), now, outputs) {
             self.changes.nodes();
         }

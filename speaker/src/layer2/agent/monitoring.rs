@@ -17,12 +17,12 @@ use super::unheard::Unheard;
 use crate::layer2::election::{FailedOn, LanState, MemberState, Reachability};
 use crate::layer2::gossip_keys;
 use crate::layer2::links::LanLink;
+use crate::layer2::liveness::life::Addresses;
 use crate::layer2::liveness::lives::Lives;
 use crate::layer2::liveness::monitor::Monitor;
-use crate::layer2::liveness::paused::PausedPeers;
 use crate::layer2::liveness::shutdown::ShutdownWatch;
 use crate::layer2::liveness::signs::Sensors;
-use crate::layer2::liveness::silence::{Coverage, KernelProbe, SilenceWatch};
+use crate::layer2::liveness::silence::{KernelProbe, SilenceWatch};
 use crate::layer2::liveness::state::State;
 use crate::layer2::liveness::targets::{Role, Targets};
 use crate::layer2::peers::Peers;
@@ -40,7 +40,6 @@ pub(super) struct Monitoring {
     pub(super) silence: SilenceWatch,
     pub(super) shutdowns: ShutdownWatch,
     pub(super) lives: Lives,
-    paused: PausedPeers,
     /// The links that had IPs when the targets were chosen.
     pub(super) used_links: BTreeSet<u32>,
     /// The state of the LAN at the last update.
@@ -55,34 +54,25 @@ pub(super) struct Monitoring {
     pub(super) ignored_hosts: BTreeSet<Mac>,
     pub(super) unheard: Unheard,
     pub(super) restarts: RestartReports,
-    pub(super) grace: Option<Duration>,
 }
 
 impl Monitoring {
     pub(super) fn new(settings: &Settings) -> Self {
-        // A detour and the wait for a paused node need this node's own evidence.
-        let coverage = if settings.grace.is_some() || settings.follows_pods {
-            Coverage::All
-        } else {
-            Coverage::Watched
-        };
         Self {
             silence: SilenceWatch::new(
                 settings.node.clone(),
                 settings.node_silence,
-                coverage,
                 settings.announce.arp_limit,
             ),
             node: settings.node.clone(),
             monitor: Monitor::new(
                 settings.nonce,
                 settings.announce.refresh,
-                settings.mute_after,
+                settings.mute_after.time,
                 settings.announce.arp_limit,
             ),
             shutdowns: ShutdownWatch::default(),
-            lives: Lives::new(settings.grace.unwrap_or_default()),
-            paused: PausedPeers::default(),
+            lives: Lives::new(settings.grace),
             used_links: BTreeSet::new(),
             lan: LanState::default(),
             reported: BTreeSet::new(),
@@ -91,7 +81,6 @@ impl Monitoring {
             ignored_hosts: settings.ignored_hosts.clone(),
             unheard: Unheard::new(!settings.nonce),
             restarts: RestartReports::new(settings.restart_limit),
-            grace: settings.grace,
         }
     }
 
@@ -125,8 +114,12 @@ impl Monitoring {
                 failed.insert(node.clone(), state.reachability());
             }
         }
+        let before = self.lan.clone();
+        self.lan.reachability = dead.clone().into_iter().chain(failed.clone()).collect();
+        self.judge_lives(peers, now, outputs);
+        failed.retain(|node, _| self.lives.addresses_of(node, now) != Addresses::Stay);
         let failed_on = self.monitor.failed_paths();
-        note_paths(&failed_on, &self.lan, outputs);
+        note_paths(&failed_on, &before, outputs);
         // Only a peer's report tells our own dead port from a LAN that is down or drops hellos.
         let isolated_on = if peers.reported_failures().any(|node| *node == self.node) {
             self.monitor.silent_links()
@@ -142,20 +135,19 @@ impl Monitoring {
             |member: &MemberState| member.offers.is_some() && !(member.alive && member.isolated);
         let absent = (dead.iter().chain(&failed))
             .filter(|(node, _)| peers.members().get(node).is_some_and(may_pause));
-        let silent = absent.clone().filter(|(node, _)| self.silence.awaits(node));
-        let down = absent.filter(|(_, state)| **state == Reachability::Failed);
-        let lan = LanState {
-            paused: self.paused.update(silent.map(|(node, _)| node), now),
-            stalled: self.paused.stalled(down.map(|(node, _)| node), now),
-            returned: returned(&dead, &failed_on, &self.lan, now),
+        let paused = absent.filter(|(node, _)| {
+            self.silence.awaits(node)
+                || self.lives.addresses_of(node, now) == Addresses::WaitForPods
+        });
+        self.lan = LanState {
+            paused: paused.map(|(node, _)| node.clone()).collect(),
+            returned: returned(&dead, &failed_on, &before, now),
             failed_on,
             isolated_on,
             reachability: dead.into_iter().chain(failed).collect(),
             isolated: self.monitor.is_isolated(now),
         };
-        let changed = lan != self.lan;
-        self.lan = lan;
-        changed
+        self.lan != before
     }
 
     /// Applies the transition table to each peer.
@@ -163,6 +155,7 @@ impl Monitoring {
         let sensors = Sensors {
             peers,
             lan: &self.lan,
+            table: &self.monitor.table,
             silence: &self.silence,
             shutdowns: &self.shutdowns,
         };

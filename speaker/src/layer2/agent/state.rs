@@ -15,6 +15,7 @@ use crate::layer2::liveness::monitor::Monitor;
 use crate::layer2::liveness::shutdown::ShutdownWatch;
 use crate::layer2::liveness::signs::Sensors;
 use crate::layer2::liveness::silence::SilenceWatch;
+use crate::layer2::liveness::timers::MuteTime;
 use crate::layer2::peers::Peers;
 
 /// A read-only view of the agent.
@@ -42,6 +43,8 @@ pub struct AgentState<'a> {
     pub silence: &'a SilenceWatch,
     pub shutdowns: &'a ShutdownWatch,
     pub lives: &'a Lives,
+    /// The mute time that the peers know.
+    pub mute_time: MuteTime,
     /// Since when an IP that we took over has waited for its first announcement.
     pub unannounced_since: Option<Instant>,
 }
@@ -52,6 +55,7 @@ impl AgentState<'_> {
         Sensors {
             peers: self.peers,
             lan: self.lan,
+            table: &self.monitor.table,
             silence: self.silence,
             shutdowns: self.shutdowns,
         }
@@ -119,6 +123,7 @@ impl Agent {
             silence: &self.monitoring.silence,
             shutdowns: &self.monitoring.shutdowns,
             lives: &self.monitoring.lives,
+            mute_time: self.stall.published,
             unannounced_since: self.transmissions.announcer.waiting_since(),
         }
     }

@@ -10,6 +10,7 @@ use crate::gossip::{Member, View};
 use crate::layer2::announcer::AnnounceOptions;
 use crate::layer2::gossip_keys;
 use crate::layer2::links::LanLink;
+use crate::layer2::liveness::timers::MuteTime;
 use crate::layer2::policy::{DesiredIp, NodeEligibility};
 use crate::layer2::wire::frame::{FrameKind, Purpose};
 use crate::layer2::wire::hello::{HelloAnswer, HelloForm};
@@ -22,7 +23,6 @@ mod foreign_hosts;
 mod helping;
 mod leaving;
 mod links;
-mod more_time;
 mod ties;
 mod unheard;
 mod unicasts;
@@ -37,13 +37,16 @@ const FOREIGN_MAC: Mac = Mac([2, 0, 0, 0, 0, 9]);
 fn settings() -> Settings {
     Settings {
         node: "a".to_owned(),
-        mute_after: STALL_LIMIT,
+        mute_after: MuteTime {
+            time: STALL_LIMIT,
+            reason: ferrolb_api::views::DetectReason::Configured,
+        },
         announce: AnnounceOptions::default(),
         initial_probe: Duration::ZERO,
         rebalance: false,
         follows_pods: true,
         restart_limit: Duration::ZERO,
-        grace: None,
+        grace: Duration::ZERO,
         node_silence: None,
         kept_claims: BTreeMap::new(),
         ignored_hosts: BTreeSet::new(),

@@ -10,7 +10,7 @@ use std::time::Instant;
 use ferrolb_core::forwarding::Lan;
 use ferrolb_core::key::NodeName;
 use ferrolb_core::stay::Stay;
-use ferrolb_eligibility::{Placement, Sessions};
+use ferrolb_eligibility::Placement;
 
 use super::eligible::Eligible;
 use super::verdict::{Facts, Harm, Verdict, verdict};
@@ -126,8 +126,7 @@ impl Election {
 
     /// The unreachable node that has all pods of an IP, unless the IP has a working owner. No other node takes that IP:
     /// it could serve no client, and would break the connections that can outlast a pause. Even a brief move gives UDP
-    /// sessions another source address, and breaks TCP where nodes cannot forward. Such an IP also waits for a stalled
-    /// speaker, whose kernel still serves it.
+    /// sessions another source address, and breaks TCP where nodes cannot forward.
     #[must_use]
     pub fn awaited_node<'a>(
         &self,
@@ -136,14 +135,7 @@ impl Election {
         lan: &'a LanState,
     ) -> Option<&'a NodeName> {
         let placement = self.following.placement(ip)?;
-        let has_udp = placement.sessions == Sessions::Udp;
-        let is_costly =
-            |node: &&NodeName| has_udp || self.following.passing.hop(ip, node).is_none();
-        let mut absent = lan
-            .paused
-            .iter()
-            .chain(lan.stalled.iter().filter(is_costly));
-        let node = absent.find(|node| placement.is_only_on(node))?;
+        let node = lan.paused.iter().find(|node| placement.is_only_on(node))?;
         let is_cut_off = lan.of(node) == Reachability::Failed || members.get(node)?.isolated;
         let claim = members.claims_on(ip).live;
         let lacks_owner =

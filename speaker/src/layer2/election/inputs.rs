@@ -76,8 +76,6 @@ pub struct LanState {
     pub returned: BTreeMap<NodeName, Instant>,
     /// The peers whose whole node is unreachable, or has only just returned.
     pub paused: BTreeSet<NodeName>,
-    /// The peers that have only just gone down, so that their speaker may merely lack CPU time.
-    pub stalled: BTreeSet<NodeName>,
     /// No peer replies to us.
     pub isolated: bool,
     /// The peers that are down on only some links.

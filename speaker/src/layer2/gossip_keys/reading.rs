@@ -12,7 +12,7 @@ use ipnet::IpNet;
 
 use super::{
     ADDRESSES, API_LOST, BOND_MACS, BOOT, CLAIMS, CONFLICT, DRAINING, FAILED, FOLLOWS_PODS, FORCED,
-    HALTED, HELPER, ISOLATED, Keys, LINKS, LINKS_DOWN, MUTE_AFTER, OFFERS, OUTDATED, PROXY,
+    HALTED, HELPER, ISOLATED, Keys, LATE, LINKS, LINKS_DOWN, MUTE_AFTER, OFFERS, OUTDATED, PROXY,
     RESTARTING, RESTARTING_OTHER, REVISION, STARTING, UNHELPED, is_claims,
 };
 use crate::gossip::Member;
@@ -49,6 +49,8 @@ pub struct Peer {
     pub detours: bool,
     /// The nodes that the peer reports as restarting, each with the revision of the claims to preserve.
     pub restarting: BTreeMap<NodeName, u64>,
+    /// The nodes whose speaker the peer has found late.
+    pub late: BTreeSet<NodeName>,
     /// The restarting nodes whose clients miss the peer's answers.
     pub unhelped: BTreeSet<NodeName>,
 }
@@ -180,6 +182,9 @@ pub fn read(member: &Member) -> (MemberState, Peer) {
         forwarder: Forwarder::read(state),
         detours: state.contains_key(DETOURS),
         restarting: restarting.collect(),
+        late: under(LATE, state)
+            .map(|(node, _)| node.to_owned())
+            .collect(),
         unhelped: under(UNHELPED, state)
             .map(|(node, _)| node.to_owned())
             .collect(),

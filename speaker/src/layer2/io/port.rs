@@ -7,7 +7,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use ferrolb_core::key::NodeName;
-use ferrolb_core::names::KUBELET_PORT;
 use ferrolb_runtime::listen::listen;
 use socket2::SockRef;
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
@@ -100,17 +99,15 @@ impl PortChecks {
     }
 }
 
-/// A kubelet logs each connection that ends without TLS. So we delay the last ACK of the handshake, and the
-/// reset arrives before the kubelet can accept the connection.
+/// A kubelet logs each connection that ends without TLS, and the checks of a late speaker would fill its backlog. So we
+/// delay the last ACK of the handshake, and the reset arrives before the connection is complete.
 async fn connect(address: SocketAddr) -> io::Result<TcpStream> {
     let socket = match address {
         SocketAddr::V4(_) => TcpSocket::new_v4()?,
         SocketAddr::V6(_) => TcpSocket::new_v6()?,
     };
-    if address.port() == KUBELET_PORT {
-        SockRef::from(&socket).set_tcp_quickack(false)?;
-        socket.set_zero_linger()?;
-    }
+    SockRef::from(&socket).set_tcp_quickack(false)?;
+    socket.set_zero_linger()?;
     socket.connect(address).await
 }
 

@@ -3,12 +3,14 @@
 //! No detect time can tell a pause from a death. So new connections avoid a silent node at once, but no established
 //! connection is reset before the grace time is over.
 //!
-//! [`next`] is the transition table, and its first matching row wins. [`Life::pods`] says what each state means.
+//! [`next`] is the transition table, and its first matching row wins. [`Life::addresses`] and [`Life::pods`] say what
+//! each state means.
 
 use std::time::{Duration, Instant};
 
 use super::signs::{Gap, Signs, Speaker};
 use super::silence::Silence;
+use crate::layer2::peers::Evidence;
 
 /// How long a rebooted node's kubelet may need to report its pods, once it has started the speaker.
 pub const POD_START: Duration = Duration::from_secs(60);
@@ -20,6 +22,8 @@ pub const MEMORY: Duration = Duration::from_secs(24 * 60 * 60);
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Life {
     Up,
+    /// The speaker misses hellos, but its kernel accepts connections for it. So it only lacks CPU time or its code.
+    Late(Evidence),
     /// The speaker has exited, and the node waits for its next speaker.
     Restarting,
     /// The speaker is down, but the kernel may still serve the node's pods.
@@ -67,6 +71,9 @@ pub enum Cause {
     SpeakerReplies,
     SpeakerExited,
     SpeakerSilent,
+    /// The kernel accepts connections at the port of a silent speaker.
+    PortAccepts,
+    ReportedLate,
     /// The speaker is new, and its boot is the same or unknown.
     NewSpeaker,
     NewBoot,
@@ -91,8 +98,8 @@ pub(super) fn next(
     now: Instant,
 ) -> Option<(Life, Cause)> {
     use Life::{
-        Away, Booting, Dead, Forgotten, Leaving, Mute, Rebooted, Restarting, Resumed, Resuming, Up,
-        Waking,
+        Away, Booting, Dead, Forgotten, Late, Leaving, Mute, Rebooted, Restarting, Resumed,
+        Resuming, Up, Waking,
     };
     let Some(signs) = signs else {
         return without_gossip(life, now);
@@ -124,12 +131,29 @@ pub(super) fn next(
             (Waking { grace_ends }, Cause::KernelReplies)
         }
         (Waking { .. }, None) if now < grace_ends + BOOT_TIME => return None,
+        _ if is_late(life, signs, now) => (Late(Evidence::Own), Cause::PortAccepts),
+        (Late(_), _) if signs.backlog.is_some_and(|backlog| !backlog.is_accepting) => {
+            (Mute { grace_ends }, Cause::KernelSilent)
+        }
+        (Late(Evidence::Own), _) if signs.backlog.is_some() => {
+            (Mute { grace_ends }, Cause::TimeOver)
+        }
+        _ if signs.is_reported_late && signs.backlog.is_none() && !signs.is_restarting => {
+            (Late(Evidence::Reported), Cause::ReportedLate)
+        }
         (Rebooted { until } | Resumed { until }, _) if !is_down && now < until => return None,
         (Rebooted { .. } | Resumed { .. }, _) if !is_down => (Up, Cause::TimeOver),
         (_, Some(_)) if signs.is_restarting => (Restarting, Cause::SpeakerExited),
         (_, Some(_)) => (Up, Cause::SpeakerReplies),
         (Up | Restarting, None) if !is_down => return None,
         (_, None) => (Mute { grace_ends }, Cause::SpeakerSilent),
+    })
+}
+
+fn is_late(life: Life, signs: &Signs, now: Instant) -> bool {
+    signs.backlog.is_some_and(|backlog| {
+        backlog.may_be_late(now)
+            && (backlog.is_overdue || signs.is_reported_late || matches!(life, Life::Late(_)))
     })
 }
 
@@ -182,6 +206,16 @@ fn without_gossip(life: Life, now: Instant) -> Option<(Life, Cause)> {
     })
 }
 
+/// What a state means for the peer's addresses, once the probes on the LAN find its speaker down.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Addresses {
+    /// They stay, and a helper answers for them.
+    Stay,
+    /// They move, except those whose pods are all on that node.
+    WaitForPods,
+    Move,
+}
+
 /// What an absence means for the peer's pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Pods {
@@ -204,11 +238,28 @@ pub enum Pods {
 }
 
 impl Life {
+    #[must_use]
+    pub const fn addresses(self) -> Addresses {
+        match self {
+            Self::Up
+            | Self::Late(_)
+            | Self::Restarting
+            | Self::Resumed { .. }
+            | Self::Rebooted { .. } => Addresses::Stay,
+            Self::Away { .. } | Self::Dead | Self::Forgotten { .. } => Addresses::WaitForPods,
+            Self::Mute { .. }
+            | Self::Leaving { .. }
+            | Self::Resuming { .. }
+            | Self::Waking { .. }
+            | Self::Booting => Addresses::Move,
+        }
+    }
+
     /// None if the pods are used as Kubernetes lists them.
     #[must_use]
     pub fn pods(self, now: Instant) -> Option<Pods> {
         match self {
-            Self::Up | Self::Restarting | Self::Mute { .. } => None,
+            Self::Up | Self::Late(_) | Self::Restarting | Self::Mute { .. } => None,
             Self::Away { silence, .. } => Some(Pods::Waiting(silence)),
             Self::Leaving { grace_ends } if now < grace_ends => Some(Pods::Stopping),
             Self::Leaving { .. } => Some(Pods::Stopped),
@@ -232,19 +283,12 @@ impl Life {
         }
     }
 
-    /// Whether the peer has a speaker, or is about to have its next one.
-    pub(super) const fn is_present(self) -> bool {
-        matches!(
-            self,
-            Self::Up | Self::Restarting | Self::Resumed { .. } | Self::Rebooted { .. }
-        )
-    }
-
     /// The name in logs and `/state`.
     #[must_use]
     pub const fn label(self) -> &'static str {
         match self {
             Self::Up => "up",
+            Self::Late(_) => "late",
             Self::Restarting => "restarting",
             Self::Mute { .. } => "mute",
             Self::Leaving { .. } => "leaving",
@@ -259,3 +303,6 @@ impl Life {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

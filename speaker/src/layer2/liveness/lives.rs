@@ -7,10 +7,11 @@ use std::time::{Duration, Instant};
 
 use ferrolb_core::key::NodeName;
 
-use super::life::{self, Cause, Life, Pods};
+use super::life::{self, Addresses, Cause, Life, Pods};
 use super::signs::{Gap, Sensors, Signs, Speaker, Start};
+use super::timers::{LATE_LIMIT, detect_time};
 use crate::layer2::links::LanLink;
-use crate::layer2::peers::Peers;
+use crate::layer2::peers::{Evidence, Peers};
 
 /// A node that was cut off hears its peers again one by one, within this time.
 const REJOIN: Duration = Duration::from_secs(2);
@@ -32,6 +33,12 @@ struct Record {
     start: Start,
     /// The node's own addresses.
     addresses: Vec<IpAddr>,
+    /// When the kernel was last unreachable.
+    away_at: Option<Instant>,
+    /// The absence began with an announced shutdown.
+    is_shut_down: bool,
+    /// What the signs last said about the Node.
+    is_given_up: bool,
 }
 
 /// A peer has entered another state.
@@ -58,16 +65,22 @@ impl Lives {
         self.is_router_silent = sensors.silence.may_be_cut_off;
         let members = sensors.peers.members();
         let dead = members.iter().filter(|(_, member)| !member.alive);
+        let retrying = sensors
+            .table
+            .sessions()
+            .filter(|(_, session)| session.is_retrying());
         let suspects = (dead.map(|(node, _)| node))
             .chain(sensors.silence.to_detour().map(|(node, _)| node))
             .chain(sensors.lan.reachability.keys())
             .chain(sensors.shutdowns.all())
-            .chain(sensors.peers.restarting());
+            .chain(sensors.peers.restarting())
+            .chain(sensors.peers.reporting().flat_map(|peer| &peer.late))
+            .chain(retrying.map(|(node, _)| node));
         let signs = |node: &str| {
             if node == me {
                 Some(sensors.about_self(me))
             } else {
-                sensors.about(node)
+                sensors.about(node, now)
             }
         };
         let nodes = members.iter().count() + 1;
@@ -113,6 +126,9 @@ impl Lives {
                 life: Life::Up,
                 start: Start::default(),
                 addresses: addresses(&node),
+                away_at: None,
+                is_shut_down: false,
+                is_given_up: false,
             });
             if is_cut_off && let Life::Away { grace_ends, .. } = &mut record.life {
                 *grace_ends = now + grace;
@@ -143,6 +159,51 @@ impl Lives {
             .map_or(Life::Up, |record| record.life)
     }
 
+    /// After a pause, a kernel replies sooner than its speaker, which then gets as long as a late speaker.
+    #[must_use]
+    pub fn addresses_of(&self, node: &str, now: Instant) -> Addresses {
+        let away_at = self.records.get(node).and_then(|record| record.away_at);
+        match self.of(node).addresses() {
+            Addresses::Move if away_at.is_some_and(|at| now < at + LATE_LIMIT) => {
+                Addresses::WaitForPods
+            }
+            addresses => addresses,
+        }
+    }
+
+    #[must_use]
+    pub fn late(&self) -> BTreeMap<NodeName, Evidence> {
+        let late = self
+            .records
+            .iter()
+            .filter_map(|(node, record)| match record.life {
+                Life::Late(evidence) => Some((node.clone(), evidence)),
+                _ => None,
+            });
+        late.collect()
+    }
+
+    /// Whether more than silence says that an absent node will not simply go on.
+    #[must_use]
+    pub fn is_written_off(&self, node: &str) -> bool {
+        self.records
+            .get(node)
+            .is_some_and(|record| record.is_shut_down || record.is_given_up)
+    }
+
+    /// The whole seconds for which the marks of the `silent` nodes' pods must wait. A report has already waited for
+    /// the node's detect time.
+    #[must_use]
+    pub fn grace_for_marks(&self, silent: &BTreeSet<NodeName>, peers: &Peers) -> u64 {
+        let silent = silent.iter().filter_map(|node| peers.get(node));
+        let rest = silent.map(|peer| {
+            self.grace
+                .as_secs()
+                .saturating_sub(detect_time(peer.mute_after).as_secs())
+        });
+        rest.max().unwrap_or_default()
+    }
+
     /// The nodes with lost pods, each with its own addresses.
     pub fn with_lost_pods(
         &self,
@@ -158,9 +219,20 @@ impl Lives {
 impl Record {
     /// Returns the cause if the peer has entered another state.
     fn follow(&mut self, signs: Option<&Signs>, grace: Duration, now: Instant) -> Option<Cause> {
-        if let Some(signs) = signs.filter(|_| self.life.is_present()) {
-            self.start = signs.start;
+        let addresses = self.life.addresses();
+        if let Some(signs) = signs {
+            self.start = if addresses == Addresses::Stay {
+                signs.start
+            } else {
+                self.start
+            };
+            self.is_given_up = signs.is_given_up;
         }
+        self.away_at = (addresses == Addresses::WaitForPods)
+            .then_some(now)
+            .or(self.away_at);
+        self.is_shut_down = matches!(self.life, Life::Leaving { .. })
+            || (self.is_shut_down && addresses != Addresses::Stay);
         let gap = signs.map_or(Gap::Unknown, |signs| self.start.gap_to(signs.start));
         let (life, cause) = life::next(self.life, signs, gap, grace, now)?;
         let before = std::mem::replace(&mut self.life, life);

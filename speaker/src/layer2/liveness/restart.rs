@@ -97,6 +97,8 @@ struct Port {
     address: SocketAddr,
     /// The port has accepted a connection, so a refusal means that the speaker has exited.
     has_listened: bool,
+    /// When it last did, unless it has refused one since.
+    accepted_at: Option<Instant>,
     /// When to check next; none means at once.
     next_check: Option<Instant>,
     misses: Misses,
@@ -121,6 +123,7 @@ impl RestartWatch {
             port: Port {
                 address,
                 has_listened: false,
+                accepted_at: None,
                 next_check: None,
                 misses: Misses::default(),
             },
@@ -134,6 +137,11 @@ impl RestartWatch {
     /// Whether nothing indicates a restart.
     pub(super) fn is_running(&self) -> bool {
         self.phase == Phase::Running
+    }
+
+    /// None unless the running speaker's port has accepted a connection after that time. Otherwise whether it still does.
+    pub(super) fn accepts_after(&self, time: Instant, now: Instant) -> Option<bool> {
+        (self.is_running() && self.port.accepted_at > Some(time)).then(|| !self.port.is_silent(now))
     }
 
     /// Whether our own evidence shows a restart in progress.
@@ -186,6 +194,7 @@ impl RestartWatch {
         if answer.address != self.port.address {
             return;
         }
+        self.port.accepted_at = (answer.state == PortState::Listening).then_some(answer.at);
         match (answer.state, self.port.has_listened) {
             // The speaker can exit at any moment, and the next check is far off.
             (PortState::Listening, false) => {

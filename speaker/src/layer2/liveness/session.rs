@@ -10,8 +10,8 @@ use super::paths::Paths;
 use super::state::{Corroboration, Evidence, Status};
 use super::targets::{Role, Target};
 use super::timers::{
-    FAST_RETRY_INTERVAL, FIRST_REQUEST_AFTER, HELLO_INTERVAL, MAX_ADAPTED_DETECT_TIME,
-    MAX_POSTPONEMENT, Misses, RETRIES, RETRY_INTERVAL,
+    DELAY_MEMORY, FAST_RETRY_INTERVAL, FIRST_REQUEST_AFTER, HELLO_INTERVAL,
+    MAX_ADAPTED_DETECT_TIME, MAX_POSTPONEMENT, Misses, RETRIES, RETRY_INTERVAL,
 };
 
 /// A peer that we probe.
@@ -308,7 +308,7 @@ impl Session {
     fn recent_delay(&self, now: Instant) -> Duration {
         let recent = self
             .longest_delay
-            .filter(|delay| now < delay.1 + self.target.false_alarm.memory());
+            .filter(|delay| now < delay.1 + DELAY_MEMORY);
         recent.map(|(delay, _)| delay).unwrap_or_default()
     }
 }

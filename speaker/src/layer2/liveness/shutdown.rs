@@ -73,7 +73,9 @@ impl NodeState {
                         || matches!(self.kubelet, Kubelet::Gone | Kubelet::Back)
                         || peers.reported_failures().any(|node| *node == member.node)
                 };
-                peers.restarting().contains(&member.node) || (self.seems_exited && is_missed())
+                (peers.restarting().contains(&member.node)
+                    && !peers.late.contains_key(&member.node))
+                    || (self.seems_exited && is_missed())
             }
         };
         self.ended = has_ended.then(|| self.ended.unwrap_or(now));

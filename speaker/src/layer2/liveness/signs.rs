@@ -4,6 +4,7 @@ use std::time::Instant;
 
 use super::shutdown::ShutdownWatch;
 use super::silence::{KernelSign, Silence, SilenceWatch};
+use super::table::{Backlog, Neighbours};
 use crate::layer2::election::{LanState, Reachability};
 use crate::layer2::forwarder_key::Forwarder;
 use crate::layer2::gossip_keys::{self, Stage};
@@ -67,6 +68,10 @@ pub struct Signs {
     /// The node shuts down, and its pods should be avoided.
     pub shuts_down: bool,
     pub is_restarting: bool,
+    pub backlog: Option<Backlog>,
+    pub is_reported_late: bool,
+    /// The peer's Node is not Ready, or is deleted.
+    pub is_given_up: bool,
 }
 
 impl Signs {
@@ -81,6 +86,9 @@ impl Signs {
         silent_since: None,
         shuts_down: false,
         is_restarting: false,
+        backlog: None,
+        is_reported_late: false,
+        is_given_up: false,
     };
 }
 
@@ -89,6 +97,7 @@ impl Signs {
 pub struct Sensors<'a> {
     pub peers: &'a Peers,
     pub lan: &'a LanState,
+    pub table: &'a Neighbours,
     pub silence: &'a SilenceWatch,
     pub shutdowns: &'a ShutdownWatch,
 }
@@ -96,7 +105,7 @@ pub struct Sensors<'a> {
 impl Sensors<'_> {
     /// None if gossip does not know the peer.
     #[must_use]
-    pub fn about(&self, node: &str) -> Option<Signs> {
+    pub fn about(&self, node: &str, now: Instant) -> Option<Signs> {
         let member = self.peers.members().get(node)?;
         let in_gossip = self.peers.view().members.get(node);
         let stage = in_gossip.map(|member| gossip_keys::stage(member));
@@ -129,7 +138,12 @@ impl Sensors<'_> {
             silence: self.silence.of(node),
             silent_since: in_gossip.and_then(|member| member.silent_since),
             shuts_down: self.shuts_down(node),
-            is_restarting: self.peers.restarting().contains(node),
+            is_restarting: self.peers.restarting().contains(node)
+                && !self.peers.late.contains_key(node),
+            backlog: self.table.backlog(node, now),
+            is_reported_late: self.peers.reporting().any(|peer| peer.late.contains(node)),
+            is_given_up: self.peers.nodes.not_ready.contains(node)
+                || self.peers.members().deleted.contains(node),
         })
     }
 

@@ -35,15 +35,6 @@ pub enum KernelProbe {
     Request(Adjacency),
 }
 
-/// Which kernels a node probes. A node reports only the peers that it watches.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Coverage {
-    /// The peers that it watches, once they are dead in gossip.
-    Watched,
-    /// All peers that share a link with it, as soon as they miss hellos or are dead in gossip.
-    All,
-}
-
 /// The evidence against a kernel, from the weakest to the strongest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Silence {
@@ -57,13 +48,13 @@ pub enum Silence {
     Confirmed,
 }
 
-/// Probes the kernels of the peers that may have failed.
+/// Probes the kernels of all peers on our links that miss hellos or are dead in gossip. We report only the peers that
+/// we watch.
 #[derive(Debug)]
 pub struct SilenceWatch {
     me: NodeName,
     /// The least silence that is [`Silence::Long`]; none turns the watch off.
     silence_time: Option<Duration>,
-    coverage: Coverage,
     kernels: BTreeMap<NodeName, Kernel>,
     budget: ArpBudget,
     /// Our default router is silent too, so the fault may be our own.
@@ -164,16 +155,10 @@ impl Kernel {
 
 impl SilenceWatch {
     #[must_use]
-    pub fn new(
-        me: NodeName,
-        silence_time: Option<Duration>,
-        coverage: Coverage,
-        arp_limit: Option<ArpLimit>,
-    ) -> Self {
+    pub fn new(me: NodeName, silence_time: Option<Duration>, arp_limit: Option<ArpLimit>) -> Self {
         Self {
             me,
             silence_time,
-            coverage,
             kernels: BTreeMap::new(),
             budget: ArpBudget::new(Share::Kernels, arp_limit),
             may_be_cut_off: false,
@@ -209,8 +194,7 @@ impl SilenceWatch {
             if kernel.next_probe > Some(now) {
                 continue;
             }
-            let is_covered = |paths: &Paths| paths.is_watched || self.coverage == Coverage::All;
-            let Some(paths) = paths(&self.me, node, peers, links).filter(is_covered) else {
+            let Some(paths) = paths(&self.me, node, peers, links) else {
                 *kernel = Kernel {
                     next_probe: Some(now + SLOW_INTERVAL),
                     ..Kernel::default()
@@ -233,8 +217,7 @@ impl SilenceWatch {
     /// our own stall discards their misses, and a watcher withdraws its report once gossip has lost the peer.
     fn choose_kernels(&mut self, peers: &Peers, table: &Neighbours, now: Instant) {
         let sessions = table.sessions().filter(|(_, session)| {
-            self.coverage == Coverage::All
-                && session.target.role.is_judged()
+            session.target.role.is_judged()
                 && matches!(session.status.state, State::Suspect | State::Down)
         });
         let suspects: BTreeSet<&NodeName> = sessions.map(|(node, _)| node).collect();
@@ -311,13 +294,11 @@ impl SilenceWatch {
         self.kernels.get(node)?.silence
     }
 
-    /// Whether we probe all kernels, and the kernel of the failed peer `node` has yet to reply.
+    /// Whether we probe kernels, and the kernel of the failed peer `node` has yet to reply.
     #[must_use]
     pub fn awaits(&self, node: &str) -> bool {
         let replies = |kernel: &Kernel| kernel.has_replied && kernel.silence.is_none();
-        self.is_on()
-            && self.coverage == Coverage::All
-            && !self.kernels.get(node).is_some_and(replies)
+        self.is_on() && !self.kernels.get(node).is_some_and(replies)
     }
 
     /// What is known about the kernel of `node`.

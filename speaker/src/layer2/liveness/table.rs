@@ -15,8 +15,9 @@ use super::method::Fallback;
 use super::paths::Paths;
 use super::restart::{PortAnswer, RestartWatch};
 use super::session::Session;
+use super::state::State;
 use super::targets::Targets;
-use super::timers::PEER_MEMORY;
+use super::timers::{DEFAULT_MUTE_AFTER, DETECT_MULT, LATE_LIMIT, PEER_MEMORY, detect_time};
 use crate::gossip::{Member, View};
 use crate::layer2::gossip_keys::{self, Stage};
 
@@ -30,6 +31,22 @@ struct Neighbour {
     restart: Option<RestartWatch>,
     /// When we last saw the peer on the LAN while it was dead in gossip.
     last_seen: Option<Instant>,
+}
+
+/// Since the speaker's last reply to a hello, its kernel has accepted a connection at the speaker's port.
+#[derive(Debug, Clone, Copy)]
+pub struct Backlog {
+    pub last_reply: Instant,
+    /// The hellos have gone unanswered for the default detect time, or for the peer's shorter one.
+    pub is_overdue: bool,
+    /// The kernel has not fallen silent since.
+    pub is_accepting: bool,
+}
+
+impl Backlog {
+    pub(super) fn may_be_late(self, now: Instant) -> bool {
+        self.is_accepting && now < self.last_reply + LATE_LIMIT
+    }
 }
 
 #[derive(Debug, Default)]
@@ -261,9 +278,33 @@ impl Neighbours {
         watches.filter_map(RestartWatch::next_timeout).min()
     }
 
+    /// Only plain hellos count, because a switch can answer ARP for a speaker that hangs for good.
+    pub(super) fn backlog(&self, node: &str, now: Instant) -> Option<Backlog> {
+        let session = self
+            .session(node)
+            .filter(|session| session.target.role.is_judged())?;
+        let last_reply = session.fallback.last_hello_reply?;
+        let is_missed = session
+            .misses
+            .reached(DETECT_MULT, detect_time(DEFAULT_MUTE_AFTER), now);
+        Some(Backlog {
+            last_reply,
+            is_overdue: is_missed || session.status.state == State::Down,
+            is_accepting: self
+                .0
+                .get(node)?
+                .restart
+                .as_ref()?
+                .accepts_after(last_reply, now)?,
+        })
+    }
+
     /// A peer is down in gossip and on the LAN.
     pub(super) fn peer_died(&mut self, node: &str, now: Instant) {
-        if let Some(neighbour) = self.0.get_mut(node) {
+        let may_be_late = self
+            .backlog(node, now)
+            .is_some_and(|backlog| backlog.may_be_late(now));
+        if let Some(neighbour) = self.0.get_mut(node).filter(|_| !may_be_late) {
             neighbour.restart.take_if(|watch| watch.ends_with_peer(now));
         }
     }

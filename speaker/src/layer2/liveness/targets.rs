@@ -13,13 +13,11 @@ use ferrolb_core::key::NodeName;
 use ferrolb_core::mac::Mac;
 use ipnet::IpNet;
 
-use super::timers::{
-    self, CONFIRM_TIME, FalseAlarm, HELLO_INTERVAL, SLOW_INTERVAL, SPARE_INTERVAL,
-};
+use super::timers::{self, CONFIRM_TIME, HELLO_INTERVAL, SLOW_INTERVAL, SPARE_INTERVAL};
 use crate::gossip::LEAST_SILENCE;
 use crate::layer2::election::pair_rank;
 use crate::layer2::links::{Lan, LanLink};
-use crate::layer2::peers::Peers;
+use crate::layer2::peers::{Evidence, Peers};
 
 /// The number of watchers per owner.
 pub(super) const WATCHERS: usize = 3;
@@ -44,6 +42,8 @@ pub struct Adjacency {
 pub enum Role {
     /// The peer owns IPs or forwards, or some node would detour around it; and we are one of its watchers.
     Watched,
+    /// We have found the peer's speaker late, and wait for its next reply.
+    Late,
     /// A watcher reports that the peer has failed.
     Reported,
     /// The peer is dead in gossip.
@@ -57,7 +57,7 @@ pub enum Role {
 impl Role {
     /// Whether a speaker should be running, so that silence says something about our link.
     pub(super) const fn expects_reply(self) -> bool {
-        !matches!(self, Self::GossipDead | Self::Restarting)
+        !matches!(self, Self::Late | Self::GossipDead | Self::Restarting)
     }
 
     /// Whether we probe the peer often enough to declare it down.
@@ -81,8 +81,6 @@ pub struct Target {
     pub first_detect_time: Duration,
     /// A witness beyond the prime ones. We need its reply only after a stall of our own.
     pub is_spare: bool,
-    /// What a needless takeover from the peer costs.
-    pub false_alarm: FalseAlarm,
 }
 
 impl Target {
@@ -121,13 +119,7 @@ pub type Targets = BTreeMap<NodeName, Target>;
 
 /// Chooses the targets of node `me` on `own_links`; `lan` has the links of the live nodes.
 #[must_use]
-pub fn choose_targets(
-    me: &NodeName,
-    peers: &Peers,
-    own_links: &[LanLink],
-    lan: &Lan,
-    false_alarm: FalseAlarm,
-) -> Targets {
+pub fn choose_targets(me: &NodeName, peers: &Peers, own_links: &[LanLink], lan: &Lan) -> Targets {
     let reported: BTreeSet<&NodeName> = peers.reported_failures().collect();
     let live = peers
         .members()
@@ -147,7 +139,7 @@ pub fn choose_targets(
         };
         let detect_time = timers::detect_time(peer.mute_after);
         let first_detect_time = match role {
-            Role::Watched | Role::Restarting | Role::Witness => detect_time,
+            Role::Watched | Role::Late | Role::Restarting | Role::Witness => detect_time,
             Role::GossipDead if detect_time > LEAST_SILENCE => detect_time,
             Role::Reported | Role::GossipDead => CONFIRM_TIME,
         };
@@ -157,7 +149,6 @@ pub fn choose_targets(
             first_detect_time,
             detect_time,
             is_spare: false,
-            false_alarm,
         };
         targets.push((node.clone(), target));
     }
@@ -189,20 +180,6 @@ fn mark_spare_witnesses(targets: &mut [(NodeName, Target)]) {
     }
 }
 
-/// A false alarm is cheap if this node and all live peers forward, and connections wait for a `grace` time.
-#[must_use]
-pub fn false_alarm(peers: &Peers, grace: Option<Duration>) -> FalseAlarm {
-    let live = peers.members().live();
-    let mut live = live.filter_map(|(node, _)| peers.get(node)).peekable();
-    let peers_forward = live.peek().is_some() && live.all(|peer| peer.forwarder.is_some());
-    let connections_wait = grace.is_some_and(|grace| !grace.is_zero());
-    if peers_forward && peers.own.forwarder.is_some() && connections_wait {
-        FalseAlarm::Cheap
-    } else {
-        FalseAlarm::Costly
-    }
-}
-
 fn role(
     me: &NodeName,
     node: &NodeName,
@@ -214,8 +191,10 @@ fn role(
     if !members.get(node).is_some_and(|member| member.alive) {
         return Role::GossipDead;
     }
-    if peers.restarting().contains(node) {
-        return Role::Restarting;
+    match peers.late.get(node) {
+        Some(Evidence::Own) => return Role::Late,
+        None if peers.restarting().contains(node) => return Role::Restarting,
+        Some(Evidence::Reported) | None => {}
     }
     if is_watcher(me, node, peers, lan) {
         return Role::Watched;

@@ -2,6 +2,8 @@
 
 use std::time::{Duration, Instant};
 
+use ferrolb_api::views::DetectReason;
+
 use crate::layer2::wire::rate::Rate;
 
 const fn ms(milliseconds: u64) -> Duration {
@@ -44,22 +46,31 @@ pub fn tolerated_outage(mute_after: Duration) -> Duration {
     }
 }
 
-/// What a takeover from a node costs if the node was only late.
+/// The length of a stall that mutes a speaker, and why it has that value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum FalseAlarm {
-    /// Forwarding keeps the connections.
-    Cheap,
-    /// The connections break.
-    Costly,
+pub struct MuteTime {
+    pub time: Duration,
+    pub reason: DetectReason,
 }
 
-impl FalseAlarm {
-    /// For how long a delay raises a detect time. A real failover is slower meanwhile.
+impl MuteTime {
+    /// Where a move would break connections, the peers wait as long as MetalLB does. A time that the user has chosen stays.
     #[must_use]
-    pub const fn memory(self) -> Duration {
-        match self {
-            Self::Cheap => ms(5_000),
-            Self::Costly => ms(60_000),
+    pub fn raised(self, reason: DetectReason) -> Self {
+        let time = match reason {
+            _ if self.reason == DetectReason::Configured => return self,
+            DetectReason::NoForwarding => mute_after(LATE_LIMIT),
+            _ => mute_after(BOND_DETECT_TIME),
+        };
+        Self { time, reason }
+    }
+
+    /// For how long a node keeps its IPs on its own link without carrier.
+    #[must_use]
+    pub fn carrier_wait(self) -> Duration {
+        match self.reason {
+            DetectReason::NoForwarding => detect_time(self.time),
+            _ => Duration::ZERO,
         }
     }
 }
@@ -111,6 +122,8 @@ pub(super) const OPEN_PROBES: usize = 16;
 
 // The verdict about a peer.
 
+/// For how long after its last reply a speaker can be late. MetalLB waits as long for any node.
+pub(super) const LATE_LIMIT: Duration = ms(5_000);
 /// Missed probes that make a peer suspect, if it replies to hellos.
 pub(super) const DETECT_MULT: u32 = 3;
 /// Missed probes that make a peer suspect, if it does not reply to hellos.
@@ -119,6 +132,8 @@ pub(super) const FALLBACK_DETECT_MULT: u32 = 9;
 pub(super) const CONFIRM_TIME: Duration = ms(30);
 /// A late reply raises the peer's detect time to twice the delay, and at most to this.
 pub(super) const MAX_ADAPTED_DETECT_TIME: Duration = ms(1_000);
+/// For how long a late reply raises the detect time.
+pub(super) const DELAY_MEMORY: Duration = ms(5_000);
 /// How long frames that we drop can postpone the verdict about a peer that is dead in gossip.
 /// Without a limit, any host could prevent a failover by flooding our sockets.
 pub(super) const MAX_POSTPONEMENT: Duration = ms(1_000);

@@ -14,6 +14,7 @@ pub type ListedNodes = BTreeMap<NodeName, Option<u64>>;
 pub(in crate::layer2) struct Nodes {
     /// Each Node with the identity that it had when it was last Ready.
     listed: ListedNodes,
+    pub(in crate::layer2) not_ready: BTreeSet<NodeName>,
     of_members: BTreeMap<NodeName, Origin>,
 }
 
@@ -30,6 +31,8 @@ enum Origin {
 impl Nodes {
     /// Takes the Nodes for the next view.
     pub(in crate::layer2) fn set(&mut self, mut listed: ListedNodes) {
+        let not_ready = listed.iter().filter(|(_, identity)| identity.is_none());
+        self.not_ready = not_ready.map(|(node, _)| node.clone()).collect();
         for (node, identity) in &mut listed {
             *identity = identity.or(self.listed.get(node).copied().flatten());
         }

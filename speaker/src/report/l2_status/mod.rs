@@ -12,7 +12,6 @@ mod writer;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use std::net::IpAddr;
-use std::time::Duration;
 
 pub use ferrolb_api::report::Report;
 use ferrolb_api::report::ReportKind;
@@ -24,7 +23,7 @@ use crate::layer2::election::Epoch;
 use crate::layer2::policy::Policy;
 use ferrolb_core::announcement::{ForeignHost, networks_name, silent_nodes_name};
 use ferrolb_core::ineligible::{Ineligible, Unannounced};
-use ferrolb_core::key::{NodeName, ObjectKey};
+use ferrolb_core::key::ObjectKey;
 
 /// The longest value of a label.
 const LONGEST_LABEL: usize = 63;
@@ -190,16 +189,8 @@ pub fn of_node(node: &str, networks: BTreeSet<IpNet>, settings: &Settings) -> L2
 
 /// The object in which `node` reports silent nodes. Without any, the object is deleted.
 #[must_use]
-pub fn of_silent_nodes(
-    node: &str,
-    silent_nodes: BTreeSet<NodeName>,
-    grace: Duration,
-) -> L2StatusChanges {
-    let content = (!silent_nodes.is_empty()).then(|| Report {
-        silent_nodes,
-        grace_seconds: (!grace.is_zero()).then_some(grace.as_secs()),
-        ..Report::default()
-    });
+pub fn of_silent_nodes(node: &str, report: Report) -> L2StatusChanges {
+    let content = (!report.silent_nodes.is_empty()).then_some(report);
     L2StatusChanges {
         own: [(silent_nodes_name(&label(node)), content)].into(),
         ..L2StatusChanges::default()

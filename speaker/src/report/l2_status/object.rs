@@ -120,6 +120,7 @@ mod tests {
         let ip = |last: u8| format!("192.0.2.{last}").parse().unwrap();
         Report {
             grace_seconds: None,
+            pods_lack_detours: false,
             service: Some(ObjectKey::new("default", "web")),
             announces: [(ip(1), 7)].into(),
             conflicts: [(ip(2), Mac([2, 0, 0, 0, 0, 9]).into())].into(),

@@ -8,7 +8,7 @@ use anyhow::Result;
 use clap::ValueEnum;
 use ferrolb_lab::connections::{Connections, Outcome, Traffic};
 use ferrolb_lab::failed_nodes::{marks, wait_for_pods};
-use ferrolb_lab::lab::{FailureMode, Lab};
+use ferrolb_lab::lab::FailureMode;
 use ferrolb_lab::pauses::Pause;
 use ferrolb_lab::probe::Target;
 use ferrolb_lab::{forwarding, observe, tools};
@@ -156,7 +156,8 @@ fn trial(testbed: &Testbed, ips: [[Ipv4Addr; 2]; 2], row: Row) -> Result<[Cells;
     let requests = finish(probes)?;
     let [busy, idle] =
         [busy, idle].map(|all| Vec::from_iter(all.into_iter().map(Connections::finish)));
-    recover(lab, row)?;
+    lab.heal(NODE)?;
+    wait_for_pods(lab, DEMO, NODE, true)?;
     // The node has one pod that FerroLB may mark.
     let marked = u8::from(!marks(lab)?.is_subset(&earlier_marks));
     Ok([0, 1].map(|balancer| {
@@ -176,13 +177,4 @@ fn trial(testbed: &Testbed, ips: [[Ipv4Addr; 2]; 2], row: Row) -> Result<[Cells;
             (balancer == 0).then_some(marked.into()),
         ]
     }))
-}
-
-/// A speaker that has stalled asks for a longer detect time for some minutes, so the next trial gets a new one.
-fn recover(lab: &Lab, row: Row) -> Result<()> {
-    lab.heal(NODE)?;
-    if let Some((Pause::Machine | Pause::Speaker, _)) = row.pause() {
-        lab.restart(&format!("speaker-{NODE}"))?;
-    }
-    Ok(wait_for_pods(lab, DEMO, NODE, true)?)
 }

@@ -13,7 +13,7 @@ use super::TIMEOUT;
 use crate::client::apply;
 use crate::testbed::{DEMO, SYSTEM};
 
-const BASELINES: &str = "baselines";
+pub(crate) const BASELINES: &str = "baselines";
 pub(crate) const METALLB_CLASS: &str = "example.com/metallb";
 /// The size of MetalLB's pool.
 const METALLB_ADDRESSES: u8 = 32;

@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 use rustix::process::{Pid, setpriority_process};
 
 use super::usage;
-use crate::busy::Busy;
+use crate::load::Busy;
 use crate::manifests;
 use crate::members::{Members, Rig};
 use crate::pause::pause;

@@ -10,7 +10,7 @@ use crate::error::LabError;
 use crate::lab::{FailureMode, Lab};
 
 /// The speakers of FerroLB and of MetalLB.
-const SPEAKERS: [&str; 2] = ["ferrolb-speaker", "speaker"];
+pub const SPEAKERS: [&str; 2] = ["ferrolb-speaker", "speaker"];
 
 /// What happens to a node during a pause.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

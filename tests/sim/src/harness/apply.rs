@@ -144,7 +144,7 @@ impl World {
             return;
         }
         let (now, desired) = (self.now, self.shared_desired());
-        let start = self.hosts[station].start(self.size, self.mode, desired, now);
+        let start = self.hosts[station].start(self.size, desired, now);
         self.probes.speaker_started(station);
         let phase = self.rng.random_range(0..50_000);
         let first = now + Duration::from_micros(phase);

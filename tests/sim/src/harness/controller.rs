@@ -41,6 +41,7 @@ impl Controller {
             by: node_name(by),
             silent,
             grace_seconds,
+            pods_lack_detours: false,
         };
         self.verdicts.reports_changed(0, Change::Apply(report));
         self.probes.clear();
@@ -82,7 +83,7 @@ impl Controller {
                 .entry(silent.node.clone())
                 .or_insert_with(|| Grace::begin(silent, now));
             let (services, slices) = objects(site);
-            let wanted = markable(Scope::Served, grace.detours(), &services, &slices, &failed);
+            let wanted = markable(Scope::Served, grace.detours, &services, &slices, &failed);
             if wanted
                 .get(&*silent.node)
                 .is_some_and(|priority| grace.wait_of(*priority) <= Some(now))

@@ -12,7 +12,7 @@ use ferrolb_speaker::layer2::wire::sightings::{Observed, Sighting, Sightings, is
 
 use crate::harness::member::{Member, Message};
 use crate::harness::scene::{LINK, addresses, mac};
-use crate::harness::size::{Mode, Size};
+use crate::harness::size::Size;
 use crate::harness::speaker::{Desired, Owned, Speaker};
 
 /// How long claims on an IP count as answers after it was asked for.
@@ -86,12 +86,12 @@ impl Host {
     }
 
     /// Starts a speaker without any state.
-    pub(crate) fn start(&mut self, size: Size, mode: Mode, desired: Desired, now: Instant) -> u64 {
+    pub(crate) fn start(&mut self, size: Size, desired: Desired, now: Instant) -> u64 {
         self.starts += 1;
         let who = (self.station, self.starts);
         self.process = Some(Process {
             start: self.starts,
-            speaker: Speaker::new(who, size, mode, desired, now),
+            speaker: Speaker::new(who, size, desired, now),
             member: Member::new(who),
             sightings: Sightings::default(),
             round_at: None,

@@ -105,19 +105,19 @@ impl Verdicts {
             report: None,
         });
         let silent = BTreeSet::from_iter(agent.state().silence.to_report().cloned());
-        let (mut has_plans, mut wait) = (false, Duration::ZERO);
-        if let Some(forwarding) = &mut engine.forwarding {
-            has_plans = forwarding.poll(
+        let wait = agent
+            .state()
+            .lives
+            .grace_for_marks(&silent, agent.state().peers);
+        let has_plans = engine.forwarding.as_mut().is_some_and(|forwarding| {
+            forwarding.poll(
                 agent,
                 &self.site,
                 |update| digest.add_update(by, update, now),
                 now,
-            );
-            wait = forwarding
-                .agent
-                .grace_for_marks(agent.state().peers, &silent, now);
-        }
-        let report = (silent, (!wait.is_zero()).then_some(wait.as_secs()));
+            )
+        });
+        let report = (silent, (wait > 0).then_some(wait));
         if has_plans || engine.report.as_ref() != Some(&report) {
             let (silent, seconds) = engine.report.insert(report).clone();
             let mut held = engine.planned();

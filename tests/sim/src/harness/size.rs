@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use ferrolb_api::views::DetectReason;
 use ferrolb_speaker::layer2::forwarder_key::{self, Forwarder};
 use ferrolb_speaker::layer2::gossip_keys::KeyChange;
 
@@ -74,6 +75,8 @@ pub(crate) struct Size {
     pub(crate) restart_limit: Duration,
     /// This many first stations have this longer detect time.
     pub(crate) bonded: (usize, Duration),
+    /// With the default of a real speaker, a cluster that does not forward would wait five seconds in every test.
+    pub(crate) detect_reason: DetectReason,
     /// The value of `--arp-limit`.
     pub(crate) arp_limit: Option<u16>,
     /// None leaves the choice to the seed.
@@ -94,6 +97,7 @@ impl Size {
             hides_kubelets: false,
             restart_limit: scene::RESTART_LIMIT,
             bonded: (0, Duration::ZERO),
+            detect_reason: DetectReason::Configured,
             arp_limit: None,
             mode: None,
         }

@@ -12,7 +12,7 @@ use ferrolb_speaker::layer2::announcer::AnnounceOptions;
 use ferrolb_speaker::layer2::arp_budget::ArpLimit;
 use ferrolb_speaker::layer2::election::Action;
 use ferrolb_speaker::layer2::gossip_keys::{self, KeyChange};
-use ferrolb_speaker::layer2::liveness::timers;
+use ferrolb_speaker::layer2::liveness::timers::{self, MuteTime};
 use ferrolb_speaker::layer2::policy::DesiredIps;
 use ferrolb_speaker::layer2::wire::frame::Purpose;
 
@@ -22,7 +22,7 @@ use ferrolb_core::mac::Mac;
 use crate::harness::hello::Hello;
 use crate::harness::member::{Who, gossip_address, node_name};
 use crate::harness::scene::{self, INITIAL_PROBE, MUTE_AFTER};
-use crate::harness::size::{Mode, Size};
+use crate::harness::size::Size;
 use crate::harness::world::World;
 
 pub(crate) type Desired = Arc<DesiredIps>;
@@ -54,7 +54,7 @@ pub(crate) struct Speaker {
 
 impl Speaker {
     /// A speaker that expects all other stations, and whose lists are complete.
-    pub(crate) fn new(who: Who, size: Size, mode: Mode, desired: Desired, now: Instant) -> Self {
+    pub(crate) fn new(who: Who, size: Size, desired: Desired, now: Instant) -> Self {
         let (station, start) = who;
         let mut announce = AnnounceOptions::default();
         announce.refresh.take_if(|_| !size.refresh);
@@ -67,13 +67,16 @@ impl Speaker {
         };
         let settings = Settings {
             node: node_name(station),
-            mute_after,
+            mute_after: MuteTime {
+                time: mute_after,
+                reason: size.detect_reason,
+            },
             announce,
             initial_probe: INITIAL_PROBE,
             rebalance: size.rebalance,
             follows_pods: station >= size.ignoring_pods,
             restart_limit: size.restart_limit,
-            grace: mode.grace(station),
+            grace: scene::GRACE,
             node_silence: Some(scene::NODE_SILENCE),
             kept_claims: BTreeMap::new(),
             ignored_hosts: BTreeSet::new(),

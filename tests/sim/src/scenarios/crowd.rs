@@ -7,10 +7,12 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use ferrolb_api::views::DetectReason;
 use ferrolb_speaker::gossip::{Interval, Member, View};
 use ferrolb_speaker::layer2::agent::{Agent, Output, Settings};
 use ferrolb_speaker::layer2::announcer::AnnounceOptions;
 use ferrolb_speaker::layer2::gossip_keys::KeyChange;
+use ferrolb_speaker::layer2::liveness::timers::MuteTime;
 use ferrolb_speaker::layer2::wire::hello::HelloAnswer;
 
 use crate::harness::digest::Digest;
@@ -66,7 +68,7 @@ impl Crowd {
         let one = scene::desired(CANDIDATES, &ips[..1]);
         let changes = ips.iter().map(|ip| (*ip, one.values().next().cloned()));
         let agent = |station| {
-            let mut agent = Agent::new(settings(station, mode), now);
+            let mut agent = Agent::new(settings(station, MUTE_AFTER), now);
             let peers = (0..speakers).filter(|other| *other != station);
             agent.expect_peers(peers.map(gossip_address).collect());
             agent.desired_changed(changes.clone().collect());
@@ -214,16 +216,19 @@ pub(crate) fn set_keys(member: &mut Arc<Member>, changes: Vec<KeyChange>) {
     }
 }
 
-pub(crate) fn settings(station: usize, mode: Mode) -> Settings {
+pub(crate) fn settings(station: usize, time: Duration) -> Settings {
     Settings {
         node: node_name(station),
-        mute_after: MUTE_AFTER,
+        mute_after: MuteTime {
+            time,
+            reason: DetectReason::Configured,
+        },
         announce: AnnounceOptions::default(),
         initial_probe: INITIAL_PROBE,
         rebalance: false,
         follows_pods: true,
         restart_limit: Duration::ZERO,
-        grace: mode.grace(station),
+        grace: scene::GRACE,
         node_silence: Some(NODE_SILENCE),
         kept_claims: BTreeMap::new(),
         ignored_hosts: BTreeSet::new(),

@@ -142,7 +142,8 @@ fn a_speaker_that_hangs_or_exits_on_a_live_node_causes_no_detour() {
                 let from = world.now;
                 world.apply(Fault::PortsFiltered(is_filtered));
                 world.apply(fault);
-                world.run(ONE);
+                // A speaker is late for five seconds, if its port accepts connections.
+                world.run(if is_filtered { ONE } else { ms(5_500) });
                 let case = format!("{fault:?}: {stations} nodes, TCP filtered: {is_filtered}");
                 let has_moved = world.taken_since(from).next().is_some();
                 let may_stay = !matches!(fault, Fault::Freeze(..));

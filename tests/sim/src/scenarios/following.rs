@@ -145,7 +145,7 @@ fn a_speaker_that_hangs_again_and_again_gets_its_address_back_only_once() {
     on_seeds(2, |seed| {
         let mut app = App::new(size(Mode::Forwarding), seed);
         for _ in 0..4 {
-            app.fault(Fault::Freeze(app.nodes[0], Freeze::Process), SECOND * 2);
+            app.fault(Fault::Freeze(app.nodes[0], Freeze::Process), SECOND * 6);
             app.fault(Fault::Freeze(app.nodes[0], Freeze::No), SECOND * 2);
         }
         let moves = app.take_moves();
@@ -154,7 +154,7 @@ fn a_speaker_that_hangs_again_and_again_gets_its_address_back_only_once() {
             matches!(moves[..], [_, 0, _]),
             &format!("{moves:?}"),
         )?;
-        app.world.run(SECOND * 20);
+        app.world.run(SECOND * 10);
         app.expect_moves(&[0])
     });
 }

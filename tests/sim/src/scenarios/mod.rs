@@ -10,6 +10,7 @@ mod crowd;
 mod deleted_nodes;
 mod detours;
 mod endpoints;
+mod false_alarms;
 mod filters;
 mod following;
 mod moves;

@@ -3,12 +3,14 @@
 
 use std::time::{Duration, Instant};
 
+use ferrolb_api::views::DetectReason;
 use rand::{RngExt, SeedableRng};
 use rand_xorshift::XorShiftRng;
 
 use crate::harness::fault::Fault;
 use crate::harness::host::Freeze;
 use crate::harness::replay::{ensure, on_seeds, picked};
+use crate::harness::size::Size;
 use crate::harness::world::World;
 
 const SPEAKERS: usize = 10;
@@ -41,7 +43,11 @@ fn starve(world: &mut World, time: Duration, rng: &mut XorShiftRng) {
 fn speakers_that_hardly_get_a_processor_soon_stop_taking_ips_from_each_other() {
     on_seeds(3, |seed| {
         let mut rng = XorShiftRng::seed_from_u64(seed);
-        let mut world = World::settled(SPEAKERS, 50, seed);
+        let size = Size {
+            detect_reason: DetectReason::Default,
+            ..Size::of(SPEAKERS, 50)
+        };
+        let mut world = World::settled_as(size, seed);
         starve(&mut world, Duration::from_secs(20), &mut rng);
         let from = world.now;
         starve(&mut world, Duration::from_secs(60), &mut rng);

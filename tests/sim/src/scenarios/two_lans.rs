@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use ferrolb_core::mac::Mac;
 use ferrolb_speaker::gossip::{Member, View};
-use ferrolb_speaker::layer2::agent::{Agent, Note, Output, Settings};
+use ferrolb_speaker::layer2::agent::{Agent, Note, Output};
 use ferrolb_speaker::layer2::election::Action;
 use ferrolb_speaker::layer2::links::LanLink;
 use ferrolb_speaker::layer2::wire::answer::answer;
@@ -83,13 +83,7 @@ impl Site {
         let now = Instant::now();
         let mode = Mode::of_seed(1);
         let node = |station: u8| {
-            let mut agent = Agent::new(
-                Settings {
-                    mute_after,
-                    ..settings(station.into(), mode)
-                },
-                now,
-            );
+            let mut agent = Agent::new(settings(station.into(), mute_after), now);
             agent.expect_peers((0..stations.into()).map(gossip_address).collect());
             agent.links_changed(LANS.map(|lan| link((station, lan))).into(), now);
             Node {

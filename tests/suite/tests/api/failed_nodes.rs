@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use ferrolb_api::settings::Settings;
 use ferrolb_core::names::MARK_PODS;
-use ferrolb_speaker::report::l2_status::{of_node, of_silent_nodes};
+use ferrolb_speaker::report::l2_status::{Report, of_node, of_silent_nodes};
 use k8s_openapi::api::core::v1::{Node, Pod, ServiceAccount};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use k8s_openapi::api::rbac::v1::ClusterRoleBinding;
@@ -104,9 +104,17 @@ pub(crate) async fn speakers(
 
 /// The speakers of a and b report these nodes.
 pub(crate) fn report(speakers: &[Speaker], silent: &[&str]) {
+    report_with_grace(speakers, silent, None);
+}
+
+fn report_with_grace(speakers: &[Speaker], silent: &[&str], grace_seconds: Option<u64>) {
     for (speaker, node) in speakers.iter().zip(["a", "b"]) {
-        let silent = silent.iter().map(ToString::to_string).collect();
-        speaker.set(of_silent_nodes(node, silent, Duration::ZERO));
+        let report = Report {
+            silent_nodes: silent.iter().map(ToString::to_string).collect(),
+            grace_seconds,
+            ..Report::default()
+        };
+        speaker.set(of_silent_nodes(node, report));
     }
 }
 

@@ -97,7 +97,7 @@ spec:
         object.regarding.kind == 'Service' ?
         object.reason in ['Announced', 'HandedOver', 'AddressConflict', 'NoCommonNode', 'ReversePathFilter', 'InterfacesDiffer', 'NotSpread', 'NoDetour'] :
         object.regarding.kind == 'Node' &&
-        object.reason in ['StrictARPDisabled', 'GossipBlocked', 'ARPAnsweredFromTables', 'OtherGossipKey', 'LinkUnusable', 'NotForwarding', 'NodePaused', 'NodeShuttingDown', 'NodeAddressChanged', 'GatewayUnusable']
+        object.reason in ['StrictARPDisabled', 'GossipBlocked', 'ARPAnsweredFromTables', 'OtherGossipKey', 'LinkUnusable', 'NotForwarding', 'NodeShuttingDown', 'NodeAddressChanged', 'GatewayUnusable']
       message: a speaker reports about Services and Nodes, with certain reasons only
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -70,10 +70,13 @@ spec:
                   maxItems: 64
                   items: {type: string}
                 graceSeconds:
-                  description: For how long the marks of those nodes' pods may wait, because all live nodes take detours.
+                  description: For how long the marks of those nodes' pods must wait.
                   type: integer
                   minimum: 0
                   maximum: 60
+                podsLackDetours:
+                  description: This node's pods get no detours around those nodes, so the marks should cover all Services.
+                  type: boolean
                 settings:
                   description: The speaker's effective settings, by the names of their flags.
                   type: object

@@ -56,6 +56,27 @@ fn resets_begin_after_the_grace_time_and_end_with_a_pause() {
 }
 
 #[test]
+fn a_pods_connection_to_a_cluster_ip_is_reset_only_on_proof_of_death() {
+    let paused = |app| {
+        let mut node = site(app, &[]);
+        node.are_ready = true;
+        node.with_dead_b()
+    };
+    let mut node = paused(app());
+    assert_eq!(node.resets(HOUR, "b"), [OF_PROXY]);
+    node.are_ready = false;
+    assert_eq!(node.resets(REFRESH, "b"), BOTH);
+
+    let mut node = paused(app());
+    node.start_speaker_of_b();
+    assert_eq!(node.resets(REFRESH, ""), BOTH);
+
+    let mut quick = app();
+    quick["metadata"]["annotations"] = json!({"ferrolb.io/mark-pods": "true"});
+    assert_eq!(paused(quick).resets(REFRESH, "b"), BOTH);
+}
+
+#[test]
 fn a_reset_names_only_the_tcp_port_and_the_family_that_led_to_the_dead_pod() {
     let mut web = service("web");
     web["status"]["loadBalancer"]["ingress"] = json!([{"ip": "192.0.2.1"}, {"ip": "2001:db8::1"}]);

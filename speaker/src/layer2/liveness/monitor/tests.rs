@@ -28,7 +28,6 @@ const REFRESH: Option<Duration> = Some(Duration::from_secs(60));
 fn target(number: u8, role: Role) -> Target {
     Target {
         is_spare: false,
-        false_alarm: crate::layer2::liveness::timers::FalseAlarm::Costly,
         adjacencies: vec![Adjacency {
             link: LINK,
             mac: Mac([2, 0, 0, 0, 0, number]),

@@ -128,7 +128,7 @@ impl Session {
         };
         let slow_gap = match self.target.role {
             // A peer that is alive in gossip may be back at any moment.
-            Role::Watched | Role::Reported => SLOW_INTERVAL,
+            Role::Watched | Role::Late | Role::Reported => SLOW_INTERVAL,
             Role::GossipDead | Role::Restarting | Role::Witness => GONE_REQUEST_INTERVAL,
         };
         ArpPace {

@@ -8,7 +8,6 @@ use super::PortState::{Closed, Listening};
 use super::*;
 use crate::gossip::View;
 use crate::layer2::links::LanLink;
-use crate::layer2::liveness::silence::Coverage;
 use crate::layer2::liveness::table::Neighbours;
 
 const SPEAKER_PORT: u16 = 9618;
@@ -35,7 +34,7 @@ impl Scene {
     fn new() -> Self {
         let mut scene = Self {
             watch: ShutdownWatch::default(),
-            silence: SilenceWatch::new("a".into(), Some(SLOW_INTERVAL), Coverage::Watched, None),
+            silence: SilenceWatch::new("a".into(), Some(SLOW_INTERVAL), None),
             peers: Peers::new("a".into()),
             members: BTreeMap::new(),
             now: Instant::now(),

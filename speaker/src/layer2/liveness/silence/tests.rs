@@ -55,7 +55,7 @@ struct Scene {
 impl Scene {
     fn new(me: u8, count: u8) -> Self {
         Self {
-            watch: SilenceWatch::new(format!("n{me}"), Some(SILENCE), Coverage::Watched, None),
+            watch: SilenceWatch::new(format!("n{me}"), Some(SILENCE), None),
             peers: peers(me, count, false),
             links: links(me),
             now: Instant::now(),
@@ -168,7 +168,7 @@ fn nothing_is_sent_at_rest_without_a_link_or_when_turned_off() {
     let mut scenes = [(); 3].map(|()| Scene::new(2, 3));
     scenes[0].peers = peers(2, 3, true);
     scenes[1].links.clear();
-    scenes[2].watch = SilenceWatch::new("n2".to_owned(), None, Coverage::All, None);
+    scenes[2].watch = SilenceWatch::new("n2".to_owned(), None, None);
     for mut scene in scenes {
         assert_eq!(scene.run(SILENCE * 9, |_| false), (None, Vec::new()));
     }
@@ -185,7 +185,6 @@ fn with_forwarding_every_node_finds_a_silent_node_but_only_three_report_it() {
     let mut reports = 0;
     for me in 2..=20 {
         let mut scene = Scene::new(me, 20);
-        scene.watch.coverage = Coverage::All;
         reports += usize::from(scene.run(SILENCE * 2, |_| false).0.is_some());
         assert!(scene.watch.long_silent().eq(["n1"]));
     }

@@ -5,9 +5,8 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{FalseAlarm, Role, Targets, WATCHERS, choose_targets, false_alarm};
+use super::{Role, Targets, WATCHERS, choose_targets};
 use crate::gossip::{Member, View};
-use crate::layer2::forwarder_key::{self, Forwarder};
 use crate::layer2::gossip_keys;
 use crate::layer2::links::{Lan, LanLink};
 use crate::layer2::peers::Peers;
@@ -65,7 +64,7 @@ fn targets_during(
         .iter()
         .map(|(node, peer)| (node.clone(), peer.links.clone()));
     let lan: Lan = links.chain([(me.to_owned(), own.to_vec())]).collect();
-    choose_targets(&me.to_owned(), &peers, own, &lan, FalseAlarm::Costly)
+    choose_targets(&me.to_owned(), &peers, own, &lan)
 }
 
 #[test]
@@ -165,37 +164,4 @@ fn peers_without_ips_are_witnesses() {
     let links = |number: u8| [link(2, number, &[&format!("10.7.0.{number}/24")])];
     let idle = member("b", &links(2), false, &[]);
     assert_eq!(targets("a", &links(1), &[idle])["b"].role, Role::Witness);
-}
-
-#[test]
-fn false_alarm_is_cheap_only_with_a_grace_time_and_if_all_live_nodes_forward() {
-    use FalseAlarm::{Cheap, Costly};
-    // This node comes first. `f` forwards, `-` does not, and `x` did not and is dead.
-    let clusters = [
-        ("fff", Some(5), Cheap),
-        ("ffx", Some(5), Cheap),
-        ("fff", Some(0), Costly),
-        ("-ff", Some(5), Costly),
-        ("-ff", None, Costly),
-        ("ff-", Some(5), Costly),
-        ("fx", Some(5), Costly),
-    ];
-    for (nodes, grace, expected) in clusters {
-        let members = nodes.chars().enumerate().map(|(number, kind)| {
-            let mut member = member(&number.to_string(), &[], false, &[]);
-            member.alive = kind != 'x';
-            if kind == 'f' {
-                let ready = Forwarder::Ready.label().to_owned();
-                member.state.insert(forwarder_key::KEY.to_owned(), ready);
-            }
-            (member.node.clone(), Arc::new(member))
-        });
-        let mut peers = Peers::new("0".to_owned());
-        peers.update(Arc::new(View {
-            members: members.collect(),
-            ..View::default()
-        }));
-        let grace = grace.map(Duration::from_secs);
-        assert_eq!(false_alarm(&peers, grace), expected, "{nodes}, {grace:?}");
-    }
 }

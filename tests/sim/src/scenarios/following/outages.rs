@@ -61,7 +61,7 @@ fn with_forwarding_an_address_leaves_its_only_pod_as_fast_as_ever_if_the_node_ru
                     seed,
                 );
                 let from = app.world.now;
-                app.fault(fault(app.nodes[0]), SECOND * 3);
+                app.fault(fault(app.nodes[0]), SECOND * 6);
                 app.world.taken_since(from).next().expect("a takeover").at - from
             });
             assert!(
@@ -76,8 +76,8 @@ fn with_forwarding_an_address_leaves_its_only_pod_as_fast_as_ever_if_the_node_ru
 
 /// A move would give the sessions another source address.
 #[test]
-fn a_udp_address_stays_with_its_only_pod_unless_the_speaker_stalls_for_a_second() {
-    for (stall, moves) in [(MOMENT * 2, 0), (MOMENT * 6, 0), (MOMENT * 11, 1)] {
+fn a_udp_address_stays_with_its_only_pod_unless_the_speaker_stalls_for_five_seconds() {
+    for (stall, moves) in [(MOMENT * 2, 0), (SECOND * 4, 0), (SECOND * 6, 1)] {
         on_seeds(3, |seed| {
             let mut app = App::new(Size::of(3, 1), seed);
             app.edit("web", |service| service.transport = Transport::Udp);

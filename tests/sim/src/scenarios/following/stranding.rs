@@ -81,7 +81,7 @@ fn a_udp_address_returns_after_a_repeated_failover() {
         app.edit("web", |service| service.transport = Transport::Udp);
         app.pods("a0", SECOND);
         for _ in 0..2 {
-            happen(&mut app, &mut (b'a', 0), [3, 0, 1]);
+            happen(&mut app, &mut (b'a', 0), [3, 0, 2]);
         }
         assert_eq!(app.stay(), Some(Stay::RepeatedFailover));
         app.take_moves();

@@ -3,11 +3,10 @@
 use std::time::{Duration, Instant};
 
 use ferrolb_core::names::MARK_PODS;
-use ferrolb_speaker::report::l2_status::of_silent_nodes;
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
-use super::{SILENT, marked, pods, service, speakers};
+use super::{SILENT, marked, pods, report_with_grace, service, speakers};
 use crate::Outcome;
 use crate::cluster::Cluster;
 
@@ -37,9 +36,7 @@ pub(crate) async fn marks_wait_for_the_grace_time_and_spare_a_daemon_sets_old_po
     let controller = cluster.controller_with_long_lease().await?;
     controller.metric("ferrolb_controller_leader", 1).await?;
     let start = Instant::now();
-    for (speaker, node) in speakers.iter().zip(["a", "b"]) {
-        speaker.set(of_silent_nodes(node, ["c".to_owned()].into(), GRACE));
-    }
+    report_with_grace(&speakers, &["c"], Some(GRACE.as_secs()));
     marked(cluster, &["quick-c"]).await?;
     marked(cluster, &["quick-c", "web-c"]).await?;
     let waited = start.elapsed();

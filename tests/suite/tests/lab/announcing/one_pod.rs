@@ -14,6 +14,7 @@ use crate::harness::commands::{self, run_all};
 use crate::harness::failure::{Failure, ensure, timely};
 use crate::harness::fixture::{Fixture, note};
 use crate::harness::speakers::metric;
+use crate::outages::failover::LATE_LIMIT;
 
 const PAGE: &str = "docs/one-pod.md";
 /// Beyond the grace time, and beyond the first retransmission after it.
@@ -98,9 +99,12 @@ pub(crate) fn is_as_documented(fixture: &Fixture) -> Result<(), Failure> {
         expect_ready_for_pauses(lab)?;
     }
 
-    let owner = Pause::Speaker.during(lab, 2, PAUSE / 2, || observe::current_owner(lab, ip))??;
+    let owner = Pause::Speaker.during(lab, 2, PAUSE, || {
+        std::thread::sleep(LATE_LIMIT + Duration::from_secs(1));
+        observe::current_owner(lab, ip)
+    })??;
     ensure(owner != 2, || {
-        "the address has waited for a speaker".to_owned()
+        "the address has waited for a speaker that hangs".to_owned()
     })?;
     expect_owner(lab, ip.into(), |node| node == 2)?;
 

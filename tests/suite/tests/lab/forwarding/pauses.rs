@@ -5,11 +5,12 @@ use std::time::{Duration, Instant};
 
 use ferrolb_lab::connections::{Connections, Traffic};
 use ferrolb_lab::failed_nodes::{marks, readiness, wait_for_pods};
-use ferrolb_lab::forwarding::{expect_owner, expect_ready_for_pauses, expect_serving};
+use ferrolb_lab::forwarding::{self, expect_owner, expect_ready_for_pauses, expect_serving};
 use ferrolb_lab::lab::{FailureMode, Options, Timing};
 use ferrolb_lab::pauses::Pause;
 
 use super::{expose, expose_both_policies, refuse_trials};
+use crate::cli::shell;
 use crate::harness::failure::{Failure, ensure, timely};
 use crate::harness::fixture::{Fixture, NAMESPACE, note};
 
@@ -18,8 +19,8 @@ const KINDS: [(Pause, u64); 5] = [
     (Pause::Frames, 4_000),
     (Pause::Carrier, 3_000),
     (Pause::Machine, 2_000),
-    // Longer than the grace time, which does not apply while the kernel replies.
-    (Pause::Speaker, 8_000),
+    // The speaker is late for five seconds. The grace time does not apply while the kernel replies.
+    (Pause::Speaker, 12_000),
 ];
 const MIXED: [(Traffic, usize); 3] = [
     (Traffic::BUSY, 5),
@@ -193,6 +194,83 @@ pub(crate) fn ten_in_a_row(fixture: &Fixture) -> Result<(), Failure> {
     clients.all_work(&format!(
         "paused nodes, and the owners afterwards: {paused:?}"
     ))?;
+    fixture.unexpose()
+}
+
+/// Returns whether the first address has moved, and the connections that were open meanwhile.
+fn pause_owner(
+    fixture: &Fixture,
+    ips: &[IpAddr],
+    pause: Pause,
+    milliseconds: u64,
+) -> Result<(bool, Clients), Failure> {
+    let lab = &fixture.lab;
+    let (owner, mut clients) = (expect_owner(lab, ips[0], |_| true)?, Clients::default());
+    clients.open(fixture, ips, &MIXED)?;
+    pause.during(lab, owner, Duration::from_millis(milliseconds), || {
+        if pause != Pause::Speaker {
+            return Ok(());
+        }
+        // A new client needs an ARP reply from the helper.
+        std::thread::sleep(Duration::from_millis(250));
+        fixture.on("client", "ip neighbour flush all")?;
+        fixture
+            .on("client", &format!("curl -fsSm2 http://{}/", ips[0]))
+            .map(drop)
+    })??;
+    Ok((expect_owner(lab, ips[0], |_| true)? != owner, clients))
+}
+
+/// The control is a paused machine in a cluster that forwards: its address moves.
+pub(crate) fn false_alarms_move_nothing(fixture: &Fixture) -> Result<(), Failure> {
+    let lab = &fixture.lab;
+    let ips = expose(fixture, "cluster", "echo", "Cluster")?;
+    let has_moved = |pause, milliseconds| pause_owner(fixture, &ips, pause, milliseconds);
+    let earlier_marks = marks(lab)?;
+    let stays = |pause, milliseconds| {
+        let (has_moved, clients) = has_moved(pause, milliseconds)?;
+        let what = format!("{pause:?} for {milliseconds} ms");
+        timely(!has_moved, || format!("{what} moved the address"))?;
+        clients.all_work(&what)
+    };
+    expect_ready_for_pauses(lab)?;
+    stays(Pause::Speaker, 4_000)?;
+    ensure(has_moved(Pause::Machine, 2_000)?.0, || {
+        "with forwarding, a pause moved nothing".into()
+    })?;
+
+    forwarding::turn_off(lab)?;
+    shell::answers(
+        fixture,
+        "kubectl ferrolb nodes",
+        0,
+        &["5000ms (a node cannot forward)"],
+    )?;
+    for pause in [
+        Pause::Speaker,
+        Pause::Machine,
+        Pause::Frames,
+        Pause::Carrier,
+    ] {
+        stays(
+            pause,
+            if pause == Pause::Carrier {
+                3_000
+            } else {
+                4_000
+            },
+        )?;
+    }
+    timely(marks(lab)?.is_subset(&earlier_marks), || {
+        "a pod was marked".into()
+    })?;
+    forwarding::turn_on(lab)?;
+    shell::answers(
+        fixture,
+        "kubectl ferrolb explain demo/cluster",
+        0,
+        &["112ms (default)"],
+    )?;
     fixture.unexpose()
 }
 

@@ -22,6 +22,7 @@ use crate::harness::fixture::{Fixture, NAMESPACE, note};
 
 /// Shorter than the grace time.
 const PAUSE: Duration = Duration::from_secs(3);
+const BUSY: Traffic = Traffic::Requests(Duration::from_millis(500));
 
 pub(crate) fn avoid_a_failed_server(fixture: &Fixture) -> Result<(), Failure> {
     let external = expose_on_other_nodes(fixture)?;
@@ -78,7 +79,7 @@ impl Site<'_> {
         Ok(expect_ready_for_pauses(lab)?)
     }
 
-    /// Runs `meanwhile` during the detour.
+    /// Runs `meanwhile` during the detour. The Node stays Ready, so a pod's connections to a ClusterIP get no reset.
     pub(super) fn survives_a_death(
         &self,
         external: &[IpAddr],
@@ -87,6 +88,11 @@ impl Site<'_> {
         let lab = &self.fixture.lab;
         let of_local_service = observe::external_ips(lab, NAMESPACE, "echo")?;
         let busy = self.busy_clients(external)?;
+        let waiting = self
+            .cluster_ips
+            .iter()
+            .map(|to| Connections::open_with(&self.app.network, *to, 30, BUSY));
+        let waiting = waiting.collect::<Result<Vec<_>, _>>()?;
         let of_app = self.connections(&self.app, Traffic::Idle)?;
         let flow =
             |address: &SocketAddr| UdpFlow::from_namespace(&self.app.network, *address, FAILING);
@@ -130,26 +136,23 @@ impl Site<'_> {
         self.end_with_the_detour(substituted)?;
         self.fixture
             .wait("the API server", || self.fixture.kubectl("get service app"))?;
+        all_survive(waiting)?;
         all_survive(of_app)
     }
 
-    /// A proxy, another pod and an external client. Of thirty connections, some lead to the failing node.
+    /// A proxy and an external client. Of thirty connections, some lead to the failing node.
     fn busy_clients(&self, external: &[IpAddr]) -> Result<Vec<Connections>, Failure> {
         let client = self.fixture.lab.client_namespace();
         let of_proxy = self
             .lost
             .iter()
             .map(|address| (&self.proxy.network, *address));
-        let of_app = self
-            .cluster_ips
-            .iter()
-            .map(|address| (&self.app.network, *address));
         let of_client = external
             .iter()
             .map(|ip| (&client, SocketAddr::new(*ip, 80)));
-        let traffic = Traffic::Requests(Duration::from_millis(500));
-        (of_proxy.chain(of_app).chain(of_client))
-            .map(|(from, to)| Ok(Connections::open_with(from, to, 30, traffic)?))
+        of_proxy
+            .chain(of_client)
+            .map(|(from, to)| Ok(Connections::open_with(from, to, 30, BUSY)?))
             .collect()
     }
 

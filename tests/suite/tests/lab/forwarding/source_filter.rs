@@ -10,6 +10,7 @@ use super::{breaks_nothing, expose, keep, open, ping};
 use crate::cli::shell;
 use crate::harness::failure::{Failure, ensure};
 use crate::harness::fixture::{Fixture, note};
+use crate::outages::failover::LATE_LIMIT;
 
 const FILTER: &str = "nft 'table bridge guard { chain from { type filter hook prerouting priority 0
     iifname \"node-*\" ip saddr != { 10.77.0.11-10.77.0.13, 10.77.0.240/28, 10.78.0.0/16 } drop
@@ -31,9 +32,11 @@ pub(crate) fn resets_and_recovers(fixture: &Fixture) -> Result<(), Failure> {
     has_metric(fixture, "forwarding_ability{ability=\"passing\"} 0")?;
     ips.iter().try_for_each(|ip| ping(fixture, *ip))?;
 
-    let drained = are_reset(fixture, ips[0], |owner| Ok(exclude(lab, owner, true)?))?;
+    let drained = are_reset(fixture, ips[0], RESET, |owner| {
+        Ok(exclude(lab, owner, true)?)
+    })?;
     exclude(lab, drained, false)?;
-    let dead = are_reset(fixture, ips[1], |owner| {
+    let dead = are_reset(fixture, ips[1], LATE_LIMIT + RESET, |owner| {
         Ok(lab.fail(owner, FailureMode::Link)?)
     })?;
     fixture.wait("the count of detoured packets", || {
@@ -61,6 +64,7 @@ pub(crate) fn resets_and_recovers(fixture: &Fixture) -> Result<(), Failure> {
 fn are_reset(
     fixture: &Fixture,
     ip: IpAddr,
+    within: Duration,
     fault: impl FnOnce(u8) -> Result<(), Failure>,
 ) -> Result<u8, Failure> {
     let owner = expect_owner(&fixture.lab, ip, |_| true)?;
@@ -72,7 +76,7 @@ fn are_reset(
     let reset = outcome.last_break.map(|at| at - start);
     note(&format!("{} were reset within {reset:.1?}", outcome.broken));
     ensure(
-        outcome.open == 0 && reset.is_some_and(|time| time < RESET),
+        outcome.open == 0 && reset.is_some_and(|time| time < within),
         || format!("{outcome:?}"),
     )?;
     Ok(owner)

@@ -36,6 +36,12 @@ pub(super) const TESTS: &[Test] = &[
     ),
     in_layout("pauses", pauses::all_kinds, pauses::nodes::<3>),
     in_layout(
+        "false_alarms",
+        pauses::false_alarms_move_nothing,
+        pauses::nodes::<3>,
+    )
+    .spoils_lab(),
+    in_layout(
         "reused_port_replaced_pod",
         flows::a_reused_port_reaches_a_replaced_pod,
         pauses::nodes::<3>,

@@ -21,6 +21,8 @@ pub(crate) const OUTAGE_BOUND: Duration = Duration::from_secs(5);
 /// The bound on the median outage of [`FAILOVERS`] failovers.
 const MEDIAN_BOUND: Duration = Duration::from_millis(500);
 const FAILOVERS: usize = 5;
+/// How long a late speaker keeps its addresses, and so does a silent node where a move would break connections.
+pub(crate) const LATE_LIMIT: Duration = Duration::from_secs(5);
 /// A longer time between two probes is a stall of the prober.
 const PROBER_STALL: Duration = Duration::from_millis(100);
 /// The bound on the outage of a graceful handover.
@@ -197,8 +199,17 @@ pub(crate) fn survives_power_loss(fixture: &Fixture) -> Result<(), Failure> {
     survives(fixture, FailureMode::Power)
 }
 
+/// The kernel still accepts connections for the speaker, which is therefore only late at first.
 pub(crate) fn survives_a_frozen_node(fixture: &Fixture) -> Result<(), Failure> {
-    survives(fixture, FailureMode::Freeze)
+    let (settled, node_port) = (SettledService::of(fixture)?, node_port(&fixture.lab)?);
+    wait_until_every_node_serves(fixture, node_port)?;
+    let silence = settled.disturb(|lab, owner| Ok(lab.fail(owner, FailureMode::Freeze)?))?;
+    bounded(&silence, LATE_LIMIT + MEDIAN_BOUND)?;
+    ensure(silence.longest > LATE_LIMIT - MEDIAN_BOUND, || {
+        summary(&silence)
+    })?;
+    settled.restore(fixture, node_port, heal)?;
+    settled.still_has_one_owner()
 }
 
 pub(crate) fn survives_a_partition(fixture: &Fixture) -> Result<(), Failure> {
