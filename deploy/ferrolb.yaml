@@ -1410,8 +1410,20 @@ spec:
         env:
         - name: FERROLB_FORWARDER_SOCKET
           value: /run/forwarder/socket
+        - name: FERROLB_PROBE_LISTEN
+          value: 127.0.0.1:9623
         image: ferrolb.local/ferrolb:0.8.0
         imagePullPolicy: IfNotPresent
+        livenessProbe:
+          failureThreshold: 2
+          httpGet:
+            host: 127.0.0.1
+            path: /livez
+            port: 9623
+          initialDelaySeconds: 10
+          periodSeconds: 3
+          terminationGracePeriodSeconds: 1
+          timeoutSeconds: 3
         name: forwarder
         resources:
           requests:

@@ -129,6 +129,16 @@ spec:
           env:
             - name: FERROLB_FORWARDER_SOCKET
               value: /run/forwarder/socket
+            - name: FERROLB_PROBE_LISTEN
+              value: 127.0.0.1:9623
+          # A forwarder that hangs leaves stale rules. Its tables outlive a restart.
+          livenessProbe:
+            httpGet: {host: 127.0.0.1, path: /livez, port: 9623}
+            initialDelaySeconds: 10
+            periodSeconds: 3
+            timeoutSeconds: 3
+            failureThreshold: 2
+            terminationGracePeriodSeconds: 1
           resources:
             requests:
               cpu: 50m

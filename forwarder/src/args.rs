@@ -1,5 +1,6 @@
 //! The forwarder's flags, each with an environment fallback.
 
+use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::Parser;
@@ -13,6 +14,10 @@ pub struct Args {
     /// Path of the Unix socket on which the forwarder listens for the speaker.
     #[arg(long, env = "FERROLB_FORWARDER_SOCKET")]
     pub forwarder_socket: PathBuf,
+
+    /// Address and port of the listener for the kubelet's liveness probe.
+    #[arg(long, env = "FERROLB_PROBE_LISTEN")]
+    pub probe_listen: Option<SocketAddr>,
 
     /// Log filter: a level, or directives such as `info,ferrolb_forwarder=debug`.
     #[arg(long, env = "FERROLB_LOG", default_value = "info")]

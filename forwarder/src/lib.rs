@@ -7,6 +7,7 @@ pub mod args;
 mod checks;
 mod detours;
 mod forwarder;
+mod liveness;
 mod nft;
 mod packets;
 mod passing;

@@ -28,6 +28,14 @@ async fn run(args: &Args) -> io::Result<()> {
     let leave = shutdown::on_signal()?;
     let server = Arc::new(Server::default());
     let (serving, path) = (Arc::clone(&server), args.forwarder_socket.clone());
+    if let Some(address) = args.probe_listen {
+        let server = Arc::clone(&server);
+        std::thread::spawn(move || {
+            if let Err(error) = server.answer_probes(address) {
+                tracing::error!(%address, %error, "cannot answer the liveness probe; if the port is taken, change --probe-listen");
+            }
+        });
+    }
     tokio::select! {
         () = leave.cancelled() => server.stop(),
         served = tokio::task::spawn_blocking(move || serving.serve(&path)) => served??,

@@ -14,6 +14,8 @@ use crate::forwarder::Forwarder;
 /// Enough for 100,000 addresses.
 const LONGEST_UPDATE: u64 = 16 << 20;
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
+/// The speaker has given an update up by then.
+const LONGEST_WORK: Duration = Duration::from_secs(10);
 
 /// Applies the speaker's updates, one at a time.
 #[derive(Debug)]
@@ -22,6 +24,8 @@ pub struct Server {
     forwarder: Mutex<Option<Forwarder>>,
     /// What the latest update said. It has no lock, so that a hanging update delays no ordinary exit.
     is_uninstalled: AtomicBool,
+    /// When the current update began.
+    busy_since: Mutex<Option<Instant>>,
 }
 
 impl Default for Server {
@@ -29,6 +33,7 @@ impl Default for Server {
         Self {
             forwarder: Mutex::new(Some(Forwarder::default())),
             is_uninstalled: AtomicBool::new(false),
+            busy_since: Mutex::default(),
         }
     }
 }
@@ -52,7 +57,7 @@ impl Server {
     /// Call this before the exit. The rules stay for the next pod, unless FerroLB is being uninstalled.
     pub fn stop(&self) {
         if self.is_uninstalled.load(Ordering::Relaxed)
-            && let Some(forwarder) = self.lock().take()
+            && let Some(forwarder) = lock(&self.forwarder).take()
         {
             forwarder.uninstall();
         }
@@ -64,18 +69,21 @@ impl Server {
             serde_json::from_reader(BufReader::new((&stream).take(LONGEST_UPDATE)))?;
         self.is_uninstalled
             .store(update.is_uninstalled, Ordering::Relaxed);
-        let reply = self
-            .lock()
+        *lock(&self.busy_since) = Some(Instant::now());
+        let reply = lock(&self.forwarder)
             .as_mut()
             .map(|forwarder| forwarder.apply(update, Instant::now()));
+        *lock(&self.busy_since) = None;
         reply.map_or(Ok(()), |reply| {
             stream.write_all(&serde_json::to_vec(&reply)?)
         })
     }
 
-    fn lock(&self) -> MutexGuard<'_, Option<Forwarder>> {
-        self.forwarder
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+    pub(crate) fn is_stuck(&self) -> bool {
+        lock(&self.busy_since).is_some_and(|since| since.elapsed() > LONGEST_WORK)
     }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -202,7 +202,18 @@ show lab kubectl -n demo patch service echo-tagged --patch '{"spec": {"ipFamilyP
 show serves_outside node-1 node-2
 show serves_outside node-2 node-1
 
-step "The same without an address on the VLAN"
+step "A reply that waits for the gateway's MAC address is not lost"
+for ip in "$VLAN_IP" "$VLAN_IP6"; do
+  show on node-2 ip neighbour flush dev eth0.100
+  show on outside ping -c 1 -W 5 "$ip"
+done
+
+step "A client that bypasses the gateway on the VLAN's parent gets its replies there"
+show on phone ip route add "$VLAN_IP" via 10.77.0.12
+show on phone curl --silent --show-error --fail --max-time 5 "http://$VLAN_IP/"
+show is_downloaded "$VLAN_IP"
+
+step "A gateway without an address on the VLAN"
 show remove_vlan_addresses node-1 bond0.100
 show remove_vlan_addresses node-2 eth0.100
 show use_gateways 'l2Advertisements: [{name: lan, ipAddressPools: [lan]},

@@ -8,6 +8,7 @@ use ferrolb_core::bgp::{Group, Passwords};
 use ferrolb_core::change::Change;
 use ferrolb_core::config::Config;
 use ferrolb_core::key::{NodeName, ObjectKey};
+use ferrolb_core::selector::admits;
 use ferrolb_eligibility::{Eligibility, NodeView, ServiceView, SliceView};
 
 /// A change that a watch reports.
@@ -132,6 +133,23 @@ impl Cluster {
             let details = self.services.get(&service.key);
             details.is_some_and(|details| details.unproven.contains(&ip))
         })
+    }
+
+    /// Whether no node that may export a shared address ranks higher than this node.
+    pub(super) fn serves_most(&self, ip: IpAddr) -> bool {
+        let Some(config) = self
+            .config
+            .as_ref()
+            .filter(|_| self.eligibility.is_shared(ip))
+        else {
+            return true;
+        };
+        let ranking = self.eligibility.ranking(ip, |service, node| {
+            let mut advertisements = config.bgp_advertisements(ip, &service.labels);
+            advertisements
+                .any(|(_, advertisement)| admits(&advertisement.node_selectors, &node.labels))
+        });
+        ranking.get(&self.node) >= ranking.values().max()
     }
 
     /// Where the node's proxy tells whether it has rules for the local endpoints of a Service.

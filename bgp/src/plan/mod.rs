@@ -299,11 +299,13 @@ impl Plan {
             .own_node()
             .is_some_and(|own| own.taints.contains(CORDON));
         let no_endpoint = Ineligible::NoEndpoint;
-        let is_common = (self.cluster.eligibility).is_common_node(ip, &self.cluster.node);
         match &self.node_state {
             _ if self.cluster.report.is_failed => Offer::Nothing(Obstacle::Failed),
-            _ if !is_common || verdict.ineligible.as_ref() == Some(&no_endpoint) => {
+            _ if verdict.ineligible.as_ref() == Some(&no_endpoint) => {
                 Offer::Nothing(no_endpoint.into())
+            }
+            NodeState::Serving if !self.cluster.serves_most(ip) => {
+                Offer::LastResort(Ineligible::NoCommonNode.into())
             }
             NodeState::Serving if verdict.is_terminating => Offer::LastResort(no_endpoint.into()),
             // With policy Local, the traffic leaves when the drain evicts the pods.

@@ -5,7 +5,7 @@ use ferrolb_core::key::ObjectKey;
 use ferrolb_eligibility::{Endpoint, NodeView, ServiceView, SliceView};
 
 use super::World;
-use crate::plan::{ServiceDetails, Update};
+use crate::plan::{Offer, ServiceDetails, Update};
 
 const CONFIG: &str = "
 pools: [{name: routed, addresses: [10.90.0.0/24]}]
@@ -24,16 +24,18 @@ fn communities(with_endpoint: &[&str]) -> [bool; 2] {
             &[]
         }
     };
-    exported(None, ["mail", "web"].map(on_b))
+    let routes = world(false, ["mail", "web"].map(on_b), "").routes_after(0);
+    ["(1,25)", "(1,80)"].map(|community| routes.contains(community))
 }
 
-/// The same on node `a`, with the nodes of each Service's endpoints. With `opt_in`, both Services are `Local`.
-fn exported(opt_in: Option<bool>, nodes: [&[&str]; 2]) -> [bool; 2] {
+/// Node `a`, with the nodes of each Service's endpoints. Node `b` has this label.
+fn world(local: bool, nodes: [&[&str]; 2], label: &str) -> World {
     let mut world = World::new(CONFIG, None);
     let eligibility = &mut world.plan.cluster.eligibility;
     let node = eligibility.nodes()["a"].clone();
     eligibility.apply_node(NodeView {
         name: "b".to_owned(),
+        labels: [(label.to_owned(), String::new())].into(),
         ..node
     });
     let services = ["mail", "web"].map(|name| {
@@ -42,11 +44,11 @@ fn exported(opt_in: Option<bool>, nodes: [&[&str]; 2]) -> [bool; 2] {
             uid: name.to_owned(),
             labels: [("app".to_owned(), name.to_owned())].into(),
             ips: vec![[10, 90, 0, 1].into()],
-            local: opt_in.is_some(),
+            local,
             affinity: false,
             spread: false,
             follows_pods: None,
-            shares_with_other_pods: opt_in == Some(true),
+            shares_with_other_pods: local,
             transport: Default::default(),
         };
         (view, ServiceDetails::default())
@@ -63,8 +65,8 @@ fn exported(opt_in: Option<bool>, nodes: [&[&str]; 2]) -> [bool; 2] {
         });
     world.plan.apply(Update::Service(Reset(services.into())));
     world.plan.apply(Update::Slice(Reset(slices.collect())));
-    let routes = world.routes_after(0);
-    ["(1,25)", "(1,80)"].map(|community| routes.contains(community))
+    world.routes_after(0);
+    world
 }
 
 #[test]
@@ -75,15 +77,23 @@ fn a_shared_address_has_the_advertisements_of_the_services_that_can_be_served() 
 }
 
 #[test]
-fn local_services_of_different_pods_are_exported_only_from_their_common_nodes() {
-    let is_exported = |opt_in, nodes| exported(Some(opt_in), nodes).contains(&true);
-    assert!(is_exported(true, [&["a"], &["a", "b"]]));
-    assert!(!is_exported(true, [&["b"], &["a", "b"]]));
+fn a_node_with_fewer_services_of_an_address_exports_it_as_a_last_resort() {
+    let is_first = |nodes, label| {
+        let world = world(true, nodes, label);
+        match &world.plan.decisions[&[10, 90, 0, 1].into()].offer {
+            Offer::Route => true,
+            Offer::LastResort(_) => false,
+            other => panic!("{other:?}"),
+        }
+    };
+    assert!(is_first([&["a"], &["a", "b"]], ""));
+    assert!(!is_first([&["b"], &["a", "b"]], ""));
+    let excluded = "node.kubernetes.io/exclude-from-external-load-balancers";
     assert!(
-        is_exported(false, [&["b"], &["a", "b"]]),
-        "without the opt-in"
+        is_first([&["b"], &["a", "b"]], excluded),
+        "the best node cannot export"
     );
-    assert!(is_exported(true, [&[], &["a"]]), "a partner without pods");
+    assert!(is_first([&[], &["a"]], ""), "a partner without pods");
     let apart = [[&["a"][..], &["b"]], [&["b"], &["a"]]];
-    assert_eq!(apart.map(|nodes| is_exported(true, nodes)), [true, false]);
+    assert_eq!(apart.map(|nodes| is_first(nodes, "")), [true, false]);
 }

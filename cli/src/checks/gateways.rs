@@ -1,9 +1,9 @@
 //! Whether the replies of a pool leave by the network of their requests.
 
 use std::collections::BTreeMap;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::net::IpAddr;
 
-use ferrolb_api::views::{IpView, SpeakerState};
+use ferrolb_api::views::{GatewayView, IpView, SpeakerState};
 use ferrolb_core::config::Pool;
 use ferrolb_core::names::GATEWAYS;
 use ferrolb_core::range::Family;
@@ -11,9 +11,9 @@ use ferrolb_core::range::Family;
 use crate::book;
 use crate::model::Snapshot;
 use crate::model::service::Service;
-use crate::report::cell::names;
+use crate::report::cell::{Cell, names};
 use crate::report::finding::Finding;
-use crate::report::finding::Level::{Note, Warning};
+use crate::report::finding::Level::{Note, Problem, Warning};
 
 pub(crate) fn of_service(snapshot: &Snapshot, service: &Service) -> Vec<Finding> {
     let pools = Vec::from_iter(service.ips().filter_map(|ip| snapshot.pool_of(ip)));
@@ -22,12 +22,26 @@ pub(crate) fn of_service(snapshot: &Snapshot, service: &Service) -> Vec<Finding>
     findings
 }
 
-/// One warning for each gateway and cause, since several nodes usually have the same.
+const SILENT: &str = "the gateway answers no ARP request or neighbour solicitation. Correct its address in the pool, or check the VLAN";
+
+fn views(snapshot: &Snapshot, gateway: IpAddr) -> impl Iterator<Item = &GatewayView> {
+    let all = snapshot
+        .speakers
+        .values()
+        .flat_map(|speaker| &speaker.gateways);
+    all.filter(move |view| view.gateway == gateway)
+}
+
+/// One finding for each gateway and cause, since several nodes usually have the same. A gateway that no node finds is wrong.
 pub(crate) fn unusable(snapshot: &Snapshot, is_asked: impl Fn(&str) -> bool) -> Vec<Finding> {
     let mut causes = BTreeMap::<_, Vec<&String>>::new();
     for (node, speaker) in &snapshot.speakers {
         for view in speaker.gateways.iter().filter(|view| is_asked(&view.pool)) {
-            if let Some(problem) = &view.problem {
+            if let Some(problem) = view
+                .problem
+                .as_deref()
+                .or((view.answers == Some(false)).then_some(SILENT))
+            {
                 causes
                     .entry((&view.pool, view.gateway, problem))
                     .or_default()
@@ -36,10 +50,32 @@ pub(crate) fn unusable(snapshot: &Snapshot, is_asked: impl Fn(&str) -> bool) -> 
         }
     }
     let findings = causes.into_iter().map(|((pool, gateway, problem), nodes)| {
-        let message = format!("The node cannot use gateway {gateway} of pool {pool}, and announces that pool last: {problem}.");
-        Warning.finding("GatewayUnusable", &names(nodes), message).see(book::VLAN)
+        let is_wrong = views(snapshot, gateway)
+            .all(|view| view.interface.is_none() || view.answers == Some(false));
+        let message = format!("The node cannot use gateway {gateway} of pool {pool}: {problem}.");
+        (if is_wrong { Problem } else { Warning })
+            .finding("GatewayUnusable", &names(nodes), message)
+            .see(book::VLAN)
     });
     findings.collect()
+}
+
+/// A pool's gateway in one family, and whether any node gets its answer.
+pub(crate) fn cell(snapshot: &Snapshot, pool: &Pool, family: Family) -> Cell {
+    let Some(&gateway) = pool.gateways.iter().find(|ip| Family::of(**ip) == family) else {
+        return Cell::default();
+    };
+    let answers = views(snapshot, gateway)
+        .filter_map(|view| view.answers.or(view.interface.is_none().then_some(false)))
+        .max();
+    let state = answers.map_or(
+        "unknown",
+        |answers| if answers { "answers" } else { "no answer" },
+    );
+    Cell::new(
+        format!("{gateway} ({state})"),
+        serde_json::json!({"address": gateway, "answers": answers}),
+    )
 }
 
 /// One note for each pool that is announced away from the default route, and has no gateway for that.
@@ -53,26 +89,20 @@ pub(crate) fn missing(snapshot: &Snapshot, is_asked: impl Fn(IpAddr) -> bool) ->
             if let Some(links) = crossed_links(speaker, view)
                 && let Some(pool) = snapshot.pool_of(view.ip).filter(|pool| !has_gateway(pool))
             {
-                let (_, _, routers) =
-                    pools
-                        .entry(&pool.name)
-                        .or_insert((pool, links, BTreeMap::new()));
-                routers.insert(family, usual_router(view.ip));
+                pools.entry(&pool.name).or_insert(links);
             }
         }
     }
-    let findings = pools.into_values().map(|(pool, (arrival, departure), routers)| {
+    let findings = pools.into_iter().map(|(pool, (arrival, departure))| {
         let message = format!(
             "Requests arrive on {arrival}, but replies to other networks take the default route on {departure}. \
              A stateful router drops such replies."
         );
-        let all = Vec::from_iter(pool.gateways.iter().chain(routers.values()).map(IpAddr::to_string));
         let step = format!(
-            "If clients in other networks fail, add the router's address on {arrival} to the pool, as in `gateways: {all:?}`. \
-             An IPAddressPool takes the annotation `{GATEWAYS}: {:?}`.",
-            all.join(",")
+            "If clients in other networks fail, add the router's address on {arrival} to the pool's `gateways`. \
+             An IPAddressPool takes that address in the annotation {GATEWAYS}."
         );
-        let finding = Note.finding("AsymmetricPath", &format!("pool {}", pool.name), message);
+        let finding = Note.finding("AsymmetricPath", &format!("pool {pool}"), message);
         finding.next(step).see(book::VLAN)
     });
     findings.collect()
@@ -88,12 +118,4 @@ fn crossed_links<'a>(
     let default = links.find(|link| link.default_routes.contains(&Family::of(view.ip)))?;
     let arrival = announced.keys().next()?;
     (!announced.contains_key(&default.name)).then_some((arrival, &default.name))
-}
-
-/// The first address of a /24 or a /64, as an example.
-fn usual_router(ip: IpAddr) -> IpAddr {
-    match ip {
-        IpAddr::V4(ip) => Ipv4Addr::from_bits(ip.to_bits() >> 8 << 8 | 1).into(),
-        IpAddr::V6(ip) => Ipv6Addr::from_bits(ip.to_bits() >> 64 << 64 | 1).into(),
-    }
 }

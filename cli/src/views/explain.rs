@@ -7,6 +7,7 @@ use ferrolb_api::views::Ownership;
 use ferrolb_core::config::Pool;
 use ferrolb_core::forwarding::Feature;
 use ferrolb_core::names::{ADDRESS_POOL, ALLOCATED, ALLOW_SHARED_IP, ANNOUNCED, AVOID_NODE};
+use ferrolb_core::range::Family;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use serde_json::json;
 
@@ -195,6 +196,7 @@ fn proxy(snapshot: &Snapshot, service: &Service) -> Cell {
 
 fn address(snapshot: &Snapshot, service: &Service, ip: IpAddr) -> Record {
     let pool = snapshot.pool_of(ip);
+    let gateway = pool.map(|pool| gateways::cell(snapshot, pool, Family::of(ip)));
     let view = snapshot.view_of(ip);
     let owner = view.map_or(snapshot.owner_of(ip), |view| view.owner.as_deref());
     let is_unowned = (owner.is_none() && (view.is_some() || snapshot.owners.is_some()))
@@ -210,17 +212,14 @@ fn address(snapshot: &Snapshot, service: &Service, ip: IpAddr) -> Record {
     let age = ownership.map(|ownership| Duration::from_secs(ownership.since_seconds));
     let since = age.and_then(|age| snapshot.now.checked_sub(age).ok());
     let since = since.or_else(|| snapshot.owners.as_ref()?.get(&ip)?.since);
+    let since = since.map(|time| Cell::since(Some(time), snapshot.now));
     let placement = view.and_then(|view| one_pod::placement(view, service));
     let detect_time =
         owner.and_then(|owner| node_roles::detect_time(snapshot.speakers.get(owner)?));
-    let spread = view
-        .iter()
-        .flat_map(|view| &view.spread)
-        .flat_map(|spread| &spread.nodes);
-    let others = view
-        .into_iter()
-        .flat_map(|view| &view.services)
-        .filter(|other| **other != service.key());
+    let spread = view.iter().flat_map(|view| &view.spread);
+    let spread = spread.flat_map(|spread| &spread.nodes);
+    let services = view.into_iter().flat_map(|view| &view.services);
+    let others = services.filter(|other| **other != service.key());
     vec![
         ("address", Cell::text(ip)),
         (
@@ -233,16 +232,14 @@ fn address(snapshot: &Snapshot, service: &Service, ip: IpAddr) -> Record {
             "choice",
             Cell::optional(pool.map(|pool| choice(service, pool, ip))),
         ),
+        ("gateway", gateway.unwrap_or_default()),
         ("sharedWith", Cell::list(others)),
         ("owner", if_owned(owner.map(Cell::text))),
         ("spreadOver", Cell::list(spread)),
         ("placement", placement.unwrap_or_default()),
         ("stays", view.and_then(one_pod::stays).unwrap_or_default()),
         ("interfaces", if_owned(ownership.map(interfaces))),
-        (
-            "since",
-            if_owned(since.map(|time| Cell::since(Some(time), snapshot.now))),
-        ),
+        ("since", if_owned(since)),
         ("cause", if_owned(ownership.map(cause))),
         ("detectTime", detect_time.unwrap_or_default()),
         (

@@ -12,7 +12,7 @@ use serde_json::json;
 
 use super::node_roles;
 use crate::checks::outcome::Outcome;
-use crate::checks::{bgp, config, network, pods, services};
+use crate::checks::{bgp, config, gateways, network, pods, services};
 use crate::model::Snapshot;
 use crate::model::install::{Component, is_ready, version_of};
 use crate::model::objects::Node;
@@ -116,13 +116,14 @@ pub(crate) fn pools(snapshot: &Snapshot) -> Report {
         "protocols",
         "assignment",
         "advertisements",
+        "gateway",
     ];
     let table = Section::table("pools", columns, 7, rows);
     Report::new("PoolList", vec![table], findings([config::pools(snapshot)]))
         .requires(snapshot.accepted.as_ref())
 }
 
-fn pool(snapshot: &Snapshot, config: &Config, pool: &Pool, family: Family) -> [Cell; 9] {
+fn pool(snapshot: &Snapshot, config: &Config, pool: &Pool, family: Family) -> [Cell; 10] {
     let state = snapshot
         .controller
         .iter()
@@ -159,6 +160,7 @@ fn pool(snapshot: &Snapshot, config: &Config, pool: &Pool, family: Family) -> [C
             (true, None) => "automatic",
         }),
         Cell::list(advertisements),
+        gateways::cell(snapshot, pool, family),
     ]
 }
 

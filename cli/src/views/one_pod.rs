@@ -118,7 +118,8 @@ pub(super) fn drained(snapshot: &Snapshot, slices: &[EndpointSlice], node: &str)
         .collect()
 }
 
-/// A `Local` Service whose shared address is announced only by nodes without its pods. With BGP, its condition is true.
+/// A `Local` Service whose shared address is announced only by nodes that lack its pods, and cannot pass its ports on. With
+/// BGP, its condition is true.
 pub(super) fn left_out(
     snapshot: &Snapshot,
     service: &Service,
@@ -135,8 +136,16 @@ pub(super) fn left_out(
             .filter_map(|ip| snapshot.view_of(ip)?.owner.as_deref()),
     );
     let with_pods = BTreeSet::from_iter(ready_nodes(slices));
-    let is_left_out =
-        !announcers.is_empty() && !with_pods.is_empty() && announcers.is_disjoint(&with_pods);
+    let passes = |node: &&str| {
+        snapshot
+            .speakers
+            .get(*node)
+            .and_then(|speaker| speaker.forwarding.as_ref())
+            .is_some_and(|view| view.active)
+    };
+    let is_left_out = !announcers.iter().all(passes)
+        && !with_pods.is_empty()
+        && announcers.is_disjoint(&with_pods);
     let message = format!(
         "This Service is unreachable. Its pods are on {}, but {} announces its address for the Services that share it.",
         names(with_pods),

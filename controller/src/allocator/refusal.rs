@@ -75,7 +75,7 @@ impl fmt::Display for Conflict {
             Self::Policy => f.write_str(" with another externalTrafficPolicy"),
             Self::Pods => f.write_str(", which selects other pods, and externalTrafficPolicy is Local"),
             Self::Namespace => f.write_str(
-                " in another namespace; each must list the other's namespace in allow-shared-ip-namespaces",
+                " in another namespace; each must list the other's namespace in ferrolb.io/allow-shared-ip-namespaces",
             ),
         }
     }

@@ -12,6 +12,7 @@ use ferrolb_core::names::{ANNOTATION_PREFIXES, LOAD_BALANCER_IPS};
 use ferrolb_core::range::Family;
 use ferrolb_core::text::{Quoted, is_plain, listed_with};
 
+use crate::allocator::Conflict;
 use crate::allocator::{Allocator, ClaimRefusal, PoolRefusal};
 use crate::service::MOST_TEXT;
 
@@ -99,6 +100,9 @@ impl Refusal {
             Self::RequestedFamilies { .. } => "Request one address for each family",
             Self::Requested(reasons) if reasons.iter().any(is_on_a_node) => {
                 "Request another address, or list this address alone in a pool"
+            }
+            Self::Requested(reasons) if reasons.iter().any(is_in_another_namespace) => {
+                "Annotate both Services"
             }
             Self::Requested(_) => "Request another address, or remove the request",
             Self::Partner(_) => "Make the Services agree, or this Service gives the address up",
@@ -216,6 +220,16 @@ fn write_pools(f: &mut fmt::Formatter<'_>, pools: &[(String, PoolRefusal)]) -> f
     } else {
         Ok(())
     }
+}
+
+fn is_in_another_namespace(refusal: &ClaimRefusal) -> bool {
+    matches!(
+        refusal,
+        ClaimRefusal::InUse {
+            conflict: Conflict::Namespace,
+            ..
+        }
+    )
 }
 
 fn is_on_a_node(refusal: &ClaimRefusal) -> bool {

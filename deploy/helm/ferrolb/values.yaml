@@ -109,6 +109,8 @@ bgp:
 # pause and through planned moves, and sends new connections around a failed node. See docs/forwarding.md.
 forwarding:
   enabled: true
+  # The port on the node's loopback interface at which the kubelet probes that container.
+  probePort: 9623
   # Replaces the chart's resources for that container, unless it is empty.
   resources: {}
 

@@ -20,7 +20,7 @@ pub(crate) enum Problem {
     #[error("the kernel refused the rules for {purpose}: {1}. They need NET_ADMIN and the modules {modules}. {LOAD}", purpose = purpose(*.0), modules = modules(*.0))]
     Rules(Feature, String),
     #[error(
-        "the kernel refused the rules for gateways: {0}. They need NET_ADMIN, Linux 5.16 with the egress hook, and the module nft_fwd_netdev. {LOAD}"
+        "the kernel refused the rules for gateways: {0}. They need NET_ADMIN, Linux 5.17 with the egress hook, and the module nft_fwd_netdev. {LOAD}"
     )]
     Gateways(String),
     #[error(

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use ferrolb_core::range::Family;
 use netlink_packet_core::DefaultNla;
 
-use super::attributes::{number, value};
+use super::attributes::{number, text, value};
 use super::expressions::{Rule, VALUE};
 use super::family::{Layout, octets};
 
@@ -21,6 +21,12 @@ impl Rule {
                 "fwd",
                 [number(1, DEVICE), number(2, VALUE), number(3, family)],
             )
+    }
+
+    /// `!= @SET`
+    pub(crate) fn missing_from(self, set: &str) -> Self {
+        // NFTA_LOOKUP_SET, _SREG, and _FLAGS with NFT_LOOKUP_F_INV
+        self.other("lookup", [text(1, set), number(2, VALUE), number(5, 1)])
     }
 
     /// `tcp option maxseg size set MSS`, which never raises the value.

@@ -27,6 +27,8 @@ pub(crate) const BUCKETS: u32 = 256;
 
 /// `NFT_OBJECT_COUNTER`
 pub(crate) const COUNTER: u32 = 1;
+/// The offset of the checksum in an IPv4 header.
+const CHECKSUM: u32 = 10;
 const DROP: u32 = 0;
 const ACCEPT: u32 = 1;
 const LINK_HEADER: u32 = 0;
@@ -177,7 +179,6 @@ impl Rule {
     }
 
     pub(crate) fn set_ttl(self, family: Family, ttl: u8) -> Self {
-        const CHECKSUM: u32 = 10;
         let offset = Layout::of(family).ttl;
         let source = Payload::SourceRegister(VALUE.into());
         match family {
@@ -195,6 +196,13 @@ impl Rule {
                     1,
                 ))),
         }
+    }
+
+    /// `ip frag-off set 0`, for a packet that conntrack has reassembled.
+    pub(crate) fn clear_fragment_flags(self) -> Self {
+        let flags = payload(Payload::SourceRegister(VALUE.into()), NETWORK_HEADER, 6, 2);
+        self.immediate(VALUE.into(), value(&[0, 0]))
+            .store(flags, CHECKSUM)
     }
 
     /// Loads `KEY . jhash HASHED`.

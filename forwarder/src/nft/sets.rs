@@ -42,6 +42,14 @@ pub(crate) const ADDRESSES: &str = "addresses";
 pub(crate) const MOVED: &str = "moved";
 /// The addresses of peers for which this node has no pod.
 pub(crate) const UNSERVED: &str = "unserved";
+/// The shared addresses with ports whose pods are on other nodes.
+pub(crate) const PARTED: &str = "parted";
+/// The ports whose only pod is on an absent node.
+pub(crate) const AWAITED: &str = "awaited";
+/// The clients that reach a pool without its gateway, each with the address of the Service. One set for each family.
+pub(crate) const DIRECT: [&str; 2] = ["direct4", "direct6"];
+const DIRECT_MS: u64 = 24 * 60 * 60 * 1_000;
+const MAX_DIRECT: u32 = 65_536;
 /// The next hops of the addresses that are not spread.
 pub(crate) const OWNERS: &str = "owners";
 /// The next hops around the ring of each link, and the chain that uses them.
@@ -54,7 +62,7 @@ pub(crate) const ORPHANED: &str = "orphaned";
 pub(crate) const SPREAD: &str = "spread";
 /// A group's map has this name with a number. Format 2 has one such map for all addresses.
 pub(crate) const BUCKETS_MAP: &str = "buckets";
-/// The chain of each port with a detour.
+/// The chain of each port with a detour; in the table `ferrolb`, the next hop of each port that is passed on.
 pub(crate) const PORTS: &str = "ports";
 /// The clients whose session affinity leads to a silent node, each with the address of the Service.
 pub(crate) const STRANDED: &str = "stranded";
@@ -148,6 +156,9 @@ pub(crate) fn fixed(family: Family, dup_method: DupMethod) -> Vec<Declaration> {
         (ANNOUNCED, addresses()),
         (MOVED, addresses()),
         (UNSERVED, addresses()),
+        (PARTED, addresses()),
+        (AWAITED, key(&port(family))),
+        (PORTS, to_nodes(family, &port(family), dup_method)),
         (OWNERS, next_hops(family, address(family), dup_method)),
         (RING, next_hops(family, link, dup_method)),
         (HOLD, protocols()),
@@ -189,6 +200,17 @@ pub(crate) fn of_resets(family: Family, names: [&str; 4]) -> Vec<Declaration> {
 /// The sets of `ferrolb-replies`, `ferrolb-loops` and `ferrolb-ranges`.
 pub(crate) fn of_pools() -> Vec<Declaration> {
     named([(LEASE, with(interfaces(), SetFlags::Timeout))])
+}
+
+/// The further sets of `ferrolb-replies`.
+pub(crate) fn of_replies() -> [Declaration; 2] {
+    Family::ALL.map(|family| {
+        let mut set = recorded(key(&[address(family), address(family)]), DIRECT_MS);
+        set.push(SetAttribute::Description(vec![SetDescription::Size(
+            MAX_DIRECT,
+        )]));
+        (DIRECT[usize::from(family == Family::V6)].to_owned(), set)
+    })
 }
 
 fn port(family: Family) -> [KeyPart; 3] {
@@ -269,23 +291,27 @@ fn next_hops(family: Family, second: KeyPart, dup_method: DupMethod) -> Vec<SetA
         typeof_: expression(EXPR_PAYLOAD, &numbers(&ttl_field)),
     };
     let key_typeof = expression(EXPR_CONCAT, &list([&ttl.typeof_, &second.typeof_]));
-    let parts = [ttl, second];
     let mut typeofs = tlv(KEY_TYPEOF, &key_typeof);
-    let mut attributes = match dup_method {
-        DupMethod::Dup => {
-            let node = address(family);
-            typeofs.extend(tlv(DATA_TYPEOF, &node.typeof_));
-            let mut attributes = with(key(&parts), SetFlags::Map);
-            attributes.extend([
-                SetAttribute::DataType(node.kind),
-                SetAttribute::DataLen(node.length),
-            ]);
-            attributes
-        }
-        // A `typeof` for the verdict would crash every command of nft 0.9.8.
-        DupMethod::Tee => verdicts(&parts),
-    };
+    // A `typeof` for a verdict would crash every command of nft 0.9.8.
+    if dup_method == DupMethod::Dup {
+        typeofs.extend(tlv(DATA_TYPEOF, &address(family).typeof_));
+    }
+    let mut attributes = to_nodes(family, &[ttl, second], dup_method);
     attributes.push(SetAttribute::UserData(typeofs));
+    attributes
+}
+
+/// A map to next hops.
+fn to_nodes(family: Family, parts: &[KeyPart], dup_method: DupMethod) -> Vec<SetAttribute> {
+    if dup_method == DupMethod::Tee {
+        return verdicts(parts);
+    }
+    let node = address(family);
+    let mut attributes = with(key(parts), SetFlags::Map);
+    attributes.extend([
+        SetAttribute::DataType(node.kind),
+        SetAttribute::DataLen(node.length),
+    ]);
     attributes
 }
 

@@ -1,5 +1,6 @@
 //! The bytes of the plan's elements. Pure.
 
+use ferrolb_core::forwarding::ServicePort;
 use ferrolb_core::range::Family;
 use netlink_packet_netfilter::nftables::{DataAttribute, Verdict, VerdictAttribute};
 
@@ -9,7 +10,8 @@ use crate::nft::dup_method::{DupMethod, node_of_chain};
 use crate::nft::elements::Entry;
 use crate::nft::family::{from_octets, octets};
 use crate::nft::sets::{
-    ADDRESSES, ANNOUNCED, MOVED, OWNERS, RING, SPREAD, UNSERVED, chain_of, map_of,
+    ADDRESSES, ANNOUNCED, AWAITED, MOVED, OWNERS, PARTED, PORTS, RING, SPREAD, UNSERVED, chain_of,
+    map_of,
 };
 
 /// The table and the set of an element.
@@ -19,6 +21,9 @@ pub(crate) fn place(element: &Element) -> (Family, String) {
         Element::Announced(ip) => (Family::of(ip), ANNOUNCED.to_owned()),
         Element::Moved(ip) => (Family::of(ip), MOVED.to_owned()),
         Element::Unserved(ip) => (Family::of(ip), UNSERVED.to_owned()),
+        Element::Parted(ip) => (Family::of(ip), PARTED.to_owned()),
+        Element::Port(_, via) => (Family::of(via), PORTS.to_owned()),
+        Element::Awaited(port) => (Family::of(port.address.ip()), AWAITED.to_owned()),
         Element::Spread(ip, _) => (Family::of(ip), SPREAD.to_owned()),
         Element::Ring { via, .. } => (Family::of(via), RING.to_owned()),
         Element::NextHop(NextHop { owner, via, .. }) => match owner {
@@ -34,7 +39,10 @@ pub(crate) fn encode(element: &Element, dup_method: DupMethod) -> Entry {
         Element::Address(ip)
         | Element::Announced(ip)
         | Element::Moved(ip)
+        | Element::Parted(ip)
         | Element::Unserved(ip) => Entry::key(octets(ip)),
+        Element::Port(port, via) => Entry::mapping(port_key(port), dup_method.next_hop(via)),
+        Element::Awaited(port) => Entry::key(port_key(port)),
         // During a commit, a packet can find the new element, and its chain still empty. The packet then returns,
         // and goes around the ring.
         Element::Spread(ip, group) => {
@@ -54,6 +62,14 @@ pub(crate) fn encode(element: &Element, dup_method: DupMethod) -> Entry {
             Entry::mapping(key, dup_method.next_hop(hop.via))
         }
     }
+}
+
+fn port_key(port: ServicePort) -> Vec<u8> {
+    concatenation(&[
+        &octets(port.address.ip()),
+        &[port.protocol.number()],
+        &port.address.port().to_be_bytes(),
+    ])
 }
 
 /// Reads an element of a map. `group` is the group of that map, if it has one.

@@ -14,10 +14,12 @@ use crate::nft::dup_method::DupMethod;
 use crate::nft::expressions::{Conntrack, Rule};
 use crate::nft::family::Layout;
 use crate::nft::field::{
-    FIN, Field, ICMP_TYPE, PROTOCOL, RST, SOURCE_PORT, SYN, TCP_FLAGS, destination, source, ttl,
+    DESTINATION_PORT, FIN, Field, ICMP_TYPE, PROTOCOL, RST, SOURCE_PORT, SYN, TCP_FLAGS,
+    destination, source, ttl,
 };
 use crate::nft::sets::{
-    ADDRESSES, HOLD, LEASE, MOVED, ORPHANED, OWNERS, RING, SPREAD, UNSERVED, chain_of, map_of,
+    ADDRESSES, AWAITED, HOLD, LEASE, MOVED, ORPHANED, OWNERS, PARTED, PORTS, RING, SPREAD,
+    UNSERVED, chain_of, map_of,
 };
 
 const TCP: u8 = Protocol::Tcp.number();
@@ -26,10 +28,11 @@ const ICMP_HEADER_LENGTH: u32 = 8;
 
 const AFTER_CONNTRACK: i32 = -190;
 const UNKNOWN: &str = "unknown";
+const BY_PORT: &str = "by_port";
 const TO_OWNER: &str = "to_owner";
 
 /// The chains that every address shares. `for_probes` takes the peers' probes out of the entry chain.
-pub(crate) fn chains(family: Family, dup_method: DupMethod, for_probes: Rule) -> [Chain; 4] {
+pub(crate) fn chains(family: Family, dup_method: DupMethod, for_probes: Rule) -> [Chain; 5] {
     let passing = Forward {
         family,
         dup_method,
@@ -38,14 +41,16 @@ pub(crate) fn chains(family: Family, dup_method: DupMethod, for_probes: Rule) ->
         client: &[],
         quoted: &[],
     };
-    let entry = vec![
+    let mut entry = Vec::from_iter((family == Family::V4).then(allow_fragments));
+    entry.extend([
         Rule::default().conntrack(Conntrack::Served).accept(),
         for_probes,
+        Rule::arrives(family, LEASE).member_of(PARTED).jump(BY_PORT),
         Rule::arrives(family, LEASE).verdict_from(SPREAD),
         Rule::arrives(family, LEASE)
             .member_of(ADDRESSES)
             .goto("keep"),
-    ];
+    ]);
     let to_owner = vec![
         passing.limit_ttl(LAST_TTL),
         passing.pass(Rule::default(), &[]),
@@ -55,9 +60,26 @@ pub(crate) fn chains(family: Family, dup_method: DupMethod, for_probes: Rule) ->
     [
         Chain::regular(RING.to_owned(), passing.ring()),
         Chain::regular(TO_OWNER.to_owned(), to_owner),
+        Chain::regular(BY_PORT.to_owned(), passing.by_port()),
         Chain::regular("keep".to_owned(), keep),
         Chain::base("entry", ("filter", PreRouting, AFTER_CONNTRACK), entry),
     ]
+}
+
+/// The kernel sets the DF bit in each packet that it passes on. The pods' network may be narrower than the LAN, and
+/// a client that sent no such bit ignores the ICMP error.
+fn allow_fragments() -> Rule {
+    let passed = Rule::default()
+        .load(ttl(Family::V4))
+        .compare(Operator::LessThanEqual, &[SEARCH_TTL]);
+    let on_lan = passed
+        .protocol(UDP)
+        .load(Field::Meta(MetaKey::Iif))
+        .member_of(LEASE);
+    on_lan
+        .load(destination(Family::V4))
+        .member_of(ADDRESSES)
+        .clear_fragment_flags()
 }
 
 /// The rules for a client that has not followed its address. After the search, the only TCP segment left is a SYN.
@@ -147,6 +169,20 @@ impl Forward<'_> {
         rules.extend(self.search());
         rules.push(Rule::default().accept());
         rules
+    }
+
+    /// Sends a client's packet to the node with the pod of its port. That node searches for a connection that it lacks.
+    fn by_port(&self) -> Vec<Rule> {
+        let port = [destination(self.family), PROTOCOL, DESTINATION_PORT];
+        let from_client = Rule::default()
+            .load(ttl(self.family))
+            .is(&[SPREAD_TTL])
+            .load_all(&port);
+        vec![
+            self.limit_ttl(SPREAD_TTL),
+            self.dup_method.pass(from_client.clone(), PORTS),
+            from_client.member_of(AWAITED).count(Action::Held).discard(),
+        ]
     }
 
     /// Sends a packet of an unknown connection along the trail, and then around the ring.

@@ -13,11 +13,16 @@ use netlink_packet_netfilter::nftables::{DevHookNumber, InetHookNumber, MetaKey,
 use crate::nft::chain::Chain;
 use crate::nft::expressions::Rule;
 use crate::nft::family::{Layout, octets};
-use crate::nft::field::{DESTINATION_PORT, Field, SYN, TCP_FLAGS, destination, source};
+use crate::nft::field::{DESTINATION_PORT, Field, SYN, TCP_FLAGS, destination, source, ttl};
 use crate::nft::sets::{self, LEASE};
 use crate::nft::{Batch, Rewriting, Table};
+use crate::passing::plan::SEARCH_TTL;
 
 const TCP_HEADER_LENGTH: u32 = 20;
+/// The TTLs with which hosts send.
+const INITIAL_TTLS: [u8; 3] = [64, 128, 255];
+/// kube-proxy's mark, which kube-proxy has removed before a packet reaches a device.
+const DIVERTED: u32 = 0x4000;
 const BEFORE_FILTERS: i32 = -10;
 /// The kernel has reassembled the fragments by then.
 const BEFORE_CONNTRACK: i32 = -310;
@@ -45,50 +50,104 @@ impl Batch {
         rewriting: Rewriting,
     ) {
         for family in self.families() {
+            let mut sets = sets::of_pools();
             let chains = if table == Table::Replies {
+                sets.extend(sets::of_replies());
                 let links = rules.uplinks.iter();
-                let clamping = links.clone().filter(|_| rewriting == Rewriting::Allowed);
-                let chains = links
-                    .map(|link| replies(link, rules))
-                    .chain(clamping.map(|link| requests(link, rules)));
+                let chains =
+                    links.flat_map(|link| [replies(link, rules), requests(link, rules, rewriting)]);
                 chains.filter(|chain| !chain.rules.is_empty()).collect()
             } else if table == Table::Ranges {
                 vec![source_ranges(family, rules)]
             } else {
                 vec![loops(family, &rules.routed)]
             };
-            self.create_table(family, sets::of_pools(), chains);
+            self.create_table(family, sets, chains);
         }
     }
 }
 
-/// Takes the replies that are about to leave by the wrong link, and sends them to their pool's gateway.
+/// Takes the replies that are about to bypass their pool's gateway, and sends them there, unless their requests have
+/// bypassed the gateway too.
 fn replies(link: &Uplink, rules: &PoolRules) -> Chain {
-    let elsewhere = rules.gateways.iter().filter(|route| route.link != *link);
-    let rules = elsewhere.flat_map(|route| {
-        each_range(route, source, MetaKey::Oif)
-            .map(|rule| rule.forward_to(route.gateway, route.link.index))
+    let rules = rules.gateways.iter().flat_map(|route| {
+        let family = Family::of(route.gateway);
+        each_range(route, source, MetaKey::Oif).filter_map(move |rule| {
+            let rule = rule
+                .load_all(&[destination(family), source(family)])
+                .missing_from(direct(family));
+            let rule = if route.link == *link {
+                // The diverted frame meets this chain again.
+                let unmarked = rule
+                    .load(Field::Meta(MetaKey::Mark))
+                    .compare(Operator::NotEqual, &DIVERTED.to_ne_bytes());
+                in_network(unmarked.load(destination(family)), route.neighbours?).set_mark(DIVERTED)
+            } else {
+                rule
+            };
+            Some(rule.forward_to(route.gateway, route.link.index))
+        })
     });
     Chain::of_device(link, DevHookNumber::Egress, rules.collect())
 }
 
+/// Remembers the clients that do not come through the gateway. A packet that a peer has passed on shows nothing.
+///
+/// On the gateway's own link, the TTL shows whether a router has handled a neighbour's packet. A MAC address would not:
+/// with VRRP, a router sends from another MAC address than it receives on.
+fn requests(link: &Uplink, rules: &PoolRules, rewriting: Rewriting) -> Chain {
+    let is_narrow =
+        rewriting == Rewriting::Allowed && rules.uplinks.iter().any(|other| other.mtu > link.mtu);
+    let mut chain = Vec::new();
+    for route in &rules.gateways {
+        let family = Family::of(route.gateway);
+        let client = |rule: Rule| rule.load_all(&[source(family), destination(family)]);
+        for request in each_range(route, destination, MetaKey::Iif) {
+            let unpassed = request
+                .clone()
+                .load(ttl(family))
+                .compare(Operator::GreaterThan, &[SEARCH_TTL]);
+            if route.link != *link {
+                chain.push(client(unpassed).record_in(direct(family)));
+                continue;
+            }
+            chain.extend(is_narrow.then(|| limit_mss(request.clone(), family, link.mtu)));
+            for (network, initial) in route
+                .neighbours
+                .into_iter()
+                .flat_map(|net| INITIAL_TTLS.map(|ttl| (net, ttl)))
+            {
+                let unrouted = request
+                    .clone()
+                    .comes_from(network)
+                    .load(ttl(family))
+                    .is(&[initial]);
+                chain.push(client(unrouted).record_in(direct(family)).accept());
+            }
+            chain.push(client(unpassed).delete_from(direct(family)));
+        }
+    }
+    Chain::of_device(link, DevHookNumber::Ingress, chain)
+}
+
 /// `fwd` checks no MTU, so segments that fit another link would be lost on this one. A lower MSS in the client's
 /// SYN prevents such segments.
-fn requests(link: &Uplink, rules: &PoolRules) -> Chain {
-    let is_narrow = rules.uplinks.iter().any(|other| other.mtu > link.mtu);
-    let routes = rules.gateways.iter();
-    let here = routes.filter(|route| is_narrow && route.link == *link);
-    let rules = here.flat_map(|route| {
-        let headers = Layout::of(Family::of(route.gateway)).header_length + TCP_HEADER_LENGTH;
-        let mss = u16::try_from(link.mtu.saturating_sub(headers)).unwrap_or(u16::MAX);
-        each_range(route, destination, MetaKey::Iif).map(move |rule| {
-            rule.protocol(Protocol::Tcp.number())
-                .load(TCP_FLAGS)
-                .has_any([SYN])
-                .limit_mss(mss)
-        })
-    });
-    Chain::of_device(link, DevHookNumber::Ingress, rules.collect())
+fn limit_mss(request: Rule, family: Family, mtu: u32) -> Rule {
+    let headers = Layout::of(family).header_length + TCP_HEADER_LENGTH;
+    let mss = u16::try_from(mtu.saturating_sub(headers)).unwrap_or(u16::MAX);
+    request
+        .protocol(Protocol::Tcp.number())
+        .load(TCP_FLAGS)
+        .has_any([SYN])
+        .limit_mss(mss)
+}
+
+fn direct(family: Family) -> &'static str {
+    sets::DIRECT[usize::from(family == Family::V6)]
+}
+
+fn in_network(rule: Rule, network: IpNet) -> Rule {
+    rule.masked_is(&octets(network.netmask()), &octets(network.network()))
 }
 
 /// A frame that we have sent to a VLAN meets the chain of the VLAN's parent again. It has a tag by then, so the

@@ -173,6 +173,9 @@ pub struct GatewayView {
     /// The cause and the fix, if the node cannot use the gateway.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problem: Option<String>,
+    /// Whether the gateway answers this node's ARP requests or neighbour solicitations; absent until that is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub answers: Option<bool>,
 }
 
 impl SpeakerState {

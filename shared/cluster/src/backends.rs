@@ -39,8 +39,7 @@ pub struct Frontend {
     pub key: ObjectKey,
     /// The external addresses, if the Service is ours.
     pub ips: Box<[IpAddr]>,
-    /// `externalTrafficPolicy` is `Local`.
-    pub is_local: bool,
+    pub policy: TrafficPolicy,
     /// The ClusterIPs, if kube-proxy sends their clients to the endpoints on all nodes. An installation that serves only
     /// its own class leaves those of other Services alone, unless they ask for marks.
     pub cluster_ips: Box<[IpAddr]>,
@@ -59,6 +58,15 @@ pub struct Frontend {
     /// Whether the Service's pods are a proxy; none if nothing says yes or no.
     pub is_proxy: Option<bool>,
     has_selector: bool,
+}
+
+/// `externalTrafficPolicy`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum TrafficPolicy {
+    Cluster,
+    Local,
+    /// `Local`, and the Service may share its address with Services of other pods.
+    LocalShared,
 }
 
 /// An entry of `loadBalancerSourceRanges`.
@@ -123,6 +131,19 @@ impl NodeId {
     }
 }
 
+impl SourceRange {
+    fn read(text: &str) -> Self {
+        Self {
+            family: if text.contains(':') {
+                Family::V6
+            } else {
+                Family::V4
+            },
+            clients: text.trim().parse().ok(),
+        }
+    }
+}
+
 impl Frontend {
     /// Reads a Service, unless it is only a name in DNS.
     #[must_use]
@@ -143,20 +164,16 @@ impl Frontend {
             Port::read(port.name.as_deref(), port.protocol.as_deref(), port.port)
         });
         let ranges = spec.load_balancer_source_ranges.iter().flatten();
-        let ranges = ranges.map(|text| SourceRange {
-            family: if text.contains(':') {
-                Family::V6
-            } else {
-                Family::V4
-            },
-            clients: text.trim().parse().ok(),
-        });
         let concerns_us = installation.classes.includes_unset()
             || served.is_some()
             || switch(MARK_PODS) == Ok(Some(true));
         Some(Self {
             key: object_key(service),
-            is_local: served.as_ref().is_some_and(|view| view.local),
+            policy: match served.as_ref().filter(|view| view.local) {
+                Some(view) if view.shares_with_other_pods => TrafficPolicy::LocalShared,
+                Some(_) => TrafficPolicy::Local,
+                None => TrafficPolicy::Cluster,
+            },
             ips: served.map(|view| view.ips.into()).unwrap_or_default(),
             cluster_ips: if concerns_us {
                 cluster_ips(service, spec)
@@ -164,7 +181,7 @@ impl Frontend {
                 Box::default()
             },
             ports: ports.collect(),
-            source_ranges: ranges.collect(),
+            source_ranges: ranges.map(|text| SourceRange::read(text)).collect(),
             has_external_ips: spec
                 .external_ips
                 .as_ref()
@@ -180,6 +197,11 @@ impl Frontend {
             is_proxy: proxy_sign.map(ProxySign::is_proxy),
             has_selector: spec.selector.is_some(),
         })
+    }
+
+    #[must_use]
+    pub fn is_local(&self) -> bool {
+        self.policy != TrafficPolicy::Cluster
     }
 
     /// Whether clients should avoid the endpoints on a silent node. `publishNotReadyAddresses` has no say in that,

@@ -313,6 +313,15 @@ pub struct Route {
     pub spread: Option<Spread>,
     /// This node has no pod for new clients, so it passes them to the owner.
     pub lacks_endpoint: bool,
+    /// The ports of a shared address whose pods are on other nodes.
+    pub ports: Vec<PassedPort>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PassedPort {
+    pub port: ServicePort,
+    /// The node with the pod. While packets cannot reach that node, they are dropped, so that its connections wait.
+    pub node: NodeName,
 }
 
 /// How new connections are shared.

@@ -34,6 +34,8 @@ pub enum Ineligible {
     NotReady,
     /// The node's kube-proxy does not work.
     ProxyUnhealthy,
+    /// The node's forwarder does not reply, so its rules may still pass packets to a former owner.
+    ForwarderSilent,
     /// The Node has this taint of a drain.
     Draining {
         taint: String,
@@ -74,6 +76,12 @@ pub enum Ineligible {
 }
 
 impl Ineligible {
+    /// A node that is about to go still serves what arrives.
+    #[must_use]
+    pub const fn still_serves(&self) -> bool {
+        matches!(self, Self::Draining { .. } | Self::ShuttingDown)
+    }
+
     /// What the administrator can do, as a sentence without its full stop.
     #[must_use]
     pub fn next_step(&self) -> &'static str {
@@ -89,6 +97,9 @@ impl Ineligible {
             Self::ProxyUnhealthy => {
                 "Check kube-proxy; if the node uses another proxy, set --proxy-health-port=0"
             }
+            Self::ForwarderSilent => {
+                "The kubelet restarts the container `forwarder`; if that does not help, read its log"
+            }
             Self::ReversePathFilter => {
                 "Set net.ipv4.conf.all.rp_filter and the interface's rp_filter to 0, or route the \
                  clients' subnet through that interface"
@@ -100,7 +111,7 @@ impl Ineligible {
                  node that may announce"
             }
             Self::NoCommonNode => {
-                "Run the pods of all Services that share the address on one node, with pod affinity, or give this Service an address of its own"
+                "The nodes cannot pass this Service's ports on, so run all pods of the address on one node, or give the Service an address of its own"
             }
             Self::NoSpeaker => {
                 "Check the speaker pods, and that nodes reach each other on UDP port 9618"
@@ -133,6 +144,7 @@ impl Display for Ineligible {
             Self::NetworkUnavailable => "network unavailable on",
             Self::NotReady => "no condition Ready on",
             Self::ProxyUnhealthy => "no working kube-proxy on",
+            Self::ForwarderSilent => "no reply from the forwarder on",
             Self::ReversePathFilter => "the reverse path filter drops clients on",
             Self::Draining { taint } => return write!(f, "drain taint {taint} on"),
             Self::ShuttingDown => "shutdown of",
@@ -211,6 +223,7 @@ impl From<&Ineligible> for UnannouncedReason {
             | Ineligible::NetworkUnavailable
             | Ineligible::NotReady
             | Ineligible::ProxyUnhealthy
+            | Ineligible::ForwarderSilent
             | Ineligible::Draining { .. }
             | Ineligible::ShuttingDown => Self::NoEligibleNode,
             Ineligible::NoEndpoint | Ineligible::NoCommonNode => Self::NoEndpoint,

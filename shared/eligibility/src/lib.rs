@@ -26,6 +26,7 @@ pub use node_filter::{DRAIN_TAINTS, NodeFilter};
 pub use placement::{Placement, Sessions};
 pub use pods::{PodSet, Pods};
 pub use share::{even_share, succession_key};
+pub use sharing::Served;
 pub use troubles::{Fitness, PLUGIN_DOWN_TAINT, Troubles};
 pub use verdicts::{NodeEligibility, Verdicts};
 pub use views::{Endpoint, NodeView, ServiceView, SliceView, Transport, Trouble};

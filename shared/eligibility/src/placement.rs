@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use ferrolb_core::key::NodeName;
 use ferrolb_core::stay::Stay;
 
-use super::{Eligibility, Endpoint, NodeView, Pods, ServiceView, Transport};
+use super::{Eligibility, Endpoint, NodeView, PodSet, Pods, ServiceView, Transport};
 
 /// The owner's state about clients that forwarding cannot keep in a move, from the least to the most.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -28,6 +28,8 @@ pub struct Placement {
     only_node: Option<Endpoint>,
     pub pods: Pods,
     pub sessions: Sessions,
+    /// One of several Services has no serving pod, as in the middle of its rollout.
+    pub is_incomplete: bool,
     /// Why the IP does not follow these pods.
     pub exemption: Option<Stay>,
 }
@@ -80,6 +82,7 @@ impl Eligibility {
             let pods = self.slices(service, ip).map(|slice| slice.pods);
             let pods = pods.fold(Pods::default(), Pods::union);
             placement.pods = placement.pods.union(pods);
+            placement.is_incomplete |= pods.serving == PodSet::Empty && self.is_shared(ip);
             placement.exemption = placement.exemption.or(service.exemption(pods, &self.nodes));
             for endpoint in self.endpoints(service, ip) {
                 if let Some((count, last)) = counts.get_mut(endpoint)

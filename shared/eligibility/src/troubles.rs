@@ -25,6 +25,7 @@ impl From<Trouble> for Ineligible {
             Trouble::KubeletSilent | Trouble::NotReady => Self::NotReady,
             Trouble::NetworkUnavailable => Self::NetworkUnavailable,
             Trouble::ProxyUnhealthy => Self::ProxyUnhealthy,
+            Trouble::ForwarderSilent => Self::ForwarderSilent,
         }
     }
 }
@@ -55,6 +56,7 @@ impl Fitness {
 #[derive(Debug, Default)]
 pub struct Troubles {
     failing_proxies: BTreeSet<NodeName>,
+    silent_forwarders: BTreeSet<NodeName>,
     /// The nodes that have lost kube-proxy's rules, each with our patience.
     lost_rules: BTreeMap<NodeName, Duration>,
     /// Each node's fitness, and the end of our patience with it.
@@ -67,6 +69,11 @@ impl Troubles {
     pub fn set_failing_proxies(&mut self, nodes: BTreeSet<NodeName>) {
         self.is_stale |= nodes != self.failing_proxies;
         self.failing_proxies = nodes;
+    }
+
+    pub fn set_silent_forwarders(&mut self, nodes: BTreeSet<NodeName>) {
+        self.is_stale |= nodes != self.silent_forwarders;
+        self.silent_forwarders = nodes;
     }
 
     /// These nodes, of so many `live` ones, have lost kube-proxy's rules. If no node is left, all nodes become
@@ -97,10 +104,14 @@ impl Troubles {
                 .failing_proxies
                 .contains(name)
                 .then_some(Trouble::ProxyUnhealthy);
-            let trouble = proxy.or(node.trouble)?;
+            let forwarder = self
+                .silent_forwarders
+                .contains(name)
+                .then_some(Trouble::ForwarderSilent);
+            let trouble = proxy.or(node.trouble).or(forwarder)?;
             let until = self.nodes.get(name).and_then(|(_, until)| *until);
             let latest = now + *self.lost_rules.get(name).unwrap_or(&PATIENCE);
-            let until = (trouble != Trouble::KubeletSilent)
+            let until = (!matches!(trouble, Trouble::KubeletSilent | Trouble::ForwarderSilent))
                 .then(|| until.map_or(latest, |until| until.min(latest)));
             let fitness = match until {
                 Some(until) if now >= until => Fitness::Unfit(trouble),

@@ -159,4 +159,6 @@ pub enum Trouble {
     NetworkUnavailable,
     /// kube-proxy does not work.
     ProxyUnhealthy,
+    /// The forwarder does not reply. Its rules still serve the addresses that the node has.
+    ForwarderSilent,
 }

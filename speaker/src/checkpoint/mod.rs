@@ -75,6 +75,7 @@ fn write_desired<S: Serializer>(desired: &DesiredIps, to: S) -> Result<S::Ok, S:
             nodes: nodes
                 .map(|(name, node)| (name.clone(), node.clone()))
                 .collect(),
+            without_endpoint: [].into(),
             ..*desired
         };
         let text = serde_json::to_string(&desired).map_err(S::Error::custom)?;
@@ -120,6 +121,7 @@ mod tests {
                 spread: Some(ferrolb_core::forwarding::SpreadBy::Client),
                 nodes: nodes.into(),
                 no_common_node: ip.is_multiple_of(2),
+                without_endpoint: [].into(),
             })
         };
         Checkpoint {

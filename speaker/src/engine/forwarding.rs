@@ -15,7 +15,7 @@ use ferrolb_core::proxy::ProxyHealth;
 use crate::forwarding::Settings;
 use crate::forwarding::agent::ForwardingAgent;
 use crate::forwarding::exchange::Exchange;
-use crate::forwarding::health::Status;
+use crate::forwarding::health::{SILENCE, Status};
 use crate::forwarding::pools::PoolPlan;
 use crate::forwarding::warnings::Warnings;
 use crate::host::interfaces::Links;
@@ -24,8 +24,8 @@ use crate::k8s;
 use crate::layer2::agent::AgentState;
 use crate::layer2::election::Touched;
 use crate::layer2::forwarder_key::{
-    self, ANSWERS_PROBES, Forwarder, PROXY_LAGS, PROXY_RULES_LOST, WITHOUT_GATEWAY, address_list,
-    flag,
+    self, ANSWERS_PROBES, FORWARDER_SILENT, Forwarder, PROXY_LAGS, PROXY_RULES_LOST,
+    WITHOUT_GATEWAY, address_list, flag,
 };
 use crate::layer2::gossip_keys::{self, KeyChange};
 
@@ -55,6 +55,7 @@ struct Published {
     answers_probes: bool,
     proxy: Option<ProxyHealth>,
     has_lost_rules: bool,
+    is_silent: bool,
     proxy_lags: BTreeSet<IpAddr>,
     without_gateway: BTreeSet<IpAddr>,
 }
@@ -147,14 +148,26 @@ impl Forwarding {
     }
 
     /// The gateways of the pools that this node may announce, each with the first address of its pool.
-    pub(super) fn gateways(&self) -> impl Iterator<Item = (IpAddr, GatewayView)> {
+    pub(super) fn gateways(
+        &self,
+        state: &AgentState<'_>,
+    ) -> impl Iterator<Item = (IpAddr, GatewayView)> {
         let obstacle = match self.agent() {
             Some(agent) => agent.health.gateway_problem(Instant::now()),
             None => Status::Off.problem(),
         };
-        self.pools
+        let all = self
+            .pools
             .iter()
-            .flat_map(move |plan| plan.gateways(obstacle))
+            .flat_map(move |plan| plan.gateways(obstacle, &state.candidates.lan().links));
+        all.map(|(pool, view)| {
+            let link = state
+                .links
+                .iter()
+                .find(|link| Some(&link.name) == view.interface.as_ref());
+            let answers = link.and_then(|link| state.gateways.answers(view.gateway, link.index));
+            (pool, GatewayView { answers, ..view })
+        })
     }
 
     /// Waits until the forwarder is free for the detours that had to wait for it.
@@ -200,11 +213,14 @@ impl Forwarding {
                 restricted: agent.source_ranges.restricted.clone(),
                 ..plan.rules.clone()
             });
-            exchange.send(Update {
-                pools,
-                is_uninstalled: *is_uninstalled,
-                ..update
-            });
+            exchange.send(
+                Update {
+                    pools,
+                    is_uninstalled: *is_uninstalled,
+                    ..update
+                },
+                now,
+            );
         }
     }
 
@@ -226,6 +242,7 @@ impl Forwarding {
     pub(super) fn take_keys(
         &mut self,
         health_port: Option<ProxyHealth>,
+        state: &AgentState<'_>,
         now: Instant,
     ) -> Option<Vec<KeyChange>> {
         let agent = self.agent();
@@ -235,11 +252,12 @@ impl Forwarding {
             answers_probes: agent.is_some_and(|agent| agent.health.answers_probes(now)),
             proxy: self.proxy_health(health_port),
             has_lost_rules: health_port.is_some() && self.has_lost_rules(),
+            is_silent: self.is_silent(now),
             proxy_lags: agent
                 .map(|agent| agent.proxy_lag.failed())
                 .unwrap_or_default(),
             without_gateway: self
-                .gateways()
+                .gateways(state)
                 .filter_map(|(pool, view)| view.problem.map(|_| pool))
                 .collect(),
         };
@@ -249,6 +267,7 @@ impl Forwarding {
         let mut keys = Vec::from(forwarder_key::keys(current.forwarder, current.detours));
         keys.push(flag(ANSWERS_PROBES, current.answers_probes));
         keys.push(flag(PROXY_RULES_LOST, current.has_lost_rules));
+        keys.push(flag(FORWARDER_SILENT, current.is_silent));
         keys.extend(current.proxy.map(gossip_keys::proxy));
         keys.push(address_list(PROXY_LAGS, &current.proxy_lags));
         keys.push(address_list(WITHOUT_GATEWAY, &current.without_gateway));
@@ -264,6 +283,15 @@ impl Forwarding {
         } else {
             health
         })
+    }
+
+    /// Whether the forwarder ignores our updates while its last rules still apply.
+    fn is_silent(&self, now: Instant) -> bool {
+        let since = self
+            .enabled
+            .as_ref()
+            .and_then(|enabled| enabled.exchange.unanswered_since);
+        since.is_some_and(|since| now >= since + SILENCE) && self.status() == Status::Waiting
     }
 
     fn has_lost_rules(&self) -> bool {

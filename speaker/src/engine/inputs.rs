@@ -10,7 +10,7 @@ use crate::host::interfaces::Links;
 use crate::k8s::Update;
 use crate::layer2::election::Touched;
 use crate::layer2::forwarder_key::{
-    PROXY_LAGS, WITHOUT_GATEWAY, read_address_lists, without_proxy_rules,
+    FORWARDER_SILENT, PROXY_LAGS, PROXY_RULES_LOST, WITHOUT_GATEWAY, read_address_lists, with_flag,
 };
 use crate::layer2::gossip_keys;
 use crate::layer2::io::responder::WireEvent;
@@ -84,6 +84,9 @@ impl Engine {
                 self.links.down(),
             )
         });
+        let routes = plan.iter().flat_map(|plan| &plan.rules.gateways);
+        self.agent
+            .gateways_changed(routes.map(|route| (route.gateway, route.link.index)));
         self.forwarding.pools_planned(plan);
     }
 
@@ -93,13 +96,12 @@ impl Engine {
             .filter_map(|member| Some((&member.node, gossip_keys::read_proxy(&member.state)?)));
         let troubles = &mut self.cluster.policy.troubles;
         troubles.set_failing_proxies(proxy::failing(&proxies.collect()));
-        troubles.set_lost_rules(without_proxy_rules(&view).collect(), live().count());
+        troubles.set_lost_rules(with_flag(&view, PROXY_RULES_LOST).collect(), live().count());
+        troubles.set_silent_forwarders(with_flag(&view, FORWARDER_SILENT).collect());
         let lags = read_address_lists(&view, PROXY_LAGS).collect();
         self.cluster.policy.set_proxy_lags(lags);
         let without_gateway = read_address_lists(&view, WITHOUT_GATEWAY);
-        self.cluster
-            .policy
-            .set_without_gateway(without_gateway, live().count());
+        self.cluster.policy.set_without_gateway(without_gateway);
         self.agent.view_changed(view);
     }
 

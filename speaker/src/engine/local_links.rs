@@ -10,7 +10,7 @@ use ipnet::IpNet;
 
 use crate::host::carrier_wait::CarrierWait;
 use crate::host::interfaces::{
-    Link, LinkKind, Links, Patterns, Unsuitable, flapped, own_networks, suitable,
+    Filtering, Link, LinkKind, Links, Patterns, Unsuitable, flapped, own_networks, suitable,
 };
 use crate::host::own_address::OwnAddress;
 use crate::layer2::links::{LanLink, put_own_first};
@@ -101,18 +101,11 @@ impl LocalLinks {
         down.truncate(LINKS);
         self.down = lan_links(&down);
         // Of several links in one subnet, the first link answers.
-        self.suitable.sort_by_key(|link| link.drops_clients);
+        self.suitable
+            .sort_by_key(|link| link.reverse_path == Filtering::DropsClients);
         self.failed
             .retain(|index, _| self.suitable.iter().any(|link| link.index == *index));
-        let is_bond = |index| {
-            links
-                .get(&index)
-                .is_some_and(|link| link.kind == LinkKind::Bond)
-        };
-        let ports = links
-            .values()
-            .filter(|link| link.master.is_some_and(is_bond));
-        self.bond_macs = ports.map(|port| port.mac).take(LINKS).collect();
+        self.bond_macs = bond_macs(&links);
         flapped(&before, &self.suitable)
     }
 
@@ -127,7 +120,10 @@ impl LocalLinks {
 
     /// The links on which the reverse path filter drops the packets of IPv4 clients.
     pub(super) fn dropping_clients(&self) -> BTreeSet<u32> {
-        let dropping = self.suitable.iter().filter(|link| link.drops_clients);
+        let dropping = self
+            .suitable
+            .iter()
+            .filter(|link| link.reverse_path == Filtering::DropsClients);
         dropping.map(|link| link.index).collect()
     }
 
@@ -168,6 +164,18 @@ impl LocalLinks {
         links.retain(|link| !self.failed.contains_key(&link.index));
         links
     }
+}
+
+fn bond_macs(links: &Links) -> BTreeSet<Mac> {
+    let is_bond = |index| {
+        links
+            .get(&index)
+            .is_some_and(|link| link.kind == LinkKind::Bond)
+    };
+    let ports = links
+        .values()
+        .filter(|link| link.master.is_some_and(is_bond));
+    ports.map(|port| port.mac).take(LINKS).collect()
 }
 
 /// Links as others know them, each with its share of the addresses.
@@ -219,7 +227,7 @@ mod tests {
             kind: LinkKind::Plain,
             mtu: 1500,
             default_routes: crate::host::interfaces::DefaultRoutes::default(),
-            drops_clients: false,
+            reverse_path: crate::host::interfaces::Filtering::Harmless,
             master: None,
             addresses: addresses.clone(),
         });

@@ -21,6 +21,7 @@ use std::time::{Duration, Instant};
 use ferrolb_api::report::Report;
 use ferrolb_core::key::NodeName;
 use ferrolb_core::proxy::ProxyHealth;
+use ferrolb_eligibility::ServiceView;
 use thiserror::Error;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -36,9 +37,13 @@ use self::report::ReportSources;
 pub use self::report::Reporter;
 use self::state::StatePage;
 use crate::gossip::Gossip;
+use crate::host::neighbours::neighbours;
 use crate::layer2::agent::{Agent, Leaving};
 use crate::layer2::io::port::PortChecks;
 use crate::layer2::io::responder::Wire;
+
+/// How often we look for further addresses of the IPv6 clients.
+const NEIGHBOURS_INTERVAL: Duration = Duration::from_secs(5);
 
 /// How many messages of a kind are handled in one turn: the engine has to tell the
 /// responder regularly that it runs.
@@ -128,7 +133,17 @@ impl Engine {
         leave: CancellationToken,
     ) -> Result<(), EngineError> {
         self.carry_out(Instant::now()).await;
+        let mut neighbours_at = Instant::now();
         while !self.agent.has_left(Instant::now()) {
+            // The list takes up to 20 ms, so it waits until all IPs are announced.
+            let state = self.agent.state();
+            if neighbours_at.elapsed() >= NEIGHBOURS_INTERVAL
+                && state.clients.has_ipv6()
+                && state.unannounced_since.is_none()
+            {
+                neighbours_at = Instant::now();
+                self.agent.neighbours_listed(&neighbours().await);
+            }
             self.check_own_kubelet(Instant::now());
             if self.search_unchanged_peer(Instant::now()).await
                 || self.links.own_address.is_due(Instant::now())
@@ -204,7 +219,10 @@ impl Engine {
     /// One turn of the agent; reports to the cluster last.
     async fn turn(&mut self, now: Instant) {
         // Before the agent can settle: peers must not see a restarted speaker without these keys.
-        if let Some(keys) = self.forwarding.take_keys(self.proxy, now) {
+        if let Some(keys) = self
+            .forwarding
+            .take_keys(self.proxy, &self.agent.state(), now)
+        {
             self.gossip.publish(keys).await;
         }
         self.sync_cluster(now);
@@ -231,12 +249,14 @@ impl Engine {
 
     /// Tells the other parts what the agent has changed. Only forwarding acts at once.
     fn share_changes(&mut self, now: Instant) {
-        let touched = self.agent.take_touched();
+        let mut touched = self.agent.take_touched();
         let state = self.agent.state();
         self.forwarding.update(&touched, &state, now);
         if touched.any() {
             self.checkpoint.schedule.changed();
         }
+        self.forwarding
+            .tell(|agent| touched.ips.append(&mut agent.routes.shared.unreported));
         self.reporter.touch(touched);
     }
 
@@ -250,7 +270,10 @@ impl Engine {
             links: &self.links,
             metrics: &self.recorder.metrics,
         };
-        self.reporter.report(&sources, now);
+        let ports = self.forwarding.agent().map(|agent| &agent.routes.shared);
+        let passes =
+            |service: &ServiceView, ip| ports.is_some_and(|ports| ports.leads_to(&service.key, ip));
+        self.reporter.report(&sources, &passes, now);
         self.forwarding.report(&sources, &self.reporter, now);
     }
 

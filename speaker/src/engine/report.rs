@@ -26,6 +26,7 @@ use crate::report::l2_status::mailbox::ChangeSender;
 use crate::report::l2_status::{IpStatus, L2StatusChanges, Reported, of_silent_nodes};
 use crate::report::layout::Layout;
 use crate::report::serving::{Obstacle, Serving};
+use crate::report::sharing::{Owner, Passes};
 use crate::report::unannounced::{ReasonSources, UnannouncedIps};
 use crate::report::unheard::UnheardCheck;
 
@@ -193,7 +194,7 @@ impl Reporter {
     }
 
     /// Reports what is due; the last thing in a turn.
-    pub(super) fn report(&mut self, sources: &ReportSources<'_>, now: Instant) {
+    pub(super) fn report(&mut self, sources: &ReportSources<'_>, passes: Passes<'_>, now: Instant) {
         self.report_actions(sources);
         for (cause, group) in self.warnings.take_due(now) {
             log(cause, &group);
@@ -209,7 +210,7 @@ impl Reporter {
         }
         self.progress.complete |= complete;
         self.progress.not_before = Some(now + STATUS_GAP);
-        self.report_no_common_node(&ips, sources, now);
+        self.report_no_common_node(&ips, sources, passes, now);
         self.update_unannounced(&ips, sources, now);
         let status = |ip| {
             let unannounced = self.unannounced.get(&ip).cloned();
@@ -222,7 +223,14 @@ impl Reporter {
             (status != IpStatus::default()).then_some(status)
         };
         let policy = &sources.cluster.policy;
-        let mut changes = self.reported.update(&self.node, &ips, policy, status);
+        let members = sources.agent.state().peers.members();
+        let owner = Owner {
+            node: &self.node,
+            eligibility: &policy.eligibility,
+            is_dead: &|node| members.get(node).is_some_and(|member| !member.alive),
+            passes,
+        };
+        let mut changes = self.reported.update(&owner, &ips, status);
         changes.complete = complete;
         let layout = sources.layout(&self.node);
         let fitness = policy.troubles.fitness(&self.node);
@@ -241,6 +249,7 @@ impl Reporter {
             let reasons = sources.reasons(&self.node);
             self.unannounced_ips.members_changed(&reasons);
             touched.extend(self.unannounced_ips.known());
+            touched.extend(self.reported.shared());
             touched.extend(sources.agent.state().candidates.without_candidate());
             touched.extend(sources.agent.state().waiting_ips());
         }
@@ -307,11 +316,20 @@ impl Reporter {
     }
 
     /// Every speaker logs the problem, but only one speaker writes the Events.
-    fn report_no_common_node(&mut self, ips: &[IpAddr], sources: &ReportSources<'_>, now: Instant) {
+    fn report_no_common_node(
+        &mut self,
+        ips: &[IpAddr],
+        sources: &ReportSources<'_>,
+        passes: Passes<'_>,
+        now: Instant,
+    ) {
         let cluster = sources.cluster;
         for ip in ips {
             let desired = cluster.policy.desired().get(ip);
-            if !desired.is_some_and(|desired| desired.no_common_node) {
+            let mut services = cluster.policy.eligibility.services_of(*ip);
+            if !desired.is_some_and(|desired| desired.no_common_node)
+                || services.any(|service| passes(service, *ip))
+            {
                 self.no_common_node.remove(ip);
                 continue;
             }

@@ -122,7 +122,11 @@ impl Engine {
                     .unwrap_or(u64::MAX),
                 reason: shown.mute_time.reason,
             }),
-            gateways: self.forwarding.gateways().map(|(_, view)| view).collect(),
+            gateways: self
+                .forwarding
+                .gateways(&shown)
+                .map(|(_, view)| view)
+                .collect(),
         }
     }
 

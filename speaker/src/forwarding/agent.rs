@@ -91,6 +91,15 @@ impl ForwardingAgent {
         if state.silence.is_on() {
             self.detours.avoid_terminating(&self.index, now);
         }
+        if self.routes.shared.is_stale(&self.index) {
+            self.share_ports(state, now);
+        }
+    }
+
+    /// IPVS would take the first packet of each connection that we pass on.
+    fn share_ports(&mut self, state: &AgentState<'_>, now: Instant) {
+        let can_pass = !self.uses_ipvs && self.health.status(now).key().is_some();
+        self.routes.share_ports(&self.index, can_pass, state, now);
     }
 
     /// Whether the forwarder needs an update at once.
@@ -111,6 +120,8 @@ impl ForwardingAgent {
         if !state.settled {
             return None;
         }
+        self.routes.update_members(self.health.lease, state, now);
+        self.share_ports(state, now);
         let (spread, samples) = if self.uses_ipvs {
             (&BTreeSet::new(), Vec::new())
         } else {

@@ -157,7 +157,7 @@ impl EndpointIndex {
             self.services
                 .as_ref()?
                 .get(key)
-                .filter(|service| !service.is_local)
+                .filter(|service| !service.is_local())
         })
     }
 
@@ -271,7 +271,7 @@ impl EndpointIndex {
         all.any(|(_, backend)| backend.is_ready).then_some(sample)
     }
 
-    fn slices_of(&self, service: &ObjectKey) -> Vec<&Backends> {
+    pub(super) fn slices_of(&self, service: &ObjectKey) -> Vec<&Backends> {
         self.slices
             .iter()
             .flat_map(|slices| slices.of_service(service.clone()))

@@ -20,6 +20,8 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 pub(crate) struct Exchange {
     socket: PathBuf,
     state: State,
+    /// When we sent the first update that has got no reply.
+    pub(crate) unanswered_since: Option<Instant>,
     ended: Arc<Notify>,
 }
 
@@ -37,6 +39,7 @@ impl Exchange {
         Self {
             socket,
             state: State::Behind(now),
+            unanswered_since: None,
             ended: Arc::default(),
         }
     }
@@ -58,6 +61,7 @@ impl Exchange {
             Ok(Reply::SendAll) => State::Behind(now),
             Ok(_) => State::InSync(now),
         };
+        self.unanswered_since.take_if(|_| reply.is_ok());
         reply.ok()
     }
 
@@ -72,7 +76,8 @@ impl Exchange {
         }
     }
 
-    pub(crate) fn send(&mut self, update: Update) {
+    pub(crate) fn send(&mut self, update: Update, now: Instant) {
+        self.unanswered_since.get_or_insert(now);
         let (sender, reply) = oneshot::channel();
         let exchange = tokio::time::timeout(TIMEOUT, exchange(self.socket.clone(), update));
         let ended = Arc::clone(&self.ended);

@@ -7,7 +7,7 @@ use ferrolb_core::forwarding::{Feature, ProxyRules, Reply};
 use crate::layer2::forwarder_key::Forwarder;
 
 /// A forwarder that is silent for longer counts as restarting.
-const SILENCE: Duration = Duration::from_secs(3);
+pub(crate) const SILENCE: Duration = Duration::from_secs(3);
 /// The lease when `--restart-limit-seconds` is shorter.
 const SHORTEST_LEASE: Duration = Duration::from_secs(15);
 

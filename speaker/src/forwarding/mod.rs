@@ -14,6 +14,7 @@ pub(crate) mod pools;
 mod presence;
 mod proxy_lag;
 pub(crate) mod routes;
+pub(crate) mod shared_ports;
 mod source_ranges;
 #[cfg(test)]
 mod tests;

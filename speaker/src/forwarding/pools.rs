@@ -1,5 +1,6 @@
 //! Plans the forwarder's rules for whole pools, from the configuration and this node's links. Pure.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::ops::RangeInclusive;
 
@@ -11,8 +12,8 @@ use ferrolb_core::selector::{LabelSelector, Labels, any_matches};
 use ferrolb_core::special_use::{SpecialUse, special_use};
 use ipnet::IpNet;
 
-use crate::host::interfaces::{Link, Patterns};
-use crate::layer2::links::LanLink;
+use crate::host::interfaces::{Filtering, Link, Patterns};
+use crate::layer2::links::{Lan, LanLink};
 use crate::layer2::liveness::targets::is_network;
 
 /// The most routed ranges that get a rule against loops. A packet between two nodes meets each such rule.
@@ -20,13 +21,24 @@ const MAX_ROUTED: usize = 256;
 
 const NO_LINK: &str = "the gateway is on no working interface of this node. Give the node an address in the gateway's \
     network, or name the interface in the pool's advertisement";
+const STRICT: &str = "the strict reverse path filter drops the requests from other networks. Set net.ipv4.conf.all.rp_filter \
+    and the interface's rp_filter to 2";
 
 /// What the pools ask of one node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct PoolPlan {
     pub(crate) rules: PoolRules,
-    /// Each gateway of a pool that this node may announce, with the pool's first address.
-    gateways: Vec<(IpAddr, GatewayView)>,
+    /// Each gateway of a pool that this node may announce.
+    gateways: Vec<Gateway>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Gateway {
+    /// The pool's first address.
+    pool: IpAddr,
+    /// An address of the pool, if this node announces the pool only on layer 2 and has no link in its subnet.
+    beyond: Option<IpAddr>,
+    view: GatewayView,
 }
 
 impl PoolPlan {
@@ -35,7 +47,7 @@ impl PoolPlan {
         let mut plan = Self::default();
         for pool in &config.pools {
             for &gateway in &pool.gateways {
-                plan.add(pool, gateway, config, labels, links);
+                plan.add(pool, gateway, config, labels, (links, down));
             }
         }
         if !plan.rules.gateways.is_empty() {
@@ -57,12 +69,19 @@ impl PoolPlan {
         plan
     }
 
-    /// Each gateway with its pool's first address. `obstacle` says why the node can apply no rule at all.
+    /// Each gateway with its pool's first address. `obstacle` says why the node can apply no rule at all. A node
+    /// outside a pool's subnet never announces that pool while another node of the `lan` is inside.
     pub(crate) fn gateways(
         &self,
         obstacle: Option<&str>,
+        lan: &Lan,
     ) -> impl Iterator<Item = (IpAddr, GatewayView)> {
-        self.gateways.iter().cloned().map(move |(pool, mut view)| {
+        let is_left_to_others = |ip| lan.values().flatten().any(|link| link.is_on_subnet_of(ip));
+        let own = self
+            .gateways
+            .iter()
+            .filter(move |gateway| !gateway.beyond.is_some_and(is_left_to_others));
+        own.cloned().map(move |Gateway { pool, mut view, .. }| {
             view.problem = view.problem.or(obstacle.map(str::to_owned));
             (pool, view)
         })
@@ -74,34 +93,82 @@ impl PoolPlan {
         gateway: IpAddr,
         config: &Config,
         labels: &Labels,
-        links: &[Link],
+        (links, down): (&[Link], &[LanLink]),
     ) {
         let is_selected = |nodes: &[LabelSelector]| nodes.is_empty() || any_matches(nodes, labels);
+        let has_any = |interfaces| has_interface(interfaces, links, down);
         let layer_2 = config.l2_advertisements.iter();
-        let layer_2 = Vec::from_iter(
-            layer_2.filter(|ad| ad.pools.selects(pool) && is_selected(&ad.node_selectors)),
-        );
+        let layer_2 = Vec::from_iter(layer_2.filter(|ad| {
+            ad.pools.selects(pool) && is_selected(&ad.node_selectors) && has_any(&ad.interfaces)
+        }));
         let named = Patterns::new(layer_2.iter().flat_map(|ad| ad.interfaces.iter().cloned()));
         let ranges = pool.ranges.iter();
         let ranges = Vec::from_iter(ranges.filter(|range| range.family() == Family::of(gateway)));
         let link = link_of(gateway, &ranges, &named, links);
-        self.rules.gateways.extend(link.map(|link| GatewayRoute {
-            ranges: ranges.iter().copied().map(ends).collect(),
-            gateway,
-            link: uplink(link),
+        let mut networks = links
+            .iter()
+            .flat_map(|link| &link.addresses)
+            .chain(down.iter().flat_map(|link| &link.subnets));
+        let is_routed = !networks.any(|net| ranges.iter().any(|range| overlaps(net, range)));
+        self.rules.gateways.extend(link.map(|link| {
+            GatewayRoute {
+                ranges: ranges.iter().copied().map(ends).collect(),
+                gateway,
+                link: uplink(link),
+                neighbours: link
+                    .addresses
+                    .iter()
+                    .find(|net| is_routed && is_network(net) && net.contains(&gateway))
+                    .map(IpNet::trunc),
+            }
         }));
         let mut bgp = config.bgp.advertisements.iter();
-        let may_announce = !layer_2.is_empty()
-            || bgp.any(|ad| ad.pools.selects(pool) && is_selected(&ad.node_selectors));
-        if let Some(first) = pool.ranges.first().filter(|_| may_announce) {
-            let view = GatewayView {
-                pool: pool.name.clone(),
-                gateway,
-                interface: link.map(|link| link.name.clone()),
-                problem: link.is_none().then(|| NO_LINK.to_owned()),
-            };
-            self.gateways.push((first.first(), view));
+        let exports = bgp.any(|ad| ad.pools.selects(pool) && is_selected(&ad.node_selectors));
+        if let Some(first) = pool
+            .ranges
+            .first()
+            .filter(|_| exports || !layer_2.is_empty())
+        {
+            self.gateways.push(Gateway {
+                pool: first.first(),
+                beyond: ranges
+                    .first()
+                    .map(|range| range.first())
+                    .filter(|_| is_routed && link.is_none() && !exports),
+                view: view(pool, gateway, link),
+            });
         }
+    }
+}
+
+/// Whether the node has one of an advertisement's `interfaces`, with or without carrier.
+fn has_interface(interfaces: &BTreeSet<String>, links: &[Link], down: &[LanLink]) -> bool {
+    let patterns = Patterns::new(interfaces.iter().cloned());
+    let mut names = links
+        .iter()
+        .map(|link| &link.name)
+        .chain(down.iter().map(|link| &link.name));
+    interfaces.is_empty() || names.any(|name| patterns.matching(name).is_some())
+}
+
+fn view(pool: &Pool, gateway: IpAddr, link: Option<&Link>) -> GatewayView {
+    let problem = match link {
+        None => Some(NO_LINK),
+        Some(link)
+            if link.reverse_path == Filtering::Strict
+                && gateway.is_ipv4()
+                && link.default_routes.router.is_none() =>
+        {
+            Some(STRICT)
+        }
+        Some(_) => None,
+    };
+    GatewayView {
+        pool: pool.name.clone(),
+        gateway,
+        interface: link.map(|link| link.name.clone()),
+        problem: problem.map(str::to_owned),
+        answers: None,
     }
 }
 

@@ -13,8 +13,8 @@ use super::endpoint_index::EndpointIndex;
 
 /// A working kube-proxy has caught up this long after a move.
 const PATIENCE: Duration = Duration::from_secs(2);
-/// A check ends after this time without evidence.
-const MEMORY: Duration = Duration::from_secs(30);
+/// A check ends after this time without evidence. All addresses have had their turn by then.
+const MEMORY: Duration = Duration::from_secs(60);
 /// The most addresses that are checked, and the most that are probed at once.
 const MAX_CHECKS: usize = 256;
 const MAX_PROBES: usize = 16;
@@ -28,18 +28,27 @@ enum Check {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct ProxyLag(BTreeMap<IpAddr, Check>);
+pub(crate) struct ProxyLag {
+    checks: BTreeMap<IpAddr, Check>,
+    /// The addresses take turns, and the next turn begins at this place.
+    turn: usize,
+}
 
 impl ProxyLag {
     pub(crate) fn taken(&mut self, ip: IpAddr, now: Instant) {
-        if self.0.len() < MAX_CHECKS {
-            self.0.insert(ip, Check::Open(now));
+        if self.checks.len() < MAX_CHECKS {
+            self.checks.insert(ip, Check::Open(now));
         }
     }
 
     /// The ports to probe.
     pub(super) fn samples(&self, index: &EndpointIndex) -> Vec<ServicePort> {
-        let ips = self.0.keys().take(MAX_PROBES);
+        let ips = self
+            .checks
+            .keys()
+            .cycle()
+            .skip(self.turn)
+            .take(MAX_PROBES.min(self.checks.len()));
         ips.filter_map(|ip| index.cluster_port(*ip)).collect()
     }
 
@@ -50,7 +59,7 @@ impl ProxyLag {
         index: &EndpointIndex,
         now: Instant,
     ) {
-        self.0.retain(|ip, check| {
+        self.checks.retain(|ip, check| {
             let (Check::Open(at) | Check::Failed(at)) = *check;
             let probed = index.cluster_port(*ip).map(|port| port.address.ip());
             let Some((_, end)) = reached.iter().find(|(to, _)| Some(*to) == probed) else {
@@ -61,11 +70,16 @@ impl ProxyLag {
             }
             !index.endpoints_at(*end).any(|pod| pod.is_ready)
         });
+        if !reached.is_empty() {
+            self.turn = (self.turn + MAX_PROBES)
+                .checked_rem(self.checks.len())
+                .unwrap_or(0);
+        }
     }
 
     /// The addresses that this node should leave to other nodes.
     pub(crate) fn failed(&self) -> BTreeSet<IpAddr> {
-        let checks = self.0.iter();
+        let checks = self.checks.iter();
         let failed = checks.filter(|(_, check)| matches!(check, Check::Failed(_)));
         failed.map(|(ip, _)| *ip).collect()
     }

@@ -7,9 +7,12 @@ use std::time::{Duration, Instant};
 use ferrolb_core::forwarding::{MAX_NODE_SETS, MAX_SPREAD, Probes, Route, Scope, Spread, Update};
 use ferrolb_core::key::NodeName;
 
+use super::endpoint_index::EndpointIndex;
 use super::members::Members;
+use super::shared_ports::{Reach, SharedPorts};
 use crate::layer2::agent::AgentState;
 use crate::layer2::election::{Preference, Touched};
+use crate::layer2::liveness::life::Pods;
 use crate::layer2::liveness::silence::SilenceWatch;
 
 /// The source of the forwarder's updates.
@@ -18,6 +21,7 @@ pub(crate) struct Routes {
     members: Members,
     /// The spread addresses, as of the last update.
     spread: BTreeMap<IpAddr, Spread>,
+    pub(crate) shared: SharedPorts,
     unsent: Touched,
 }
 
@@ -26,6 +30,7 @@ impl Routes {
         Self {
             members: Members::new(me, grace),
             spread: BTreeMap::new(),
+            shared: SharedPorts::default(),
             unsent: Touched::default(),
         }
     }
@@ -39,6 +44,48 @@ impl Routes {
         self.unsent.any() || self.members.has_silent_suspect(silence)
     }
 
+    /// Chooses the nodes for the ports of shared addresses. Unless it `can_pass` them, this node chooses none.
+    pub(super) fn share_ports(
+        &mut self,
+        index: &EndpointIndex,
+        can_pass: bool,
+        state: &AgentState<'_>,
+        now: Instant,
+    ) {
+        let lan = &self.members.lan;
+        let reach = |ip, node: &NodeName| match (lan.hop(ip, node), state.lives.of(node).pods(now))
+        {
+            (Some(_), None) => Some(Reach::Present),
+            (Some(_), Some(Pods::Waiting(_) | Pods::Dead)) | (None, Some(_)) => Some(Reach::Absent),
+            (Some(_), Some(_)) => Some(Reach::Doubtful),
+            // A node that is back waits for its first packets.
+            (None, None) => state
+                .peers
+                .get(node)?
+                .forwarder
+                .filter(|_| self.members.is_pending(node, now))
+                .map(|_| Reach::Absent),
+        };
+        let nodes = |ip| {
+            let all = state
+                .peers
+                .iter()
+                .map(|(node, _)| node)
+                .chain([&lan.me])
+                .filter(|_| can_pass);
+            all.filter_map(|node| Some((node, reach(ip, node)?)))
+                .collect()
+        };
+        self.unsent
+            .ips
+            .extend(self.shared.plan(&lan.me, index, nodes, now));
+    }
+
+    /// Follows the peers. Call this before [`update`](Self::update).
+    pub(super) fn update_members(&mut self, lease: Duration, state: &AgentState<'_>, now: Instant) {
+        self.members.update(state, lease, now);
+    }
+
     /// The next update, with only the routes and the nodes; `annotated` has the addresses whose Services ask for spread.
     pub(crate) fn update(
         &mut self,
@@ -48,10 +95,10 @@ impl Routes {
         state: &AgentState<'_>,
         now: Instant,
     ) -> Update {
-        self.members.update(state, lease, now);
         let mut ips = std::mem::take(&mut self.unsent).ips;
         if scope == Scope::All {
             ips.extend(state.candidates.desired().keys());
+            ips.extend(self.shared.ips());
         }
         let mut node_sets = BTreeSet::new();
         let spread = annotated
@@ -146,12 +193,23 @@ impl Routes {
     /// An address that a node has itself gets no route: the rules would touch that node's own traffic.
     fn route(&self, ip: IpAddr, state: &AgentState<'_>) -> Option<Route> {
         let me = &self.members.lan.me;
-        let desired = state.candidates.desired().get(&ip)?;
-        let own = desired.nodes.get(me).filter(|_| !desired.no_common_node);
-        state.candidates.role(ip).is_none().then(|| Route {
+        let (desired, spread) = (
+            state.candidates.desired().get(&ip),
+            self.spread.get(&ip).cloned(),
+        );
+        let ports = if spread.is_none() {
+            self.shared.passed(ip, me)
+        } else {
+            Vec::new()
+        };
+        // An address that only BGP announces has a route for the sake of its ports.
+        let is_ours =
+            (desired.is_some() || !ports.is_empty()) && state.candidates.role(ip).is_none();
+        is_ours.then(|| Route {
             owner: state.owner(ip, me),
-            spread: self.spread.get(&ip).cloned(),
-            lacks_endpoint: own.is_some_and(|own| own.lacks_endpoint),
+            spread,
+            lacks_endpoint: desired.is_some_and(|desired| desired.without_endpoint.contains(me)),
+            ports,
         })
     }
 }

@@ -84,6 +84,7 @@ impl Node {
                 .map(|name| (name.to_owned(), NodeEligibility::default()))
                 .into(),
             no_common_node: false,
+            without_endpoint: [].into(),
             spread: Some(SpreadBy::Flow),
         }));
         agent.desired_changed(vec![(IP, desired.clone()), (PEER, desired)]);
@@ -114,6 +115,8 @@ impl Node {
         }));
         self.agent.poll(self.start);
         self.routes.touch(&self.agent.take_touched());
+        self.routes
+            .update_members(SECOND, &self.agent.state(), self.start + after);
         self.routes.update(
             Scope::Changes,
             SECOND,

@@ -20,16 +20,20 @@ pub(super) fn update(links: &mut Links, exclude: &Patterns) {
     }
     for (family, file) in [(Family::V4, "route"), (Family::V6, "ipv6_route")] {
         let table = File::open(format!("/proc/thread-self/net/{file}")).map(BufReader::new);
-        let mut lines = table
+        let lines = table
             .into_iter()
             .flat_map(|table| table.lines().map_while(Result::ok));
         // The kernel lists the best route first.
-        let Some((name, router)) = lines.find_map(|line| default_route(family, &line)) else {
+        let mut found = lines.filter_map(|line| default_route(family, &line));
+        let Some((name, router)) = found.next() else {
             continue;
         };
+        // The list of IPv6 mixes all routing tables, so its first route may be one for a few sources.
+        let is_certain =
+            has_choice && (family == Family::V4 || found.all(|(other, _)| other == name));
         for link in links.values_mut().filter(|link| link.name == name) {
             let routes = &mut link.default_routes;
-            routes.families.extend(has_choice.then_some(family));
+            routes.families.extend(is_certain.then_some(family));
             routes.router = routes
                 .router
                 .or((!router.is_unspecified()).then_some(router));

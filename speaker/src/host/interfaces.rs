@@ -34,13 +34,22 @@ pub struct Link {
     pub kind: LinkKind,
     pub mtu: u32,
     pub default_routes: DefaultRoutes,
-    /// The reverse path filter drops the packets of IPv4 clients on this link.
-    pub drops_clients: bool,
+    pub reverse_path: Filtering,
     /// Index of the bridge or bond that this link is a port of. A VRF does not
     /// count: its members keep their own addresses.
     pub master: Option<u32>,
     /// IPv4 and IPv6 addresses with their prefix lengths, the oldest first.
     pub addresses: Vec<IpNet>,
+}
+
+/// What the reverse path filter does to the packets of IPv4 clients on a link.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Filtering {
+    Harmless,
+    /// It drops the clients that another link leads to.
+    Strict,
+    /// It drops even the clients on the link.
+    DropsClients,
 }
 
 /// The default routes that use a link.

@@ -25,7 +25,9 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-use crate::host::interfaces::{DefaultRoutes, Link, LinkKind, Links, Patterns, suitable};
+use crate::host::interfaces::{
+    DefaultRoutes, Filtering, Link, LinkKind, Links, Patterns, suitable,
+};
 use crate::host::{default_routes, reverse_path};
 use ferrolb_cluster::netlink;
 use ferrolb_core::mac::Mac;
@@ -219,7 +221,7 @@ fn set_link(links: &mut Links, message: &LinkMessage) {
             // Older than the answer to a query that arrived before it.
             return;
         }
-        link.drops_clients = known.drops_clients;
+        link.reverse_path = known.reverse_path;
         link.default_routes = std::mem::take(&mut known.default_routes);
         link.addresses = std::mem::take(&mut known.addresses);
     }
@@ -247,7 +249,7 @@ fn read_link(message: &LinkMessage) -> Link {
         kind,
         mtu: 0,
         default_routes: DefaultRoutes::default(),
-        drops_clients: false,
+        reverse_path: Filtering::Harmless,
         master: None,
         addresses: Vec::new(),
     };

@@ -226,7 +226,7 @@ mod tests {
             kind: crate::host::interfaces::LinkKind::Plain,
             mtu: 1500,
             default_routes: crate::host::interfaces::DefaultRoutes::default(),
-            drops_clients: false,
+            reverse_path: crate::host::interfaces::Filtering::Harmless,
             master: None,
             addresses: Vec::from_iter(addresses.split_whitespace().map(|net| net.parse().unwrap())),
         };

@@ -2,38 +2,41 @@
 //! It reads only the main routing table, so the result never stops an answer.
 
 use std::cell::LazyCell;
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::fs::read_to_string;
 use std::net::Ipv4Addr;
 
 use ipnet::{IpNet, Ipv4Net};
 
-use super::interfaces::{Link, Links, Patterns, suitable};
+use super::interfaces::{Filtering, Link, Links, Patterns, suitable};
 
 const OFF: u8 = 0;
 const STRICT: u8 = 1;
 
-/// Sets [`Link::drops_clients`] on all links.
+/// Sets [`Link::reverse_path`] on all links.
 pub(super) fn update(links: &mut Links, exclude: &Patterns) {
     let routes = LazyCell::new(|| read_to_string("/proc/thread-self/net/route"));
-    let drops = |link: &&Link| {
+    let filtering = |link: &Link| {
+        let mode = mode("all").max(mode(&link.name));
         // A large cluster has thousands of routes, and an ordinary link needs none of them.
         let shares = |other: &Link| other.index != link.index && subnet(other) == subnet(link);
-        if subnet(link).is_some() && !links.values().any(shares) {
-            return false;
-        }
-        let mode = mode("all").max(mode(&link.name));
-        mode != OFF
+        let drops = mode != OFF
+            && (subnet(link).is_none() || links.values().any(shares))
             && routes
                 .as_ref()
-                .is_ok_and(|routes| is_filtered(&link.name, subnet(link), mode, routes))
+                .is_ok_and(|routes| is_filtered(&link.name, subnet(link), mode, routes));
+        match mode {
+            _ if drops => Filtering::DropsClients,
+            STRICT => Filtering::Strict,
+            _ => Filtering::Harmless,
+        }
     };
     let in_use = links
         .values()
         .filter(|link| suitable(link, exclude).is_ok());
-    let dropping: BTreeSet<u32> = in_use.filter(drops).map(|link| link.index).collect();
+    let found = BTreeMap::from_iter(in_use.map(|link| (link.index, filtering(link))));
     for link in links.values_mut() {
-        link.drops_clients = dropping.contains(&link.index);
+        link.reverse_path = *found.get(&link.index).unwrap_or(&Filtering::Harmless);
     }
 }
 

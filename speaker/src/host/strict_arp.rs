@@ -81,7 +81,7 @@ mod tests {
             kind: crate::host::interfaces::LinkKind::NoArp,
             mtu: 1500,
             default_routes: crate::host::interfaces::DefaultRoutes::default(),
-            drops_clients: false,
+            reverse_path: crate::host::interfaces::Filtering::Harmless,
             master: None,
             addresses: Vec::new(),
         }

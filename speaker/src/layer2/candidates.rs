@@ -1,6 +1,7 @@
 //! Combines the policy with the links of all live nodes: which nodes can announce each desired IP, and
 //! on which links this node can. Updated one IP at a time. Pure.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -292,24 +293,43 @@ impl CandidateTable {
 
 /// The nodes with a link for the IP that may announce it, each with its preference.
 fn candidates(desired: &DesiredIp, has_link: impl Fn(&NodeName) -> bool) -> Candidates {
-    let nodes = desired.nodes.iter().filter(|(node, _)| has_link(node));
-    let nodes = nodes.filter_map(|(node, state)| Some((node.clone(), preference(state)?)));
-    nodes.collect()
+    let able = desired
+        .nodes
+        .iter()
+        .filter(|(node, state)| has_link(node) && state.can_serve());
+    let fit = able
+        .clone()
+        .map(|(_, state)| state)
+        .filter(|state| !matches!(state.fitness, Fitness::Unfit(_)));
+    let most = fit
+        .clone()
+        .map(|state| state.services)
+        .max()
+        .unwrap_or_default();
+    // If no candidate can use the gateway, none is worse than another.
+    let needs_gateway = fit.clone().any(|state| !state.lacks_gateway);
+    able.map(|(node, state)| (node.clone(), preference(state, most, needs_gateway)))
+        .collect()
 }
 
-/// A node that is about to leave is in reserve: while that node is up, it is better than no owner.
-fn preference(node: &NodeEligibility) -> Option<Preference> {
-    let by_policy = match node.ineligible {
-        None if !node.reserve && node.drains_sessions => Preference::Last,
-        None if !node.reserve => Preference::Score(node.score),
-        None | Some(Ineligible::Draining { .. } | Ineligible::ShuttingDown) => Preference::Reserve,
-        Some(_) => return None,
+/// A node that is about to leave is in reserve: while that node is up, it is better than no owner. The best candidate
+/// serves the `most` Services.
+fn preference(node: &NodeEligibility, most: u16, needs_gateway: bool) -> Preference {
+    let own = match node.fitness {
+        Fitness::Unfit(_) => return Preference::Unfit,
+        _ if node.reserve || node.ineligible.is_some() || (needs_gateway && node.lacks_gateway) => {
+            Preference::Reserve
+        }
+        Fitness::Fit if !node.drains_sessions => Preference::Score(node.score),
+        Fitness::Fit | Fitness::Degraded(_) => Preference::Last,
     };
-    Some(match node.fitness {
-        Fitness::Fit => by_policy,
-        Fitness::Degraded(_) => Preference::Last.min(by_policy),
-        Fitness::Unfit(_) => Preference::Unfit,
-    })
+    match most.saturating_sub(node.services) {
+        0 => own,
+        missing => Preference::Partial {
+            missing: Reverse(missing),
+            is_healthy: own > Preference::Reserve,
+        },
+    }
 }
 
 fn set_membership(ips: &mut BTreeSet<IpAddr>, ip: IpAddr, belongs: bool) {

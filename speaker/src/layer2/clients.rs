@@ -2,12 +2,14 @@
 //! these hosts by unicast. Only the owner hears every request, so each speaker shares its lists in gossip. Pure.
 //!
 //! Any host can invent requesters. A full list therefore keeps its older entries, and its newest entries take
-//! turns until they ask again. Those turns cause no gossip.
+//! turns in a few places until they ask again. Only the first turns of a burst cause gossip.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
+
+use ferrolb_core::mac::Mac;
 
 use crate::layer2::gossip_keys::{self, KeyChange};
 use crate::layer2::wire::client::Client;
@@ -21,6 +23,10 @@ const MOST_PER_NODE: usize = 8_192;
 const MOST_PER_CLUSTER: usize = 32_768;
 /// How many of the newest entries take turns in a full list.
 const NEWCOMERS: usize = 32;
+/// A burst of newcomers ends with a pause of this length.
+const BURST_GAP: Duration = Duration::from_secs(1);
+/// A MAC address with more IPv6 addresses belongs to a repeater, and not to one host.
+const MOST_ADDRESSES: usize = 8;
 /// So many of the latest requesters are told first. They need not be steady, so invented ones delay the others little.
 pub const LATEST: usize = 3;
 /// A client is steady once it asks again after this time. Retransmissions come sooner.
@@ -73,6 +79,8 @@ pub struct Clients {
     dropped: usize,
     /// The highest number of a request.
     requests: u64,
+    /// The newcomers to full lists in the current burst, and when the last one came.
+    burst: (usize, Instant),
 }
 
 impl Clients {
@@ -88,6 +96,7 @@ impl Clients {
             age_at: now,
             dropped: 0,
             requests: 0,
+            burst: (0, now),
         }
     }
 
@@ -124,8 +133,51 @@ impl Clients {
             idle_hours: 0,
             request: self.requests,
         };
-        if self.insert(ip, client, entry) && self.len <= self.most && !self.overfull.contains(&ip) {
-            self.changed(ip);
+        if !self.insert(ip, client, entry) {
+            return;
+        }
+        if self.len > self.most || self.overfull.contains(&ip) {
+            let (count, last) = self.burst;
+            self.burst = (if now < last + BURST_GAP { count + 1 } else { 1 }, now);
+            if self.burst.0 > NEWCOMERS {
+                return;
+            }
+        }
+        self.changed(ip);
+    }
+
+    /// Whether any IPv6 address has clients.
+    #[must_use]
+    pub fn has_ipv6(&self) -> bool {
+        self.lists
+            .last_key_value()
+            .is_some_and(|(ip, _)| ip.is_ipv6())
+    }
+
+    /// Adds the other IPv6 addresses at which the kernel knows our clients. A phone changes its temporary address without
+    /// asking again, and ignores an advertisement to the former address.
+    pub fn add_addresses(&mut self, neighbours: &[(IpAddr, Mac)]) {
+        let mut by_mac = BTreeMap::<Mac, Vec<Client>>::new();
+        for &(address, mac) in neighbours.iter().filter(|(address, _)| address.is_ipv6()) {
+            by_mac
+                .entry(mac)
+                .or_default()
+                .extend(Client::new(mac, address));
+        }
+        for (ip, client, entry) in self.entries(self.lists.keys().filter(|ip| ip.is_ipv6())) {
+            let others = by_mac
+                .get(&client.mac())
+                .filter(|others| others.len() <= MOST_ADDRESSES);
+            for &other in others.into_iter().flatten() {
+                let has_room = self.len < self.most
+                    && self
+                        .lists
+                        .get(&ip)
+                        .is_some_and(|list| list.len() < MOST_PER_IP);
+                if has_room && self.insert(ip, other, entry) {
+                    self.changed(ip);
+                }
+            }
         }
     }
 
@@ -224,13 +276,20 @@ impl Clients {
             .collect()
     }
 
-    /// Drops the youngest entries that are not steady, except for the very newest, which may still ask again.
+    /// Drops the youngest entries that are not steady, and then the steady entries that have been idle for longest. The very
+    /// newest entries stay, because they may still ask again.
     fn drop_excess(&mut self, mut entries: Vec<(IpAddr, Client, Entry)>, most: usize) {
-        entries.sort_by_key(|(_, _, entry)| (entry.is_steady, Reverse(entry.first)));
+        entries.sort_by_key(|(_, _, entry)| {
+            let first = entry.first.filter(|_| !entry.is_steady);
+            (
+                entry.is_steady,
+                Reverse(first),
+                Reverse(entry.idle_hours),
+                entry.request,
+            )
+        });
         let unsteady = entries.partition_point(|(_, _, entry)| !entry.is_steady);
-        if let Some(unsteady) = entries.get_mut(..unsteady) {
-            unsteady.rotate_left(NEWCOMERS.min(unsteady.len()));
-        }
+        entries.rotate_left(NEWCOMERS.min(unsteady));
         entries.truncate(entries.len().saturating_sub(most));
         self.len -= entries.len();
         self.dropped += entries.len();

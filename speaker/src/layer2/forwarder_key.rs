@@ -16,6 +16,8 @@ pub const DETOURS: &str = "detours";
 pub const ANSWERS_PROBES: &str = "answers-probes";
 /// The key that a node has while kube-proxy's rules are gone.
 pub const PROXY_RULES_LOST: &str = "proxy-rules-lost";
+/// The key that a node has while its forwarder hangs.
+pub const FORWARDER_SILENT: &str = "forwarder-silent";
 /// The key with the IPs for whose pods this node's kube-proxy has no current rules.
 pub const PROXY_LAGS: &str = "proxy-lags";
 /// The key with the first address of each pool whose gateway this node cannot use.
@@ -62,11 +64,11 @@ impl Forwarder {
     }
 }
 
-/// The live nodes that have lost kube-proxy's rules.
-pub fn without_proxy_rules(view: &View) -> impl Iterator<Item = NodeName> {
+/// The live nodes that have such a key.
+pub fn with_flag(view: &View, key: &str) -> impl Iterator<Item = NodeName> {
     view.members
         .values()
-        .filter(|member| member.alive && member.state.contains_key(PROXY_RULES_LOST))
+        .filter(move |member| member.alive && member.state.contains_key(key))
         .map(|member| member.node.clone())
 }
 

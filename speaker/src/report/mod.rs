@@ -8,6 +8,7 @@ pub mod l2_status;
 pub mod layout;
 pub mod networks;
 pub mod serving;
+pub mod sharing;
 pub mod table_answers;
 pub mod unannounced;
 pub mod unheard;

@@ -262,8 +262,14 @@ impl Announcements {
                 )
             }
         };
+        let because =
+            |why: &Unannounced| (why.reason.into(), format!("{why}. {}", why.next_step()));
         if let Some(owner) = self.owner(&view.key, ip) {
-            return by(Reason::Announced, owner.location(), self.is_ready(owner));
+            // The owner of a shared address may serve only the other Services.
+            return owner.unannounced.get(&ip).map_or_else(
+                || by(Reason::Announced, owner.location(), self.is_ready(owner)),
+                because,
+            );
         }
         if let Some(node) = self.answering_node(view, ip, allocator) {
             let place = format!("the kernel of {node}");
@@ -280,7 +286,7 @@ impl Announcements {
             return (Reason::AddressConflict, text);
         }
         match self.unannounced(&view.key, ip) {
-            Some(why) => (why.reason.into(), format!("{why}. {}", why.next_step())),
+            Some(why) => because(why),
             None => (
                 Reason::NotAnnounced,
                 "no speaker reports it; check the speaker pods".to_owned(),

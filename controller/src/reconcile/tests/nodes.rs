@@ -79,6 +79,20 @@ fn a_ready_node_that_announces_it_too_resolves_the_condition_whatever_its_epoch(
 }
 
 #[test]
+fn a_service_that_the_new_owner_of_its_address_cannot_serve_is_not_announced() {
+    let mut world = world();
+    let mut shared = report("n2", "web", &[("10.0.0.1", 6)]);
+    let why = Unannounced::new(&[("n1".to_owned(), Ineligible::NoSpeaker)].into());
+    shared.unannounced.insert(ip("10.0.0.1"), why);
+    world.announce(shared);
+    world.rest();
+    world.pass(10);
+    world.rest();
+    let (status, reason, _) = world.announced("web").unwrap();
+    assert_eq!((status, reason), ("False", "NoSpeaker"));
+}
+
+#[test]
 fn a_usual_failover_is_never_unknown() {
     let mut world = world();
     let before = world.written;

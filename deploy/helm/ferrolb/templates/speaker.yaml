@@ -158,10 +158,21 @@ spec:
           env:
             - name: FERROLB_FORWARDER_SOCKET
               value: /run/forwarder/socket
+            {{- $probePort := $forwarding.probePort | default 9623 | int }}
+            - name: FERROLB_PROBE_LISTEN
+              value: 127.0.0.1:{{ $probePort }}
             {{- with get $flags "log-format" }}
             - name: FERROLB_LOG_FORMAT
               value: {{ quote . }}
             {{- end }}
+          # A forwarder that hangs leaves stale rules. Its tables outlive a restart.
+          livenessProbe:
+            httpGet: {host: 127.0.0.1, path: /livez, port: {{ $probePort }} }
+            initialDelaySeconds: 10
+            periodSeconds: 3
+            timeoutSeconds: 3
+            failureThreshold: 2
+            terminationGracePeriodSeconds: 1
           resources:
             {{- with $forwarding.resources }}
             {{- toYaml . | nindent 12 }}

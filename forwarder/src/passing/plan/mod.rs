@@ -12,7 +12,9 @@ mod trail;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use ferrolb_core::forwarding::{Hop, Lan, PingSources, Route, Scope, SpreadBy, Update};
+use ferrolb_core::forwarding::{
+    Hop, Lan, PingSources, Route, Scope, ServicePort, SpreadBy, Update,
+};
 use ferrolb_core::range::Family;
 use ipnet::IpNet;
 
@@ -33,6 +35,12 @@ pub(crate) enum Element {
     Moved(IpAddr),
     /// An address whose new clients go to the owner, because this node has no pod for them.
     Unserved(IpAddr),
+    /// An address with ports whose pods are on other nodes.
+    Parted(IpAddr),
+    /// Such a port with its next hop.
+    Port(ServicePort, IpAddr),
+    /// Such a port whose node is away.
+    Awaited(ServicePort),
     /// An address with the number of its group.
     Spread(IpAddr, u32),
     NextHop(NextHop),
@@ -128,6 +136,7 @@ impl Plan {
             match *element {
                 Element::Address(_) | Element::Announced(_) | Element::Ring { .. } => {}
                 Element::Moved(_) | Element::Unserved(_) => {}
+                Element::Parted(_) | Element::Port(..) | Element::Awaited(_) => {}
                 Element::NextHop(hop) if hop.ttl == LAST_TTL => {}
                 Element::Spread(ip, number) => drop(owners.insert(ip, TrailOwner::Group(number))),
                 Element::NextHop(hop) => {
@@ -333,6 +342,13 @@ impl Address {
         let mut elements = BTreeSet::from([Element::Address(ip)]);
         if self.route.owner.is_some() {
             elements.insert(Element::Announced(ip));
+        }
+        for passed in &self.route.ports {
+            let port = match lan.hop(ip, &passed.node) {
+                Some(Hop::Via(via)) => Element::Port(passed.port, via),
+                _ => Element::Awaited(passed.port),
+            };
+            elements.extend([Element::Parted(ip), port]);
         }
         match self.trails {
             Trails::Owners(trail) => {

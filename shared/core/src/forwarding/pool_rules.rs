@@ -29,6 +29,8 @@ pub struct GatewayRoute {
     pub ranges: Vec<RangeInclusive<IpAddr>>,
     pub gateway: IpAddr,
     pub link: Uplink,
+    /// The gateway's network, if the pool is routed. The clients there reach the pool through the gateway too.
+    pub neighbours: Option<IpNet>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

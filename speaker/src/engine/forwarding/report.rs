@@ -18,7 +18,7 @@ use crate::forwarding::health::Status;
 use crate::forwarding::warnings::Subject;
 use crate::gossip::View;
 use crate::layer2::agent::AgentState;
-use crate::layer2::forwarder_key::without_proxy_rules;
+use crate::layer2::forwarder_key::{PROXY_RULES_LOST, with_flag};
 use crate::report::events;
 
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
@@ -39,7 +39,7 @@ impl Forwarding {
                 .map(|enabled| enabled.strays),
             peers: agent.routes.peers().cloned().collect(),
             defers_marks: self.published.detours && !agent.grace.is_zero(),
-            proxy_rules_lost: without_proxy_rules(gossip).collect(),
+            proxy_rules_lost: with_flag(gossip, PROXY_RULES_LOST).collect(),
             active: self.status() == Status::Active,
             problem: self.problem().map(str::to_owned),
             inert: self.problem().is_some() && !self.is_needed(),
@@ -104,7 +104,7 @@ impl Forwarding {
         let is_expected = status != Status::Off || live.any(|peer| peer.forwarder.is_some());
         let own = self.problem().filter(|_| is_expected && self.is_needed());
         let mut problems = Vec::from_iter(own.map(|problem| (Subject::Node, problem.to_owned())));
-        problems.extend(self.gateways().filter_map(|(_, view)| {
+        problems.extend(self.gateways(&state).filter_map(|(_, view)| {
             Some((Subject::Gateway(view.pool, view.gateway), view.problem?))
         }));
         let mut serving = BTreeSet::new();

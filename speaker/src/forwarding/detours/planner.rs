@@ -37,7 +37,7 @@ impl Planner<'_> {
         if !service.cluster_ips.is_empty() {
             detours = self.of_ports(entry, ports_on(service, service.cluster_ips.iter()), 0);
         }
-        if service.is_local {
+        if service.is_local() {
             detours.extend(self.external(entry, index));
         }
         detours

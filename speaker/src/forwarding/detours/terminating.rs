@@ -95,7 +95,7 @@ impl Plan<'_> {
         let Surroundings { me, index, outage } = self.around;
         let mut by_service: BTreeMap<_, Vec<IpAddr>> = BTreeMap::new();
         for (ip, pod) in &self.pods {
-            let gets_clients = |service: &Frontend| !service.is_local || pod.node == *me;
+            let gets_clients = |service: &Frontend| !service.is_local() || pod.node == *me;
             for service in pod
                 .listings
                 .services()
@@ -134,7 +134,7 @@ impl Plan<'_> {
 
 /// With the policy `Local`, only this node's pods may get its external clients.
 fn within_policy(mut detour: Detour, entry: &Entry<'_>, me: NodeId) -> Option<Detour> {
-    if entry.service.is_local {
+    if entry.service.is_local() {
         let local = entry.backends().filter(|pod| pod.node == me);
         let local = BTreeSet::from_iter(local.map(|pod| pod.ip));
         detour.live.retain(|pod| local.contains(&pod.ip()));

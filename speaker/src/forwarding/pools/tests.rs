@@ -5,6 +5,7 @@ use ferrolb_core::mac::Mac;
 
 use super::PoolPlan;
 use crate::host::interfaces::{Link, LinkKind};
+use crate::layer2::links::{Lan, LanLink};
 
 fn plan(pool: &str, advertisement: &str) -> PoolPlan {
     let links = [
@@ -23,7 +24,7 @@ fn plan(pool: &str, advertisement: &str) -> PoolPlan {
         kind: LinkKind::Plain,
         mtu: 1500,
         default_routes: crate::host::interfaces::DefaultRoutes::default(),
-        drops_clients: false,
+        reverse_path: crate::host::interfaces::Filtering::Harmless,
         master: None,
         addresses: addresses.iter().map(|net| net.parse().unwrap()).collect(),
     });
@@ -49,7 +50,7 @@ fn a_gateway_is_found_by_its_network_or_by_the_advertisement() {
         let plan = plan(&pool, &format!("interfaces: [{interfaces}]"));
         let route = plan.rules.gateways.first();
         assert_eq!(route.map(|route| &*route.link.name), link, "{pool}");
-        let (_, view) = plan.gateways(None).next().unwrap();
+        let (_, view) = plan.gateways(None, &Lan::new()).next().unwrap();
         assert_eq!(view.problem.is_none(), link.is_some(), "{pool}");
     }
 }
@@ -58,7 +59,26 @@ fn a_gateway_is_found_by_its_network_or_by_the_advertisement() {
 fn only_a_node_that_may_announce_the_pool_reports_its_gateway() {
     let pool = "addresses: [10.0.30.240/28], gateways: [10.0.30.1]";
     let elsewhere = "nodeSelectors: [{matchLabels: {vlan: thirty}}]";
-    assert_eq!(plan(pool, elsewhere).gateways(None).count(), 0);
+    let subnets = vec!["10.0.30.12/24".parse().unwrap()];
+    let link = LanLink {
+        index: 3,
+        name: "eth1".to_owned(),
+        mac: Mac::ZERO,
+        subnets,
+    };
+    let (alone, with_a_node_inside) = (Lan::new(), Lan::from([("b".to_owned(), vec![link])]));
+    for (advertisement, lan, count) in [
+        (elsewhere, &alone, 0),
+        ("interfaces: [eth7]", &alone, 0),
+        ("", &with_a_node_inside, 0),
+        ("", &alone, 1),
+    ] {
+        assert_eq!(
+            plan(pool, advertisement).gateways(None, lan).count(),
+            count,
+            "{advertisement}"
+        );
+    }
 }
 
 #[test]

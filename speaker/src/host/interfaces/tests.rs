@@ -17,7 +17,7 @@ fn lan_nic() -> Link {
         kind: LinkKind::Plain,
         mtu: 1500,
         default_routes: crate::host::interfaces::DefaultRoutes::default(),
-        drops_clients: false,
+        reverse_path: crate::host::interfaces::Filtering::Harmless,
         master: None,
         addresses: Vec::new(),
     }

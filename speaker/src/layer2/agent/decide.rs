@@ -96,7 +96,21 @@ impl Agent {
                 .following
                 .set_peers(self.peers.members(), passing);
         }
-        if self.monitoring.update(&self.peers, now, &mut self.outputs) {
+        let own = self
+            .peers
+            .view()
+            .members
+            .get(&self.node)
+            .map(|own| own.addr.ip());
+        let has_lost_own_link = self
+            .links
+            .delayed
+            .iter()
+            .any(|link| link.subnets.iter().any(|net| Some(net.addr()) == own));
+        if self
+            .monitoring
+            .update(&self.peers, has_lost_own_link, now, &mut self.outputs)
+        {
             self.changes.nodes();
         }
     }

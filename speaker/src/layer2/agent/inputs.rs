@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use ferrolb_core::announcement::ForeignHost;
 use ferrolb_core::key::NodeName;
+use ferrolb_core::mac::Mac;
 use ferrolb_eligibility::Placement;
 
 use super::membership::StopCause;
@@ -90,6 +91,15 @@ impl Agent {
         self.links.uplink.routers = routers;
     }
 
+    /// Replaces the pools' gateways, each with the kernel index of its link.
+    pub fn gateways_changed(&mut self, gateways: impl Iterator<Item = (IpAddr, u32)>) {
+        let gone = self.links.gateways.set(gateways).into_iter();
+        let unused = gone.filter(|ip| {
+            !self.candidates.desired().contains_key(ip) && !self.monitoring.watches(*ip)
+        });
+        self.outputs.watch(unused.map(|ip| (ip, false)).collect());
+    }
+
     /// A link lost carrier and regained it before we noticed, so a peer may have taken our IPs
     /// over.
     pub fn carrier_flapped(&mut self, now: Instant) {
@@ -136,7 +146,7 @@ impl Agent {
         self.monitoring.shutdowns.port_answered(answer);
         if !answer.is_of_kubelet() {
             self.monitoring.monitor.table.port_answered(answer);
-            self.monitoring.silence.heard(&answer.node, answer.at);
+            self.monitoring.silence.port_answered(answer);
         }
     }
 
@@ -202,6 +212,14 @@ impl Agent {
                 restarts.answered(claim.node, ip, client.mac(), at, &mut self.outputs);
             }
         }
+    }
+
+    /// The kernel knows these neighbours.
+    pub fn neighbours_listed(&mut self, neighbours: &[(IpAddr, Mac)]) {
+        self.transmissions
+            .unicasts
+            .clients
+            .add_addresses(neighbours);
     }
 
     /// This node's kernel has probably sent an ARP frame.

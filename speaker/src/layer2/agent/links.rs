@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Instant;
 
+use super::gateways::Gateways;
 use super::output::{Note, Outputs};
 use super::up_delay::DelayedLinks;
 use super::uplink::Uplink;
@@ -19,6 +20,7 @@ pub(super) struct OwnLinks {
     in_use: Vec<LanLink>,
     pub(super) delayed: DelayedLinks,
     pub(super) uplink: Uplink,
+    pub(super) gateways: Gateways,
     /// Links whose new MAC address we have not announced yet.
     new_macs: BTreeSet<u32>,
 }
@@ -53,6 +55,7 @@ impl OwnLinks {
     pub(super) fn send_due(&mut self, peers: &Peers, now: Instant, outputs: &mut Outputs) {
         self.uplink
             .send_due(&self.in_use, self.delayed.quiet(), peers, now, outputs);
+        self.gateways.send_due(&self.in_use, now, outputs);
     }
 
     /// Ends the delays that are over. Returns true if there were any.

@@ -17,6 +17,7 @@ mod access;
 mod changes;
 mod confirmation;
 mod decide;
+mod gateways;
 mod helping;
 mod inputs;
 mod links;
@@ -195,6 +196,7 @@ impl Agent {
         let is_alone =
             self.peers.members().live().next().is_none() && silence.to_detour().next().is_some();
         silence.may_be_cut_off = self.links.uplink.is_in_doubt(is_alone, now);
+        silence.router_link = self.links.uplink.proven_link(now);
         self.monitoring
             .judge_lives(&self.peers, now, &mut self.outputs);
         // Renew even while mute, so that the responder knows that the engine runs.

@@ -101,19 +101,16 @@ impl Monitoring {
     }
 
     /// Polls the neighbour table. Returns true if the election's view of the LAN has changed.
-    pub(super) fn update(&mut self, peers: &Peers, now: Instant, outputs: &mut Outputs) -> bool {
+    pub(super) fn update(
+        &mut self,
+        peers: &Peers,
+        has_lost_own_link: bool,
+        now: Instant,
+        outputs: &mut Outputs,
+    ) -> bool {
         let transitions = self.monitor.poll(now).into_iter();
         outputs.extend(transitions.map(|transition| Output::Note(Note::Transition(transition))));
-        let mut dead = BTreeMap::new();
-        let mut failed = BTreeMap::new();
-        for (node, session) in self.monitor.table.sessions() {
-            let state = session.status.state;
-            if session.target.role == Role::GossipDead {
-                dead.insert(node.clone(), state.reachability());
-            } else if state == State::Down {
-                failed.insert(node.clone(), state.reachability());
-            }
-        }
+        let (dead, mut failed) = self.absent_peers();
         let before = self.lan.clone();
         self.lan.reachability = dead.clone().into_iter().chain(failed.clone()).collect();
         self.judge_lives(peers, now, outputs);
@@ -139,7 +136,10 @@ impl Monitoring {
             self.silence.awaits(node)
                 || self.lives.addresses_of(node, now) == Addresses::WaitForPods
         });
+        let is_our_fault =
+            |node: &NodeName| has_lost_own_link || self.silence.is_cut_off(node) == Some(false);
         self.lan = LanState {
+            cut_off: dead.keys().any(is_our_fault),
             paused: paused.map(|(node, _)| node.clone()).collect(),
             returned: returned(&dead, &failed_on, &before, now),
             failed_on,
@@ -148,6 +148,28 @@ impl Monitoring {
             isolated: self.monitor.is_isolated(now),
         };
         self.lan != before
+    }
+
+    /// The peers that are dead in gossip, and the other peers that are down.
+    fn absent_peers(
+        &self,
+    ) -> (
+        BTreeMap<NodeName, Reachability>,
+        BTreeMap<NodeName, Reachability>,
+    ) {
+        let (mut dead, mut failed) = (BTreeMap::new(), BTreeMap::new());
+        for (node, session) in self.monitor.table.sessions() {
+            let state = session.status.state;
+            match session.target.role {
+                Role::GossipDead if self.silence.is_cut_off(node) == Some(true) => {
+                    dead.insert(node.clone(), Reachability::Failed)
+                }
+                Role::GossipDead => dead.insert(node.clone(), state.reachability()),
+                _ if state == State::Down => failed.insert(node.clone(), state.reachability()),
+                _ => None,
+            };
+        }
+        (dead, failed)
     }
 
     /// Applies the transition table to each peer.
@@ -199,7 +221,7 @@ impl Monitoring {
     /// A peer replied to a hello.
     pub(super) fn hello_answered(&mut self, answer: &HelloAnswer, peers: &Peers) {
         let node = &answer.node;
-        self.silence.heard(node, answer.at);
+        self.silence.hello_answered(node, answer.link, answer.at);
         if self
             .monitor
             .hello_replied(node, answer.link, answer.form, answer.nonce, answer.at)

@@ -15,6 +15,7 @@ impl Agent {
     /// forwards.
     pub fn observe(&mut self, seen: &Sighting) {
         self.links.uplink.observe(seen);
+        self.links.gateways.observe(seen);
         if self.monitoring.silence.take_reply(seen) {
             return;
         }

@@ -6,8 +6,10 @@ use std::time::Instant;
 use ferrolb_core::key::NodeName;
 
 use super::Agent;
+use super::gateways::Gateways;
 use super::up_delay::DelayedLinks;
 use crate::layer2::candidates::{AnsweredOn, CandidateTable};
+use crate::layer2::clients::Clients;
 use crate::layer2::election::{Election, LanState, Reachability};
 use crate::layer2::links::LanLink;
 use crate::layer2::liveness::lives::Lives;
@@ -43,6 +45,8 @@ pub struct AgentState<'a> {
     pub silence: &'a SilenceWatch,
     pub shutdowns: &'a ShutdownWatch,
     pub lives: &'a Lives,
+    pub gateways: &'a Gateways,
+    pub clients: &'a Clients,
     /// The mute time that the peers know.
     pub mute_time: MuteTime,
     /// Since when an IP that we took over has waited for its first announcement.
@@ -123,6 +127,8 @@ impl Agent {
             silence: &self.monitoring.silence,
             shutdowns: &self.monitoring.shutdowns,
             lives: &self.monitoring.lives,
+            gateways: &self.links.gateways,
+            clients: &self.transmissions.unicasts.clients,
             mute_time: self.stall.published,
             unannounced_since: self.transmissions.announcer.waiting_since(),
         }

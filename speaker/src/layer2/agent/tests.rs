@@ -98,6 +98,7 @@ fn desired_on<const N: usize>(nodes: [&str; N]) -> Arc<DesiredIp> {
     let desired = DesiredIp {
         nodes: nodes.into(),
         no_common_node: false,
+        without_endpoint: [].into(),
         spread: None,
     };
     Arc::new(desired)

@@ -37,8 +37,8 @@ enum Vote {
     Awaited {
         requests: u32,
     },
-    /// Our port works, and any peer has had time to reply by then.
-    Given(Instant),
+    /// Our port on this link works, and any peer has had time to reply by then.
+    Given(u32, Instant),
 }
 
 impl Uplink {
@@ -53,7 +53,15 @@ impl Uplink {
         match self.vote {
             Vote::Unneeded => false,
             Vote::Awaited { .. } => true,
-            Vote::Given(from) => now < from,
+            Vote::Given(_, from) => now < from,
+        }
+    }
+
+    /// The link whose router has voted for us.
+    pub(super) fn proven_link(&self, now: Instant) -> Option<u32> {
+        match self.vote {
+            Vote::Given(link, from) if now >= from => Some(link),
+            _ => None,
         }
     }
 
@@ -61,7 +69,7 @@ impl Uplink {
         if let Vote::Awaited { requests } = self.vote
             && self.routers.get(&seen.link) == Some(&seen.ip)
         {
-            self.vote = Vote::Given(seen.at + REJOIN * u32::from(requests > 1));
+            self.vote = Vote::Given(seen.link, seen.at + REJOIN * u32::from(requests > 1));
         }
     }
 

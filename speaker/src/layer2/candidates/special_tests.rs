@@ -24,6 +24,7 @@ fn an_address_that_the_standards_reserve_has_no_candidate_and_its_role_is_named(
     let desired = Arc::new(DesiredIp {
         nodes: [("a".to_owned(), NodeEligibility::default())].into(),
         no_common_node: false,
+        without_endpoint: [].into(),
         spread: None,
     });
     let mut table = CandidateTable::new("a".to_owned());

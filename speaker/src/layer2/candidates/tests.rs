@@ -44,6 +44,7 @@ fn desired(nodes: EligibilityByNode) -> DesiredIp {
     DesiredIp {
         nodes,
         no_common_node: false,
+        without_endpoint: [].into(),
         spread: None,
     }
 }
@@ -238,4 +239,38 @@ fn an_ip_is_unserved_if_endpoints_are_all_that_it_lacks() {
         let case = format!("{own:?} on {interface}, {other:?}");
         assert_eq!(table.unserved().contains(&IP), expected, "{case}");
     }
+}
+
+/// The preferences of the nodes a, b and c; node c has no link.
+fn preferences(nodes: [NodeEligibility; 3]) -> Vec<i64> {
+    let nodes = ["a", "b", "c"].map(String::from).into_iter().zip(nodes);
+    let found = super::candidates(&desired(nodes.collect()), |node| node != "c");
+    found
+        .values()
+        .map(|preference| preference.number())
+        .collect()
+}
+
+#[test]
+fn a_node_that_serves_fewer_services_ranks_below_even_a_draining_node() {
+    let serving = |services| NodeEligibility {
+        services,
+        ..NodeEligibility::default()
+    };
+    let draining = NodeEligibility {
+        ineligible: Some(Ineligible::ShuttingDown),
+        ..serving(2)
+    };
+    assert_eq!(preferences([serving(1), draining, serving(1)]), [-3, -2]);
+    assert_eq!(preferences([serving(1), serving(1), serving(2)]), [0, 0]);
+}
+
+#[test]
+fn a_node_without_the_gateway_is_in_reserve_unless_no_candidate_has_it() {
+    let node = |lacks_gateway| NodeEligibility {
+        lacks_gateway,
+        ..NodeEligibility::default()
+    };
+    assert_eq!(preferences([true, false, false].map(node)), [-2, 0]);
+    assert_eq!(preferences([true, true, false].map(node)), [0, 0]);
 }

@@ -74,7 +74,8 @@ fn a_client_that_comes_after_a_flood_keeps_its_place_once_it_asks_again() {
     clients.asked(ip, host(1), later + 2 * STEADY_AFTER);
     let (_, list) = clients.share(later + 2 * STEADY_AFTER).unwrap();
     assert!(list.unwrap().contains("02:00:00:00:00:01 10.0.0.1 0 1"));
-    flood(&mut clients, 1, later + 3 * STEADY_AFTER);
+    (200_000..201_000).for_each(|number| clients.asked(ip, host(number), later + 3 * STEADY_AFTER));
+    clients.trim(3);
     assert!(known(&clients, ip).contains(&host(1)));
 }
 
@@ -176,4 +177,22 @@ fn a_successor_knows_the_latest_requester_even_beside_an_older_list() {
     successor.adopt(IP, &owner.share(start + SECOND).unwrap().1.unwrap());
     successor.adopt(IP, &older);
     assert_eq!(known(&successor, IP)[..4], [7, 30, 29, 28].map(host));
+}
+
+#[test]
+fn a_newcomer_to_a_list_of_steady_clients_replaces_the_longest_idle_and_is_shared() {
+    let (start, ip) = (Instant::now(), service(0));
+    let mut clients = Clients::new(start);
+    for at in [start, start + STEADY_AFTER] {
+        (1..=512).for_each(|number| clients.asked(ip, host(number), at));
+    }
+    clients.share(start + STEADY_AFTER);
+    let later = start + 60 * SECOND;
+    clients.asked(ip, host(600), later);
+    assert_eq!(clients.trim(3), 1);
+    let mut successor = Clients::new(later);
+    successor.adopt(ip, &clients.share(later).unwrap().1.unwrap());
+    let known = known(&successor, ip);
+    assert_eq!(known[0], host(600));
+    assert!(!known.contains(&host(1)) && known.contains(&host(2)));
 }

@@ -74,7 +74,7 @@ struct Defects {
 }
 
 /// Keeps only the best class of available nodes. From best to worst: healthy, outdated, in reserve,
-/// unfit, isolated.
+/// serving fewer Services, unfit, isolated.
 fn eligible(ip: IpAddr, candidates: &Candidates, me: &str, input: &ElectionInput<'_>) -> Eligible {
     let available = candidates.iter();
     let available = available.filter(|(node, _)| is_available(node, ip, me, input));

@@ -1,5 +1,6 @@
 //! The input of the election, as values.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -14,6 +15,11 @@ use ferrolb_core::key::NodeName;
 pub enum Preference {
     /// The node probably cannot forward, and is only better than no owner.
     Unfit,
+    /// The node serves so many fewer of a shared IP's Services than the best node does.
+    Partial {
+        missing: Reverse<u16>,
+        is_healthy: bool,
+    },
     /// The node announces an IP only while no node of a higher tier can.
     Reserve,
     /// The node keeps its IPs, but is the last successor.
@@ -36,7 +42,11 @@ impl Preference {
     #[must_use]
     pub fn number(self) -> i64 {
         match self {
-            Self::Unfit => -3,
+            Self::Unfit => i32::MIN.into(),
+            Self::Partial {
+                missing,
+                is_healthy,
+            } => i64::from(is_healthy) - 2 * i64::from(missing.0) - 2,
             Self::Reserve => -2,
             Self::Last => -1,
             Self::Score(score) => score.into(),
@@ -78,6 +88,8 @@ pub struct LanState {
     pub paused: BTreeSet<NodeName>,
     /// No peer replies to us.
     pub isolated: bool,
+    /// We have lost the cluster's network, but still reach peers on another network.
+    pub cut_off: bool,
     /// The peers that are down on only some links.
     pub failed_on: FailedOn,
     /// Our links on which our own port is dead, while other links work.

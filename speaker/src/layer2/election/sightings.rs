@@ -41,7 +41,7 @@ impl Election {
             }
             Some((node, peer)) => {
                 let failed = lan.of(node) == Reachability::Failed;
-                let is_firm = state.epoch() != Some(YIELDING);
+                let is_firm = state.epoch() != Some(YIELDING) && !lan.cut_off;
                 // A peer that only hellos have found has no generation.
                 let was_in_gossip = peer.generation > 0;
                 // If the peer knew our claim and still took the IP, it must have lost the LAN as

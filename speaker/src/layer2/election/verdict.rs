@@ -121,11 +121,20 @@ fn harm(facts: &Facts<'_>, node: &NodeName) -> (Option<Stay>, Option<Instant>) {
         Harm::Offered => return (None, None),
         Harm::Unknown => return (Some(Stay::Unknown), None),
     };
+    let Placement {
+        pods,
+        sessions,
+        is_incomplete,
+        ..
+    } = workload.placement;
+    let has_sessions = sessions != Sessions::None;
+    // The pod that is left is not new, and has its sessions.
+    if has_sessions && is_incomplete {
+        return (Some(Stay::Sessions), None);
+    }
     if let Some(end) = workload.unused_until().filter(|end| now < *end) {
         return (None, Some(end));
     }
-    let Placement { pods, sessions, .. } = workload.placement;
-    let has_sessions = sessions != Sessions::None;
     let lasting = if pods.unready != PodSet::Empty {
         // Replicas that crash or start in turn would pull the IP back and forth.
         Some(Stay::UnreadyPod)

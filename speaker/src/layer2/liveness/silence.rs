@@ -1,10 +1,12 @@
-//! Finds nodes whose kernel is silent on every path. Pure.
+//! Finds nodes whose kernel is silent on the cluster's network. Pure.
 //!
 //! A peer is `down` as soon as its speaker stops replying, but its pods may still serve. So we also
-//! probe the peer's kernel, by TCP at each of its addresses and by ARP or NDP on each shared link. A
+//! probe the peer's kernel, by TCP and by ARP or NDP; [`paths`] says where. A
 //! kernel replies even if its speaker is frozen, has exited or is behind a firewall.
 //!
 //! The more a false alarm costs, the more evidence we wait for: see [`Silence`].
+
+mod paths;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -12,15 +14,16 @@ use std::time::{Duration, Instant};
 
 use ferrolb_core::key::NodeName;
 
+use self::paths::Paths;
 use super::method::{ArpPace, ArpProbes};
+use super::restart::PortAnswer;
 use super::state::State;
 use super::table::Neighbours;
-use super::targets::{Adjacency, WATCHERS, adjacencies};
+use super::targets::Adjacency;
 use super::timers::{
     GONE_REQUEST_INTERVAL, Misses, RETRY_INTERVAL, SILENCE_DETECT_MULT, SLOW_INTERVAL, detect_time,
 };
 use crate::layer2::arp_budget::{ArpBudget, ArpLimit, Share};
-use crate::layer2::election::pair_rank;
 use crate::layer2::links::LanLink;
 use crate::layer2::peers::Peers;
 use crate::layer2::wire::frame::FrameKind;
@@ -59,6 +62,8 @@ pub struct SilenceWatch {
     budget: ArpBudget,
     /// Our default router is silent too, so the fault may be our own.
     pub may_be_cut_off: bool,
+    /// The link on which that router has answered, while we have no live peer.
+    pub router_link: Option<u32>,
 }
 
 #[derive(Debug, Default)]
@@ -68,7 +73,7 @@ struct Kernel {
     misses: Misses,
     /// The missed requests. They take turns on the links that we share with the kernel.
     arp: ArpProbes,
-    shared_links: u32,
+    paths: Paths,
     /// The requests to which we expect replies.
     requested: Vec<Adjacency>,
     /// The kernel has outlived its speaker, so a few lost probes prove nothing.
@@ -77,7 +82,8 @@ struct Kernel {
     silence: Option<Silence>,
     /// Since when the peer has been dead in gossip.
     dead_since: Option<Instant>,
-    is_watched: bool,
+    /// The witness of `paths` has replied since then.
+    is_witnessed: bool,
 }
 
 /// What the watch knows about a node's kernel.
@@ -89,14 +95,6 @@ pub enum KernelSign {
     MayReply,
     /// The kernel does not reply.
     Silent,
-}
-
-/// Where a kernel is probed.
-struct Paths {
-    adjacencies: Vec<Adjacency>,
-    ports: BTreeSet<SocketAddr>,
-    /// Whether we are among the highest ranked live nodes that share a link with the kernel.
-    is_watched: bool,
 }
 
 impl Kernel {
@@ -133,7 +131,8 @@ impl Kernel {
 
     /// Spreads the requests over the silence time, with at least one on each link.
     fn arp_pace(&self, silence_time: Duration) -> ArpPace {
-        let burst = self.shared_links.max(SILENCE_DETECT_MULT);
+        let links = u32::try_from(self.paths.adjacencies.len()).unwrap_or(u32::MAX);
+        let burst = links.max(SILENCE_DETECT_MULT);
         ArpPace {
             burst,
             gap: silence_time / (burst + 2),
@@ -142,7 +141,8 @@ impl Kernel {
     }
 
     /// Counts a request that is sent now, and returns the adjacency whose turn it is.
-    fn request(&mut self, adjacencies: &[Adjacency], now: Instant) -> Option<Adjacency> {
+    fn request(&mut self, now: Instant) -> Option<Adjacency> {
+        let adjacencies = &self.paths.adjacencies;
         let turn = usize::try_from(self.arp.count).ok()?;
         let adjacency = *adjacencies.get(turn.checked_rem(adjacencies.len())?)?;
         self.arp.sent(now);
@@ -162,6 +162,7 @@ impl SilenceWatch {
             kernels: BTreeMap::new(),
             budget: ArpBudget::new(Share::Kernels, arp_limit),
             may_be_cut_off: false,
+            router_link: None,
         }
     }
 
@@ -194,21 +195,28 @@ impl SilenceWatch {
             if kernel.next_probe > Some(now) {
                 continue;
             }
-            let Some(paths) = paths(&self.me, node, peers, links) else {
+            let Some(paths) = Paths::new(&self.me, node, peers, links) else {
                 *kernel = Kernel {
                     next_probe: Some(now + SLOW_INTERVAL),
                     ..Kernel::default()
                 };
                 continue;
             };
-            kernel.is_watched = paths.is_watched;
-            kernel.shared_links = u32::try_from(paths.adjacencies.len()).unwrap_or(u32::MAX);
+            kernel.paths = paths;
             if kernel.probe(silence_time, now) && self.budget.take(1, now) {
-                let adjacency = kernel.request(&paths.adjacencies, now);
-                probes.extend(adjacency.map(KernelProbe::Request));
+                probes.extend(kernel.request(now).map(KernelProbe::Request));
             }
-            let connect = |port| KernelProbe::Connect(node.clone(), port);
-            probes.extend(paths.ports.into_iter().map(connect));
+            let ports = kernel.paths.ports.iter().map(|port| (node.clone(), *port));
+            let witness = kernel
+                .paths
+                .witness
+                .clone()
+                .filter(|_| kernel.dead_since.is_some() && !kernel.is_witnessed);
+            probes.extend(
+                ports
+                    .chain(witness)
+                    .map(|(node, port)| KernelProbe::Connect(node, port)),
+            );
         }
         probes
     }
@@ -237,12 +245,59 @@ impl SilenceWatch {
         }
     }
 
-    /// A node replied to a TCP probe or to a hello.
-    pub fn heard(&mut self, node: &str, at: Instant) {
+    /// A node replied to a hello on one of our links.
+    pub fn hello_answered(&mut self, node: &str, link: u32, at: Instant) {
+        if self
+            .kernels
+            .get(node)
+            .is_some_and(|kernel| !kernel.paths.has_others || kernel.paths.is_on(link))
+        {
+            self.heard(node, at);
+        }
+    }
+
+    /// A node replied to a TCP probe.
+    pub fn port_answered(&mut self, answer: &PortAnswer) {
+        for kernel in self
+            .kernels
+            .values_mut()
+            .filter(|kernel| kernel.dead_since.is_some())
+        {
+            kernel.is_witnessed |= kernel
+                .paths
+                .witness
+                .as_ref()
+                .is_some_and(|(_, port)| *port == answer.address);
+        }
+        let counts = |kernel: &Kernel| {
+            !kernel.paths.has_others || kernel.paths.ports.contains(&answer.address)
+        };
+        if self.kernels.get(&answer.node).is_some_and(counts) {
+            self.heard(&answer.node, answer.at);
+        }
+    }
+
+    /// None unless a node with further networks is silent on the cluster's network. Otherwise, whether a witness or the
+    /// router shows that the fault is that node's, and not ours.
+    #[must_use]
+    pub fn is_cut_off(&self, node: &str) -> Option<bool> {
+        let kernel = self.kernels.get(node).filter(|kernel| {
+            kernel.paths.has_others && kernel.silence == Some(Silence::Confirmed)
+        })?;
+        Some(
+            kernel.is_witnessed
+                || self
+                    .router_link
+                    .is_some_and(|link| kernel.paths.is_on(link)),
+        )
+    }
+
+    fn heard(&mut self, node: &str, at: Instant) {
         if let Some(kernel) = self.kernels.get_mut(node) {
             kernel.misses.reset();
             kernel.arp = ArpProbes::default();
             kernel.has_replied = true;
+            kernel.is_witnessed = false;
             kernel.silence = None;
             kernel.next_probe = Some(at + SLOW_INTERVAL);
         }
@@ -283,7 +338,7 @@ impl SilenceWatch {
         let watched = self
             .kernels
             .iter()
-            .filter(|(_, kernel)| kernel.is_watched && !self.may_be_cut_off);
+            .filter(|(_, kernel)| kernel.paths.is_watched && !self.may_be_cut_off);
         let confirmed = watched.filter(|(_, kernel)| kernel.silence == Some(Silence::Confirmed));
         confirmed.map(|(node, _)| node)
     }
@@ -322,27 +377,6 @@ impl SilenceWatch {
             .filter_map(|kernel| kernel.next_probe)
             .min()
     }
-}
-
-/// The paths to `node`, if `me` shares a link with it.
-fn paths(me: &NodeName, node: &NodeName, peers: &Peers, links: &[LanLink]) -> Option<Paths> {
-    let peer = peers.get(node)?;
-    let own = adjacencies(links, &peer.links);
-    let running = peers.members().running().map(|(other, _)| other);
-    let higher = running.filter(|other| pair_rank(node, other) > pair_rank(node, me));
-    let higher = higher.filter_map(|other| peers.get(other));
-    let mut higher = higher.filter(|other| !adjacencies(&other.links, &peer.links).is_empty());
-    if own.is_empty() {
-        return None;
-    }
-    let gossip = peers.view().members.get(node)?.addr;
-    let on_links = own.iter().filter_map(|adjacency| adjacency.address);
-    let ports = on_links.map(|ip| SocketAddr::new(ip, gossip.port()));
-    Some(Paths {
-        ports: ports.chain([gossip]).collect(),
-        adjacencies: own,
-        is_watched: higher.nth(WATCHERS - 1).is_none(),
-    })
 }
 
 #[cfg(test)]

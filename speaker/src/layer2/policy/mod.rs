@@ -1,7 +1,7 @@
 //! Which IPs to announce on layer 2, and which nodes may own each by policy. Pure.
 //!
 //! `ferrolb_eligibility` judges each node for each Service. This module adds the L2 advertisements,
-//! and the rule that all Services on one IP need one common owner. Links and liveness come later, in
+//! and combines the Services that share an IP. Links and liveness come later, in
 //! `candidates` and `election`.
 
 mod advertisements;
@@ -18,7 +18,9 @@ use ferrolb_core::forwarding::SpreadBy;
 use ferrolb_core::key::NodeName;
 use ferrolb_core::names::AVOID_NODE;
 use ferrolb_core::range::IpRange;
-use ferrolb_eligibility::{Eligibility, NodeFilter, Placement, ServiceView, Transport, Troubles};
+use ferrolb_eligibility::{
+    Eligibility, NodeFilter, NodeView, Placement, ServiceView, Transport, Troubles, Verdicts,
+};
 use ipnet::IpNet;
 
 use advertisements::Advertisements;
@@ -80,17 +82,12 @@ impl Policy {
         self.proxy_lags = lags;
     }
 
-    /// These nodes are only a reserve for these pools. If all `live` nodes lack a gateway, none is worse than another.
-    pub fn set_without_gateway(
-        &mut self,
-        pairs: impl Iterator<Item = (IpAddr, NodeName)>,
-        live: usize,
-    ) {
+    /// These nodes cannot use the gateways of these pools.
+    pub fn set_without_gateway(&mut self, pairs: impl Iterator<Item = (IpAddr, NodeName)>) {
         let mut by_pool = BTreeMap::<_, BTreeSet<_>>::new();
         for (pool, node) in pairs {
             by_pool.entry(pool).or_default().insert(node);
         }
-        by_pool.retain(|_, nodes| nodes.len() < live);
         if by_pool != self.without_gateway {
             self.without_gateway = by_pool;
             self.advertisements = None;
@@ -179,13 +176,35 @@ impl Policy {
     }
 
     fn desired_ip(&self, ip: IpAddr) -> Option<DesiredIp> {
-        let services = self.eligibility.services_of(ip);
-        let of_services: Vec<EligibilityByNode> = services
-            .filter_map(|service| self.nodes_for(service, ip))
-            .collect();
-        (!of_services.is_empty()).then(|| DesiredIp {
+        let mut without_endpoint = BTreeSet::from_iter(self.eligibility.nodes().keys());
+        let mut of_services = BTreeMap::new();
+        for service in self.eligibility.services_of(ip) {
+            let verdicts = self.eligibility.verdicts(service, ip);
+            without_endpoint.retain(|node| verdicts.of(node).lacks_endpoint);
+            of_services.extend(
+                self.nodes_for(service, ip, &verdicts)
+                    .map(|nodes| (&service.key, nodes)),
+            );
+        }
+        let is_selected = |service: &ServiceView, node: &NodeView| {
+            of_services
+                .get(&service.key)
+                .is_some_and(|nodes| nodes.contains_key(&node.name))
+        };
+        let desired = match of_services.len() {
+            0 | 1 => DesiredIp {
+                nodes: of_services.pop_first()?.1,
+                ..DesiredIp::default()
+            },
+            _ => {
+                let ranking = self.eligibility.ranking(ip, is_selected);
+                DesiredIp::shared(of_services.into_values().collect(), &ranking)
+            }
+        };
+        Some(DesiredIp {
             spread: self.spread(ip),
-            ..DesiredIp::shared(of_services)
+            without_endpoint: without_endpoint.into_iter().cloned().collect(),
+            ..desired
         })
     }
 
@@ -209,7 +228,12 @@ impl Policy {
 
     /// The nodes that the advertisements select for one Service, each with the
     /// reason of its Node or endpoints that makes it ineligible.
-    fn nodes_for(&self, service: &ServiceView, ip: IpAddr) -> Option<EligibilityByNode> {
+    fn nodes_for(
+        &self,
+        service: &ServiceView,
+        ip: IpAddr,
+        verdicts: &Verdicts<'_>,
+    ) -> Option<EligibilityByNode> {
         let mut nodes = self
             .advertisements
             .as_ref()?
@@ -219,7 +243,6 @@ impl Policy {
         {
             return None;
         }
-        let verdicts = self.eligibility.verdicts(service, ip);
         let is_udp_only = self
             .eligibility
             .services_of(ip)
@@ -228,13 +251,12 @@ impl Policy {
         for (name, node) in &mut nodes {
             let verdict = verdicts.of(name);
             node.ineligible = verdict.ineligible;
-            node.lacks_endpoint = verdict.lacks_endpoint;
             node.drains_sessions = verdict.is_terminating && is_udp_only;
             node.reserve = verdict.is_terminating && !is_udp_only;
             node.reserve |= service.labels.get(AVOID_NODE) == Some(name);
             node.reserve |=
                 !self.proxy_lags.is_empty() && self.proxy_lags.contains(&(ip, name.clone()));
-            node.reserve |= without_gateway.is_some_and(|nodes| nodes.contains(name));
+            node.lacks_gateway = without_gateway.is_some_and(|nodes| nodes.contains(name));
             node.fitness = self.troubles.fitness(name);
         }
         Some(nodes)

@@ -1,13 +1,13 @@
 //! Whether and how a node may announce an IP, by policy. Pure.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 
 use ferrolb_core::forwarding::SpreadBy;
 use ferrolb_core::ineligible::Ineligible;
 use ferrolb_core::key::NodeName;
-use ferrolb_eligibility::Fitness;
+use ferrolb_eligibility::{Fitness, Served};
 use serde::{Deserialize, Serialize};
 
 use crate::host::interfaces::Patterns;
@@ -56,16 +56,19 @@ pub struct NodeEligibility {
     /// Why it may not announce the IP now.
     pub ineligible: Option<Ineligible>,
     /// The node announces the IP only while no other node can: its endpoints are terminating, kube-proxy
-    /// may not know them yet, the Service avoids the node, or the node cannot use the pool's gateway.
+    /// may not know them yet, or the Service avoids the node.
     #[serde(skip)]
     pub reserve: bool,
     /// The node keeps the IP, but is the last to get it: its terminating endpoints still serve UDP sessions, which a
     /// move would take to other pods.
     #[serde(skip)]
     pub drains_sessions: bool,
-    /// The node has no ready endpoint that it may use, so new clients are better off at the owner.
+    /// The node cannot use the pool's gateway.
     #[serde(skip)]
-    pub lacks_endpoint: bool,
+    pub lacks_gateway: bool,
+    /// How many of the Services that share the IP the node serves by itself.
+    #[serde(skip)]
+    pub services: u16,
     /// How far the node is trusted to forward traffic.
     #[serde(skip)]
     pub fitness: Fitness,
@@ -81,23 +84,25 @@ impl NodeEligibility {
     }
 
     /// Whether it can serve what arrives for the IP: a node that is about to go still does.
-    fn can_serve(&self) -> bool {
-        matches!(
-            self.ineligible,
-            None | Some(Ineligible::Draining { .. } | Ineligible::ShuttingDown)
-        )
+    pub(crate) fn can_serve(&self) -> bool {
+        self.ineligible
+            .as_ref()
+            .is_none_or(Ineligible::still_serves)
     }
 
-    /// For Services that share an IP: what applies to both.
-    fn and(self, other: &Self) -> Self {
-        Self {
-            interfaces: self.interfaces.and(&other.interfaces),
-            score: self.score.saturating_add(other.score),
-            ineligible: self.ineligible.or_else(|| other.ineligible.clone()),
-            reserve: self.reserve || other.reserve,
-            drains_sessions: self.drains_sessions || other.drains_sessions,
-            lacks_endpoint: self.lacks_endpoint || other.lacks_endpoint,
-            fitness: self.fitness,
+    /// For Services that share an IP: what applies to both, or to the only one that the node serves.
+    fn and(self, other: Self) -> Self {
+        match (self.can_serve(), other.can_serve()) {
+            (true, false) => self,
+            (false, true) => other,
+            _ => Self {
+                interfaces: self.interfaces.and(&other.interfaces),
+                score: self.score.saturating_add(other.score),
+                ineligible: self.ineligible.or(other.ineligible),
+                reserve: self.reserve || other.reserve,
+                drains_sessions: self.drains_sessions || other.drains_sessions,
+                ..self
+            },
         }
     }
 }
@@ -114,8 +119,10 @@ pub type DesiredIps = BTreeMap<IpAddr, Arc<DesiredIp>>;
 pub struct DesiredIp {
     /// The nodes that the advertisements select.
     pub nodes: EligibilityByNode,
-    /// No node is eligible for all the Services on the IP that have an eligible node. The nodes that are
-    /// eligible for the most Services may announce the IP.
+    /// The Nodes, selected or not, that have no ready endpoint for any Service. Their new clients go to the owner.
+    #[serde(skip)]
+    pub without_endpoint: BTreeSet<NodeName>,
+    /// No node serves all of the Services that any node serves.
     pub no_common_node: bool,
     /// How the nodes share new connections, if a Service asks for that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -123,23 +130,29 @@ pub struct DesiredIp {
 }
 
 impl DesiredIp {
-    /// Services that share an IP have one owner, which serves all these Services if any node can. A
-    /// Service without an eligible node never takes the IP from the other Services.
-    pub(super) fn shared(services: Vec<EligibilityByNode>) -> Self {
-        let (served, others): (Vec<_>, Vec<_>) = services.into_iter().partition(has_eligible);
-        let (drained, unserved): (Vec<_>, Vec<_>) = others.into_iter().partition(has_serving);
-        let mut groups = [&served, &drained, &unserved].into_iter();
-        let counted = groups.find(|services| !services.is_empty());
-        let nodes = counted.into_iter().flatten().cloned().reduce(both);
-        let mut nodes = nodes.unwrap_or_default();
-        let no_common_node = !served.is_empty() && !has_eligible(&nodes);
-        if no_common_node {
-            nodes.extend(eligible_for_most(&served));
+    /// Every node that serves any of the `services` may own their IP.
+    pub(super) fn shared(
+        services: Vec<EligibilityByNode>,
+        ranking: &BTreeMap<&NodeName, Served>,
+    ) -> Self {
+        let is_served = |nodes: &&EligibilityByNode| nodes.values().any(NodeEligibility::can_serve);
+        let served = services.iter().filter(is_served).count();
+        let mut nodes = EligibilityByNode::new();
+        for (name, node) in services.into_iter().flatten() {
+            let services = ranking.get(&name).map_or(0, |served| served.count);
+            let node = nodes
+                .remove(&name)
+                .into_iter()
+                .fold(node, |later, first| first.and(later));
+            nodes.insert(name, NodeEligibility { services, ..node });
         }
         Self {
+            no_common_node: served > 1
+                && nodes
+                    .values()
+                    .all(|node| usize::from(node.services) < served),
             nodes,
-            no_common_node,
-            spread: None,
+            ..Self::default()
         }
     }
 
@@ -156,37 +169,4 @@ impl DesiredIp {
         let serving = self.nodes.iter().filter(|(_, node)| node.can_serve());
         serving.map(|(node, _)| node)
     }
-}
-
-fn has_eligible(nodes: &EligibilityByNode) -> bool {
-    nodes.values().any(|node| node.ineligible.is_none())
-}
-
-/// Whether any node serves the IP, even a draining node.
-fn has_serving(nodes: &EligibilityByNode) -> bool {
-    nodes.values().any(NodeEligibility::can_serve)
-}
-
-/// The nodes that are eligible for as many of these Services as any node.
-fn eligible_for_most(services: &[EligibilityByNode]) -> EligibilityByNode {
-    let mut counts: BTreeMap<&NodeName, (usize, NodeEligibility)> = BTreeMap::new();
-    for (node, eligibility) in services.iter().flatten() {
-        if eligibility.ineligible.is_none() {
-            let (count, all) = counts.entry(node).or_default();
-            *count += 1;
-            *all = eligibility.clone().and(all);
-        }
-    }
-    let most = counts.values().map(|(count, _)| *count).max();
-    let best = counts.into_iter();
-    let best = best.filter(|(_, (count, _))| Some(*count) == most);
-    best.map(|(node, (_, all))| (node.clone(), all)).collect()
-}
-
-fn both(one: EligibilityByNode, other: EligibilityByNode) -> EligibilityByNode {
-    let both = one.into_iter().filter_map(|(node, eligibility)| {
-        let eligibility = eligibility.and(other.get(&node)?);
-        Some((node, eligibility))
-    });
-    both.collect()
 }

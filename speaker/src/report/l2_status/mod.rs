@@ -20,9 +20,9 @@ use ipnet::IpNet;
 use sha2::{Digest, Sha256};
 
 use crate::layer2::election::Epoch;
-use crate::layer2::policy::Policy;
+use crate::report::sharing::Owner;
 use ferrolb_core::announcement::{ForeignHost, networks_name, silent_nodes_name};
-use ferrolb_core::ineligible::{Ineligible, Unannounced};
+use ferrolb_core::ineligible::Unannounced;
 use ferrolb_core::key::ObjectKey;
 
 /// The longest value of a label.
@@ -79,7 +79,7 @@ pub struct IpStatus {
     pub interfaces: BTreeSet<String>,
     /// Another host uses the IP, or tests it.
     pub conflict: Option<ForeignHost>,
-    /// No node may announce it.
+    /// No node may announce it, or the node announces it only for other Services.
     pub unannounced: Option<Unannounced>,
 }
 
@@ -90,20 +90,27 @@ pub struct Reported {
 }
 
 impl Reported {
-    /// The changes of `node`'s objects after these IPs have changed. `status` returns what to report
+    /// The reported IPs that several Services share.
+    pub fn shared(&self) -> impl Iterator<Item = IpAddr> {
+        self.services
+            .iter()
+            .filter(|(_, services)| services.len() > 1)
+            .map(|(ip, _)| *ip)
+    }
+
+    /// The changes of a node's objects after these IPs have changed. `status` returns what to report
     /// about an IP.
     pub fn update(
         &mut self,
-        node: &str,
+        owner: &Owner<'_>,
         ips: &[IpAddr],
-        policy: &Policy,
         status: impl Fn(IpAddr) -> Option<IpStatus>,
     ) -> L2StatusChanges {
         let mut changes = L2StatusChanges::default();
         let mut services = BTreeSet::new();
         for &ip in ips {
             let is_reported = status(ip).is_some();
-            let now = policy.eligibility.services_of(ip).filter(|_| is_reported);
+            let now = owner.eligibility.services_of(ip).filter(|_| is_reported);
             let now: Box<[ObjectKey]> = now.map(|service| service.key.clone()).collect();
             services.extend(now.iter().cloned());
             let before = if now.is_empty() {
@@ -114,28 +121,26 @@ impl Reported {
             services.extend(before.into_iter().flatten());
         }
         for service in services {
-            let view = policy.eligibility.service(&service);
+            let view = owner.eligibility.service(&service);
             let ips = view.into_iter().flat_map(|view| &view.ips);
             let of_ip = |ip: &IpAddr| {
                 let status = status(*ip)?;
-                let is_left_out = status.announces.is_some()
-                    && policy.desired().get(ip).is_some_and(|ip| ip.no_common_node)
-                    && policy.eligibility.is_left_out(view?, *ip, node);
-                Some((*ip, if is_left_out { left_out(node) } else { status }))
+                // The claim stays in the report, so that it replaces the claim of a dead owner.
+                let left_out = status.announces.and(view);
+                let left_out = left_out.and_then(|view| owner.leaves_out(view, *ip));
+                let unannounced = left_out.or(status.unannounced);
+                Some((
+                    *ip,
+                    IpStatus {
+                        unannounced,
+                        ..status
+                    },
+                ))
             };
             let content = l2_status(&service, ips.filter_map(of_ip));
-            changes.own.insert(name(&service, node), content);
+            changes.own.insert(name(&service, owner.node), content);
         }
         changes
-    }
-}
-
-/// `node` announces the IP only for the Services that share it.
-fn left_out(node: &str) -> IpStatus {
-    let why = [(node.to_owned(), Ineligible::NoCommonNode)].into();
-    IpStatus {
-        unannounced: Some(Unannounced::new(&why)),
-        ..IpStatus::default()
     }
 }
 

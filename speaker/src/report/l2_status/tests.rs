@@ -5,10 +5,11 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use super::{IpStatus, L2StatusChanges, Reported, label, name};
 use crate::layer2::policy::Policy;
+use crate::report::sharing::Owner;
 use ferrolb_core::ineligible::Unannounced;
 use ferrolb_core::key::ObjectKey;
 use ferrolb_core::mac::Mac;
-use ferrolb_eligibility::ServiceView;
+use ferrolb_eligibility::{Endpoint, ServiceView, SliceView};
 
 const MAC: Mac = Mac([2, 0, 0, 0, 0, 9]);
 
@@ -55,7 +56,24 @@ fn changes(reported: &mut Reported, ips: &[u8], all: &[(u8, IpStatus)]) -> L2Sta
         let found = all.iter().find(|(last, _)| ip(*last) == of);
         found.map(|(_, status)| status.clone())
     };
-    reported.update("a", &ips, &cluster(), status)
+    let mut cluster = cluster();
+    for service in ["web", "dns"].map(key) {
+        let (key, serving) = (service.clone(), vec![Endpoint::new(None, false)]);
+        cluster.eligibility.apply_slice(SliceView {
+            service,
+            key,
+            ipv6: false,
+            serving,
+            pods: Default::default(),
+        });
+    }
+    let owner = Owner {
+        node: "a",
+        eligibility: &cluster.eligibility,
+        is_dead: &|_| false,
+        passes: &|_, _| false,
+    };
+    reported.update(&owner, &ips, status)
 }
 
 #[test]

@@ -74,6 +74,7 @@ impl Scene {
         let desired = DesiredIp {
             nodes: selected.into(),
             no_common_node: false,
+            without_endpoint: [].into(),
             spread: None,
         };
         Self {

@@ -99,6 +99,7 @@ pub(crate) fn desired(stations: usize, ips: &[IpAddr]) -> DesiredIps {
     let desired = DesiredIp {
         nodes: nodes.collect(),
         no_common_node: false,
+        without_endpoint: [].into(),
         spread: None,
     };
     ips.iter().map(|ip| (*ip, desired.clone().into())).collect()

@@ -2,7 +2,7 @@
 //! fake: what a member publishes arrives with the next step.
 
 use std::collections::BTreeSet;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -11,6 +11,7 @@ use ferrolb_speaker::gossip::{Member, View};
 use ferrolb_speaker::layer2::agent::{Agent, Note, Output};
 use ferrolb_speaker::layer2::election::Action;
 use ferrolb_speaker::layer2::links::LanLink;
+use ferrolb_speaker::layer2::liveness::restart::{PortAnswer, PortState};
 use ferrolb_speaker::layer2::wire::answer::answer;
 use ferrolb_speaker::layer2::wire::frame::Frame;
 use ferrolb_speaker::layer2::wire::hello::{HelloAnswer, HelloForm};
@@ -19,7 +20,6 @@ use rand::{RngExt, SeedableRng};
 use rand_xorshift::XorShiftRng;
 
 use crate::harness::digest::Digest;
-use crate::harness::member::gossip_address;
 use crate::harness::probe_meter::ProbeMeter;
 use crate::harness::scene::{self, DETECTION};
 use crate::harness::size::Mode;
@@ -69,6 +69,10 @@ fn link((station, lan): Port) -> LanLink {
     }
 }
 
+fn gossip_address(station: u8) -> SocketAddr {
+    ([10, GOSSIP, 0, station + 1], 9618).into()
+}
+
 fn ip(lan: u8, number: u8) -> IpAddr {
     [10, lan, 1, number].into()
 }
@@ -84,11 +88,14 @@ impl Site {
         let mode = Mode::of_seed(1);
         let node = |station: u8| {
             let mut agent = Agent::new(settings(station.into(), mute_after), now);
-            agent.expect_peers((0..stations.into()).map(gossip_address).collect());
+            agent.expect_peers((0..stations).map(gossip_address).collect());
             agent.links_changed(LANS.map(|lan| link((station, lan))).into(), now);
             Node {
                 agent,
-                published: Arc::new(member(station.into(), mode)),
+                published: Arc::new(Member {
+                    addr: gossip_address(station),
+                    ..member(station.into(), mode)
+                }),
                 view: View::default(),
             }
         };
@@ -189,6 +196,20 @@ impl Site {
                     });
                 }
             }
+            Output::CheckPort { node, address } => {
+                if let IpAddr::V4(ip) = address.ip()
+                    && let [_, lan, _, host] = ip.octets()
+                    && self.connects([from, host - 1], lan)
+                {
+                    let (state, at) = (PortState::Listening, self.now);
+                    self.nodes[index].agent.port_answered(&PortAnswer {
+                        node,
+                        address,
+                        state,
+                        at,
+                    });
+                }
+            }
             Output::Send(_, frame) => self.carry(&frame),
             Output::Note(Note::Action { action, .. }) => {
                 self.takeovers += usize::from(matches!(action, Action::TakeOver { .. }));
@@ -237,20 +258,48 @@ impl Site {
 }
 
 #[test]
-fn the_ips_behind_a_dead_port_move_and_those_on_the_other_lan_stay() {
-    for (stations, lan, other) in [(3, 1, 2), (3, 2, 1), (10, 1, 2), (10, 2, 1)] {
+fn a_dead_port_loses_its_ips_and_a_node_without_the_clusters_network_loses_all() {
+    for (stations, lan) in [(3, 1), (3, 2), (10, 1), (10, 2)] {
         let mut site = Site::new(stations, &[]);
-        let (before, others) = (site.owners(lan), site.owners(other));
-        site.set_dead(&[(before[0], lan)]);
-        site.run(SECOND * 3 / 5);
-        let after = site.owners(lan);
-        let mut both = before.iter().zip(&after);
-        assert!(both.all(|(old, new)| old == new || *old == before[0]));
+        let before = LANS.map(|lan| site.owners(lan));
+        let failed = before[1][0];
+        site.set_dead(&[(failed, lan)]);
+        site.run(if lan == GOSSIP {
+            SECOND
+        } else {
+            SECOND * 3 / 5
+        });
+        let after = LANS.map(|lan| site.owners(lan));
+        for (of, (before, after)) in LANS.into_iter().zip(before.iter().zip(&after)) {
+            let moves = |old: &u8| *old == failed && (lan == GOSSIP || lan == of);
+            assert!(
+                before
+                    .iter()
+                    .zip(after)
+                    .all(|(old, new)| (old != new) == moves(old)),
+                "{before:?} to {after:?}"
+            );
+        }
         // Longer than the others wait until they probe the IPs of a member that gossip has lost.
         site.run(SECOND * 35);
         site.set_dead(&[]);
         site.run(SECOND * 2);
-        assert_eq!((site.owners(lan), site.owners(other)), (after, others));
+        assert_eq!(LANS.map(|lan| site.owners(lan)), after);
+    }
+}
+
+#[test]
+fn the_other_lan_keeps_its_owners_while_the_clusters_network_is_down_for_all() {
+    for stations in [2, 3] {
+        let mut site = Site::new(stations, &[]);
+        let before = site.owners(2);
+        site.set_dead(&Vec::from_iter(
+            (0..stations).map(|station| (station, GOSSIP)),
+        ));
+        for _ in 0..40 {
+            site.run(SECOND);
+            assert_eq!(site.owners(2), before);
+        }
     }
 }
 
@@ -262,11 +311,10 @@ fn they_do_so_too_if_the_port_had_gossip_and_the_other_lan_drops_plain_hellos() 
             .extend((0..3).map(|station| (station, 2)));
         site.drop_arp_hellos = false;
         site.run(SECOND * 10);
-        let others = site.owners(2);
         site.set_dead(&[(owner, GOSSIP)]);
         site.run(SECOND * 6);
         assert!(!site.owners(GOSSIP).contains(&owner));
-        assert_eq!(site.owners(2), others);
+        assert!(!site.owners(2).contains(&owner));
     }
 }
 

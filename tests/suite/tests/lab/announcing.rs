@@ -8,3 +8,4 @@ pub(crate) mod one_pod;
 pub(crate) mod phones;
 pub(crate) mod placement;
 pub(crate) mod reasons;
+pub(crate) mod sharing;

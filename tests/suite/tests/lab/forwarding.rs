@@ -18,6 +18,7 @@ pub(crate) mod source_filter;
 pub(crate) mod source_ranges;
 pub(crate) mod spread;
 pub(crate) mod terminating;
+pub(crate) mod two_nics;
 pub(crate) mod vlan;
 
 use std::io::Write;

@@ -46,6 +46,7 @@ fn vlan_without_an_address_carries_the_ips_that_it_is_selected_for() {
     let selected = DesiredIp {
         nodes: [("a".to_owned(), on_vlan)].into(),
         no_common_node: false,
+        without_endpoint: [].into(),
         spread: None,
     };
     agent.desired_changed(vec![(far, Some(Arc::new(selected)))]);

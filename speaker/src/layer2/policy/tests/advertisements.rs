@@ -162,13 +162,14 @@ fn sharing(web: &str, dns: &str) -> Policy {
 }
 
 #[test]
-fn services_sharing_an_ip_are_announced_where_both_may_be() {
+fn a_node_that_serves_both_services_of_an_ip_gets_what_applies_to_both() {
     let mut policy = sharing(
         "interfaces: [eth*], preferredNodeSelectors: [{weight: 2, preference: {}}]",
         "interfaces: [eth1, bond0], nodeSelectors: [{matchLabels: {name: b}}], \
          preferredNodeSelectors: [{weight: 3, preference: {}}]",
     );
-    assert_eq!(candidates(&mut policy), ["b"]);
+    let nodes = desired(&mut policy)[&IP].nodes.values();
+    assert_eq!(Vec::from_iter(nodes.map(|node| node.services)), [1, 2, 1]);
     assert_eq!(allowed(&mut policy, "b"), ["eth1"]);
     assert_eq!(scores(&mut policy)["b"], 5);
     assert!(!desired(&mut policy)[&IP].no_common_node);

@@ -107,16 +107,3 @@ fn avoided_node_is_in_reserve() {
     policy.eligibility.apply_service(web);
     assert_eq!(nodes(&mut policy, start), ["a", "b?", "c"]);
 }
-
-#[test]
-fn a_node_without_the_gateway_is_in_reserve_unless_no_node_has_it() {
-    let now = Instant::now();
-    let mut policy = served_by_a(now);
-    policy.eligibility.apply_service(service("web", false));
-    policy.update(now);
-    for (without, expected) in [(1, ["a?", "b", "c"]), (3, ["a", "b", "c"])] {
-        let pairs = ["a", "b", "c"].map(|node| ([192, 0, 2, 0].into(), node.to_owned()));
-        policy.set_without_gateway(pairs.into_iter().take(without), 3);
-        assert_eq!(nodes(&mut policy, now + LAG * 2), expected);
-    }
-}

@@ -22,7 +22,16 @@ fn sharing(services: &[Shared<'_>]) -> Policy {
 
 const ALL: &[&str] = &["a", "b", "c"];
 
-/// Services that share an IP, and the nodes that may announce it.
+/// The nodes that may announce the IP, and serve the most Services.
+fn best(policy: &mut Policy) -> Vec<String> {
+    let mut names = candidates(policy);
+    let nodes = &desired(policy)[&IP].nodes;
+    let most = nodes.values().map(|node| node.services).max();
+    names.retain(|name| Some(nodes[name].services) == most);
+    names
+}
+
+/// Services that share an IP, and the nodes that rank first.
 const CASES: [(&str, &[Shared<'_>], &[&str]); 10] = [
     (
         "one without ready endpoints",
@@ -85,10 +94,24 @@ const CASES: [(&str, &[Shared<'_>], &[&str]); 10] = [
 #[test]
 fn what_one_service_lacks_takes_the_ip_from_no_other() {
     for (what, services, expected) in CASES {
-        assert_eq!(candidates(&mut sharing(services)), expected, "{what}");
+        assert_eq!(best(&mut sharing(services)), expected, "{what}");
         let reversed: Vec<_> = services.iter().copied().rev().collect();
-        assert_eq!(candidates(&mut sharing(&reversed)), expected, "{what}");
+        assert_eq!(best(&mut sharing(&reversed)), expected, "{what}");
     }
+}
+
+#[test]
+fn every_node_with_any_pod_is_a_candidate_and_the_others_pass_their_clients_on() {
+    let mut policy = sharing(&[
+        ("web", true, Some(&["a", "b"])),
+        ("mail", true, Some(&["b"])),
+    ]);
+    assert_eq!(candidates(&mut policy), ["a", "b"]);
+    assert_eq!(best(&mut policy), ["b"]);
+    assert_eq!(
+        Vec::from_iter(&desired(&mut policy)[&IP].without_endpoint),
+        ["c"]
+    );
 }
 
 #[test]

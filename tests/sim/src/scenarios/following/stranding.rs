@@ -106,6 +106,19 @@ fn a_shared_address_returns_to_the_node_with_the_most_services() {
     });
 }
 
+#[test]
+fn a_neighbours_rollout_moves_no_address_with_udp_sessions() {
+    on_seeds(2, |seed| {
+        let mut app = App::new(size(Mode::Forwarding), seed);
+        app.edit("game", |service| service.transport = Transport::Udp);
+        app.list("game", "x1");
+        app.world.run(SECOND);
+        app.pods("a0-,,b0?,b0,b0-,", SECOND);
+        app.world.run(SECOND * 40);
+        app.expect_moves(&[])
+    });
+}
+
 /// The blue pod goes on running, and has connections through the owner.
 #[test]
 fn without_forwarding_a_change_of_the_selector_moves_no_address() {

@@ -58,6 +58,41 @@ pub(crate) fn follow_a_planned_move(fixture: &Fixture) -> Result<(), Failure> {
     fixture.unexpose()
 }
 
+/// The phone asks from one address, goes on with a second address, and loses the first.
+pub(crate) fn follow_with_a_new_ipv6_address(fixture: &Fixture) -> Result<(), Failure> {
+    let lab = &fixture.lab;
+    let address = |verb, host| {
+        fixture.on(
+            PHONE,
+            &format!("ip address {verb} fd77::{host}/64 dev eth0 nodad"),
+        )
+    };
+    address("add", "a")?;
+    let ip = used_by_phone(fixture)?[1];
+    let owner = expect_owner(lab, ip, |_| true)?;
+    // The entry must not be probed again, because that would tell the owner another address.
+    fixture.on(
+        PHONE,
+        "sysctl net.ipv6.neigh.eth0.delay_first_probe_time=600",
+    )?;
+    let known = metric(lab, owner, KNOWN)?;
+    address("add", "b")?;
+    address("delete", "a")?;
+    fixture.on(
+        PHONE,
+        &format!("curl -gfsSm2 --interface fd77::b http://[{ip}]/"),
+    )?;
+    fixture.wait("the second address", || {
+        ensure(metric(lab, owner, KNOWN)? > known, String::new)
+    })?;
+    exclude(lab, owner, true)?;
+    follows(fixture, ip, owner)?;
+    exclude(lab, owner, false)?;
+    address("delete", "b")?;
+    fixture.on(PHONE, "sysctl net.ipv6.neigh.eth0.delay_first_probe_time=5")?;
+    fixture.unexpose()
+}
+
 /// No speaker that runs at the end has heard a request of the phone.
 pub(crate) fn follow_a_death_after_a_rollout(fixture: &Fixture) -> Result<(), Failure> {
     let lab = &fixture.lab;
@@ -124,9 +159,16 @@ pub(crate) fn are_passed_on_by_the_former_owner(fixture: &Fixture) -> Result<(),
         is_served_from(lab, ip, node)?;
     }
     let sessions = Sessions::open(&phone::namespace(lab), ip)?;
-    let seen = source_seen_by_pod(lab, ip)?;
+    let seen = ask(lab, ip, b"client")?;
     let own = Network::Lan.v4(plan::PHONE);
     ensure(seen.contains(&own), || seen)?;
+    // The datagram has no DF bit, and fits the LAN but not the pods' network.
+    fixture.on(PHONE, "sysctl net.ipv4.ip_no_pmtu_disc=1")?;
+    fixture.on("node-3", "ip link set cni0 mtu 1400")?;
+    let large = ask(lab, ip, &[b'x'; 1_460]);
+    fixture.on("node-3", "ip link set cni0 mtu 1500")?;
+    fixture.on(PHONE, "sysctl net.ipv4.ip_no_pmtu_disc=0")?;
+    large?;
     let breaks = sessions.finish();
     ensure(breaks == [0, 0], || format!("{breaks:?} sessions broke"))?;
     phone::forget(lab)?;
@@ -144,11 +186,11 @@ fn is_served_from(lab: &Lab, ip: Ipv4Addr, node: u8) -> Result<(), Failure> {
     Ok(())
 }
 
-fn source_seen_by_pod(lab: &Lab, ip: Ipv4Addr) -> Result<String, Failure> {
+fn ask(lab: &Lab, ip: Ipv4Addr, question: &[u8]) -> Result<String, Failure> {
     let ask = || -> std::io::Result<String> {
         let socket = std::net::UdpSocket::bind("0.0.0.0:0")?;
         socket.set_read_timeout(Some(TIMEOUT))?;
-        socket.send_to(b"client", (ip, 8082))?;
+        socket.send_to(question, (ip, 8082))?;
         let mut answer = [0; 512];
         let length = socket.recv(&mut answer)?;
         Ok(String::from_utf8_lossy(&answer[..length]).into_owned())

@@ -158,6 +158,8 @@ pub(crate) fn shares_with_other_pods(fixture: &Fixture) -> Result<(), Failure> {
     fixture.wait("both Services", || fetch(25).and_then(|_| fetch(8080)))?;
 
     one_pod::roll_out(lab, 3, Strategy::RollingUpdate)?;
+    fixture.wait("both Services", || fetch(25).and_then(|_| fetch(8080)))?;
+    forwarding::turn_off(lab)?;
     let owner = expect_owner(lab, ip.into(), |_| true)?;
     let (served, left_out) = if owner == 2 {
         ("mail", "web")
@@ -179,7 +181,9 @@ pub(crate) fn shares_with_other_pods(fixture: &Fixture) -> Result<(), Failure> {
         "--for=condition=ferrolb.io/Announced",
     ])?;
     lab.kubectl(["delete", "pod/web"])?;
-    Ok(one_pod::delete(lab)?)
+    shows(fixture, "explain mail", "problem: NoEndpoint")?;
+    one_pod::delete(lab)?;
+    Ok(forwarding::turn_on(lab)?)
 }
 
 /// The Service publishes the dead pod for as long as its node is off.

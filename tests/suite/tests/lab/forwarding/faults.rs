@@ -1,8 +1,11 @@
 //! Where a node cannot forward, traffic flows as without the option, and an Event names the cause.
 
 use std::net::IpAddr;
+use std::time::Duration;
 
 use ferrolb_lab::forwarding::{self, expect_owner};
+use ferrolb_lab::one_pod::{self, Strategy};
+use ferrolb_lab::probe::{Probe, Target};
 use ferrolb_lab::{bgp, observe};
 
 use super::spread::are_served_by;
@@ -10,6 +13,7 @@ use super::{ALL, SPEAKERS, apply_without_rollout, own_table, ping};
 use crate::cli::shell;
 use crate::harness::failure::{Failure, ensure};
 use crate::harness::fixture::{Fixture, NAMESPACE, checkout, note};
+use crate::outages::failover::TIMEOUT;
 
 pub(crate) fn all(fixture: &Fixture) -> Result<(), Failure> {
     let ip = observe::wait_for_ip(&fixture.lab, NAMESPACE, "echo")?.into();
@@ -131,4 +135,39 @@ fn abandoned_tables(fixture: &Fixture, ip: IpAddr) -> Result<(), Failure> {
     ensure(ping(fixture, ip).is_err(), || {
         "ping is still answered".to_owned()
     })
+}
+
+/// The only pod of a `Local` Service moves to a node whose forwarder hangs, and whose rules name the former owner.
+pub(crate) fn a_hanging_forwarder_is_restarted(fixture: &Fixture) -> Result<(), Failure> {
+    let lab = &fixture.lab;
+    one_pod::roll_out(lab, 1, Strategy::Recreate)?;
+    let ip = one_pod::expose(
+        lab,
+        "web",
+        &[r#"--overrides={"spec":{"externalTrafficPolicy":"Local"}}"#],
+    )?;
+    forwarding::expect_ready_for_pauses(lab)?;
+    let probe = Probe::start(&lab.client_namespace(), Target::http((ip, 8080)))?;
+    fixture.on("node-2", "kill -STOP $(pidof ferrolb-forwarder)")?;
+    let explained = std::thread::scope(|scope| {
+        let rollout = scope.spawn(|| one_pod::roll_out(lab, 2, Strategy::RollingUpdate));
+        let explain = "kubectl ferrolb explain demo/echo";
+        let explained = shell::answers(
+            fixture,
+            explain,
+            0,
+            &["no reply from the forwarder on node-2"],
+        );
+        rollout
+            .join()
+            .is_ok_and(|rolled| rolled.is_ok())
+            .then_some(explained)
+    });
+    explained.ok_or_else(|| Failure::new("the rollout failed"))??;
+    probe.expect("the new pod", TIMEOUT, |by| by.node == "node-2")?;
+    probe.expect_further(20, TIMEOUT)?;
+    let failing = probe.finish()?.failing;
+    note(&format!("requests failed for {failing:.1?}"));
+    ensure(failing < Duration::from_secs(15), String::new)?;
+    Ok(one_pod::delete(lab)?)
 }

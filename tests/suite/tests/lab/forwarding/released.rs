@@ -1,17 +1,19 @@
 //! The way back to the previous release, and the upgrade from it.
 
 use std::net::IpAddr;
+use std::time::Duration;
 
 use ferrolb_lab::forwarding::{self, exclude, expect_owner, expect_serving};
 use ferrolb_lab::lab::FailureMode;
 use ferrolb_lab::one_pod::{self, Strategy};
+use ferrolb_lab::pauses::Pause;
 use ferrolb_lab::progress::Stderr;
 use ferrolb_lab::{connections, netns, plan, tools};
 
 use super::site::{FAILING, HERE, Site, answers, reaches};
 use super::{ALL, apply_without_rollout, breaks_nothing, expose_both_policies};
 use crate::harness::failure::{Failure, ensure};
-use crate::harness::fixture::{Fixture, SYSTEM, checkout};
+use crate::harness::fixture::{Fixture, SYSTEM, checkout, note};
 
 /// Each release's forwarder must find the trails of the other.
 pub(crate) fn both_ways(fixture: &Fixture) -> Result<(), Failure> {
@@ -74,6 +76,45 @@ fn there_and_back(fixture: &Fixture, ips: &[IpAddr], earlier: &str) -> Result<()
         })?;
     }
     Ok(forwarding::expect_active(lab)?)
+}
+
+/// Node 1 has the previous release, and then node 2 too. Each speaker stalls while it owns an address.
+pub(crate) fn a_stall_in_a_rollout_breaks_nothing(fixture: &Fixture) -> Result<(), Failure> {
+    let lab = &fixture.lab;
+    let release = tools::release(tools::PREVIOUS_RELEASE, &Stderr::new())?;
+    lab.add_release(&release)?;
+    let ips = expose_both_policies(fixture)?;
+    apply_without_rollout(fixture, &release.manifests.to_string_lossy())?;
+    for old in [1, 2] {
+        fixture.kubectl(&format!(
+            "-n {SYSTEM} delete {}",
+            fixture.pods("speaker", Some(old))?[0]
+        ))?;
+        forwarding::expect_ready_for_pauses(lab)?;
+        for node in [old, 3] {
+            let others = || ALL.into_iter().filter(move |other| *other != node);
+            others().try_for_each(|other| exclude(lab, other, true))?;
+            ips.iter()
+                .try_for_each(|ip| expect_owner(lab, *ip, |owner| owner == node).map(drop))?;
+            others().try_for_each(|other| exclude(lab, other, false))?;
+            breaks_nothing(
+                fixture,
+                &format!("{old} old speakers, and a stall on node {node}"),
+                &ips,
+                || {
+                    Pause::Speaker.of(lab, node, Duration::from_secs(2))?;
+                    forwarding::expect_ready_for_pauses(lab)?;
+                    let owners = ips.iter().map(|ip| expect_owner(lab, *ip, |_| true));
+                    note(&format!(
+                        "owners afterwards: {:?}",
+                        owners.collect::<Result<Vec<_>, _>>()?
+                    ));
+                    Ok(())
+                },
+            )?;
+        }
+    }
+    Ok(())
 }
 
 /// Each release must end the detours and resets that the other has written.

@@ -19,7 +19,7 @@ use crate::harness::failure::{Failure, ensure};
 use crate::harness::fixture::{Fixture, SYSTEM, configuration, service};
 
 const PAGE: &str = "docs/vlan.md";
-const GATEWAYS: &str = "10.79.0.254, 'fd79::254'";
+pub(super) const GATEWAYS: &str = "10.79.0.254, 'fd79::254'";
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The page's commands, and as a control the same pool without its annotation.
@@ -38,7 +38,7 @@ pub(crate) fn works_as_documented(fixture: &Fixture) -> Result<(), Failure> {
         let parts = [
             "note: AsymmetricPath",
             "arrive on eth1",
-            r#"gateways: ["10.79.0.1"]"#,
+            "router's address on eth1",
         ];
         answers(fixture, &format!("{command} || true"), 0, &parts)?;
     }
@@ -55,14 +55,19 @@ pub(crate) fn works_as_documented(fixture: &Fixture) -> Result<(), Failure> {
     Ok(firewall::remove(lab)?)
 }
 
-fn configure(fixture: &Fixture, gateways: &str) -> Result<(), Failure> {
+pub(super) fn configure(fixture: &Fixture, gateways: &str) -> Result<(), Failure> {
     fixture.apply(&configuration(&format!(
         "- {{name: vlan, addresses: [10.79.0.240-10.79.0.250, 'fd79::240-fd79::250'], autoAssign: false, gateways: [{gateways}]}}\n"
     )))
 }
 
 /// Creates a dual-stack Service for TCP and UDP with the last part `host`, and waits until its addresses answer.
-fn expose(fixture: &Fixture, host: u8, pods: &str, policy: &str) -> Result<[IpAddr; 2], Failure> {
+pub(super) fn expose(
+    fixture: &Fixture,
+    host: u8,
+    pods: &str,
+    policy: &str,
+) -> Result<[IpAddr; 2], Failure> {
     let ips = [plan::Network::Spare.v4(host), plan::Network::Spare.v6(host)];
     let mut object = service(&format!("vlan-{host}"), pods, policy);
     object["metadata"]["annotations"] = json!({"ferrolb.io/loadBalancerIPs": ips.join(",")});
@@ -80,7 +85,7 @@ fn expose(fixture: &Fixture, host: u8, pods: &str, policy: &str) -> Result<[IpAd
 }
 
 /// Ten connections, each of which carries a megabyte.
-fn download(fixture: &Fixture, client: &str, ip: IpAddr) -> Result<String, Failure> {
+pub(super) fn download(fixture: &Fixture, client: &str, ip: IpAddr) -> Result<String, Failure> {
     let server = SocketAddr::new(ip, 80);
     let curl = format!("curl -fgsSm3 http://{server}/large >/dev/null");
     fixture.on(client, &format!("for _ in $(seq 10); do {curl}; done"))
@@ -214,7 +219,7 @@ pub(crate) fn names_mistakes(fixture: &Fixture) -> Result<(), Failure> {
     answers(
         fixture,
         "kubectl ferrolb status",
-        0,
+        4,
         &[
             "GatewayUnusable",
             "node-1, node-2, node-3",

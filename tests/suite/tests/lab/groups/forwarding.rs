@@ -2,11 +2,10 @@
 
 use ferrolb_lab::lab::Options;
 
-use crate::announcing::one_pod;
-use crate::announcing::placement;
+use crate::announcing::{one_pod, phones, placement, sharing};
 use crate::forwarding::{
     both_policies, detour, faults, flannel, flows, iptables, keep, orphans, outage, pauses,
-    policy_local, reboot, released, reload, source_filter, source_ranges, spread, vlan,
+    policy_local, reboot, released, reload, source_filter, source_ranges, spread, two_nics, vlan,
 };
 use crate::harness::definition::{Test, in_layout, in_own_lab, once};
 use crate::hosts::layouts;
@@ -96,6 +95,49 @@ pub(super) const TESTS: &[Test] = &[
         "one_pod_is_as_documented",
         one_pod::is_as_documented,
         pauses::nodes::<3>,
+    ),
+    in_own_lab(
+        "sharing_in_planned_work",
+        sharing::the_recipe_survives_rollouts_and_drains,
+        pauses::nodes::<3>,
+    ),
+    in_own_lab(
+        "sharing_in_failures",
+        sharing::the_recipe_survives_failures,
+        pauses::nodes::<3>,
+    ),
+    in_own_lab(
+        "two_nics_cut_off",
+        two_nics::a_node_without_its_cluster_is_avoided,
+        pauses::nodes::<3>,
+    ),
+    in_own_lab(
+        "two_nics_failovers",
+        two_nics::the_main_lan_fails_over_as_ever,
+        Options::default,
+    ),
+    in_own_lab(
+        "two_nics_replies",
+        two_nics::replies_take_the_way_of_their_requests,
+        Options::default,
+    ),
+    in_own_lab(
+        "two_nics_gateway_faults",
+        two_nics::only_a_faulty_gateway_is_reported,
+        Options::default,
+    ),
+    in_own_lab(
+        "previous_release_stalls",
+        released::a_stall_in_a_rollout_breaks_nothing,
+        pauses::nodes::<3>,
+    ),
+    once(
+        "hanging_forwarder",
+        faults::a_hanging_forwarder_is_restarted,
+    ),
+    once(
+        "a_phone_follows_with_a_new_ipv6_address",
+        phones::follow_with_a_new_ipv6_address,
     ),
     in_own_lab("pauses_of_two", pauses::two_kinds, pauses::nodes::<2>),
     in_own_lab("pauses_of_six", pauses::ten_in_a_row, pauses::nodes::<6>),

@@ -30,6 +30,7 @@ pub(crate) fn inside() {
             ranges: vec![ip(KEPT)..=ip(KEPT)],
             gateway: ip("192.0.2.1"),
             link: narrow.clone(),
+            neighbours: None,
         }],
         uplinks: vec![wide, narrow],
         ..PoolRules::default()
