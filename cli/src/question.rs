@@ -64,7 +64,11 @@ impl Question {
                 }
                 lists::services(&snapshot, filter)
             }
-            Self::Pools => lists::pools(&snapshot(reader, &[Part::Controller], None).await?),
+            Self::Pools => {
+                let mut snapshot = snapshot(reader, &[Part::Controller], None).await?;
+                pods::ask_about_gateways(reader, &mut snapshot).await;
+                lists::pools(&snapshot)
+            }
             Self::Nodes => {
                 let parts = [Part::Nodes, Part::Speakers, Part::Bgp];
                 lists::nodes(&snapshot(reader, &parts, None).await?)

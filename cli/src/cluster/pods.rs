@@ -99,6 +99,18 @@ async fn state<T: DeserializeOwned>(reader: &Reader<'_>, pod: &Pod, path: &str) 
     )
 }
 
+/// Only the speakers know whether a gateway answers.
+pub(crate) async fn ask_about_gateways(reader: &Reader<'_>, snapshot: &mut Snapshot) {
+    let mut pools = snapshot
+        .config()
+        .into_iter()
+        .flat_map(|config| &config.pools);
+    if pools.any(|pool| !pool.gateways.is_empty()) {
+        let all = snapshot.install.pods(Component::Speaker).collect();
+        snapshot.speakers = speakers(reader, all, &excerpt([])).await;
+    }
+}
+
 /// Asks the speakers that have a choice of links where they announce one address of each pool and family. An excerpt
 /// has room for 16 addresses.
 pub(crate) async fn ask_about_pools(reader: &Reader<'_>, snapshot: &mut Snapshot) {

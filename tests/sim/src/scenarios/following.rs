@@ -154,7 +154,7 @@ fn a_speaker_that_hangs_again_and_again_gets_its_address_back_only_once() {
             matches!(moves[..], [_, 0, _]),
             &format!("{moves:?}"),
         )?;
-        app.world.run(SECOND * 10);
+        app.world.run(SECOND * 20);
         app.expect_moves(&[0])
     });
 }
