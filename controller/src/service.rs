@@ -12,6 +12,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use ferrolb_api::former::Former;
 use ferrolb_api::reason::Reason;
 use ferrolb_api::tenure::Tenure;
 use ferrolb_core::key::ObjectKey;
@@ -70,6 +71,8 @@ pub struct ServiceView {
     pub announced: Option<ObservedCondition>,
     /// The recorded tenure of each address, in ascending order of addresses.
     pub tenures: Vec<(IpAddr, Tenure)>,
+    /// The addresses that the Service has lost, the earliest loss first.
+    pub formers: Box<[Former]>,
     /// The IPs of `status.loadBalancer.ingress`, in order.
     pub status: Vec<IpAddr>,
     /// Whether each entry of the status is an IP in `ipMode` VIP, as we write it.
@@ -103,7 +106,10 @@ impl ServiceView {
     /// Whether the status has a condition of FerroLB.
     #[must_use]
     pub fn has_condition(&self) -> bool {
-        self.allocated.is_some() || self.announced.is_some() || !self.tenures.is_empty()
+        self.allocated.is_some()
+            || self.announced.is_some()
+            || !self.tenures.is_empty()
+            || !self.formers.is_empty()
     }
 
     /// Drops the labels and annotations of a Service that is not relevant.

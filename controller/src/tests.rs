@@ -40,6 +40,7 @@ pub(crate) fn service(place: &str) -> ServiceView {
         allocated: None,
         announced: None,
         tenures: Vec::new(),
+        formers: Box::default(),
         status: Vec::new(),
         ingress_is_canonical: true,
         status_writer: None,

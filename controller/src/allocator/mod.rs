@@ -14,6 +14,7 @@ mod named;
 mod pool;
 mod quarantine;
 mod refusal;
+mod renumbering;
 mod requests;
 mod reserved;
 mod role;
@@ -53,6 +54,9 @@ pub struct Allocator {
     former: Former,
     pub(crate) groups: Groups,
     pub(crate) requests: Requests,
+    remembered: Requests,
+    /// The pools before the last change of the configuration.
+    previous: Vec<Pool>,
     /// Addresses that another host uses or tests, with that host.
     quarantine: BTreeMap<IpAddr, ForeignHost>,
     /// Addresses that have another role.
@@ -85,6 +89,8 @@ impl Allocator {
         self.openings = before.openings;
         self.former = before.former;
         self.requests = before.requests;
+        self.remembered = before.remembered;
+        self.previous = before.pools.into_iter().map(|pool| pool.config).collect();
         self.revision = before.revision + 1;
         for (ip, host) in before.quarantine {
             self.quarantine(ip, host);
@@ -100,7 +106,13 @@ impl Allocator {
             }
         }
         self.update_all_named();
-        for ip in [self.former.addresses(), self.requests.addresses()].concat() {
+        for ip in [
+            self.former.addresses(),
+            self.requests.addresses(),
+            self.remembered.addresses(),
+        ]
+        .concat()
+        {
             self.update_free(ip);
         }
     }
@@ -193,7 +205,8 @@ impl Allocator {
         })
     }
 
-    fn first(
+    /// The address that [`Allocator::allocate`] would choose.
+    pub(crate) fn first(
         &mut self,
         claimant: Claimant<'_>,
         pool: usize,

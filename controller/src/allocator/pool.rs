@@ -303,14 +303,16 @@ impl Block {
         }
         let was_free = self.free.remove(number)
             || self.last.remove(&(Availability::Recent, number))
+            || self.last.remove(&(Availability::Remembered, number))
             || self.last.remove(&(Availability::Requested, number))
             || self.last.remove(&(Availability::Last, number));
         self.count -= u128::from(was_free);
         self.count += u128::from(match availability {
             Availability::Free => self.free.insert(number),
-            Availability::Recent | Availability::Requested | Availability::Last => {
-                self.last.insert((availability, number))
-            }
+            Availability::Recent
+            | Availability::Remembered
+            | Availability::Requested
+            | Availability::Last => self.last.insert((availability, number)),
             Availability::Disputed | Availability::Withheld => false,
         });
     }

@@ -1,4 +1,4 @@
-//! Addresses that Services request and do not have yet. Other Services get such an address only if its
+//! Addresses that Services request or remember, and do not have. Other Services get such an address only if its
 //! pool has no other, so a request that cannot be met empties no pool. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,6 +29,19 @@ impl Requests {
         self.by_service.contains_key(key)
     }
 
+    /// Returns the Service's earlier addresses.
+    fn set(&mut self, key: &ObjectKey, ips: &[IpAddr]) -> Vec<IpAddr> {
+        let before = self.by_service.remove(key).unwrap_or_default();
+        for ip in &before {
+            remove(&mut self.by_ip, ip, key);
+        }
+        for &ip in ips {
+            self.by_ip.entry(ip).or_default().insert(key.clone());
+            self.by_service.entry(key.clone()).or_default().push(ip);
+        }
+        before
+    }
+
     pub(super) fn addresses(&self) -> Vec<IpAddr> {
         self.by_ip.keys().copied().collect()
     }
@@ -38,23 +51,8 @@ impl Allocator {
     /// Sets the addresses that a Service requests and lacks. Returns the Services whose swap its last
     /// request may have prevented.
     pub fn set_request(&mut self, key: &ObjectKey, ips: &[IpAddr]) -> Vec<ObjectKey> {
-        let requests = &mut self.requests;
-        let before = requests.by_service.remove(key).unwrap_or_default();
-        for ip in &before {
-            remove(&mut requests.by_ip, ip, key);
-        }
-        for &ip in ips {
-            requests.by_ip.entry(ip).or_default().insert(key.clone());
-            requests.by_service.entry(key.clone()).or_default().push(ip);
-        }
-        for &ip in before.iter().chain(ips) {
-            let availability = self.availability(ip);
-            if let Some(pool) = self.pool_of(ip)
-                && !self.assignments.is_assigned(ip)
-            {
-                self.pools[pool].set(ip, availability);
-            }
-        }
+        let before = self.requests.set(key, ips);
+        self.reorder(before.iter().chain(ips));
         let is_waiting = |holder: &&ObjectKey| *holder != key && self.requests.is_waiting(holder);
         let holders = before.iter().flat_map(|ip| self.assignments.of(*ip));
         holders
@@ -62,6 +60,37 @@ impl Allocator {
             .filter(is_waiting)
             .cloned()
             .collect()
+    }
+
+    /// Sets the addresses that a Service has lost and may get back.
+    pub fn set_remembered(&mut self, key: &ObjectKey, ips: &[IpAddr]) {
+        let before = self.remembered.set(key, ips);
+        self.reorder(before.iter().chain(ips));
+    }
+
+    /// Updates the turn in which free addresses are assigned.
+    fn reorder<'a>(&mut self, ips: impl Iterator<Item = &'a IpAddr>) {
+        for &ip in ips {
+            let availability = self.availability(ip);
+            if let Some(pool) = self.pool_of(ip)
+                && !self.assignments.is_assigned(ip)
+            {
+                self.pools[pool].set(ip, availability);
+            }
+        }
+    }
+
+    /// Whether a Service that has not requested an address may get it, without harm to a request or another host.
+    pub(crate) fn is_unwanted(&self, ip: IpAddr) -> bool {
+        !self.is_withheld(ip) && (self.assignments.is_assigned(ip) || !self.requests.contains(ip))
+    }
+
+    /// Whether all Services that share `present` would return to `former`.
+    pub(crate) fn all_remember(&self, present: IpAddr, former: IpAddr) -> bool {
+        self.assignments.of(present).all(|(key, _)| {
+            self.remembered.of(former).any(|other| other == key)
+                || self.assignments.terms(key, former).is_some()
+        })
     }
 
     /// The part of [`Allocator::take_openings`] that only requests wait for.

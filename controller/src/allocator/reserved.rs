@@ -62,6 +62,8 @@ pub(super) enum Availability {
     Free,
     /// After those, because a Service released it lately.
     Recent,
+    /// After those, because a Service would get it back if a change were undone.
+    Remembered,
     /// After those, because a Service requests it.
     Requested,
     /// When no other is free.
@@ -314,6 +316,8 @@ impl Allocator {
             Availability::Last
         } else if self.requests.contains(ip) {
             Availability::Requested
+        } else if self.remembered.contains(ip) {
+            Availability::Remembered
         } else if self.former.contains(ip) {
             Availability::Recent
         } else {

@@ -30,6 +30,8 @@ pub struct Context<'a> {
     pub is_overdue: bool,
     /// The addresses that the Service gives up to begin a swap.
     pub vacated: &'a [IpAddr],
+    /// Seconds since 1970.
+    pub time: i64,
 }
 
 impl<'a> Context<'a> {
@@ -47,6 +49,7 @@ impl<'a> Context<'a> {
             moves: 0,
             is_overdue: false,
             vacated: &[],
+            time: 0,
         }
     }
 }

@@ -7,6 +7,8 @@
 mod admit;
 mod choose;
 mod condition;
+mod formers;
+pub mod homes;
 mod refusal;
 mod request;
 #[cfg(test)]
@@ -25,6 +27,8 @@ use crate::service::{
 
 pub use admit::{Context, Namespaces};
 pub use condition::{Caveats, assigned};
+pub use formers::{FormerChanges, forget_all};
+use homes::Wish;
 pub(crate) use refusal::list;
 pub use refusal::{Leaving, Missing, PARTNER_WAIT, REASONS, Refusal, ReleaseReason, Released};
 pub use request::{grantable, unmet_request};
@@ -47,6 +51,7 @@ pub struct Decision {
     pub released: Vec<Released>,
     /// Addresses that stay claimed although the status must not show them.
     pub suspended: Vec<IpAddr>,
+    pub formers: FormerChanges,
     /// Why the Service does not get what it requests.
     pub refusal: Option<Refusal>,
     /// What to do with the condition `Allocated`.
@@ -63,7 +68,7 @@ impl Decision {
     /// Whether the status has to be written.
     #[must_use]
     pub fn changes_status(&self) -> bool {
-        self.write.is_some() || self.condition != ConditionChange::Keep
+        self.write.is_some() || self.condition != ConditionChange::Keep || !self.formers.is_empty()
     }
 }
 
@@ -115,7 +120,8 @@ pub fn decide(view: &ServiceView, context: &Context<'_>, allocator: &mut Allocat
     if !is_ours(view, context.installation) {
         return Decision::default();
     }
-    let (kept, mut released) = keep(view, allocator, context);
+    let homes = homes::claim(view, &Wish::ALL, context, allocator);
+    let (kept, mut released) = keep(view, &homes.regained, allocator, context);
     let mut choice = choose::choose(view, kept, allocator, context);
     stay_in_dispute(view, &released, &mut choice, allocator, context);
     let suspended = wait_for_partners(view, &mut choice, &mut released, allocator);
@@ -129,12 +135,15 @@ pub fn decide(view: &ServiceView, context: &Context<'_>, allocator: &mut Allocat
     let (condition, caveats) = condition::of(view, &choice, provider, allocator, context);
     let is_foreign = provider.is_some();
     let addresses = choice.addresses;
-    let released = released
+    choice.waits.extend(homes.waits);
+    let released: Vec<_> = released
         .into_iter()
         .filter(|released| !is_foreign && !addresses.contains(&released.ip))
         .collect();
     let right = is_foreign || (view.ingress_is_canonical && view.status == addresses);
+    let shown = if is_foreign { &view.status } else { &addresses };
     Decision {
+        formers: formers::changes(view, shown, &released, context.time),
         write: (!right).then_some(addresses),
         released,
         suspended,
@@ -191,6 +200,7 @@ fn clear_ours(view: &ServiceView, allocator: &Allocator) -> Decision {
     };
     Decision {
         write: ours.then(Vec::new),
+        formers: forget_all(view),
         condition,
         ..Decision::default()
     }
@@ -200,6 +210,7 @@ fn clear_ours(view: &ServiceView, allocator: &Allocator) -> Decision {
 /// cleared by hand), into those to keep and those to release.
 fn keep(
     view: &ServiceView,
+    regained: &[IpAddr],
     allocator: &mut Allocator,
     context: &Context<'_>,
 ) -> (Vec<IpAddr>, Vec<Released>) {
@@ -210,7 +221,11 @@ fn keep(
     let mut kept: Vec<IpAddr> = Vec::new();
     let mut released = Vec::new();
     for ip in view.status.iter().copied().chain(beside) {
-        match may_keep(view, ip, &kept, allocator, context) {
+        let home = regained
+            .iter()
+            .find(|home| **home != ip && Family::of(**home) == Family::of(ip));
+        let stays = home.map_or(Ok(()), |home| Err(ReleaseReason::Returns(*home)));
+        match may_keep(view, ip, &kept, allocator, context).and(stays) {
             Ok(()) => kept.push(ip),
             Err(why) if view.status.contains(&ip) => released.push(Released { ip, why }),
             Err(_) => {}

@@ -281,6 +281,8 @@ pub enum ReleaseReason {
     Surplus(Family),
     /// The Service makes way, so that it and others get the addresses that they request.
     Swap,
+    /// The Service gets this former address back.
+    Returns(IpAddr),
 }
 
 impl ReleaseReason {
@@ -315,6 +317,9 @@ impl fmt::Display for Released {
                 f,
                 "Released {ip}: Services swap their addresses, as they request"
             ),
+            ReleaseReason::Returns(former) => {
+                write!(f, "Released {ip}: the Service returns to {former}")
+            }
             ReleaseReason::Surplus(family) => {
                 write!(f, "Released {ip}: the Service has another {family} address")
             }

@@ -12,6 +12,7 @@ use ferrolb_api::views::ControllerState;
 use ferrolb_core::key::ObjectKey;
 use ferrolb_runtime::ready::Guard;
 use ferrolb_runtime::state_page::StateRequest;
+use k8s_openapi::jiff::Timestamp;
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
@@ -108,6 +109,7 @@ impl Running {
         loop {
             let wakeup = self.wakeup(cancel).await?;
             let reconciler = &mut self.engine.reconciler;
+            reconciler.set_time(Timestamp::now().as_second());
             reconciler.tick(self.start.elapsed());
             match wakeup {
                 Wakeup::Cancelled => return Ok(()),

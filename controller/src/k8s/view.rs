@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use ferrolb_api::former::Former;
 use ferrolb_api::reason::Reason;
 use ferrolb_api::source_ranges::restricted_families;
 use ferrolb_api::tenure::Tenure;
@@ -73,6 +74,7 @@ pub fn service(object: &Service) -> ServiceView {
         allocated: condition(object, ALLOCATED),
         announced: condition(object, ANNOUNCED),
         tenures: tenures(object),
+        formers: formers(object),
         status,
         ingress_is_canonical,
         status_writer: status_writer(object),
@@ -171,6 +173,20 @@ fn tenures(object: &Service) -> Vec<(IpAddr, Tenure)> {
     let mut tenures = Box::from_iter(tenures).into_vec();
     tenures.sort_unstable();
     tenures
+}
+
+fn formers(object: &Service) -> Box<[Former]> {
+    let conditions = object.status.iter().flat_map(|status| &status.conditions);
+    let formers = conditions.flatten().filter_map(|shown| {
+        Former::read(
+            &shown.type_,
+            &shown.reason,
+            shown.last_transition_time.0.as_second(),
+        )
+    });
+    let mut formers = Box::from_iter(formers);
+    formers.sort_by_key(|former| former.since);
+    formers
 }
 
 /// The terms on which a Service with this key shares its address.

@@ -11,7 +11,7 @@ use ferrolb_core::config::{Config, Faults};
 use ferrolb_core::key::ObjectKey;
 
 use crate::allocator::Allocator;
-use crate::decide::{ConditionChange, Decision, Refusal, Released};
+use crate::decide::{ConditionChange, Decision, FormerChanges, Refusal, Released};
 use crate::service::{ObservedCondition, ServiceView, hash};
 
 /// The configuration as last read.
@@ -119,6 +119,7 @@ pub struct StatusWrite {
     pub observed_announced: Option<ObservedCondition>,
     /// The records that change; `None` removes the record of an address.
     pub tenures: BTreeMap<IpAddr, Option<Tenure>>,
+    pub formers: FormerChanges,
     /// The change of the annotation that names the pool.
     pub pool: PoolAnnotation,
 }

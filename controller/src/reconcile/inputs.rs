@@ -109,6 +109,8 @@ impl Reconciler {
             .condition_events(&view, self.scope.context().installation);
         let unmet = unmet_request(&view, self.scope.context().installation);
         let holders = self.allocator.set_request(&key, &unmet);
+        let formers = Vec::from_iter(view.formers.iter().map(|former| former.ip));
+        self.allocator.set_remembered(&key, &formers);
         // The Event about new addresses waits until the API server shows them.
         if let Some(entry) = self.services.update(view) {
             let view = &entry.view;
@@ -135,6 +137,7 @@ impl Reconciler {
         if let Some(entry) = self.services.remove(key) {
             self.waits.set(&entry.turn(), BTreeSet::new());
             let holders = self.allocator.set_request(key, &[]);
+            self.allocator.set_remembered(key, &[]);
             for heir in self.allocator.inherited_partners(key) {
                 self.deferred.set(&heir, true);
             }

@@ -31,6 +31,7 @@ use ferrolb_core::class::Installation;
 use ferrolb_core::key::ObjectKey;
 
 use crate::allocator::{Allocator, Usage};
+use crate::decide::homes::{self, Wish};
 use crate::decide::{Context, decide, is_ours, replay, without_configuration};
 use crate::service::Precedence;
 use announcements::Announcements;
@@ -112,6 +113,11 @@ impl Reconciler {
         };
     }
 
+    /// Sets the time of day, in seconds since 1970, which dates the records in the cluster.
+    pub fn set_time(&mut self, time: i64) {
+        self.scope.time = time;
+    }
+
     /// Sets the time since the process began, and does what is due. To be called
     /// before the inputs of that time.
     pub fn tick(&mut self, now: Duration) {
@@ -121,6 +127,7 @@ impl Reconciler {
         let mut due = self.announcements.debounce.take_due(now);
         due.extend(self.services.disputes.take_due(now));
         due.extend(self.services.guests.take_due(now));
+        due.extend(self.services.expiries.take_due(now));
         due.extend(
             self.services
                 .with_addresses(&self.announcements.bgp.expire(now)),
@@ -243,6 +250,20 @@ impl Reconciler {
         for entry in &order {
             replay(&entry.view, entry.unconfirmed(), &mut self.allocator);
         }
+        // Displaced Services are placed together, so that none takes an address to which another has a stronger claim.
+        for wish in Wish::ALL {
+            for entry in order
+                .iter()
+                .filter(|entry| self.configuration.missing(&entry.view.key).is_none())
+            {
+                homes::claim(
+                    &entry.view,
+                    &[wish],
+                    &self.scope.context(),
+                    &mut self.allocator,
+                );
+            }
+        }
         let keys: Vec<_> = order.iter().map(|entry| entry.view.key.clone()).collect();
         self.reconcile_in_turn(&keys);
     }
@@ -353,8 +374,7 @@ impl Reconciler {
                 self.actions.extend(entry.abandon(&self.allocator));
             }
             self.services.count_refusal(before, after);
-            self.services
-                .schedule_reminder(key, context.installation, self.now);
+            self.services.schedule(key, &context, self.now);
             self.actions.extend(actions);
             self.deferred.set(key, deferred);
         }

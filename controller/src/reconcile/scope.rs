@@ -18,6 +18,8 @@ pub(super) struct Scope {
     namespaces: Namespaces,
     /// Services that are being deleted.
     leaving: Leaving,
+    /// Seconds since 1970.
+    pub(super) time: i64,
 }
 
 impl Scope {
@@ -25,8 +27,7 @@ impl Scope {
     pub(super) fn new(installation: Installation) -> Self {
         Self {
             installation,
-            namespaces: Namespaces::new(),
-            leaving: Leaving::new(),
+            ..Self::default()
         }
     }
 
@@ -45,12 +46,18 @@ impl Scope {
 
     /// An empty scope of the same installation.
     pub(super) fn take(&mut self) -> Self {
-        Self::new(std::mem::take(&mut self.installation))
+        Self {
+            time: self.time,
+            ..Self::new(std::mem::take(&mut self.installation))
+        }
     }
 
     /// The context of a decision.
     pub(super) fn context(&self) -> Context<'_> {
-        Context::new(&self.installation, &self.namespaces, &self.leaving)
+        Context {
+            time: self.time,
+            ..Context::new(&self.installation, &self.namespaces, &self.leaving)
+        }
     }
 
     /// Stores a change, and returns the namespaces whose labels have changed.

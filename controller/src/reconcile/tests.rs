@@ -16,4 +16,5 @@ mod sources;
 mod stable;
 mod status;
 mod tenure;
+mod undo;
 mod work;

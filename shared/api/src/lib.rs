@@ -8,6 +8,7 @@ pub mod announcers;
 pub mod bgp;
 pub mod bgp_status;
 pub mod crds;
+pub mod former;
 pub mod l2;
 pub mod l2_status;
 pub mod pool;

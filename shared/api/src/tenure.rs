@@ -35,23 +35,29 @@ impl Tenure {
     /// Reads the type and the reason of a condition. An unknown reason keeps the address.
     #[must_use]
     pub fn read(kind: &str, reason: &str) -> Option<(IpAddr, Self)> {
-        let address = kind.strip_prefix(TYPE_PREFIX)?.replace('-', ":");
-        let ip = address
-            .parse()
-            .ok()
-            .filter(|ip| condition_type(*ip) == kind)?;
+        let ip = address_in(TYPE_PREFIX, kind)?;
         let mut others = [Self::Tentative, Self::Inherited].into_iter();
         let tenure = others.find(|tenure| tenure.texts().0 == reason);
         Some((ip, tenure.unwrap_or(Self::Established)))
     }
 }
 
-/// The type of the condition about an address. A type cannot contain a colon or end in a dash.
+/// The type of the condition about an address.
 #[must_use]
 pub fn condition_type(ip: IpAddr) -> String {
+    address_type(TYPE_PREFIX, ip)
+}
+
+pub(crate) fn address_in(prefix: &str, kind: &str) -> Option<IpAddr> {
+    let ip = kind.strip_prefix(prefix)?.replace('-', ":").parse().ok()?;
+    (address_type(prefix, ip) == kind).then_some(ip)
+}
+
+/// A type cannot contain a colon or end in a dash.
+pub(crate) fn address_type(prefix: &str, ip: IpAddr) -> String {
     let address = match ip {
         IpAddr::V4(v4) => v4.to_string(),
         IpAddr::V6(v6) => v6.segments().map(|group| format!("{group:x}")).join("-"),
     };
-    format!("{TYPE_PREFIX}{address}")
+    format!("{prefix}{address}")
 }

@@ -7,6 +7,7 @@
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
+use ferrolb_api::former::Former;
 use ferrolb_api::tenure::{Tenure, condition_type};
 use ferrolb_core::names::{ALLOCATED, ANNOUNCED, CONTROLLER};
 use ferrolb_runtime::kube::objects::Service;
@@ -149,8 +150,13 @@ fn body(write: &StatusWrite, now: Timestamp) -> Value {
     let records = write
         .tenures
         .iter()
-        .map(|(ip, tenure)| record(*ip, *tenure, now));
-    let conditions: Vec<Value> = conditions.chain(records).collect();
+        .map(|(ip, tenure)| record(&condition_type(*ip), tenure.map(Tenure::texts), now));
+    let formers = write.formers.iter().map(|(ip, former)| {
+        let since = former.and_then(|former| Timestamp::from_second(former.since).ok());
+        let texts = former.map(|former| former.departure.texts());
+        record(&Former::condition_type(*ip), texts, since.unwrap_or(now))
+    });
+    let conditions: Vec<Value> = conditions.chain(records).chain(formers).collect();
     if !conditions.is_empty() {
         status["conditions"] = Value::Array(conditions);
     }
@@ -181,16 +187,17 @@ fn condition_entry(
     })
 }
 
-fn record(ip: IpAddr, tenure: Option<Tenure>, now: Timestamp) -> Value {
-    let Some((reason, message)) = tenure.map(Tenure::texts) else {
-        return json!({"type": condition_type(ip), "$patch": "delete"});
+/// Sets the reason and the message of a condition about an address, or removes the condition.
+fn record(kind: &str, texts: Option<(&str, &str)>, since: Timestamp) -> Value {
+    let Some((reason, message)) = texts else {
+        return json!({"type": kind, "$patch": "delete"});
     };
     json!({
-        "type": condition_type(ip),
+        "type": kind,
         "status": "True",
         "reason": reason,
         "message": message,
-        "lastTransitionTime": format!("{now:.0}"),
+        "lastTransitionTime": format!("{since:.0}"),
     })
 }
 
@@ -234,6 +241,7 @@ mod tests {
             announced: ConditionChange::Keep,
             observed_announced: None,
             tenures: [].into(),
+            formers: [].into(),
             pool: super::PoolAnnotation::Keep,
         }
     }

@@ -112,6 +112,7 @@ impl Dispute {
         Decision {
             write: None,
             released: Vec::new(),
+            formers: BTreeMap::new(),
             condition: ConditionChange::to(condition, shown),
             ..decision
         }

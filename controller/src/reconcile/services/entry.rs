@@ -9,7 +9,7 @@ use ferrolb_core::announcement::ForeignHost;
 
 use super::condition_events::EventFlags;
 use crate::allocator::Allocator;
-use crate::decide::{ConditionChange, Decision, Refusal, ReleaseReason, Released};
+use crate::decide::{ConditionChange, Decision, Refusal, ReleaseReason, Released, forget_all};
 use crate::reconcile::action::{Action, Notice, PoolAnnotation, ServiceNotice, StatusWrite};
 use crate::reconcile::waiting::waits::Turn;
 use crate::service::{ConditionStatus, ServiceView};
@@ -188,7 +188,10 @@ impl Entry {
             if decision.write.is_some() {
                 self.written.clone_from(&decision.write);
             }
-            let write = self.write(decision.write, decision.condition, announced, tenures, pool);
+            let write = StatusWrite {
+                formers: decision.formers,
+                ..self.write(decision.write, decision.condition, announced, tenures, pool)
+            };
             actions.push(Action::Write(write));
         }
         (actions, changes && !urgent && !is_writer_idle)
@@ -210,7 +213,11 @@ impl Entry {
             self.tenure_changes(&[]),
             PoolAnnotation::Keep,
         );
-        vec![Action::Write(write), self.notice(Notice::Abandoned)]
+        let formers = forget_all(&self.view);
+        vec![
+            Action::Write(StatusWrite { formers, ..write }),
+            self.notice(Notice::Abandoned),
+        ]
     }
 
     /// The records to set, and with `None` the records to remove.
@@ -291,6 +298,7 @@ impl Entry {
             announced,
             observed_announced: self.view.announced.clone(),
             tenures,
+            formers: BTreeMap::new(),
             pool,
         }
     }

@@ -18,7 +18,7 @@ use ferrolb_core::key::ObjectKey;
 use super::action::{Action, Notice};
 use super::waiting::debounce::Debounce;
 use crate::allocator::Allocator;
-use crate::decide::{PARTNER_WAIT, is_ours, list};
+use crate::decide::{Context, PARTNER_WAIT, is_ours, list};
 use crate::service::ServiceView;
 use condition_events::{REMINDER, warnings};
 use disputes::{Disputes, known_provider};
@@ -38,6 +38,8 @@ pub(super) struct Services {
     pub(super) guests: Debounce,
     /// When the warnings about a Service are repeated.
     reminders: Deadlines<ObjectKey, Duration>,
+    /// When a Service forgets a former address.
+    pub(super) expiries: Deadlines<ObjectKey, Duration>,
 }
 
 /// How long a Service of another class has no address before an Event reports that this
@@ -54,6 +56,7 @@ impl Default for Services {
             unserved: Debounce::new(UNSERVED),
             guests: Debounce::new(PARTNER_WAIT),
             reminders: Deadlines::default(),
+            expiries: Deadlines::default(),
         }
     }
 }
@@ -137,6 +140,7 @@ impl Services {
         self.unserved.end(key);
         self.guests.end(key);
         self.reminders.remove(key);
+        self.expiries.remove(key);
         Some(entry)
     }
 
@@ -208,16 +212,20 @@ impl Services {
         notices.map(|notice| entry.notice(notice)).collect()
     }
 
-    /// Starts or stops repeating the warnings about a Service.
-    pub(super) fn schedule_reminder(
-        &mut self,
-        key: &ObjectKey,
-        installation: &Installation,
-        now: Duration,
-    ) {
+    /// Starts or stops repeating the warnings about a Service, and times its former addresses.
+    pub(super) fn schedule(&mut self, key: &ObjectKey, context: &Context<'_>, now: Duration) {
         let entry = self
+            .entries
             .get(key)
-            .filter(|entry| is_ours(&entry.view, installation));
+            .filter(|entry| is_ours(&entry.view, context.installation));
+        let formers = entry.into_iter().flat_map(|entry| &entry.view.formers);
+        let mut left = formers.map(|former| former.expiry() - context.time);
+        if let Some(seconds) = left.find(|seconds| *seconds > 0) {
+            self.expiries.set(
+                key.clone(),
+                now + Duration::from_secs(seconds.unsigned_abs()),
+            );
+        }
         let warning = entry.and_then(|entry| warnings(&entry.view, entry.event_flags).next());
         if warning.is_none() {
             self.reminders.remove(key);
@@ -250,6 +258,7 @@ impl Services {
             self.unserved.next_timeout(),
             self.guests.next_timeout(),
             self.reminders.next_timeout(),
+            self.expiries.next_timeout(),
         ];
         timeouts.into_iter().flatten().min()
     }

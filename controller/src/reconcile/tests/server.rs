@@ -104,7 +104,7 @@ impl World {
         self.writes.clear();
         self.retries.clear();
         self.controller = Reconciler::default();
-        self.controller.tick(self.now);
+        self.tick();
         self.controller.set_leading(true);
         let states = self.sources.list(self.now);
         self.configured(states);
@@ -315,7 +315,7 @@ impl World {
     pub(super) fn pass(&mut self, seconds: u64) {
         self.now += Duration::from_secs(seconds);
         let states = self.sources.tick(self.now);
-        self.controller.tick(self.now);
+        self.tick();
         self.configured(states);
         self.act();
     }
@@ -344,6 +344,11 @@ impl World {
             shown.reason?.as_str(),
             &shown.message,
         ))
+    }
+
+    fn tick(&mut self) {
+        self.controller.set_time(self.now.as_secs().cast_signed());
+        self.controller.tick(self.now);
     }
 
     fn act(&mut self) {

@@ -17,6 +17,15 @@ pub(super) fn apply(write: &StatusWrite, view: &mut ServiceView) {
         view.tenures.extend(tenure.map(|tenure| (*ip, tenure)));
     }
     view.tenures.sort_unstable();
+    let unchanged = view
+        .formers
+        .iter()
+        .filter(|former| !write.formers.contains_key(&former.ip));
+    view.formers = unchanged
+        .chain(write.formers.values().flatten())
+        .copied()
+        .collect();
+    view.formers.sort_by_key(|former| former.since);
     match &write.pool {
         PoolAnnotation::Keep => {}
         PoolAnnotation::Remove => view.pool_annotation = None,
