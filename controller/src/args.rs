@@ -9,10 +9,10 @@ use ferrolb_api::settings::Settings;
 use ferrolb_runtime::args::CommonArgs;
 use ferrolb_runtime::version;
 
-use crate::config::{self, Namespaces};
 use crate::failed_nodes::marks::Scope;
 use crate::lease::Timing;
-use crate::reconcile::ApiAddress;
+use ferrolb_allocation::config::{self, Namespaces};
+use ferrolb_allocation::reconcile::ApiAddress;
 
 /// Allocates external IPs from pools to Services of type LoadBalancer.
 #[derive(Debug, Clone, Parser)]

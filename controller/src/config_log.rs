@@ -2,7 +2,7 @@
 
 use ferrolb_core::names::CONFIG_MAP;
 
-use crate::reconcile::ConfigState;
+use ferrolb_allocation::reconcile::ConfigState;
 
 /// Logs a new state; `configured` is whether an earlier configuration is active.
 pub fn log(state: &ConfigState, configured: bool) {

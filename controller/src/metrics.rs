@@ -10,8 +10,8 @@ use ferrolb_runtime::kube::events;
 use ferrolb_runtime::metrics::{Metrics, MetricsError};
 use prometheus::{IntCounter, IntCounterVec, IntGauge, IntGaugeVec};
 
-use crate::allocator::Usage;
-use crate::decide::REASONS;
+use ferrolb_allocation::allocator::Usage;
+use ferrolb_allocation::decide::REASONS;
 
 /// How a status write ended; the label `result`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

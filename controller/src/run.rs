@@ -29,7 +29,7 @@ use crate::k8s::writers::background::BackgroundWriter;
 use crate::k8s::writers::status::StatusWriter;
 use crate::k8s::writers::{crds, events, secret};
 use crate::metrics::ControllerMetrics;
-use crate::reconcile::Reconciler;
+use ferrolb_allocation::reconcile::Reconciler;
 
 /// Runs a controller until cancelled; then finishes its writes and releases
 /// the lease. Dropping the future instead stops everything at once, as a failed

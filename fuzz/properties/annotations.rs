@@ -3,12 +3,12 @@
 //!
 //! Each line of the input has a name without prefix, `=` and a value.
 
-use ferrolb_controller::k8s::view;
-use ferrolb_controller::service::Request;
+use ferrolb_allocation::service::Request;
+use ferrolb_allocation::view;
+use ferrolb_api::objects::Service;
 use ferrolb_core::announcement::{
     read_announces, read_conflicts, read_networks, read_unannounced, write,
 };
-use ferrolb_runtime::kube::objects::Service;
 use serde_json::{Map, Value, json};
 
 pub(crate) fn check(input: &str) {

@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 
 use ferrolb_api::bgp_status::{BgpState, ReportBody};
+use ferrolb_api::objects::{Node, Service};
 use ferrolb_api::reason::Reason;
 use ferrolb_api::tenure::Tenure;
 use ferrolb_cluster::convert;
@@ -11,7 +12,6 @@ use ferrolb_core::class::Installation;
 use ferrolb_core::key::NodeName;
 use ferrolb_core::names::ANNOUNCED;
 use ferrolb_eligibility::{NodeView, ServiceView};
-use ferrolb_runtime::kube::objects::{Node, Service};
 use kube::ResourceExt;
 use kube::core::DynamicObject;
 

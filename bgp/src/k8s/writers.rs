@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use anyhow::Result;
 use ferrolb_api::bgp_status::{self, BgpState, ReportBody, ReportStatus, ServiceBgpStatus};
+use ferrolb_api::objects::Pod;
 use ferrolb_core::announcement::{NODE_LABEL, SERVICE_NAME_LABEL, SERVICE_NAMESPACE_LABEL};
 use ferrolb_core::key::ObjectKey;
 use ferrolb_core::names::BGP;
-use ferrolb_runtime::kube::objects::Pod;
 use ferrolb_runtime::kube::{Selection, list};
 use ferrolb_runtime::outage::Outage;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;

@@ -12,7 +12,7 @@ use std::net::IpAddr;
 
 use ferrolb_core::key::NodeName;
 
-use crate::reconcile::NodeView;
+use ferrolb_allocation::reconcile::NodeView;
 
 /// A server that refuses connections loses its endpoint after this many rounds of probes.
 const DOWN_ROUNDS: u8 = 2;

@@ -4,7 +4,7 @@ use super::Running;
 use crate::config_log;
 use crate::k8s::input::Input;
 use crate::metrics::WriteResult;
-use crate::reconcile::{ConfigState, StatusWrite, WriteOutcome};
+use ferrolb_allocation::reconcile::{ConfigState, StatusWrite, WriteOutcome};
 
 /// The most changes handed over before waiting Services are reconciled.
 const BATCH: usize = 256;

@@ -24,7 +24,9 @@ use crate::k8s::writers::background::BackgroundWriter;
 use crate::k8s::writers::events::EventSender;
 use crate::k8s::writers::status::StatusWriter;
 use crate::metrics::ControllerMetrics;
-use crate::reconcile::{BackgroundWrite, ConfigState, Reconciler, StatusWrite, WriteOutcome};
+use ferrolb_allocation::reconcile::{
+    BackgroundWrite, ConfigState, Reconciler, StatusWrite, WriteOutcome,
+};
 
 /// How long status writes in flight may take at shutdown.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::Running;
 use crate::k8s::providers;
-use crate::reconcile::{Action, Notice, ServiceNotice};
+use ferrolb_allocation::reconcile::{Action, Notice, ServiceNotice};
 
 /// The first pause after a failed write.
 const FIRST_PAUSE: Duration = Duration::from_millis(200);

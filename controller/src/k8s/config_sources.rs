@@ -4,9 +4,10 @@
 
 use std::time::Duration;
 
+use ferrolb_allocation::view::sources::{map, object};
 use ferrolb_core::change::Change;
-use ferrolb_core::config::{Kind, Object};
-use ferrolb_core::names::{ACCEPTED_CONFIG_MAP, CONFIG_MAP, GATEWAYS, MADE_FROM, METALLB_GROUP};
+use ferrolb_core::config::Kind;
+use ferrolb_core::names::{ACCEPTED_CONFIG_MAP, CONFIG_MAP, METALLB_GROUP};
 use ferrolb_core::selector::Labels;
 use ferrolb_core::text::Chain;
 use ferrolb_runtime::kube::{Discovery, Selection, list, watch};
@@ -25,11 +26,11 @@ use super::input::{Input, Sinks};
 use super::leadership::Leadership;
 use super::status_objects;
 use super::writers::accepted_config;
-use crate::config::{
+use ferrolb_allocation::config::{
     ConfigLog, ConfigMapView, ConfigObject, ConfigOutput, ConfigSources, Crd, LEGACY_CONFIG_MAP,
-    Namespaces, Peers, ROUTING_KINDS, SourceEvent, decode,
+    Namespaces, Peers, ROUTING_KINDS, SourceEvent,
 };
-use crate::reconcile::PoolObject;
+use ferrolb_allocation::reconcile::PoolObject;
 
 /// Interval between requests which CRDs are installed, while some are missing.
 pub(super) const DISCOVERY: Duration = Duration::from_secs(5);
@@ -220,20 +221,6 @@ fn live_uid(crd: DynamicObject) -> Option<String> {
         .filter(|_| crd.metadata.deletion_timestamp.is_none())
 }
 
-fn map(object: &ConfigMap) -> ConfigMapView {
-    let texts = object.data.iter().flatten();
-    let texts = texts.map(|(key, text)| (key.clone(), decode(text.as_bytes())));
-    // kubectl puts a file there if the file is not valid UTF-8.
-    let files = object.binary_data.iter().flatten();
-    let files = files.map(|(key, bytes)| (key.clone(), decode(&bytes.0)));
-    ConfigMapView {
-        uid: object.uid().unwrap_or_default(),
-        version: object.resource_version(),
-        made_from: object.annotations().get(MADE_FROM).cloned(),
-        data: texts.chain(files).collect(),
-    }
-}
-
 /// Only objects in `namespace` count. While `leading`, the engine also gets the pools.
 async fn objects(client: Client, kind: Kind, namespace: String, leading: bool, sinks: Sinks) {
     let api: Api<DynamicObject> = Api::all_with(client.clone(), &resource(kind));
@@ -274,21 +261,6 @@ async fn objects(client: Client, kind: Kind, namespace: String, leading: bool, s
 fn resource(kind: Kind) -> ApiResource {
     let gvk = GroupVersionKind::gvk(METALLB_GROUP, kind.version(), kind.name());
     ApiResource::from_gvk_with_plural(&gvk, kind.plural())
-}
-
-fn object(kind: Kind, object: DynamicObject) -> ConfigObject {
-    ConfigObject {
-        namespace: object.namespace().unwrap_or_default(),
-        uid: object.uid().unwrap_or_default(),
-        generation: object.metadata.generation.unwrap_or_default(),
-        object: Object {
-            kind,
-            name: object.name_any(),
-            gateways: object.annotations().get(GATEWAYS).cloned().into(),
-            labels: object.metadata.labels.unwrap_or_default(),
-            spec: object.data.get("spec").cloned().unwrap_or(Value::Null),
-        },
-    }
 }
 
 /// A change of the pools in a namespace; none if it is about others.

@@ -6,9 +6,11 @@ use ferrolb_core::selector::Labels;
 use ferrolb_runtime::kube::LastAnswers;
 use tokio::sync::mpsc;
 
-use crate::config::{ConfigNotice, SourceEvent};
-use crate::reconcile::{Announcement, BgpReport, ClusterChange, ConfigState, PoolObject};
-use crate::service::ServiceView;
+use ferrolb_allocation::config::{ConfigNotice, SourceEvent};
+use ferrolb_allocation::reconcile::{
+    Announcement, BgpReport, ClusterChange, ConfigState, PoolObject,
+};
+use ferrolb_allocation::service::ServiceView;
 
 /// What the watches report. Objects that are in our namespace or in none go by
 /// their names.

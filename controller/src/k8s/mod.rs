@@ -11,6 +11,5 @@ pub mod leadership;
 pub mod providers;
 mod reports;
 mod status_objects;
-pub mod view;
 pub mod watches;
 pub mod writers;

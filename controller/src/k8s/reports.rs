@@ -12,7 +12,7 @@ use kube::{Api, Client};
 use super::input::{Input, Sinks};
 use super::status_objects::Speakers;
 use super::{config_sources, status_objects};
-use crate::reconcile::ClusterChange;
+use ferrolb_allocation::reconcile::ClusterChange;
 
 /// Watches until dropped. `ignored` shows how many reports have no room.
 pub(super) async fn watch(client: Client, namespace: String, sinks: Sinks, ignored: IntGauge) {

@@ -13,7 +13,7 @@ use ipnet::IpNet;
 use kube::ResourceExt;
 use kube::core::{ApiResource, DynamicObject};
 
-use crate::reconcile::{Announcement, PoolObject};
+use ferrolb_allocation::reconcile::{Announcement, PoolObject};
 
 /// The kind of pools as objects.
 #[must_use]

@@ -3,8 +3,8 @@
 //! leading. Every start begins with a new list from the API server's store,
 //! never from a cache that may be behind.
 
+use ferrolb_api::objects::{Namespace, Service};
 use ferrolb_api::views::SilentNode;
-use ferrolb_runtime::kube::objects::{Namespace, Service};
 use ferrolb_runtime::kube::{self as runtime, LastAnswers, Selection};
 use ferrolb_runtime::metrics::IntGauge;
 use kube::{Api, Client, ResourceExt};
@@ -15,8 +15,9 @@ use super::cluster::nodes::NodeStore;
 use super::cluster::{api_server, endpoints};
 use super::input::{Input, Sinks};
 use super::leadership::Leadership;
-use super::{bgp, config_sources, reports, view};
-use crate::config::{Namespaces, Peers};
+use super::{bgp, config_sources, reports};
+use ferrolb_allocation::config::{Namespaces, Peers};
+use ferrolb_allocation::view;
 
 /// Changes not yet taken; beyond it the watch waits.
 const BACKLOG: usize = 256;

@@ -4,6 +4,7 @@
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::net::{IpAddr, SocketAddr};
 
+use ferrolb_api::objects::{AddressSlice, Service};
 use ferrolb_core::class::Installation;
 use ferrolb_core::forwarding::{Protocol, ServicePort, SpreadBy};
 use ferrolb_core::ingress::{ProxySign, is_sticky_annotation};
@@ -12,7 +13,6 @@ use ferrolb_core::names::MARK_PODS;
 use ferrolb_core::range::Family;
 use ferrolb_core::switch;
 use ferrolb_runtime::kube::object_key;
-use ferrolb_runtime::kube::objects::{AddressSlice, Service};
 use ipnet::IpNet;
 use k8s_openapi::api::core::v1::ServiceSpec;
 use kube::ResourceExt;

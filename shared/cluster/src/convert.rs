@@ -3,13 +3,13 @@
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::net::IpAddr;
 
+use ferrolb_api::objects::{self, EndpointSlice, Node, Service};
 use ferrolb_core::class::Installation;
 use ferrolb_core::config::{Config, Faults};
 use ferrolb_core::key::ObjectKey;
 use ferrolb_core::names::{ALLOW_SHARED_IP_OTHER_PODS, CONFIG_KEY, FOLLOW_PODS, SPREAD};
 use ferrolb_core::switch;
 use ferrolb_runtime::kube::object_key;
-use ferrolb_runtime::kube::objects::{self, EndpointSlice, Node, Service};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt;
 

@@ -4,11 +4,11 @@
 use std::convert::identity;
 use std::fmt::Debug;
 
+use ferrolb_api::objects::{Node, Service};
 use ferrolb_core::change::Change;
 use ferrolb_core::class::Installation;
 use ferrolb_core::names::ACCEPTED_CONFIG_MAP;
 use ferrolb_eligibility::SliceView;
-use ferrolb_runtime::kube::objects::{Node, Service};
 use ferrolb_runtime::kube::{LastAnswers, Limit, Relister, Selection, WatchOptions, watch_with};
 use ferrolb_runtime::memory;
 use ferrolb_runtime::metrics::IntGaugeVec;

@@ -2,8 +2,8 @@
 
 use std::net::IpAddr;
 
+use ferrolb_api::objects::Pod;
 use ferrolb_core::key::NodeName;
-use ferrolb_runtime::kube::objects::Pod;
 
 const CONTAINER: &str = "speaker";
 

@@ -3,10 +3,10 @@
 
 use std::time::Instant;
 
+use ferrolb_api::objects::Pod;
 use ferrolb_cluster::convert;
 use ferrolb_cluster::watches::{BACKEND_WATCHES, Watched, Watcher};
 use ferrolb_core::class::Installation;
-use ferrolb_runtime::kube::objects::Pod;
 use ferrolb_runtime::kube::{LastAnswers, Relister, Selection, object_key};
 use ferrolb_runtime::metrics::{IntGauge, IntGaugeVec};
 use ferrolb_runtime::ready::Readiness;

@@ -21,9 +21,9 @@ use tokio::sync::watch;
 
 use super::config_sources;
 use super::input::{Input, Sinks};
-use crate::config::{Namespaces, Peers};
 use crate::failed_nodes::verdicts::with_verdict;
-use crate::reconcile::BgpReport;
+use ferrolb_allocation::config::{Namespaces, Peers};
+use ferrolb_allocation::reconcile::BgpReport;
 
 /// How often the flags are compared with the verdicts, besides at each new verdict.
 const RECHECK: Duration = Duration::from_secs(1);

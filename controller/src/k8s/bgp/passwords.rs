@@ -15,8 +15,8 @@ use kube::{Api, Client, ResourceExt};
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use crate::config::{ConfigNotice, Namespaces, Peers, password};
 use crate::k8s::input::{Input, Sinks};
+use ferrolb_allocation::config::{ConfigNotice, Namespaces, Peers, password};
 
 /// How often the Secrets are read. A watch would need the right to list all Secrets.
 const INTERVAL: Duration = Duration::from_secs(10);

@@ -1,18 +1,13 @@
 //! Watches the address at which clients reach the API server, from the ConfigMap that kubeadm publishes
 //! for new nodes. That address is often virtual, so no Node reports it.
 
-use std::net::IpAddr;
-
-use ferrolb_core::range::address;
+use ferrolb_allocation::view::api_server::{CLUSTER_INFO, of_cluster_info};
 use ferrolb_runtime::kube::{Selection, watch};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::{Api, Client};
 
 use crate::k8s::input::{Input, Sinks};
-use crate::reconcile::ClusterChange;
-
-/// The ConfigMap by which new nodes find the API server, and its namespace.
-const CLUSTER_INFO: (&str, &str) = ("kube-public", "cluster-info");
+use ferrolb_allocation::reconcile::ClusterChange;
 
 /// Watches the published address.
 pub(in crate::k8s) async fn cluster_info(client: Client, sinks: Sinks) {
@@ -26,50 +21,4 @@ pub(in crate::k8s) async fn cluster_info(client: Client, sinks: Sinks) {
         sinks.input(Input::Cluster(ClusterChange::ApiServer(name, addresses)))
     })
     .await;
-}
-
-/// The hosts of the `server` fields in the kubeconfig, where they are addresses.
-fn of_cluster_info(map: &ConfigMap) -> Vec<IpAddr> {
-    let texts = map.data.iter().flat_map(|data| data.values());
-    let fields = texts.flat_map(|text| text.lines());
-    let servers = fields.filter_map(|line| line.trim().strip_prefix("server:"));
-    servers.filter_map(host).collect()
-}
-
-/// The host of a URL, if it is an address.
-fn host(url: &str) -> Option<IpAddr> {
-    let (_, rest) = url.trim().split_once("://")?;
-    let authority = rest.split('/').next()?;
-    let host = match authority.strip_prefix('[') {
-        Some(v6) => v6.split(']').next()?,
-        None => authority.split(':').next()?,
-    };
-    address(host).ok()
-}
-
-#[cfg(test)]
-mod tests {
-    use k8s_openapi::api::core::v1::ConfigMap;
-    use serde_json::json;
-
-    use super::of_cluster_info;
-
-    #[test]
-    fn the_published_address_is_read() {
-        let published = |server: &str| {
-            let kubeconfig = format!("clusters:\n- cluster:\n    server: {server}\n  name: x\n");
-            let map: ConfigMap =
-                serde_json::from_value(json!({"data": {"kubeconfig": kubeconfig}})).unwrap();
-            of_cluster_info(&map).first().map(ToString::to_string)
-        };
-        assert_eq!(
-            published("https://10.0.0.100:6443").as_deref(),
-            Some("10.0.0.100")
-        );
-        assert_eq!(
-            published("https://[fd77::5]:6443/").as_deref(),
-            Some("fd77::5")
-        );
-        assert_eq!(published("https://api.example.com"), None);
-    }
 }

@@ -3,14 +3,14 @@
 
 use std::time::Duration;
 
-use ferrolb_core::range::IpRange;
+use ferrolb_allocation::view::nodes::ranges;
 use ferrolb_runtime::kube::{Discovery, Selection, watch};
 use k8s_openapi::api::networking::v1::ServiceCIDR;
 use kube::core::ApiResource;
 use kube::{Api, Client, ResourceExt};
 
 use crate::k8s::input::{Input, Sinks};
-use crate::reconcile::{ClusterChange, ServiceCidrView};
+use ferrolb_allocation::reconcile::{ClusterChange, ServiceCidrView};
 
 /// Interval between requests whether the kind is served, while it is not.
 const DISCOVERY: Duration = Duration::from_secs(60);
@@ -36,12 +36,6 @@ fn service_cidr(object: ServiceCIDR) -> ServiceCidrView {
         name,
         ranges: ranges(object.spec.and_then(|spec| spec.cidrs)),
     }
-}
-
-/// The ranges of a list; what cannot be read reserves nothing.
-pub(in crate::k8s) fn ranges(texts: Option<Vec<String>>) -> Vec<IpRange> {
-    let texts = texts.into_iter().flatten();
-    texts.filter_map(|text| text.parse().ok()).collect()
 }
 
 #[cfg(test)]

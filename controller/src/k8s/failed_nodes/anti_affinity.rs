@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
+use ferrolb_api::objects::Pod;
 use ferrolb_core::text::Chain;
-use ferrolb_runtime::kube::objects::Pod;
 use ferrolb_runtime::kube::{ReadError, Selection, list};
 use ferrolb_runtime::outage::Outage;
 use kube::api::DeleteParams;

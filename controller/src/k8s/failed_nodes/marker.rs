@@ -7,10 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Once};
 use std::time::Duration;
 
+use ferrolb_api::objects::Service;
 use ferrolb_api::views::{SilentNode, Verdict};
 use ferrolb_core::class::Installation;
 use ferrolb_core::names::MARK_PODS;
-use ferrolb_runtime::kube::objects::Service;
 use ferrolb_runtime::kube::{ReadError, Selection, list};
 use futures::StreamExt;
 use futures::future::join_all;
@@ -22,7 +22,6 @@ use tokio::time::{Instant, sleep, sleep_until};
 use super::pods;
 use super::retries::{Retries, is_outdated, warn_about_slices};
 use super::slices;
-use crate::decide::is_ours;
 use crate::failed_nodes::grace::Grace;
 use crate::failed_nodes::marks::{
     self, Choice, DetourCoverage, NodePod, Priority, Scope, Slice, lagging, markable, sort, spared,
@@ -30,9 +29,10 @@ use crate::failed_nodes::marks::{
 use crate::failed_nodes::rollouts::outdated;
 use crate::failed_nodes::steps::Step;
 use crate::k8s::leadership::Leadership;
-use crate::k8s::view;
 use crate::k8s::writers::events::EventSender;
 use crate::metrics::{ControllerMetrics, WriteResult};
+use ferrolb_allocation::decide::is_ours;
+use ferrolb_allocation::view;
 
 /// The most namespaces that have requests in flight, and the most writes in flight in each.
 const PARALLEL: usize = 8;

@@ -1,9 +1,9 @@
 //! Reads a failed node's pods, and sets `Ready=False` in their status. The kubelet undoes the mark when
 //! it reaches the API server, so this module never sets `Ready=True`.
 
+use ferrolb_api::objects::Pod;
 use ferrolb_core::names::CONTROLLER;
 use ferrolb_runtime::kube::events::{EventNote, reference};
-use ferrolb_runtime::kube::objects::Pod;
 use ferrolb_runtime::kube::{ReadError, Selection};
 use k8s_openapi::jiff::Timestamp;
 use kube::api::{Patch, PatchParams};

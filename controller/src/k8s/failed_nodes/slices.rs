@@ -4,9 +4,9 @@
 //! The write is what that controller would make of the marked pods. So its successor reverts nothing,
 //! and restores the endpoints when the kubelet undoes the marks.
 
+use ferrolb_api::objects::EndpointSlice;
 use ferrolb_core::names::CONTROLLER;
 use ferrolb_runtime::kube::ReadError;
-use ferrolb_runtime::kube::objects::EndpointSlice;
 use kube::api::{Patch, PatchParams};
 use kube::{Api, ResourceExt};
 use serde_json::{from_value, json};

@@ -12,8 +12,8 @@ use kube::Api;
 use kube::api::PostParams;
 use tokio::sync::watch;
 
-use crate::config::AcceptedWrite;
 use crate::k8s::leadership::{Leadership, while_leading};
+use ferrolb_allocation::config::AcceptedWrite;
 
 /// The longest a write is waited for.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);

@@ -15,10 +15,10 @@ use tokio::sync::watch;
 
 use super::failure::{Failure, FailureLog};
 use super::queue::Queue;
-use crate::config::Namespaces;
 use crate::k8s::leadership::{Leadership, NoAnswer, while_leading};
 use crate::k8s::status_objects::address_pools;
-use crate::reconcile::BackgroundWrite;
+use ferrolb_allocation::config::Namespaces;
+use ferrolb_allocation::reconcile::BackgroundWrite;
 
 /// Writes in flight at once.
 const LIMIT: usize = 4;

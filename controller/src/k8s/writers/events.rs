@@ -9,10 +9,10 @@ use ferrolb_runtime::kube::events::{self, EventNote, EventWriter, Reporter};
 use k8s_openapi::api::core::v1::ObjectReference;
 use kube::{Client, Resource};
 
-use crate::config::{ConfigNotice, Namespaces};
-use crate::decide::ReleaseReason;
 use crate::metrics::ControllerMetrics;
-use crate::reconcile::{InvalidConfig, Notice, PoolNotice, ServiceNotice};
+use ferrolb_allocation::config::{ConfigNotice, Namespaces};
+use ferrolb_allocation::decide::ReleaseReason;
+use ferrolb_allocation::reconcile::{InvalidConfig, Notice, PoolNotice, ServiceNotice};
 
 /// Accepts Events; never waits.
 #[derive(Clone)]

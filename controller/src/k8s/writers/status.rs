@@ -8,9 +8,9 @@ use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use ferrolb_api::former::Former;
+use ferrolb_api::objects::Service;
 use ferrolb_api::tenure::{Tenure, condition_type};
 use ferrolb_core::names::{ALLOCATED, ANNOUNCED, CONTROLLER};
-use ferrolb_runtime::kube::objects::Service;
 use futures::FutureExt;
 use k8s_openapi::jiff::Timestamp;
 use kube::api::{Patch, PatchParams};
@@ -20,11 +20,11 @@ use tokio::sync::watch;
 
 use super::failure::{Failure, FailureLog};
 use super::queue::Queue;
-use crate::decide::ConditionChange;
 use crate::k8s::leadership::{Leadership, NoAnswer, while_leading};
-use crate::k8s::view::{self, POOL_ANNOTATION};
-use crate::reconcile::{PoolAnnotation, StatusWrite, WriteOutcome};
-use crate::service::{Condition, ObservedCondition};
+use ferrolb_allocation::decide::ConditionChange;
+use ferrolb_allocation::reconcile::{PoolAnnotation, StatusWrite, WriteOutcome};
+use ferrolb_allocation::service::{Condition, ObservedCondition};
+use ferrolb_allocation::view::{self, POOL_ANNOTATION};
 
 /// The longest wait for a single write.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
@@ -221,9 +221,9 @@ mod tests {
     use ferrolb_core::key::ObjectKey;
 
     use super::{StatusWrite, body};
-    use crate::decide::ConditionChange;
-    use crate::service::ConditionStatus::{self, False, True, Unknown};
-    use crate::service::{Condition, ObservedCondition};
+    use ferrolb_allocation::decide::ConditionChange;
+    use ferrolb_allocation::service::ConditionStatus::{self, False, True, Unknown};
+    use ferrolb_allocation::service::{Condition, ObservedCondition};
 
     fn write(condition: ConditionChange) -> StatusWrite {
         StatusWrite {

@@ -10,11 +10,9 @@ mod failover;
 mod items;
 mod last_answers;
 mod list;
-pub mod objects;
 mod one_server;
 mod relist;
 mod selection;
-mod trimmed;
 mod watch;
 
 pub use client::{ClientError, client, client_with, config};

@@ -7,7 +7,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ferrolb_controller::config::{ConfigObject, ConfigSources, Namespaces, SourceEvent};
+use ferrolb_allocation::config::{ConfigObject, ConfigSources, Namespaces, SourceEvent};
 use ferrolb_core::change::Change;
 use ferrolb_core::config::{Config, Kind, Object};
 use ferrolb_core::key::ObjectKey;

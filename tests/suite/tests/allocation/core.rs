@@ -4,22 +4,22 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ferrolb_api::reason::Reason;
-use ferrolb_controller::config::{
+use ferrolb_allocation::config::{
     AcceptedWrite, ConfigMapView, ConfigObject, ConfigOutput, ConfigSources,
     Namespaces as SourceNamespaces, SourceEvent,
 };
-use ferrolb_controller::decide::Namespaces;
-use ferrolb_controller::k8s::view;
-use ferrolb_controller::reconcile::{
+use ferrolb_allocation::decide::Namespaces;
+use ferrolb_allocation::reconcile::{
     Action, ClusterChange, EndpointsView, NodeView, Reconciler, StatusWrite, WriteOutcome,
 };
-use ferrolb_controller::service::{ConditionStatus, ObservedCondition, ServiceView};
+use ferrolb_allocation::service::{ConditionStatus, ObservedCondition, ServiceView};
+use ferrolb_allocation::view;
+use ferrolb_api::objects::Service;
+use ferrolb_api::reason::Reason;
 use ferrolb_core::change::Change;
 use ferrolb_core::config::{Kind, Object};
 use ferrolb_core::key::ObjectKey;
 use ferrolb_core::names::{CONFIG_KEY, NAMESPACE};
-use ferrolb_runtime::kube::objects::Service;
 use serde_json::{Value, json};
 
 use crate::status::{self, managed_by};

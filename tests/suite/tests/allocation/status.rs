@@ -1,9 +1,11 @@
 //! What a status write does to a stored Service.
 
+use ferrolb_allocation::decide::ConditionChange;
+use ferrolb_allocation::reconcile::StatusWrite;
+use ferrolb_api::former::Former;
 use ferrolb_api::tenure::condition_type;
-use ferrolb_controller::decide::ConditionChange;
-use ferrolb_controller::reconcile::StatusWrite;
 use ferrolb_core::names::{ALLOCATED, ANNOUNCED};
+use k8s_openapi::jiff::Timestamp;
 use serde_json::{Value, json};
 
 pub(crate) fn apply(write: &StatusWrite, object: &mut Value) {
@@ -30,6 +32,11 @@ pub(crate) fn apply(write: &StatusWrite, object: &mut Value) {
         let kind = condition_type(*ip);
         conditions.retain(|shown| shown["type"] != kind);
         conditions.extend(tenure.map(|tenure| json!({"type": kind, "status": "True", "reason": tenure.texts().0, "message": "", "lastTransitionTime": "2001-01-01T00:00:00Z"})));
+    }
+    for (ip, former) in &write.formers {
+        let kind = Former::condition_type(*ip);
+        conditions.retain(|shown| shown["type"] != kind);
+        conditions.extend(former.map(|former| json!({"type": kind, "status": "True", "reason": former.departure.texts().0, "message": "", "lastTransitionTime": Timestamp::from_second(former.since).unwrap()})));
     }
     object["status"]["conditions"] = json!(conditions);
 }

@@ -1,14 +1,14 @@
 //! The status contract beside format 2. `fixtures/status-2.yaml` has objects that the programs of that
 //! format wrote in the lab, and `fixtures/speakerreports-2.yaml` is their CRD.
 
+use ferrolb_allocation::view;
+use ferrolb_api::objects::Service;
 use ferrolb_api::report::Report;
 use ferrolb_api::settings::{SETTINGS, SETTINGS_OF, Settings};
 use ferrolb_api::tenure::Tenure::{Established, Inherited, Tentative};
-use ferrolb_controller::k8s::view;
 use ferrolb_core::ineligible::{Ineligible, Unannounced};
 use ferrolb_core::names::{CONTROLLER, LEASE, NAMESPACE};
 use ferrolb_core::special_use::SpecialUse;
-use ferrolb_runtime::kube::objects::Service;
 use ferrolb_speaker::report::l2_status::L2StatusChanges;
 use k8s_openapi::api::coordination::v1::Lease;
 use kube::api::{Patch, PatchParams};

@@ -9,23 +9,39 @@ use crate::workspace::Workspace;
 
 /// Which of our crates each crate may depend on. Unlisted crates are tests and tools, which may depend
 /// on all.
-const MAY_DEPEND: [(&str, &[&str]); 13] = [
+const MAY_DEPEND: [(&str, &[&str]); 14] = [
     (
         "kubectl-ferrolb",
-        &["ferrolb-api", "ferrolb-core", "ferrolb-eligibility"],
+        &[
+            "ferrolb-allocation",
+            "ferrolb-api",
+            "ferrolb-core",
+            "ferrolb-eligibility",
+        ],
     ),
     (
         "ferrolb-cluster",
-        &["ferrolb-core", "ferrolb-eligibility", "ferrolb-runtime"],
+        &[
+            "ferrolb-api",
+            "ferrolb-core",
+            "ferrolb-eligibility",
+            "ferrolb-runtime",
+        ],
     ),
     ("ferrolb-bgp", ON_EACH_NODE),
     ("ferrolb-core", &[]),
+    ("ferrolb-allocation", &["ferrolb-api", "ferrolb-core"]),
     ("ferrolb-api", &["ferrolb-core"]),
     ("ferrolb-eligibility", &["ferrolb-core"]),
     ("ferrolb-runtime", &["ferrolb-core"]),
     (
         "ferrolb-controller",
-        &["ferrolb-api", "ferrolb-core", "ferrolb-runtime"],
+        &[
+            "ferrolb-allocation",
+            "ferrolb-api",
+            "ferrolb-core",
+            "ferrolb-runtime",
+        ],
     ),
     ("ferrolb-speaker", ON_EACH_NODE),
     ("ferrolb-forwarder", &["ferrolb-core", "ferrolb-runtime"]),

@@ -66,10 +66,10 @@ const READS_CLOCK: &str = "elapsed";
 /// out of a head to get past the rule.
 const MUST_BE_PURE: [&str; 11] = [
     "shared/core/src/lib.rs",
-    "controller/src/allocator/mod.rs",
-    "controller/src/decide/mod.rs",
+    "shared/allocation/src/allocator/mod.rs",
+    "shared/allocation/src/decide/mod.rs",
     "controller/src/lease.rs",
-    "controller/src/reconcile/mod.rs",
+    "shared/allocation/src/reconcile/mod.rs",
     "shared/eligibility/src/lib.rs",
     "speaker/src/layer2/liveness/mod.rs",
     "speaker/src/layer2/policy/mod.rs",
@@ -92,7 +92,7 @@ const BEYOND_CORE: [&str; 6] = [
 ];
 
 /// Plain values that live beside input and output.
-const PLAIN: [(&str, &str); 7] = [
+const PLAIN: [(&str, &str); 6] = [
     ("ferrolb_lab::options", "settings as values"),
     ("ferrolb_lab::cluster::pki::Pki", "names of files as values"),
     (
@@ -106,10 +106,6 @@ const PLAIN: [(&str, &str); 7] = [
     (
         "ferrolb_runtime::kube::watch::object_key",
         "makes a key of an object",
-    ),
-    (
-        "ferrolb_controller::k8s::cluster::service_cidrs::ranges",
-        "makes values of an object",
     ),
     (
         "ferrolb_controller::k8s::input::Input",

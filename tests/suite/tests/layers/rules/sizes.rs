@@ -43,7 +43,7 @@ const LARGE: [(&str, &str); 15] = [
         "the arguments of the engine, one for each of its parts",
     ),
     (
-        "ferrolb_controller::reconcile::Reconciler",
+        "ferrolb_allocation::reconcile::Reconciler",
         "one method for each watch and each kind of write; its parts do the work",
     ),
     (
@@ -55,7 +55,7 @@ const LARGE: [(&str, &str); 15] = [
         "one field for each part that the speaker's only stateful task connects",
     ),
     (
-        "ferrolb_controller::allocator::Allocator",
+        "ferrolb_allocation::allocator::Allocator",
         "pools, assignments, quarantine and reserved addresses must change together; one file each",
     ),
     (
@@ -71,7 +71,7 @@ const LARGE: [(&str, &str); 15] = [
         "a schema: the fields of the resource BGPPeer",
     ),
     (
-        "ferrolb_controller::service::ServiceView",
+        "ferrolb_allocation::service::ServiceView",
         "a schema: the fields of a Service that are read",
     ),
     (

@@ -13,6 +13,7 @@
 mod action;
 mod announcements;
 mod configuration;
+pub mod effect;
 mod inputs;
 mod pools;
 mod role;

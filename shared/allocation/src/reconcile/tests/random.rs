@@ -4,16 +4,16 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use ferrolb_api::objects::Service;
 use ferrolb_core::key::ObjectKey;
-use ferrolb_runtime::kube::objects::Service;
 use proptest::prelude::*;
 use serde_json::json;
 
 use super::server::{World, report};
 use super::status::garble_messages;
-use crate::k8s::view;
 use crate::service::{Request, ServiceView};
 use crate::tests::key;
+use crate::view;
 
 /// The pools in the ConfigMap. Another one, `extra`, is an object.
 const POOL: &str = "[{name: lan, addresses: [10.0.0.1-10.0.0.4]}]";

@@ -4,11 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use ferrolb_core::change::Change;
+use ferrolb_core::class::Installation;
 use ferrolb_core::key::ObjectKey;
 use ferrolb_core::range::Family::{V4, V6};
 use proptest::prelude::*;
 
 use super::server::World;
+use crate::forecast::{Cluster, Forecast};
+use crate::reconcile::{ClusterChange, ConfigState};
 use crate::service::{FamilyPolicy, Protocol, Request, ServiceView, Terms};
 use crate::tests::{ips, key};
 
@@ -199,6 +203,22 @@ fn shape(kind: u8, port: u16, view: &mut ServiceView) {
     }
 }
 
+fn populated(pools: &str, kinds: &[(u8, bool)], deleted: usize) -> World {
+    let mut world = World::new(pools);
+    let name =
+        |index: usize, is_apart| format!("{}/s{index}", if is_apart { "shop" } else { "default" });
+    for (index, (kind, is_apart)) in kinds.iter().enumerate() {
+        world.create_as(&name(index, *is_apart), |view| {
+            shape(*kind, index.try_into().unwrap(), view)
+        });
+        world.rest();
+    }
+    // A gap keeps the first free address from being the right one by chance.
+    world.delete(&name(deleted, false));
+    world.rest();
+    world
+}
+
 fn statuses(world: &World) -> BTreeMap<ObjectKey, Vec<IpAddr>> {
     let all = world.services.iter();
     all.map(|(key, view)| (key.clone(), view.status.clone()))
@@ -216,15 +236,7 @@ proptest! {
         deleted in 0..7_usize,
         restarts in any::<[bool; 2]>(),
     ) {
-        let mut world = World::new(&before);
-        let name = |index: usize, is_apart| format!("{}/s{index}", if is_apart { "shop" } else { "default" });
-        for (index, (kind, is_apart)) in kinds.iter().enumerate() {
-            world.create_as(&name(index, *is_apart), |view| shape(*kind, index.try_into().unwrap(), view));
-            world.rest();
-        }
-        // A gap keeps the first free address from being the right one by chance.
-        world.delete(&name(deleted, false));
-        world.rest();
+        let mut world = populated(&before, &kinds, deleted);
         let original = statuses(&world);
         for (pools, restart) in [&after, &before].into_iter().zip(restarts) {
             world.configure(pools);
@@ -239,5 +251,32 @@ proptest! {
         let has_gained = |key: &ObjectKey| now[key].iter().any(|ip| original[key].iter().all(|old| old.is_ipv4() != ip.is_ipv4()));
         prop_assume!(!now.keys().any(has_gained));
         prop_assert_eq!(now, original);
+    }
+
+    #[test]
+    fn the_controller_does_what_the_forecast_has_said(
+        before in pools(),
+        after in pools(),
+        kinds in prop::collection::vec((0..8_u8, any::<bool>()), 1..7),
+        deleted in 0..7_usize,
+    ) {
+        let mut world = populated(&before, &kinds, deleted);
+        // The forecast does not know which addresses were released in the last minutes.
+        world.pass(HOUR);
+        let mut forecast = Forecast::new(Cluster {
+            installation: Installation::default(),
+            api_address: None,
+            config: ConfigState::Valid(world.config.clone()),
+            namespaces: Vec::new(),
+            reservations: vec![ClusterChange::Nodes(Change::Reset(Vec::new())), ClusterChange::Endpoints(Change::Reset(Vec::new()))],
+            services: world.services.values().cloned().collect(),
+            time: HOUR.cast_signed(),
+        });
+        world.configure(&after);
+        world.rest();
+        forecast.configure(ConfigState::Valid(world.config.clone()));
+        forecast.finish();
+        let foreseen = forecast.services().iter().map(|(key, view)| (key.clone(), view.status.clone()));
+        prop_assert_eq!(BTreeMap::from_iter(foreseen), statuses(&world));
     }
 }

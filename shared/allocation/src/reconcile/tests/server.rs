@@ -11,7 +11,7 @@ use ferrolb_core::config::Config;
 use ferrolb_core::key::ObjectKey;
 
 use super::sources::Sources;
-use super::status::apply;
+use crate::reconcile::effect::apply;
 use crate::reconcile::{
     Action, Announcement, BackgroundWrite, ClusterChange, ConfigState, NodeView, Notice,
     PoolNotice, Reconciler, ServiceNotice, StatusWrite, WriteOutcome,

@@ -5,6 +5,7 @@
 use std::fmt::Debug;
 use std::net::IpAddr;
 
+use ferrolb_api::objects::Service;
 use ferrolb_core::names::{
     ADDRESS_POOL, ALLOW_SHARED_IP, ALLOW_SHARED_IP_NAMESPACES, ALLOW_SHARED_IP_OTHER_PODS,
     ANNOTATION_PREFIXES, FOLLOW_PODS, IP_ALLOCATED_FROM_POOL, LOAD_BALANCER_IPS, MARK_PODS, PROXY,
@@ -13,7 +14,6 @@ use ferrolb_core::names::{
 use ferrolb_core::range::address;
 use ferrolb_core::switch;
 use ferrolb_core::text::Quoted;
-use ferrolb_runtime::kube::objects::Service;
 use k8s_openapi::api::core::v1::ServiceSpec;
 use kube::ResourceExt;
 

@@ -1,6 +1,6 @@
 //! The parts of a Service that decisions need, in our own types.
 //!
-//! Pure; made from the API's object in `k8s::view`.
+//! Pure; made from the API's object in `view`.
 
 mod condition;
 mod labels;

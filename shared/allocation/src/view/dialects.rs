@@ -1,6 +1,6 @@
 //! Requests in the annotations of Cilium, kube-vip and PureLB, and those of Gateway controllers. Pure.
 
-use ferrolb_runtime::kube::objects::Service;
+use ferrolb_api::objects::Service;
 use kube::ResourceExt;
 
 use super::request::addresses;

@@ -1,7 +1,7 @@
 //! What is read out of the API's objects.
 
+use ferrolb_api::objects::Service;
 use ferrolb_core::range::Family::{V4, V6};
-use ferrolb_runtime::kube::objects::Service;
 use serde_json::json;
 
 use super::service;

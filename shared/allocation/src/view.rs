@@ -4,17 +4,17 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use ferrolb_api::former::Former;
+use ferrolb_api::objects::Service;
 use ferrolb_api::reason::Reason;
 use ferrolb_api::source_ranges::restricted_families;
 use ferrolb_api::tenure::Tenure;
+use ferrolb_core::key::ObjectKey;
 use ferrolb_core::names::ALLOW_SHARED_IP_OTHER_PODS;
 use ferrolb_core::names::{
     ALLOCATED, ALLOW_SHARED_IP_NAMESPACES, ANNOUNCED, CONTROLLER, TOO_LARGE,
 };
 use ferrolb_core::range::{Family, address};
 use ferrolb_core::switch;
-use ferrolb_runtime::kube::object_key;
-use ferrolb_runtime::kube::objects::Service;
 use k8s_openapi::api::core::v1::{LoadBalancerIngress, ServiceSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
 use kube::ResourceExt;
@@ -24,17 +24,21 @@ use crate::service::{
     ConditionStatus, FamilyPolicy, ObservedCondition, Protocol, ServiceView, Terms, hash,
 };
 
+pub mod api_server;
 mod dialects;
+pub mod endpoints;
+pub mod nodes;
 mod request;
+pub mod sources;
 #[cfg(test)]
 mod tests;
 
 /// The most addresses that count of a Service's external IPs, or of an EndpointSlice. A tenant
 /// decides how many there are, and each takes about 500 bytes of memory.
-pub(super) const MOST_ADDRESSES: usize = 8;
+const MOST_ADDRESSES: usize = 8;
 
 /// Names the pool of a Service's address, as under MetalLB.
-pub(super) const POOL_ANNOTATION: &str = "metallb.io/ip-allocated-from-pool";
+pub const POOL_ANNOTATION: &str = "metallb.io/ip-allocated-from-pool";
 
 /// The most other namespaces with which a Service shares its address.
 const MOST_NAMESPACES: usize = 100;
@@ -52,7 +56,7 @@ pub fn service(object: &Service) -> ServiceView {
     let requests = Requests::read(object, spec);
     let source_ranges = spec.load_balancer_source_ranges.as_deref();
     let mut view = ServiceView {
-        key: object_key(object),
+        key: key_of(object),
         uid: object.uid().unwrap_or_default(),
         version: object.resource_version().unwrap_or_default(),
         created: created.map_or(0, |time| time.0.as_second()),
@@ -89,6 +93,10 @@ pub fn service(object: &Service) -> ServiceView {
     } else {
         view
     }
+}
+
+fn key_of(object: &impl ResourceExt) -> ObjectKey {
+    ObjectKey::new(object.namespace().unwrap_or_default(), object.name_any())
 }
 
 /// What of a field's values is an address: `clusterIP` may be `None` or empty.

@@ -1,10 +1,10 @@
-//! What a status write does to a Service in the model of the API server.
+//! What a status write does to a Service, for those who stand in for the API server. Pure.
 
+use super::{PoolAnnotation, StatusWrite};
 use crate::decide::ConditionChange;
-use crate::reconcile::{PoolAnnotation, StatusWrite};
 use crate::service::{ObservedCondition, ServiceView, hash};
 
-pub(super) fn apply(write: &StatusWrite, view: &mut ServiceView) {
+pub fn apply(write: &StatusWrite, view: &mut ServiceView) {
     if let Some(addresses) = &write.addresses {
         view.status.clone_from(addresses);
         view.ingress_is_canonical = true;
@@ -44,10 +44,4 @@ fn apply_change(condition: &mut Option<ObservedCondition>, change: &ConditionCha
             since: String::new(),
         }),
     };
-}
-
-pub(super) fn garble_messages(view: &mut ServiceView) {
-    for condition in view.allocated.iter_mut().chain(&mut view.announced) {
-        "Twas brillig; and the slithy toves".clone_into(&mut condition.message);
-    }
 }
