@@ -69,6 +69,15 @@ pub(crate) enum Command {
         #[arg(long, requires = "filename", value_name = "NAMESPACE", value_parser = name)]
         metallb_namespace: Option<String>,
     },
+    /// Show which addresses and announcements a change would affect, without applying it
+    Plan {
+        /// The manifests, Helm values or directories to apply; - is standard input
+        #[arg(short, long, num_args = 1.., required = true)]
+        filename: Vec<PathBuf>,
+        /// Plan the deletion of the objects in the files
+        #[arg(long)]
+        delete: bool,
+    },
     /// Show where a node's addresses would move
     Drain {
         /// The node that would go out of service
@@ -122,6 +131,7 @@ impl Command {
             Self::Peers => ("PeerList", "sessions"),
             Self::Explain { .. } => ("Explanation", "addresses"),
             Self::Check { .. } => ("Check", "checks"),
+            Self::Plan { .. } => ("Plan", "changes"),
             Self::Drain { .. } => ("Drain", "moves"),
             Self::Drill { .. } => ("Drill", "moves"),
             Self::Bundle { .. } => ("Bundle", "archives"),

@@ -13,6 +13,7 @@ mod dashboard;
 mod drill;
 mod files;
 mod model;
+mod plan;
 mod question;
 mod redact;
 mod report;
@@ -22,6 +23,7 @@ mod tests;
 mod views;
 
 use std::io::Write;
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use anyhow::Result;
@@ -33,6 +35,7 @@ use args::{Cli, Command, Connection, Format, NO_COMMAND, Output};
 use cluster::connect::{Session, connect};
 use drill::IfUnreachable;
 use files::select::Namespaces;
+use plan::Verb;
 use question::{Detail, Question};
 use report::Exit;
 
@@ -85,14 +88,14 @@ fn parse() -> Result<Cli, clap::Error> {
         Command::Status { wait, .. } => !wait,
         Command::Check { filename, .. } => filename.is_empty(),
         Command::Drill { .. }
+        | Command::Plan { .. }
         | Command::Bundle { .. }
         | Command::Dashboard { .. }
         | Command::Completion { .. } => false,
         _ => true,
     };
     if cli.output.watch && !can_watch {
-        let message =
-            "--watch does not work with --wait, check -f, drill, bundle, dashboard or completion";
+        let message = "--watch does not work with --wait, check -f, plan, drill, bundle, dashboard or completion";
         return Err(Cli::command().error(ErrorKind::ArgumentConflict, message));
     }
     Ok(cli)
@@ -113,15 +116,7 @@ async fn run(cli: Cli) -> Result<Exit> {
             filename,
             metallb_namespace,
             ..
-        } => {
-            let namespaces = Namespaces {
-                ferrolb: flags.ferrolb_namespace.as_deref().unwrap_or(NAMESPACE),
-                metallb: metallb_namespace.as_deref(),
-            };
-            let files = files::input::read(&filename)?;
-            let report = files::check::check(&files, namespaces);
-            return terminal::show(&report, output);
-        }
+        } => return check_files(&filename, metallb_namespace.as_deref(), flags, output),
         Command::Status { wait: false, .. } => status(flags),
         Command::Status { timeout, .. } => {
             let session = connect(flags).await?;
@@ -142,6 +137,9 @@ async fn run(cli: Cli) -> Result<Exit> {
             events: true,
         } => Question::Explain(target, Detail::WithEvents),
         Command::Explain { target, .. } => Question::Explain(target, Detail::Present),
+        Command::Plan { filename, delete } => {
+            Question::Plan(files::input::read(&filename)?, Verb::new(delete))
+        }
         Command::Drain { node, .. } => Question::Drain(node),
         Command::Drill { target, force, .. } => {
             let unreachable = if force {
@@ -161,6 +159,17 @@ async fn run(cli: Cli) -> Result<Exit> {
         Command::Dashboard { port } => return dashboard::serve(connect(flags).await?, port).await,
     };
     ask(&question, &connect(flags).await?, output).await
+}
+
+fn check_files(
+    paths: &[PathBuf],
+    metallb: Option<&str>,
+    flags: &Connection,
+    output: &Output,
+) -> Result<Exit> {
+    let ferrolb = flags.ferrolb_namespace.as_deref().unwrap_or(NAMESPACE);
+    let report = files::check::check(&files::input::read(paths)?, Namespaces { ferrolb, metallb });
+    terminal::show(&report, output)
 }
 
 /// `status` covers all namespaces, unless `-n` is given.

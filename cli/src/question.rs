@@ -7,9 +7,11 @@ use crate::cluster::collect::{HEALTH, Part, snapshot};
 use crate::cluster::connect::Session;
 use crate::cluster::reader::{Query, Reader};
 use crate::cluster::subject::{self, Subject};
-use crate::cluster::{api_address, guards, pods, sites, surroundings};
+use crate::cluster::{allocation, api_address, guards, pods, sites, surroundings};
+use crate::files::documents::File;
 use crate::model::Snapshot;
 use crate::model::install::{Component, node_of};
+use crate::plan::{self, Verb};
 use crate::report::Report;
 use crate::report::cell::names;
 use crate::views::lists::{self, Filter};
@@ -31,6 +33,7 @@ pub(crate) enum Question {
     Check,
     Precheck,
     Drain(String),
+    Plan(Vec<File>, Verb),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -92,6 +95,10 @@ impl Question {
                 let mut around = surroundings::read(reader, &snapshot).await;
                 around.metallb = surroundings::metallb(reader, &around).await;
                 status::precheck(&snapshot, &around)
+            }
+            Self::Plan(files, verb) => {
+                let (snapshot, inputs) = allocation::read(reader).await?;
+                plan::report(&snapshot, inputs, files, *verb)?
             }
             Self::Drain(node) => drain(reader, node).await?,
         })

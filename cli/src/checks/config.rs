@@ -1,7 +1,11 @@
 //! Whether the configuration is in force, and whether the pools have room.
 
+use std::collections::BTreeSet;
+
 use ferrolb_api::views::{PoolState, QuarantinedAddress};
-use ferrolb_core::config::{Bgp, Faults, Loaded};
+use ferrolb_core::config::{Bgp, Config, Faults, Loaded, Pool};
+use ferrolb_core::range::Family;
+use ipnet::IpNet;
 
 use super::outcome::Outcome;
 use crate::book;
@@ -24,6 +28,7 @@ pub(crate) fn configuration(snapshot: &Snapshot) -> Option<Outcome> {
         (Some(_), Err(_)) => "rejected; the last valid configuration stays in force".to_owned(),
         (None, Err(_)) => "rejected".to_owned(),
         (Some(config), Ok(loaded)) => {
+            findings.extend(off_link(snapshot, config));
             findings.extend(lost_bgp_objects(&config.bgp, &loaded.config.bgp));
             let has_users_pool = config.pools.iter().any(|pool| !pool.is_for_api_address());
             if sources.map.is_null() && !sources.has_pool_in(read) && has_users_pool {
@@ -59,6 +64,44 @@ pub(crate) fn configuration(snapshot: &Snapshot) -> Option<Outcome> {
         ignored_namespace(&subject, read, namespace(object))
     }));
     Some(Outcome::new(summary, findings))
+}
+
+/// Warns of ranges that are announced on layer 2, although no client on a node's network would ask for them.
+pub(crate) fn off_link(snapshot: &Snapshot, config: &Config) -> Vec<Finding> {
+    let networks = snapshot
+        .networks
+        .iter()
+        .flat_map(|nodes| nodes.values().flatten());
+    let networks = BTreeSet::from_iter(networks.map(IpNet::trunc));
+    // A gateway, an interface or a route shows that the user knows about the other network.
+    let is_plain = |pool: &&Pool| {
+        let mut ads = config
+            .l2_advertisements
+            .iter()
+            .filter(|ad| ad.pools.selects(pool))
+            .peekable();
+        let is_routed = config
+            .bgp
+            .advertisements
+            .iter()
+            .any(|ad| ad.pools.selects(pool));
+        ads.peek().is_some()
+            && ads.all(|ad| ad.interfaces.is_empty())
+            && pool.gateways.is_empty()
+            && !is_routed
+    };
+    let pools = config.pools.iter().filter(is_plain);
+    let ranges = pools.flat_map(|pool| pool.ranges.iter().map(move |range| (pool, range)));
+    let findings = ranges.filter_map(|(pool, range)| {
+        let own = Vec::from_iter(networks.iter().filter(|net| Family::of(net.addr()) == range.family()));
+        let overlaps = |net: &&IpNet| net.network() <= range.last() && range.first() <= net.broadcast();
+        (!own.is_empty() && !own.iter().any(overlaps)).then(|| {
+            let message = format!("{range} is in none of the nodes' networks ({}), so clients there need a route to reach it.", names(own));
+            let step = "Choose addresses of the nodes' LAN. For another network, name its interface in the advertisement.";
+            Warning.finding("PoolOffLink", &format!("pool {}", pool.name), message).next(step).see(book::UNREACHABLE)
+        })
+    });
+    findings.collect()
 }
 
 fn lost_bgp_objects(in_force: &Bgp, sources: &Bgp) -> Option<Finding> {

@@ -131,6 +131,7 @@ async fn installation(reader: &Reader<'_>, namespace: &str, parts: &[Part]) -> S
         sources,
         nodes,
         services: None,
+        networks: reports.as_deref().map(objects::networks),
         owners,
         bgp,
         speakers,

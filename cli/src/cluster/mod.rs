@@ -1,5 +1,6 @@
 //! Reads the cluster with the caller's own rights.
 
+pub(crate) mod allocation;
 pub(crate) mod api_address;
 pub(crate) mod collect;
 pub(crate) mod connect;

@@ -17,7 +17,7 @@ use crate::report::{Report, Section};
 
 /// The input of the controller's reader, and the document behind each part.
 #[derive(Default)]
-struct Input<'a> {
+pub(super) struct Input<'a> {
     sources: Sources,
     text: Option<(&'a Document<'a>, Index)>,
     /// By `Kind/name`, with which the path of a fault begins.
@@ -70,7 +70,10 @@ pub(crate) fn check(files: &[File], namespaces: Namespaces<'_>) -> Report {
 }
 
 /// Why the document would never reach the controller.
-fn refusals(source: Option<Source>, document: &Document<'_>) -> impl Iterator<Item = Finding> {
+pub(super) fn refusals(
+    source: Option<Source>,
+    document: &Document<'_>,
+) -> impl Iterator<Item = Finding> {
     let violations = match (document.form, source) {
         (Form::HelmValues, _) => schema::helm_values(&document.value),
         (Form::Manifest, Some(Source::Resource(kind))) => schema::resource(kind, &document.value),
@@ -83,7 +86,7 @@ fn refusals(source: Option<Source>, document: &Document<'_>) -> impl Iterator<It
 }
 
 impl<'a> Input<'a> {
-    fn new(selected: &[Sourced<'a>], findings: &mut Vec<Finding>) -> Self {
+    pub(super) fn new(selected: &[Sourced<'a>], findings: &mut Vec<Finding>) -> Self {
         let mut input = Self::default();
         for &(source, document) in selected {
             let value = &document.value;
@@ -132,7 +135,7 @@ impl<'a> Input<'a> {
         loaded.ok().map(|loaded| loaded.config.pools.len())
     }
 
-    fn locate(&self, fault: &Fault) -> Option<String> {
+    pub(super) fn locate(&self, fault: &Fault) -> Option<String> {
         let (object, field) = fault
             .path
             .split_once(' ')

@@ -134,7 +134,7 @@ pub(super) fn select<'a>(
 }
 
 /// A manifest without a namespace is assumed to be applied in the right one.
-fn misplaced(
+pub(super) fn misplaced(
     source: Source,
     document: &Document<'_>,
     namespaces: Namespaces<'_>,

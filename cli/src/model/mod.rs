@@ -20,6 +20,7 @@ use ferrolb_api::views::{ControllerState, IpView, SpeakerState};
 use ferrolb_core::bgp::Outcome;
 use ferrolb_core::config::{Config, Pool};
 use ferrolb_core::selector::Labels;
+use ipnet::IpNet;
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use k8s_openapi::api::networking::v1::NetworkPolicy;
@@ -41,6 +42,8 @@ pub(crate) struct Snapshot {
     pub(crate) accepted: Option<Accepted>,
     pub(crate) sources: Option<ConfigObjects>,
     pub(crate) nodes: Option<Vec<Node>>,
+    /// Each node's own addresses, as its speaker reports them.
+    pub(crate) networks: Option<BTreeMap<String, Vec<IpNet>>>,
     pub(crate) services: Option<Vec<Service>>,
     pub(crate) owners: Option<Owners>,
     pub(crate) bgp: Option<Vec<BgpState>>,

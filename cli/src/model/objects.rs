@@ -11,6 +11,7 @@ use ferrolb_api::views::MemberView;
 use ferrolb_core::announcement::{ANNOUNCES, read_announces};
 use ferrolb_core::bgp::Obstacle;
 use ferrolb_eligibility::{NodeView, PLUGIN_DOWN_TAINT, Trouble};
+use ipnet::IpNet;
 use k8s_openapi::api::core::v1::{self as core, ConfigMap, Event};
 use k8s_openapi::api::discovery::v1::{Endpoint, EndpointSlice};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
@@ -144,6 +145,17 @@ impl NodeSettings {
     pub(crate) fn read(report: &Value) -> Option<Self> {
         Self::deserialize(&report["status"]).ok()
     }
+}
+
+pub(crate) fn networks(reports: &[Value]) -> BTreeMap<String, Vec<IpNet>> {
+    let statuses = reports.iter().map(|report| &report["status"]);
+    let read = |status: &Value| {
+        Some((
+            status["node"].as_str()?.to_owned(),
+            Vec::deserialize(&status["networks"]).ok()?,
+        ))
+    };
+    statuses.filter_map(read).collect()
 }
 
 /// Reads BGPReports, without the routes and sessions that dead nodes have left behind.
