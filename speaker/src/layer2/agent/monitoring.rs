@@ -136,8 +136,7 @@ impl Monitoring {
             self.silence.awaits(node)
                 || self.lives.addresses_of(node, now) == Addresses::WaitForPods
         });
-        let is_our_fault =
-            |node: &NodeName| has_lost_own_link || self.silence.is_cut_off(node) == Some(false);
+        let is_our_fault = |node: &NodeName| has_lost_own_link || self.silence.may_have_lost(node);
         self.lan = LanState {
             cut_off: dead.keys().any(is_our_fault),
             paused: paused.map(|(node, _)| node.clone()).collect(),
@@ -161,7 +160,7 @@ impl Monitoring {
         for (node, session) in self.monitor.table.sessions() {
             let state = session.status.state;
             match session.target.role {
-                Role::GossipDead if self.silence.is_cut_off(node) == Some(true) => {
+                Role::GossipDead if self.silence.is_cut_off(node) => {
                     dead.insert(node.clone(), Reachability::Failed)
                 }
                 Role::GossipDead => dead.insert(node.clone(), state.reachability()),

@@ -277,13 +277,27 @@ impl SilenceWatch {
         }
     }
 
-    /// None unless a node with further networks is silent on the cluster's network. Otherwise, whether a witness or the
-    /// router shows that the fault is that node's, and not ours.
+    /// Whether a node with further networks has lost the cluster's network, while a witness or the router shows that we
+    /// have not.
     #[must_use]
-    pub fn is_cut_off(&self, node: &str) -> Option<bool> {
-        let kernel = self.kernels.get(node).filter(|kernel| {
-            kernel.paths.has_others && kernel.silence == Some(Silence::Confirmed)
-        })?;
+    pub fn is_cut_off(&self, node: &str) -> bool {
+        self.blame(node, |kernel| kernel.silence == Some(Silence::Confirmed)) == Some(true)
+    }
+
+    /// Whether we miss a node on the cluster's network, and nothing shows that our own port works. This needs less
+    /// evidence than [`Self::is_cut_off`], so that we are ready to yield before that node takes our addresses.
+    #[must_use]
+    pub fn may_have_lost(&self, node: &str) -> bool {
+        self.blame(node, |kernel| {
+            !kernel.has_replied || kernel.misses.count >= SILENCE_DETECT_MULT
+        }) == Some(false)
+    }
+
+    fn blame(&self, node: &str, is_missed: impl Fn(&Kernel) -> bool) -> Option<bool> {
+        let kernel = self
+            .kernels
+            .get(node)
+            .filter(|kernel| kernel.paths.has_others && is_missed(kernel))?;
         Some(
             kernel.is_witnessed
                 || self
