@@ -106,6 +106,7 @@ impl Forwarder {
             Table::Detour,
             Table::PodDetour,
             Table::Replies,
+            Table::Fragments,
             Table::Loops,
             Table::Ranges,
         ] {

@@ -1,5 +1,5 @@
-//! Writes the tables for whole pools: `ferrolb-replies` and `ferrolb-loops`, and `ferrolb-ranges` for source
-//! ranges. None needs conntrack or kube-proxy, and each exists only while it has rules.
+//! Writes the tables for whole pools: `ferrolb-replies`, `ferrolb-fragments` and `ferrolb-loops`, and `ferrolb-ranges`
+//! for source ranges. None needs conntrack or kube-proxy, and each exists only while it has rules.
 
 mod rules;
 
@@ -34,23 +34,30 @@ struct Written {
     error: Option<String>,
 }
 
-/// The three tables, which the kernel accepts or refuses separately.
+/// The tables, which the kernel accepts or refuses separately.
 #[derive(Debug)]
 pub(crate) struct PoolTables {
     pub(crate) replies: PoolTable,
+    fragments: PoolTable,
     loops: PoolTable,
     ranges: PoolTable,
 }
 
 impl Default for PoolTables {
     fn default() -> Self {
-        let [replies, loops, ranges] =
-            [Table::Replies, Table::Loops, Table::Ranges].map(|table| PoolTable {
-                table,
-                written: None,
-            });
+        let [replies, fragments, loops, ranges] = [
+            Table::Replies,
+            Table::Fragments,
+            Table::Loops,
+            Table::Ranges,
+        ]
+        .map(|table| PoolTable {
+            table,
+            written: None,
+        });
         Self {
             replies,
+            fragments,
             loops,
             ranges,
         }
@@ -72,7 +79,7 @@ impl PoolTables {
             .restricted
             .is_some()
             .then_some(&mut self.ranges);
-        for table in [&mut self.replies, &mut self.loops]
+        for table in [&mut self.replies, &mut self.fragments, &mut self.loops]
             .into_iter()
             .chain(ranges)
         {

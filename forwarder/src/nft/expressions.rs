@@ -198,11 +198,19 @@ impl Rule {
         }
     }
 
-    /// `ip frag-off set 0`, for a packet that conntrack has reassembled.
-    pub(crate) fn clear_fragment_flags(self) -> Self {
-        let flags = payload(Payload::SourceRegister(VALUE.into()), NETWORK_HEADER, 6, 2);
-        self.immediate(VALUE.into(), value(&[0, 0]))
-            .store(flags, CHECKSUM)
+    /// `ip frag-off set ip frag-off & 0xbfff`
+    pub(crate) fn allow_fragments(self) -> Self {
+        let (offset, length) = (6, 2);
+        let flags = payload(
+            Payload::SourceRegister(VALUE.into()),
+            NETWORK_HEADER,
+            offset,
+            length,
+        );
+        let without_df = self
+            .load(Field::Network { offset, length })
+            .mask(&[0xbf, 0xff], &[0, 0]);
+        without_df.store(flags, CHECKSUM)
     }
 
     /// Loads `KEY . jhash HASHED`.

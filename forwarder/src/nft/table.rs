@@ -14,6 +14,7 @@ pub(crate) enum Table {
     PodDetour,
     Reset,
     Replies,
+    Fragments,
     Loops,
     Ranges,
     /// Exists only within a transaction.
@@ -27,6 +28,7 @@ impl Table {
             Self::Detour => "ferrolb-detour",
             Self::Reset => "ferrolb-reset",
             Self::Replies => "ferrolb-replies",
+            Self::Fragments => "ferrolb-fragments",
             Self::Loops => "ferrolb-loops",
             Self::Ranges => "ferrolb-ranges",
             Self::PodDetour => "ferrolb-detour-pods",
@@ -42,7 +44,7 @@ impl Table {
     /// The family of the table that has the rules for an address family.
     pub(crate) const fn family(self, family: Family) -> NetfilterProtoFamily {
         match self {
-            Self::Replies => NetfilterProtoFamily::NetDev,
+            Self::Replies | Self::Fragments => NetfilterProtoFamily::NetDev,
             _ => Layout::of(family).table,
         }
     }
@@ -55,7 +57,11 @@ impl Table {
             }
             Self::Detour | Self::PodDetour | Self::Trial(Feature::Detour, _) => &[Action::Detoured],
             Self::Reset | Self::Trial(Feature::Reset, _) => &[Action::Reset],
-            Self::Replies | Self::Loops | Self::Ranges | Self::Trial(Feature::Ping, _) => &[],
+            Self::Replies
+            | Self::Fragments
+            | Self::Loops
+            | Self::Ranges
+            | Self::Trial(Feature::Ping, _) => &[],
         }
     }
 }

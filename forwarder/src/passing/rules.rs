@@ -41,8 +41,7 @@ pub(crate) fn chains(family: Family, dup_method: DupMethod, for_probes: Rule) ->
         client: &[],
         quoted: &[],
     };
-    let mut entry = Vec::from_iter((family == Family::V4).then(allow_fragments));
-    entry.extend([
+    let entry = vec![
         Rule::default().conntrack(Conntrack::Served).accept(),
         for_probes,
         Rule::arrives(family, LEASE).member_of(PARTED).jump(BY_PORT),
@@ -50,7 +49,7 @@ pub(crate) fn chains(family: Family, dup_method: DupMethod, for_probes: Rule) ->
         Rule::arrives(family, LEASE)
             .member_of(ADDRESSES)
             .goto("keep"),
-    ]);
+    ];
     let to_owner = vec![
         passing.limit_ttl(LAST_TTL),
         passing.pass(Rule::default(), &[]),
@@ -64,22 +63,6 @@ pub(crate) fn chains(family: Family, dup_method: DupMethod, for_probes: Rule) ->
         Chain::regular("keep".to_owned(), keep),
         Chain::base("entry", ("filter", PreRouting, AFTER_CONNTRACK), entry),
     ]
-}
-
-/// The kernel sets the DF bit in each packet that it passes on. The pods' network may be narrower than the LAN, and
-/// a client that sent no such bit ignores the ICMP error.
-fn allow_fragments() -> Rule {
-    let passed = Rule::default()
-        .load(ttl(Family::V4))
-        .compare(Operator::LessThanEqual, &[SEARCH_TTL]);
-    let on_lan = passed
-        .protocol(UDP)
-        .load(Field::Meta(MetaKey::Iif))
-        .member_of(LEASE);
-    on_lan
-        .load(destination(Family::V4))
-        .member_of(ADDRESSES)
-        .clear_fragment_flags()
 }
 
 /// The rules for a client that has not followed its address. After the search, the only TCP segment left is a SYN.

@@ -1,4 +1,4 @@
-//! The chains of `ferrolb-replies`, `ferrolb-loops` and `ferrolb-ranges`. `forwarder/README.md` shows them. Pure.
+//! The chains of the tables for whole pools, and of `ferrolb-ranges`. `forwarder/README.md` shows them. Pure.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -32,6 +32,9 @@ pub(super) fn families(table: Table, rules: &PoolRules) -> BTreeSet<Family> {
     if table == Table::Replies {
         return rules.gateways.iter().map(|_| Family::V4).collect();
     }
+    if table == Table::Fragments {
+        return rules.ipv4.iter().map(|_| Family::V4).collect();
+    }
     if table == Table::Ranges {
         let ports = rules.restricted.iter().flatten();
         return ports
@@ -57,6 +60,14 @@ impl Batch {
                 let chains =
                     links.flat_map(|link| [replies(link, rules), requests(link, rules, rewriting)]);
                 chains.filter(|chain| !chain.rules.is_empty()).collect()
+            } else if table == Table::Fragments {
+                let links = rules
+                    .uplinks
+                    .iter()
+                    .filter(|_| rewriting == Rewriting::Allowed);
+                links
+                    .map(|link| passed_datagrams(link, &rules.ipv4))
+                    .collect()
             } else if table == Table::Ranges {
                 vec![source_ranges(family, rules)]
             } else {
@@ -140,6 +151,34 @@ fn limit_mss(request: Rule, family: Family, mtu: u32) -> Rule {
         .load(TCP_FLAGS)
         .has_any([SYN])
         .limit_mss(mss)
+}
+
+/// The kernel sets the DF bit in each packet that it passes on. The pods' network may be narrower than the LAN, and a
+/// client that sent no such bit ignores the ICMP error. Since Linux 7.2, only an ingress chain may clear that bit.
+fn passed_datagrams(link: &Uplink, ranges: &[RangeInclusive<IpAddr>]) -> Chain {
+    let ipv4 = Layout::of(Family::V4).ethernet_type.to_be_bytes();
+    let protocol = Rule::default().load(Field::Meta(MetaKey::EtherTypeProtocol));
+    let packet = protocol.clone().is(&ipv4);
+    let others = [
+        protocol.compare(Operator::NotEqual, &ipv4).accept(),
+        packet
+            .clone()
+            .load(ttl(Family::V4))
+            .compare(Operator::GreaterThan, &[SEARCH_TTL])
+            .accept(),
+    ];
+    let passed = ranges.iter().map(|range| {
+        let to_pool = leased(
+            within(packet.clone().load(destination(Family::V4)), range),
+            MetaKey::Iif,
+        );
+        to_pool.protocol(Protocol::Udp.number()).allow_fragments()
+    });
+    Chain::of_device(
+        link,
+        DevHookNumber::Ingress,
+        others.into_iter().chain(passed).collect(),
+    )
 }
 
 fn direct(family: Family) -> &'static str {

@@ -16,8 +16,8 @@ use crate::host::interfaces::{Filtering, Link, Patterns};
 use crate::layer2::links::{Lan, LanLink};
 use crate::layer2::liveness::targets::is_network;
 
-/// The most routed ranges that get a rule against loops. A packet between two nodes meets each such rule.
-const MAX_ROUTED: usize = 256;
+/// The most ranges that get a rule in one table. A packet between two nodes can meet each such rule.
+const MAX_RULES: usize = 256;
 
 const NO_LINK: &str = "the gateway is on no working interface of this node. Give the node an address in the gateway's \
     network, or name the interface in the pool's advertisement";
@@ -50,9 +50,7 @@ impl PoolPlan {
                 plan.add(pool, gateway, config, labels, (links, down));
             }
         }
-        if !plan.rules.gateways.is_empty() {
-            plan.rules.uplinks = links.iter().map(uplink).collect();
-        }
+        plan.rules.uplinks = links.iter().map(uplink).collect();
         let own = links.iter().flat_map(|link| &link.addresses);
         let own = own.chain(down.iter().flat_map(|link| &link.subnets));
         let networks: Vec<&IpNet> = own.filter(|net| is_network(net)).collect();
@@ -61,11 +59,9 @@ impl PoolPlan {
                 && !networks.iter().any(|net| overlaps(net, range))
         };
         let ranges = config.pools.iter().flat_map(|pool| &pool.ranges);
-        plan.rules.routed = ranges
-            .filter(is_routed)
-            .take(MAX_ROUTED)
-            .map(ends)
-            .collect();
+        let ipv4 = ranges.clone().filter(|range| range.family() == Family::V4);
+        plan.rules.ipv4 = ipv4.take(MAX_RULES).map(ends).collect();
+        plan.rules.routed = ranges.filter(is_routed).take(MAX_RULES).map(ends).collect();
         plan
     }
 

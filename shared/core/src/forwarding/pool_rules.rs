@@ -12,8 +12,10 @@ use super::ServicePort;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PoolRules {
     pub gateways: Vec<GatewayRoute>,
-    /// The links that a reply could leave by; empty without a gateway.
+    /// The links in use.
     pub uplinks: Vec<Uplink>,
+    /// The IPv4 ranges of all pools.
+    pub ipv4: Vec<RangeInclusive<IpAddr>>,
     /// The ranges that are on none of the node's networks.
     pub routed: Vec<RangeInclusive<IpAddr>>,
     /// None until the speaker knows the Services.

@@ -82,8 +82,16 @@ fn only_a_node_that_may_announce_the_pool_reports_its_gateway() {
 }
 
 #[test]
-fn an_ordinary_pool_needs_no_rule_and_a_routed_pool_needs_one() {
-    assert_eq!(plan("addresses: [10.0.0.240/28]", ""), PoolPlan::default());
+fn only_a_routed_pool_needs_a_rule_against_loops() {
+    let ordinary = plan("addresses: [10.0.0.240/28]", "").rules;
+    assert_eq!(
+        (
+            ordinary.routed.len(),
+            ordinary.gateways.len(),
+            ordinary.ipv4.len()
+        ),
+        (0, 0, 1)
+    );
     let routed = plan("addresses: [10.0.0.240/28, 192.0.2.0/24]", "")
         .rules
         .routed;

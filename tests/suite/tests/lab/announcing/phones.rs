@@ -13,6 +13,7 @@ use ferrolb_lab::probe::{Probe, Target};
 use ferrolb_lab::sessions::Sessions;
 use ferrolb_lab::{netns, wait};
 
+use crate::forwarding::documented::rules_of_pools_are_documented;
 use crate::forwarding::expose;
 use crate::harness::failure::{Failure, ensure, premise};
 use crate::harness::fixture::{Fixture, note};
@@ -169,6 +170,7 @@ pub(crate) fn are_passed_on_by_the_former_owner(fixture: &Fixture) -> Result<(),
     fixture.on("node-3", "ip link set cni0 mtu 1500")?;
     fixture.on(PHONE, "sysctl net.ipv4.ip_no_pmtu_disc=0")?;
     large?;
+    rules_of_pools_are_documented(fixture, "netdev ferrolb-fragments")?;
     let breaks = sessions.finish();
     ensure(breaks == [0, 0], || format!("{breaks:?} sessions broke"))?;
     phone::forget(lab)?;

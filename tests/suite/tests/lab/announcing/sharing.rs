@@ -127,7 +127,7 @@ pub(crate) fn the_recipe_survives_rollouts_and_drains(fixture: &Fixture) -> Resu
     let broken = kept.finish().broken;
     timely(
         mail.lost + broken == 0 && ingress.lost * 100 < ingress.sent,
-        || format!("{broken} connections broke"),
+        || format!("{broken} connections broke; mail: {mail:?}"),
     )?;
     deploy(fixture, "traefik", 2, &[1, 2, 3])?;
     deploy(fixture, "mail", 1, &[1, 2, 3])?;
@@ -173,9 +173,8 @@ pub(crate) fn the_recipe_survives_failures(fixture: &Fixture) -> Result<(), Fail
             String::new,
         )?;
         if !has_api_server {
-            return Ok(());
-        }
-        if node == 3 {
+            lab.restart("api")?;
+        } else if node == 3 {
             answers(
                 fixture,
                 "kubectl ferrolb status",

@@ -64,7 +64,7 @@ pub(super) fn rules_are_documented(
 }
 
 /// The README has each rule of a table for pools, whose chains are named after the node's devices.
-pub(super) fn rules_of_pools_are_documented(fixture: &Fixture, table: &str) -> Result<(), Failure> {
+pub(crate) fn rules_of_pools_are_documented(fixture: &Fixture, table: &str) -> Result<(), Failure> {
     let listed = fixture.on("node-1", &format!("nft --terse list table {table}"))?;
     let page = files::read(checkout("forwarder/README.md").as_ref())?;
     let rules = Vec::from_iter(
