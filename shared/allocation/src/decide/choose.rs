@@ -238,11 +238,13 @@ impl Chooser<'_> {
             Ok(addresses) => return Choice::done(addresses),
             Err(reasons) => reasons,
         };
+        let mut refusals = reasons.clone();
         if self.view.policy == FamilyPolicy::PreferDual && families.len() > 1 {
             for family in families {
-                if let Ok(single) = self.try_pools(&candidates, &[*family]) {
+                match self.try_pools(&candidates, &[*family]) {
                     // A second attempt with the other family yields the reason.
-                    return self.fill(single);
+                    Ok(single) => return self.fill(single),
+                    Err(more) => refusals.extend(more),
                 }
             }
         }
@@ -251,7 +253,7 @@ impl Chooser<'_> {
         {
             return self.fill(addresses);
         }
-        let waits = reasons.iter().flat_map(|(p, why)| self.openings(p, why));
+        let waits = refusals.iter().flat_map(|(p, why)| self.openings(p, why));
         let waits = waits.collect();
         Choice::refused(kept, Refusal::NoPool(reasons)).waiting_for(waits)
     }

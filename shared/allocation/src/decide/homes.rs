@@ -18,20 +18,23 @@ use crate::service::{FamilyPolicy, HintValue, Request, ServiceView, hash};
 /// A claim to an address, the strongest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Wish {
+    /// A former address, for a Service that has none.
     Former,
+    /// A former address in exchange for its replacement.
+    Return,
     HostNumber,
     Offset,
 }
 
 impl Wish {
-    pub const ALL: [Self; 3] = [Self::Former, Self::HostNumber, Self::Offset];
+    pub const ALL: [Self; 4] = [Self::Former, Self::Return, Self::HostNumber, Self::Offset];
 }
 
 #[derive(Debug, Default)]
 pub struct Homes {
     /// Former addresses that the Service has claimed, and that replace those in its status.
     pub(super) regained: Vec<IpAddr>,
-    /// Former addresses to which it would return, if another Service released them.
+    /// What would let the Service return to a former address.
     pub(super) waits: BTreeSet<Opening>,
 }
 
@@ -80,10 +83,10 @@ impl Search<'_> {
         let (shown, claimed): (Vec<_>, Vec<_>) =
             usable.partition(|ip| self.view.status.contains(ip));
         let present = shown.first().copied();
-        let wanted = match wish {
-            Wish::Former => self.formers(family, present),
-            _ if present.is_some() => return,
-            Wish::HostNumber | Wish::Offset => self.similar(wish, family),
+        let wanted = match (wish, present) {
+            (Wish::Former, None) | (Wish::Return, Some(_)) => self.formers(family, present),
+            (Wish::HostNumber | Wish::Offset, None) => self.similar(wish, family),
+            _ => return,
         };
         let earlier = wanted.iter().find(|ip| claimed.contains(ip)).copied();
         if earlier.is_none() && !claimed.is_empty() {
@@ -98,12 +101,24 @@ impl Search<'_> {
         if let Some(ip) = found {
             let _checked = self.allocator.claim(self.view.claimant(), ip);
         }
-        if wish == Wish::Former {
+        if matches!(wish, Wish::Former | Wish::Return) {
             homes.regained.extend(found);
             let missed = wanted.into_iter().take_while(|ip| Some(*ip) != found);
-            let missed = missed.filter(|ip| self.allocator.pool_of(*ip).is_some());
-            homes.waits.extend(missed.map(Opening::Address));
+            homes.waits.extend(missed.filter_map(|ip| self.opening(ip)));
         }
+    }
+
+    /// What keeps the Service from an address of a pool.
+    fn opening(&self, ip: IpAddr) -> Option<Opening> {
+        let (key, pool) = (&self.view.key, self.allocator.pool_of(ip)?);
+        Some(match self.allocator.within_quota(key, pool, ip) {
+            Ok(()) => Opening::Address(ip),
+            Err(_) => Opening::Quota(
+                self.allocator.pool(pool).name.clone(),
+                key.namespace.clone(),
+                Family::of(ip),
+            ),
+        })
     }
 
     /// The Service's addresses that the pools still allow it.

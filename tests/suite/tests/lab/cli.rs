@@ -3,6 +3,7 @@
 mod browser;
 pub(crate) mod dashboard;
 pub(crate) mod moves;
+pub(crate) mod plan;
 pub(crate) mod questions;
 pub(crate) mod rights;
 pub(crate) mod shell;

@@ -1,7 +1,7 @@
 //! Tests of forwarding between nodes, and the Services and connections that they share.
 
 pub(crate) mod detour;
-mod documented;
+pub(crate) mod documented;
 pub(crate) mod faults;
 pub(crate) mod flannel;
 pub(crate) mod flows;

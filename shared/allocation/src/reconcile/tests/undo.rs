@@ -120,7 +120,7 @@ fn a_remembered_address_is_assigned_last_and_forgotten_after_a_week() {
     world.pass(HOUR);
     configure(&mut world, LAN);
     world.restart();
-    for (name, expected) in [("e", "10.0.1.240"), ("f", "10.0.1.242")] {
+    for (name, expected) in [("e", "10.0.1.240"), ("f", "10.0.1.244")] {
         world.create(name);
         world.rest();
         assert_eq!(world.status(name), [expected]);

@@ -132,7 +132,7 @@
     - restart
     - configure: {pools: []}
     - expect: {w: {has: [10.9.0.1], reason: Assigned, message: [from pool object]}}
-- test: an address that a pool lost for a while is free for others, not given back
+- test: an address that a pool lost for a while is given back
   config: {pools: [{name: a, addresses: [10.9.0.0-10.9.0.3]}]}
   steps:
     - create: {name: x}
@@ -142,7 +142,7 @@
     - configure: {pools: [{name: a, addresses: [10.9.0.0-10.9.0.3]}]}
     - restart
     - create: {name: w}
-    - expect: {x: [10.9.0.1], w: [10.9.0.0]}
+    - expect: {x: [10.9.0.0], w: [10.9.0.2]}
 - test: another IPv6 range in a pool replaces only the IPv6 address
   config: {pools: [{name: a, addresses: [10.9.0.0/24, "fd09::1-fd09::4"]}]}
   steps:

@@ -228,7 +228,7 @@
     - label: {shop: {team: blue}}
     - expect: {shop/a: [10.9.1.0]}
     - label: {shop: {team: red}}
-    - expect: {shop/a: [10.9.1.0]}
+    - expect: {shop/a: [10.9.0.0]}
 - test: a Service does not fall back from a pool that it could not have used
   config:
     pools:

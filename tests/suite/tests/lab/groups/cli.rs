@@ -16,6 +16,11 @@ pub(super) const TESTS: &[Test] = &[
         cli::verdicts::agree_with_curl,
         Options::default,
     ),
+    in_own_lab(
+        "a_change_of_the_pools_is_foreseen_and_undone",
+        cli::plan::foresees_a_change_that_is_then_undone,
+        Options::default,
+    ),
     once(
         "the_dashboard_works_in_chromium",
         cli::dashboard::works_in_chromium,
