@@ -11,6 +11,8 @@ TRIALS=5
 LIMIT_MS=500
 # A node that the engine stops keeps its network for a while, and keeps its IPs for so long.
 STOP_LIMIT_MS=1000
+# The kernel of a frozen node still accepts connections, so the node keeps its IPs for the grace time.
+PAUSE_LIMIT_MS=5500
 # The same for the time in which requests to a Service with the default traffic policy keep failing.
 FAILING_LIMIT_MS=3000
 ENGINE=${ENGINE:-$(command -v docker >/dev/null && echo docker || echo podman)}
@@ -140,11 +142,11 @@ thaw() {
 }
 
 # Runs a command while the probes run, and then prints the line that stops them. However long the engine
-# needs, the probes go on for five seconds after that.
+# needs, the probes go on for seven seconds after that, which outlasts the grace time.
 cause_failure() {
   local status=0
   sleep 2
-  { eval "$1" >/dev/null && sleep 5; } || status=$?
+  { eval "$1" >/dev/null && sleep 7; } || status=$?
   echo
   return "$status"
 }
@@ -241,7 +243,7 @@ failures() {
   {
     row "loses its link (network disconnect)" '"$ENGINE" network disconnect kind "$owner"' 'reconnect "$owner"'
     row "loses its power (stop)" '"$ENGINE" stop -t 0 "$owner"' '"$ENGINE" start "$owner"' "$STOP_LIMIT_MS"
-    PODS=stay row "is frozen (pause)" '"$ENGINE" pause "$owner"' 'thaw "$owner"'
+    PODS=stay row "is frozen (pause)" '"$ENGINE" pause "$owner"' 'thaw "$owner"' "$PAUSE_LIMIT_MS"
   }
   [ -z "$too_slow" ] || { printf %s "$too_slow" >&2 && exit 1; }
 }
