@@ -72,7 +72,7 @@ pub(crate) fn off_link(snapshot: &Snapshot, config: &Config) -> Vec<Finding> {
         .networks
         .iter()
         .flat_map(|nodes| nodes.values().flatten());
-    let networks = BTreeSet::from_iter(networks.map(IpNet::trunc));
+    let networks = BTreeSet::from_iter(networks.map(subnet));
     // A gateway, an interface or a route shows that the user knows about the other network.
     let is_plain = |pool: &&Pool| {
         let mut ads = config
@@ -102,6 +102,16 @@ pub(crate) fn off_link(snapshot: &Snapshot, config: &Config) -> Vec<Finding> {
         })
     });
     findings.collect()
+}
+
+/// An address from DHCPv6, or of a cloud's machine, has a host prefix. Its subnet probably has the usual size.
+fn subnet(address: &IpNet) -> IpNet {
+    let usual = if address.addr().is_ipv4() { 24 } else { 64 };
+    let widened = IpNet::new(address.addr(), usual).ok();
+    widened
+        .filter(|_| address.prefix_len() == address.max_prefix_len())
+        .unwrap_or(*address)
+        .trunc()
 }
 
 fn lost_bgp_objects(in_force: &Bgp, sources: &Bgp) -> Option<Finding> {
@@ -204,4 +214,42 @@ fn conflict(address: &QuarantinedAddress) -> Finding {
         .finding("AddressConflict", &address.ip.to_string(), message)
         .next("Check that the pool does not overlap the DHCP range.")
         .see(book::CONFLICT)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Config, Snapshot, off_link};
+
+    #[test]
+    fn only_a_plain_layer_2_range_outside_the_nodes_networks_gets_a_warning() {
+        let networks = ["10.0.0.5/24", "fd00::5/128"].map(|net| net.parse().unwrap());
+        let snapshot = Snapshot {
+            networks: Some([("n".to_owned(), networks.into())].into()),
+            ..Snapshot::default()
+        };
+        for (text, warnings) in [
+            (
+                "pools: [{name: p, addresses: [10.0.0.240/28, 'fd00::f0/124']}]",
+                0,
+            ),
+            (
+                "pools: [{name: p, addresses: [10.0.1.240/28, 'fd01::f0/124']}]",
+                2,
+            ),
+            (
+                "pools: [{name: p, addresses: [10.0.1.240/28], gateways: [10.0.0.1]}]",
+                0,
+            ),
+            (
+                "pools: [{name: p, addresses: [10.0.1.240/28]}]\nl2Advertisements: [{name: a, interfaces: [eth1]}]",
+                0,
+            ),
+        ] {
+            assert_eq!(
+                off_link(&snapshot, &Config::from_yaml(text).unwrap()).len(),
+                warnings,
+                "{text}"
+            );
+        }
+    }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use ferrolb_allocation::config::{
     ConfigLog, ConfigMapView, ConfigOutput, ConfigSources, LEGACY_CONFIG_MAP, Namespaces,
-    SourceEvent,
+    ROUTING_KINDS, SourceEvent,
 };
 use ferrolb_allocation::reconcile::ConfigState;
 use ferrolb_allocation::view::sources::{map, object};
@@ -46,6 +46,8 @@ impl Sources {
             warnings: Vec::new(),
         };
         let mut events = vec![SourceEvent::ConfigMap(None), SourceEvent::Legacy(None)];
+        // A plan deletes objects, and never their CRDs.
+        events.extend(ROUTING_KINDS.map(|kind| SourceEvent::BgpCrd(kind, None)));
         if let Some(Accepted::InForce { config, made_from }) = &snapshot.accepted {
             events.push(SourceEvent::Accepted(Some(ConfigMapView {
                 uid: String::new(),

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 
+use ferrolb_api::former::Departure::{Displaced, Left};
 use ferrolb_api::reason::Reason;
 use ferrolb_api::tenure::Tenure::{Established, Inherited, Tentative};
 
@@ -47,10 +48,11 @@ fn the_reference_has_the_reasons_of_conditions_and_no_others() {
     let cells = table.lines().filter_map(|row| row.split('|').nth(2));
     let documented = cells.flat_map(|cell| cell.split('`').skip(1).step_by(2));
     let tenures = [Tentative, Established, Inherited].map(|tenure| tenure.texts().0);
+    let departures = [Displaced, Left].map(|departure| departure.texts().0);
     let given = Reason::ALL.iter().map(|reason| reason.as_str());
     assert_eq!(
         BTreeSet::from_iter(documented),
-        given.chain(tenures).collect()
+        given.chain(tenures).chain(departures).collect()
     );
 }
 

@@ -102,6 +102,17 @@ fn foresees_losses(fixture: &Fixture, dns: &Value) -> Result<(), Failure> {
         4,
         &["dns LosesAddress 10.77.0.247 - - The Service is deleted"],
     )?;
+    let peer = json!({
+        "apiVersion": "metallb.io/v1beta2", "kind": "BGPPeer", "metadata": {"name": "router", "namespace": "ferrolb-system"},
+        "spec": {"myASN": 64500, "peerASN": 64501, "peerAddress": "10.77.0.254"},
+    });
+    fixture.apply(&peer)?;
+    fixture.shows(
+        "-n ferrolb-system get configmap ferrolb-accepted -oyaml",
+        "BGPPeer/router",
+    )?;
+    plan(fixture, "--delete", &[&peer], 0, &["NoChange"])?;
+    fixture.kubectl("-n ferrolb-system delete bgppeers router")?;
     let broken = with_pools(|text| text.replace(".250", ".350"));
     plan(
         fixture,
