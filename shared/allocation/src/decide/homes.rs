@@ -104,20 +104,19 @@ impl Search<'_> {
         if matches!(wish, Wish::Former | Wish::Return) {
             homes.regained.extend(found);
             let missed = wanted.into_iter().take_while(|ip| Some(*ip) != found);
-            homes.waits.extend(missed.filter_map(|ip| self.opening(ip)));
+            homes.waits.extend(missed.flat_map(|ip| self.openings(ip)));
         }
     }
 
-    /// What keeps the Service from an address of a pool.
-    fn opening(&self, ip: IpAddr) -> Option<Opening> {
-        let (key, pool) = (&self.view.key, self.allocator.pool_of(ip)?);
-        Some(match self.allocator.within_quota(key, pool, ip) {
-            Ok(()) => Opening::Address(ip),
-            Err(_) => Opening::Quota(
-                self.allocator.pool(pool).name.clone(),
-                key.namespace.clone(),
-                Family::of(ip),
-            ),
+    /// What may keep the Service from an address: its assignee, and the pool's quota.
+    fn openings(&self, ip: IpAddr) -> Vec<Opening> {
+        let key = &self.view.key;
+        self.allocator.pool_of(ip).map_or_default(|pool| {
+            let name = self.allocator.pool(pool).name.clone();
+            let is_full = self.allocator.within_quota(key, pool, ip).is_err();
+            let quota =
+                is_full.then(|| Opening::Quota(name, key.namespace.clone(), Family::of(ip)));
+            quota.into_iter().chain([Opening::Address(ip)]).collect()
         })
     }
 
