@@ -25,8 +25,10 @@ const TARGETS: &str = r#"
 
 const EVENT: &str = r#"{"apiVersion": "events.k8s.io/v1", "kind": "Event", "metadata": {"name": "x"}, "eventTime": "2026-01-01T00:00:00.000000Z", "reportingController": "a.example/b", "reportingInstance": "b", "action": "X", "reason": "X", "type": "Normal", "regarding": {"namespace": "elsewhere"}}"#;
 
+const CRD: &str = r#"{"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": {"name": "xs.a.example"}, "spec": {"group": "a.example", "scope": "Cluster", "names": {"kind": "X", "plural": "xs"}, "versions": [{"name": "v1", "served": true, "storage": true, "schema": {"openAPIV3Schema": {"type": "object"}}}]}}"#;
+
 /// Each policy, the account that it limits, and a write that only this policy refuses.
-fn forbidden_writes() -> [(&'static str, &'static str, String); 8] {
+fn forbidden_writes() -> [(&'static str, &'static str, String); 9] {
     let create = |object: &str| format!("create -f - <<'JSON'\n{object}\nJSON");
     let report = |kind| {
         json!({"apiVersion": "ferrolb.io/v1", "kind": kind, "metadata": {"name": "x"}}).to_string()
@@ -46,6 +48,7 @@ fn forbidden_writes() -> [(&'static str, &'static str, String); 8] {
             "controller",
             "create secret generic x".to_owned(),
         ),
+        ("crds", "controller", create(CRD)),
         (
             "failed-endpoints",
             "controller",
@@ -156,6 +159,7 @@ pub(crate) fn rights_are_guarded_in_any_namespace_and_check_knows(_: &Site) {
         &[
             "bgp",
             "controller-objects",
+            "crds",
             "speaker-events",
             "speaker-statuses",
             "spread-controllers",

@@ -11,11 +11,11 @@ use crate::control_plane::servers;
 use crate::harness::failure::{Failure, ensure, timely};
 use crate::harness::fixture::{Fixture, note};
 
-/// The phone answers for the whole subnet, as a router with local proxy ARP does. In the control, it has only the pool.
+/// The client answers for the whole subnet, as a router with local proxy ARP does. In the control, it has only the pool.
 pub(crate) fn a_proxy_blocks_no_new_address(fixture: &Fixture) -> Result<(), Failure> {
     let route = |verb: &str, networks: &str| {
         fixture.on(
-            "phone",
+            "client",
             &format!("for n in {networks}; do ip route {verb} local 10.77.0.$n dev lo; done"),
         )
     };
@@ -56,7 +56,8 @@ pub(crate) fn an_address_moves_if_its_helper_is_not_heard(
         "a new client on a plain switch: {:.1?}",
         new_client()?
     ));
-    expect_owner(lab, ip.into(), |node| node == owner)?;
+    let answering = observe::wait_for_one_owner(lab, ip, Duration::from_secs(5))?;
+    ensure(answering == owner, || format!("{ip} has moved"))?;
 
     let macs = (1..=3).map(|node| {
         let mac = fixture.on(
