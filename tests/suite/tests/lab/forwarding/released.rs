@@ -85,12 +85,15 @@ pub(crate) fn a_stall_in_a_rollout_breaks_nothing(fixture: &Fixture) -> Result<(
     lab.add_release(&release)?;
     let ips = expose_both_policies(fixture)?;
     apply_without_rollout(fixture, &release.manifests.to_string_lossy())?;
+    // The rollout never ends, so only the speakers can say that they are ready.
+    let state = "curl -sSm5 http://127.0.0.1:9617/state | grep -E 'defersMarks.: ?true'";
+    let all_forward = || fixture.wait("all nodes to forward", || fixture.on_nodes(state));
     for old in [1, 2] {
         fixture.kubectl(&format!(
             "-n {SYSTEM} delete {}",
             fixture.pods("speaker", Some(old))?[0]
         ))?;
-        forwarding::expect_ready_for_pauses(lab)?;
+        all_forward()?;
         for node in [old, 3] {
             let others = || ALL.into_iter().filter(move |other| *other != node);
             others().try_for_each(|other| exclude(lab, other, true))?;
@@ -103,7 +106,7 @@ pub(crate) fn a_stall_in_a_rollout_breaks_nothing(fixture: &Fixture) -> Result<(
                 &ips,
                 || {
                     Pause::Speaker.of(lab, node, Duration::from_secs(2))?;
-                    forwarding::expect_ready_for_pauses(lab)?;
+                    all_forward()?;
                     let owners = ips.iter().map(|ip| expect_owner(lab, *ip, |_| true));
                     note(&format!(
                         "owners afterwards: {:?}",
