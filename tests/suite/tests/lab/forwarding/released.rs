@@ -117,7 +117,7 @@ pub(crate) fn a_stall_in_a_rollout_breaks_nothing(fixture: &Fixture) -> Result<(
             )?;
         }
     }
-    Ok(())
+    Ok(forwarding::turn_on(lab)?)
 }
 
 /// Each release must end the detours and resets that the other has written.
