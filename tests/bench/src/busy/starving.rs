@@ -136,9 +136,24 @@ fn major_faults(pid: i32) -> Result<u64> {
     Ok(count.context("a short stat file")?.parse()?)
 }
 
+/// The disk of the checkout, which has the lab's images. A container's own files show only their overlay.
+fn disk() -> Result<String> {
+    let device = fs::metadata(std::env::current_exe()?)?.dev();
+    let block = PathBuf::from(format!(
+        "/sys/dev/block/{}:{}",
+        major(device),
+        minor(device)
+    ));
+    let whole = if block.join("partition").exists() {
+        "../dev"
+    } else {
+        "dev"
+    };
+    Ok(fs::read_to_string(block.join(whole))?.trim().to_owned())
+}
+
 fn limit_reads(pid: i32, reads: Option<u32>) -> Result<()> {
-    let device = fs::metadata(format!("/proc/{pid}/exe"))?.dev();
-    let disk = format!("{}:{}", major(device), minor(device));
+    let disk = disk()?;
     let group = Group::of(pid, "blkio")?;
     let (file, limit) = match reads {
         _ if group.is_v1 => (
