@@ -18,7 +18,7 @@ pub struct Owner<'a> {
 }
 
 impl Owner<'_> {
-    /// The reason is the one that the Service would have on an address of its own, if there is such a reason.
+    /// Why the Service gets no answer at a shared address. The reason is the same as on an address of its own, if possible.
     #[must_use]
     pub fn leaves_out(&self, service: &ServiceView, ip: IpAddr) -> Option<Unannounced> {
         if !self.eligibility.is_shared(ip) || service.is_served_by_cilium() {

@@ -115,7 +115,7 @@ impl Agent {
         }
     }
 
-    /// Takes the speakers that are late and not `restarting`, and publishes those that we have found ourselves.
+    /// Takes the speakers that are late and not `restarting`, and publishes the late speakers that we have found.
     fn follow_late_speakers(&mut self, restarting: &BTreeSet<NodeName>) {
         let mut late = self.monitoring.lives.late();
         late.retain(|node, _| !restarting.contains(node));

@@ -90,7 +90,7 @@ impl NodeEligibility {
             .is_none_or(Ineligible::still_serves)
     }
 
-    /// For Services that share an IP: what applies to both, or to the only one that the node serves.
+    /// For Services that share an IP: what applies to both, or to the only Service that the node serves.
     fn and(self, other: Self) -> Self {
         match (self.can_serve(), other.can_serve()) {
             (true, false) => self,
