@@ -49,7 +49,7 @@ fn beyond_absence(site: Site, span: &Span) -> f64 {
     }
 }
 
-/// The further seconds that the book's limit on reused pod addresses explains. Only replicas have substitutes.
+/// The further seconds that the limit on reused pod addresses explains. Only replicas have substitutes.
 pub(super) fn of_reused_addresses(site: Site, span: &Span, evidence: &Evidence) -> f64 {
     if evidence.lacks_forwarding || site.workload.is_single() {
         return 0.0;

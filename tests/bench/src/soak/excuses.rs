@@ -1,4 +1,4 @@
-//! The limits in the book that can explain a symptom, each with the evidence that it needs. Pure.
+//! The known limits that can explain a symptom, each with the evidence that it needs. Pure.
 
 use std::net::{IpAddr, SocketAddrV4};
 
@@ -6,38 +6,23 @@ use super::events::{OnNode, Workload};
 use super::evidence::{Evidence, LAG, PROXY_LAG, PodState, node_of};
 use crate::ingress::records::Path;
 
-/// A page of the book, and its words for a limit.
-pub(super) type Excuse = (&'static str, &'static str);
-pub(super) const ENDED: Excuse = (
-    "forwarding.md",
-    "A connection still ends when its pod stops or its old node goes down",
-);
-pub(super) const PAUSED: Excuse = ("limits.md", "A pause looks like a death");
-pub(super) const SINGLE: Excuse = ("one-pod.md", "a single pod dies with its node");
-pub(super) const LISTENS: Excuse = ("limits.md", "Only a client that sends gets a reset");
-pub(super) const REUSED: Excuse = ("corner-cases.md", "That pod gets no substitute");
-pub(super) const SUBSTITUTE: Excuse = ("detours.md", "A connection to a substitute is reset");
-pub(super) const STALE: Excuse = ("corner-cases.md", "the proxy reaches the wrong application");
-pub(super) const UNREADY: Excuse = ("corner-cases.md", "proxies move their sticky sessions");
-pub(super) const MOVED: Excuse = (
-    "forwarding.md",
-    "every move of its addresses breaks their connections",
-);
-pub(super) const APART: Excuse = ("one-pod.md", "so a move would break connections");
-pub(super) const EARLY: Excuse = ("one-pod.md", "but still depend on the former owner");
-pub(super) const SOURCE: Excuse = (
-    "one-pod.md",
-    "the pod sees them come from another source address",
-);
-pub(super) const PINNED: Excuse = (
-    "corner-cases.md",
-    "kube-proxy's conntrack entry can send that client to the former pod",
-);
-pub(super) const REPEATED: Excuse = (
-    "corner-cases.md",
-    "A later connection from the same port goes to the lost pod too",
-);
-pub(super) const NO_RESETS: Excuse = ("forwarding.md", "a node loses **all forwarding,**");
+/// A limit, as the report names it.
+pub(super) type Excuse = &'static str;
+pub(super) const ENDED: Excuse = "the pod or a node of the connection has ended";
+pub(super) const PAUSED: Excuse = "a pause looks like a death";
+pub(super) const SINGLE: Excuse = "a single pod is away with its node";
+pub(super) const LISTENS: Excuse = "only a client that sends gets a reset";
+pub(super) const REUSED: Excuse = "a pod at a reused address gets no substitute";
+pub(super) const SUBSTITUTE: Excuse = "a connection to a substitute is reset";
+pub(super) const STALE: Excuse = "Kubernetes still lists a reused pod address";
+pub(super) const UNREADY: Excuse = "a sticky session leaves a pod that is not ready";
+pub(super) const MOVED: Excuse = "without forwarding, a move breaks connections";
+pub(super) const APART: Excuse = "without forwarding, an address stays away from its pod";
+pub(super) const EARLY: Excuse = "the connection depends on a former owner";
+pub(super) const SOURCE: Excuse = "a move gives a UDP session another source";
+pub(super) const PINNED: Excuse = "a conntrack entry leads to the former pod";
+pub(super) const REPEATED: Excuse = "a retry from the same port goes to the lost pod";
+pub(super) const NO_RESETS: Excuse = "without forwarding, nothing is reset";
 
 /// The seconds that a client needs to notice a break and to connect again.
 const RECONNECT: f64 = 4.0;

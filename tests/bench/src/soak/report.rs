@@ -166,10 +166,8 @@ impl Report {
         for (share, which) in self.closest.values().filter(|(share, _)| *share > 0.5) {
             lines.push(format!("{:.0} % of the bound in {which}", 100.0 * share));
         }
-        for ((symptom, (page, limit)), count) in &self.excused {
-            lines.push(format!(
-                "{count:>5} × {symptom:?}, excused by docs/{page}: \"{limit}\""
-            ));
+        for ((symptom, limit), count) in &self.excused {
+            lines.push(format!("{count:>5} × {symptom:?}, excused: {limit}"));
         }
         lines.extend(
             self.harms

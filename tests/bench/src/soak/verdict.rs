@@ -1,4 +1,4 @@
-//! Decides whether a client was harmed, or whether a limit in the book explains what it saw. Pure.
+//! Decides whether a client was harmed, or whether a known limit explains what it saw. Pure.
 
 use super::evidence::Evidence;
 use super::excuses::{self, Case, Excuse, PINNED, SUBSTITUTE, Site, is_substitute};

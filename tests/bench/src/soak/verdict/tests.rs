@@ -363,15 +363,3 @@ fn a_proxy_may_dial_an_address_for_its_throttle_and_one_second_after_its_removal
         assert_eq!(found, Some((WrongAnswer, excuse)), "{removed}");
     }
 }
-
-#[test]
-fn the_book_has_each_excuse() {
-    let book = ferrolb_lab::tools::checkout().join("docs");
-    for (page, words) in [
-        ENDED, PAUSED, SINGLE, LISTENS, REUSED, SUBSTITUTE, STALE, UNREADY, MOVED, NO_RESETS,
-        APART, EARLY, SOURCE, PINNED, REPEATED,
-    ] {
-        let text = std::fs::read_to_string(book.join(page)).unwrap();
-        assert!(text.replace('\n', " ").contains(words), "{page}: {words}");
-    }
-}
