@@ -194,7 +194,7 @@ bench: bench-$(or $(NAME),help) ## Run the benchmark NAME with the options in BE
 
 .PHONY: figures
 figures: PACKAGES += iptables keepalived
-figures: packages ## Measure the book's TABLES, and keep the output in docs/results; by default the README's power cut, in 14 minutes (root)
+figures: packages ## Measure the manual's TABLES, and keep the output in docs/results; by default the README's power cut, in 14 minutes (root)
 	cargo build --release --locked -p ferrolb-bench
 	tools/figures.sh target/release/ferrolb-bench $(TABLES)
 
@@ -218,14 +218,14 @@ bench-maglev: cilium-programs
 ##@ Build
 
 .PHONY: generate reference render
-generate: reference render ## Generate config/crd, deploy/ferrolb.yaml, the chart's copies and the book's tables of fields, flags and metrics
+generate: reference render ## Generate config/crd, deploy/ferrolb.yaml, the chart's copies and the manual's tables of fields, flags and metrics
 reference:
 	FERROLB_WRITE_DOCS=1 $(CARGO_TEST) --test config -- committed_crds documented_table
 render: $(TOOLS)/kustomize
 	FERROLB_RENDER=1 $(CARGO_TEST) --test manifests the_rendered_
 
 .PHONY: book
-book: $(TOOLS)/mdbook ## Build the book in docs as HTML pages in target/book; warnings are errors
+book: $(TOOLS)/mdbook ## Build the manual in docs as HTML pages in target/book; warnings are errors
 	@warnings=$$(MDBOOK_LOG=warn $(TOOLS)/mdbook build docs 2>&1) && [ -z "$$warnings" ] || { echo "$$warnings" >&2; exit 1; }
 
 .PHONY: images

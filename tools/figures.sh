@@ -2,7 +2,7 @@
 # Usage: tools/figures.sh BENCH [TABLE...]
 #
 # Measures tables of docs/benchmarks.md with the program BENCH (ferrolb-bench), and keeps each output in docs/results.
-# The table `ingress` is the default; it also gives the README's chart.
+# The table `ingress` is the default; it also gives that page's chart.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 

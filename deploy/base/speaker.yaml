@@ -120,7 +120,7 @@ spec:
               mountPath: /run/ferrolb
             - name: forwarder
               mountPath: /run/forwarder
-        # Writes the nftables rules of docs/forwarding.md. The speaker parses the LAN's frames, and must
+        # Writes the nftables rules of docs/failover.md. The speaker parses the LAN's frames, and must
         # not have NET_ADMIN.
         - name: forwarder
           image: ferrolb

@@ -69,7 +69,7 @@ tests:
           - exp_labels: {severity: critical}
             exp_annotations:
               summary: "Two nodes announce the same address"
-              runbook: docs/alerts.md#ferrolbtwoowners
+              runbook: docs/operate.md#ferrolbtwoowners
 
   - name: FerrolbAddressWithoutOwner
     interval: 1m
@@ -84,7 +84,7 @@ tests:
           - exp_labels: {severity: critical}
             exp_annotations:
               summary: "An address has an eligible node but no owner"
-              runbook: docs/alerts.md#ferrolbaddresswithoutowner
+              runbook: docs/operate.md#ferrolbaddresswithoutowner
 
   - name: FerrolbAddressWithoutOwner, but not while the speaker b is restarted, for as long as that may take
     interval: 1m
@@ -107,7 +107,7 @@ tests:
           - exp_labels: {severity: warning, reason: no_link}
             exp_annotations:
               summary: "2 addresses have no eligible node: no_link"
-              runbook: docs/alerts.md#ferrolbaddressnotannounced
+              runbook: docs/operate.md#ferrolbaddressnotannounced
 
   - name: FerrolbNoActiveController
     interval: 1m
@@ -121,7 +121,7 @@ tests:
           - exp_labels: {severity: critical}
             exp_annotations:
               summary: "No controller is active, or several are"
-              runbook: docs/alerts.md#ferrolbnoactivecontroller
+              runbook: docs/operate.md#ferrolbnoactivecontroller
 
   - name: FerrolbNoActiveController, no controller is scraped any more
     interval: 1m
@@ -134,7 +134,7 @@ tests:
           - exp_labels: {severity: critical}
             exp_annotations:
               summary: "No controller is active, or several are"
-              runbook: docs/alerts.md#ferrolbnoactivecontroller
+              runbook: docs/operate.md#ferrolbnoactivecontroller
 
   - name: FerrolbSpeakerNotReady
     interval: 1m
@@ -147,7 +147,7 @@ tests:
           - exp_labels: {severity: warning, namespace: ferrolb-system}
             exp_annotations:
               summary: "1 nodes have no ready speaker"
-              runbook: docs/alerts.md#ferrolbspeakernotready
+              runbook: docs/operate.md#ferrolbspeakernotready
 
   - name: FerrolbMembersMissing, each speaker sees only itself
     interval: 1m
@@ -161,7 +161,7 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations:
               summary: "A speaker receives no gossip from some peers on UDP port 9618"
-              runbook: docs/alerts.md#ferrolbmembersmissing
+              runbook: docs/operate.md#ferrolbmembersmissing
 
   - name: FerrolbGossipRejected
     interval: 1m
@@ -175,11 +175,11 @@ tests:
           - exp_labels: {severity: warning, reason: unknown_key}
             exp_annotations:
               summary: "Speakers reject gossip: unknown_key"
-              runbook: docs/alerts.md#ferrolbgossiprejected
+              runbook: docs/operate.md#ferrolbgossiprejected
           - exp_labels: {severity: warning, reason: version}
             exp_annotations:
               summary: "Speakers reject gossip: version"
-              runbook: docs/alerts.md#ferrolbgossiprejected
+              runbook: docs/operate.md#ferrolbgossiprejected
 
   - name: FerrolbConfigurationRefused
     interval: 1m
@@ -192,7 +192,7 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations:
               summary: "The latest configuration has 2 errors; the previous configuration stays active"
-              runbook: docs/alerts.md#ferrolbconfigurationrefused
+              runbook: docs/operate.md#ferrolbconfigurationrefused
 
   - name: FerrolbNoConfiguration
     interval: 1m
@@ -205,7 +205,7 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations:
               summary: "The controller has no valid configuration yet"
-              runbook: docs/alerts.md#ferrolbnoconfiguration
+              runbook: docs/operate.md#ferrolbnoconfiguration
 
   - name: FerrolbServiceWithoutAddress
     interval: 1m
@@ -218,7 +218,7 @@ tests:
           - exp_labels: {severity: warning, reason: NoAddressAvailable}
             exp_annotations:
               summary: "2 Services do not have the address they request: NoAddressAvailable"
-              runbook: docs/alerts.md#ferrolbservicewithoutaddress
+              runbook: docs/operate.md#ferrolbservicewithoutaddress
 
   - name: FerrolbPoolNearlyFull, one family is enough
     interval: 1m
@@ -234,7 +234,7 @@ tests:
           - exp_labels: {severity: warning, pool: lan, family: IPv4}
             exp_annotations:
               summary: "Pool lan has 1 free IPv4 addresses left"
-              runbook: docs/alerts.md#ferrolbpoolnearlyfull
+              runbook: docs/operate.md#ferrolbpoolnearlyfull
 
   - name: FerrolbPoolFullSoon
     interval: 1m
@@ -247,7 +247,7 @@ tests:
           - exp_labels: {severity: info, pool: lan, family: IPv4}
             exp_annotations:
               summary: "Pool lan runs out of IPv4 addresses within three days"
-              runbook: docs/alerts.md#ferrolbpoolfullsoon
+              runbook: docs/operate.md#ferrolbpoolfullsoon
 
   - name: FerrolbAddressConflict
     interval: 1m
@@ -260,7 +260,7 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations:
               summary: "Another host on the LAN uses an address of a Service"
-              runbook: docs/alerts.md#ferrolbaddressconflict
+              runbook: docs/operate.md#ferrolbaddressconflict
 
   - name: FerrolbSpeakerStalls
     interval: 1m
@@ -274,7 +274,7 @@ tests:
           - exp_labels: {severity: warning, pod: a}
             exp_annotations:
               summary: "The speaker a gets too little CPU and stops answering at times"
-              runbook: docs/alerts.md#ferrolbspeakerstalls
+              runbook: docs/operate.md#ferrolbspeakerstalls
 
   - name: FerrolbSpeakerStalls, many short stalls
     interval: 1m
@@ -288,7 +288,7 @@ tests:
           - exp_labels: {severity: warning, pod: a}
             exp_annotations:
               summary: "The speaker a gets too little CPU and stops answering at times"
-              runbook: docs/alerts.md#ferrolbspeakerstalls
+              runbook: docs/operate.md#ferrolbspeakerstalls
 
   - name: FerrolbOwnersFlap
     interval: 1m
@@ -302,7 +302,7 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations:
               summary: "Addresses keep moving between nodes"
-              runbook: docs/alerts.md#ferrolbownersflap
+              runbook: docs/operate.md#ferrolbownersflap
 
   - name: FerrolbForwardingLost
     interval: 1m
@@ -319,7 +319,7 @@ tests:
           - exp_labels: {severity: warning, node: a, ability: passing}
             exp_annotations:
               summary: "Forwarding on a has lost the ability passing"
-              runbook: docs/alerts.md#ferrolbforwardinglost
+              runbook: docs/operate.md#ferrolbforwardinglost
 
   - name: FerrolbWritesFail
     interval: 1m
@@ -332,7 +332,7 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations:
               summary: "The controller cannot write the status of Services"
-              runbook: docs/alerts.md#ferrolbwritesfail
+              runbook: docs/operate.md#ferrolbwritesfail
 
   - name: FerrolbObjectsIgnored
     interval: 1m
@@ -347,7 +347,7 @@ tests:
           - exp_labels: {severity: warning, watch: endpointslices}
             exp_annotations:
               summary: "Speakers have no memory for 200 endpointslices and ignore them"
-              runbook: docs/alerts.md#ferrolbobjectsignored
+              runbook: docs/operate.md#ferrolbobjectsignored
 
   - name: FerrolbVersionsDiffer
     interval: 1m
@@ -361,7 +361,7 @@ tests:
           - exp_labels: {severity: info}
             exp_annotations:
               summary: "2 versions of FerroLB run; an upgrade is not finished"
-              runbook: docs/alerts.md#ferrolbversionsdiffer
+              runbook: docs/operate.md#ferrolbversionsdiffer
 
   - name: FerrolbBGPSessionDown
     interval: 1m
@@ -375,7 +375,7 @@ tests:
           - exp_labels: {severity: warning, node: a, peer: tor}
             exp_annotations:
               summary: "The BGP session of a with tor is down"
-              runbook: docs/alerts.md#ferrolbbgpsessiondown
+              runbook: docs/operate.md#ferrolbbgpsessiondown
 
   - name: FerrolbBFDDown
     interval: 1m
@@ -393,7 +393,7 @@ tests:
           - exp_labels: {severity: warning, node: a, peer: tor}
             exp_annotations:
               summary: "BFD of a with tor is down, so failover waits for the hold time"
-              runbook: docs/alerts.md#ferrolbbfddown
+              runbook: docs/operate.md#ferrolbbfddown
 
   - name: FerrolbBGPNotApplied
     interval: 1m
@@ -407,4 +407,4 @@ tests:
           - exp_labels: {severity: critical, node: a}
             exp_annotations:
               summary: "BIRD on a does not run with the latest routes"
-              runbook: docs/alerts.md#ferrolbbgpnotapplied
+              runbook: docs/operate.md#ferrolbbgpnotapplied

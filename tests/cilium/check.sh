@@ -201,13 +201,13 @@ check_pool_on_second_network() {
       jq --arg ip "10.79.0.$host" --arg policy "$policy" '.metadata.labels = {"pool": "vlan"} | .spec +=
         {loadBalancerIP: $ip, externalTrafficPolicy: $policy, selector: {"app.kubernetes.io/name": "echo"}}' | k apply --filename=-
     await 120 request_from inside "10.79.0.$host" >/dev/null
-    ! request_from outside "10.79.0.$host" 2>/dev/null || fail "the gateway works beside Cilium; correct docs/vlan.md"
+    ! request_from outside "10.79.0.$host" 2>/dev/null || fail "the gateway works beside Cilium; correct docs/networks.md"
     host=$((host + 1))
   done
   await 60 gateway_events
   k -n ferrolb-system annotate ipaddresspool vlan ferrolb.io/gateways-
   for node in "${NODES[@]}"; do
-    sed -n '/^## With Cilium/,/^## Limits/ { s/eth0.20/eth1/; /^ip /p }' docs/vlan.md | on "$node" sh -e
+    sed -n '/^### A VLAN with Cilium/,/^```$/ { s/eth0.20/eth1/; /^ip /p }' docs/networks.md | on "$node" sh -e
   done
   for host in 240 241; do request_from outside "10.79.0.$host" >/dev/null; done
   echo "the book's routing rule serves both policies"

@@ -84,7 +84,7 @@ address add $3/24 dev $2.100
 END
 }
 
-# Usage: remove_vlan_addresses NODE INTERFACE. Leaves the routes that docs/vlan.md asks for.
+# Usage: remove_vlan_addresses NODE INTERFACE. Leaves the routes that docs/networks.md asks for.
 remove_vlan_addresses() {
   on "$1" ip -batch - <<END
 address flush dev $2 scope global

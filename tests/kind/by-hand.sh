@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Follows the failover of docs/try.md in the cluster of `make kind-up`, and checks what that page says to expect.
+# Follows the failover of deploy/kind/README.md in the cluster of `make kind-up`, and checks its promises.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . tests/book.sh
@@ -9,7 +9,7 @@ fail() { tail -n 20 "$ANSWERS" >&2 && echo "$*" >&2 && exit 1; }
 
 follow() {
   local script
-  script=$(commands docs/try.md "### $1")
+  script=$(commands deploy/kind/README.md "### $1")
   eval "$script"
 }
 

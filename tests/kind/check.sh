@@ -107,7 +107,7 @@ push_image() (
 
 # The user's checkout is read-only, so the file goes to another folder.
 export_plugin() {
-  as_user bash -euc "$(docker_commands docs/cli.md '## Install' | sed -n 's#--output \.#--output /tmp/plugin#p')
+  as_user bash -euc "$(docker_commands docs/install.md '## The kubectl plugin' | sed -n 's#--output \.#--output /tmp/plugin#p')
     /tmp/plugin/kubectl-ferrolb --version" | grep -F "$VERSION"
 }
 

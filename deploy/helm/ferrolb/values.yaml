@@ -106,7 +106,7 @@ bgp:
   resources: {}
 
 # The container `forwarder` in the speaker's pod, which has NET_ADMIN. It keeps connections through a node's
-# pause and through planned moves, and sends new connections around a failed node. See docs/forwarding.md.
+# pause and through planned moves, and sends new connections around a failed node. See docs/failover.md.
 forwarding:
   enabled: true
   # The port on the node's loopback interface at which the kubelet probes that container.

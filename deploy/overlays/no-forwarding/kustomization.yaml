@@ -1,4 +1,4 @@
-# FerroLB without forwarding between nodes, and so without NET_ADMIN: see docs/forwarding.md.
+# FerroLB without forwarding between nodes, and so without NET_ADMIN: see docs/failover.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// `docs/one-pod.md` has a row for each reason.
+/// `docs/reference.md` has a row for each reason.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Stay {

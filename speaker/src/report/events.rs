@@ -77,7 +77,7 @@ pub fn address_changed(node: &str, former: IpAddr) -> EventNote {
 #[must_use]
 pub fn shutdown(node: &str) -> EventNote {
     let note = format!(
-        "Node {node} shuts down, so other nodes take over its addresses. This is no failure (docs/planned-work.md)"
+        "Node {node} shuts down, so other nodes take over its addresses. This is no failure (docs/operate.md#reboot-a-node)"
     );
     EventNote {
         warning: false,

@@ -16,7 +16,7 @@ use serde_json::Value;
 /// Expects answers from the pods of several nodes, so it runs apart, with spread.
 const NEEDS_SPREAD: &str = "switch session affinity.*Local";
 
-/// The specs that are left out. `docs/tested.md` has the same list.
+/// The specs that are left out. `docs/platforms.md` has the same list.
 const SKIPPED: [&str; 3] = [
     // Waits for the finalizer of the cloud providers' service controller.
     "cleanup finalizer",

@@ -166,7 +166,7 @@ fn event(failed: &SilentNode) -> EventNote {
         note: format!(
             "The node does not reply to {reporters} or to the controller. Unless it was shut down, \
              check its power and its network. FerroLB marks its pods not ready if it stays \
-             unreachable (docs/failed-nodes.md)"
+             unreachable (docs/failover.md#marks)"
         ),
     }
 }

@@ -109,7 +109,7 @@ impl EventSender {
         let note = format!(
             "Other load balancers may write the addresses of Services that FerroLB serves: {providers}. \
              Disable the other load balancers, or give FerroLB a class of its own: --load-balancer-class \
-             (docs/before-you-install.md)"
+             (docs/install.md#turn-off-other-load-balancers)"
         );
         self.send(EventNote {
             regarding: config_map(&self.namespaces, &self.config_map),

@@ -136,7 +136,7 @@ fn play(script: &[(Duration, Fault)], order: u64) -> Result<(), String> {
 
 /// A link that regains carrier is delayed for up to 35 seconds unless gossip works. A station without
 /// gossip cannot tell its peers that it has withdrawn, and it still replies to their hellos. That is a
-/// known limit (docs/corner-cases.md).
+/// known limit (ARCHITECTURE.md).
 fn limits(script: &[(Duration, Fault)]) -> Limits {
     let has = |fault: Fault| script.iter().any(|(_, earlier)| *earlier == fault);
     let is_delayed =

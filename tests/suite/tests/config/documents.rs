@@ -159,13 +159,14 @@ pub(crate) fn has_place(documents: &BTreeMap<PathBuf, Document>, place: &str) ->
         .is_some_and(|page| anchor.is_empty() || page.anchors.contains(anchor))
 }
 
-/// The pages that only point to their topic's new place. The HTML book has redirects for them.
-fn moved_pages() -> Vec<PathBuf> {
-    read(&checkout().join("docs/book.toml"))
-        .lines()
-        .filter_map(|line| line.strip_prefix("\"/")?.split_once(".html\" = "))
-        .map(|(page, _)| PathBuf::from(format!("docs/{page}.md")))
-        .collect()
+/// The place to which the HTML book redirects a place that has moved.
+pub(crate) fn redirect(place: &str) -> Option<String> {
+    let address = place.strip_prefix("docs")?.replace(".md", ".html");
+    let start = format!("\"{address}\" = \"");
+    let settings = read(&checkout().join("docs/book.toml"));
+    let mut lines = settings.lines();
+    let target = lines.find_map(|line| line.strip_prefix(&start)?.strip_suffix('"'))?;
+    Some(format!("docs/{}", target.replace(".html", ".md")))
 }
 
 /// Of a link out of the book, its HTML pages would lead nowhere.
@@ -181,7 +182,6 @@ fn the_book_lists_all_its_pages_and_links_only_to_them() {
     let listed = documents[summary].links.iter().map(|link| book.join(link));
     let mut listed: BTreeSet<_> = listed.collect();
     listed.insert(summary.to_owned());
-    listed.extend(moved_pages());
     assert_eq!(pages, listed.iter().collect());
     for path in pages {
         let links = documents[path].links.iter();

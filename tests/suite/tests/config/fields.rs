@@ -15,8 +15,8 @@ const INTRODUCTION: &str = "# Fields of the configuration
 
 [Configure](configure.md) and [BGP](bgp.md) explain how they work together. In the ConfigMap, each entry also has a
 `name`, and pools may have `labels`; in MetalLB's resources both are in `metadata`. Selectors are those of Kubernetes,
-with `matchLabels` and `matchExpressions`. A pool in the ConfigMap may also have [`gateways`](vlan.md), for which an
-IPAddressPool has the annotation `ferrolb.io/gateways`.
+with `matchLabels` and `matchExpressions`. A pool in the ConfigMap may also have
+[`gateways`](networks.md#a-pool-on-its-own-vlan), for which an IPAddressPool has the annotation `ferrolb.io/gateways`.
 ";
 
 /// The kinds, each with its list in the ConfigMap.

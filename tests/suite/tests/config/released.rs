@@ -10,7 +10,7 @@ use ferrolb_api::views::{ControllerState, SpeakerState};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::documents::{documents, has_place};
+use crate::documents::{documents, has_place, redirect};
 use crate::flags::programs;
 use crate::{checkout, metrics, read};
 
@@ -81,9 +81,11 @@ fn released_helm_values_still_exist() {
 
 /// Released programs, alerts and manifests send their users to these places.
 #[test]
-fn released_places_in_the_book_still_exist() {
+fn released_places_in_the_book_still_exist_or_are_redirected() {
     let documents = documents();
-    assert_all_exist("page", |place| has_place(&documents, place));
+    assert_all_exist("page", |place| {
+        has_place(&documents, redirect(place).as_deref().unwrap_or(place))
+    });
 }
 
 /// The tests in `reasons` hold the reference to the code.

@@ -9,8 +9,8 @@ const NAMED: [(&str, &str, usize); 13] = [
         "version: ",
         1,
     ),
-    ("docs/distributions.md", "version: ", 1),
-    ("docs/distributions.md", "targetRevision: ", 1),
+    ("docs/platforms.md", "version: ", 1),
+    ("docs/platforms.md", "targetRevision: ", 1),
     ("deploy/bgp/kustomization.yaml", "newTag: ", 1),
     ("deploy/bgp/kustomization.yaml", "version: ", 1),
     (

@@ -307,7 +307,7 @@ fn a_version_with_build_metadata_gives_a_valid_label() {
 
 #[test]
 fn the_examples_for_flux_and_argo_cd_set_the_registry_and_a_pool() {
-    let page = read(&checkout().join("docs/distributions.md"));
+    let page = read(&checkout().join("docs/platforms.md"));
     let image = concat!("registry.example/ferrolb:", env!("CARGO_PKG_VERSION"));
     for (heading, path, values) in [
         ("## Flux", "/spec/chart/spec/chart", "/spec/values"),

@@ -1,4 +1,4 @@
-# Alerts. docs/alerts.md says for each what it means and what to do; `make manifests` runs
+# Alerts. docs/operate.md says for each what it means and what to do; `make manifests` runs
 # the examples in rules-test.yaml. `cluster` matters only where one Prometheus has several.
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
@@ -17,7 +17,7 @@ spec:
           labels: {severity: critical}
           annotations:
             summary: Two nodes announce the same address
-            runbook: docs/alerts.md#ferrolbtwoowners
+            runbook: docs/operate.md#ferrolbtwoowners
         # While a speaker is being restarted, nobody reports its addresses: for five minutes at most,
         # and until the next scrape.
         - alert: FerrolbAddressWithoutOwner
@@ -28,35 +28,35 @@ spec:
           labels: {severity: critical}
           annotations:
             summary: An address has an eligible node but no owner
-            runbook: docs/alerts.md#ferrolbaddresswithoutowner
+            runbook: docs/operate.md#ferrolbaddresswithoutowner
         - alert: FerrolbAddressNotAnnounced
           expr: sum by (cluster, reason) (ferrolb_speaker_unannounced_ips{reason!~"no_endpoint|address_in_use"}) > 0
           for: 2m
           labels: {severity: warning}
           annotations:
             summary: "{{ $value }} addresses have no eligible node: {{ $labels.reason }}"
-            runbook: docs/alerts.md#ferrolbaddressnotannounced
+            runbook: docs/operate.md#ferrolbaddressnotannounced
         - alert: FerrolbNoActiveController
           expr: sum by (cluster) (ferrolb_controller_leader) != 1 or absent(ferrolb_controller_leader)
           for: 1m
           labels: {severity: critical}
           annotations:
             summary: No controller is active, or several are
-            runbook: docs/alerts.md#ferrolbnoactivecontroller
+            runbook: docs/operate.md#ferrolbnoactivecontroller
         - alert: FerrolbSpeakerNotReady
           expr: sum by (cluster, namespace) (kube_daemonset_status_number_unavailable{daemonset="ferrolb-speaker"}) > 0
           for: 5m
           labels: {severity: warning}
           annotations:
             summary: "{{ $value }} nodes have no ready speaker"
-            runbook: docs/alerts.md#ferrolbspeakernotready
+            runbook: docs/operate.md#ferrolbspeakernotready
         - alert: FerrolbMembersMissing
           expr: min by (cluster) (ferrolb_speaker_gossip_members) < count by (cluster) (ferrolb_speaker_gossip_members)
           for: 2m
           labels: {severity: warning}
           annotations:
             summary: A speaker receives no gossip from some peers on UDP port 9618
-            runbook: docs/alerts.md#ferrolbmembersmissing
+            runbook: docs/operate.md#ferrolbmembersmissing
         - alert: FerrolbGossipRejected
           expr: >-
             sum by (cluster, reason)
@@ -65,28 +65,28 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: "Speakers reject gossip: {{ $labels.reason }}"
-            runbook: docs/alerts.md#ferrolbgossiprejected
+            runbook: docs/operate.md#ferrolbgossiprejected
         - alert: FerrolbConfigurationRefused
           expr: max by (cluster) (ferrolb_controller_config_faults) > 0
           for: 2m
           labels: {severity: warning}
           annotations:
             summary: "The latest configuration has {{ $value }} errors; the previous configuration stays active"
-            runbook: docs/alerts.md#ferrolbconfigurationrefused
+            runbook: docs/operate.md#ferrolbconfigurationrefused
         - alert: FerrolbNoConfiguration
           expr: max by (cluster) (ferrolb_controller_config_loaded) == 0
           for: 5m
           labels: {severity: warning}
           annotations:
             summary: The controller has no valid configuration yet
-            runbook: docs/alerts.md#ferrolbnoconfiguration
+            runbook: docs/operate.md#ferrolbnoconfiguration
         - alert: FerrolbServiceWithoutAddress
           expr: sum by (cluster, reason) (ferrolb_controller_services_refused) > 0
           for: 5m
           labels: {severity: warning}
           annotations:
             summary: "{{ $value }} Services do not have the address they request: {{ $labels.reason }}"
-            runbook: docs/alerts.md#ferrolbservicewithoutaddress
+            runbook: docs/operate.md#ferrolbservicewithoutaddress
         # By family, since a pool with millions of IPv6 addresses can be out of IPv4 ones.
         # Pools of fewer than ten addresses are often full on purpose.
         - alert: FerrolbPoolNearlyFull
@@ -97,7 +97,7 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: "Pool {{ $labels.pool }} has {{ $value }} free {{ $labels.family }} addresses left"
-            runbook: docs/alerts.md#ferrolbpoolnearlyfull
+            runbook: docs/operate.md#ferrolbpoolnearlyfull
         - alert: FerrolbPoolFullSoon
           expr: >-
             predict_linear(sum by (cluster, pool, family) (ferrolb_controller_pool_addresses_free)[1d:10m], 3 * 86400) < 0
@@ -106,13 +106,13 @@ spec:
           labels: {severity: info}
           annotations:
             summary: "Pool {{ $labels.pool }} runs out of {{ $labels.family }} addresses within three days"
-            runbook: docs/alerts.md#ferrolbpoolfullsoon
+            runbook: docs/operate.md#ferrolbpoolfullsoon
         - alert: FerrolbAddressConflict
           expr: sum by (cluster) (increase(ferrolb_speaker_conflicts_total[5m])) > 0
           labels: {severity: warning}
           annotations:
             summary: Another host on the LAN uses an address of a Service
-            runbook: docs/alerts.md#ferrolbaddressconflict
+            runbook: docs/operate.md#ferrolbaddressconflict
         - alert: FerrolbSpeakerStalls
           expr: >-
             rate(ferrolb_speaker_mute_seconds_total[5m]) > 0.01
@@ -120,7 +120,7 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: "The speaker {{ $labels.pod }} gets too little CPU and stops answering at times"
-            runbook: docs/alerts.md#ferrolbspeakerstalls
+            runbook: docs/operate.md#ferrolbspeakerstalls
         - alert: FerrolbOwnersFlap
           expr: >-
             sum by (cluster) (increase(ferrolb_speaker_takeovers_total{cause="failover"}[15m]))
@@ -128,7 +128,7 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: Addresses keep moving between nodes
-            runbook: docs/alerts.md#ferrolbownersflap
+            runbook: docs/operate.md#ferrolbownersflap
         # A node that never had an ability, as beside Cilium, is no fault. A new speaker may claim one for
         # some seconds, until its probes are done.
         - alert: FerrolbForwardingLost
@@ -140,46 +140,46 @@ spec:
           labels: {severity: warning}
           annotations:
             summary: "Forwarding on {{ $labels.node }} has lost the ability {{ $labels.ability }}"
-            runbook: docs/alerts.md#ferrolbforwardinglost
+            runbook: docs/operate.md#ferrolbforwardinglost
         - alert: FerrolbWritesFail
           expr: sum by (cluster) (rate(ferrolb_controller_status_writes_total{result="failed"}[5m])) > 0
           for: 10m
           labels: {severity: warning}
           annotations:
             summary: The controller cannot write the status of Services
-            runbook: docs/alerts.md#ferrolbwritesfail
+            runbook: docs/operate.md#ferrolbwritesfail
         - alert: FerrolbObjectsIgnored
           expr: max by (cluster, watch) (ferrolb_speaker_ignored_objects) > 0
           for: 5m
           labels: {severity: warning}
           annotations:
             summary: "Speakers have no memory for {{ $value }} {{ $labels.watch }} and ignore them"
-            runbook: docs/alerts.md#ferrolbobjectsignored
+            runbook: docs/operate.md#ferrolbobjectsignored
         - alert: FerrolbVersionsDiffer
           expr: count by (cluster) (count by (cluster, version, commit) (ferrolb_build_info)) > 1
           for: 1h
           labels: {severity: info}
           annotations:
             summary: "{{ $value }} versions of FerroLB run; an upgrade is not finished"
-            runbook: docs/alerts.md#ferrolbversionsdiffer
+            runbook: docs/operate.md#ferrolbversionsdiffer
         - alert: FerrolbBGPSessionDown
           expr: ferrolb_bgp_session_up == 0
           for: 2m
           labels: {severity: warning}
           annotations:
             summary: "The BGP session of {{ $labels.node }} with {{ $labels.peer }} is down"
-            runbook: docs/alerts.md#ferrolbbgpsessiondown
+            runbook: docs/operate.md#ferrolbbgpsessiondown
         - alert: FerrolbBFDDown
           expr: ferrolb_bgp_bfd_up == 0 and ferrolb_bgp_session_up == 1
           for: 2m
           labels: {severity: warning}
           annotations:
             summary: "BFD of {{ $labels.node }} with {{ $labels.peer }} is down, so failover waits for the hold time"
-            runbook: docs/alerts.md#ferrolbbfddown
+            runbook: docs/operate.md#ferrolbbfddown
         - alert: FerrolbBGPNotApplied
           expr: ferrolb_bgp_config_applied == 0
           for: 2m
           labels: {severity: critical}
           annotations:
             summary: "BIRD on {{ $labels.node }} does not run with the latest routes"
-            runbook: docs/alerts.md#ferrolbbgpnotapplied
+            runbook: docs/operate.md#ferrolbbgpnotapplied

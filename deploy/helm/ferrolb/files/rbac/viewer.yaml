@@ -1,4 +1,4 @@
-# Roles for users of `kubectl ferrolb`. Nothing is bound to them; docs/cli.md has the commands.
+# Roles for users of `kubectl ferrolb`. Nothing is bound to them; docs/security.md has the commands.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

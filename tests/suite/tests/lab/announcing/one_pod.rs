@@ -16,7 +16,7 @@ use crate::harness::fixture::{Fixture, note};
 use crate::harness::speakers::metric;
 use crate::outages::failover::LATE_LIMIT;
 
-const PAGE: &str = "docs/one-pod.md";
+const PAGE: &str = "docs/failover.md";
 /// Beyond the grace time, and beyond the first retransmission after it.
 const PAUSE: Duration = Duration::from_secs(8);
 
@@ -126,7 +126,7 @@ pub(crate) fn is_as_documented(fixture: &Fixture) -> Result<(), Failure> {
     lab.heal(2)?;
     fixture.settle()?;
 
-    run("Turn it off")?;
+    run("Stop following pods")?;
     expect_ready_for_pauses(lab)?;
     is_with_its_pod(lab, ip)?;
     let [broken, _] = breaks_in_a_pause(lab, ip, observe::current_owner(lab, ip)?, Pause::Machine)?;

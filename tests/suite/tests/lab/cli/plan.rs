@@ -35,7 +35,7 @@ fn with_pools(edit: impl Fn(&str) -> String) -> Value {
 }
 
 pub(crate) fn foresees_a_change_that_is_then_undone(fixture: &Fixture) -> Result<(), Failure> {
-    run(fixture, &commands("docs/cli.md", "Rights")?[0])?;
+    run(fixture, &commands("docs/security.md", "Roles for the plugin")?[0])?;
     let present = configuration("");
     fixture.apply(&present)?;
     // The request puts the address out of the order of age.

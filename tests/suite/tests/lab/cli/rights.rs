@@ -29,7 +29,7 @@ pub(crate) fn roles_are_enough(fixture: &Fixture) -> Result<(), Failure> {
         1,
         &["services ? ?", "cannot list services: forbidden"],
     )?;
-    let grants = commands("docs/cli.md", "Rights")?;
+    let grants = commands("docs/security.md", "Roles for the plugin")?;
     run(fixture, &grants[0])?;
     answers(
         fixture,

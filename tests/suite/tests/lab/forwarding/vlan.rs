@@ -18,7 +18,7 @@ use crate::harness::commands;
 use crate::harness::failure::{Failure, ensure};
 use crate::harness::fixture::{Fixture, SYSTEM, configuration, service};
 
-const PAGE: &str = "docs/vlan.md";
+const PAGE: &str = "docs/networks.md";
 pub(super) const GATEWAYS: &str = "10.79.0.254, 'fd79::254'";
 const TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -29,7 +29,7 @@ pub(crate) fn works_as_documented(fixture: &Fixture) -> Result<(), Failure> {
     one_pod::roll_out(lab, 2, Strategy::Recreate)?;
     one_pod::expose(lab, "web", &[])?;
     commands::run_all(lab, commands::folder()?.path(), PAGE, "Add the pool")?;
-    let curl = commands::commands(PAGE, "Test it")?.concat();
+    let curl = commands::commands(PAGE, "Test the VLAN")?.concat();
     fixture.wait("an answer", || fixture.on(OUTSIDE, &curl))?;
 
     let pool = ["-n", SYSTEM, "ipaddresspool/vlan20"];

@@ -14,7 +14,7 @@ use crate::harness::fixture::{Fixture, NAMESPACE, SYSTEM, note};
 use crate::installation::helm::{INSTALL, UNINSTALL};
 use crate::outages::failover::{OUTAGE_BOUND, SettledService, TIMEOUT, bounded, summary};
 
-const PAGE: &str = "docs/before-you-install.md";
+const PAGE: &str = "docs/install.md";
 const HEADING: &str = "# Only announce addresses\n";
 /// Longer than the default grace time, after which resets and marks would come.
 const OBSERVATION: Duration = Duration::from_secs(8);

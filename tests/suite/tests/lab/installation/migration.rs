@@ -85,7 +85,7 @@ fn a_trial_leaves_metallbs_services_alone(
         || fixture.kubectl("get services -ojsonpath={.items[*].metadata.resourceVersion}");
     let before = versions()?;
     one_pod::roll_out(lab, 2, Strategy::Recreate)?;
-    follow(lab, folder, "docs/try.md", "Beside MetalLB")?;
+    follow(lab, folder, "docs/install.md", "Beside MetalLB")?;
     let ours = observe::wait_for_ip(lab, "default", "web-trial")?;
     ensure(ours.octets() == [10, 77, 0, 230], || ours.to_string())?;
     let answers_at = |ip| -> Result<(), Failure> {
@@ -94,7 +94,7 @@ fn a_trial_leaves_metallbs_services_alone(
     };
     answers_at(ours)?;
     answers_at(theirs)?;
-    follow(lab, folder, "docs/try.md", "End the trial")?;
+    follow(lab, folder, "docs/install.md", "End the trial")?;
     answers_at(theirs)?;
     lab.kubectl(["delete", "deployment/web"])?;
     let after = versions()?;
