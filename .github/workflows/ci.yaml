@@ -159,7 +159,12 @@ jobs:
           printf %s "$REGISTRY_PASSWORD" | cosign login "${registry%%/*}" --username "$REGISTRY_USER" --password-stdin
           for name in ferrolb ferrolb-bgp charts/ferrolb; do
             digest=$(target/tools/crane digest "$registry/$name:$version")
-            cosign sign --yes "$registry/$name@$digest"
+            # The version is public by now, and Sigstore has short outages.
+            for pause in 30 120 480 none; do
+              cosign sign --yes "$registry/$name@$digest" && break
+              [ "$pause" != none ] || exit 1
+              sleep "$pause"
+            done
           done
         env:
           REGISTRY_USER: ${{ github.actor }}
