@@ -272,7 +272,7 @@ kubectl: $(TOOLS)/helm
 manifests: $(TOOLS)/helm $(TOOLS)/helm3 $(TOOLS)/kustomize $(TOOLS)/promtool $(BIRD)
 
 unit:
-	$(CARGO_TEST) --lib --bins --test parsers --test former_variables --test plugin -- $(UNIT_FILTER)
+	$(CARGO_TEST) --lib --bins --test parsers --test plugin -- $(UNIT_FILTER)
 
 # The simulations with the most speakers, IPs or time, which take as long as all others together.
 LARGE_SIMS := a_thousand_ips_of_a_dead_node a_node_at_rest_sends of_two_hundred_speakers in_a_large_cluster a_new_filter_for_hellos an_absence_of_an_hour

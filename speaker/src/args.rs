@@ -86,12 +86,7 @@ pub struct Args {
 
     /// Time in milliseconds for which an IP is probed on the LAN before its first
     /// announcement. 0 announces without probing.
-    #[arg(
-        long,
-        alias = "probe-fresh-ms",
-        env = "FERROLB_INITIAL_PROBE_MS",
-        default_value_t = 300
-    )]
+    #[arg(long, env = "FERROLB_INITIAL_PROBE_MS", default_value_t = 300)]
     pub initial_probe_ms: u64,
 
     /// Milliseconds that kube-proxy may need to serve a new endpoint. With policy `Local`, a

@@ -31,9 +31,7 @@ pub use handle::{Gossip, GossipError, GossipOptions, Publisher};
 pub use membership::heartbeats::HeartbeatHistory;
 pub use membership::interval::Interval;
 pub use membership::key_store::{KeyStore, SecretKeys};
-pub use membership::roster::{
-    Incarnation, LEAST_SILENCE, Observation, PACE_BY_SIZE, PACE_KEY, Roster, Version,
-};
+pub use membership::roster::{Incarnation, LEAST_SILENCE, Observation, Roster, Version};
 pub use membership::rounds::{Partners, Rounds};
 pub use membership::view::{Member, View};
 pub use sync_keys::{sync_keys, watch_other_keys};

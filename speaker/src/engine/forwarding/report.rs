@@ -29,11 +29,8 @@ const IPVS: &str = "kube-proxy runs in IPVS mode, which takes the packets that t
 impl Forwarding {
     pub(in crate::engine) fn view(&self, gossip: &View) -> Option<ForwardingView> {
         let agent = self.agent()?;
-        // The plugin of 0.4.0 cannot read a list with another ability.
-        let mut features = agent.health.features(Instant::now());
-        features.retain(|feature| *feature != Feature::Reset);
         Some(ForwardingView {
-            features,
+            features: agent.health.features(Instant::now()),
             strays: (self.enabled.as_ref())
                 .filter(|_| self.status() == Status::Active)
                 .map(|enabled| enabled.strays),

@@ -14,9 +14,7 @@ use super::admission::KEYS_MAX;
 use super::message::{Change, KEY_MAX, Message, NodeDelta, VALUE_MAX};
 use super::transport::SealedTransport;
 use crate::gossip::datagram::seal::CLUSTER;
-use crate::gossip::membership::roster::{
-    Incarnation, Observation, PACE_BY_SIZE, PACE_KEY, Version,
-};
+use crate::gossip::membership::roster::{Incarnation, Observation, Version};
 
 /// The interval of chitchat's own rounds. The transport drops their messages, because the driver begins
 /// all exchanges. So these rounds only remove dead members and deleted keys.
@@ -31,10 +29,6 @@ const DEAD_MEMBER_LIFETIME: Duration = Duration::from_secs(600);
 pub(in crate::gossip) const TOMBSTONE_LIFETIME: Duration = Duration::from_secs(3600);
 /// The last key of each change. Keys arrive in version order, so this key marks a complete state.
 const COMPLETE: &str = "complete";
-/// The first key, with the newest format that a speaker understands. Without it, older speakers
-/// would not wait for [`COMPLETE`].
-const FORMAT_KEY: &str = "format";
-const FORMAT: &str = "2";
 
 /// The result of changing this speaker's keys.
 #[derive(Default)]
@@ -89,11 +83,6 @@ impl Cluster {
         let mut chitchat = chitchat.lock().await;
         let state = chitchat.self_node_state();
         let before = state.max_version();
-        // The first change also publishes the keys that describe this speaker.
-        if before == 0 {
-            state.set(FORMAT_KEY, FORMAT);
-            state.set(PACE_KEY, PACE_BY_SIZE);
-        }
         let refused = apply(state, changes);
         if state.max_version() == before {
             return Published {
@@ -178,7 +167,7 @@ fn observation(
     let version = state.monotonic_property();
     let keys = || {
         let keys = state.key_values();
-        let keys = keys.filter(|(key, _)| ![COMPLETE, FORMAT_KEY].contains(key));
+        let keys = keys.filter(|(key, _)| *key != COMPLETE);
         keys.map(|(key, value)| (key.to_owned(), value.to_owned()))
             .collect()
     };

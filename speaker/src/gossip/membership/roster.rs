@@ -33,9 +33,6 @@ pub const LEAST_SILENCE: Duration = Duration::from_millis(150);
 /// Updates come at least once per round, so a longer gap means that this process has stalled.
 const STALL: Duration = Duration::from_millis(100);
 
-/// A speaker that accepts [`Interval::BySize`] publishes this key, with the value [`PACE_BY_SIZE`].
-pub const PACE_KEY: &str = "pace";
-pub const PACE_BY_SIZE: &str = "by-size";
 /// The most silent peers that a round contacts.
 const MAX_SILENT_CONTACTS: usize = 4;
 

@@ -9,8 +9,7 @@ use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use ferrolb_speaker::gossip::{
-    HeartbeatHistory, Incarnation, Interval, Observation, PACE_BY_SIZE, PACE_KEY, Roster, Rounds,
-    View,
+    HeartbeatHistory, Incarnation, Interval, Observation, Roster, Rounds, View,
 };
 use ferrolb_speaker::layer2::gossip_keys::KeyChange;
 
@@ -78,7 +77,6 @@ impl Member {
     /// Sets and deletes own keys; returns the members to inform at once.
     pub(crate) fn publish(&mut self, changes: &[KeyChange]) -> BTreeSet<usize> {
         let mut keys = self.state.keys.clone();
-        keys.insert(PACE_KEY.to_owned(), PACE_BY_SIZE.to_owned());
         for (key, value) in changes {
             match value {
                 Some(value) => keys.insert(key.clone(), value.clone()),
