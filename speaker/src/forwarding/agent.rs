@@ -87,6 +87,7 @@ impl ForwardingAgent {
     /// Acts on all changes. Call this after each poll of the agent of layer 2.
     pub fn poll(&mut self, touched: &Touched, state: &AgentState<'_>, now: Instant) {
         self.routes.touch(touched);
+        self.index.stale_since = state.stale_since;
         self.detours.update(state.lives, &self.index, now);
         if state.silence.is_on() {
             self.detours.avoid_terminating(&self.index, now);

@@ -5,6 +5,7 @@ mod sticky;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
+use std::time::Instant;
 
 use ferrolb_cluster::backends::{Backend, Backends, Frontend, Port};
 use ferrolb_cluster::sticky_routes::{RouteKind, StickyRoute};
@@ -56,6 +57,8 @@ pub(crate) struct EndpointIndex {
     pools: Option<Vec<IpNet>>,
     /// Whether the watches ignore some objects for lack of memory.
     pub(super) lacks_objects: bool,
+    /// Since when the watches have failed.
+    pub(super) stale_since: Option<Instant>,
 }
 
 impl EndpointIndex {

@@ -9,6 +9,7 @@
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
 
 use ferrolb_cluster::backends::{Backend, NodeId};
 use ferrolb_core::forwarding::{Detour, ServicePort, SpreadBy};
@@ -19,6 +20,9 @@ use super::planner::Planner;
 use crate::forwarding::endpoint_index::{EndpointIndex, Entries, Entry, endpoints};
 use crate::layer2::election::rank;
 
+/// A node that goes away so soon after the API server has gone with it, as in a shutdown of the only server.
+const FAILED_TOGETHER: Duration = Duration::from_secs(5);
+
 /// The pods of node `me` get no substitutes, because on a bridge the proxy could not resolve their addresses.
 pub(super) fn plan(
     me: NodeId,
@@ -27,11 +31,19 @@ pub(super) fn plan(
     planner: &mut Planner<'_>,
 ) -> Vec<Detour> {
     let outage = planner.outage;
+    // A node that has outlived our watch may have given its pods' addresses to other applications.
+    let is_known = |node: &AbsentNode| {
+        index
+            .stale_since
+            .is_none_or(|stale| node.since <= stale + FAILED_TOGETHER)
+    };
     let mut detours = Vec::new();
     for (_, lost) in outage.addresses.lost() {
         if lost.node == me
             || !lost.is_address_idle()
-            || !outage.node(lost.node).is_some_and(AbsentNode::is_long_lost)
+            || !outage
+                .node(lost.node)
+                .is_some_and(|node| node.is_long_lost() && is_known(node))
         {
             continue;
         }

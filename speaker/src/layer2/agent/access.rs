@@ -78,6 +78,12 @@ impl Access {
         if is_down { Some(now) } else { self.back_at }
     }
 
+    /// Since when our watches have been known to miss changes.
+    pub(super) fn stale_since(&self) -> Option<Instant> {
+        self.failing_since
+            .or(self.back_at.filter(|_| self.api != Api::Reachable))
+    }
+
     /// Requests new lists, unless we have already done so since the time `after`.
     pub(super) fn relist(&mut self, after: Option<Instant>, now: Instant, outputs: &mut Outputs) {
         if self.relist_requested_at < after {

@@ -51,6 +51,8 @@ pub struct AgentState<'a> {
     pub mute_time: MuteTime,
     /// Since when an IP that we took over has waited for its first announcement.
     pub unannounced_since: Option<Instant>,
+    /// Since when the API server has not answered.
+    pub stale_since: Option<Instant>,
 }
 
 impl AgentState<'_> {
@@ -131,6 +133,7 @@ impl Agent {
             clients: &self.transmissions.unicasts.clients,
             mute_time: self.stall.published,
             unannounced_since: self.transmissions.announcer.waiting_since(),
+            stale_since: self.membership.access.stale_since(),
         }
     }
 }

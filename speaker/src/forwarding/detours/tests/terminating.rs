@@ -183,6 +183,19 @@ fn there_is_no_substitute_while_an_object_is_ignored() {
 }
 
 #[test]
+fn a_node_that_has_outlived_our_watch_gets_no_substitutes() {
+    for (delay, expected) in [
+        (REFRESH, &[CLUSTER_IP, SUBSTITUTE][..]),
+        (GRACE * 2, &[CLUSTER_IP]),
+    ] {
+        let mut node = site(app(), &[]);
+        node.endpoint_index.stale_since = Some(node.now);
+        assert_eq!(node.for_pods(delay, "b"), expected);
+        assert_eq!(node.for_pods(GRACE * 2, "b"), expected);
+    }
+}
+
+#[test]
 fn a_failure_a_shutdown_and_a_termination_are_counted_apart_and_once() {
     let mut node = site(exposed(), &[]);
     node.list(&slices(&[terminating("app-1", "abcd")]));
