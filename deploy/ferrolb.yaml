@@ -28,9 +28,9 @@ spec:
       - leases
   validations:
   - expression: 'object.metadata.?name.orValue('''') in { ''secrets'': [''ferrolb-gossip'',
-      ''ferrolb-bgp''], ''configmaps'': [''ferrolb-accepted''], ''leases'': [''ferrolb-controller'']
-      }[request.resource.resource]'
-    message: the controller may only create its own Secrets, ConfigMap and Lease
+      ''ferrolb-bgp''], ''configmaps'': [''ferrolb-accepted'', ''ferrolb-history''],
+      ''leases'': [''ferrolb-controller''] }[request.resource.resource]'
+    message: the controller may only create its own Secrets, ConfigMaps and Lease
   - expression: request.resource.resource != 'secrets' || object.type == 'Opaque'
     message: the controller may only create Secrets of type Opaque
 ---
@@ -471,8 +471,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: 'A speaker''s report to the controller: why a Service is not
-          announced, which addresses and settings the node has, or which other nodes
-          are silent.'
+          announced, which addresses and settings the node has, which other nodes
+          are silent, or what the speaker has witnessed.'
         properties:
           spec:
             type: object
@@ -490,6 +490,14 @@ spec:
                   probing it.
                 maxProperties: 64
                 type: object
+              facts:
+                description: The absent nodes, moves and outages that the speaker
+                  has witnessed lately, for the history.
+                items:
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                maxItems: 256
+                type: array
               graceSeconds:
                 description: For how long the marks of those nodes' pods must wait.
                 maximum: 60
@@ -630,6 +638,7 @@ rules:
   - ""
   resourceNames:
   - ferrolb-accepted
+  - ferrolb-history
   resources:
   - configmaps
   verbs:
@@ -815,6 +824,7 @@ rules:
   resourceNames:
   - ferrolb
   - ferrolb-accepted
+  - ferrolb-history
   resources:
   - configmaps
   verbs:

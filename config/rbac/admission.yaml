@@ -162,9 +162,10 @@ spec:
   validations:
     - expression: >-
         object.metadata.?name.orValue('') in {
-        'secrets': ['ferrolb-gossip', 'ferrolb-bgp'], 'configmaps': ['ferrolb-accepted'], 'leases': ['ferrolb-controller']
+        'secrets': ['ferrolb-gossip', 'ferrolb-bgp'], 'configmaps': ['ferrolb-accepted', 'ferrolb-history'],
+        'leases': ['ferrolb-controller']
         }[request.resource.resource]
-      message: the controller may only create its own Secrets, ConfigMap and Lease
+      message: the controller may only create its own Secrets, ConfigMaps and Lease
     - expression: request.resource.resource != 'secrets' || object.type == 'Opaque'
       message: the controller may only create Secrets of type Opaque
 ---

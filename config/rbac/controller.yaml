@@ -86,13 +86,13 @@ rules:
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [list, watch]
-  # The accepted configuration, ferrolb-accepted. Permission to create cannot be limited to a name.
+  # The accepted configuration and the history. Permission to create cannot be limited to a name.
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [create]
   - apiGroups: [""]
     resources: [configmaps]
-    resourceNames: [ferrolb-accepted]
+    resourceNames: [ferrolb-accepted, ferrolb-history]
     verbs: [update]
   # Read the announcements that speakers report, and delete those left by speakers that are gone.
   - apiGroups: [metallb.io]

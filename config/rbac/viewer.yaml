@@ -49,7 +49,7 @@ rules:
     verbs: [get, list]
   - apiGroups: [""]
     resources: [configmaps]
-    resourceNames: [ferrolb, ferrolb-accepted]
+    resourceNames: [ferrolb, ferrolb-accepted, ferrolb-history]
     verbs: [get]
   - apiGroups: [coordination.k8s.io]
     resources: [leases]

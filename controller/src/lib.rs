@@ -2,7 +2,7 @@
 //! LoadBalancer and writes them to their status.
 //!
 //! Decisions are pure and in the crate `ferrolb-allocation`, and in `failed_nodes`, `api_address`,
-//! `lease` and `key_rotation`; `k8s` talks to the API server, `engine` joins the two.
+//! `history`, `lease` and `key_rotation`; `k8s` talks to the API server, `engine` joins the two.
 
 pub mod api_address;
 pub mod args;
@@ -10,6 +10,7 @@ pub mod config_log;
 pub mod engine;
 pub mod error;
 pub mod failed_nodes;
+pub mod history;
 pub mod k8s;
 pub mod key_rotation;
 pub mod lease;

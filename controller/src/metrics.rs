@@ -72,7 +72,7 @@ impl FailedNodeMetrics {
         Ok(Self {
             nodes: registry.gauge(
                 "ferrolb_controller_failed_nodes",
-                "Nodes that reply neither to the speakers nor to this replica",
+                "Nodes that replied neither to the speakers nor to this replica, until they reply and are Ready",
             )?,
             marks: registry.counters(
                 "ferrolb_controller_pod_marks_total",

@@ -11,6 +11,7 @@ pub mod engine;
 pub mod error;
 mod forwarding;
 pub mod gossip;
+pub mod history;
 pub mod host;
 pub mod k8s;
 mod keys;

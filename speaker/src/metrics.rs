@@ -64,6 +64,8 @@ pub struct PeerMetrics {
     pub silent: IntCounter,
     /// Restarts of other speakers during which their nodes kept their IPs.
     pub restarts: IntCounter,
+    /// Services whose pods are all unready or on unreachable nodes.
+    pub services_down: IntGauge,
 }
 
 /// The metrics of takeovers and withdrawals.
@@ -275,6 +277,10 @@ impl PeerMetrics {
             restarts: metrics.counter(
                 "ferrolb_speaker_member_restarts_total",
                 "Graceful restarts of peers that this speaker observed",
+            )?,
+            services_down: metrics.gauge(
+                "ferrolb_speaker_services_down",
+                "Services in the cluster whose pods are all unready or on unreachable nodes",
             )?,
         })
     }

@@ -90,6 +90,7 @@ fn servers_are_found_by_node_in_the_family_of_the_address() {
         ("worker", vec![ip("192.0.2.4")]),
     ];
     let view = |addresses| NodeView {
+        boot: String::new(),
         addresses,
         ..NodeView::default()
     };

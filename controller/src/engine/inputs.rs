@@ -1,7 +1,10 @@
 //! Hands the inputs of the engine to the reconciler.
 
+use ferrolb_api::views::Verdict;
+
 use super::Running;
 use crate::config_log;
+use crate::failed_nodes::verdicts::with_verdict;
 use crate::k8s::input::Input;
 use crate::metrics::WriteResult;
 use ferrolb_allocation::reconcile::{ConfigState, StatusWrite, WriteOutcome};
@@ -43,6 +46,11 @@ impl Running {
         if self.engine.reconciler.is_listed() {
             self.engine.unlisted = None;
         }
+    }
+
+    pub(super) fn verdicts_changed(&mut self) {
+        let failed = with_verdict(&self.engine.sources.verdicts.borrow(), Verdict::Failed);
+        self.engine.reconciler.failed_nodes_changed(failed);
     }
 
     fn config(&mut self, state: ConfigState) {

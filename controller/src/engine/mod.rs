@@ -98,6 +98,7 @@ struct Running {
 enum Wakeup {
     Cancelled,
     Election,
+    Verdicts,
     Input(Input),
     WriteOutcome(StatusWrite, WriteOutcome),
     BackgroundEnded(BackgroundWrite, bool),
@@ -116,6 +117,7 @@ impl Running {
             match wakeup {
                 Wakeup::Cancelled => return Ok(()),
                 Wakeup::Election => self.leadership_changed(),
+                Wakeup::Verdicts => self.verdicts_changed(),
                 Wakeup::Input(input) => self.inputs(input),
                 Wakeup::WriteOutcome(write, outcome) => self.written(&write, outcome),
                 Wakeup::BackgroundEnded(write, done) => reconciler.background_ended(&write, done),
@@ -147,6 +149,7 @@ impl Running {
         Ok(tokio::select! {
             () = cancel.cancelled() => Wakeup::Cancelled,
             Ok(()) = self.engine.leadership.changed() => Wakeup::Election,
+            Ok(()) = self.engine.sources.verdicts.changed() => Wakeup::Verdicts,
             input = self.watches.next() => Wakeup::Input(input?),
             (write, outcome) = self.engine.writer.next() => Wakeup::WriteOutcome(write, outcome),
             (write, done) = self.engine.background.next() => Wakeup::BackgroundEnded(write, done),
@@ -169,6 +172,7 @@ impl Running {
         self.retries.clear();
         let leads = term.is_some();
         self.engine.reconciler.set_leading(leads);
+        self.verdicts_changed();
         self.usage_shown = None;
         self.engine.metrics.leader.set(i64::from(leads));
         let leadership = leads.then(|| self.engine.leadership.clone());

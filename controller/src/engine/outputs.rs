@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::Running;
 use crate::k8s::providers;
+use crate::k8s::writers::history::time;
 use ferrolb_allocation::reconcile::{Action, Notice, ServiceNotice};
 
 /// The first pause after a failed write.
@@ -19,6 +20,10 @@ impl Running {
         {
             self.carry_out();
         }
+        let changes = std::mem::take(&mut self.engine.reconciler.address_changes);
+        self.watches
+            .history
+            .send_if_modified(|inbox| inbox.addresses_changed(changes, time()));
         self.update_idle_since();
         self.show_gauges();
     }

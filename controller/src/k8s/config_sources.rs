@@ -7,7 +7,7 @@ use std::time::Duration;
 use ferrolb_allocation::view::sources::{map, object};
 use ferrolb_core::change::Change;
 use ferrolb_core::config::Kind;
-use ferrolb_core::names::{ACCEPTED_CONFIG_MAP, CONFIG_MAP, METALLB_GROUP};
+use ferrolb_core::names::{ACCEPTED_CONFIG_MAP, CONFIG_KEY, CONFIG_MAP, METALLB_GROUP};
 use ferrolb_core::selector::Labels;
 use ferrolb_core::text::Chain;
 use ferrolb_runtime::kube::{Discovery, Selection, list, watch};
@@ -26,6 +26,8 @@ use super::input::{Input, Sinks};
 use super::leadership::Leadership;
 use super::status_objects;
 use super::writers::accepted_config;
+use super::writers::history::time;
+use crate::history::Edit;
 use ferrolb_allocation::config::{
     ConfigLog, ConfigMapView, ConfigObject, ConfigOutput, ConfigSources, Crd, LEGACY_CONFIG_MAP,
     Namespaces, Peers, ROUTING_KINDS, SourceEvent,
@@ -152,11 +154,28 @@ async fn config_map(
     about: fn(Option<ConfigMapView>) -> SourceEvent,
     sinks: Sinks,
 ) {
-    let view = |object: ConfigMap| Some(map(&object));
+    let view = |object: ConfigMap| Some((map(&object), Edit::of(&object.metadata)));
     watch(maps, named(name), sinks.answers.of(name), view, |change| {
-        sinks.event(about(change.single()))
+        let (map, edit) = change.single().unzip();
+        if name == ACCEPTED_CONFIG_MAP {
+            let text = map.as_ref().and_then(|map| map.data.get(CONFIG_KEY));
+            sinks
+                .history
+                .send_if_modified(|inbox| inbox.accepted(text.map(String::as_str), time()));
+        } else if edit.is_some() {
+            edited(&sinks, edit);
+        }
+        sinks.event(about(map))
     })
     .await;
+}
+
+/// Tells the history who has edited a source; none stands for a deletion.
+fn edited(sinks: &Sinks, edit: Option<Edit>) {
+    sinks.history.send_if_modified(|inbox| {
+        inbox.edited(edit);
+        false
+    });
 }
 
 fn named(name: &str) -> Selection {
@@ -226,6 +245,9 @@ async fn objects(client: Client, kind: Kind, namespace: String, leading: bool, s
     let api: Api<DynamicObject> = Api::all_with(client.clone(), &resource(kind));
     let view = |one: DynamicObject| {
         let pool = status_objects::pool(&one);
+        if one.metadata.namespace.as_ref() == Some(&namespace) {
+            edited(&sinks, Some(Edit::of(&one.metadata)));
+        }
         let mut read = object(kind, one);
         if read.namespace != namespace {
             // Tenants decide the size of these fields, and we do not read them.
@@ -241,6 +263,9 @@ async fn objects(client: Client, kind: Kind, namespace: String, leading: bool, s
         sinks.answers.of(kind.name()),
         view,
         async |change| {
+            if matches!(&change, Change::Delete(key) if *key.namespace == namespace) {
+                edited(&sinks, None);
+            }
             if leading && kind == Kind::IpAddressPool {
                 let pools = pools(change.clone(), &namespace);
                 if let Some(pools) = pools {

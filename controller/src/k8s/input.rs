@@ -4,8 +4,9 @@ use ferrolb_api::report::ReportKind;
 use ferrolb_core::change::Change;
 use ferrolb_core::selector::Labels;
 use ferrolb_runtime::kube::LastAnswers;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 
+use crate::history::Inbox;
 use ferrolb_allocation::config::{ConfigNotice, SourceEvent};
 use ferrolb_allocation::reconcile::{
     Announcement, BgpReport, ClusterChange, ConfigState, PoolObject,
@@ -41,6 +42,7 @@ pub(super) struct Sinks {
     pub(super) events: mpsc::Sender<SourceEvent>,
     /// When the API server last answered each watch.
     pub(super) answers: LastAnswers,
+    pub(super) history: watch::Sender<Inbox>,
 }
 
 impl Sinks {

@@ -73,6 +73,13 @@ async fn reported(
     if let Some(count) = speakers {
         sinks.input(Input::Speakers(count)).await;
     }
+    if kind == ReportKind::Speaker
+        && let Some(change) = status_objects::testimonies(&change)
+    {
+        sinks
+            .history
+            .send_if_modified(|inbox| inbox.reports_changed(change));
+    }
     let (announcements, networks) = status_objects::split(change);
     if !networks.is_empty() {
         let networks = ClusterChange::Networks(networks);

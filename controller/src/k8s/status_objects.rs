@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use ferrolb_api::pool::IPAddressPool;
 use ferrolb_api::report;
-use ferrolb_core::announcement::{NODE_LABEL, is_interface, networks_name};
+use ferrolb_core::announcement::{NODE_LABEL, facts_name, is_interface, networks_name};
 use ferrolb_core::change::Change;
 use ferrolb_core::ineligible::Unannounced;
 use ferrolb_core::key::{NodeName, ObjectKey};
@@ -13,6 +13,7 @@ use ipnet::IpNet;
 use kube::ResourceExt;
 use kube::core::{ApiResource, DynamicObject};
 
+use crate::history::Testimony;
 use ferrolb_allocation::reconcile::{Announcement, PoolObject};
 
 /// The kind of pools as objects.
@@ -37,6 +38,7 @@ pub(super) enum Report {
     Service(Announcement),
     /// About the speaker's own node, with the name of the object.
     Node(String, NodeNetworks),
+    Facts(Testimony),
 }
 
 impl Report {
@@ -45,6 +47,7 @@ impl Report {
         let report = match self {
             Self::Service(report) => report,
             Self::Node(_, (_, networks)) => return REPORT + ENTRY * networks.len(),
+            Self::Facts(testimony) => return REPORT * (1 + testimony.facts.len()),
         };
         let ObjectKey { namespace, name } = &report.service;
         let key = report.name.len() + namespace.len() + name.len();
@@ -88,6 +91,13 @@ pub(super) fn report(object: DynamicObject) -> Option<Report> {
             (node?, Vec::from_iter(content.networks)),
         ));
     }
+    if label.is_some_and(|label| name == facts_name(label)) {
+        return Some(Report::Facts(Testimony {
+            name,
+            witness: node?,
+            facts: content.facts,
+        }));
+    }
     let content = Some(content).filter(report::Report::has_ips)?;
     let interfaces = content.interfaces.into_iter();
     Some(Report::Service(Announcement {
@@ -112,7 +122,7 @@ impl Speakers {
     pub(super) fn count(&mut self, change: &Change<Report, String>) -> Option<usize> {
         let name = |report: &Report| match report {
             Report::Node(name, _) => Some(name.clone()),
-            Report::Service(_) => None,
+            Report::Service(_) | Report::Facts(_) => None,
         };
         match change {
             Change::Apply(report) => drop(self.0.insert(name(report)?)),
@@ -123,6 +133,19 @@ impl Speakers {
     }
 }
 
+/// What a change means for the reports with facts.
+pub(super) fn testimonies(change: &Change<Report, String>) -> Option<Change<Testimony, String>> {
+    let testimony = |report: &Report| match report {
+        Report::Facts(testimony) => Some(testimony.clone()),
+        Report::Service(_) | Report::Node(..) => None,
+    };
+    Some(match change {
+        Change::Apply(report) => Change::Apply(testimony(report)?),
+        Change::Delete(name) => Change::Delete(name.clone()),
+        Change::Reset(all) => Change::Reset(all.iter().filter_map(testimony).collect()),
+    })
+}
+
 /// A change of reports as one of reports about Services, and the networks in it. These stay
 /// known until the Node is deleted, not only as long as the speaker runs.
 pub(super) fn split(
@@ -131,6 +154,7 @@ pub(super) fn split(
     match change {
         Change::Apply(Report::Service(one)) => (Some(Change::Apply(one)), Vec::new()),
         Change::Apply(Report::Node(_, networks)) => (None, vec![networks]),
+        Change::Apply(Report::Facts(_)) => (None, Vec::new()),
         Change::Delete(name) => (Some(Change::Delete(name)), Vec::new()),
         Change::Reset(all) => {
             let mut services = Vec::new();
@@ -139,6 +163,7 @@ pub(super) fn split(
                 match report {
                     Report::Service(one) => services.push(one),
                     Report::Node(_, networks) => nodes.push(networks),
+                    Report::Facts(_) => {}
                 }
             }
             (Some(Change::Reset(services)), nodes)

@@ -5,6 +5,8 @@
 
 use ferrolb_api::objects::{Namespace, Service};
 use ferrolb_api::views::SilentNode;
+use ferrolb_core::change::Change;
+use ferrolb_core::key::ObjectKey;
 use ferrolb_runtime::kube::{self as runtime, LastAnswers, Selection};
 use ferrolb_runtime::metrics::IntGauge;
 use kube::{Api, Client, ResourceExt};
@@ -15,8 +17,11 @@ use super::cluster::nodes::NodeStore;
 use super::cluster::{api_server, endpoints};
 use super::input::{Input, Sinks};
 use super::leadership::Leadership;
+use super::writers::history::{HistoryWriter, time};
 use super::{bgp, config_sources, reports};
+use crate::history::Inbox;
 use ferrolb_allocation::config::{Namespaces, Peers};
+use ferrolb_allocation::service::{ConditionStatus, ServiceView};
 use ferrolb_allocation::view;
 
 /// Changes not yet taken; beyond it the watch waits.
@@ -27,6 +32,8 @@ const BACKLOG: usize = 256;
 pub struct Watches {
     set: JoinSet<()>,
     inputs: mpsc::Receiver<Input>,
+    /// What this term has for the history.
+    pub history: watch::Sender<Inbox>,
 }
 
 /// What the watches of every term start from.
@@ -57,15 +64,27 @@ impl Watches {
         ignored.set(0);
         let (inputs, receiver) = mpsc::channel(BACKLOG);
         let (events, sources) = mpsc::channel(BACKLOG);
+        let vacant_since = leadership
+            .as_ref()
+            .and_then(|leadership| leadership.borrow().vacant_since);
+        let history = watch::Sender::new(Inbox::after_vacancy(vacant_since, time()));
         let sinks = Sinks {
+            history: history.clone(),
             inputs,
             events,
             answers: from.answers.clone(),
         };
         let mut set = JoinSet::new();
         let (peers, configured) = watch::channel(Peers::Unused);
-        if leadership.is_some() {
+        if let Some(leadership) = &leadership {
             let client = || client.clone();
+            let writer = HistoryWriter {
+                maps: Api::namespaced(client(), &namespaces.own),
+                leadership: leadership.clone(),
+                inbox: history.clone(),
+                nodes: from.nodes.subscribe(),
+            };
+            set.spawn(writer.run());
             set.spawn(services(Api::all(client()), sinks.clone()));
             set.spawn(labels_of_namespaces(Api::all(client()), sinks.clone()));
             set.spawn(from.nodes.clone().feed(sinks.clone()));
@@ -91,6 +110,7 @@ impl Watches {
         Self {
             set,
             inputs: receiver,
+            history,
         }
     }
 
@@ -123,9 +143,31 @@ async fn services(api: Api<Service>, sinks: Sinks) {
         Selection::all(),
         sinks.answers.of("Services"),
         view,
-        |change| sinks.input(Input::Services(Box::new(change))),
+        |change| {
+            sinks
+                .history
+                .send_if_modified(|inbox| inbox.services_changed(announcements(&change)));
+            sinks.input(Input::Services(Box::new(change)))
+        },
     )
     .await;
+}
+
+/// Whether the condition `Announced` of each Service is false.
+fn announcements(change: &Change<ServiceView>) -> Change<(&ObjectKey, bool), &ObjectKey> {
+    fn of(view: &ServiceView) -> (&ObjectKey, bool) {
+        (
+            &view.key,
+            view.announced
+                .as_ref()
+                .is_some_and(|shown| shown.status == ConditionStatus::False),
+        )
+    }
+    match change {
+        Change::Apply(view) => Change::Apply(of(view)),
+        Change::Delete(key) => Change::Delete(key),
+        Change::Reset(all) => Change::Reset(all.iter().map(of).collect()),
+    }
 }
 
 async fn labels_of_namespaces(api: Api<Namespace>, sinks: Sinks) {

@@ -28,7 +28,7 @@ pub mod api_server;
 mod dialects;
 pub mod endpoints;
 pub mod nodes;
-mod request;
+pub mod request;
 pub mod sources;
 #[cfg(test)]
 mod tests;

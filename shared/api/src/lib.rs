@@ -10,6 +10,7 @@ pub mod bgp;
 pub mod bgp_status;
 pub mod crds;
 pub mod former;
+pub mod history;
 pub mod l2;
 pub mod l2_status;
 pub mod objects;

@@ -47,6 +47,14 @@ pub struct NodeSpec {
 pub struct NodeStatus {
     pub addresses: Option<Vec<NodeAddress>>,
     pub conditions: Option<Vec<NodeCondition>>,
+    #[serde(default, rename = "nodeInfo")]
+    pub node_info: NodeInfo,
+}
+
+#[derive(Debug, Clone, Default, Deserialize)]
+pub struct NodeInfo {
+    #[serde(default, rename = "bootID")]
+    pub boot_id: String,
 }
 
 #[derive(Resource, Debug, Clone, Default, Deserialize)]

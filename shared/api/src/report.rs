@@ -12,6 +12,7 @@ use kube::ResourceExt;
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use serde::{Deserialize, Serialize};
 
+use crate::history::Fact;
 use crate::l2_status::{ServiceL2Status, ServiceL2StatusStatus};
 use crate::settings::Settings;
 
@@ -54,6 +55,9 @@ pub struct Report {
     /// The speaker's settings, in the report with the networks.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub settings: Option<Box<Settings>>,
+    /// What the speaker has witnessed lately, for the history.
+    #[serde(skip_serializing_if = "<[Fact]>::is_empty")]
+    pub facts: Box<[Fact]>,
 }
 
 impl Report {
@@ -83,6 +87,11 @@ impl Report {
             _ => Self::from_annotations(object.annotations()),
         };
         report.silent_nodes.retain(|node| is_plain(node));
+        report.facts = report
+            .facts
+            .into_iter()
+            .filter(Fact::is_testimony)
+            .collect();
         report
             .unannounced
             .retain(|_, why| why.names().all(is_plain));
@@ -107,7 +116,7 @@ impl Report {
         }
     }
 
-    /// The report as annotations, without the settings and the grace time.
+    /// The report as annotations, without the settings, the grace time and the facts.
     #[must_use]
     pub fn annotations(&self) -> BTreeMap<String, String> {
         let announces = self.announces.iter().copied().collect();

@@ -73,6 +73,12 @@ pub fn silent_nodes_name(label: &str) -> String {
     format!("{label}-{:032}", 1)
 }
 
+/// The name of the object with what a speaker has witnessed, given the value of its [`NODE_LABEL`].
+#[must_use]
+pub fn facts_name(label: &str) -> String {
+    format!("{label}-{:032}", 2)
+}
+
 /// Reads [`SILENT_NODES`], without entries that cannot be node names.
 #[must_use]
 pub fn read_silent_nodes(text: &str) -> BTreeSet<NodeName> {

@@ -25,6 +25,12 @@ pub const ACCEPTED_CONFIG_MAP: &str = "ferrolb-accepted";
 /// their versions.
 pub const MADE_FROM: &str = "ferrolb.io/made-from";
 
+/// ConfigMap in which the active controller keeps the history, under [`HISTORY_KEY`].
+pub const HISTORY_CONFIG_MAP: &str = "ferrolb-history";
+
+/// Key of [`HISTORY_CONFIG_MAP`] in `binaryData`.
+pub const HISTORY_KEY: &str = "history.json.gz";
+
 /// Lease held by the active controller.
 pub const LEASE: &str = "ferrolb-controller";
 

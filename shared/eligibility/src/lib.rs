@@ -7,6 +7,7 @@
 mod node_filter;
 mod placement;
 mod pods;
+mod reach;
 mod share;
 mod sharing;
 #[cfg(test)]
@@ -25,6 +26,7 @@ use ferrolb_core::key::{NodeName, ObjectKey};
 pub use node_filter::{DRAIN_TAINTS, NodeFilter};
 pub use placement::{Placement, Sessions};
 pub use pods::{PodSet, Pods};
+pub use reach::Reach;
 pub use share::{even_share, succession_key};
 pub use sharing::Served;
 pub use troubles::{Fitness, PLUGIN_DOWN_TAINT, Troubles};

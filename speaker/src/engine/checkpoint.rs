@@ -144,8 +144,10 @@ impl Engine {
             self.agent.desired_changed(changes);
         }
         if self.cluster.is_synced() {
+            let outages = &mut self.witness.outages;
+            let placements = self.cluster.policy.take_placements();
             self.agent
-                .pods_placed(self.cluster.policy.take_placements(), now);
+                .pods_placed(placements.inspect(|(ip, _)| outages.touch([*ip])), now);
         }
     }
 

@@ -4,6 +4,7 @@
 mod checkpoint;
 mod cluster;
 mod forwarding;
+mod history;
 mod inputs;
 mod local_links;
 mod new_address;
@@ -37,6 +38,7 @@ use self::report::ReportSources;
 pub use self::report::Reporter;
 use self::state::StatePage;
 use crate::gossip::Gossip;
+use crate::history::Witness;
 use crate::host::neighbours::neighbours;
 use crate::layer2::agent::{Agent, Leaving};
 use crate::layer2::io::port::PortChecks;
@@ -83,6 +85,7 @@ pub struct Engine {
     forwarding: Forwarding,
     recorder: Recorder,
     reporter: Reporter,
+    witness: Witness,
     guards: Guards,
     checkpoint: Checkpointer,
     /// What the health port of this node's kube-proxy shows, once that is known.
@@ -98,6 +101,7 @@ impl Engine {
     #[must_use]
     pub fn new(parts: Parts) -> Self {
         Self {
+            witness: Witness::new(parts.settings.node.clone()),
             forwarding: Forwarding::new(
                 parts.settings.node.clone(),
                 parts.forwarding,
@@ -257,6 +261,7 @@ impl Engine {
         }
         self.forwarding
             .tell(|agent| touched.ips.append(&mut agent.routes.shared.unreported));
+        self.witness.outages.touch(touched.ips.iter().copied());
         self.reporter.touch(touched);
     }
 
@@ -275,6 +280,7 @@ impl Engine {
             |service: &ServiceView, ip| ports.is_some_and(|ports| ports.leads_to(&service.key, ip));
         self.reporter.report(&sources, &passes, now);
         self.forwarding.report(&sources, &self.reporter, now);
+        self.witness(now);
     }
 
     fn leave(&mut self) {

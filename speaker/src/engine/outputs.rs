@@ -6,8 +6,8 @@ use std::time::Instant;
 
 use ferrolb_core::announcement::ForeignHost;
 
-use super::Engine;
 use super::recorder::gauge;
+use super::{Engine, history};
 use crate::host::neighbours::neighbours;
 use crate::layer2::agent::{Note, Output};
 use crate::layer2::election::{Action, Cause};
@@ -81,6 +81,9 @@ impl Engine {
                     self.forwarding
                         .tell(|agent| agent.proxy_lag.taken(*ip, now));
                 }
+                let eligibility = &self.cluster.policy.eligibility;
+                self.witness
+                    .acted(action, *silence, eligibility, history::time());
                 let services = |ip: IpAddr| self.cluster.services_of(ip).join(",");
                 if self.recorder.action(action, *silence, services, now) {
                     self.reporter.action(action);
@@ -94,6 +97,7 @@ impl Engine {
                 "member stopped answering on this link but not on others; check the switch ports"
             ),
             Note::OwnerFailed(node) if self.agent.state().shutdowns.contains(node) => return,
+            Note::Stalled { gap, .. } => self.witness.stalled(*gap, history::time()),
             Note::Settled { .. } => self.reporter.unheard.started(now),
             _ => {}
         }

@@ -10,7 +10,7 @@ use super::takeovers::Takeovers;
 use crate::layer2::agent::Note;
 use crate::layer2::election::{Action, Cause};
 use crate::layer2::liveness::lives::LifeChange;
-use crate::layer2::liveness::state::{State, Transition};
+use crate::layer2::liveness::state::Transition;
 use crate::metrics::{ProbeResult, SpeakerMetrics};
 use crate::report::table_answers::TableAnswers;
 
@@ -152,7 +152,7 @@ impl Recorder {
         );
     }
 
-    /// Transitions to and from `down` are rare and important. A lossy LAN causes many other transitions.
+    /// A lossy LAN causes many transitions, so the log has only what they mean for the node.
     fn transition(&self, transition: &Transition) {
         let peer = &transition.peer;
         let cause = transition.cause.label();
@@ -163,11 +163,7 @@ impl Recorder {
             .transitions
             .with_label_values(&[to])
             .inc();
-        if [transition.from, transition.to].contains(&State::Down) {
-            tracing::info!(peer, from, to, cause, "peer changed state on the LAN");
-        } else {
-            tracing::debug!(peer, from, to, cause, "peer changed state on the LAN");
-        }
+        tracing::debug!(peer, from, to, cause, "peer changed state on the LAN");
     }
 
     fn mute_after(&self, time: Duration, before: Option<Duration>) {

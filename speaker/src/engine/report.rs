@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
+use ferrolb_api::history::Fact;
 use ferrolb_api::report::Report;
 use ferrolb_core::ineligible::Unannounced;
 use ferrolb_core::key::NodeName;
@@ -23,7 +24,7 @@ use crate::metrics::SpeakerMetrics;
 use crate::report::events;
 use crate::report::ip_warnings::{Cause, Example, Group, IpWarnings};
 use crate::report::l2_status::mailbox::ChangeSender;
-use crate::report::l2_status::{IpStatus, L2StatusChanges, Reported, of_silent_nodes};
+use crate::report::l2_status::{IpStatus, L2StatusChanges, Reported, of_facts, of_silent_nodes};
 use crate::report::layout::Layout;
 use crate::report::serving::{Obstacle, Serving};
 use crate::report::sharing::{Owner, Passes};
@@ -166,6 +167,11 @@ impl Reporter {
     /// Reports at once that these nodes are silent, and no others.
     pub(super) fn silent_nodes(&self, report: Report) {
         self.statuses.send(of_silent_nodes(&self.node, report));
+    }
+
+    /// Reports what this speaker has witnessed.
+    pub(super) fn facts(&self, facts: Box<[Fact]>) {
+        self.statuses.send(of_facts(&self.node, facts));
     }
 
     /// Remembers an action for the next report.

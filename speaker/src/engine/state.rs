@@ -37,7 +37,9 @@ impl Engine {
     /// An excerpt is short, and is sent at once.
     pub(super) fn state_requested(&mut self, request: StateRequest<SpeakerState>) {
         if let Some(ips) = request.only {
-            let _gone = request.reply.send(self.state(self.ip_views(ips)));
+            let _gone = request
+                .reply
+                .send(self.state(self.ip_views(ips.iter().copied()), &ips));
             return;
         }
         let state = self.agent.state();
@@ -67,7 +69,10 @@ impl Engine {
         }
         page.ips.sort_by_key(|view| view.ip);
         // The HTTP client may have disconnected.
-        let _ = page.request.reply.send(self.state(page.ips));
+        let _ = page
+            .request
+            .reply
+            .send(self.state(page.ips, &BTreeSet::new()));
     }
 
     fn ip_views(&self, ips: impl IntoIterator<Item = IpAddr>) -> Vec<IpView> {
@@ -83,7 +88,7 @@ impl Engine {
         ips.into_iter().filter_map(view).collect()
     }
 
-    fn state(&self, ips: Vec<IpView>) -> SpeakerState {
+    fn state(&self, ips: Vec<IpView>, only: &BTreeSet<IpAddr>) -> SpeakerState {
         let shown = self.agent.state();
         let others = shown.peers.members().iter();
         let members = others.map(|(node, member)| {
@@ -112,6 +117,7 @@ impl Engine {
             members: members.collect(),
             links,
             ips,
+            down: self.down_views(only, |ip| self.ip_views([ip]).pop()?.reason),
             held: owned.chain([own]).collect(),
             loose_arp: loose.map(|cause| cause.to_string()),
             proxy: self.forwarding.proxy_health(self.proxy),

@@ -33,7 +33,7 @@ pub(super) async fn run(sources: &Sources, me: &str, mut leadership: watch::Rece
     {
         let nodes = ready_nodes(&all_nodes.borrow_and_update());
         tokio::time::sleep(SETTLE).await;
-        let Leadership { term, until } = *leadership.borrow();
+        let Leadership { term, until, .. } = *leadership.borrow();
         if until.is_none() || nodes != ready_nodes(&all_nodes.borrow()) {
             continue;
         }

@@ -9,7 +9,7 @@ mod reports;
 mod retries;
 mod slices;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -95,6 +95,7 @@ impl FailedNodes {
         all_nodes.mark_changed();
         let mut probes = PerNode::default();
         let mut failures = PerNode::default();
+        let mut counted = BTreeSet::new();
         loop {
             tokio::select! {
                 _ = &mut watching => return,
@@ -116,7 +117,10 @@ impl FailedNodes {
                 .iter()
                 .filter(|silent| silent.verdict == Verdict::Failed);
             failures.reconcile(failed, |silent| self.handle_failure(silent, prober.clone()));
-            let count = i64::try_from(failures.0.len()).unwrap_or(i64::MAX);
+            // The speakers forget a dead node after ten minutes, and the alert must outlast that.
+            counted.retain(|node| all_nodes.borrow().get(node).is_some_and(|node| !node.ready));
+            counted.extend(failures.0.keys().cloned());
+            let count = i64::try_from(counted.len()).unwrap_or(i64::MAX);
             self.marker.metrics.failed_nodes.nodes.set(count);
         }
     }

@@ -35,6 +35,8 @@ pub struct Elector {
     outage: Outage,
     /// How long the previous read took, with or without an answer.
     read_time: Duration,
+    /// The Lease's `renewTime` before the latest answer, and in that answer.
+    renewals: [Option<i64>; 2],
 }
 
 impl Elector {
@@ -62,6 +64,7 @@ impl Elector {
             unseen: Some(unseen),
             outage: Outage::default(),
             read_time: Duration::ZERO,
+            renewals: [None; 2],
         };
         (elector, receiver)
     }
@@ -244,6 +247,7 @@ impl Elector {
             let before = *leadership;
             if before.until.is_none() && until.is_some() {
                 leadership.term += 1;
+                leadership.vacant_since = self.renewals[0];
                 tracing::info!(
                     lease = LEASE,
                     identity = self.election.identity(),
@@ -261,9 +265,13 @@ impl Elector {
         });
     }
 
-    fn record(&self, lease: &Lease) -> Record {
+    fn record(&mut self, lease: &Lease) -> Record {
         let empty = LeaseSpec::default();
         let spec = lease.spec.as_ref().unwrap_or(&empty);
+        self.renewals = [
+            self.renewals[1],
+            spec.renew_time.as_ref().map(|time| time.0.as_millisecond()),
+        ];
         let promised = spec
             .lease_duration_seconds
             .and_then(|seconds| u64::try_from(seconds).ok());

@@ -15,6 +15,8 @@ pub struct Leadership {
     pub term: u64,
     /// Until when; renewals extend it. `None` while following.
     pub until: Option<Instant>,
+    /// When the lease was last renewed before this term, in milliseconds since 1970.
+    pub vacant_since: Option<i64>,
 }
 
 /// Why there is no answer to a write.
@@ -76,6 +78,7 @@ mod tests {
             let leading = |term, end| Leadership {
                 term,
                 until: Some(now + minutes(end)),
+                vacant_since: None,
             };
             let (renew, leadership) = tokio::sync::watch::channel(leading(1, 1));
             let write = async {
@@ -93,7 +96,14 @@ mod tests {
     fn a_write_is_waited_for_until_the_earlier_of_lease_and_timeout() {
         let now = Instant::now();
         let timeout = Duration::from_secs(5);
-        let deadline = |until| Leadership { term: 1, until }.deadline(now, timeout);
+        let deadline = |until| {
+            Leadership {
+                term: 1,
+                until,
+                vacant_since: None,
+            }
+            .deadline(now, timeout)
+        };
         assert_eq!(deadline(None), None);
         assert_eq!(deadline(Some(now)), None);
         let soon = now + Duration::from_secs(2);

@@ -5,6 +5,7 @@ pub mod background;
 pub mod crds;
 pub mod events;
 mod failure;
+pub mod history;
 mod queue;
 pub mod secret;
 pub mod status;

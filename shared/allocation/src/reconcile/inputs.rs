@@ -1,11 +1,13 @@
 //! The inputs of the reconciler: what watches and writes report. Pure.
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 
 use ferrolb_api::bgp_status::BgpWarning;
+use ferrolb_api::history::AddressChange;
 use ferrolb_api::report::ReportKind;
 use ferrolb_core::change::Change;
-use ferrolb_core::key::ObjectKey;
+use ferrolb_core::key::{NodeName, ObjectKey};
 use ferrolb_core::selector::Labels;
 
 use super::action::{Action, BackgroundWrite, ConfigState, Notice, StatusWrite, WriteOutcome};
@@ -16,7 +18,7 @@ use super::pools::cluster::{self, ClusterChange};
 use super::role::List;
 use super::{Gauges, Reconciler};
 use crate::allocator::Source;
-use crate::decide::{assigned, unmet_request};
+use crate::decide::{assigned, is_ours, unmet_request};
 use crate::service::ServiceView;
 
 impl Reconciler {
@@ -111,6 +113,7 @@ impl Reconciler {
         let holders = self.allocator.set_request(&key, &unmet);
         let formers = Vec::from_iter(view.formers.iter().map(|former| former.ip));
         self.allocator.set_remembered(&key, &formers);
+        self.note_addresses(&key, &view.status);
         // The Event about new addresses waits until the API server shows them.
         if let Some(entry) = self.services.update(view) {
             let view = &entry.view;
@@ -123,6 +126,21 @@ impl Reconciler {
         self.reconcile_in_turn(&holders);
     }
 
+    /// Notes for the history that a known Service of ours will show other addresses.
+    fn note_addresses(&mut self, key: &ObjectKey, to: &[IpAddr]) {
+        if let Some(known) = self.services.get(key).map(|entry| &entry.view)
+            && known.status != to
+            && is_ours(known, self.scope.context().installation)
+        {
+            let (from, to) = (known.status.clone(), to.to_vec());
+            self.address_changes.push(AddressChange {
+                service: key.to_string(),
+                from,
+                to,
+            });
+        }
+    }
+
     fn service_deleted(&mut self, key: &ObjectKey) {
         let no_reservation = cluster::no_reservation(Source::Service(key.clone()));
         let assignees = self.allocator.reserve([no_reservation]);
@@ -133,6 +151,7 @@ impl Reconciler {
     }
 
     fn entry_deleted(&mut self, key: &ObjectKey) {
+        self.note_addresses(key, &[]);
         self.scope.forget(key);
         if let Some(entry) = self.services.remove(key) {
             self.waits.set(&entry.turn(), BTreeSet::new());
@@ -197,6 +216,12 @@ impl Reconciler {
             // A Service without a report is unannounced.
             keys.extend(self.services.keys().cloned());
         }
+        keys.iter().for_each(|key| self.reconcile(key));
+    }
+
+    /// These nodes have failed, although their Nodes may still be Ready.
+    pub fn failed_nodes_changed(&mut self, failed: BTreeSet<NodeName>) {
+        let keys = self.announcements.failed_nodes_changed(failed);
         keys.iter().for_each(|key| self.reconcile(key));
     }
 

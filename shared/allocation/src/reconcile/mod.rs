@@ -27,6 +27,7 @@ mod waiting;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use ferrolb_api::history::AddressChange;
 use ferrolb_api::reason::Reason;
 use ferrolb_core::class::Installation;
 use ferrolb_core::key::ObjectKey;
@@ -73,6 +74,8 @@ pub struct Reconciler {
     /// Time since the process began, as of the last [`Reconciler::tick`].
     now: Duration,
     actions: Vec<Action>,
+    /// The changes that the API server has shown since the caller last took them.
+    pub address_changes: Vec<AddressChange>,
 }
 
 /// Numbers for the metrics. A follower has no Services.

@@ -35,6 +35,7 @@ pub fn node(object: Node) -> NodeView {
         internal_ips: addresses(&["InternalIP"]),
         taints: taints.map(|taint| taint.key.clone()).collect(),
         pod_ranges: ranges(object.spec.pod_cidrs),
+        boot: object.status.node_info.boot_id,
     }
 }
 

@@ -2,6 +2,7 @@
 //! Templates leave blank values, commas at the end and the same value under several
 //! names; none of these is a contradiction. Pure.
 
+use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::net::IpAddr;
 
@@ -65,7 +66,7 @@ impl Requests {
             addresses,
             pool,
             sharing_key,
-            unknown: unknown(object),
+            unknown: ignored_annotations(object.annotations()),
         }
     }
 }
@@ -135,7 +136,9 @@ const SWITCHES: [&str; 5] = [
     SPREAD,
 ];
 
-fn unknown(object: &Service) -> Vec<String> {
+/// The annotations with our prefixes that have no effect: unknown names, and switches with an unknown value.
+#[must_use]
+pub fn ignored_annotations(annotations: &BTreeMap<String, String>) -> Vec<String> {
     let is_unknown = |name: &&String| {
         let mut prefixes = ANNOTATION_PREFIXES.iter();
         let suffix = prefixes.find_map(|prefix| name.strip_prefix(prefix));
@@ -143,8 +146,8 @@ fn unknown(object: &Service) -> Vec<String> {
             && *name != ALLOW_SHARED_IP_NAMESPACES
             && !SWITCHES.contains(&name.as_str())
     };
-    let names = object.annotations().keys().filter(is_unknown).cloned();
-    let value = |name| object.annotations().get(name).map(String::as_str);
+    let names = annotations.keys().filter(is_unknown).cloned();
+    let value = |name| annotations.get(name).map(String::as_str);
     let invalid = SWITCHES.map(|name| switch::read(name, value(name)).err());
     names.chain(invalid.into_iter().flatten()).collect()
 }

@@ -10,6 +10,7 @@ fn the_state_of_a_speaker_is_read_back_as_it_was() {
         taint: "going".to_owned(),
     };
     let state = SpeakerState {
+        down: Vec::new(),
         node: "a".to_owned(),
         settled: true,
         kept_seconds: Some(7),

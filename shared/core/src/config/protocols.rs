@@ -23,16 +23,21 @@ impl Config {
         if self.bgp_advertisements(ip, labels).next().is_none() {
             return Protocols::Layer2;
         }
-        let pool = self.pool_of(ip);
-        let on_lan = self.l2_advertisements.iter().any(|advertisement| {
-            pool.is_some_and(|pool| advertisement.pools.selects(pool))
-                && admits(&advertisement.service_selectors, labels)
-        });
-        if on_lan {
+        if self.is_on_lan(ip, labels) {
             Protocols::Both
         } else {
             Protocols::Bgp
         }
+    }
+
+    /// Whether an L2 advertisement selects an address of a Service with these labels.
+    #[must_use]
+    pub fn is_on_lan(&self, ip: IpAddr, labels: &Labels) -> bool {
+        let pool = self.pool_of(ip);
+        self.l2_advertisements.iter().any(|advertisement| {
+            pool.is_some_and(|pool| advertisement.pools.selects(pool))
+                && admits(&advertisement.service_selectors, labels)
+        })
     }
 
     /// The BGP advertisements for an address of a Service with these labels, each with its index.

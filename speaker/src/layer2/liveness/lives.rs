@@ -159,6 +159,13 @@ impl Lives {
             .map_or(Life::Up, |record| record.life)
     }
 
+    /// The nodes that are not simply up.
+    pub fn all(&self) -> impl Iterator<Item = (&NodeName, Life)> {
+        self.records
+            .iter()
+            .map(|(node, record)| (node, record.life))
+    }
+
     /// After a pause, a kernel replies sooner than its speaker, which then gets as long as a late speaker.
     #[must_use]
     pub fn addresses_of(&self, node: &str, now: Instant) -> Addresses {

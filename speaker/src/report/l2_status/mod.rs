@@ -1,6 +1,6 @@
 //! The contents of this node's status objects. A Service's object has the IPs that the node announces,
 //! the IPs in conflict, and the IPs that no node may announce. One more object has the node's own
-//! addresses, and another the silent nodes. Pure except `publisher` and `writer`, which write the
+//! addresses, one the silent nodes, and one the facts for the history. Pure except `publisher` and `writer`, which write the
 //! objects, and `mailbox`, which delivers the changes.
 
 pub mod mailbox;
@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use std::net::IpAddr;
 
+use ferrolb_api::history::Fact;
 pub use ferrolb_api::report::Report;
 use ferrolb_api::report::ReportKind;
 use ferrolb_api::settings::Settings;
@@ -21,7 +22,7 @@ use sha2::{Digest, Sha256};
 
 use crate::layer2::election::Epoch;
 use crate::report::sharing::Owner;
-use ferrolb_core::announcement::{ForeignHost, networks_name, silent_nodes_name};
+use ferrolb_core::announcement::{ForeignHost, facts_name, networks_name, silent_nodes_name};
 use ferrolb_core::ineligible::Unannounced;
 use ferrolb_core::key::ObjectKey;
 
@@ -198,6 +199,19 @@ pub fn of_silent_nodes(node: &str, report: Report) -> L2StatusChanges {
     let content = (!report.silent_nodes.is_empty()).then_some(report);
     L2StatusChanges {
         own: [(silent_nodes_name(&label(node)), content)].into(),
+        ..L2StatusChanges::default()
+    }
+}
+
+/// The object in which `node` reports what it has witnessed.
+#[must_use]
+pub fn of_facts(node: &str, facts: Box<[Fact]>) -> L2StatusChanges {
+    let content = (!facts.is_empty()).then(|| Report {
+        facts,
+        ..Report::default()
+    });
+    L2StatusChanges {
+        own: [(facts_name(&label(node)), content)].into(),
         ..L2StatusChanges::default()
     }
 }

@@ -121,6 +121,7 @@ mod tests {
         Report {
             grace_seconds: None,
             pods_lack_detours: false,
+            facts: [].into(),
             service: Some(ObjectKey::new("default", "web")),
             announces: [(ip(1), 7)].into(),
             conflicts: [(ip(2), Mac([2, 0, 0, 0, 0, 9]).into())].into(),

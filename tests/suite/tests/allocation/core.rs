@@ -224,6 +224,7 @@ impl Backend for Core {
         let addresses = addresses.iter().map(|ip| ip.parse());
         let addresses = addresses.collect::<Result<_, std::net::AddrParseError>>();
         let node = NodeView {
+            boot: String::new(),
             name: name.to_owned(),
             ready: true,
             addresses: addresses.map_err(|error| error.to_string())?,

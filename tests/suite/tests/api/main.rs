@@ -17,6 +17,7 @@ mod contract;
 mod controller;
 mod crds;
 mod failed_nodes;
+mod history;
 mod leadership;
 mod metallb;
 mod pools;
@@ -189,6 +190,7 @@ fn release_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
         released::objects_of_format_1_open_unchanged,
         contract::services_of_format_2_keep_their_addresses,
         contract::reports_are_read_back_under_either_crd,
+        history::the_history_outlives_its_controller_its_deletion_and_its_damage,
     ]
 }
 

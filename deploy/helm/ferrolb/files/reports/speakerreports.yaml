@@ -18,7 +18,7 @@ spec:
         openAPIV3Schema:
           description: >-
             A speaker's report to the controller: why a Service is not announced, which addresses and
-            settings the node has, or which other nodes are silent.
+            settings the node has, which other nodes are silent, or what the speaker has witnessed.
           type: object
           properties:
             spec: {type: object}
@@ -77,6 +77,11 @@ spec:
                 podsLackDetours:
                   description: This node's pods get no detours around those nodes, so the marks should cover all Services.
                   type: boolean
+                facts:
+                  description: The absent nodes, moves and outages that the speaker has witnessed lately, for the history.
+                  type: array
+                  maxItems: 256
+                  items: {type: object, x-kubernetes-preserve-unknown-fields: true}
                 settings:
                   description: The speaker's effective settings, by the names of their flags.
                   type: object

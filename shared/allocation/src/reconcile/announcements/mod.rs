@@ -79,6 +79,7 @@ pub(super) struct Announcements {
     by_service: BTreeMap<ObjectKey, BTreeSet<Arc<str>>>,
     pub(super) orphans: Orphans,
     nodes: Nodes,
+    failed: BTreeSet<String>,
     pub(super) debounce: Debounce,
     pub(super) bgp: BgpReports,
 }
@@ -155,6 +156,18 @@ impl Announcements {
             .map(|report| report.service.clone())
             .collect();
         (services, self.bgp.addresses_of(&nodes))
+    }
+
+    /// Stores which nodes have failed, and returns the Services whose owner may be overruled.
+    pub(super) fn failed_nodes_changed(&mut self, failed: BTreeSet<String>) -> BTreeSet<ObjectKey> {
+        if std::mem::replace(&mut self.failed, failed) == self.failed {
+            return BTreeSet::new();
+        }
+        let objections = self
+            .by_name
+            .values()
+            .filter(|report| !report.unannounced.is_empty());
+        objections.map(|report| report.service.clone()).collect()
     }
 
     /// The Services that have a report.
@@ -265,8 +278,14 @@ impl Announcements {
         let because =
             |why: &Unannounced| (why.reason.into(), format!("{why}. {}", why.next_step()));
         if let Some(owner) = self.owner(&view.key, ip) {
-            // The owner of a shared address may serve only the other Services.
-            return owner.unannounced.get(&ip).map_or_else(
+            // A failed owner cannot withdraw its report. The owner of a shared address may serve only the other Services.
+            let has_failed = !self.is_ready(owner)
+                || owner
+                    .node
+                    .as_ref()
+                    .is_some_and(|node| self.failed.contains(node));
+            let objection = self.unannounced(&view.key, ip).filter(|_| has_failed);
+            return objection.or(owner.unannounced.get(&ip)).map_or_else(
                 || by(Reason::Announced, owner.location(), self.is_ready(owner)),
                 because,
             );

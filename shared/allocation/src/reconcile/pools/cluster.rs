@@ -35,6 +35,8 @@ pub struct NodeView {
     pub internal_ips: Vec<IpAddr>,
     /// The keys of the taints that keep pods away.
     pub taints: BTreeSet<String>,
+    /// `status.nodeInfo.bootID`
+    pub boot: String,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -258,6 +260,7 @@ mod tests {
     #[test]
     fn a_node_reserves_its_addresses_its_pods_and_likely_broadcasts() {
         let node = NodeView {
+            boot: String::new(),
             name: "n".to_owned(),
             addresses: ips(&["10.0.7.5", "fd77::5"]),
             pod_ranges: vec!["10.244.0.0/24".parse().unwrap()],
@@ -293,6 +296,7 @@ mod tests {
     fn withheld(pool: &str, networks: &[&str]) -> Vec<IpAddr> {
         let mut pools = allocator(&format!("[{{name: lan, addresses: [{pool}]}}]"));
         let node = NodeView {
+            boot: String::new(),
             name: "n".to_owned(),
             ready: true,
             addresses: ips(&["10.0.7.5"]),

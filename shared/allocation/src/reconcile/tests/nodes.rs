@@ -51,6 +51,28 @@ fn a_node_that_is_not_ready_makes_its_announcements_uncertain() {
 }
 
 #[test]
+fn another_nodes_report_overrules_the_owner_once_that_has_failed() {
+    let mut world = world();
+    let mut objection = report("n2", "web", &[]);
+    let why = Unannounced::new(&[("n1".to_owned(), Ineligible::NoSpeaker)].into());
+    objection.unannounced.insert(ip("10.0.0.1"), why);
+    world.announce(objection);
+    for (failed, reason) in [
+        (None, "Announced"),
+        (Some("n1"), "NoSpeaker"),
+        (None, "Announced"),
+    ] {
+        world
+            .controller
+            .failed_nodes_changed(failed.into_iter().map(str::to_owned).collect());
+        world.rest();
+        world.pass(10);
+        world.rest();
+        assert_eq!(world.announced("web").unwrap().1, reason);
+    }
+}
+
+#[test]
 fn a_node_that_is_no_longer_listed_makes_its_announcements_uncertain() {
     let mut world = world();
     world.install_nodes(&["n2"]);

@@ -38,6 +38,7 @@ pub(super) fn report(node: &str, service: &str, ips: &[(&str, u64)]) -> Announce
 
 pub(super) fn node(name: &str, ready: bool) -> NodeView {
     NodeView {
+        boot: String::new(),
         name: name.to_owned(),
         ready,
         ..NodeView::default()

@@ -17,7 +17,11 @@ const SCHEMAS: [&str; 4] = ["Args", "CustomResource", "JsonSchema", "Parser"];
 
 /// Types that may exceed the limits for fields and methods, each with its reason. Add a type here if it
 /// has no natural seam; do not turn its methods into free functions.
-const LARGE: [(&str, &str); 15] = [
+const LARGE: [(&str, &str); 16] = [
+    (
+        "ferrolb_api::views::SpeakerState",
+        "a page: one field for each part of the speaker",
+    ),
     (
         "ferrolb_eligibility::Eligibility",
         "three verbs for each kind of object, and one method for each question about them",

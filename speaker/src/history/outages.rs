@@ -1,0 +1,195 @@
+//! The Services that get no answer. The history, the alert's metric and the plugin all take them from here. Pure.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+
+use ferrolb_api::history::{Lack, MAX_NAMED, Millis, What};
+use ferrolb_core::key::{NodeName, ObjectKey};
+use ferrolb_eligibility::{Eligibility, Reach};
+
+use super::journal::{Journal, Key};
+
+/// The most addresses that one turn looks at.
+const BATCH: usize = 256;
+/// Outages that begin within this time count as one incident, which names only its first Services.
+const INCIDENT: Millis = 60_000;
+/// A node's failure explains the outages that we find within this time.
+const SCAN: Millis = 5_000;
+
+/// An absent peer.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Absent {
+    /// Its last sign of life.
+    pub(super) began: Millis,
+    pub(super) noticed: Millis,
+    pub(super) loses_pods: bool,
+}
+
+#[derive(Debug, Default)]
+pub struct Outages {
+    /// The Services of each address that we have looked at.
+    states: BTreeMap<IpAddr, Box<[(ObjectKey, State)]>>,
+    down: BTreeMap<(IpAddr, ObjectKey), Lack>,
+    has_changed: bool,
+    touched: BTreeSet<IpAddr>,
+    /// When the present incident began, and how many Services it has named.
+    named: (Millis, usize),
+    /// The unnamed outages that have begun, and that have not ended.
+    counted: (u32, u32),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum State {
+    /// The Service has not answered yet, so it has had no outage.
+    New,
+    Answers,
+    Named,
+    Counted,
+}
+
+impl Outages {
+    /// The pods or the owner of these addresses may have changed.
+    pub fn touch(&mut self, ips: impl IntoIterator<Item = IpAddr>) {
+        self.touched.extend(ips);
+    }
+
+    pub(super) fn is_current(&self) -> bool {
+        self.touched.is_empty()
+    }
+
+    pub fn all(&self) -> impl Iterator<Item = (IpAddr, &ObjectKey, &Lack)> {
+        self.down
+            .iter()
+            .map(|((ip, service), lack)| (*ip, service, lack))
+    }
+
+    /// The number of Services that have pods, of which none can answer. None unless it may have changed.
+    pub fn take_failed_count(&mut self) -> Option<usize> {
+        if !self.is_current() || !std::mem::take(&mut self.has_changed) {
+            return None;
+        }
+        let failed = self
+            .all()
+            .filter(|(.., lack)| matches!(lack, Lack::ReadyPod | Lack::Node(_)));
+        Some(BTreeSet::from_iter(failed.map(|(_, service, _)| service)).len())
+    }
+
+    pub(super) fn look(
+        &mut self,
+        eligibility: &Eligibility,
+        absent: &BTreeMap<NodeName, Absent>,
+        lacks_owner: impl Fn(IpAddr) -> bool,
+        journal: &mut Journal,
+        now: Millis,
+    ) {
+        let ips = Vec::from_iter(std::iter::from_fn(|| self.touched.pop_first()).take(BATCH));
+        let lost = absent.iter().filter(|(_, peer)| peer.loses_pods);
+        let mut unreachable = Vec::from_iter(lost.map(|(node, _)| node.as_str()));
+        unreachable.sort_by_key(|node| Reverse(absent.get(*node).map(|peer| peer.began)));
+        for ip in ips {
+            let mut before = BTreeMap::from_iter(self.states.remove(&ip).unwrap_or_default());
+            let mut states = Vec::new();
+            for service in eligibility.services_of(ip) {
+                let lack = match eligibility.reach(service, ip, &unreachable) {
+                    Reach::Answers => lacks_owner(ip).then_some(Lack::Owner),
+                    Reach::NoPod => Some(Lack::Pod),
+                    Reach::NoneReady => Some(Lack::ReadyPod),
+                    Reach::OnlyOn(node) => Some(Lack::Node(node.to_owned())),
+                };
+                let state = before.remove(&service.key).unwrap_or(State::New);
+                let key = (ip, service.key.clone());
+                let state = match lack {
+                    Some(lack) => {
+                        self.fail(key, state, (began(&lack, absent, now), lack), journal, now)
+                    }
+                    None => self.recover(key, state, journal, now),
+                };
+                states.push((service.key.clone(), state));
+            }
+            for (service, state) in before {
+                self.recover((ip, service), state, journal, now);
+            }
+            if !states.is_empty() {
+                self.states.insert(ip, states.into());
+            }
+        }
+    }
+
+    fn fail(
+        &mut self,
+        key: (IpAddr, ObjectKey),
+        state: State,
+        (began, lack): (Millis, Lack),
+        journal: &mut Journal,
+        now: Millis,
+    ) -> State {
+        self.has_changed |= self.down.insert(key.clone(), lack.clone()).as_ref() != Some(&lack);
+        let state = match state {
+            State::New | State::Counted => return state,
+            State::Named => state,
+            State::Answers => self.admit(now),
+        };
+        if state == State::Named {
+            let (ip, service) = key;
+            let what = What::Down {
+                service: service.to_string(),
+                ip,
+                lack,
+            };
+            journal.open(Key::Down(ip, service), what, began, now);
+        } else {
+            journal.open(
+                Key::MoreDown,
+                What::MoreDown {
+                    count: self.counted.0,
+                },
+                began,
+                now,
+            );
+        }
+        state
+    }
+
+    /// Decides whether a new outage is named or counted.
+    fn admit(&mut self, now: Millis) -> State {
+        if now >= self.named.0 + INCIDENT {
+            self.named = (now, 0);
+        }
+        if self.named.1 < MAX_NAMED {
+            self.named.1 += 1;
+            return State::Named;
+        }
+        self.counted = (self.counted.0.saturating_add(1), self.counted.1 + 1);
+        State::Counted
+    }
+
+    fn recover(
+        &mut self,
+        key: (IpAddr, ObjectKey),
+        state: State,
+        journal: &mut Journal,
+        now: Millis,
+    ) -> State {
+        self.has_changed |= self.down.remove(&key).is_some();
+        match state {
+            State::New | State::Answers => {}
+            State::Named => journal.close(&Key::Down(key.0, key.1), now),
+            State::Counted if self.counted.1 > 1 => self.counted.1 -= 1,
+            State::Counted => {
+                self.counted = (0, 0);
+                journal.close(&Key::MoreDown, now);
+            }
+        }
+        State::Answers
+    }
+}
+
+/// An outage that a node's failure has caused began with that failure.
+fn began(lack: &Lack, absent: &BTreeMap<NodeName, Absent>, now: Millis) -> Millis {
+    let Lack::Node(node) = lack else {
+        return now;
+    };
+    let recent = absent.get(node).filter(|peer| peer.noticed >= now - SCAN);
+    recent.map_or(now, |peer| peer.began)
+}
