@@ -28,7 +28,8 @@ pub(crate) fn to_its_end(fixture: &Fixture) -> Result<(), Failure> {
 }
 
 impl Site<'_> {
-    /// The failing node's pod is also the only pod of a second Service. That node's own pods are cut off.
+    /// The failing node's pod is also the only pod of a second Service. That node's own pods are cut off. Connections to a
+    /// ClusterIP wait too, because the Node stays Ready.
     fn a_single_database_waits(&self) -> Result<(), Failure> {
         let Self { fixture, .. } = self;
         let database = self.failing_pod()?;
@@ -39,19 +40,16 @@ impl Site<'_> {
         let ip = fixture.kubectl("get service database -ojsonpath={.spec.clusterIP}")?;
         let address = SocketAddr::new(ip.parse()?, HTTP);
         fixture.wait("the database", || reaches(&self.app, address, 1))?;
-        let waiting = vec![
+        let mut waiting = vec![
             Connections::open(&self.app.network, address, 3)?,
             Connections::open(&self.proxy.network, self.lost[0], 3)?,
             Connections::open(&database.network, self.cluster_ips[0], 9)?,
         ];
         let replicated = Connections::open(&self.app.network, self.cluster_ips[0], 30)?;
         let stuck = replicated.on(FAILING);
-        Pause::Frames.of(&fixture.lab, FAILING, PAUSE)?;
-        let outcome = replicated.finish();
         premise(stuck > 0, || "no connection led to the paused node".into())?;
-        ensure(outcome.broken == stuck, || {
-            format!("{stuck} were stuck: {outcome:?}")
-        })?;
+        waiting.push(replicated);
+        Pause::Frames.of(&fixture.lab, FAILING, PAUSE)?;
         all_survive(waiting)?;
         fixture.kubectl("delete service database")?;
         self.recover()
