@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use super::{Eligibility, Endpoint, PodSet, ServiceView};
+use super::{Eligibility, Endpoint, PodSet, Pods, ServiceView};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reach<'a> {
@@ -15,6 +15,13 @@ pub enum Reach<'a> {
 }
 
 impl Eligibility {
+    /// The pods that the slices of the address's family list.
+    #[must_use]
+    pub fn listed_pods(&self, service: &ServiceView, ip: IpAddr) -> Pods {
+        let of_slices = self.slices(service, ip).map(|slice| slice.pods);
+        of_slices.fold(Pods::default(), Pods::union)
+    }
+
     /// Judges the pods in the address's family. The nodes in `unreachable` do not reply, whatever Kubernetes says.
     #[must_use]
     pub fn reach<'a>(
@@ -29,9 +36,7 @@ impl Eligibility {
         if service.is_served_by_cilium() || !serving().all(is_lost) {
             return Reach::Answers;
         }
-        let has_pods = self
-            .slices(service, ip)
-            .any(|slice| slice.pods.listed != PodSet::Empty);
+        let has_pods = self.listed_pods(service, ip).listed != PodSet::Empty;
         match unreachable
             .iter()
             .find(|node| serving().any(|endpoint| endpoint == on(node)))

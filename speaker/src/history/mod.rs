@@ -149,6 +149,9 @@ impl Witness {
             if absence.is_over && !self.absent.contains_key(*node) {
                 continue;
             }
+            if absence.sign == Some(Sign::NewBoot) {
+                self.outages.has_booted(node, now);
+            }
             let began = now - millis(absence.silent_for);
             let peer = self.absent.entry((*node).clone()).or_insert(Absent {
                 began,

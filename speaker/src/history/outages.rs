@@ -6,7 +6,7 @@ use std::net::IpAddr;
 
 use ferrolb_api::history::{Lack, MAX_NAMED, Millis, What};
 use ferrolb_core::key::{NodeName, ObjectKey};
-use ferrolb_eligibility::{Eligibility, Reach};
+use ferrolb_eligibility::{Eligibility, Pods, Reach};
 
 use super::journal::{Journal, Key};
 
@@ -16,6 +16,9 @@ const BATCH: usize = 256;
 const INCIDENT: Millis = 60_000;
 /// A node's failure explains the outages that we find within this time.
 const SCAN: Millis = 5_000;
+
+/// After an outage of the API server, Kubernetes can take this long to list a booted node's new pods.
+const RELISTING: Millis = 300_000;
 
 /// An absent peer.
 #[derive(Debug, Clone, Copy)]
@@ -30,7 +33,10 @@ pub(super) struct Absent {
 pub struct Outages {
     /// The Services of each address that we have looked at.
     states: BTreeMap<IpAddr, Box<[(ObjectKey, State)]>>,
-    down: BTreeMap<(IpAddr, ObjectKey), Lack>,
+    /// Each outage has the listed pods, unless those have changed since it began.
+    down: BTreeMap<(IpAddr, ObjectKey), (Lack, Option<Pods>)>,
+    /// The peers that have booted, each with the time until which we distrust the listings of its former pods.
+    rebooted: BTreeMap<NodeName, Millis>,
     has_changed: bool,
     touched: BTreeSet<IpAddr>,
     /// When the present incident began, and how many Services it has named.
@@ -54,6 +60,10 @@ impl Outages {
         self.touched.extend(ips);
     }
 
+    pub(super) fn has_booted(&mut self, node: &NodeName, now: Millis) {
+        self.rebooted.insert(node.clone(), now + RELISTING);
+    }
+
     pub(super) fn is_current(&self) -> bool {
         self.touched.is_empty()
     }
@@ -61,7 +71,7 @@ impl Outages {
     pub fn all(&self) -> impl Iterator<Item = (IpAddr, &ObjectKey, &Lack)> {
         self.down
             .iter()
-            .map(|((ip, service), lack)| (*ip, service, lack))
+            .map(|((ip, service), (lack, _))| (*ip, service, lack))
     }
 
     /// The number of Services that have pods, of which none can answer. None unless it may have changed.
@@ -83,6 +93,14 @@ impl Outages {
         journal: &mut Journal,
         now: Millis,
     ) {
+        if self
+            .rebooted
+            .extract_if(.., |_, until| *until <= now)
+            .count()
+            > 0
+        {
+            self.touched.extend(self.down.keys().map(|(ip, _)| *ip));
+        }
         let ips = Vec::from_iter(std::iter::from_fn(|| self.touched.pop_first()).take(BATCH));
         let lost = absent.iter().filter(|(_, peer)| peer.loses_pods);
         let mut unreachable = Vec::from_iter(lost.map(|(node, _)| node.as_str()));
@@ -91,14 +109,20 @@ impl Outages {
             let mut before = BTreeMap::from_iter(self.states.remove(&ip).unwrap_or_default());
             let mut states = Vec::new();
             for service in eligibility.services_of(ip) {
+                let (key, pods) = (
+                    (ip, service.key.clone()),
+                    eligibility.listed_pods(service, ip),
+                );
                 let lack = match eligibility.reach(service, ip, &unreachable) {
-                    Reach::Answers => lacks_owner(ip).then_some(Lack::Owner),
+                    Reach::Answers => self
+                        .lost_in_boot(&key, pods)
+                        .or(lacks_owner(ip).then_some(Lack::Owner)),
                     Reach::NoPod => Some(Lack::Pod),
                     Reach::NoneReady => Some(Lack::ReadyPod),
                     Reach::OnlyOn(node) => Some(Lack::Node(node.to_owned())),
                 };
                 let state = before.remove(&service.key).unwrap_or(State::New);
-                let key = (ip, service.key.clone());
+                self.set_lack(&key, lack.clone(), pods);
                 let state = match lack {
                     Some(lack) => {
                         self.fail(key, state, (began(&lack, absent, now), lack), journal, now)
@@ -108,12 +132,30 @@ impl Outages {
                 states.push((service.key.clone(), state));
             }
             for (service, state) in before {
+                self.has_changed |= self.down.remove(&(ip, service.clone())).is_some();
                 self.recover((ip, service), state, journal, now);
             }
             if !states.is_empty() {
                 self.states.insert(ip, states.into());
             }
         }
+    }
+
+    /// An outage goes on while the slices list only the pods that a node had before its boot.
+    fn lost_in_boot(&self, key: &(IpAddr, ObjectKey), pods: Pods) -> Option<Lack> {
+        let (lack, before) = self.down.get(key)?;
+        let has_booted = matches!(lack, Lack::Node(node) if self.rebooted.contains_key(node));
+        (has_booted && *before == Some(pods)).then(|| lack.clone())
+    }
+
+    fn set_lack(&mut self, key: &(IpAddr, ObjectKey), lack: Option<Lack>, pods: Pods) {
+        let (before, listed) = self.down.remove(key).unzip();
+        self.has_changed |= before != lack;
+        let unchanged = listed
+            .is_none_or(|listed| listed == Some(pods))
+            .then_some(pods);
+        self.down
+            .extend(lack.map(|lack| (key.clone(), (lack, unchanged))));
     }
 
     fn fail(
@@ -124,7 +166,6 @@ impl Outages {
         journal: &mut Journal,
         now: Millis,
     ) -> State {
-        self.has_changed |= self.down.insert(key.clone(), lack.clone()).as_ref() != Some(&lack);
         let state = match state {
             State::New | State::Counted => return state,
             State::Named => state,
@@ -171,7 +212,6 @@ impl Outages {
         journal: &mut Journal,
         now: Millis,
     ) -> State {
-        self.has_changed |= self.down.remove(&key).is_some();
         match state {
             State::New | State::Answers => {}
             State::Named => journal.close(&Key::Down(key.0, key.1), now),

@@ -17,6 +17,7 @@ struct World {
     own: Option<Sign>,
     /// Since when `b` has been silent, and after how long the speaker notices that.
     failure: Option<(i64, i64)>,
+    has_booted: bool,
     record: Record,
     reports: usize,
 }
@@ -37,6 +38,7 @@ impl World {
             now: 0,
             own: None,
             failure: None,
+            has_booted: false,
             record: Record::default(),
             reports: 0,
         };
@@ -89,10 +91,14 @@ impl World {
                 .failure
                 .filter(|(since, detect_time)| self.now >= since + detect_time);
             let absence = noticed.map(|(since, _)| Absence {
-                sign: Some(Sign::KernelSilent),
+                sign: Some(if self.has_booted {
+                    Sign::NewBoot
+                } else {
+                    Sign::KernelSilent
+                }),
                 silent_for: Duration::from_millis((self.now - since).unsigned_abs()),
-                loses_pods: true,
-                is_over: false,
+                loses_pods: !self.has_booted,
+                is_over: self.has_booted,
             });
             let peers = absence
                 .map(|absence| (&peer, absence))
@@ -171,6 +177,21 @@ fn a_pause_counts_from_the_last_sign_of_life_and_spares_a_service_with_a_replica
             expected.map(|what| Fact::new(10_000, End::At(18_000), what))
         );
     }
+}
+
+#[test]
+fn after_a_boot_an_outage_lasts_until_the_pods_are_listed_anew_or_for_five_minutes() {
+    let mut world = World::with_services(2);
+    world.failure = Some((world.now, 100));
+    world.run(40_000);
+    world.has_booted = true;
+    world.run(90_000);
+    world.place(0, &[("b", false)]);
+    world.run(1_000);
+    world.place(0, &[("b", true)]);
+    world.run(300_000);
+    let times = Vec::from_iter(world.facts().iter().map(Fact::lasted));
+    assert_eq!(times, [40_000, 131_000, 340_000].map(Some));
 }
 
 #[test]
