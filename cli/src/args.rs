@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, ColorChoice, Parser, Subcommand, ValueEnum};
-use jiff::SignedDuration;
+use jiff::{Span, SpanRelativeTo};
 
 use crate::report::Shape;
 use crate::views::lists::Filter;
@@ -56,6 +56,18 @@ pub(crate) enum Command {
         /// Also list the Service's Events
         #[arg(long)]
         events: bool,
+    },
+    /// Show what has happened: failed nodes, moves, outages, and changes of addresses and configuration
+    History {
+        /// Only this Service or external IP
+        #[arg(value_name = "SERVICE|IP", value_parser = target)]
+        target: Option<Target>,
+        /// Only this node, in all namespaces
+        #[arg(long, conflicts_with = "target", value_parser = name)]
+        node: Option<String>,
+        /// Only the last so long, such as 12h or 7d
+        #[arg(long, value_name = "TIME", value_parser = duration)]
+        since: Option<Duration>,
     },
     /// Check the installation and the cluster, or configuration files
     Check {
@@ -130,6 +142,7 @@ impl Command {
             Self::Nodes => ("NodeList", "nodes"),
             Self::Peers => ("PeerList", "sessions"),
             Self::Explain { .. } => ("Explanation", "addresses"),
+            Self::History { .. } => ("History", "entries"),
             Self::Check { .. } => ("Check", "checks"),
             Self::Plan { .. } => ("Plan", "changes"),
             Self::Drain { .. } => ("Drain", "moves"),
@@ -252,7 +265,7 @@ pub(crate) struct Credentials {
     pub(crate) insecure_skip_tls_verify: Option<bool>,
 }
 
-/// What `explain` and `drill` are about.
+/// What `explain`, `history` and `drill` are about.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Target {
     Ip(IpAddr),
@@ -302,6 +315,12 @@ fn name(text: &str) -> Result<String, String> {
 fn duration(text: &str) -> Result<Duration, String> {
     let seconds = text.parse().ok().map(Duration::from_secs);
     seconds
-        .or_else(|| text.parse::<SignedDuration>().ok()?.try_into().ok())
+        .or_else(|| {
+            let span: Span = text.parse().ok()?;
+            span.to_duration(SpanRelativeTo::days_are_24_hours())
+                .ok()?
+                .try_into()
+                .ok()
+        })
         .ok_or_else(|| "expected a duration such as 30s, 5m or 1h".to_owned())
 }

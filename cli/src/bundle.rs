@@ -20,7 +20,8 @@ use crate::cluster::collect::{self, HEALTH};
 use crate::cluster::connect::Session;
 use crate::cluster::pods::{self, PARALLEL_PODS};
 use crate::cluster::reader::{Query, Reader};
-use crate::cluster::surroundings;
+use crate::cluster::{record, surroundings};
+use crate::history::{self, Scope};
 use crate::model::Snapshot;
 use crate::model::objects::{name, namespace};
 use crate::redact::{is_ours, redact};
@@ -68,6 +69,7 @@ pub(crate) async fn run(session: &Session, path: Option<&Path>, since: Duration)
         .map(ferrolb_core::config::write)
         .transpose()?;
     let texts = [
+        ("history.json", history(&reader, &snapshot).await),
         ("status.txt", plain(status::status(&snapshot))),
         ("check.txt", plain(status::check(&snapshot, &around))),
         ("accepted.yaml", accepted.unwrap_or_default()),
@@ -87,6 +89,16 @@ pub(crate) async fn run(session: &Session, path: Option<&Path>, since: Duration)
     );
     report.gaps = reader.gaps();
     Ok(report)
+}
+
+async fn history(reader: &Reader<'_>, snapshot: &Snapshot) -> String {
+    let record = record::read(reader, &snapshot.install.namespace).await;
+    let record = reader
+        .or_gap("read the history", record)
+        .unwrap_or_default();
+    let incidents = history::select(&record, &Scope::All, None);
+    let table = history::table("entries", &incidents, &record::clock());
+    crate::report::json::json(&Report::new("History", vec![table], Vec::new()))
 }
 
 async fn objects(reader: &Reader<'_>, snapshot: &Snapshot) -> Files {

@@ -12,6 +12,7 @@ mod completion;
 mod dashboard;
 mod drill;
 mod files;
+mod history;
 mod model;
 mod plan;
 mod question;
@@ -31,10 +32,11 @@ use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser};
 use ferrolb_core::names::NAMESPACE;
 
-use args::{Cli, Command, Connection, Format, NO_COMMAND, Output};
+use args::{Cli, Command, Connection, Format, NO_COMMAND, Output, Target};
 use cluster::connect::{Session, connect};
 use drill::IfUnreachable;
 use files::select::Namespaces;
+use history::Scope;
 use plan::Verb;
 use question::{Detail, Question};
 use report::Exit;
@@ -129,14 +131,19 @@ async fn run(cli: Cli) -> Result<Exit> {
             let namespace = (!flags.all_namespaces).then_some(current);
             return ask(&Question::Services { namespace, filter }, &session, output).await;
         }
+        Command::History {
+            target,
+            node,
+            since,
+        } => {
+            let session = connect(flags).await?;
+            let scope = history_scope(target, node, flags, session.client.default_namespace());
+            return ask(&Question::History(scope, since), &session, output).await;
+        }
         Command::Pools => Question::Pools,
         Command::Nodes => Question::Nodes,
         Command::Peers => Question::Peers,
-        Command::Explain {
-            target,
-            events: true,
-        } => Question::Explain(target, Detail::WithEvents),
-        Command::Explain { target, .. } => Question::Explain(target, Detail::Present),
+        Command::Explain { target, events } => Question::Explain(target, Detail::new(events)),
         Command::Plan { filename, delete } => {
             Question::Plan(files::input::read(&filename)?, Verb::new(delete))
         }
@@ -170,6 +177,24 @@ fn check_files(
     let ferrolb = flags.ferrolb_namespace.as_deref().unwrap_or(NAMESPACE);
     let report = files::check::check(&files::input::read(paths)?, Namespaces { ferrolb, metallb });
     terminal::show(&report, output)
+}
+
+fn history_scope(
+    target: Option<Target>,
+    node: Option<String>,
+    flags: &Connection,
+    current: &str,
+) -> Scope {
+    match (target, node) {
+        (Some(Target::Ip(ip)), _) => Scope::Address(ip),
+        (Some(Target::Service { namespace, name }), _) => Scope::Service(format!(
+            "{}/{name}",
+            namespace.as_deref().unwrap_or(current)
+        )),
+        (None, Some(node)) => Scope::Node(node),
+        (None, None) if flags.all_namespaces => Scope::All,
+        (None, None) => Scope::Namespace(current.to_owned()),
+    }
 }
 
 /// `status` covers all namespaces, unless `-n` is given.

@@ -1,14 +1,17 @@
 //! The commands that only read: what each fetches, and which view makes its report.
 
+use std::time::Duration;
+
 use anyhow::{Result, ensure};
 
 use crate::args::Target;
-use crate::cluster::collect::{HEALTH, Part, snapshot};
+use crate::cluster::collect::{self, HEALTH, Part, snapshot};
 use crate::cluster::connect::Session;
 use crate::cluster::reader::{Query, Reader};
 use crate::cluster::subject::{self, Subject};
-use crate::cluster::{allocation, api_address, guards, pods, sites, surroundings};
+use crate::cluster::{allocation, api_address, guards, pods, record, sites, surroundings};
 use crate::files::documents::File;
+use crate::history::{self, Scope};
 use crate::model::Snapshot;
 use crate::model::install::{Component, node_of};
 use crate::plan::{self, Verb};
@@ -16,6 +19,9 @@ use crate::report::Report;
 use crate::report::cell::names;
 use crate::views::lists::{self, Filter};
 use crate::views::{self, status};
+
+/// How many entries of the history `explain` shows.
+const LATEST_INCIDENTS: usize = 5;
 
 /// A `namespace` of `None` means all namespaces.
 pub(crate) enum Question {
@@ -30,6 +36,7 @@ pub(crate) enum Question {
     Nodes,
     Peers,
     Explain(Target, Detail),
+    History(Scope, Option<Duration>),
     Check,
     Precheck,
     Drain(String),
@@ -40,6 +47,16 @@ pub(crate) enum Question {
 pub(crate) enum Detail {
     Present,
     WithEvents,
+}
+
+impl Detail {
+    pub(crate) const fn new(with_events: bool) -> Self {
+        if with_events {
+            Self::WithEvents
+        } else {
+            Self::Present
+        }
+    }
 }
 
 impl Question {
@@ -58,7 +75,12 @@ impl Question {
             Self::Services { namespace, filter } => {
                 let query = services(namespace.as_deref())
                     .labels(filter.selector.as_deref().unwrap_or_default());
-                let snapshot = snapshot(reader, &[Part::Owners, Part::Bgp], Some(query)).await?;
+                let snapshot = snapshot(
+                    reader,
+                    &[Part::Owners, Part::Bgp, Part::Witnesses],
+                    Some(query),
+                )
+                .await?;
                 if let (Some(wanted), Some(config)) = (&filter.pool, snapshot.config()) {
                     require("pool", wanted, config.pools.iter().map(|pool| &pool.name))?;
                 }
@@ -78,6 +100,7 @@ impl Question {
             }
             Self::Peers => lists::peers(&snapshot(reader, &[Part::Bgp], None).await?),
             Self::Explain(target, detail) => explain(reader, target, *detail).await?,
+            Self::History(scope, since) => history(reader, scope, *since).await?,
             Self::Check => {
                 let mut snapshot = snapshot(reader, &HEALTH, Some(services(None))).await?;
                 pods::ask_about_pools(reader, &mut snapshot).await;
@@ -110,6 +133,28 @@ fn services(namespace: Option<&str>) -> Query<'_> {
     namespace.map_or(all, |namespace| all.within(namespace))
 }
 
+async fn history(reader: &Reader<'_>, scope: &Scope, since: Option<Duration>) -> Result<Report> {
+    let record = record::read(reader, &collect::find_namespace(reader).await?).await?;
+    let clock = record::clock();
+    let incidents = history::select(&record, scope, since.map(|since| clock.before(since)));
+    let mut findings = Vec::new();
+    if incidents.iter().all(history::Incident::is_gap) {
+        // A Service or a node of the past may be gone, so only a name without any entry has to exist.
+        if history::select(&record, scope, None)
+            .iter()
+            .all(history::Incident::is_gap)
+        {
+            subject::require(reader, scope).await?;
+        }
+        findings.push(history::nothing(scope));
+    }
+    Ok(Report::new(
+        "History",
+        vec![history::table("entries", &incidents, &clock)],
+        findings,
+    ))
+}
+
 async fn explain(reader: &Reader<'_>, target: &Target, detail: Detail) -> Result<Report> {
     let (snapshot, service) = match subject::read(reader, target).await? {
         (snapshot, Subject::Service(service)) => (snapshot, service),
@@ -117,11 +162,20 @@ async fn explain(reader: &Reader<'_>, target: &Target, detail: Detail) -> Result
             return Ok(views::explain::unassigned(&snapshot, ip));
         }
     };
-    let (slices, policies) = tokio::join!(
+    let (record, slices, policies) = tokio::join!(
+        record::read(reader, &snapshot.install.namespace),
         subject::slices(reader, &service),
         subject::policies(reader, &service)
     );
     let mut report = views::explain::service(&snapshot, &service, slices.as_deref(), &policies);
+    // The history only adds to the answer, so a missing right leaves no gap, which would change the exit code.
+    let (record, scope) = (record.unwrap_or_default(), Scope::Service(service.key()));
+    let mut latest = history::select(&record, &scope, None);
+    latest.retain(|incident| !incident.is_gap());
+    latest.truncate(LATEST_INCIDENTS);
+    report
+        .sections
+        .push(history::table("history", &latest, &record::clock()));
     if detail == Detail::WithEvents {
         let events = subject::events(reader, &service).await;
         report

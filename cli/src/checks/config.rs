@@ -182,8 +182,13 @@ pub(crate) fn pools(snapshot: &Snapshot) -> Option<Outcome> {
         .filter(|pool| pool.free == "0" && is_automatic(&pool.name));
     Some(Outcome::new(
         names(usage),
-        full.map(exhausted)
-            .chain(state.quarantined.iter().map(conflict)),
+        full.map(exhausted).chain(
+            state
+                .quarantined
+                .iter()
+                .filter(|address| address.pool.is_some())
+                .map(conflict),
+        ),
     ))
 }
 

@@ -107,11 +107,19 @@ pub(crate) fn placement(snapshot: &Snapshot) -> Option<Finding> {
         "its pods go on getting requests until Kubernetes notices"
     };
     let message = format!("All ready controllers run on {host}. If that node fails, {effect}.");
-    let step =
-        "Run two replicas, and check the Deployment's nodeSelector, affinity and tolerations.";
-    let (_, replicas) = install.readiness(Component::Controller)?;
-    // One replica is the user's choice.
-    let level = if replicas == 1 { Note } else { Warning };
+    let (ready, replicas) = install.readiness(Component::Controller)?;
+    let (level, step) = match replicas {
+        // One replica is the user's choice.
+        1 => (Note, "Run two replicas."),
+        _ if ready < replicas => (
+            Warning,
+            "Kubernetes replaces the replica that is not ready; check its node and its Events.",
+        ),
+        _ => (
+            Warning,
+            "Check the Deployment's nodeSelector, affinity and tolerations.",
+        ),
+    };
     let finding = level.finding("ControllersOnOneNode", "controller", message);
     Some(finding.next(step).see(book::FAILOVER))
 }

@@ -1,10 +1,15 @@
-//! Judges a Service by its two conditions, and by the evidence that the conditions are current.
+//! Judges a Service by its two conditions, and by the evidence that the conditions are current. Every command and the
+//! dashboard take a Service's health from [`Judge::verdict`].
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use ferrolb_allocation::view::request::ignored_annotations;
+use ferrolb_api::history::Lack;
 use ferrolb_api::reason::Reason;
+use ferrolb_api::views::DownView;
 use ferrolb_core::class::{API_CLASS, Installation};
-use ferrolb_core::config::Protocols;
+use ferrolb_core::config::{Config, Protocols};
 use ferrolb_core::ineligible::Unannounced;
 use ferrolb_core::names::{ALLOCATED, ANNOUNCED};
 
@@ -13,6 +18,7 @@ use crate::book;
 use crate::model::Snapshot;
 use crate::model::install::{Component, is_ready};
 use crate::model::service::{Condition, Service};
+use crate::report::cell::names;
 use crate::report::finding::Level::{Note, Problem, Warning};
 use crate::report::finding::{Finding, Level};
 
@@ -55,14 +61,21 @@ pub(crate) struct Judge<'a> {
     served: Option<Installation>,
     lacks_speakers: bool,
     lacks_leader: bool,
+    /// What each speaker says about the addresses that get no answer.
+    down: BTreeMap<IpAddr, Vec<&'a DownView>>,
 }
 
 impl<'a> Judge<'a> {
     pub(crate) fn new(snapshot: &'a Snapshot) -> Self {
         let install = &snapshot.install;
         let knows_pods = install.pods.is_some();
+        let mut down: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for view in snapshot.speakers.values().flat_map(|speaker| &speaker.down) {
+            down.entry(view.ip).or_default().push(view);
+        }
         Self {
             snapshot,
+            down,
             served: install.served(),
             lacks_speakers: knows_pods && !install.pods(Component::Speaker).any(is_ready),
             lacks_leader: knows_pods && install.lease.is_some() && install.leader().is_none(),
@@ -76,6 +89,7 @@ impl<'a> Judge<'a> {
             return self.with_owner(service, shown);
         }
         let doubts = service.ips().filter_map(|ip| self.doubt(service, ip));
+        let doubts = ignored(service).into_iter().chain(doubts);
         let worse = doubts.filter(|doubt| doubt.level > shown.level);
         worse.max_by_key(|doubt| doubt.level).unwrap_or(shown)
     }
@@ -95,6 +109,29 @@ impl<'a> Judge<'a> {
         finding
     }
 
+    /// One speaker may have a stale view, so half of the speakers that have replied must agree.
+    fn outage(&self, service: &Service, ip: IpAddr) -> Option<Finding> {
+        let (views, key) = (self.down.get(&ip)?, service.key());
+        let views = Vec::from_iter(views.iter().filter(|view| view.service == key));
+        let view = views
+            .first()
+            .filter(|_| views.len() * 2 >= self.snapshot.speakers.len())?;
+        let cause = match &view.lack {
+            Lack::Owner => "no node may announce the address".to_owned(),
+            Lack::Pod => "the Service has no pod".to_owned(),
+            Lack::ReadyPod => "none of the Service's pods is ready".to_owned(),
+            Lack::Node(node) => {
+                format!("the Service's last ready pod is on {node}, which is unreachable")
+            }
+        };
+        let finding = Problem.finding(
+            Reason::from(view.reason).as_str(),
+            &key,
+            format!("{ip} gets no answer: {cause}."),
+        );
+        Some(advised(finding, book::UNANNOUNCED))
+    }
+
     /// Evidence against the condition `Announced`, which outlives the programs that it describes.
     fn doubt(&self, service: &Service, ip: IpAddr) -> Option<Finding> {
         let snapshot = self.snapshot;
@@ -111,6 +148,18 @@ impl<'a> Judge<'a> {
             let finding = Problem.finding(reason.as_str(), &service.key(), message);
             advised(finding, book::UNANNOUNCED)
         };
+        if let Some(outage) = self.outage(service, ip) {
+            return Some(outage);
+        }
+        let is_selected = |config: &Config| {
+            is_routed_only || config.pool_of(ip).is_none() || config.is_on_lan(ip, labels)
+        };
+        if !snapshot.config().is_none_or(is_selected) {
+            return Some(problem(
+                Reason::NotSelected,
+                "no advertisement selects its pool",
+            ));
+        }
         let unconfirmed = |cause| Some(unconfirmed(service, cause));
         match snapshot.view_of(ip) {
             _ if is_routed_only && snapshot.bgp.is_none() => {
@@ -131,6 +180,17 @@ impl<'a> Judge<'a> {
             None => None,
         }
     }
+}
+
+pub(crate) fn ignored(service: &Service) -> Option<Finding> {
+    let ignored =
+        Some(ignored_annotations(&service.metadata.annotations)).filter(|all| !all.is_empty())?;
+    let message = format!(
+        "FerroLB ignores these annotations, because it does not know their names or values: {}.",
+        names(ignored)
+    );
+    let finding = Warning.finding("UnknownAnnotation", &service.key(), message);
+    Some(finding.next("Correct or remove the annotations."))
 }
 
 pub(crate) fn unconfirmed(service: &Service, cause: &str) -> Finding {

@@ -1,8 +1,9 @@
 //! Reads the parts of a snapshot that a command needs, in parallel.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Result, bail};
+use ferrolb_api::views::SpeakerState;
 use ferrolb_core::announcement::SERVICE_NAME_LABEL;
 use ferrolb_core::config::{Config, Kind};
 use ferrolb_core::names::{
@@ -16,7 +17,7 @@ use serde::de::DeserializeOwned;
 
 use super::pods;
 use super::reader::{Query, Reader, cause, status_of};
-use crate::model::install::{Component, Install};
+use crate::model::install::{Component, Install, is_ready};
 use crate::model::objects::{self, Node, NodeSettings};
 use crate::model::sources::ConfigObjects;
 use crate::model::workload::Workload;
@@ -34,6 +35,8 @@ pub(crate) enum Part {
     Owners,
     Bgp,
     Speakers,
+    /// Enough speakers to learn which Services are down, if the user may ask them.
+    Witnesses,
     Controller,
 }
 
@@ -58,11 +61,10 @@ pub(crate) async fn snapshot(
             reader.list(services?).await
         });
     snapshot.services = services;
-    pods::ask_about_orphans(reader, &mut snapshot).await;
     Ok(snapshot)
 }
 
-async fn find_namespace(reader: &Reader<'_>) -> Result<String> {
+pub(crate) async fn find_namespace(reader: &Reader<'_>) -> Result<String> {
     let deployments: Vec<Workload> = match reader
         .try_list(Query::new("apps/v1", "deployments").labels(OURS))
         .await
@@ -90,11 +92,6 @@ async fn installation(reader: &Reader<'_>, namespace: &str, parts: &[Part]) -> S
     let (mut install, accepted) =
         tokio::join!(install(reader, namespace), accepted(reader, namespace));
     let wants = |part| parts.contains(&part).then_some(reader);
-    let speakers = install
-        .pods(Component::Speaker)
-        .filter(|_| parts.contains(&Part::Speakers))
-        .collect();
-    let summary = pods::excerpt([]);
     // A report counts only together with the state of its Node.
     let wants_nodes = [Part::Nodes, Part::Owners, Part::Bgp]
         .into_iter()
@@ -110,7 +107,7 @@ async fn installation(reader: &Reader<'_>, namespace: &str, parts: &[Part]) -> S
         async { wants(Part::Nodes)?.list(reports.labels(&about_nodes)).await },
         async { wants(Part::Owners)?.list(l2_statuses(namespace)).await },
         async { wants(Part::Bgp)?.list(bgp_reports(namespace)).await },
-        pods::speakers(reader, speakers, &summary),
+        summaries(reader, &install, parts),
         async { pods::controller(wants_controller?, &install, None).await },
     );
     for (component, reports) in [(Component::Speaker, &reports), (Component::Bgp, &bgp)] {
@@ -137,6 +134,22 @@ async fn installation(reader: &Reader<'_>, namespace: &str, parts: &[Part]) -> S
         speakers,
         controller,
     }
+}
+
+async fn summaries(
+    reader: &Reader<'_>,
+    install: &Install,
+    parts: &[Part],
+) -> BTreeMap<String, SpeakerState> {
+    let (all, path) = (install.pods(Component::Speaker), pods::excerpt([]));
+    if parts.contains(&Part::Speakers) {
+        return pods::speakers(reader, all.collect(), &path).await;
+    }
+    let some = all
+        .filter(|pod| parts.contains(&Part::Witnesses) && is_ready(pod))
+        .take(pods::WITNESSES);
+    // The conditions say the same some seconds later, so a failure leaves no gap.
+    pods::speakers(&Reader::new(reader.session), some.collect(), &path).await
 }
 
 async fn install(reader: &Reader<'_>, namespace: &str) -> Install {
@@ -253,7 +266,14 @@ async fn sources(
 
 pub(super) async fn nodes(reader: &Reader<'_>) -> Option<Vec<Node>> {
     let nodes = reader.list(Query::core("nodes")).await?;
-    Some(nodes.into_iter().map(Node::read).collect())
+    let nodes = Vec::from_iter(nodes.into_iter().map(Node::read));
+    reader.note_failed(
+        nodes
+            .iter()
+            .filter(|node| !node.ready)
+            .map(|node| &node.view.name),
+    );
+    Some(nodes)
 }
 
 pub(super) fn l2_statuses(namespace: &str) -> Query<'_> {

@@ -8,6 +8,7 @@ pub(crate) mod guards;
 pub(crate) mod page_cache;
 pub(crate) mod pods;
 pub(crate) mod reader;
+pub(crate) mod record;
 pub(crate) mod sites;
 pub(crate) mod subject;
 pub(crate) mod surroundings;

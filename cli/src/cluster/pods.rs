@@ -3,10 +3,12 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use axum::body::{Body, Bytes, to_bytes};
 use ferrolb_api::views::{ControllerState, SpeakerState};
+use futures::future::join;
 use futures::{StreamExt, stream};
 use hyper_util::rt::TokioIo;
 use k8s_openapi::api::core::v1::Pod;
@@ -20,6 +22,10 @@ use crate::model::objects::{name, namespace};
 use crate::model::{Snapshot, drop_failed_candidates};
 
 pub(crate) const PARALLEL_PODS: usize = 32;
+/// How many speakers are asked about what all of them know: the owners of both IP families, and one spare.
+pub(super) const WITNESSES: usize = 3;
+/// A pod on a node that seems to have failed still gets this long, in case its accuser is wrong.
+const LAST_CHANCE: Duration = Duration::from_millis(400);
 const MAX_PAGE: usize = 64 << 20;
 
 /// Ends the library's background task, also after a timeout.
@@ -67,8 +73,16 @@ pub(crate) async fn page(reader: &Reader<'_>, pod: &Pod, path: &str) -> Option<B
     if is_summary && let Some(page) = cache.get(pod) {
         return Some(page);
     }
-    let reply = tokio::time::timeout(limit, Box::pin(fetch(reader, pod, path))).await;
-    let reply = reply.unwrap_or_else(|_| Err(anyhow!("no reply within {limit:?}")));
+    let hopeless = join(
+        tokio::time::sleep(LAST_CHANCE),
+        reader.failure_of(node_of(pod)),
+    );
+    let reply = tokio::select! {
+        reply = tokio::time::timeout(limit, Box::pin(fetch(reader, pod, path))) => {
+            reply.unwrap_or_else(|_| Err(anyhow!("no reply within {limit:?}")))
+        }
+        _ = hopeless => Err(anyhow!("no reply, and its node is unreachable or not Ready")),
+    };
     if is_summary && let Ok(page) = &reply {
         cache.insert(pod, page.clone());
     }
@@ -77,18 +91,6 @@ pub(crate) async fn page(reader: &Reader<'_>, pod: &Pod, path: &str) -> Option<B
         _ => format!("reach pod {} on {}", name(pod), node_of(pod)),
     };
     reader.or_gap(&action, reply)
-}
-
-/// While a node is silent, the Services' conditions are out of date. Any speaker's whole page has the addresses that no
-/// node announces.
-pub(super) async fn ask_about_orphans(reader: &Reader<'_>, snapshot: &mut Snapshot) {
-    let mut nodes = snapshot.nodes.iter().flatten();
-    if snapshot.services.is_some() && nodes.any(|node| snapshot.is_silent(&node.view.name)) {
-        let all = snapshot.install.pods(Component::Speaker);
-        let live = all.filter(|pod| snapshot.speakers.contains_key(node_of(pod)));
-        let states = speakers(reader, live.take(1).collect(), "/state").await;
-        snapshot.speakers.extend(states);
-    }
 }
 
 async fn state<T: DeserializeOwned>(reader: &Reader<'_>, pod: &Pod, path: &str) -> Option<T> {
@@ -146,6 +148,9 @@ pub(crate) async fn speakers(
         .collect();
     let states: Vec<_> = stream::iter(requests)
         .buffer_unordered(PARALLEL_PODS)
+        .inspect(|state| {
+            reader.note_failed(state.iter().flat_map(SpeakerState::unreachable_members))
+        })
         .collect()
         .await;
     let states = states.into_iter().flatten().map(|mut state| {

@@ -11,6 +11,7 @@ use kube::api::ListParams;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use tokio::sync::watch;
 
 use super::connect::Session;
 
@@ -80,6 +81,8 @@ struct List<T> {
 pub(crate) struct Reader<'a> {
     pub(crate) session: &'a Session,
     gaps: Mutex<BTreeSet<String>>,
+    /// The nodes whose pods are not worth a long wait.
+    failed: watch::Sender<BTreeSet<String>>,
 }
 
 /// The HTTP status with which the API server has refused a request.
@@ -107,7 +110,19 @@ impl<'a> Reader<'a> {
         Self {
             session,
             gaps: Mutex::default(),
+            failed: watch::Sender::default(),
         }
+    }
+
+    pub(super) fn note_failed<'n>(&self, nodes: impl Iterator<Item = &'n String>) {
+        self.failed
+            .send_modify(|failed| failed.extend(nodes.cloned()));
+    }
+
+    /// Waits until another reply shows that a node has failed.
+    pub(super) async fn failure_of(&self, node: &str) {
+        let mut failed = self.failed.subscribe();
+        let _never_closed = failed.wait_for(|failed| failed.contains(node)).await;
     }
 
     pub(crate) fn gap(&self, text: String) {

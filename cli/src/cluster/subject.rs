@@ -9,18 +9,16 @@ use k8s_openapi::api::core::v1::{Event, Pod};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use kube::ResourceExt;
+use serde::de::IgnoredAny;
 
 use super::reader::{Query, Reader, cause};
 use super::{collect, pods};
 use crate::args::Target;
+use crate::history::Scope;
 use crate::model::install::{Component, is_ready, node_of};
 use crate::model::objects::{self, L2Status, Owners};
 use crate::model::service::Service;
 use crate::model::{Policies, Snapshot};
-
-/// How many speakers are asked. Every speaker knows all candidates, so the owners of both IP
-/// families and one spare are enough.
-const SPEAKERS: usize = 3;
 
 pub(crate) enum Subject {
     Service(Box<Service>),
@@ -69,6 +67,25 @@ async fn named(reader: &Reader<'_>, namespace: &str, name: &str) -> Result<Servi
             "namespace {namespace} has no Service {name}; `kubectl ferrolb services -A` lists all"
         )
     })
+}
+
+/// A mistyped name must not give an empty history.
+pub(crate) async fn require(reader: &Reader<'_>, scope: &Scope) -> Result<()> {
+    match scope {
+        Scope::Service(key) => {
+            let (namespace, name) = key.split_once('/').unwrap_or_default();
+            named(reader, namespace, name).await.map(drop)
+        }
+        Scope::Node(name) => {
+            let node = reader
+                .json::<IgnoredAny>(&format!("{}/{name}", Query::core("nodes").path()))
+                .await?;
+            node.map(drop).with_context(|| {
+                format!("there is no node {name}; `kubectl ferrolb nodes` lists all")
+            })
+        }
+        Scope::All | Scope::Namespace(_) | Scope::Address(_) => Ok(()),
+    }
 }
 
 /// Asks the controller. The list of all Services is the fallback, because the API server cannot
@@ -122,7 +139,7 @@ async fn add_announcers(reader: &Reader<'_>, snapshot: &mut Snapshot, service: &
         .filter(|pod| is_ready(pod) || owners.contains(&node_of(pod)))
         .collect();
     asked.sort_by_key(|pod| !owners.contains(&node_of(pod)));
-    asked.truncate(SPEAKERS);
+    asked.truncate(pods::WITNESSES);
     if asked.is_empty() && snapshot.install.pods.is_some() && !is_routed {
         reader.gap("cannot ask a speaker: no speaker is ready".to_owned());
     }

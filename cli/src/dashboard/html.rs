@@ -13,7 +13,7 @@ const TABS: [(&str, &str); 6] = [
     ("pools", "Pools"),
     ("nodes", "Nodes"),
     ("peers", "BGP"),
-    ("takeovers", "Takeovers"),
+    ("history", "History"),
 ];
 
 pub(super) fn page(base: &str, path: &str, server: &str, content: &Markup) -> Markup {

@@ -7,6 +7,7 @@
 mod html;
 mod maps;
 mod pages;
+mod timeline;
 
 use std::io::Write;
 use std::net::Ipv4Addr;

@@ -1,18 +1,22 @@
 //! What each page of the dashboard reads and shows.
 
 use anyhow::Result;
-use k8s_openapi::jiff::Timestamp;
 use maud::{Markup, html};
 
 use super::html::{findings, gaps, report, section};
-use super::maps;
+use super::{maps, timeline};
 use crate::args::Target;
-use crate::cluster::collect::{HEALTH, Part, snapshot};
+use crate::cluster::collect::{HEALTH, Part, find_namespace, snapshot};
 use crate::cluster::connect::Session;
 use crate::cluster::reader::{Query, Reader};
+use crate::cluster::record;
+use crate::history::{self, Scope};
 use crate::question::{Detail, Question};
 use crate::views::lists::{self, Filter};
-use crate::views::{events, status};
+use crate::views::status;
+
+/// The most entries of the history on a page.
+const MAX_ROWS: usize = 200;
 
 /// `None` if there is no page at the path.
 pub(super) async fn content(session: &Session, path: &str) -> Result<Option<Markup>> {
@@ -20,7 +24,8 @@ pub(super) async fn content(session: &Session, path: &str) -> Result<Option<Mark
     let question = match path.split('/').collect::<Vec<_>>()[..] {
         [""] => return overview(&reader).await.map(Some),
         ["pools"] => return pools(&reader).await.map(Some),
-        ["takeovers"] => return Ok(Some(takeovers(&reader).await)),
+        ["history"] => return history(&reader, "day").await,
+        ["history", period] => return history(&reader, period).await,
         ["services"] => Question::Services {
             namespace: None,
             filter: Filter::default(),
@@ -57,8 +62,17 @@ async fn pools(reader: &Reader<'_>) -> Result<Markup> {
     Ok(html! { (report(&lists::pools(&snapshot))) (maps::pools(&snapshot)) (gaps(&reader.gaps())) })
 }
 
-async fn takeovers(reader: &Reader<'_>) -> Markup {
-    let query = Query::core("events").fields("reason=Announced,involvedObject.kind=Service");
-    let events = reader.list(query).await.unwrap_or_default();
-    html! { (section(&events::table(&events, Timestamp::now()))) (gaps(&reader.gaps())) }
+async fn history(reader: &Reader<'_>, period: &str) -> Result<Option<Markup>> {
+    let Some(period) = timeline::PERIODS.iter().find(|known| known.name == period) else {
+        return Ok(None);
+    };
+    let record = record::read(reader, &find_namespace(reader).await?).await?;
+    let clock = record::clock();
+    let incidents = history::select(&record, &Scope::All, Some(clock.before(period.length)));
+    let latest = &incidents[..incidents.len().min(MAX_ROWS)];
+    Ok(Some(html! {
+        (timeline::draw(&incidents, period, &clock))
+        (section(&history::table("entries", latest, &clock)))
+        @if incidents.len() > MAX_ROWS { small { "kubectl ferrolb history -A shows the earlier entries." } }
+    }))
 }

@@ -1,7 +1,7 @@
 //! Which documents the controller would read, and why it would ignore the others. Pure.
 
 use ferrolb_core::config::Kind;
-use ferrolb_core::names::{ACCEPTED_CONFIG_MAP, CONFIG_MAP, METALLB_GROUP};
+use ferrolb_core::names::{ACCEPTED_CONFIG_MAP, CONFIG_MAP, HISTORY_CONFIG_MAP, METALLB_GROUP};
 use ferrolb_core::text::resembles;
 use serde_json::Value;
 
@@ -74,7 +74,7 @@ fn config_map(manifest: &Value) -> Option<Source> {
     let content = map_text(manifest).unwrap_or_default();
     match name(manifest) {
         CONFIG_MAP => Some(Source::ConfigMap),
-        ACCEPTED_CONFIG_MAP => None,
+        ACCEPTED_CONFIG_MAP | HISTORY_CONFIG_MAP => None,
         "config" if content.contains("address-pools") => Some(Source::LegacyConfigMap),
         name if resembles(name, CONFIG_MAP) => Some(Source::MisnamedConfigMap),
         _ => {

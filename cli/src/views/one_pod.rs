@@ -55,7 +55,14 @@ fn stay(view: &IpView) -> Option<Stay> {
 
 /// That reason as the word that the book's table has.
 pub(super) fn stays(view: &IpView) -> Option<Cell> {
-    json!(stay(view)?).as_str().map(Cell::text)
+    let stay = stay(view)?;
+    // An address that does not follow its pods needs no reason to stay.
+    let word = json!(stay);
+    let text = word
+        .as_str()
+        .filter(|_| stay != Stay::AnyNode)
+        .unwrap_or_default();
+    Some(Cell::new(text, json!(stay)))
 }
 
 fn kept(stay: Option<Stay>, nodes: &str) -> String {

@@ -44,6 +44,19 @@ pub(crate) fn check(snapshot: &Snapshot, around: &Surroundings) -> Report {
     if let Some(api) = &around.api_address {
         checks.push(("api-address", api_address::check(snapshot, api)));
     }
+    if let Some((_, Some(configuration))) =
+        checks.iter_mut().find(|(name, _)| *name == "configuration")
+    {
+        let served = snapshot.install.served();
+        let ours = snapshot.services.iter().flatten().filter(|service| {
+            served
+                .as_ref()
+                .is_none_or(|served| service.is_served_by(served))
+        });
+        configuration
+            .findings
+            .extend(ours.filter_map(services::ignored));
+    }
     checks.push(("sites", sites::check(snapshot, around)));
     report("Check", checks)
 }

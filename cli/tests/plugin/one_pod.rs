@@ -103,20 +103,27 @@ fn check_notes_the_dns_of_the_lan_unless_a_second_server_runs_elsewhere() {
 }
 
 #[test]
-fn status_is_not_green_while_the_owner_is_off_and_kubernetes_has_not_noticed() {
+fn no_command_is_green_while_the_owner_is_off_and_kubernetes_has_not_noticed() {
     for (lan, code) in [("down", 4), ("restarting", 0)] {
         let mock = with_pods_on(&["b"]);
         let mut own = state("a");
         let lan = json!({"state": lan, "cause": "detect_time_expired", "method": "hello"});
         own["members"] = json!([{"node": "b", "alive": false, "hellosDropped": false, "lan": lan}]);
-        own["ips"][0]["owner"] = Value::Null;
-        mock.set(SPEAKER, Reply::State(own.clone()));
-        // The first request is for an excerpt without addresses.
         own["ips"] = json!([]);
-        mock.set_once(SPEAKER, Reply::State(own));
-        let text = mock.expect("status", code, &[]);
-        for part in ["NodeSilent", "the speakers know no owner"] {
-            assert_eq!(text.contains(part), code == 4, "{text}");
+        let outage = json!({"service": "default/web", "ip": "192.0.2.1", "lack": {"node": "b"}, "reason": "NoSpeaker"});
+        own["down"] = Vec::from_iter((code == 4).then_some(outage)).into();
+        mock.set(SPEAKER, Reply::State(own));
+        assert_eq!(
+            mock.expect("status", code, &[]).contains("NodeSilent"),
+            code == 4
+        );
+        for command in ["status", "services -o wide", "explain web"] {
+            let text = mock.expect(command, code, &[]);
+            assert_eq!(
+                text.contains("NoSpeaker") && text.contains("last ready pod is on b"),
+                code == 4,
+                "{text}"
+            );
         }
     }
 }

@@ -2,6 +2,7 @@
 
 mod browser;
 pub(crate) mod dashboard;
+pub(crate) mod history;
 pub(crate) mod moves;
 pub(crate) mod plan;
 pub(crate) mod questions;

@@ -20,7 +20,7 @@ kubectl ferrolb status --wait --timeout=90s
 expose shop "" "app: none""#;
 
 /// Starts the dashboard, and returns its address.
-fn serve(fixture: &Fixture, log: &Path) -> Result<(ChildGuard, String), Failure> {
+pub(super) fn serve(fixture: &Fixture, log: &Path) -> Result<(ChildGuard, String), Failure> {
     let mut command = fixture.lab.command_at(
         "client",
         [tools::Tools::standard().plugins().join("kubectl-ferrolb")],
@@ -55,7 +55,7 @@ pub(crate) fn works_in_chromium(fixture: &Fixture) -> Result<(), Failure> {
         ("/pools", "Withheld"),
         ("/nodes", "Eligible"),
         ("/peers", "Sessions"),
-        ("/takeovers", "demo/mail"),
+        ("/history", "pool lan"),
     ] {
         browser.follow(page, part)?;
         browser.screenshots(page.rsplit('/').next().unwrap_or_default())?;
@@ -64,10 +64,7 @@ pub(crate) fn works_in_chromium(fixture: &Fixture) -> Result<(), Failure> {
     // The open page must show a takeover without a reload.
     let drill = shell::json(fixture, "from_client drill demo/mail --yes")?;
     let new_owner = drill["moves"][0]["to"].as_str().unwrap_or("no node");
-    fixture.wait("the takeover on the page", || {
-        let rows = browser.evaluate("[...document.querySelectorAll('tr')].map(it => it.innerText).filter(it => it.includes('demo/mail'))")?;
-        ensure(rows[1].is_string() && rows[0].to_string().contains(new_owner), || rows.to_string())
-    })?;
+    browser.shows(&format!("demo/mail moved to {new_owner}"))?;
 
     run(
         fixture,

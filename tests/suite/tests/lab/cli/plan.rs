@@ -35,7 +35,10 @@ fn with_pools(edit: impl Fn(&str) -> String) -> Value {
 }
 
 pub(crate) fn foresees_a_change_that_is_then_undone(fixture: &Fixture) -> Result<(), Failure> {
-    run(fixture, &commands("docs/security.md", "Roles for the plugin")?[0])?;
+    run(
+        fixture,
+        &commands("docs/security.md", "Roles for the plugin")?[0],
+    )?;
     let present = configuration("");
     fixture.apply(&present)?;
     // The request puts the address out of the order of age.
@@ -85,6 +88,10 @@ pub(crate) fn foresees_a_change_that_is_then_undone(fixture: &Fixture) -> Result
             fixture.on("client", "curl -fsSm1 http://10.77.0.247/")
         })?;
     }
+    remembers_only_the_replacement(fixture)
+}
+
+fn remembers_only_the_replacement(fixture: &Fixture) -> Result<(), Failure> {
     let conditions = fixture.kubectl("get service dns -o=jsonpath={..conditions..type}")?;
     ensure(
         conditions.contains("former.ferrolb.io/10.77.5.247")

@@ -21,6 +21,11 @@ pub(super) const TESTS: &[Test] = &[
         cli::plan::foresees_a_change_that_is_then_undone,
         Options::default,
     ),
+    in_own_lab(
+        "the_history_agrees_with_a_client",
+        cli::history::agrees_with_a_client,
+        cli::history::layout,
+    ),
     once(
         "the_dashboard_works_in_chromium",
         cli::dashboard::works_in_chromium,
