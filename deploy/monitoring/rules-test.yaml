@@ -40,6 +40,8 @@ tests:
       - {eval_time: 25h, alertname: FerrolbTwoOwners}
       - {eval_time: 25h, alertname: FerrolbAddressWithoutOwner}
       - {eval_time: 25h, alertname: FerrolbAddressNotAnnounced}
+      - {eval_time: 25h, alertname: FerrolbServiceDown}
+      - {eval_time: 25h, alertname: FerrolbNodeFailed}
       - {eval_time: 25h, alertname: FerrolbNoActiveController}
       - {eval_time: 25h, alertname: FerrolbSpeakerNotReady}
       - {eval_time: 25h, alertname: FerrolbMembersMissing}
@@ -108,6 +110,47 @@ tests:
             exp_annotations:
               summary: "2 addresses have no eligible node: no_link"
               runbook: docs/operate.md#ferrolbaddressnotannounced
+
+  - name: FerrolbServiceDown
+    interval: 1m
+    input_series:
+      - {series: 'ferrolb_speaker_services_down{pod="a"}', values: 0x4 2x25}
+      - {series: 'ferrolb_speaker_services_down{pod="b"}', values: 5x30}
+    alert_rule_test:
+      # Only one speaker has this view.
+      - {eval_time: 4m, alertname: FerrolbServiceDown}
+      - eval_time: 7m
+        alertname: FerrolbServiceDown
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: "2 Services have pods, of which none is ready and reachable"
+              runbook: docs/operate.md#ferrolbservicedown
+
+  - name: FerrolbServiceDown, a Service is scaled to zero
+    interval: 1m
+    input_series:
+      - {series: 'ferrolb_speaker_services_down{pod="a"}', values: 0x30}
+      - {series: 'ferrolb_speaker_unannounced_ips{pod="a",reason="no_endpoint"}', values: 1x30}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: FerrolbServiceDown}
+      - {eval_time: 20m, alertname: FerrolbAddressNotAnnounced}
+
+  - name: FerrolbNodeFailed
+    interval: 1m
+    input_series:
+      - {series: 'ferrolb_controller_failed_nodes{pod="c"}', values: 0 1 0x3 1x25}
+      - {series: 'ferrolb_controller_failed_nodes{pod="d"}', values: 0x5 stale}
+    alert_rule_test:
+      # A pause.
+      - {eval_time: 2m, alertname: FerrolbNodeFailed}
+      - eval_time: 10m
+        alertname: FerrolbNodeFailed
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: "1 nodes have failed"
+              runbook: docs/operate.md#ferrolbnodefailed
 
   - name: FerrolbNoActiveController
     interval: 1m

@@ -36,6 +36,21 @@ spec:
           annotations:
             summary: "{{ $value }} addresses have no eligible node: {{ $labels.reason }}"
             runbook: docs/operate.md#ferrolbaddressnotannounced
+        # All speakers count the same Services. One that was scaled to zero has no pod, and does not count.
+        - alert: FerrolbServiceDown
+          expr: min by (cluster) (ferrolb_speaker_services_down) > 0
+          for: 1m
+          labels: {severity: critical}
+          annotations:
+            summary: "{{ $value }} Services have pods, of which none is ready and reachable"
+            runbook: docs/operate.md#ferrolbservicedown
+        - alert: FerrolbNodeFailed
+          expr: max by (cluster) (ferrolb_controller_failed_nodes) > 0
+          for: 1m
+          labels: {severity: warning}
+          annotations:
+            summary: "{{ $value }} nodes have failed"
+            runbook: docs/operate.md#ferrolbnodefailed
         - alert: FerrolbNoActiveController
           expr: sum by (cluster) (ferrolb_controller_leader) != 1 or absent(ferrolb_controller_leader)
           for: 1m
