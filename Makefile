@@ -198,11 +198,15 @@ figures: packages ## Measure the manual's TABLES, and keep the output in docs/re
 	cargo build --release --locked -p ferrolb-bench
 	tools/figures.sh target/release/ferrolb-bench $(TABLES)
 
-BENCHES := $(addprefix bench-,api-address bgp busy clients failover help ingress memory one-pod planned rest scale terminating vlan)
+BENCHES := $(addprefix bench-,api-address bgp busy clients failover help ingress memory one-pod planned plugin rest scale terminating vlan)
 .PHONY: $(BENCHES) chaos soak
 bench-api-address bench-failover: PACKAGES += keepalived
 bench-busy bench-clients bench-one-pod bench-planned soak: PACKAGES += iptables
 $(filter-out bench-help,$(BENCHES)): packages
+bench-plugin $(if $(filter plugin,$(TABLES)),figures): optimised-plugin
+.PHONY: optimised-plugin
+optimised-plugin:
+	cargo build --release --locked -p kubectl-ferrolb
 chaos: packages ## Try faults on a real cluster, alone and in pairs; fail if a promise is broken (root)
 soak: packages ## Let one cluster live through 40 minutes of rollouts, reboots and failures; fail if a client is harmed (root)
 $(BENCHES) chaos soak:

@@ -21,6 +21,7 @@ declare -A commands=(
   [one-pod-local]='one-pod --local --rows others-reboot,others-lose-power,pauses10,drain'
   [pauses]='one-pod --replicas frames-4 frames-8'
   [planned]='planned --pod-network flannel --kept 4 --rows rollout-site,rollout-pre-stop,drains,reboot-10,network-first,late-kubelet'
+  [plugin]='plugin'
   [rest]='rest --members 3,10,30 --seconds 20 --trials 5 --starve 0'
   [rollout]='planned --pod-network flannel --kept 4 --rows rollout-site,reboot-10'
   [scale]='scale --services 100,1000,10000'

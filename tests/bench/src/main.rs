@@ -73,6 +73,8 @@ enum What {
     Rest(rest::RestArgs),
     /// Many Services at once: their creation, rest, a lost link, their deletion.
     Scale(scale::ScaleArgs),
+    /// The time of each command of the kubectl plugin, by the number of Services, beside kubectl.
+    Plugin(scale::plugin::PluginArgs),
     /// Faults alone and in pairs, and which promises they break.
     Chaos(chaos::ChaosArgs),
     /// One cluster lives through a series of ordinary events; fails if a client is harmed.
@@ -95,6 +97,7 @@ fn main() -> ExitCode {
         What::Bgp(args) => bgp::run(&args),
         What::Rest(args) => rest::run(&args),
         What::Scale(args) => scale::run(&args),
+        What::Plugin(args) => scale::plugin::run(&args),
         What::Chaos(args) => chaos::run(&args),
         What::Soak(args) => soak::run(&args),
         What::Memory(args) => memory::run(&args),

@@ -2,6 +2,7 @@
 //! by one node each, while the cluster is busy with them; what do they cost at rest; and
 //! how soon are they announced by others when their owner loses its link?
 
+pub(crate) mod plugin;
 mod ports;
 mod results;
 mod scene;
