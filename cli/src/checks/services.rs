@@ -117,7 +117,7 @@ impl<'a> Judge<'a> {
             .first()
             .filter(|_| views.len() * 2 >= self.snapshot.speakers.len())?;
         let cause = match &view.lack {
-            Lack::Owner => "no node may announce the address".to_owned(),
+            Lack::Owner => "no node announces the address".to_owned(),
             Lack::Pod => "the Service has no pod".to_owned(),
             Lack::ReadyPod => "none of the Service's pods is ready".to_owned(),
             Lack::Node(node) => {

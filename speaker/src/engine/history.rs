@@ -11,7 +11,7 @@ use k8s_openapi::jiff::Timestamp;
 
 use super::Engine;
 use super::recorder::gauge;
-use crate::history::Sight;
+use crate::history::{Owner, Sight};
 
 /// The most outages on `/state`.
 const MAX_DOWN: usize = 256;
@@ -28,14 +28,20 @@ impl Engine {
         }
         let (me, time) = (self.reporter.node(), time());
         let is_member = |node: &str| state.peers.members().get(node).is_some();
-        let lacks_owner = |ip| {
-            state.candidates.without_candidate().contains(&ip)
-                && state.candidates.role(ip).is_none()
-                && state.owner(ip, me).is_none()
+        let owner = |ip| {
+            let needs_owner =
+                state.candidates.desired().contains_key(&ip) && state.candidates.role(ip).is_none();
+            if !needs_owner || state.owner(ip, me).is_some() {
+                Owner::Present
+            } else if state.candidates.without_candidate().contains(&ip) {
+                Owner::Impossible
+            } else {
+                Owner::Pending
+            }
         };
         let sight = Sight::of(me, &state, &is_member, now);
         self.witness
-            .look(&sight, &self.cluster.policy.eligibility, lacks_owner, time);
+            .look(&sight, &self.cluster.policy.eligibility, owner, time);
         if let Some(count) = self.witness.outages.take_failed_count() {
             self.recorder.metrics.peers.services_down.set(gauge(count));
         }

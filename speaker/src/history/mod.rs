@@ -19,7 +19,7 @@ use ferrolb_eligibility::Eligibility;
 
 use self::journal::{Journal, Key};
 use self::outages::Absent;
-pub use self::outages::Outages;
+pub use self::outages::{Outages, Owner};
 pub use self::sight::{Absence, Sight};
 use crate::layer2::election::{Action, Cause};
 
@@ -92,12 +92,12 @@ impl Witness {
         );
     }
 
-    /// Follows what the speaker sees. `lacks_owner` says whether no node answers for an address or may do so.
+    /// Follows what the speaker sees.
     pub fn look(
         &mut self,
         sight: &Sight<'_>,
         eligibility: &Eligibility,
-        lacks_owner: impl Fn(IpAddr) -> bool,
+        owner: impl Fn(IpAddr) -> Owner,
         now: Millis,
     ) {
         self.was_linked |= sight.own != Some(Sign::LinkDown);
@@ -111,13 +111,8 @@ impl Witness {
         if now >= self.blind_until {
             self.journal.is_on_duty = sight.is_on_duty;
             self.follow_peers(sight, eligibility, now);
-            self.outages.look(
-                eligibility,
-                &self.absent,
-                lacks_owner,
-                &mut self.journal,
-                now,
-            );
+            self.outages
+                .look(eligibility, &self.absent, owner, &mut self.journal, now);
             self.journal.regain_sight(self.outages.is_current());
         }
     }

@@ -20,6 +20,16 @@ const SCAN: Millis = 5_000;
 /// After an outage of the API server, Kubernetes can take this long to list a booted node's new pods.
 const RELISTING: Millis = 300_000;
 
+/// Whether a node answers for an address on the LAN.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Owner {
+    /// A node does, or none has to.
+    Present,
+    /// A candidate has yet to take the address.
+    Pending,
+    Impossible,
+}
+
 /// An absent peer.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Absent {
@@ -37,6 +47,8 @@ pub struct Outages {
     down: BTreeMap<(IpAddr, ObjectKey), (Lack, Option<Pods>)>,
     /// The peers that have booted, each with the time until which we distrust the listings of its former pods.
     rebooted: BTreeMap<NodeName, Millis>,
+    /// The addresses that are down only until a candidate has taken them.
+    unclaimed: BTreeSet<IpAddr>,
     has_changed: bool,
     touched: BTreeSet<IpAddr>,
     /// When the present incident began, and how many Services it has named.
@@ -89,7 +101,7 @@ impl Outages {
         &mut self,
         eligibility: &Eligibility,
         absent: &BTreeMap<NodeName, Absent>,
-        lacks_owner: impl Fn(IpAddr) -> bool,
+        owner: impl Fn(IpAddr) -> Owner,
         journal: &mut Journal,
         now: Millis,
     ) {
@@ -101,6 +113,10 @@ impl Outages {
         {
             self.touched.extend(self.down.keys().map(|(ip, _)| *ip));
         }
+        self.touched.extend(
+            self.unclaimed
+                .extract_if(.., |ip| owner(*ip) != Owner::Pending),
+        );
         let ips = Vec::from_iter(std::iter::from_fn(|| self.touched.pop_first()).take(BATCH));
         let lost = absent.iter().filter(|(_, peer)| peer.loses_pods);
         let mut unreachable = Vec::from_iter(lost.map(|(node, _)| node.as_str()));
@@ -116,7 +132,7 @@ impl Outages {
                 let lack = match eligibility.reach(service, ip, &unreachable) {
                     Reach::Answers => self
                         .lost_in_boot(&key, pods)
-                        .or(lacks_owner(ip).then_some(Lack::Owner)),
+                        .or_else(|| self.lack_of_owner(&key, owner(ip))),
                     Reach::NoPod => Some(Lack::Pod),
                     Reach::NoneReady => Some(Lack::ReadyPod),
                     Reach::OnlyOn(node) => Some(Lack::Node(node.to_owned())),
@@ -146,6 +162,13 @@ impl Outages {
         let (lack, before) = self.down.get(key)?;
         let has_booted = matches!(lack, Lack::Node(node) if self.rebooted.contains_key(node));
         (has_booted && *before == Some(pods)).then(|| lack.clone())
+    }
+
+    /// A move is no outage, but an outage lasts until its address is announced again.
+    fn lack_of_owner(&mut self, key: &(IpAddr, ObjectKey), owner: Owner) -> Option<Lack> {
+        let is_waiting = owner == Owner::Pending && self.down.contains_key(key);
+        self.unclaimed.extend(is_waiting.then_some(key.0));
+        (is_waiting || owner == Owner::Impossible).then_some(Lack::Owner)
     }
 
     fn set_lack(&mut self, key: &(IpAddr, ObjectKey), lack: Option<Lack>, pods: Pods) {

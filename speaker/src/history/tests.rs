@@ -7,7 +7,7 @@ use ferrolb_api::history::{End, Fact, Lack, MAX_NAMED, Record, Sign, What};
 use ferrolb_core::key::ObjectKey;
 use ferrolb_eligibility::{Eligibility, Endpoint, Pods, ServiceView, SliceView};
 
-use super::{Absence, Sight, Witness};
+use super::{Absence, Owner, Sight, Witness};
 use crate::layer2::election::{Action, Cause};
 
 struct World {
@@ -18,6 +18,7 @@ struct World {
     /// Since when `b` has been silent, and after how long the speaker notices that.
     failure: Option<(i64, i64)>,
     has_booted: bool,
+    owner: Owner,
     record: Record,
     reports: usize,
 }
@@ -39,6 +40,7 @@ impl World {
             own: None,
             failure: None,
             has_booted: false,
+            owner: Owner::Present,
             record: Record::default(),
             reports: 0,
         };
@@ -111,7 +113,7 @@ impl World {
                 is_member: &|_| true,
             };
             self.witness
-                .look(&sight, &self.eligibility, |_| false, self.now);
+                .look(&sight, &self.eligibility, |_| self.owner, self.now);
             if let Some(facts) = self.witness.take_report(self.now) {
                 self.reports += 1;
                 facts
@@ -192,6 +194,21 @@ fn after_a_boot_an_outage_lasts_until_the_pods_are_listed_anew_or_for_five_minut
     world.run(300_000);
     let times = Vec::from_iter(world.facts().iter().map(Fact::lasted));
     assert_eq!(times, [40_000, 131_000, 340_000].map(Some));
+}
+
+#[test]
+fn an_outage_lasts_until_the_address_has_an_owner_again() {
+    let mut world = World::with_services(2);
+    world.place(0, &[]);
+    world.run(5_000);
+    world.owner = Owner::Pending;
+    (0..2).for_each(|number| world.place(number, &[("a", true)]));
+    world.run(1_500);
+    world.owner = Owner::Present;
+    assert_eq!(
+        world.facts(),
+        [Fact::new(10_000, End::At(16_500), down(Lack::Pod))]
+    );
 }
 
 #[test]
