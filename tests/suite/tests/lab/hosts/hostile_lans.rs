@@ -117,7 +117,12 @@ pub(crate) fn a_link_that_returns_to_a_quiet_lan_is_used_within_seconds(
     let lab = &fixture.lab;
     let ip = observe::wait_for_ip(lab, "demo", "echo")?;
     (1..=2).try_for_each(|node| lab.fail(node, FailureMode::Link))?;
-    std::thread::sleep(Duration::from_secs(3));
+    // A speaker sits out a shorter loss of carrier.
+    std::thread::sleep(Duration::from_secs(8));
+    fixture.on(
+        "node-1",
+        "curl -s 127.0.0.1:9617/metrics | grep -x 'ferrolb_speaker_owned_ips 0'",
+    )?;
     // Otherwise the router's replies to the kernel would end the delay.
     fixture.on(
         "node-1",
