@@ -167,7 +167,9 @@ impl<'a> Observer<'a> {
         let mut found = Vec::new();
         for node in 1..=self.lab.nodes() {
             let tables = self.lab.node(node).exec(["nft", "list", "tables"])?;
-            let temporary = tables.lines().filter(|table| table.contains("ferrolb-"));
+            let temporary = tables.lines().filter(|table| {
+                table.contains("ferrolb-") && !table.ends_with("ferrolb-fragments")
+            });
             found.extend(temporary.map(|table| format!("{table} on node-{node}")));
         }
         let ready =

@@ -169,7 +169,7 @@ pub(crate) fn both_ways_during_a_detour(fixture: &Fixture) -> Result<(), Failure
 
 /// The tables of detours and resets that have a lease.
 fn active_tables(fixture: &Fixture) -> Result<String, Failure> {
-    let script = "nft list tables | grep ferrolb- | while read -r _ table; do
+    let script = "nft list tables | grep -E 'ferrolb-(detour|reset)' | while read -r _ table; do
         if nft list set $table lease | grep -q expires; then echo $table; fi
     done";
     fixture.on(&plan::node_name(HERE), script)
