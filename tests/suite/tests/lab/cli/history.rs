@@ -64,7 +64,9 @@ fn compare(
         "{kind}: the client had no answer for {silence:.2} s, and the history says {lasted:.2} s"
     );
     note(&figures);
-    ensure((silence - lasted).abs() <= 1.0, || figures)
+    // On a node that has just booted, kube-proxy is busy and applies the new endpoint up to a second later.
+    let tolerance = if kind == "NodeFailed" { 2.0 } else { 1.0 };
+    ensure((silence - lasted).abs() <= tolerance, || figures)
 }
 
 fn has_no_api_server_in_a_power_cut(fixture: &Fixture) -> Result<(), Failure> {
@@ -95,11 +97,12 @@ pub(crate) fn agrees_with_a_client(fixture: &Fixture) -> Result<(), Failure> {
     compare(fixture, ip, "NodeLostLink", || {
         Ok(Pause::Carrier.of(lab, 2, Duration::from_secs(3))?)
     })?;
+    // A pod's exit would not do here: Kubernetes lists the pod as serving for another second or two.
     compare(fixture, ip, "ServiceDown", || {
-        fixture.kubectl("-n default scale deployment/web --replicas=0")?;
+        fixture.kubectl("-n default set selector service/web app=wbe")?;
         sleep(Duration::from_secs(4));
         fixture
-            .kubectl("-n default scale deployment/web --replicas=1")
+            .kubectl("-n default set selector service/web app=web")
             .map(drop)
     })?;
     compare(fixture, ip, "NodeFailed", || {
@@ -124,7 +127,7 @@ pub(crate) fn agrees_with_a_client(fixture: &Fixture) -> Result<(), Failure> {
         fixture,
         "kubectl ferrolb explain default/web",
         0,
-        &["node-2 paused"],
+        &["node-2 failed and booted again"],
     )?;
     shows_a_timeline(fixture)?;
     outlives_all_pods(fixture)
