@@ -88,7 +88,38 @@ pub(crate) fn foresees_a_change_that_is_then_undone(fixture: &Fixture) -> Result
             fixture.on("client", "curl -fsSm1 http://10.77.0.247/")
         })?;
     }
-    remembers_only_the_replacement(fixture)
+    remembers_only_the_replacement(fixture)?;
+    undoes_a_change_of_an_ip_address_pool(fixture)
+}
+
+fn undoes_a_change_of_an_ip_address_pool(fixture: &Fixture) -> Result<(), Failure> {
+    let apply = |range| {
+        fixture.apply(&json!({
+            "apiVersion": "metallb.io/v1beta1", "kind": "IPAddressPool",
+            "metadata": {"name": "apps", "namespace": "ferrolb-system"},
+            "spec": {"addresses": [range], "autoAssign": false},
+        }))
+    };
+    let expect = |ip| {
+        let address = "get service git -o=jsonpath={..ingress..ip}";
+        fixture.wait(ip, || fixture.shows(address, ip))
+    };
+    apply("10.77.0.230-10.77.0.239")?;
+    let mut git = service("git", "echo", "Cluster");
+    git["metadata"]["annotations"] =
+        json!({"ferrolb.io/address-pool": "apps", "ferrolb.io/loadBalancerIPs": "10.77.0.237"});
+    fixture.apply(&git)?;
+    expect("10.77.0.237")?;
+    fixture.kubectl("annotate service git ferrolb.io/loadBalancerIPs-")?;
+    apply("10.77.0.230/32")?;
+    expect("10.77.0.230")?;
+    fixture.kubectl("-n ferrolb-system delete pods -l app.kubernetes.io/component=controller")?;
+    apply("10.77.0.230-10.77.0.239")?;
+    expect("10.77.0.237")?;
+    fixture.kubectl("delete service git")?;
+    fixture
+        .kubectl("-n ferrolb-system delete ipaddresspools apps")
+        .map(drop)
 }
 
 fn remembers_only_the_replacement(fixture: &Fixture) -> Result<(), Failure> {
