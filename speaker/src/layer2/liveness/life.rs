@@ -3,7 +3,7 @@
 //! No detect time can tell a pause from a death. So new connections avoid a silent node at once, but no established
 //! connection is reset before the grace time is over.
 //!
-//! [`next`] is the transition table, and its first matching row wins. [`Life::addresses`] and [`Life::pods`] say what
+//! `next` is the transition table, and its first matching row wins. [`Life::addresses`] and [`Life::pods`] say what
 //! each state means.
 
 use std::time::{Duration, Instant};

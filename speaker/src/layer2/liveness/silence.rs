@@ -1,7 +1,7 @@
 //! Finds nodes whose kernel is silent on the cluster's network. Pure.
 //!
 //! A peer is `down` as soon as its speaker stops replying, but its pods may still serve. So we also
-//! probe the peer's kernel, by TCP and by ARP or NDP; [`paths`] says where. A
+//! probe the peer's kernel, by TCP and by ARP or NDP; `paths` says where. A
 //! kernel replies even if its speaker is frozen, has exited or is behind a firewall.
 //!
 //! The more a false alarm costs, the more evidence we wait for: see [`Silence`].
