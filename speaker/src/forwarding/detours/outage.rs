@@ -40,6 +40,8 @@ pub(super) struct AbsentNode {
     addresses: Vec<IpAddr>,
     pods: Pods,
     is_written_off: bool,
+    /// Ever since it went away, the node has had no way to give an address to a new pod.
+    is_idle: bool,
 }
 
 /// One appearance of an address in a slice.
@@ -49,6 +51,15 @@ impl AbsentNode {
     /// Whether the node has been silent for long enough to take a client from its own pod.
     pub(super) fn is_long_lost(&self) -> bool {
         self.pods != Pods::Waiting(Silence::Brief)
+    }
+
+    /// Whether the address of a lost pod on this node cannot have another pod yet.
+    pub(super) const fn keeps_unused(&self, record: &Record) -> bool {
+        self.is_idle && matches!(record.pod, Pod::Lost(_))
+    }
+
+    const fn state(&self) -> (Pods, bool, bool) {
+        (self.pods, self.is_written_off, self.is_idle)
     }
 
     const fn may_have_new_pods(&self) -> bool {
@@ -112,9 +123,12 @@ impl Outage {
             let key = NodeId::new(Some(name));
             let known = former.remove(&key);
             let is_written_off = lives.is_written_off(name);
-            has_changed |= known
-                .as_ref()
-                .is_none_or(|node| (node.pods, node.is_written_off) != (pods, is_written_off));
+            let is_idle = match pods {
+                Pods::Waiting(_) | Pods::Stopping | Pods::Stopped | Pods::Dead => true,
+                Pods::Doubtful | Pods::Unproven => lives.lacks_kubelet(name),
+                Pods::Restarting | Pods::Replaced => false,
+            };
+            let before = known.as_ref().map(AbsentNode::state);
             // A failure after a reboot is another outage.
             let node = match known.filter(|node| {
                 node.pods == pods || !matches!(node.pods, Pods::Replaced | Pods::Restarting)
@@ -122,6 +136,7 @@ impl Outage {
                 Some(node) => AbsentNode {
                     pods,
                     is_written_off,
+                    is_idle: is_idle && node.is_idle,
                     ..node
                 },
                 None => AbsentNode {
@@ -135,8 +150,10 @@ impl Outage {
                     addresses: addresses.into(),
                     pods,
                     is_written_off,
+                    is_idle,
                 },
             };
+            has_changed |= before != Some(node.state());
             self.nodes.insert(key, node);
         }
         has_changed |= !former.is_empty();
@@ -149,13 +166,14 @@ impl Outage {
     fn update_lost_pods(&mut self, now: Instant) {
         for ip in Vec::from_iter(self.addresses.lost().map(|(ip, _)| ip)) {
             self.addresses.edit(ip, |lost| {
-                lost.pod = match (lost.pod, self.nodes.get(&lost.node).map(|node| node.pods)) {
+                let node = self.nodes.get(&lost.node);
+                lost.pod = match (lost.pod, node.map(|node| node.pods)) {
                     (Pod::Gone(_), _) => lost.pod,
                     (_, Some(Pods::Replaced)) => Pod::Gone(now + MEMORY),
                     (_, Some(pods)) => Pod::Lost(pods),
                     (_, None) => Pod::Reported,
                 };
-                if !lost.is_address_idle() {
+                if !node.is_some_and(|node| node.keeps_unused(lost)) {
                     lost.end_connections(now);
                 }
             });

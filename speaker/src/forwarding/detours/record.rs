@@ -97,22 +97,6 @@ impl Record {
         )
     }
 
-    /// Whether the node has no way to give the address to a new pod: it is away, shuts down, or has not started even
-    /// its speaker.
-    pub(super) const fn is_address_idle(&self) -> bool {
-        match self.pod {
-            Pod::Reported | Pod::Gone(_) | Pod::Lost(Pods::Restarting | Pods::Replaced) => false,
-            Pod::Lost(
-                Pods::Waiting(_)
-                | Pods::Doubtful
-                | Pods::Stopping
-                | Pods::Stopped
-                | Pods::Dead
-                | Pods::Unproven,
-            ) => true,
-        }
-    }
-
     pub(super) fn is_terminating(&self, now: Instant) -> bool {
         Some(now) < self.caught_up
     }

@@ -39,12 +39,9 @@ pub(super) fn plan(
     };
     let mut detours = Vec::new();
     for (_, lost) in outage.addresses.lost() {
-        if lost.node == me
-            || !lost.is_address_idle()
-            || !outage
-                .node(lost.node)
-                .is_some_and(|node| node.is_long_lost() && is_known(node))
-        {
+        let is_safe =
+            |node: &AbsentNode| node.keeps_unused(lost) && node.is_long_lost() && is_known(node);
+        if lost.node == me || !outage.node(lost.node).is_some_and(is_safe) {
             continue;
         }
         let moves_sessions = lost.is_dead() || lost.is_stopping();

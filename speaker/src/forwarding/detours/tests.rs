@@ -61,6 +61,8 @@ struct Node {
     shutting_down: &'static str,
     /// Whether the Nodes of absent nodes are still Ready.
     are_ready: bool,
+    /// Whether a node whose kernel replies may run its kubelet.
+    has_kubelet: bool,
     now: Instant,
 }
 
@@ -74,6 +76,7 @@ impl Node {
             generation: 1,
             shutting_down: "",
             are_ready: false,
+            has_kubelet: false,
             members: vec!["b".to_owned(), "c".to_owned()],
             silence: Silence::Long,
             now: Instant::now(),
@@ -136,6 +139,7 @@ impl Node {
         let addresses = |node: &str| vec![[172, 16, 0, node.as_bytes()[0] - b'a' + 1].into()];
         let nodes = self.members.len() + 1;
         (self.lives).judge(self.members.iter(), nodes, signs, addresses, self.now);
+        self.lives.follow_kubelets(|_| !self.has_kubelet);
         (self.detours).update(&self.lives, &self.endpoint_index, self.now);
         self.detours
             .avoid_terminating(&self.endpoint_index, self.now);

@@ -286,6 +286,7 @@ impl Agent {
         }
         let mut frames = outputs.take();
         frames.retain(|frame| !frame.is_arp() || self.transmissions.budget.take(1, now));
+        self.monitoring.shutdowns.lacks_api = self.membership.access.stale_since().is_some();
         self.monitoring.send_due(&self.peers, links, now, outputs);
         frames.extend(outputs.take());
         let arp_frames = frames.iter().filter(|frame| frame.is_arp()).count();

@@ -39,6 +39,7 @@ struct Record {
     is_shut_down: bool,
     /// What the signs last said about the Node.
     is_given_up: bool,
+    lacks_kubelet: bool,
 }
 
 /// A peer has entered another state.
@@ -84,13 +85,22 @@ impl Lives {
             }
         };
         let nodes = members.iter().count() + 1;
-        self.judge(
+        let changes = self.judge(
             suspects,
             nodes,
             signs,
             |node| addresses(node, sensors.peers),
             now,
-        )
+        );
+        self.follow_kubelets(|node| sensors.shutdowns.lacks_kubelet(node));
+        changes
+    }
+
+    /// Unlike the signs, a kubelet is also known for a peer that gossip has forgotten.
+    pub fn follow_kubelets(&mut self, lacks_kubelet: impl Fn(&str) -> bool) {
+        for (node, record) in &mut self.records {
+            record.lacks_kubelet = lacks_kubelet(node);
+        }
     }
 
     /// Judges the `suspects` and the peers with a record. Gossip knows `nodes` nodes, including this one.
@@ -129,6 +139,7 @@ impl Lives {
                 away_at: None,
                 is_shut_down: false,
                 is_given_up: false,
+                lacks_kubelet: false,
             });
             if is_cut_off && let Life::Away { grace_ends, .. } = &mut record.life {
                 *grace_ends = now + grace;
@@ -196,6 +207,14 @@ impl Lives {
         self.records
             .get(node)
             .is_some_and(|record| record.is_shut_down || record.is_given_up)
+    }
+
+    /// Whether an absent node is known to run no kubelet.
+    #[must_use]
+    pub fn lacks_kubelet(&self, node: &str) -> bool {
+        self.records
+            .get(node)
+            .is_some_and(|record| record.lacks_kubelet)
     }
 
     /// The whole seconds for which the marks of the `silent` nodes' pods must wait. A report has already waited for

@@ -3,6 +3,8 @@
 //! Unless its kubelet has a graceful shutdown, a node ends its programs without notice, and its kernel can stay
 //! for a minute and more. Only a kubelet restarts a speaker. So if a speaker has ended and the kubelet's port
 //! has closed too, that is no restart. A closed port proves nothing unless we have seen it open.
+//!
+//! Only a kubelet starts a pod, so the same port shows from when an absent node may use its pods' addresses again.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -27,6 +29,8 @@ const HIDDEN_AFTER: u32 = 6;
 pub struct ShutdownWatch {
     /// The nodes whose Node says that they shut down.
     pub reported: BTreeSet<NodeName>,
+    /// Without an API server, proxies go on using a dead node's pods for longer than gossip remembers that node.
+    pub lacks_api: bool,
     /// The nodes that have lost both their speaker and their kubelet.
     halted: BTreeSet<NodeName>,
     nodes: BTreeMap<NodeName, NodeState>,
@@ -38,6 +42,7 @@ pub struct ShutdownWatch {
 #[derive(Debug, Default)]
 struct NodeState {
     generation: u64,
+    address: Option<SocketAddr>,
     /// The speaker's port is closed, and the speaker has not replied since.
     seems_exited: bool,
     /// Since when the speaker has been stopping or gone.
@@ -53,6 +58,9 @@ enum Kubelet {
     #[default]
     Unseen,
     Seen,
+    /// The port was open until the kernel fell silent. A kernel that boots has its ports closed too, so a refusal
+    /// does not show a shutdown.
+    Lost,
     /// The port has closed while the speaker was stopping or gone.
     Gone,
     /// The port is open again, but no new speaker runs.
@@ -63,6 +71,7 @@ impl NodeState {
     fn follow(&mut self, member: &Member, peers: &Peers, kernel: KernelSign, now: Instant) {
         let is_new_speaker =
             std::mem::replace(&mut self.generation, member.generation) != member.generation;
+        self.address = Some(SocketAddr::new(member.addr.ip(), KUBELET_PORT));
         self.seems_exited &= !is_new_speaker;
         let has_ended = match gossip_keys::stage(member) {
             Stage::Restarting | Stage::Draining => true,
@@ -84,8 +93,8 @@ impl NodeState {
             _ if gossip_keys::has_halted(member) => Kubelet::Gone,
             Kubelet::Gone | Kubelet::Back if is_new_speaker => Kubelet::Unseen,
             Kubelet::Gone | Kubelet::Back if !has_ended => Kubelet::Seen,
-            // A kernel that boots has both ports closed too.
-            Kubelet::Seen if kernel == KernelSign::Silent => Kubelet::Unseen,
+            Kubelet::Seen if kernel == KernelSign::Silent => Kubelet::Lost,
+            Kubelet::Lost if member.alive && kernel != KernelSign::Silent => Kubelet::Unseen,
             known => known,
         };
         if self.kubelet != Kubelet::Unseen {
@@ -104,8 +113,13 @@ impl NodeState {
             (Kubelet::Seen | Kubelet::Gone | Kubelet::Back, Some(_)) => {
                 Some(pace.max(SLOW_INTERVAL))
             }
+            (Kubelet::Lost, _) => Some(SLOW_INTERVAL),
             _ => None,
         }
+    }
+
+    const fn lacks_kubelet(&self) -> bool {
+        matches!(self.kubelet, Kubelet::Lost | Kubelet::Gone)
     }
 }
 
@@ -125,7 +139,9 @@ impl ShutdownWatch {
             (state, _) if !answer.is_of_kubelet() => {
                 known.seems_exited = state == PortState::Closed;
             }
-            (PortState::Listening, Kubelet::Unseen) => known.kubelet = Kubelet::Seen,
+            (PortState::Listening, Kubelet::Unseen | Kubelet::Lost) => {
+                known.kubelet = Kubelet::Seen
+            }
             // An answer from before the kubelet's end can arrive after the speaker's own report.
             (PortState::Listening, Kubelet::Gone)
                 if known
@@ -163,7 +179,13 @@ impl ShutdownWatch {
             return Vec::new();
         }
         let members = &peers.view().members;
-        self.nodes.retain(|node, _| members.contains_key(node));
+        self.nodes.retain(|node, known| {
+            let is_member = members.contains_key(node);
+            if !is_member && known.lacks_kubelet() {
+                known.kubelet = Kubelet::Lost;
+            }
+            is_member || (self.lacks_api && known.lacks_kubelet())
+        });
         for (node, member) in members {
             let known = self.nodes.entry(node.clone()).or_default();
             known.follow(member, peers, silence.sign(node), now);
@@ -173,7 +195,16 @@ impl ShutdownWatch {
             .iter()
             .filter(|(_, known)| known.kubelet == Kubelet::Gone);
         self.halted = gone.map(|(node, _)| node.clone()).collect();
+        self.due_checks(peers, silence, now)
+    }
 
+    fn due_checks(
+        &mut self,
+        peers: &Peers,
+        silence: &SilenceWatch,
+        now: Instant,
+    ) -> Vec<(NodeName, SocketAddr)> {
+        let members = &peers.view().members;
         // A rollout of many speakers causes no more checks than one restart.
         let is_urgent =
             |known: &&NodeState| known.ended.is_some() && known.kubelet == Kubelet::Seen;
@@ -183,19 +214,28 @@ impl ShutdownWatch {
             .filter(is_urgent)
             .map(|_| RETRY_INTERVAL)
             .sum();
+        let forgotten = u32::try_from(self.nodes.len() - members.len()).unwrap_or(u32::MAX);
         let mut next_poll = now + SLOW_INTERVAL;
         let mut checks = Vec::new();
-        for (known, member) in self.nodes.values_mut().zip(members.values()) {
-            let Some(interval) = known.interval(member.alive, pace, now) else {
+        for (node, known) in &mut self.nodes {
+            let interval = match members.get(node) {
+                // The kernel repeats its ARP request for each check of a dead node, so those nodes take turns.
+                None => Some(SLOW_INTERVAL * forgotten),
+                Some(_)
+                    if known.kubelet == Kubelet::Lost
+                        && silence.sign(node) == KernelSign::Silent =>
+                {
+                    None
+                }
+                Some(member) => known.interval(member.alive, pace, now),
+            };
+            let Some(interval) = interval else {
                 continue;
             };
             if known.last_check.is_none_or(|last| now >= last + interval) {
                 known.last_check = Some(now);
                 known.failed_checks = known.failed_checks.saturating_add(1);
-                checks.push((
-                    member.node.clone(),
-                    SocketAddr::new(member.addr.ip(), KUBELET_PORT),
-                ));
+                checks.extend(known.address.map(|address| (node.clone(), address)));
             }
             next_poll = next_poll.min(known.last_check.unwrap_or(now) + interval);
         }
@@ -225,6 +265,12 @@ impl ShutdownWatch {
         self.nodes
             .get(node)
             .is_some_and(|known| known.kubelet == Kubelet::Back)
+    }
+
+    /// Whether the node's kubelet has been seen, and has not accepted a connection since the node went away.
+    #[must_use]
+    pub fn lacks_kubelet(&self, node: &str) -> bool {
+        self.nodes.get(node).is_some_and(NodeState::lacks_kubelet)
     }
 
     /// Whether a check could show that the node's kubelet has gone.

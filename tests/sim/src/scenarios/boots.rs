@@ -1,11 +1,11 @@
 //! Tests of what counts as a reboot.
 
-use crate::harness::fault::Fault::{Boot, Gossip, Kill, Lan, Off, Start};
+use crate::harness::fault::Fault::{Boot, Gossip, Kill, Kubelet, Lan, Off, Start};
 use crate::harness::replay::{ensure, on_seeds, picked};
 use crate::harness::silence::Verdict::{Detour, Substitute};
 use crate::harness::size::Mode;
 use crate::scenarios::detours::{at_rest, ms};
-use crate::scenarios::outages::{BOOTED, ensure_held, list};
+use crate::scenarios::outages::{ALL, BOOTED, ensure_held, list};
 
 #[test]
 fn a_speaker_that_restarts_during_an_absence_proves_no_reboot() {
@@ -43,6 +43,25 @@ fn a_node_that_boots_within_the_grace_time_is_avoided_until_its_pods_are_back() 
             list(&mut world, node, 1, false);
             list(&mut world, node, 1, true);
             ensure_held(&world, node, &[], "with pods")
+        });
+    }
+}
+
+#[test]
+fn a_kubelet_ends_the_substitutes_although_its_speaker_never_starts() {
+    for (absence, with_kernel, with_kubelet) in [
+        (2_000, &[Detour, Substitute][..], &[Detour][..]),
+        (10_000, &ALL, &BOOTED),
+    ] {
+        on_seeds(3, |seed| {
+            let mut world = at_rest(3, Mode::Forwarding, 0.0, seed);
+            let node = picked(&world, seed);
+            world.play(&[(ms(0), Off(node)), (ms(absence), Boot(node))]);
+            world.run(ms(12_000));
+            ensure_held(&world, node, with_kernel, "with a kernel")?;
+            world.apply(Kubelet(node, true));
+            world.run(ms(1_200));
+            ensure_held(&world, node, with_kubelet, "with a kubelet")
         });
     }
 }

@@ -173,6 +173,25 @@ fn substitutes_and_their_connections_end_once_the_node_can_start_a_pod() {
     }
 }
 
+/// The slices never change, as with a watch that lags.
+#[test]
+fn a_kubelet_ends_the_substitutes_for_good_although_its_speaker_never_starts() {
+    for (absence, is_forgotten) in [(REFRESH, false), (GRACE * 2, false), (GRACE * 2, true)] {
+        let mut node = site(app(), &[]);
+        node.speaker_of_b = Some(Speaker::Down);
+        node.for_pods(AT_ONCE, "b");
+        node.for_pods(absence, "b");
+        node.members.retain(|peer| peer != "b" || !is_forgotten);
+        assert_eq!(node.for_pods(REFRESH, ""), [CLUSTER_IP, SUBSTITUTE]);
+        assert!(node.keeps_substituted_connections());
+        node.has_kubelet = true;
+        assert_eq!(node.for_pods(AT_ONCE, ""), [CLUSTER_IP]);
+        assert!(!node.keeps_substituted_connections());
+        node.has_kubelet = false;
+        assert_eq!(node.for_pods(REFRESH, "b"), [CLUSTER_IP]);
+    }
+}
+
 #[test]
 fn there_is_no_substitute_while_an_object_is_ignored() {
     let mut node = site(app(), &[]);

@@ -78,6 +78,15 @@ impl Scene {
         self.poll();
     }
 
+    fn lose_power(&mut self) {
+        self.gossip("b", 1, "dead");
+        for _ in 0..100 {
+            self.now += RETRY_INTERVAL;
+            (self.silence).poll(&self.peers, &Neighbours::default(), &links("a"), self.now);
+        }
+        self.poll();
+    }
+
     fn answer(&mut self, port: u16, state: PortState) {
         self.watch.port_answered(&PortAnswer {
             node: "b".into(),
@@ -196,14 +205,42 @@ fn a_kubelet_is_back_only_if_its_answer_cannot_be_from_before_its_end() {
 #[test]
 fn a_kernel_that_was_silent_boots_with_both_ports_closed() {
     let mut scene = Scene::with_seen_kubelet();
-    scene.gossip("b", 1, "dead");
-    for _ in 0..100 {
-        scene.now += RETRY_INTERVAL;
-        (scene.silence).poll(&scene.peers, &Neighbours::default(), &links("a"), scene.now);
-    }
+    scene.lose_power();
     scene.answer(SPEAKER_PORT, Closed);
     scene.answer(KUBELET_PORT, Closed);
     assert!(!scene.is_halted());
+}
+
+#[test]
+fn only_a_kubelet_that_was_seen_is_known_to_be_missing_until_its_port_opens() {
+    for (mut scene, is_seen) in [(Scene::new(), false), (Scene::with_seen_kubelet(), true)] {
+        scene.lose_power();
+        assert_eq!(scene.checks(3 * SLOW_INTERVAL), []);
+        scene.answer(KUBELET_PORT, Closed);
+        assert_eq!(scene.watch.lacks_kubelet("b"), is_seen);
+        scene.silence = Scene::new().silence;
+        assert_eq!(
+            scene.checks(3 * SLOW_INTERVAL).len(),
+            3 * usize::from(is_seen)
+        );
+        scene.answer(KUBELET_PORT, Listening);
+        assert!(!scene.watch.lacks_kubelet("b"));
+    }
+}
+
+#[test]
+fn the_kubelet_of_a_forgotten_node_is_checked_only_without_an_api_server() {
+    for (lacks_api, checks) in [(false, 0), (true, 3)] {
+        let mut scene = Scene::with_seen_kubelet();
+        scene.lose_power();
+        scene.watch.lacks_api = lacks_api;
+        scene.members.clear();
+        scene.gossip("c", 1, "alive");
+        assert_eq!(scene.checks(3 * SLOW_INTERVAL).len(), checks);
+        assert_eq!(scene.watch.lacks_kubelet("b"), lacks_api);
+        scene.answer(KUBELET_PORT, Listening);
+        assert!(!scene.watch.lacks_kubelet("b"));
+    }
 }
 
 #[test]
