@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use ferrolb_cluster::proxy_watch::get_livez;
+use ferrolb_runtime::http::client::get;
 use tokio::sync::Semaphore;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep, timeout};
@@ -59,8 +59,8 @@ async fn poll(check: SocketAddr) -> SocketAddr {
     let start = Instant::now();
     loop {
         let permit = CONNECTIONS.acquire().await;
-        match timeout(LONGEST_PAUSE, get_livez(&[check])).await {
-            Ok(Ok(response)) if response.split(' ').nth(1) == Some("200") => return check,
+        match timeout(LONGEST_PAUSE, get(&[check], "/livez")).await {
+            Ok(Ok(response)) if response.status() == 200 => return check,
             Ok(Err(_)) | Err(_) if start.elapsed() >= PROXY_TIMEOUT => {
                 tracing::warn!(%check, "no proxy serves this healthCheckNodePort; exporting the route");
                 return check;

@@ -4,9 +4,9 @@
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use ferrolb_api::views::SpeakerState;
-use ferrolb_cluster::proxy_watch::get;
+use ferrolb_runtime::http::client::get;
 use ferrolb_runtime::outage::Outage;
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
@@ -56,10 +56,7 @@ pub(crate) async fn watch(port: u16, updates: mpsc::Sender<Update>) {
 async fn are_lost(port: u16) -> Result<bool> {
     let speaker = [(Ipv4Addr::LOCALHOST, port).into()];
     let response = timeout(TIMEOUT, get(&speaker, "/state?ips=")).await??;
-    let (_, body) = response
-        .split_once("\r\n\r\n")
-        .context("the response has no body")?;
-    let state: SpeakerState = serde_json::from_str(body)?;
+    let state: SpeakerState = serde_json::from_str(response.body())?;
     Ok(state.forwarding.as_ref().is_some_and(|forwarding| {
         let lost = &forwarding.proxy_rules_lost;
         lost.contains(&state.node)

@@ -10,7 +10,7 @@ use ferrolb_runtime::{logs, shutdown};
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> anyhow::Result<ExitCode> {
     let args = Args::parse();
-    if let Some(exit) = probe::run(&args.common) {
+    if let Some(exit) = probe::run(&args.common).await {
         return Ok(exit);
     }
     logs::init(&args.common)?;

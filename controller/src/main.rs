@@ -13,7 +13,7 @@ use ferrolb_runtime::{kube, logs, shutdown};
 #[tokio::main]
 async fn main() -> ExitCode {
     let args = Args::parse();
-    if let Some(exit) = probe::run(&args.common) {
+    if let Some(exit) = probe::run(&args.common).await {
         return exit;
     }
     if let Err(error) = logs::init(&args.common) {

@@ -14,7 +14,7 @@ use ferrolb_speaker::error::Error;
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> ExitCode {
     let args = Args::parse();
-    if let Some(exit) = probe::run(&args.common) {
+    if let Some(exit) = probe::run(&args.common).await {
         return exit;
     }
     if let Err(error) = logs::init(&args.common) {

@@ -35,14 +35,13 @@ impl ProxyHealth {
 
     /// Reads the HTTP response to `/livez` or `/healthz`.
     #[must_use]
-    pub fn of_response(response: &str) -> Self {
-        let (head, body) = response.split_once("\r\n\r\n").unwrap_or_default();
+    pub fn of_response(status: u16, body: &str) -> Self {
         let body: Value = serde_json::from_str(body).unwrap_or_default();
         // Before its first sync, kube-proxy answers 200 with Go's zero time.
         let updated = body.get("lastUpdated").and_then(Value::as_str);
-        match (head.split(' ').nth(1), updated) {
+        match (status, updated) {
             (_, None) => Self::Absent,
-            (Some("200"), Some(time)) if !time.starts_with("0001-") => Self::Healthy,
+            (200, Some(time)) if !time.starts_with("0001-") => Self::Healthy,
             _ => Self::Unhealthy,
         }
     }
@@ -77,8 +76,7 @@ mod tests {
             (503, r#"{"lastUpdated":"2026-01-02T03:04:05Z"}"#, Unhealthy),
             (404, "404 page not found", Absent),
         ] {
-            let response = format!("HTTP/1.0 {status} Text\r\n\r\n{body}");
-            assert_eq!(ProxyHealth::of_response(&response), expected, "{response}");
+            assert_eq!(ProxyHealth::of_response(status, body), expected, "{body}");
         }
     }
 

@@ -13,6 +13,7 @@
 
 pub mod access;
 mod cache;
+pub mod client;
 mod connections;
 mod excerpt;
 pub mod probe;

@@ -326,10 +326,7 @@ async fn a_stranger_gets_the_metrics_without_the_names_and_addresses_of_services
 async fn the_program_probes_itself() {
     let server = start(quick());
     let address = server.probes;
-    let probed = async |page| {
-        let probe = move || probe::probe(address, page);
-        tokio::task::spawn_blocking(probe).await.unwrap()
-    };
+    let probed = |page| probe::probe(address, page);
     assert_eq!(probed(HealthPage::Livez).await, ("ok\n".to_owned(), true));
     let pending = server.readiness.expect("lists");
     let (text, ready) = probed(HealthPage::Readyz).await;
