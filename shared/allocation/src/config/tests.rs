@@ -268,14 +268,23 @@ fn a_config_map_has_its_text_under_our_key_or_under_the_legacy_one() {
 #[test]
 fn the_encodings_of_windows_editors_are_decoded() {
     let text = "# Büro – LAN";
-    for marked in [text.to_owned(), format!("\u{feff}{text}")] {
-        assert_eq!(decode(marked.as_bytes()), text);
-        for order in [u16::to_le_bytes, u16::to_be_bytes] {
-            let bytes: Vec<u8> = marked.encode_utf16().flat_map(order).collect();
-            assert_eq!(decode(&bytes), text);
-        }
+    let marked = format!("\u{feff}{text}");
+    assert_eq!(decode(text.as_bytes()), text);
+    assert_eq!(decode(marked.as_bytes()), text);
+    for order in [u16::to_le_bytes, u16::to_be_bytes] {
+        let bytes: Vec<u8> = marked.encode_utf16().flat_map(order).collect();
+        assert_eq!(decode(&bytes), text);
     }
-    assert_eq!(decode(b"# B\xfcro \x96 LAN"), text);
+}
+
+#[test]
+fn another_encoding_is_named_as_the_cause_unless_it_only_concerns_a_comment() {
+    let faults = |bytes: &[u8]| faults_of(&[("config.yaml", &decode(bytes))]);
+    assert_eq!(faults(b"# B\xfcro \x96 LAN\npools: [] # \xe4"), "");
+    let dash = faults(b"pools:\n- {name: a, addresses: [10.0.0.1\x9610.0.0.9]}");
+    assert!(dash.contains("line 2: a character is not UTF-8"), "{dash}");
+    let unmarked = Vec::from_iter("pools: []".encode_utf16().flat_map(u16::to_le_bytes));
+    assert!(faults(&unmarked).contains("save the file as plain text in UTF-8"));
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use encoding_rs::{UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
+use encoding_rs::UTF_8;
 
 use crate::names::{CONFIG_KEY, LEGACY_CONFIG_KEY};
 use crate::range;
@@ -11,17 +11,10 @@ use crate::text::listed;
 /// `kubectl create configmap --from-file` names the key after the file.
 const FILE_ENDINGS: [&str; 4] = [".yaml", ".yml", ".json", ".txt"];
 
-/// The text of a saved file. A byte order mark decides. Without the mark, a NUL in the first
-/// character shows UTF-16 (YAML 1.2, section 5.2), and invalid UTF-8 is taken for Windows-1252.
+/// The text of a saved file, which is UTF-8 unless a byte order mark names another encoding.
 #[must_use]
 pub fn decode(bytes: &[u8]) -> String {
-    let encoding = match bytes {
-        [0, ..] => UTF_16BE,
-        [_, 0, ..] => UTF_16LE,
-        _ if std::str::from_utf8(bytes).is_ok() => UTF_8,
-        _ => WINDOWS_1252,
-    };
-    encoding.decode(bytes).0.into_owned()
+    UTF_8.decode(bytes).0.into_owned()
 }
 
 /// The text under our key, under MetalLB's, or under the only key if that is the name of a file.

@@ -33,6 +33,7 @@ pub(super) fn load(sources: &Sources, of_newer_version: bool) -> Result<Loaded, 
     let implies_advertisement = !reader.has_advertisement();
     let config = reader.finish(&mut found);
     if !found.faults.is_empty() {
+        text::name_wrong_encoding(sources.text.as_deref().unwrap_or_default(), &mut found);
         return Err(found.faults);
     }
     Ok(Loaded {

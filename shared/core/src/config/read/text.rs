@@ -46,6 +46,18 @@ pub(super) fn tree(text: &str, found: &mut Findings) -> Option<Value> {
     parse(text, DuplicateKeyPolicy::FirstWins).ok()
 }
 
+/// A byte that was not UTF-8 is a likely cause of other faults, unless it is in a comment.
+pub(super) fn name_wrong_encoding(text: &str, found: &mut Findings) {
+    let mut lines = text.lines().filter_map(|line| line.split('#').next());
+    if let Some(index) = lines.position(|line| line.contains(char::REPLACEMENT_CHARACTER)) {
+        let line = index + 1;
+        found.fault(
+            "",
+            format!("line {line}: a character is not UTF-8; save the file in UTF-8"),
+        );
+    }
+}
+
 /// The format of a document: `address-pools` or `peers` without `pools` is the
 /// legacy format.
 pub(super) fn document<'a>(tree: &'a Value, found: &mut Findings) -> Option<Document<'a>> {
