@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ferrolb_api::settings::{SETTINGS, SETTINGS_OF, Settings};
+use ferrolb_api::settings::{SETTINGS, Settings};
 use ferrolb_core::class::{Classes, Installation};
 use ferrolb_core::ineligible::Ineligible;
 use ferrolb_eligibility::{DRAIN_TAINTS, NodeFilter, NodeView};
@@ -142,13 +142,7 @@ impl Install {
     /// The settings that the last leader has published.
     pub(crate) fn leader_settings(&self) -> Option<Settings> {
         let lease = self.lease.as_ref()?.as_ref()?;
-        let annotations = lease.annotations();
-        let holder = lease
-            .spec
-            .as_ref()
-            .and_then(|spec| spec.holder_identity.as_ref());
-        let is_current = holder.is_none() || holder == annotations.get(SETTINGS_OF);
-        serde_json::from_str(annotations.get(SETTINGS).filter(|_| is_current)?).ok()
+        serde_json::from_str(lease.annotations().get(SETTINGS)?).ok()
     }
 
     fn template_settings(&self, component: Component) -> Settings {

@@ -50,10 +50,9 @@ pub(crate) fn bgp_only() -> Mock {
     mock
 }
 
-fn publish(mock: &Mock, holder: &str, settings: &Value) {
+fn publish(mock: &Mock, settings: &Value) {
     let mut lease = lease(0);
-    lease["metadata"]["annotations"] =
-        json!({"ferrolb.io/settings": settings.to_string(), "ferrolb.io/settings-of": holder});
+    lease["metadata"]["annotations"] = json!({"ferrolb.io/settings": settings.to_string()});
     mock.object(LEASE, lease);
 }
 
@@ -232,10 +231,10 @@ fn class_comes_from_the_holder_of_the_lease() {
     web["spec"]["loadBalancerClass"] = json!("own");
     mock.list("services", &[web]);
     let settings = json!({"loadBalancerClass": "own"});
-    publish(&mock, "controller_1", &settings);
+    publish(&mock, &settings);
     mock.expect("services", 4, &["NoEndpoint"]);
-    // A controller of format 2 has taken the Lease.
-    publish(&mock, "controller_0", &settings);
+    // No controller has published its settings yet.
+    mock.object(LEASE, lease(0));
     mock.expect("services", 0, &["OtherLoadBalancerClass"]);
     let mut deployment = component("controller");
     deployment["spec"]["template"] = json!({"spec": {"containers": [{"envFrom": [{}]}]}});
@@ -247,7 +246,7 @@ fn class_comes_from_the_holder_of_the_lease() {
 fn settings_that_must_agree_are_compared() {
     let mock = Mock::start();
     mock.list("nodes", &["a", "b"].map(component));
-    publish(&mock, "controller_1", &json!({}));
+    publish(&mock, &json!({}));
     for (of_b, exit, part) in [
         (
             json!({"gossipPort": 2}),

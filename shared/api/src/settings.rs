@@ -9,10 +9,6 @@ use serde::{Deserialize, Serialize};
 /// Annotation of the controller's Lease: [`Settings`] as JSON.
 pub const SETTINGS: &str = "ferrolb.io/settings";
 
-/// Annotation of the Lease: the holder that wrote [`SETTINGS`]. A controller before format 3 takes the
-/// Lease without changing either annotation.
-pub const SETTINGS_OF: &str = "ferrolb.io/settings-of";
-
 /// The settings that other programs must know, by the names of their flags.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]

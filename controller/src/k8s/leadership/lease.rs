@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::pin::pin;
 use std::time::{Duration, Instant};
 
-use ferrolb_api::settings::{SETTINGS, SETTINGS_OF, Settings};
+use ferrolb_api::settings::{SETTINGS, Settings};
 use ferrolb_core::names::LEASE;
 use ferrolb_core::text::Chain;
 use ferrolb_runtime::outage::Outage;
@@ -54,11 +54,7 @@ impl Elector {
         let elector = Self {
             leases: Api::namespaced(client, namespace),
             timing,
-            annotations: [
-                (SETTINGS.to_owned(), json!(settings).to_string()),
-                (SETTINGS_OF.to_owned(), identity.clone()),
-            ]
-            .into(),
+            annotations: [(SETTINGS.to_owned(), json!(settings).to_string())].into(),
             election: Election::new(identity, timing, Instant::now()),
             leadership,
             unseen: Some(unseen),

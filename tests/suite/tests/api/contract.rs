@@ -4,7 +4,7 @@
 use ferrolb_allocation::view;
 use ferrolb_api::objects::Service;
 use ferrolb_api::report::Report;
-use ferrolb_api::settings::{SETTINGS, SETTINGS_OF, Settings};
+use ferrolb_api::settings::{SETTINGS, Settings};
 use ferrolb_api::tenure::Tenure::{Established, Inherited, Tentative};
 use ferrolb_core::ineligible::{Ineligible, Unannounced};
 use ferrolb_core::names::{CONTROLLER, LEASE, NAMESPACE};
@@ -71,7 +71,6 @@ pub(crate) async fn services_of_format_2_keep_their_addresses(cluster: &mut Clus
     let lease = cluster.in_system::<Lease>().get(LEASE).await?;
     let settings: Settings = serde_json::from_str(&lease.annotations()[SETTINGS])?;
     assert_eq!(settings.marks_pods, Some(true));
-    assert_eq!(lease.annotations()[SETTINGS_OF], cluster.holder().await?);
     controller.stop().await
 }
 
