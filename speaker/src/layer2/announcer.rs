@@ -6,6 +6,9 @@
 //! like a broadcast storm to a switch. Each IP gets one announcement before any IP gets its second form
 //! or a repeat. The most recently requested IP goes first, because clients use that IP. Otherwise the IP
 //! with the longest outage goes first. Unicast announcements get the part of the rate that is left.
+//!
+//! With few IPs, only the first ARP frame of each is urgent. The others wait until the port has room, so that a switch
+//! with ARP inspection leaves it open.
 
 mod defences;
 
@@ -16,7 +19,7 @@ use std::ops::Bound;
 use std::time::{Duration, Instant};
 
 use self::defences::Defences;
-use crate::layer2::arp_budget::{ArpLimit, UnicastArp};
+use crate::layer2::arp_budget::{ArpLimit, MAX_PACED, UnicastArp};
 use crate::layer2::wire::frame::Form;
 use crate::layer2::wire::rate::{Rate, Used};
 
@@ -30,6 +33,10 @@ const REPEATS: [Duration; 4] = [
 
 /// How long frames are collected into one batch.
 const BATCH: Duration = Duration::from_millis(5);
+
+/// How often a repeat looks for room, and how long the repeats wait at most for their next frame on a busy port.
+const ROOM_RETRY: Duration = Duration::from_millis(50);
+const LONGEST_WAIT: Duration = Duration::from_secs(1);
 
 /// After a quiet time, the frames of a twentieth of a second are sent at once.
 const BURSTS: u32 = 20;
@@ -72,7 +79,9 @@ pub struct Announcer {
     /// The announced IPs, with what is left of the first announcements: nothing, most of the time.
     plans: BTreeMap<IpAddr, Option<Box<Plan>>>,
     not_before: Option<Instant>,
-    /// The IPs whose announcements, other than refreshes, were completed since this was last taken.
+    /// Since when all frames that are due have waited for room, and when they look again.
+    crowded: Option<(Instant, Instant)>,
+    /// The IPs whose announcements, other than refreshes, have begun since this was last taken.
     announced: Vec<IpAddr>,
     /// When to offer a spare frame again, after one was refused.
     spare_at: Option<Instant>,
@@ -124,6 +133,7 @@ impl Announcer {
             queue: BTreeSet::new(),
             plans: BTreeMap::new(),
             not_before: None,
+            crowded: None,
             announced: Vec::new(),
             spare_at: None,
             refresh: Refresh::default(),
@@ -158,6 +168,7 @@ impl Announcer {
 
     fn begin(&mut self, ip: IpAddr, is_known: bool, silent_since: Instant, now: Instant) {
         self.stop(ip);
+        self.crowded = None;
         let turn = Turn {
             is_known,
             requested: Reverse(None),
@@ -200,21 +211,36 @@ impl Announcer {
         }
     }
 
-    /// The frames to send now: the IPs, each with the form.
-    pub fn due(&mut self, now: Instant) -> Vec<(IpAddr, Form)> {
+    /// The frames to send now, if the port has `room` for so many ARP frames: the IPs, each with the form.
+    pub fn due(&mut self, mut room: usize, now: Instant) -> Vec<(IpAddr, Form)> {
         self.spare_at = None;
         if self.not_before.is_some_and(|gate| now < gate) {
             return Vec::new();
         }
-        let mut frames = Vec::new();
-        while self.is_ready(now) && self.used.take(self.rate, now) {
-            let turn = self.queue.pop_first();
-            frames.extend(turn.and_then(|turn| self.advance(turn.ip, now)));
+        if self
+            .crowded
+            .is_some_and(|(since, _)| now >= since + LONGEST_WAIT)
+        {
+            room = room.max(1);
         }
+        let mut frames = Vec::new();
+        while let Some(turn) = self.next_turn(room, now)
+            && self.used.take(self.rate, now)
+        {
+            self.queue.remove(&turn);
+            room = room.saturating_sub(turn.ip.is_ipv4().into());
+            frames.extend(self.advance(turn.ip, now));
+        }
+        let is_ready = self.next_turn(room, now).is_some();
+        let since = self
+            .crowded
+            .filter(|_| frames.is_empty())
+            .map_or(now, |(since, _)| since);
+        self.crowded = (!is_ready && self.is_due(now)).then_some((since, now + ROOM_RETRY));
         while self.defences.is_due(now) && self.used.take(self.rate, now) {
             frames.extend(self.defences.next_frame(now));
         }
-        let is_waiting = self.is_ready(now) || self.defences.is_due(now);
+        let is_waiting = is_ready || self.defences.is_due(now);
         self.not_before = is_waiting.then(|| now + BATCH.max(self.rate.gap));
         if frames.is_empty() && !is_waiting {
             let refreshed = self.refresh(now).into_iter();
@@ -224,22 +250,18 @@ impl Announcer {
         frames
     }
 
-    /// The IPs that [`due`](Self::due) has announced in all their forms since the last call, without refreshes.
+    /// The IPs that [`due`](Self::due) has announced since the last call, without refreshes.
     pub fn take_announced(&mut self) -> Vec<IpAddr> {
         std::mem::take(&mut self.announced)
     }
 
-    /// Counts a frame of the caller, if no broadcast waits and the rate allows that frame. Call this after
+    /// Counts a frame of the caller, if no broadcast waits for the rate and the rate allows that frame. Call this after
     /// [`due`](Self::due).
     pub fn spare(&mut self, now: Instant) -> bool {
-        let is_allowed = !self.is_ready(now) && self.used.take(self.rate, now);
+        let is_allowed =
+            (self.crowded.is_some() || !self.is_due(now)) && self.used.take(self.rate, now);
         self.spare_at = (!is_allowed).then(|| now + BATCH.max(self.rate.gap));
         is_allowed
-    }
-
-    /// The next announcement of each IP that has not reached its refreshes, in the order in which they are sent.
-    pub fn planned(&self) -> impl Iterator<Item = (Instant, IpAddr)> {
-        self.queue.iter().map(|turn| (turn.due, turn.ip))
     }
 
     /// Since when the next IP waits that was taken over and has not been announced since.
@@ -252,14 +274,28 @@ impl Announcer {
     /// When [`due`](Self::due) will next have something, or a refused spare frame may be sent.
     #[must_use]
     pub fn next_timeout(&self) -> Option<Instant> {
-        let first = self.queue.first().map(|turn| turn.due);
+        let first = self
+            .queue
+            .first()
+            .map(|turn| self.crowded.map_or(turn.due, |(_, retry)| retry));
         let defence = self.defences.next_timeout();
         let all = [first, self.refresh.next, defence, self.spare_at];
         let next = all.into_iter().flatten().min()?;
         Some(self.not_before.map_or(next, |gate| gate.max(next)))
     }
 
-    fn is_ready(&self, now: Instant) -> bool {
+    /// The first turn that is due, and does not have to wait for room.
+    fn next_turn(&self, room: usize, now: Instant) -> Option<Turn> {
+        let is_urgent = |ip: IpAddr| {
+            let plan = self.plans.get(&ip).and_then(Option::as_ref);
+            ip.is_ipv6() || plan.is_some_and(|plan| plan.made == 0 && plan.forms == Form::of(ip))
+        };
+        let has_room = room > 0 || self.queue.len() > MAX_PACED;
+        let mut due = self.queue.iter().take_while(|turn| turn.due <= now);
+        due.find(|turn| has_room || is_urgent(turn.ip)).copied()
+    }
+
+    fn is_due(&self, now: Instant) -> bool {
         self.queue.first().is_some_and(|turn| turn.due <= now)
     }
 
@@ -271,7 +307,8 @@ impl Announcer {
             [] => (Form::of(ip), plan.made + 1, REPEATS.get(plan.made).copied()),
             rest => (rest, plan.made, Some(Duration::ZERO)),
         };
-        self.announced.extend(rest.is_empty().then_some(ip));
+        self.announced
+            .extend((plan.forms == Form::of(ip)).then_some(ip));
         let next = gap.map(|gap| Plan {
             turn: Turn {
                 is_known: true,

@@ -3,7 +3,8 @@
 //!
 //! The probes of peers always stay below that number. With `--arp-limit`, the probes and announcements
 //! of IPs are paced to fit a share too, and a fifth of the limit is left for replies and for the kernel.
-//! Without that flag, unicast announcements get only what all other frames leave.
+//! Without that flag, only the first probe and the first announcement of an IP are sent at once. Their repeats and the
+//! unicast announcements get what all other frames leave.
 //! A budget covers all links, because VLANs share a port.
 
 use std::collections::VecDeque;
@@ -19,6 +20,13 @@ const WINDOW: Duration = Duration::from_millis(1050);
 /// Unicast announcements fill a window up to this many frames. The rest is for the frames that nobody can foresee.
 const UNICAST_CAP: usize = 12;
 
+/// The repeats of probes and broadcasts stop much sooner. Phones are told first, and a failover also needs room for the
+/// probes of the failed node.
+const REPEAT_CAP: usize = 6;
+
+/// The first frames alone of more IPs exceed a switch's limit, so waiting for room would only delay their repeats.
+pub const MAX_PACED: usize = 32;
+
 /// The kernel often resolves a client as soon as that client follows. So the announcements are spread over the
 /// window, and those requests count in time. Thirty clients take less than five seconds.
 const UNICAST_PACE: Rate = Rate {
@@ -26,7 +34,7 @@ const UNICAST_PACE: Rate = Rate {
     burst: LATEST as u32,
 };
 
-/// What limits the unicast ARP frames that tell single clients of a move.
+/// What limits the ARP frames that can wait: the repeats, and the frames that tell single clients of a move.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum UnicastArp {
     /// The switch's limit is unknown, so these frames stay below the usual one.
@@ -119,23 +127,18 @@ impl Leftover {
             .drain(..self.sent.len().saturating_sub(UNICAST_CAP));
     }
 
-    /// Whether a unicast announcement of so many `frames` may be sent. It must fit into the window that ends now,
-    /// and into each window that ends with one of the `planned` broadcasts, which come in the order of their times.
-    pub fn allows(
-        &mut self,
-        frames: usize,
-        planned: impl Iterator<Item = (Instant, usize)>,
-        now: Instant,
-    ) -> bool {
-        let planned = planned.take_while(|(due, _)| *due < now + WINDOW);
-        let mut ahead = frames;
-        let fits = std::iter::once((now, 0))
-            .chain(planned)
-            .all(|(end, broadcasts)| {
-                ahead += broadcasts;
-                let behind = self.sent.iter().filter(|at| **at + WINDOW > end.max(now));
-                behind.count() + ahead <= UNICAST_CAP
-            });
-        fits && self.pace.take(UNICAST_PACE, now)
+    /// Whether a unicast announcement of so many `frames` may be sent.
+    pub fn allows(&mut self, frames: usize, now: Instant) -> bool {
+        self.in_window(now) + frames <= UNICAST_CAP && self.pace.take(UNICAST_PACE, now)
+    }
+
+    /// The number of repeats that may be sent.
+    #[must_use]
+    pub fn room(&self, now: Instant) -> usize {
+        REPEAT_CAP.saturating_sub(self.in_window(now))
+    }
+
+    fn in_window(&self, now: Instant) -> usize {
+        self.sent.iter().filter(|at| **at + WINDOW > now).count()
     }
 }

@@ -161,6 +161,10 @@ impl Outputs {
         self.push(Output::Note(note));
     }
 
+    pub(super) fn arp_frames(&self) -> usize {
+        self.0.iter().filter(|output| output.is_arp()).count()
+    }
+
     pub(super) fn take(&mut self) -> Vec<Output> {
         std::mem::take(&mut self.0)
     }

@@ -119,6 +119,14 @@ impl Transmissions {
         both.into_iter().flatten().min()
     }
 
+    /// The number of repeats that fit beside the frames in `outputs`, which are not counted yet.
+    fn room(&self, outputs: &Outputs, now: Instant) -> usize {
+        match self.unicast_arp {
+            UnicastArp::Capped => self.leftover.room(now).saturating_sub(outputs.arp_frames()),
+            UnicastArp::AnnounceRate => usize::MAX,
+        }
+    }
+
     /// Sends the probes that are due. Only probes for new IPs use the form without a sender address
     /// (RFC 5227).
     pub(super) fn send_probes(
@@ -128,7 +136,7 @@ impl Transmissions {
         now: Instant,
         outputs: &mut Outputs,
     ) {
-        for ip in self.prober.due(now) {
+        for ip in self.prober.due(self.room(outputs, now), now) {
             let is_new = is_new(ip);
             let frame = |link: &LanLink| {
                 let address = link.address_near(ip).filter(|_| !is_new);
@@ -148,7 +156,7 @@ impl Transmissions {
         now: Instant,
         outputs: &mut Outputs,
     ) {
-        for (ip, form) in self.announcer.due(now) {
+        for (ip, form) in self.announcer.due(self.room(outputs, now), now) {
             if published.answering().contains_key(&ip) {
                 let frame = |link: &LanLink| Some(Frame::announcement(ip, link.mac, form));
                 routes.send(ip, frame, outputs);
@@ -174,13 +182,7 @@ impl Transmissions {
         for family in Family::ALL {
             let is_capped = family == Family::V4 && self.unicast_arp == UnicastArp::Capped;
             while let Some((ip, client)) = self.unicasts.next(family, answering, |ip| {
-                let broadcasts = |(due, ip)| (due, arp_frames(ip) * Form::of(ip).len());
-                let fits = !is_capped
-                    || (self.leftover).allows(
-                        links(ip),
-                        self.announcer.planned().map(broadcasts),
-                        now,
-                    );
+                let fits = !is_capped || self.leftover.allows(links(ip), now);
                 fits && self.announcer.spare(now)
             }) {
                 if self.budget.take(arp_frames(ip), now) {

@@ -26,7 +26,7 @@ fn announcer(refresh: u64, rate: u32) -> Announcer {
 fn sent(announcer: &mut Announcer, start: Instant, end: Duration) -> Vec<(u128, (IpAddr, Form))> {
     let mut sent = Vec::new();
     while let Some(at) = announcer.next_timeout().filter(|at| *at <= start + end) {
-        let due = announcer.due(at).into_iter();
+        let due = announcer.due(usize::MAX, at).into_iter();
         sent.extend(due.map(|frame| ((at - start).as_millis(), frame)));
     }
     sent
@@ -48,6 +48,42 @@ fn announces_at_once_then_with_gaps_over_a_second_then_slowly() {
 }
 
 #[test]
+fn without_room_only_first_frames_and_ipv6_are_sent_at_once_and_one_repeat_a_second() {
+    let (mut announcer, start) = (announcer(0, 2_000), Instant::now());
+    let ipv6 = Ipv6Addr::LOCALHOST.into();
+    for ip in [ip(0), ip(1), ipv6] {
+        announcer.start(ip, start, start);
+    }
+    let first = [
+        (ip(0), Form::Request),
+        (ip(1), Form::Request),
+        (ipv6, Form::of(ipv6)[0]),
+    ];
+    assert_eq!(announcer.due(0, start)[..3], first);
+    assert!(
+        announcer.spare(start),
+        "a phone need not wait for the repeats"
+    );
+    announcer.stop(ipv6);
+    let mut times = Vec::new();
+    while let Some(at) = announcer.next_timeout() {
+        times.extend(announcer.due(0, at).iter().map(|_| at - start));
+    }
+    assert_eq!(times.len(), 2 * 9);
+    assert!(
+        times.is_sorted_by(|a, b| *a + Duration::from_secs(1) <= *b),
+        "{times:?}"
+    );
+}
+
+#[test]
+fn the_repeats_of_many_ips_wait_for_no_room() {
+    let (mut announcer, now) = (announcer(0, 2_000), Instant::now());
+    (0..40).for_each(|number| announcer.start(ip(number), now, now));
+    assert_eq!(announcer.due(0, now).len(), 80);
+}
+
+#[test]
 fn stops_after_the_repeats_without_a_refresh() {
     let (mut announcer, start) = (announcer(0, 2_000), Instant::now());
     announcer.start(ip(0), start, start);
@@ -60,7 +96,7 @@ fn a_withdrawn_ip_is_not_announced_again() {
     let (mut announcer, now) = (announcer(60, 2_000), Instant::now());
     announcer.start(ip(0), now, now);
     announcer.stop(ip(0));
-    assert!(announcer.due(now).is_empty());
+    assert!(announcer.due(usize::MAX, now).is_empty());
     assert_eq!(announcer.next_timeout(), None);
 }
 
@@ -86,7 +122,7 @@ fn an_ip_that_is_claimed_all_the_time_is_defended_at_most_once_a_second() {
         for millisecond in 0..5_000 {
             let now = start + Duration::from_millis(millisecond);
             announcer.defend(ip, now);
-            times.extend(announcer.due(now).iter().map(|_| millisecond));
+            times.extend(announcer.due(usize::MAX, now).iter().map(|_| millisecond));
         }
         assert_eq!(times.len(), 5 * Form::of(ip).len());
         times.dedup();
@@ -112,7 +148,11 @@ fn the_ip_without_an_answer_for_longest_is_announced_first() {
     announcer.start(ip(1), now, now);
     announcer.start(ip(2), now - Duration::from_millis(100), now);
     announcer.start(ip(3), now - Duration::from_millis(50), now);
-    let order: Vec<IpAddr> = announcer.due(now).into_iter().map(|(ip, _)| ip).collect();
+    let order: Vec<IpAddr> = announcer
+        .due(usize::MAX, now)
+        .into_iter()
+        .map(|(ip, _)| ip)
+        .collect();
     assert_eq!(order[..3], [ip(2), ip(3), ip(1)]);
 }
 
@@ -120,7 +160,7 @@ fn the_ip_without_an_answer_for_longest_is_announced_first() {
 fn the_ip_that_was_asked_for_last_is_announced_first_but_not_more_often() {
     let (mut announcer, now) = (announcer(0, 10), Instant::now());
     (0..5).for_each(|number| announcer.start(ip(number), now, now));
-    assert_eq!(announcer.due(now), [(ip(0), Form::Request)]);
+    assert_eq!(announcer.due(usize::MAX, now), [(ip(0), Form::Request)]);
     for (number, seconds) in [(0, 1), (3, 60), (4, 2), (9, 1)] {
         announcer.requested(ip(number), now - Duration::from_secs(seconds));
     }
@@ -162,7 +202,7 @@ fn an_ip_that_is_taken_over_goes_before_those_that_are_announced_as_if_new() {
     let (mut announcer, now) = (announcer(0, 2_000), Instant::now());
     (0..1_000).for_each(|number| announcer.start_again(ip(number), now));
     announcer.start(ip(1_000), now, now);
-    assert_eq!(announcer.due(now)[0].0, ip(1_000));
+    assert_eq!(announcer.due(usize::MAX, now)[0].0, ip(1_000));
 }
 
 #[test]

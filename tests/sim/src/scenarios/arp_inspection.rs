@@ -10,9 +10,14 @@ use crate::harness::silence::Verdict;
 use crate::harness::size::Size;
 use crate::harness::world::World;
 
-/// Runs for some time, and returns the most frames that a station sent within a second.
-fn peak(world: &mut World, seconds: usize) -> usize {
+/// Applies a fault, or else the desired IPs. Then runs for some time, and returns the most frames that a station sent
+/// within a second.
+fn peak(world: &mut World, fault: Option<Fault>, seconds: usize) -> usize {
     let mut counts = vec![world.frames.clone()];
+    match fault {
+        Some(fault) => world.apply(fault),
+        None => world.desired_changed(),
+    }
     for _ in 0..seconds * 100 {
         world.run(Duration::from_millis(10));
         counts.push(world.frames.clone());
@@ -23,8 +28,13 @@ fn peak(world: &mut World, seconds: usize) -> usize {
 }
 
 #[test]
-fn only_with_the_limit_no_port_sends_over_15_frames_for_30_new_ips_and_a_failover() {
-    for (stations, arp_limit) in [(3, None), (2, Some(15)), (3, Some(15)), (10, Some(15))] {
+fn only_with_the_limit_no_port_sends_over_15_frames_for_many_new_ips_and_a_failover() {
+    for (stations, arp_limit, count) in [
+        (3, None, 121),
+        (2, Some(15), 61),
+        (3, Some(15), 61),
+        (10, Some(15), 61),
+    ] {
         on_seeds(2, |seed| {
             let mut world = World::settled_as(
                 Size {
@@ -33,19 +43,42 @@ fn only_with_the_limit_no_port_sends_over_15_frames_for_30_new_ips_and_a_failove
                 },
                 seed,
             );
-            world.ips = scene::ips(61);
+            world.ips = scene::ips(count);
             world.desired = scene::desired(stations, &world.ips);
             // The switch counts only ARP, so no node is eligible for the IPv6 addresses.
             let (ips, ipv6): (Vec<IpAddr>, Vec<IpAddr>) =
                 world.ips.iter().partition(|ip| ip.is_ipv4());
             world.desired.extend(scene::desired(0, &ipv6));
-            world.desired_changed();
             for fault in [None, Some(Fault::Off(picked(&world, seed)))] {
-                fault.into_iter().for_each(|fault| world.apply(fault));
-                let peak = peak(&mut world, 9);
+                let peak = peak(&mut world, fault, 9);
                 let message =
                     format!("{peak} frames a second: {stations} nodes, {arp_limit:?}, {fault:?}");
                 ensure(&world, (peak <= 15) == arp_limit.is_some(), &message)?;
+                let are_owned = ips.iter().all(|ip| world.owners(*ip).len() == 1);
+                ensure(&world, are_owned, "an IP has no owner, or two")?;
+            }
+            Ok(())
+        });
+    }
+}
+
+/// MetalLB sends two frames for each address at once, and so stays below the limit with up to seven.
+#[test]
+fn by_default_no_port_sends_over_15_frames_for_a_few_new_ips_and_a_failover() {
+    for (stations, count) in [(2, 6), (2, 10), (3, 15)] {
+        on_seeds(3, |seed| {
+            let mut world = World::settled(stations, 1, seed);
+            world.run(Duration::from_secs(10));
+            world.ips = scene::ips(2 * count);
+            world.desired = scene::desired(stations, &world.ips);
+            let (ips, ipv6): (Vec<IpAddr>, Vec<IpAddr>) =
+                world.ips.iter().partition(|ip| ip.is_ipv4());
+            world.desired.extend(scene::desired(0, &ipv6));
+            for fault in [None, Some(Fault::Off(picked(&world, seed)))] {
+                let peak = peak(&mut world, fault, 20);
+                let message =
+                    format!("{peak} frames a second: {count} IPs, {stations} nodes, {fault:?}");
+                ensure(&world, peak <= 15, &message)?;
                 let are_owned = ips.iter().all(|ip| world.owners(*ip).len() == 1);
                 ensure(&world, are_owned, "an IP has no owner, or two")?;
             }

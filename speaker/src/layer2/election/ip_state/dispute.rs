@@ -43,14 +43,14 @@ impl Dispute {
         ctx: &mut Context<'_>,
     ) -> bool {
         let begun = self.begun_at.filter(|at| ctx.now < *at + DISPUTE_TIME);
+        let in_flight = ctx.timing.probe_time / 4;
         let Some(begun) = begun else {
-            // The frame may predate our takeover, so probe once more.
+            // The frame may predate our takeover, and so may the frames that follow it at once. Probe after those.
             self.begun_at = Some(ctx.now);
-            probe(ctx.now, ctx);
+            probe(ctx.now + in_flight, ctx);
             return false;
         };
-        // A frame that follows so soon may predate our probe too.
-        if ctx.now < begun + ctx.timing.probe_time / 4 {
+        if ctx.now < begun + in_flight {
             return false;
         }
         if yields {
