@@ -3,7 +3,7 @@
 use crate::harness::fault::Fault::{Gossip, Lan, Off};
 use crate::harness::member::node_name;
 use crate::harness::replay::{ensure, on_seeds};
-use crate::harness::silence::Verdict::{Detour, Reset, Substitute};
+use crate::harness::silence::Verdict::{Detour, Reset};
 use crate::harness::size::Mode;
 use crate::harness::world::World;
 use crate::scenarios::detours::{at_rest, ensure_none, ms};
@@ -80,8 +80,8 @@ fn the_pods_of_a_new_node_with_a_dead_nodes_name_are_used() {
         ensure_held(
             &world,
             2,
-            &[Substitute, Reset(1)],
-            "only the former pods are lost",
+            &[Reset(1)],
+            "only the former pods are lost, and the new node may use their addresses",
         )?;
         ensure_none(&world, Reset(2), "a new pod")
     });
