@@ -25,6 +25,7 @@ mod lost_answers;
 mod membership;
 mod monitoring;
 mod output;
+mod own_links;
 mod probe_frames;
 mod proxy_arp;
 mod published;

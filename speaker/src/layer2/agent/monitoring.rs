@@ -11,6 +11,7 @@ use ferrolb_core::mac::Mac;
 use super::Settings;
 use super::confirmation::{Confirmation, Confirmed};
 use super::output::{Note, Output, Outputs};
+use super::own_links;
 use super::probe_frames::{self, is_reply, is_unsolicited, kernel_request};
 use super::restart_reports::RestartReports;
 use super::unheard::Unheard;
@@ -136,10 +137,16 @@ impl Monitoring {
             self.silence.awaits(node)
                 || self.lives.addresses_of(node, now) == Addresses::WaitForPods
         });
+        let own_link_failed =
+            own_links::failed(&failed_on, &before, &self.monitor.table, peers, now);
         let is_our_fault = |node: &NodeName| has_lost_own_link || self.silence.may_have_lost(node);
         self.lan = LanState {
             cut_off: dead.keys().any(is_our_fault),
-            paused: paused.map(|(node, _)| node.clone()).collect(),
+            paused: (paused.map(|(node, _)| node))
+                .chain(own_links::in_doubt(&own_link_failed, now))
+                .cloned()
+                .collect(),
+            own_link_failed,
             returned: returned(&dead, &failed_on, &before, now),
             failed_on,
             isolated_on,

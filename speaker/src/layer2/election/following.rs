@@ -136,7 +136,9 @@ impl Election {
     ) -> Option<&'a NodeName> {
         let placement = self.following.placement(ip)?;
         let node = lan.paused.iter().find(|node| placement.is_only_on(node))?;
-        let is_cut_off = lan.of(node) == Reachability::Failed || members.get(node)?.isolated;
+        let is_cut_off = lan.of(node) == Reachability::Failed
+            || lan.failed_on.contains_key(node)
+            || members.get(node)?.isolated;
         let claim = members.claims_on(ip).live;
         let lacks_owner =
             self.epoch(ip).is_none() && claim.is_none_or(|claim| claim.node == node && is_cut_off);

@@ -84,7 +84,7 @@ pub struct LanState {
     pub reachability: BTreeMap<NodeName, Reachability>,
     /// For each peer that is dead in gossip and has recovered on the LAN: when it recovered.
     pub returned: BTreeMap<NodeName, Instant>,
-    /// The peers whose whole node is unreachable, or has only just returned.
+    /// The peers whose pods are unreachable or may be, and the peers that have only just returned.
     pub paused: BTreeSet<NodeName>,
     /// No peer replies to us.
     pub isolated: bool,
@@ -92,6 +92,8 @@ pub struct LanState {
     pub cut_off: bool,
     /// The peers that are down on only some links.
     pub failed_on: FailedOn,
+    /// Since when those peers have been down on the link with their own address.
+    pub own_link_failed: BTreeMap<NodeName, Instant>,
     /// Our links on which our own port is dead, while other links work.
     pub isolated_on: BTreeSet<u32>,
 }

@@ -76,6 +76,18 @@ pub(crate) fn outlasts_a_pause(fixture: &Fixture) -> Result<(), Failure> {
     Ok(one_pod::delete(lab)?)
 }
 
+pub(crate) fn outlasts_a_loss_of_its_link(fixture: &Fixture) -> Result<(), Failure> {
+    let lab = &fixture.lab;
+    let ip = start(lab, 2)?;
+    for pause in [Pause::Carrier, Pause::Frames] {
+        expect_ready_for_pauses(lab)?;
+        let breaks = breaks_in_a_pause(lab, ip, 2, pause)?;
+        ensure(breaks == [0, 0], || format!("{pause:?}: {breaks:?}"))?;
+        is_with_its_pod(lab, ip)?;
+    }
+    Ok(one_pod::delete(lab)?)
+}
+
 /// Runs the book's commands. Its last section turns following off, which is the control for the pauses.
 pub(crate) fn is_as_documented(fixture: &Fixture) -> Result<(), Failure> {
     let (lab, folder) = (&fixture.lab, commands::folder()?);

@@ -11,6 +11,7 @@ use ferrolb_lab::probe::{Probe, Target};
 
 use super::ALL;
 use super::vlan::{GATEWAYS, configure, download, expose};
+use crate::announcing::one_pod;
 use crate::cli::shell::answers;
 use crate::harness::failure::{Failure, ensure, timely};
 use crate::harness::fixture::{Fixture, configuration, note, service};
@@ -72,6 +73,14 @@ pub(crate) fn a_node_without_its_cluster_is_avoided(fixture: &Fixture) -> Result
     download(fixture, INSIDE, local[0])?;
     ALL.into_iter().try_for_each(|node| lab.heal(node))?;
     fixture.settle()
+}
+
+/// The node goes on replying on its second NIC, so its peers at first see only a dead port.
+pub(crate) fn the_address_of_one_pod_waits_for_its_node(fixture: &Fixture) -> Result<(), Failure> {
+    firewall::start(&fixture.lab)?;
+    configure(fixture, GATEWAYS)?;
+    expose(fixture, 241, "echo", "Local")?;
+    one_pod::outlasts_a_loss_of_its_link(fixture)
 }
 
 pub(crate) fn the_main_lan_fails_over_as_ever(fixture: &Fixture) -> Result<(), Failure> {

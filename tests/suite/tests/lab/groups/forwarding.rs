@@ -112,6 +112,11 @@ pub(super) const TESTS: &[Test] = &[
         pauses::nodes::<3>,
     ),
     in_own_lab(
+        "two_nics_one_pod",
+        two_nics::the_address_of_one_pod_waits_for_its_node,
+        pauses::nodes::<3>,
+    ),
+    in_own_lab(
         "two_nics_failovers",
         two_nics::the_main_lan_fails_over_as_ever,
         Options::default,
