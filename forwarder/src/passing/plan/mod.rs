@@ -222,10 +222,12 @@ impl Plan {
     }
 
     /// The node that has got all new connections needs no search: each SYN has replaced the closed entry of its port.
+    /// But when a peer returns, this node may be the one that was away, and may have missed some connections.
     fn note_move(&self, ip: IpAddr, before: &Address, after: &Address, changes: &mut Changes) {
         let has_lost_peer = !changes.left.is_empty();
         let got_all = before.owner == Some(Hop::Here) && before.route.spread.is_none();
-        if !got_all && (has_lost_peer || before.trails != after.trails) {
+        let has_changed = has_lost_peer || before.trails != after.trails;
+        if !changes.joined.is_empty() || (!got_all && has_changed) {
             changes.rerouted.insert(ip);
         }
         let has_left = |hop| matches!(hop, Hop::Via(node) if changes.left.contains(&node));

@@ -109,6 +109,9 @@ fn only_a_lost_node_of_the_trail_makes_orphans_and_the_owner_keeps_its_closed_en
         (&ALL[..3], spread(0, &[0, 1, 2]), 0, 0),
         (&ALL[..3], spread(0, &[0, 1]), 1, 0),
         (&ALL[..2], spread(0, &[0, 1]), 1, 1),
+        (&ALL[..2], keep(0), 1, 0),
+        (&ALL[..1], keep(0), 0, 1),
+        (&ALL[..3], keep(0), 1, 0),
     ] {
         let changes = plan.apply(update(0, live, &route));
         assert_eq!(
