@@ -208,7 +208,7 @@ bench-plugin $(if $(filter plugin,$(TABLES)),figures): optimised-plugin
 optimised-plugin:
 	cargo build --release --locked -p kubectl-ferrolb
 chaos: packages ## Try faults on a real cluster, alone and in pairs; fail if a promise is broken (root)
-soak: packages ## Let one cluster live through 40 minutes of rollouts, reboots and failures; fail if a client is harmed (root)
+soak: packages ## Let one cluster live through 25 minutes of rollouts, reboots and failures; fail if a promise breaks, or MetalLB does better (root)
 $(BENCHES) chaos soak:
 	cargo build --release --locked -p ferrolb-bench
 	target/release/ferrolb-bench $(@:bench-%=%) $(BENCH)
@@ -319,11 +319,13 @@ lab-cli: packages
 migration: packages $(TOOLS)/helm
 	$(CARGO_TEST) --test lab -- migration::
 
-# The short soak takes about ten minutes. It runs optimised programs, because unoptimised ones overload two cores.
+# The short soak takes about twelve minutes without the two runs of MetalLB. It runs optimised programs, because
+# unoptimised ones overload two cores.
 SOAK_EVENTS := rollout:shop,edit-services,rollout:broker+rollout:media,rollout:wiki,rollout:cart,pause:1,long-pause:2,crash:3,power-cut:3
 SOAK_EVENTS := $(SOAK_EVENTS),rollout:traefik,edit-pools+rollout:game,reboot:2,api-server:1,drain:3,shutdown:3+rollout:db
+SOAK_EVENTS := $(SOAK_EVENTS),stall:1,busy:2,hang:3,lag:1+rollout:mail,unplug:2,renumber
 soak-short:
-	$(MAKE) soak BENCH="--events $(SOAK_EVENTS)"
+	$(MAKE) soak BENCH="--events $(SOAK_EVENTS) --no-metallb"
 
 cilium-check: cilium-programs
 	cargo lab build

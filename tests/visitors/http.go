@@ -12,9 +12,6 @@ import (
 	"net/http"
 	"net/http/cookiejar"
 	"net/http/httptrace"
-	"net/netip"
-	"sync/atomic"
-	"syscall"
 	"time"
 )
 
@@ -35,7 +32,7 @@ func visitOverHTTP2(client int) {
 }
 
 func visit(client int, transport *http.Transport, jar http.CookieJar) {
-	transport.DialContext = (&net.Dialer{Timeout: *timeout, ControlContext: noteSource}).DialContext
+	transport.DialContext = (&net.Dialer{Timeout: *timeout}).DialContext
 	browser := &http.Client{Transport: transport, Jar: jar, Timeout: *timeout}
 	read := func(line *request) error {
 		body, err := get(browser, "/", line)
@@ -85,30 +82,8 @@ func listen(client int) {
 	}
 }
 
-// sourceKey names the place in a request's context where noteSource stores its result.
-type sourceKey struct{}
-
-// noteSource notes the local address of a socket that still exists after a moment. The kernel chooses that address
-// only when the socket connects, and the error of a dial does not name it.
-func noteSource(ctx context.Context, _, _ string, socket syscall.RawConn) error {
-	source := ctx.Value(sourceKey{}).(*atomic.Value)
-	time.AfterFunc(100*time.Millisecond, func() {
-		socket.Control(func(descriptor uintptr) {
-			name, _ := syscall.Getsockname(int(descriptor))
-			switch name := name.(type) {
-			case *syscall.SockaddrInet4:
-				source.Store(netip.AddrPortFrom(netip.AddrFrom4(name.Addr), uint16(name.Port)).String())
-			case *syscall.SockaddrInet6:
-				source.Store(netip.AddrPortFrom(netip.AddrFrom16(name.Addr), uint16(name.Port)).String())
-			}
-		})
-	})
-	return nil
-}
-
 func get(browser *http.Client, path string, line *request) (io.ReadCloser, error) {
-	var source atomic.Value
-	traced := httptrace.WithClientTrace(context.WithValue(context.Background(), sourceKey{}, &source), &httptrace.ClientTrace{
+	traced := httptrace.WithClientTrace(context.Background(), &httptrace.ClientTrace{
 		GotConn: func(info httptrace.GotConnInfo) { line.Connection = info.Conn.LocalAddr().String() },
 	})
 	request, err := http.NewRequestWithContext(traced, http.MethodGet, "http://"+*address+path, nil)
@@ -118,9 +93,6 @@ func get(browser *http.Client, path string, line *request) (io.ReadCloser, error
 	request.Host = *host
 	response, err := browser.Do(request)
 	if err != nil {
-		if line.Connection == "" {
-			line.Attempt, _ = source.Load().(string)
-		}
 		return nil, errors.Unwrap(err)
 	}
 	if response.StatusCode != http.StatusOK {

@@ -64,8 +64,6 @@ type request struct {
 	Ended      float64 `json:"ended"`
 	Outcome    string  `json:"outcome"`
 	Error      string  `json:"error,omitempty"`
-	// The local address of an HTTP client that waited in vain for a connection.
-	Attempt string `json:"attempt,omitempty"`
 	// The path, as the server reports it.
 	Path json.RawMessage `json:"path,omitempty"`
 }

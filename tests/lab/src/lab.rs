@@ -321,6 +321,15 @@ impl Node<'_> {
         components::pids_on(self.dirs, self.node, program)
     }
 
+    /// Sends a signal to the processes of these programs, of which at least one must run.
+    pub fn signal(
+        &self,
+        programs: &[&str],
+        signal: nix::sys::signal::Signal,
+    ) -> Result<(), LabError> {
+        components::signal_on(self.dirs, self.node, programs, signal)
+    }
+
     /// Whether the node is powered on.
     #[must_use]
     pub fn is_on(&self) -> bool {

@@ -62,7 +62,7 @@ impl Fault {
             Self::NodeBriefly => stop(Pause::Machine, 300),
             Self::Node2 => stop(Pause::Machine, 2_000),
             Self::Node4 => stop(Pause::Machine, 4_000),
-            Self::BusyPod => starving::busy_pod(lab, NODE, LOAD),
+            Self::BusyPod => starving::busy_pod(lab, NODE, "ferrolb-echo", LOAD),
             Self::BusyHost => {
                 let _threads = [(); starving::LOOPS].map(|()| Busy::everywhere());
                 pause(LOAD)

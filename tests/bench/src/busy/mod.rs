@@ -2,7 +2,7 @@
 //! same node, and suffer each fault together.
 
 mod faults;
-mod starving;
+pub(crate) mod starving;
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;

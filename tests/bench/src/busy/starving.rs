@@ -33,10 +33,11 @@ impl Drop for Loop {
     }
 }
 
-pub(super) fn busy_pod(lab: &Lab, node: u8, time: Duration) -> Result<()> {
+/// Runs busy loops in the container of `program`.
+pub(crate) fn busy_pod(lab: &Lab, node: u8, program: &str, time: Duration) -> Result<()> {
     let pod = *lab
         .node(node)
-        .pids("ferrolb-echo")
+        .pids(program)
         .first()
         .context("the node has no pod")?;
     let members = Group::of(pod, "cpu")?.dir.join("cgroup.procs");

@@ -1,7 +1,7 @@
 //! From the clients' requests to figures. Pure: all times are seconds of the clients' clock.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::{IpAddr, Ipv4Addr, SocketAddr, SocketAddrV4};
+use std::net::{IpAddr, Ipv4Addr, SocketAddrV4};
 
 use serde::{Deserialize, Serialize};
 
@@ -10,8 +10,6 @@ use serde::{Deserialize, Serialize};
 pub(crate) struct Request {
     pub(crate) client: usize,
     pub(crate) connection: Option<String>,
-    /// The source of a connection that was not established.
-    pub(crate) attempt: Option<SocketAddr>,
     pub(crate) began: f64,
     pub(crate) ended: f64,
     pub(crate) outcome: Outcome,
@@ -145,7 +143,6 @@ mod tests {
                 requests.push(Request {
                     client,
                     connection: Some(client.to_string()),
-                    attempt: None,
                     began: second as f64,
                     ended: second as f64 + 0.5,
                     outcome,

@@ -101,7 +101,6 @@ mod tests {
             Request {
                 client: 0,
                 connection: Some(signs[..second].matches('r').count().to_string()),
-                attempt: None,
                 began: second as f64,
                 ended: second as f64 + 0.5,
                 outcome,

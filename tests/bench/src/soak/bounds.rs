@@ -1,9 +1,9 @@
 //! For how long a client's new requests may fail in one step. Pure.
 
 use super::events::Workload::Shop;
-use super::events::{Event, OnNode};
-use super::evidence::{Evidence, LAG, Span};
-use super::excuses::Site;
+use super::events::{EDIT_TIME, Event, OnCluster, OnNode, WATCH_LAG};
+use super::evidence::{Evidence, LAG, Setup, Span};
+use super::verdict::Site;
 
 /// What a single pod may cost beyond the time in which it was away.
 const BEYOND_ABSENCE: f64 = 2.0;
@@ -21,14 +21,24 @@ fn of_event(event: Event) -> f64 {
     }
 }
 
+/// The seconds for which an event keeps any load balancer from knowing where an address belongs.
+fn blind_time(event: Event) -> f64 {
+    match event {
+        Event::Node(OnNode::Lag, _) => WATCH_LAG.into(),
+        Event::Cluster(OnCluster::Renumber) => f64::from(EDIT_TIME) + BEYOND_ABSENCE,
+        _ => 0.0,
+    }
+}
+
 /// A single pod behind the proxy depends on the proxy's replicas too.
 pub(super) fn seconds(site: Site, span: &Span, evidence: &Evidence) -> f64 {
-    let mut seconds = 0.0;
+    let mut seconds = span.step.0.iter().copied().map(blind_time).sum();
     if !site.workload.front().is_single() {
         for &event in &span.step.0 {
             // The shop has no `preStop` hook, and the proxy gets no substitute for a terminating pod.
             let ends_pods = matches!(event, Event::Rollout(Shop) | Event::Scale(Shop));
-            let is_unaided = evidence.lacks_forwarding || (ends_pods && site.workload == Shop);
+            let is_unaided =
+                evidence.setup != Setup::Forwarding || (ends_pods && site.workload == Shop);
             seconds += of_event(event) * if is_unaided { WITHOUT_FORWARDING } else { 1.0 };
         }
     }
@@ -47,12 +57,4 @@ fn beyond_absence(site: Site, span: &Span) -> f64 {
     } else {
         BEYOND_ABSENCE
     }
-}
-
-/// The further seconds that the limit on reused pod addresses explains. Only replicas have substitutes.
-pub(super) fn of_reused_addresses(site: Site, span: &Span, evidence: &Evidence) -> f64 {
-    if evidence.lacks_forwarding || site.workload.is_single() {
-        return 0.0;
-    }
-    evidence.without_substitute(site.workload, span.began, span.ended)
 }

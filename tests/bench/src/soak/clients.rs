@@ -6,17 +6,17 @@ use std::io::Read;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use ferrolb_lab::firewall::OUTSIDE;
+use ferrolb_lab::firewall::{INSIDE, OUTSIDE};
 use ferrolb_lab::lab::Lab;
 use ferrolb_lab::phone::PHONE;
 
-use super::events::Workload::{self, Broker, Cart, Db, Game, Media, Shop, Wiki};
-use super::excuses::Site;
-use super::scene::Entrance;
-use super::verdict::Client;
+use super::events::Workload::{self, Broker, Cart, Db, Dns, Game, Mail, Media, Shop, Wiki};
+use super::evidence::Setup;
+use super::scene::{Entrance, Exposure};
 use super::verdict::Habit::{
     self, Burst, Http2, Idle, Listener, New, SamePort, Sticky, Udp, WebSocket,
 };
+use super::verdict::{Client, Site};
 use crate::ingress::records::Request;
 use crate::ingress::visitors::{Kind, Route, Visitors, now};
 
@@ -27,15 +27,11 @@ enum Visitor {
     LaptopOnIpv6,
     Phone,
     BehindRouter,
+    OnVlan,
 }
 
-/// New requests come five times a second.
-pub(super) const NEW_INTERVAL: f64 = 0.2;
-/// The source port in the flags of the habit `SamePort`.
-pub(super) const ONE_PORT: u16 = 900;
-
 #[rustfmt::skip]
-const VISITS: [(Visitor, Workload, &str, &[Habit]); 13] = [
+const VISITS: [(Visitor, Workload, &str, &[Habit]); 16] = [
     (Visitor::Laptop, Shop, "shop", &[New, Burst, Http2, WebSocket, Listener, Idle]),
     (Visitor::Laptop, Wiki, "wiki", &[New, Burst, Http2, Listener]),
     (Visitor::Laptop, Cart, "cart", &[Sticky]),
@@ -44,6 +40,9 @@ const VISITS: [(Visitor, Workload, &str, &[Habit]); 13] = [
     (Visitor::Laptop, Media, "media", &[New, Http2, Listener]),
     (Visitor::Laptop, Broker, "broker", &[New, WebSocket, Listener, Idle, SamePort]),
     (Visitor::Laptop, Game, "game", &[Udp, WebSocket]),
+    (Visitor::Laptop, Dns, "dns", &[Udp]),
+    (Visitor::Laptop, Mail, "mail", &[New, WebSocket]),
+    (Visitor::OnVlan, Shop, "shop", &[New, WebSocket]),
     (Visitor::LaptopOnIpv6, Shop, "shop", &[New, WebSocket]),
     (Visitor::Phone, Shop, "shop", &[New]),
     (Visitor::Phone, Media, "media", &[New, Http2]),
@@ -55,19 +54,32 @@ const VISITS: [(Visitor, Workload, &str, &[Habit]); 13] = [
 pub(super) struct Group {
     pub(super) visitors: Visitors,
     pub(super) clients: Vec<Client>,
+    /// The kind of client in the comparison; none if MetalLB cannot serve these clients.
+    pub(super) kind: Option<String>,
+    /// Whether the history is checked against these clients.
+    pub(super) is_witness: bool,
     log: File,
     unread: String,
     unjudged: VecDeque<Request>,
     last_request: f64,
 }
 
-pub(super) fn start(lab: &Lab, entrances: &[Entrance], logs: &Path) -> Result<Vec<Group>> {
+pub(super) fn start(
+    lab: &Lab,
+    setup: Setup,
+    entrances: &[Entrance],
+    logs: &Path,
+) -> Result<Vec<Group>> {
     let mut groups = Vec::new();
     for (visitor, workload, host, habits) in VISITS {
-        for entrance in entrances
-            .iter()
-            .filter(|entrance| entrance.workload == workload.front())
-        {
+        for entrance in entrances {
+            let is_vlan = entrance.exposure == Exposure::Vlan;
+            let needs_gateway = is_vlan && visitor == Visitor::BehindRouter;
+            let is_reached = is_vlan == (visitor == Visitor::OnVlan)
+                || (needs_gateway && setup == Setup::Forwarding);
+            if entrance.workload != workload.front() || !is_reached {
+                continue;
+            }
             let ipv6 = entrance.ipv6.filter(|_| visitor == Visitor::LaptopOnIpv6);
             let site = Site {
                 workload,
@@ -75,24 +87,25 @@ pub(super) fn start(lab: &Lab, entrances: &[Entrance], logs: &Path) -> Result<Ve
                 entrance: ipv6.unwrap_or(entrance.ip.into()),
             };
             let route = Route {
-                name: entrance.policy,
+                name: entrance.exposure.name(),
                 from: lab.namespace_of(match visitor {
                     Visitor::Laptop | Visitor::LaptopOnIpv6 => "client",
                     Visitor::Phone => PHONE,
                     Visitor::BehindRouter => OUTSIDE,
+                    Visitor::OnVlan => INSIDE,
                 })?,
                 to: (site.entrance, entrance.workload.port()).into(),
             };
             for &habit in habits {
-                let (clients, flags) = program(habit);
-                let kind = Kind {
-                    clients,
-                    host,
-                    flags,
-                };
+                let (clients, _, flags) = program(habit);
+                let name = format!("{visitor:?}, {host}, {habit:?}");
                 let visitors = Visitors::start(
-                    &format!("{visitor:?}, {host}, {habit:?}"),
-                    kind,
+                    &name,
+                    Kind {
+                        clients,
+                        host,
+                        flags,
+                    },
                     &route,
                     logs,
                 )?;
@@ -100,6 +113,10 @@ pub(super) fn start(lab: &Lab, entrances: &[Entrance], logs: &Path) -> Result<Ve
                     log: File::open(&visitors.log)?,
                     visitors,
                     clients: vec![Client::new(site, habit); clients],
+                    kind: (!needs_gateway && workload != Mail)
+                        .then(|| kind(visitor, workload, habit)),
+                    is_witness: (visitor, habit) == (Visitor::Laptop, New)
+                        && matches!(workload, Media | Broker),
                     unread: String::new(),
                     unjudged: VecDeque::new(),
                     last_request: now(),
@@ -113,18 +130,43 @@ pub(super) fn start(lab: &Lab, entrances: &[Entrance], logs: &Path) -> Result<Ve
     Ok(groups)
 }
 
-fn program(habit: Habit) -> (usize, &'static str) {
+fn kind(visitor: Visitor, workload: Workload, habit: Habit) -> String {
+    let clients = match habit {
+        _ if visitor == Visitor::Phone => "phones",
+        Udp => "UDP sessions",
+        _ if habit.keeps_connection() => "persistent connections",
+        _ => "new connections",
+    };
+    let pods = if workload.is_single() {
+        "one pod"
+    } else {
+        "replicas"
+    };
+    format!("{clients} to {pods}")
+}
+
+/// The number of clients, the seconds for each of their requests, and their flags.
+fn program(habit: Habit) -> (usize, f64, &'static str) {
     match habit {
-        New => (1, "-kind=new -every=200ms -timeout=2s"),
+        New => (1, 0.2, "-kind=new -every=200ms -timeout=2s"),
         // Leaves idle connections in the proxy's pool.
-        Burst => (1, "-kind=new -every=4s -burst=8 -timeout=2s"),
-        Sticky => (3, "-kind=sticky -every=600ms -timeout=2s"),
-        Http2 => (2, "-kind=http2 -timeout=2s"),
-        WebSocket => (3, "-kind=websocket -timeout=2s"),
-        Idle => (2, "-kind=websocket -rest=45s -timeout=2s"),
-        SamePort => (1, "-kind=websocket -port=900 -timeout=2s"),
-        Listener => (6, "-kind=listener -every=2s -timeout=25s"),
-        Udp => (2, "-kind=udp -every=400ms -timeout=2s"),
+        Burst => (1, 0.5, "-kind=new -every=4s -burst=8 -timeout=2s"),
+        Sticky => (3, 0.6, "-kind=sticky -every=600ms -timeout=2s"),
+        Http2 => (2, 1.0, "-kind=http2 -timeout=2s"),
+        WebSocket => (3, 1.0, "-kind=websocket -timeout=2s"),
+        Idle => (2, 1.0, "-kind=websocket -rest=45s -timeout=2s"),
+        SamePort => (1, 1.0, "-kind=websocket -port=900 -timeout=2s"),
+        Listener => (6, 2.0, "-kind=listener -every=2s -timeout=25s"),
+        Udp => (2, 0.4, "-kind=udp -every=400ms -timeout=2s"),
+    }
+}
+
+/// The time without an answer that a failed request stands for. Some clients send the next request without waiting.
+pub(super) fn silence(habit: Habit, request: &Request) -> f64 {
+    let (_, interval, _) = program(habit);
+    match habit {
+        New | Burst | Http2 => interval,
+        _ => interval.max(request.ended - request.began),
     }
 }
 

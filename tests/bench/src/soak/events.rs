@@ -8,10 +8,12 @@ use rand::seq::SliceRandom;
 use rand::{RngExt, SeedableRng};
 use rand_xorshift::XorShiftRng;
 
-/// The nodes that reuse pod addresses. A pod at a reused address may get no substitute, so node 3 does not.
-pub(super) const REUSING: [u8; 2] = [1, 2];
 /// The seconds between the starts of a step's events.
 pub(super) const STAGGER: u8 = 2;
+/// The seconds for which a speaker's watches lag.
+pub(super) const WATCH_LAG: u8 = 20;
+/// The seconds for which an edit of the pools stands before it is undone.
+pub(super) const EDIT_TIME: u8 = 3;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(super) enum Workload {
@@ -23,6 +25,8 @@ pub(super) enum Workload {
     Media,
     Broker,
     Game,
+    Dns,
+    Mail,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -36,6 +40,16 @@ pub(super) enum OnNode {
     /// Within the grace time.
     Pause,
     LongPause,
+    /// The NIC of the cluster's network loses its cable for as long, and the second NIC stays.
+    Unplug,
+    /// The speaker stands still.
+    Stall,
+    /// A pod takes all the CPU time that it can get.
+    Busy,
+    /// The forwarder stands still until the kubelet restarts it.
+    Hang,
+    /// The speaker cannot reach the API server, but the pods can.
+    Lag,
     Kubelet,
     ApiServer,
     /// The speaker gets SIGKILL.
@@ -46,6 +60,8 @@ pub(super) enum OnNode {
 pub(super) enum OnCluster {
     EditServices,
     EditPools,
+    /// The pool moves to another range, and back.
+    Renumber,
     Rollback,
     Upgrade,
     Rest,
@@ -72,13 +88,17 @@ pub(super) fn name(value: impl ValueEnum) -> String {
 }
 
 impl OnNode {
-    /// The seconds for which the whole machine stands still.
+    /// The seconds for which the node is unreachable, and then goes on.
     pub(super) fn pause(self) -> Option<u8> {
         match self {
             Self::Pause => Some(3),
-            Self::LongPause => Some(12),
+            Self::LongPause | Self::Unplug => Some(12),
             _ => None,
         }
+    }
+
+    pub(super) fn outlasts_grace(self) -> bool {
+        matches!(self, Self::LongPause | Self::Unplug)
     }
 
     pub(super) fn boots(self) -> bool {
@@ -97,6 +117,14 @@ impl Event {
             Self::Node(kind, _) => name(kind),
             Self::Cluster(kind) => name(kind),
         }
+    }
+
+    /// MetalLB has no forwarder, and does not give the former addresses back.
+    pub(super) fn is_compared(self) -> bool {
+        !matches!(
+            self,
+            Self::Node(OnNode::Hang, _) | Self::Cluster(OnCluster::Renumber)
+        )
     }
 
     fn name(self) -> String {
@@ -153,7 +181,7 @@ impl FromStr for Step {
 }
 
 /// An endless series. A restart would hide a leak, so the releases change only at the start, and node 1 never boots
-/// or loses its speaker.
+/// or loses its speaker or forwarder.
 pub(super) fn schedule(seed: u64) -> impl Iterator<Item = Step> {
     let mut random = XorShiftRng::seed_from_u64(seed);
     let mut first = round(&mut random);
@@ -169,9 +197,14 @@ pub(super) fn schedule(seed: u64) -> impl Iterator<Item = Step> {
 
 /// Each kind of event once. About half of the events of nodes and of the configuration meet a workload's event.
 fn round(random: &mut XorShiftRng) -> Vec<Step> {
-    let mut others = Vec::from([OnCluster::EditServices, OnCluster::EditPools].map(Event::Cluster));
+    let edits = [
+        OnCluster::EditServices,
+        OnCluster::EditPools,
+        OnCluster::Renumber,
+    ];
+    let mut others = Vec::from(edits.map(Event::Cluster));
     for &kind in OnNode::value_variants() {
-        let first = if kind.boots() || kind == OnNode::Crash {
+        let first = if kind.boots() || matches!(kind, OnNode::Crash | OnNode::Hang) {
             2
         } else {
             1

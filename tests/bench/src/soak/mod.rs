@@ -1,42 +1,60 @@
 //! `make soak`: one cluster with the usual workloads lives through a series of ordinary events.
-//! The run fails on harm.
+//! The run fails if FerroLB breaks a promise or a bound, or loses more than MetalLB does in the same events.
 
-mod attempts;
+mod balancers;
 mod bounds;
 mod census;
 mod clients;
 mod events;
 mod evidence;
-mod excuses;
+mod history;
 mod leaks;
+mod losses;
 mod observer;
-mod pins;
 mod report;
 mod scene;
+mod switch;
 mod verdict;
 mod work;
 
-use std::time::{Duration, Instant};
+use std::path::Path;
+use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
-use ferrolb_lab::lab::{ControlPlane, Dns, Lab, Options, PodNetwork, Timing};
+use ferrolb_lab::lab::{ControlPlane, Lab};
 use ferrolb_lab::progress::Stderr;
 use ferrolb_lab::tools::{self, Need, Tools};
-use ferrolb_lab::{files, firewall, forwarding};
+use ferrolb_lab::{files, forwarding};
+use sha2::{Digest, Sha256};
 
 use self::events::{Event, OnCluster, Step};
-use self::evidence::Span;
+use self::evidence::{Setup, Span};
+use self::losses::Losses;
 use self::observer::Observer;
+use self::report::{Harm, Report};
 use crate::ingress::visitors::now;
 use crate::proc::Processors;
 use crate::say;
-use crate::testbed::{SYSTEM, Testbed};
+use crate::testbed::Testbed;
 
 /// The seconds between two steps, and after the last step, in which a client can still turn out to hang.
 const GAP: u64 = 6;
 const LAST_GAP: u64 = 30;
 /// The nodes hand out their lowest pod addresses again after this many steps.
 const REUSE_STEPS: usize = 4;
+/// A step's usual length in seconds. All runs of a seed need the same steps, so no clock may end them.
+const STEP_TIME: usize = 23;
+/// MetalLB's stored runs are valid while these files stay the same.
+const SCENE: [&str; 8] = [
+    include_str!("balancers.rs"),
+    include_str!("clients.rs"),
+    include_str!("events.rs"),
+    include_str!("evidence.rs"),
+    include_str!("report.rs"),
+    include_str!("scene.rs"),
+    include_str!("verdict.rs"),
+    include_str!("work.rs"),
+];
 
 /// How to soak.
 #[derive(Debug, clap::Args)]
@@ -44,8 +62,8 @@ pub(crate) struct SoakArgs {
     /// Decides the order of the events, but not their exact timing.
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// No event begins after this time. A shorter run than 8 minutes could not show a leak.
-    #[arg(long, default_value_t = 40, value_parser = clap::value_parser!(u16).range(8..))]
+    /// The approximate length of each load balancer's run. A shorter run than 8 minutes could not show a leak.
+    #[arg(long, default_value_t = 25, value_parser = clap::value_parser!(u16).range(8..))]
     minutes: u16,
     /// These events in place of a seed's, as in `rollout:shop,reboot:2+scale:traefik,rest`.
     #[arg(long, value_delimiter = ',', conflicts_with_all = ["seed", "minutes"])]
@@ -53,95 +71,109 @@ pub(crate) struct SoakArgs {
     /// Where the control plane runs.
     #[arg(long, value_enum, default_value_t = ControlPlane::Apart)]
     control_plane: ControlPlane,
-    /// The control: no detours, substitutes, resets or marks.
+    /// A variable for the speakers, as in `FERROLB_ARP_LIMIT=0`: for a control, or to plant a fault.
     #[arg(long)]
-    no_redirections: bool,
-    /// The control in which addresses do not follow their pods.
-    #[arg(long)]
-    ignore_pod_placement: bool,
-    /// Runs the speakers without a forwarder and marks all pods, as the book has it beside Cilium.
+    speaker_env: Option<String>,
+    /// Runs the speakers without a forwarder, as beside Cilium.
     #[arg(long)]
     no_forwarding: bool,
+    /// Checks only the promises and the bounds.
+    #[arg(long)]
+    no_metallb: bool,
 }
 
-/// Shows each step, and prints the report also after an error.
+/// Shows each step, and prints the report also after an error in a step.
 pub(crate) fn run(args: &SoakArgs) -> Result<()> {
+    for need in [Need::Traefik, Need::Visitors] {
+        Tools::standard().ensure(need, &Stderr::new())?;
+    }
+    let steps = match &args.events[..] {
+        [] => Vec::from_iter(
+            events::schedule(args.seed).take(usize::from(args.minutes) * 60 / STEP_TIME),
+        ),
+        chosen => chosen.to_vec(),
+    };
     let folder = tools::checkout().join("target/soak");
-    let testbed = up(args)?;
-    files::remove_dir(&folder)?;
-    say::note("starting the workloads and their clients");
-    let entrances = scene::deploy(&testbed.lab)?;
-    if !args.no_forwarding {
-        forwarding::expect_active(&testbed.lab)?;
-    }
-    let mut observer = Observer::start(&testbed, &entrances, &folder)?;
-    observer.report.evidence.lacks_forwarding = args.no_forwarding;
-    if args.no_forwarding {
-        observer.logs.expect_no_forwarder();
-    }
-    if let Err(error) = live(args, &testbed.lab, &mut observer) {
-        observer
-            .report
-            .harm(&testbed.lab, "Unfinished", &format!("{error:#}"))?;
-    }
-    observer.logs.save(&folder.join("logs"))?;
-    observer.report.finish()?;
-    let is_seeded = args.events.is_empty();
+    let setup = if args.no_forwarding {
+        Setup::NoForwarding
+    } else {
+        Setup::Forwarding
+    };
+    let report = soak(args, setup, &steps, &folder)?;
+    let both = || anyhow::Ok([baseline(args, &steps, 1)?, baseline(args, &steps, 2)?]);
+    let metallb = (!args.no_metallb).then(both);
+    let faults = report.finish(metallb.transpose()?.as_ref())?;
     ensure!(
-        !is_seeded || observer.report.reused_addresses() > 0,
+        faults == 0,
+        "the soak has failed; {} has the evidence",
+        folder.display()
+    );
+    ensure!(
+        !args.events.is_empty() || report.reused_addresses() > 0,
         "no pod address was reused; add minutes"
     );
     Ok(())
 }
 
-fn up(args: &SoakArgs) -> Result<Testbed> {
-    for need in [Need::Traefik, Need::Visitors] {
-        Tools::standard().ensure(need, &Stderr::new())?;
+/// The losses of one of MetalLB's runs, which is stored for the next soak with the same scene and steps.
+fn baseline(args: &SoakArgs, steps: &[Step], run: u8) -> Result<Losses> {
+    let inputs = format!("{SCENE:?} {steps:?} {:?}", args.control_plane);
+    let digest = Sha256::digest(inputs);
+    let key = String::from_iter(digest[..8].iter().map(|byte| format!("{byte:02x}")));
+    let folder = tools::checkout().join(format!("target/soak-metallb/{key}-{run}"));
+    let file = folder.join("losses.json");
+    if !file.exists() {
+        say::note(&format!("run {run} of MetalLB"));
+        files::write_json(&file, &soak(args, Setup::MetalLB, steps, &folder)?.losses)?;
+    }
+    Ok(files::read_json(&file)?)
+}
+
+fn soak(args: &SoakArgs, setup: Setup, steps: &[Step], folder: &Path) -> Result<Report> {
+    let testbed = up(args, setup, steps)?;
+    let lab = &testbed.lab;
+    files::remove_dir(folder)?;
+    say::note("starting the workloads and their clients");
+    let entrances = scene::deploy(lab, setup)?;
+    if setup == Setup::Forwarding {
+        forwarding::expect_active(lab)?;
+    }
+    let mut observer = Observer::start(&testbed, setup, &entrances, folder)?;
+    let outcome = live(lab, setup, steps, &mut observer);
+    if setup == Setup::MetalLB {
+        outcome?;
+    } else {
+        say::note("waiting for the quiet end, for up to four minutes");
+        let error = outcome.and_then(|()| observer.end()).err();
+        let details = error.map(|error| format!("{error:#}"));
+        observer.report.harms(Harm::Unfinished, details)?;
+    }
+    observer.logs.save(&folder.join("logs"))?;
+    Ok(observer.report)
+}
+
+fn up(args: &SoakArgs, setup: Setup, steps: &[Step]) -> Result<Testbed> {
+    if setup == Setup::MetalLB {
+        Tools::standard().ensure(Need::MetalLb, &Stderr::new())?;
+        return balancers::up(setup, args.control_plane);
     }
     let rolls_back = |step: &Step| step.0.contains(&Event::Cluster(OnCluster::Rollback));
-    let release = (args.events.is_empty() || args.events.iter().any(rolls_back))
+    let release = (steps.iter().any(rolls_back))
         .then(|| tools::release(tools::PREVIOUS_RELEASE, &Stderr::new()))
         .transpose()?;
-    let testbed = Testbed::up_with(&Options {
-        control_plane: args.control_plane,
-        timing: Timing::K3s,
-        pod_network: PodNetwork::Flannel,
-        dns: Dns::Coredns,
-        ..Options::default()
-    })?;
+    let testbed = balancers::up(setup, args.control_plane)?;
     if let Some(release) = &release {
         testbed.lab.add_release(release)?;
     }
-    firewall::connect(&testbed.lab)?;
-    if args.no_forwarding {
-        forwarding::turn_off(&testbed.lab)?;
-        let setting = "deployment/ferrolb-controller FERROLB_MARK_PODS=all";
-        work::kubectl(&testbed.lab, &format!("-n {SYSTEM} set env {setting}"))?;
+    if let Some(variable) = &args.speaker_env {
+        testbed.set_variable(variable)?;
     }
-    if args.ignore_pod_placement {
-        let setting = "daemonset/ferrolb-speaker FERROLB_IGNORE_POD_PLACEMENT=true";
-        work::kubectl(&testbed.lab, &format!("-n {SYSTEM} set env {setting}"))?;
-    }
-    if args.no_redirections {
-        for setting in [
-            "deployment/ferrolb-controller FERROLB_MARK_PODS=none",
-            "daemonset/ferrolb-speaker FERROLB_NODE_SILENCE_MS=0",
-        ] {
-            work::kubectl(&testbed.lab, &format!("-n {SYSTEM} set env {setting}"))?;
-        }
-    }
-    testbed.lab.wait_for_ferrolb(Duration::from_secs(180))?;
     Ok(testbed)
 }
 
-fn live(args: &SoakArgs, lab: &Lab, observer: &mut Observer<'_>) -> Result<()> {
-    let (start, length) = (
-        Instant::now(),
-        Duration::from_secs(60) * args.minutes.into(),
-    );
-    let seeded = events::schedule(args.seed)
-        .take_while(|_| args.events.is_empty() && start.elapsed() < length);
-    for (step, number) in args.events.iter().cloned().chain(seeded).zip(1..) {
+fn live(lab: &Lab, setup: Setup, steps: &[Step], observer: &mut Observer<'_>) -> Result<()> {
+    let start = Instant::now();
+    for (step, number) in steps.iter().zip(1..) {
         if number % REUSE_STEPS == 0 {
             work::reuse_addresses(lab)?;
         }
@@ -153,7 +185,7 @@ fn live(args: &SoakArgs, lab: &Lab, observer: &mut Observer<'_>) -> Result<()> {
         };
         observer.report.evidence.spans.push(span);
         observer
-            .during(|| work::run(lab, &step).and_then(|()| work::rest(GAP)))
+            .during(|| work::run(lab, setup, step).and_then(|()| work::rest(GAP)))
             .context(step.to_string())?;
         observer.report.evidence.spans[number - 1].ended = now();
         let (minutes, took) = (start.elapsed().as_secs() / 60, now() - began);
@@ -165,7 +197,5 @@ fn live(args: &SoakArgs, lab: &Lab, observer: &mut Observer<'_>) -> Result<()> {
             "minute {minutes}, step {number}: {step} took {took:.0} s from {clock}, CPUs {load:.0} % busy"
         ));
     }
-    say::note("waiting for the quiet end, for up to four minutes");
-    observer.during(|| work::rest(LAST_GAP))?;
-    observer.end()
+    observer.during(|| work::rest(LAST_GAP))
 }

@@ -1,25 +1,28 @@
 //! Watches clients, owners, processes and logs while the events happen, and the cluster after the last event.
 
-use std::collections::BTreeMap;
-use std::net::{IpAddr, Ipv4Addr};
+use std::collections::BTreeSet;
+use std::net::Ipv4Addr;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow};
+use ferrolb_api::history::Record;
 use ferrolb_lab::lab::Lab;
 use ferrolb_lab::pod_logs::Logs;
+use k8s_openapi::ByteString;
 
 use super::census::Census;
 use super::clients::{self, Group};
-use super::evidence::LAG;
+use super::evidence::{LAG, Setup};
 use super::leaks::Course;
-use super::pins;
-use super::report::Report;
-use super::scene::Entrance;
+use super::report::{Harm, Report};
+use super::scene::{Entrance, Exposure};
+use super::switch::Switch;
 use super::work::rest;
 use crate::ingress::visitors::now;
+use crate::pause::pause;
 use crate::say;
-use crate::testbed::Testbed;
+use crate::testbed::{SYSTEM, Testbed};
 use crate::wire::observed;
 use crate::wire::watcher::Watcher;
 
@@ -38,8 +41,7 @@ pub(super) struct Observer<'a> {
     owners: Vec<(Ipv4Addr, Watcher)>,
     course: Course,
     census: Census,
-    /// The MAC address to which the laptop sends for each address.
-    next_hops: BTreeMap<IpAddr, String>,
+    switch: Switch,
     pub(super) logs: Logs,
     pub(super) report: Report,
 }
@@ -47,22 +49,33 @@ pub(super) struct Observer<'a> {
 impl<'a> Observer<'a> {
     pub(super) fn start(
         testbed: &'a Testbed,
+        setup: Setup,
         entrances: &[Entrance],
         folder: &Path,
     ) -> Result<Self> {
         let lab = &testbed.lab;
-        let watch = |entrance: &Entrance| {
-            Ok((entrance.ip, testbed.watch_every(entrance.ip, ARP_INTERVAL)?))
+        let on_lan = entrances
+            .iter()
+            .filter(|entrance| entrance.exposure != Exposure::Vlan);
+        let ips = BTreeSet::from_iter(on_lan.map(|entrance| entrance.ip));
+        // The requests for different addresses are spread over their interval, as on a LAN.
+        let watch = |ip: &Ipv4Addr| {
+            pause(ARP_INTERVAL / u32::try_from(ips.len())?)?;
+            Ok((*ip, testbed.watch_every(*ip, ARP_INTERVAL)?))
         };
+        let mut logs = Logs::new(lab.dirs().root().to_owned());
+        if setup == Setup::NoForwarding {
+            logs.expect_no_forwarder();
+        }
         Ok(Self {
             lab,
             census: Census::start(lab)?,
-            next_hops: BTreeMap::new(),
-            groups: clients::start(lab, entrances, &folder.join("clients"))?,
-            owners: entrances.iter().map(watch).collect::<Result<_>>()?,
+            groups: clients::start(lab, setup, entrances, &folder.join("clients"))?,
+            owners: ips.iter().map(watch).collect::<Result<_>>()?,
+            switch: Switch::start(lab, entrances[0].ip)?,
             course: Course::default(),
-            logs: Logs::new(lab.dirs().root().to_owned()),
-            report: Report::new(folder),
+            logs,
+            report: Report::new(lab, folder, setup)?,
         })
     }
 
@@ -81,60 +94,25 @@ impl<'a> Observer<'a> {
     fn look(&mut self) -> Result<()> {
         self.logs.discover();
         self.course.sample(self.lab);
-        self.gather_evidence()?;
-        let (report, end) = (&mut self.report, now() - LAG);
+        let (report, end) = (&mut self.report, now() - 2.0 * LAG);
+        report.evidence.pods.extend(self.census.pods.try_iter());
         for group in &mut self.groups {
             for request in group.news(end)? {
-                let client = &mut group.clients[request.client];
-                report.count(&group.visitors.name, client, &request);
-                let last = client.last.clone();
-                match client.judge(&request, &report.evidence) {
-                    Some((symptom, Some(excuse))) => {
-                        *report.excused.entry((symptom, excuse)).or_default() += 1
-                    }
-                    Some((symptom, None)) => {
-                        let details =
-                            format!("{}\n  {request:?}\n  after {last:?}", group.visitors.name);
-                        report.harm(self.lab, &format!("{symptom:?}"), &details)?;
-                    }
-                    None => {}
-                }
+                report.judge(group, &request)?;
             }
         }
         // A request belongs to the step in which it began.
-        report.judge_outages(self.lab, end - 2.0 * LAG)?;
-        for (ip, watcher) in &self.owners {
-            if observed::contested(&watcher.since(Instant::now() - OVERLAP)) >= OVERLAP_REQUESTS {
-                report.harm(self.lab, "TwoOwners", &ip.to_string())?;
-            }
-        }
-        Ok(())
-    }
-
-    fn gather_evidence(&mut self) -> Result<()> {
-        let evidence = &mut self.report.evidence;
-        evidence.pods.extend(self.census.lists.try_iter());
-        for line in self
-            .lab
-            .client("ip neighbour show dev eth0".split(' '))?
-            .lines()
-        {
-            if let [ip, "lladdr", mac, ..] = Vec::from_iter(line.split(' '))[..] {
-                let ip = ip.parse()?;
-                let former = self.next_hops.insert(ip, mac.to_owned());
-                evidence
-                    .moves
-                    .extend(former.filter(|former| former != mac).map(|_| (now(), ip)));
-            }
-        }
-        let clients = self.groups.iter().flat_map(|group| &group.clients);
-        for client in clients.filter(|client| client.may_be_pinned()) {
-            let entrance = client.site.entrance;
-            let owner = self.next_hops.get(&entrance);
-            let pod = owner.and_then(|mac| pins::pod_of(self.lab, mac, entrance));
-            evidence.pins.extend(pod.map(|pod| (now(), entrance, pod)));
-        }
-        Ok(())
+        report.judge_outages(end - 2.0 * LAG)?;
+        let is_contested = |watcher: &Watcher| {
+            observed::contested(&watcher.since(Instant::now() - OVERLAP)) >= OVERLAP_REQUESTS
+        };
+        let contested = self
+            .owners
+            .iter()
+            .filter(|(_, watcher)| is_contested(watcher));
+        report.harms(Harm::TwoOwners, contested.map(|(ip, _)| ip.to_string()))?;
+        report.harms(Harm::ShutPort, self.switch.look()?)?;
+        report.harms(Harm::TwoServices, self.census.doubles())
     }
 
     /// Ends the clients, and checks what remains.
@@ -145,22 +123,29 @@ impl<'a> Observer<'a> {
         while !self.leftovers()?.is_empty() && Instant::now() < deadline {
             self.during(|| rest(5))?;
         }
-        let panics = Vec::from_iter(
-            self.logs
-                .show_no_panic()
-                .err()
-                .map(|error| error.to_string()),
-        );
-        for (kind, found) in [
-            ("Leftover", self.leftovers()?),
-            ("Growth", self.course.growth()),
-            ("Panic", panics),
+        let panics = self.logs.show_no_panic().map_err(|error| error.to_string());
+        let facts = self.history()?.facts;
+        for (harm, found) in [
+            (Harm::Leftover, self.leftovers()?),
+            (Harm::Growth, self.course.growth()),
+            (Harm::Panic, Vec::from_iter(panics.err())),
+            (Harm::History, self.report.witnesses.contradictions(&facts)),
         ] {
-            if !found.is_empty() {
-                self.report.harm(self.lab, kind, &found.join("; "))?;
-            }
+            self.report.harms(harm, found)?;
         }
         Ok(())
+    }
+
+    fn history(&self) -> Result<Record> {
+        let get = [
+            "-n",
+            SYSTEM,
+            "get",
+            "configmap/ferrolb-history",
+            "-ojsonpath={.binaryData.*}",
+        ];
+        let bytes: ByteString = serde_json::from_value(self.lab.kubectl(get)?.into())?;
+        Ok(Record::decode(&bytes.0)?)
     }
 
     fn leftovers(&self) -> Result<Vec<String>> {
@@ -168,7 +153,10 @@ impl<'a> Observer<'a> {
         for node in 1..=self.lab.nodes() {
             let tables = self.lab.node(node).exec(["nft", "list", "tables"])?;
             let temporary = tables.lines().filter(|table| {
-                table.contains("ferrolb-") && !table.ends_with("ferrolb-fragments")
+                let is_permanent = ["-fragments", "-loops", "-replies"]
+                    .iter()
+                    .any(|name| table.ends_with(name));
+                table.contains("ferrolb-") && !is_permanent
             });
             found.extend(temporary.map(|table| format!("{table} on node-{node}")));
         }

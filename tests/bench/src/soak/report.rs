@@ -4,17 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Result, ensure};
+use anyhow::Result;
 use ferrolb_lab::lab::Lab;
-use ferrolb_lab::{files, netns, plan, run};
+use ferrolb_lab::{files, netns, run};
 
-use super::attempts::Attempts;
 use super::bounds;
-use super::clients::NEW_INTERVAL;
-use super::evidence::Evidence;
-use super::excuses::{self, Excuse, Site};
-use super::verdict::{Client, Habit, Symptom};
-use crate::figures::Table;
+use super::clients::{Group, silence};
+use super::events::{Event, OnCluster};
+use super::evidence::{Evidence, LAG, Setup};
+use super::history::Witnesses;
+use super::losses::Losses;
+use super::verdict::{Exemption, Habit, Promise, Site, Verdict};
 use crate::ingress::records::{Outcome, Request};
 use crate::say;
 
@@ -22,100 +22,145 @@ use crate::say;
 const EVIDENCE: &str = "exec 2>&1; date -u +%T.%N; ss -tuanio; ip neighbour; conntrack -L; nft list ruleset; \
     curl -sm1 http://127.0.0.1:9617/state; true";
 
+/// One case of any kind fails the run.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Harm {
+    Client(Promise),
+    ShutPort,
+    TwoServices,
+    TwoOwners,
+    /// Failed new requests beyond their bound.
+    Outage,
+    History,
+    Growth,
+    Leftover,
+    Panic,
+    Unfinished,
+}
+
 #[derive(Default)]
 pub(super) struct Report {
     folder: PathBuf,
+    /// The nodes and the laptop, each with its network namespace.
+    machines: Vec<(&'static str, String)>,
     pub(super) evidence: Evidence,
+    pub(super) losses: Losses,
+    pub(super) witnesses: Witnesses,
     /// The seconds of failed new requests, by the index of a step that is not judged yet, and by client.
     outages: BTreeMap<(usize, String), (Site, f64)>,
-    attempts: Attempts,
-    /// By kind of step: the largest share of its bound that an outage has taken, with its step and its client.
-    closest: BTreeMap<String, (f64, String)>,
     /// By step and kind: the first harm, and their number.
     harms: BTreeMap<(usize, String), (String, usize)>,
-    pub(super) excused: BTreeMap<(Symptom, Excuse), usize>,
-    /// By the step's index: the failed and the sent new requests, to replicas and to single pods.
-    requests: BTreeMap<usize, [usize; 4]>,
+    exemptions: BTreeMap<Exemption, usize>,
     /// The applications that have answered from each pod address.
     applications: BTreeMap<Ipv4Addr, BTreeSet<u8>>,
-    substituted: usize,
 }
 
 impl Report {
-    pub(super) fn new(folder: &Path) -> Self {
-        Self {
-            folder: folder.to_owned(),
-            ..Self::default()
+    pub(super) fn new(lab: &Lab, folder: &Path, setup: Setup) -> Result<Self> {
+        let mut report = Self::default();
+        (report.folder, report.evidence.setup) = (folder.to_owned(), setup);
+        for machine in ["node-1", "node-2", "node-3", "client"] {
+            report.machines.push((machine, lab.namespace_of(machine)?));
         }
+        Ok(report)
     }
 
-    pub(super) fn count(&mut self, name: &str, client: &Client, request: &Request) {
-        if let Some(path) = &request.path {
-            self.applications
-                .entry(path.address)
-                .or_default()
-                .insert(client.site.workload as u8);
-            self.substituted += usize::from(excuses::is_substitute(path));
-        }
-        // With forwarding, the owner deletes such entries.
-        let meets_entry = self.evidence.lacks_forwarding
-            && self.attempts.is_repeated(request, client.site.entrance);
-        if client.habit == Habit::New
-            && let Some(step) = self
-                .evidence
-                .spans
-                .iter()
-                .rposition(|span| span.began <= request.began)
-        {
-            let column = 2 * usize::from(client.site.workload.is_single());
-            let counts = self.requests.entry(step).or_default();
-            counts[column] += usize::from(request.outcome != Outcome::Answered);
-            counts[column + 1] += 1;
-            if meets_entry {
-                let excuse = (Symptom::Outage, excuses::REPEATED);
-                *self.excused.entry(excuse).or_default() += 1;
-            } else if request.outcome != Outcome::Answered {
-                let outage = self.outages.entry((step, name.to_owned()));
-                outage.or_insert((client.site, 0.0)).1 += NEW_INTERVAL;
+    pub(super) fn judge(&mut self, group: &mut Group, request: &Request) -> Result<()> {
+        let client = &mut group.clients[request.client];
+        let last = client.last.clone();
+        let verdict = client.judge(request, &self.evidence);
+        self.count(group, request, verdict);
+        match verdict {
+            Some(Verdict::Broken(promise)) => {
+                let details = format!("{}\n  {request:?}\n  after {last:?}", group.visitors.name);
+                self.harms(Harm::Client(promise), [details])?;
             }
+            Some(Verdict::Exempt(why)) => *self.exemptions.entry(why).or_default() += 1,
+            Some(Verdict::Lost) | None => {}
+        }
+        Ok(())
+    }
+
+    fn count(&mut self, group: &Group, request: &Request, verdict: Option<Verdict>) {
+        let (client, evidence) = (&group.clients[request.client], &self.evidence);
+        let (site, is_answered) = (client.site, request.outcome == Outcome::Answered);
+        if let Some(path) = &request.path {
+            let seen = self.applications.entry(path.address).or_default();
+            seen.insert(site.workload as u8);
+        }
+        let Some(index) = evidence
+            .spans
+            .iter()
+            .rposition(|span| span.began <= request.began)
+        else {
+            return;
+        };
+        let events = &evidence.spans[index].step.0;
+        // An address that has left its Service is a change in the history, and no outage.
+        if group.is_witness && !events.contains(&Event::Cluster(OnCluster::Renumber)) {
+            self.witnesses
+                .note(site.entrance, request.began, is_answered);
+        }
+        let seconds = silence(client.habit, request);
+        if client.habit == Habit::New && !is_answered {
+            let outage = self.outages.entry((index, group.visitors.name.clone()));
+            outage.or_insert((site, 0.0)).1 += seconds;
+        }
+        if let Some(kind) = &group.kind
+            && events.iter().all(|event| event.is_compared())
+        {
+            // Where the scheduler has put a single pod decides these failures, and the load balancer does not.
+            let is_away = || {
+                site.workload.is_single()
+                    && evidence.away(site.host, request.began - LAG, request.ended + LAG) > 0.0
+            };
+            let is_exempt = matches!(verdict, Some(Verdict::Exempt(_)));
+            let failed = f64::from(!is_answered && !is_exempt && !is_away());
+            let broken = f64::from(verdict.is_some() && !is_exempt);
+            self.losses
+                .add(&events[0].kind(), kind, [failed, broken, failed * seconds]);
         }
     }
 
     /// Compares the failed new requests with their bound, for each step that had ended by `end`.
-    pub(super) fn judge_outages(&mut self, lab: &Lab, end: f64) -> Result<()> {
+    pub(super) fn judge_outages(&mut self, end: f64) -> Result<()> {
         let open = self
             .evidence
             .spans
             .partition_point(|span| span.ended <= end);
         let later = self.outages.split_off(&(open, String::new()));
         for ((step, name), (site, seconds)) in std::mem::replace(&mut self.outages, later) {
-            let span = &self.evidence.spans[step];
-            let bound = bounds::seconds(site, span, &self.evidence);
-            let excess = seconds - bound - NEW_INTERVAL / 2.0;
-            if excess > 0.0 && excess <= bounds::of_reused_addresses(site, span, &self.evidence) {
-                *self
-                    .excused
-                    .entry((Symptom::Outage, excuses::REUSED))
-                    .or_default() += 1;
-                continue;
-            }
-            let closest = self.closest.entry(span.step.0[0].kind()).or_default();
-            if seconds / bound > closest.0 {
-                *closest = (seconds / bound, format!("{}: {name}", span.step));
-            }
-            if excess > 0.0 {
+            let bound = bounds::seconds(site, &self.evidence.spans[step], &self.evidence);
+            // Half of a request's interval allows for rounding.
+            if seconds > bound + 0.1 {
                 let details = format!(
                     "{name} failed for {seconds:.1} s in step {}, and the bound is {bound:.1} s",
                     step + 1
                 );
-                self.harm(lab, "Outage", &details)?;
+                self.harms(Harm::Outage, [details])?;
             }
         }
         Ok(())
     }
 
+    /// MetalLB has made no promises, so its runs only count losses.
+    pub(super) fn harms(
+        &mut self,
+        harm: Harm,
+        cases: impl IntoIterator<Item = String>,
+    ) -> Result<()> {
+        let kind = match harm {
+            _ if self.evidence.setup == Setup::MetalLB => return Ok(()),
+            Harm::Client(promise) => format!("{promise:?}"),
+            other => format!("{other:?}"),
+        };
+        cases
+            .into_iter()
+            .try_for_each(|details| self.harm(&kind, &details))
+    }
+
     /// Prints a step's first harm of each kind, and saves the state of all machines for it.
-    pub(super) fn harm(&mut self, lab: &Lab, kind: &str, details: &str) -> Result<()> {
+    fn harm(&mut self, kind: &str, details: &str) -> Result<()> {
         let number = self.evidence.spans.len();
         let step = self
             .evidence
@@ -136,18 +181,10 @@ impl Report {
         )?;
         if *count == 1 {
             say::note(&format!("HARM in {text}"));
-            for machine in (1..=lab.nodes())
-                .map(plan::node_name)
-                .chain(["client".to_owned()])
-            {
-                let state = run::output(&mut netns::exec(
-                    &lab.namespace_of(&machine)?,
-                    ["sh", "-c", EVIDENCE],
-                ));
-                files::write(
-                    &folder.join(machine + ".txt"),
-                    state.unwrap_or_else(|error| error.sentence()),
-                )?;
+            for (machine, namespace) in &self.machines {
+                let state = run::output(&mut netns::exec(namespace, ["sh", "-c", EVIDENCE]));
+                let state = state.unwrap_or_else(|error| error.sentence());
+                files::write(&folder.join(format!("{machine}.txt")), state)?;
             }
         }
         Ok(())
@@ -160,80 +197,27 @@ impl Report {
             .count()
     }
 
-    /// Prints the report, and fails if there was harm.
-    pub(super) fn finish(&self) -> Result<()> {
-        let mut lines = self.table().lines();
-        for (share, which) in self.closest.values().filter(|(share, _)| *share > 0.5) {
-            lines.push(format!("{:.0} % of the bound in {which}", 100.0 * share));
-        }
-        for ((symptom, limit), count) in &self.excused {
-            lines.push(format!("{count:>5} × {symptom:?}, excused: {limit}"));
-        }
-        lines.extend(
-            self.harms
-                .values()
-                .map(|(first, count)| format!("{count:>5} × HARM in {first}")),
-        );
+    /// Prints the report, and returns the number of harms and of losses beyond MetalLB's.
+    pub(super) fn finish(&self, metallb: Option<&[Losses; 2]>) -> Result<usize> {
+        let mut lines = self.losses.lines(metallb.map_or(&[], |runs| runs));
+        let exemptions = self.exemptions.iter();
+        lines.extend(exemptions.map(|(why, count)| format!("{count:>5} × not compared: {why:?}")));
+        let worse = metallb.map_or_default(|runs| self.losses.worse_than(runs));
+        lines.extend(worse.iter().map(|case| format!("WORSE in {case}")));
+        let harms = self.harms.values();
+        lines.extend(harms.map(|(first, count)| format!("{count:>5} × HARM in {first}")));
         let steps = Vec::from_iter(self.evidence.spans.iter().map(|span| span.step.to_string()));
-        let events: usize = self
-            .evidence
-            .spans
-            .iter()
-            .map(|span| span.step.0.len())
-            .sum();
-        let (harms, reused, substituted) =
-            (self.harms.len(), self.reused_addresses(), self.substituted);
         lines.push(format!("to repeat: --events {}", steps.join(",")));
-        lines.push(format!("{events} events, {harms} harms; {reused} pod addresses reused, {substituted} answers from substitutes"));
+        lines.push(format!(
+            "{} steps, {} harms, {} losses beyond MetalLB's; {} pod addresses reused",
+            steps.len(),
+            self.harms.len(),
+            worse.len(),
+            self.reused_addresses()
+        ));
         lines.iter().for_each(|line| say::print(line));
         files::write(&self.folder.join("report.txt"), lines.join("\n") + "\n")?;
-        ensure!(
-            harms == 0,
-            "there was harm; {} has the evidence",
-            self.folder.display()
-        );
-        Ok(())
-    }
-
-    /// A step of several events counts for its first.
-    fn table(&self) -> Table {
-        let mut kinds: BTreeMap<String, Vec<[usize; 4]>> = BTreeMap::new();
-        for (step, counts) in &self.requests {
-            kinds
-                .entry(self.evidence.spans[*step].step.0[0].kind())
-                .or_default()
-                .push(*counts);
-        }
-        let mut table = Table::new(
-            1,
-            &[
-                "new requests",
-                "steps",
-                "replicas: failed",
-                "sent",
-                "one pod: failed",
-                "sent",
-                "worst, of its bound",
-            ],
-        );
-        for (kind, steps) in kinds {
-            let sums = (0..4).map(|column| {
-                steps
-                    .iter()
-                    .map(|counts| counts[column])
-                    .sum::<usize>()
-                    .to_string()
-            });
-            let (share, _) = self.closest.get(&kind).cloned().unwrap_or_default();
-            let worst = format!("{:.0} %", 100.0 * share);
-            table.row(
-                [kind, steps.len().to_string()]
-                    .into_iter()
-                    .chain(sums)
-                    .chain([worst])
-                    .collect(),
-            );
-        }
-        table
+        files::write_json(&self.folder.join("losses.json"), &self.losses)?;
+        Ok(self.harms.len() + worse.len())
     }
 }

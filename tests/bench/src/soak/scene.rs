@@ -10,8 +10,12 @@ use ferrolb_lab::lab::Lab;
 use ferrolb_lab::observe;
 use serde_json::{Value, json};
 
-use super::events::Workload::{self, Broker, Cart, Db, Game, Media, Shop, Traefik, Wiki};
+use super::balancers::VLAN_POOL;
+use super::events::Workload::{
+    self, Broker, Cart, Db, Dns, Game, Mail, Media, Shop, Traefik, Wiki,
+};
 use super::events::name;
+use super::evidence::Setup;
 use super::work::kubectl;
 use crate::client::apply;
 use crate::ingress::site::{self, Balancer};
@@ -21,21 +25,44 @@ const LABEL: &str = "app.kubernetes.io/name";
 /// Set to false, it makes Traefik name the address that it has dialled. A substitute has another address.
 const PASS_HOST: &str = "traefik.ingress.kubernetes.io/service.passhostheader";
 
+/// Both load balancers read MetalLB's annotations.
+pub(super) const SHARING_KEY: &str = "metallb.io/allow-shared-ip";
+const REQUESTED_IPS: &str = "metallb.io/loadBalancerIPs";
+
+/// How a Service is exposed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Exposure {
+    Cluster,
+    Local,
+    /// With policy `Cluster`, on the nodes' second NIC.
+    Vlan,
+}
+
 /// The external address of a Service.
 pub(super) struct Entrance {
     pub(super) workload: Workload,
-    pub(super) policy: &'static str,
+    pub(super) exposure: Exposure,
     pub(super) ip: Ipv4Addr,
     /// Only the proxy has both families.
     pub(super) ipv6: Option<IpAddr>,
+}
+
+impl Exposure {
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::Cluster => "cluster",
+            Self::Local => "local",
+            Self::Vlan => "vlan",
+        }
+    }
 }
 
 impl Workload {
     pub(super) fn replicas(self) -> u8 {
         match self {
             Shop => 3,
-            Traefik | Cart | Db => 2,
-            Wiki | Media | Broker | Game => 1,
+            Traefik | Cart | Db | Dns => 2,
+            Wiki | Media | Broker | Game | Mail => 1,
         }
     }
 
@@ -48,7 +75,7 @@ impl Workload {
     pub(super) fn front(self) -> Self {
         match self {
             Traefik | Shop | Wiki | Cart | Db => Traefik,
-            Media | Broker | Game => self,
+            Media | Broker | Game | Dns | Mail => self,
         }
     }
 
@@ -60,11 +87,17 @@ impl Workload {
             Media => 8096,
             Broker => 1883,
             Game => 19132,
+            Dns => 5300,
+            Mail => 2525,
         }
+    }
+
+    fn is_udp(self) -> bool {
+        matches!(self, Game | Dns)
     }
 }
 
-pub(super) fn deploy(lab: &Lab) -> Result<Vec<Entrance>> {
+pub(super) fn deploy(lab: &Lab, setup: Setup) -> Result<Vec<Entrance>> {
     let proxy = planned::site::proxy()?;
     Balancer::FerroLB.deploy(lab, &["traefik", "visitors"], || site::apply(lab, &proxy))?;
     let applications = Workload::value_variants()
@@ -75,29 +108,41 @@ pub(super) fn deploy(lab: &Lab) -> Result<Vec<Entrance>> {
         lab,
         &json!({"apiVersion": "v1", "kind": "List", "items": items}),
     )?;
+    let both = [Traefik, Media, Broker, Game]
+        .into_iter()
+        .flat_map(|workload| {
+            [Exposure::Cluster, Exposure::Local].map(|exposure| (workload, exposure))
+        });
     let mut entrances = Vec::new();
-    for workload in [Traefik, Media, Broker, Game] {
-        for policy in ["Cluster", "Local"] {
-            let name = format!("{}-{}", name(workload), policy.to_lowercase());
-            let mut service = service(&name, workload);
-            service["metadata"]["labels"] = service["spec"]["selector"].clone();
-            service["spec"]["type"] = json!("LoadBalancer");
-            service["spec"]["externalTrafficPolicy"] = json!(policy);
-            service["metadata"]["annotations"] = json!({"ferrolb.io/allow-shared-ip": name});
-            if workload == Traefik {
-                service["spec"]["ipFamilyPolicy"] = json!("RequireDualStack");
-            }
-            apply(lab, &service)?;
-            let ip = observe::wait_for_ip(lab, NAMESPACE, &name)?;
-            if workload == Game {
-                apply(lab, &tcp_twin(service, ip))?;
-            }
-            let ips = observe::external_ips(lab, NAMESPACE, &name)?;
+    for (workload, exposure) in both.chain([(Dns, Exposure::Cluster), (Traefik, Exposure::Vlan)]) {
+        let name = format!("{}-{}", name(workload), exposure.name());
+        apply(lab, &load_balancer(&name, workload, exposure, &name))?;
+        let ip = observe::wait_for_ip(lab, NAMESPACE, &name)?;
+        let ips = observe::external_ips(lab, NAMESPACE, &name)?;
+        let ipv6 = ips.into_iter().find(IpAddr::is_ipv6);
+        entrances.push(Entrance {
+            workload,
+            exposure,
+            ip,
+            ipv6,
+        });
+        let share = |partner: &str, workload| {
+            let mut service = load_balancer(partner, workload, exposure, &name);
+            service["metadata"]["annotations"][REQUESTED_IPS] = json!(ip);
+            service["spec"]["ports"][0]["protocol"] = json!("TCP");
+            apply(lab, &service)
+        };
+        if workload == Game {
+            share(&format!("{name}-tcp"), Game)?;
+        }
+        // Without forwarding, and with MetalLB, `Local` Services can share an address only if their pods stay together.
+        if (workload, exposure, setup) == (Traefik, Exposure::Local, Setup::Forwarding) {
+            share("mail", Mail)?;
             entrances.push(Entrance {
-                workload,
-                policy,
+                workload: Mail,
+                exposure,
                 ip,
-                ipv6: ips.into_iter().find(IpAddr::is_ipv6),
+                ipv6: None,
             });
         }
     }
@@ -105,15 +150,23 @@ pub(super) fn deploy(lab: &Lab) -> Result<Vec<Entrance>> {
     Ok(entrances)
 }
 
-/// A second Service, which shares the address of a UDP Service.
-fn tcp_twin(mut service: Value, ip: Ipv4Addr) -> Value {
-    let metadata = &mut service["metadata"];
-    metadata["name"] = json!(format!(
-        "{}-tcp",
-        metadata["name"].as_str().unwrap_or_default()
-    ));
-    metadata["annotations"]["ferrolb.io/loadBalancerIPs"] = json!(ip);
-    service["spec"]["ports"][0]["protocol"] = json!("TCP");
+fn load_balancer(name: &str, workload: Workload, exposure: Exposure, sharing_key: &str) -> Value {
+    let mut service = service(name, workload);
+    let mut annotations = json!({SHARING_KEY: sharing_key});
+    match (workload, exposure) {
+        (_, Exposure::Vlan) => annotations["metallb.io/address-pool"] = json!(VLAN_POOL),
+        (Traefik, _) => service["spec"]["ipFamilyPolicy"] = json!("RequireDualStack"),
+        _ => {}
+    }
+    if exposure == Exposure::Local {
+        service["spec"]["externalTrafficPolicy"] = json!("Local");
+        if matches!(workload, Traefik | Mail) {
+            annotations["ferrolb.io/allow-shared-ip-other-pods"] = json!("true");
+        }
+    }
+    service["metadata"]["annotations"] = annotations;
+    service["metadata"]["labels"] = service["spec"]["selector"].clone();
+    service["spec"]["type"] = json!("LoadBalancer");
     service
 }
 
@@ -134,7 +187,7 @@ fn pods(workload: Workload) -> Value {
             "name": name, "image": "ferrolb.local/visitors:1", "args": [format!("-address=:{port}"), "-resolve=db"],
             "env": [{"name": "POD_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}}],
             "resources": {"requests": {"cpu": "50m"}},
-            "readinessProbe": (workload != Game).then(|| json!({"tcpSocket": {"port": port}})),
+            "readinessProbe": (!workload.is_udp()).then(|| json!({"tcpSocket": {"port": port}})),
             "lifecycle": (workload == Cart).then(|| json!({"preStop": {"sleep": {"seconds": 5}}})),
         }],
     });
@@ -143,7 +196,7 @@ fn pods(workload: Workload) -> Value {
         json!({"replicas": workload.replicas(), "selector": selector, "template": template});
     match workload {
         Db => spec["serviceName"] = json!(name),
-        Broker | Game => spec["strategy"] = json!({"type": "Recreate"}),
+        Broker | Game | Mail => spec["strategy"] = json!({"type": "Recreate"}),
         _ => {}
     }
     let kind = if workload == Db {
@@ -155,7 +208,7 @@ fn pods(workload: Workload) -> Value {
 }
 
 fn service(service: &str, workload: Workload) -> Value {
-    let protocol = if workload == Game { "UDP" } else { "TCP" };
+    let protocol = if workload.is_udp() { "UDP" } else { "TCP" };
     let port = json!({"name": "main", "port": workload.port(), "protocol": protocol});
     object(
         "v1",

@@ -1,11 +1,16 @@
-//! Decides whether a client was harmed, or whether a known limit explains what it saw. Pure.
+//! Decides whether a client has seen a broken promise, or only a loss that MetalLB must judge. Pure.
 
-use super::evidence::Evidence;
-use super::excuses::{self, Case, Excuse, PINNED, SUBSTITUTE, Site, is_substitute};
+use std::net::{IpAddr, SocketAddrV4};
+
+use super::events::Workload::{self, Traefik};
+use super::events::{Event, OnCluster, OnNode};
+use super::evidence::{Evidence, LAG, Setup};
 use crate::ingress::records::{Outcome, Path, Request};
 
 /// Seconds without an answer. After a death, the grace time and TCP's retransmissions take up to 14.
-const HANG: f64 = 20.0;
+const FROZEN: f64 = 20.0;
+/// The seconds that a client needs to notice a break and to connect again.
+const RECONNECT: f64 = 4.0;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Habit {
@@ -20,20 +25,51 @@ pub(super) enum Habit {
     Udp,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Symptom {
+/// What a client visits.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Site {
+    pub(super) workload: Workload,
+    /// The name of each pod that may answer begins with this.
+    pub(super) host: &'static str,
+    pub(super) entrance: IpAddr,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Verdict {
+    /// One case fails the run.
+    Broken(Promise),
+    /// A connection or session has ended, and the comparison counts it.
+    Lost,
+    /// The report counts the case, and the comparison does not.
+    Exempt(Exemption),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Promise {
+    /// Another application or member has answered.
     WrongAnswer,
-    Hang,
-    Break,
-    /// Failed new requests beyond their bound.
-    Outage,
+    FrozenStream,
+    /// A connection to a single pod has broken, although that pod and its node have lived.
+    SinglePodBreak,
+    /// A TCP connection has broken, although no node has failed.
+    NeedlessBreak,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Exemption {
+    /// The first trade: a pause beyond the grace time resets the connections to that node's replicas.
+    ResetInLongPause,
+    /// The second trade: a node's pause moves the UDP sessions of replicas.
+    UdpSessionInPause,
+    /// The pod or the proxy of the connection has ended, which no load balancer prevents.
+    PodEnded,
+    /// The wrong pod has the very address that Traefik has dialled, so no rule has redirected the connection.
+    DialledByProxy,
 }
 
 #[derive(Debug, Clone)]
 pub(super) struct Answer {
     at: f64,
-    /// The first answer with this connection and this path.
-    opened: f64,
     connection: Option<String>,
     path: Path,
 }
@@ -44,12 +80,8 @@ enum State {
     Waiting {
         since: f64,
     },
-    /// The connection or session of the last answer has ended.
-    Broken {
-        since: f64,
-    },
-    /// Reported once, until the next answer.
-    Hanging,
+    /// The connection or session of the last answer has had its verdict.
+    Ended,
 }
 
 #[derive(Debug, Clone)]
@@ -58,8 +90,12 @@ pub(super) struct Client {
     pub(super) habit: Habit,
     pub(super) last: Option<Answer>,
     state: State,
-    /// The start of the first failed request since the last answer.
-    failing_since: f64,
+}
+
+impl Habit {
+    pub(super) fn keeps_connection(self) -> bool {
+        !matches!(self, Self::New | Self::Burst | Self::Sticky | Self::Udp)
+    }
 }
 
 impl Client {
@@ -69,185 +105,131 @@ impl Client {
             habit,
             last: None,
             state: State::Served,
-            failing_since: 0.0,
         }
     }
 
-    pub(super) fn may_be_pinned(&self) -> bool {
-        self.habit == Habit::SamePort && self.state != State::Served
-    }
-
-    /// A symptom without an excuse is harm.
-    pub(super) fn judge(
-        &mut self,
-        request: &Request,
-        evidence: &Evidence,
-    ) -> Option<(Symptom, Option<Excuse>)> {
-        let Some(path) = request
-            .path
-            .as_ref()
-            .filter(|_| request.outcome == Outcome::Answered)
-        else {
+    pub(super) fn judge(&mut self, request: &Request, evidence: &Evidence) -> Option<Verdict> {
+        let (Some(path), Outcome::Answered) = (&request.path, request.outcome) else {
             return self.judge_failure(request, evidence);
         };
-        let same = (self.last.as_ref())
-            .filter(|last| last.connection == request.connection && last.path == *path);
-        let answer = Answer {
+        let was_intact = std::mem::replace(&mut self.state, State::Served) != State::Ended;
+        let last = self.last.replace(Answer {
             at: request.began,
-            opened: same.map_or(request.began, |last| last.opened),
             connection: request.connection.clone(),
             path: path.clone(),
-        };
-        let was_intact = matches!(self.state, State::Served | State::Waiting { .. });
-        self.state = State::Served;
+        });
         if !path.pod.starts_with(self.site.host) {
-            let excuse = self.case(&answer, request, evidence).of_wrong_answer(path);
-            self.last = Some(answer);
-            return Some((Symptom::WrongAnswer, excuse));
+            let dialled = path.host.parse::<SocketAddrV4>();
+            return Some(if dialled.is_ok_and(|pod| *pod.ip() == path.address) {
+                Verdict::Exempt(Exemption::DialledByProxy)
+            } else {
+                Verdict::Broken(Promise::WrongAnswer)
+            });
         }
-        let last = self.last.replace(answer)?;
+        let last = last.filter(|_| was_intact)?;
         let has_changed = match self.habit {
             Habit::New | Habit::Burst => false,
             Habit::Sticky => last.path.pod != path.pod,
             Habit::Udp => last.path != *path,
             _ => last.connection != request.connection,
         };
-        (was_intact && has_changed)
-            .then(|| (Symptom::Break, self.excuse_break(&last, request, evidence)))
+        has_changed.then(|| self.judge_break(&last, request.ended, evidence))
     }
 
-    fn judge_failure(
-        &mut self,
-        request: &Request,
-        evidence: &Evidence,
-    ) -> Option<(Symptom, Option<Excuse>)> {
+    fn judge_failure(&mut self, request: &Request, evidence: &Evidence) -> Option<Verdict> {
         let last = self.last.as_ref()?;
-        let (since, is_intact) = match self.state {
-            State::Served => {
-                self.failing_since = request.began;
-                (request.began, true)
+        let since = match self.state {
+            _ if !self.habit.keeps_connection() || request.connection != last.connection => {
+                return None;
             }
-            State::Waiting { since } => (since, true),
-            State::Broken { since } => (since, false),
-            State::Hanging => return None,
+            State::Ended => return None,
+            State::Served => request.began,
+            State::Waiting { since } => since,
         };
-        let has_ended =
-            self.habit != Habit::Udp && request.is_break() && request.connection == last.connection;
-        // A reset ends an excused hang, so that the next connection's failures are judged by themselves.
-        if has_ended
-            && self.habit != Habit::SamePort
-            && request.ended - self.failing_since >= HANG
-            && !is_intact
-        {
-            self.failing_since = request.ended;
-            self.state = State::Broken {
-                since: request.ended,
-            };
+        if request.is_break() {
+            self.state = State::Ended;
+            return Some(self.judge_break(last, request.ended, evidence));
+        }
+        // An HTTP status shows that the connection works.
+        if request.outcome != Outcome::Timeout {
+            self.state = State::Served;
             return None;
         }
-        if is_intact {
+        // TCP doubles its intervals, so a client can wait twice as long as the only pod was away.
+        let away = evidence.away(self.site.host, since - LAG, request.ended);
+        if request.ended - since < FROZEN.max(2.0 * away + RECONNECT) {
             self.state = State::Waiting { since };
-            if has_ended {
-                self.state = State::Broken {
-                    since: request.ended,
-                };
-                return Some((Symptom::Break, self.excuse_break(last, request, evidence)));
-            }
-        }
-        if request.ended - since < HANG {
             return None;
         }
-        let excuse = (self.excuse_hang(last, request, evidence))
-            .or_else(|| self.excuse_unlucky(last, request, since, evidence));
-        if excuse == Some(PINNED) {
-            // The pod's absence need not explain this time too.
-            self.failing_since = request.ended;
-        }
-        self.state = match excuse {
-            Some(_) => State::Broken {
-                since: request.ended,
-            },
-            None => State::Hanging,
+        self.state = State::Ended;
+        // A node without power sends nothing, and a rule can reset only a client that sends.
+        let has_booted =
+            |(_, address): (_, IpAddr)| evidence.has_met(address, last.at, OnNode::boots);
+        let is_unreachable = self.habit == Habit::Listener && self.hops(&last.path).any(has_booted);
+        Some(if is_unreachable || evidence.setup != Setup::Forwarding {
+            Verdict::Lost
+        } else {
+            Verdict::Broken(Promise::FrozenStream)
+        })
+    }
+
+    fn judge_break(&self, last: &Answer, until: f64, evidence: &Evidence) -> Verdict {
+        let has_met = |address, is_meant| evidence.has_met(address, last.at, is_meant);
+        let pods = || {
+            self.hops(&last.path)
+                .filter_map(|(pod, address)| Some((pod?, address)))
         };
-        Some((Symptom::Hang, excuse))
-    }
-
-    fn excuse_break(
-        &self,
-        last: &Answer,
-        request: &Request,
-        evidence: &Evidence,
-    ) -> Option<Excuse> {
-        let case = self.kept_case(last, request, evidence);
-        (case.of_break())
-            .or(case
-                .of_moved_session()
-                .filter(|_| self.habit == Habit::Sticky))
-            .or(case.of_new_source().filter(|_| self.habit == Habit::Udp))
-            .or((self.habit != Habit::Http2 && is_substitute(&last.path)).then_some(SUBSTITUTE))
-    }
-
-    fn excuse_hang(&self, last: &Answer, request: &Request, evidence: &Evidence) -> Option<Excuse> {
-        let case = self.case(last, request, evidence);
-        let keeps_connection = self.keeps_connection(last, request);
-        let only_listens = keeps_connection && self.habit == Habit::Listener;
-        (case
-            .of_single_pod(self.failing_since)
-            .filter(|_| !only_listens))
-        .or(case
-            .of_sticky_hang()
-            .filter(|_| self.habit == Habit::Sticky))
-        .or(case
-            .of_same_port(request.ended - HANG)
-            .filter(|_| self.habit == Habit::SamePort))
-        .or(case
-            .of_missing_reset(only_listens)
-            .or(case.of_move(self.failing_since))
-            .filter(|_| keeps_connection))
-    }
-
-    fn excuse_unlucky(
-        &self,
-        last: &Answer,
-        request: &Request,
-        since: f64,
-        evidence: &Evidence,
-    ) -> Option<Excuse> {
-        let case = self.kept_case(last, request, evidence);
-        let requests = (since.min(request.began), request.began);
-        case.of_unlucky_requests(requests, self.keeps_connection(last, request))
-    }
-
-    fn keeps_connection(&self, last: &Answer, request: &Request) -> bool {
-        (matches!(self.state, State::Waiting { .. })
-            || (request.connection.is_some() && request.connection == last.connection))
-            && !matches!(
-                self.habit,
-                Habit::New | Habit::Burst | Habit::Sticky | Habit::Udp
-            )
-    }
-
-    /// The case with only those hops that the client's connection or session depends on.
-    fn kept_case<'a>(&self, last: &Answer, request: &Request, evidence: &'a Evidence) -> Case<'a> {
-        let mut case = self.case(last, request, evidence);
+        let any_event = |is_meant: &dyn Fn(Event) -> bool| evidence.events(last.at).any(is_meant);
+        let (is_single, forwards) = (
+            self.site.workload.front().is_single(),
+            evidence.setup == Setup::Forwarding,
+        );
+        let has_ended = pods().any(|(pod, address)| {
+            has_met(address, OnNode::boots)
+                || evidence.has_stopped(pod, address, last.at, until + LAG)
+        });
+        let has_paused_replica = pods()
+            .any(|(pod, address)| !pod.is_single() && has_met(address, OnNode::outlasts_grace));
+        let has_pause =
+            any_event(&|event| matches!(event, Event::Node(kind, _) if kind.pause().is_some()));
+        let has_cause = any_event(&|event| match event {
+            Event::Node(kind, _) if kind.boots() || kind.outlasts_grace() => true,
+            // Without forwarding, a move breaks connections, and these events move addresses.
+            Event::Node(OnNode::Drain, _)
+            | Event::Rollout(Traefik)
+            | Event::Scale(Traefik)
+            | Event::Cluster(OnCluster::EditServices) => !forwards,
+            _ => false,
+        });
         match self.habit {
-            // A cookie names only the pod, and HTTP/2 ends at the proxy.
-            Habit::Sticky => case.hops.truncate(1),
-            Habit::Http2 if last.path.forwarded.is_some() => drop(case.hops.remove(0)),
-            _ => {}
+            _ if has_ended => Verdict::Exempt(Exemption::PodEnded),
+            Habit::Udp if forwards && has_pause && !is_single => {
+                Verdict::Exempt(Exemption::UdpSessionInPause)
+            }
+            Habit::Udp | Habit::Sticky => Verdict::Lost,
+            _ if any_event(&|event| event == Event::Cluster(OnCluster::Renumber)) => Verdict::Lost,
+            _ if is_single => Verdict::Broken(Promise::SinglePodBreak),
+            _ if forwards && has_paused_replica => Verdict::Exempt(Exemption::ResetInLongPause),
+            _ if has_cause => Verdict::Lost,
+            _ => Verdict::Broken(Promise::NeedlessBreak),
         }
-        case
     }
 
-    fn case<'a>(&self, last: &Answer, request: &Request, evidence: &'a Evidence) -> Case<'a> {
-        Case {
-            evidence,
-            site: self.site,
-            hops: excuses::hops(self.site.workload, &last.path),
-            opened: last.opened,
-            since: last.at,
-            until: request.ended,
-        }
+    /// What the connection or session depends on: the pod, the proxy, and a node that has masqueraded it.
+    fn hops(&self, path: &Path) -> impl Iterator<Item = (Option<Workload>, IpAddr)> {
+        let proxy = path.forwarded.map(|_| Traefik);
+        // A cookie names only the pod, and HTTP/2 ends at the proxy.
+        let (skipped, taken) = match self.habit {
+            Habit::Sticky => (0, 1),
+            Habit::Http2 if proxy.is_some() => (1, 2),
+            _ => (0, 3),
+        };
+        let hops = [
+            (Some(self.site.workload), path.address.into()),
+            (proxy, (*path.peer.ip()).into()),
+        ];
+        let source = path.forwarded.map(|source| (None, source));
+        hops.into_iter().chain(source).skip(skipped).take(taken)
     }
 }
 

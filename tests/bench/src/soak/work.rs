@@ -6,24 +6,35 @@ use std::time::Duration;
 
 use anyhow::{Result, anyhow};
 use ferrolb_lab::lab::{ControlPlane, FailureMode, Lab};
-use ferrolb_lab::pauses::Pause;
+use ferrolb_lab::pauses::{Pause, SPEAKERS};
 use ferrolb_lab::progress::Stderr;
-use ferrolb_lab::{files, firewall, plan, run, servers, tools, wait};
+use ferrolb_lab::{files, firewall, plan, servers, tools, wait};
+use nix::sys::signal::Signal;
 use serde_json::json;
 
-use super::events::{Event, OnCluster, OnNode, REUSING, STAGGER, Step, Workload, name};
+use super::balancers::{USUAL_RANGE, configure};
+use super::events::{
+    EDIT_TIME, Event, OnCluster, OnNode, STAGGER, Step, WATCH_LAG, Workload, name,
+};
+use super::evidence::Setup;
 use super::scene::NAMESPACE;
+use crate::busy::starving::busy_pod;
 use crate::ingress::site::BOOT_TIMEOUT;
 use crate::pause::pause;
 use crate::planned::pods;
-use crate::testbed::SYSTEM;
+
+/// The speakers of both load balancers are on the host network, and only they use the API server's ClusterIP from there.
+const LAGGING: &str = "add table ip lag; add chain ip lag output { type filter hook output priority raw; }; \
+    add rule ip lag output ip daddr 10.96.0.1 drop";
 
 /// Starts the events two seconds apart, and returns when all pods are back.
-pub(super) fn run(lab: &Lab, step: &Step) -> Result<()> {
+pub(super) fn run(lab: &Lab, setup: Setup, step: &Step) -> Result<()> {
     let before = pods::list(lab)?;
     thread::scope(|scope| {
         let start = |(&event, index)| {
-            scope.spawn(move || rest(u64::from(STAGGER) * index).and_then(|()| happen(lab, event)))
+            scope.spawn(move || {
+                rest(u64::from(STAGGER) * index).and_then(|()| happen(lab, setup, event))
+            })
         };
         let threads = Vec::from_iter(step.0.iter().zip(0_u64..).map(start));
         threads
@@ -59,9 +70,7 @@ fn delete_ended_pods(lab: &Lab) -> Result<()> {
 /// Makes the plugin host-local start over at a node's lowest free pod address.
 pub(super) fn reuse_addresses(lab: &Lab) -> Result<()> {
     let forget = ["rm", "-f", "/var/lib/cni/networks/lab/last_reserved_ip.0"];
-    Ok(REUSING
-        .into_iter()
-        .try_for_each(|node| lab.node(node).exec(forget).map(drop))?)
+    Ok((1..=lab.nodes()).try_for_each(|node| lab.node(node).exec(forget).map(drop))?)
 }
 
 pub(super) fn rest(seconds: u64) -> Result<()> {
@@ -79,8 +88,10 @@ pub(super) fn kubectl(lab: &Lab, words: &str) -> Result<()> {
     })?)
 }
 
-fn happen(lab: &Lab, event: Event) -> Result<()> {
+fn happen(lab: &Lab, setup: Setup, event: Event) -> Result<()> {
     match event {
+        Event::Node(OnNode::Hang, _) if setup != Setup::Forwarding => Ok(()),
+        Event::Cluster(OnCluster::Renumber) if setup == Setup::MetalLB => Ok(()),
         Event::Rollout(Workload::Db) => kubectl(lab, "rollout restart statefulset/db"),
         Event::Rollout(workload) => kubectl(
             lab,
@@ -99,7 +110,7 @@ fn happen(lab: &Lab, event: Event) -> Result<()> {
             rest(2)
         }),
         Event::Node(kind, node) => on_node(lab, kind, node),
-        Event::Cluster(kind) => on_cluster(lab, kind),
+        Event::Cluster(kind) => on_cluster(lab, setup, kind),
     }
 }
 
@@ -110,14 +121,11 @@ fn on_node(lab: &Lab, kind: OnNode, node: u8) -> Result<()> {
         lab.heal(node)?;
         Ok(firewall::route(lab, node)?)
     };
+    let pause_time = Duration::from_secs(kind.pause().unwrap_or_default().into());
     match kind {
         OnNode::Drain => {
-            kubectl(
-                lab,
-                &format!(
-                    "drain node-{node} --ignore-daemonsets --delete-emptydir-data --timeout=90s"
-                ),
-            )?;
+            let flags = "--ignore-daemonsets --delete-emptydir-data --timeout=90s";
+            kubectl(lab, &format!("drain node-{node} {flags}"))?;
             kubectl(lab, &format!("uncordon node-{node}"))?;
         }
         OnNode::Reboot => {
@@ -128,12 +136,22 @@ fn on_node(lab: &Lab, kind: OnNode, node: u8) -> Result<()> {
         OnNode::Shutdown => off(FailureMode::Shutdown, 5)?,
         OnNode::PowerCut => off(FailureMode::Power, 15)?,
         OnNode::Outage => off(FailureMode::Power, 65)?,
-        OnNode::Pause | OnNode::LongPause => {
-            let seconds = kind.pause().unwrap_or_default().into();
-            Pause::Machine.of(lab, node, Duration::from_secs(seconds))?;
+        OnNode::Pause | OnNode::LongPause => Pause::Machine.of(lab, node, pause_time)?,
+        OnNode::Unplug => Pause::Carrier.of(lab, node, pause_time)?,
+        OnNode::Stall => Pause::Speaker.of(lab, node, Duration::from_secs(3))?,
+        OnNode::Busy => busy_pod(lab, node, "coredns", Duration::from_secs(10))?,
+        OnNode::Hang => {
+            lab.node(node)
+                .signal(&["ferrolb-forwarder"], Signal::SIGSTOP)?;
+            rest(20)?;
+        }
+        OnNode::Lag => {
+            lab.node(node).exec(["nft", LAGGING])?;
+            rest(WATCH_LAG.into())?;
+            lab.node(node).exec(["nft", "delete table ip lag"])?;
         }
         OnNode::Crash => {
-            lab.kill(&format!("speaker-{node}"))?;
+            lab.node(node).signal(&SPEAKERS, Signal::SIGKILL)?;
             rest(2)?;
         }
         OnNode::Kubelet => {
@@ -150,7 +168,15 @@ fn on_node(lab: &Lab, kind: OnNode, node: u8) -> Result<()> {
     Ok(())
 }
 
-fn on_cluster(lab: &Lab, kind: OnCluster) -> Result<()> {
+fn on_cluster(lab: &Lab, setup: Setup, kind: OnCluster) -> Result<()> {
+    let edit = |name, range| {
+        [(name, range), ("lan", USUAL_RANGE)]
+            .into_iter()
+            .try_for_each(|(name, range)| {
+                configure(lab, setup, name, range)?;
+                rest(EDIT_TIME.into())
+            })
+    };
     match kind {
         OnCluster::EditServices => {
             kubectl(
@@ -171,15 +197,12 @@ fn on_cluster(lab: &Lab, kind: OnCluster) -> Result<()> {
             }
             kubectl(lab, "delete service extra")
         }
-        OnCluster::EditPools => {
-            let usual = files::read(&tools::checkout().join("config/samples/pool.yaml"))?;
-            let edited = usual
-                .replace("0.240-", "0.235-")
-                .replace("name: lan", "name: home");
-            [edited, usual].iter().try_for_each(|pools| {
-                run::with_input(lab.kubectl_command().args(["apply", "-f-"]), pools)?;
-                rest(3)
-            })
+        OnCluster::EditPools => edit("home", "10.77.0.235-10.77.0.250"),
+        OnCluster::Renumber => edit("lan", "10.77.0.220-10.77.0.230"),
+        OnCluster::Rollback | OnCluster::Upgrade if setup == Setup::MetalLB => {
+            let all = "deployment/controller daemonset/speaker -n metallb-system";
+            kubectl(lab, &format!("rollout restart {all}"))?;
+            kubectl(lab, &format!("rollout status {all} --timeout=15s"))
         }
         OnCluster::Rollback => {
             let manifests = tools::release(tools::PREVIOUS_RELEASE, &Stderr::new())?.manifests;
@@ -187,24 +210,30 @@ fn on_cluster(lab: &Lab, kind: OnCluster) -> Result<()> {
             let parts =
                 json!({"resources": ["../lab"], "components": ["../source/deploy/no-forwarding"]});
             files::write_json(&overlay.join("kustomization.yaml"), &parts)?;
-            install(lab, &manifests, &overlay)
+            install(lab, setup, &manifests, &overlay)
         }
         OnCluster::Upgrade => {
             let manifests = tools::checkout().join("deploy");
-            install(lab, &manifests, &manifests.join("overlays/no-forwarding"))
+            install(
+                lab,
+                setup,
+                &manifests,
+                &manifests.join("overlays/no-forwarding"),
+            )
         }
         OnCluster::Rest => rest(60),
     }
 }
 
-/// Applies the kustomization that leaves forwarding as it is.
-fn install(lab: &Lab, with_forwarding: &Path, without_forwarding: &Path) -> Result<()> {
-    let path = "-ojsonpath={..containers[*].name}";
-    let containers = lab.kubectl(["-n", SYSTEM, "get", "daemonset/ferrolb-speaker", path])?;
-    let folder = if containers.contains("forwarder") {
-        with_forwarding
-    } else {
-        without_forwarding
+fn install(
+    lab: &Lab,
+    setup: Setup,
+    with_forwarding: &Path,
+    without_forwarding: &Path,
+) -> Result<()> {
+    let folder = match setup {
+        Setup::Forwarding => with_forwarding,
+        Setup::NoForwarding | Setup::MetalLB => without_forwarding,
     };
     lab.kubectl(["apply", "-k", &folder.to_string_lossy()])?;
     Ok(lab.wait_for_ferrolb(BOOT_TIMEOUT)?)

@@ -44,14 +44,20 @@ impl Crowd {
                 doing: "set the options of a packet socket".to_owned(),
                 source,
             })?;
+        let crowd = Self { socket, size };
         let pairs = (0..size).flat_map(|number| ips.iter().map(move |ip| (number, *ip)));
         for (sent, (number, ip)) in pairs.enumerate() {
-            frames::put(&socket, &frames::frame(REQUEST, addresses(number), ip));
+            crowd.ask(number, ip);
             if sent % 10 == 9 {
                 std::thread::sleep(GAP);
             }
         }
-        Ok(Self { socket, size })
+        Ok(crowd)
+    }
+
+    /// Lets one phone resolve an address.
+    pub fn ask(&self, phone: u32, ip: Ipv4Addr) {
+        frames::put(&self.socket, &frames::frame(REQUEST, addresses(phone), ip));
     }
 
     /// Waits until each phone has heard that each of `ips` is on another node than `former`. Returns when the

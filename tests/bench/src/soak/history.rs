@@ -1,0 +1,118 @@
+//! Checks FerroLB's history against the clients of the single pods. Pure.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::ops::Range;
+
+use ferrolb_api::history::{Fact, What};
+
+use crate::say::clock;
+
+/// The seconds at each end of an outage in which a client may be served, because kube-proxy and the speakers learn of
+/// a change at different times.
+const EDGE: f64 = 2.0;
+/// The seconds of one silence that the history may lack. It does not see kube-proxy's delay, or a pod's exit before
+/// Kubernetes does.
+const UNSEEN: f64 = 5.0;
+
+/// When each request to an address began, and whether it was answered.
+#[derive(Debug, Default)]
+pub(super) struct Witnesses(BTreeMap<IpAddr, Vec<(f64, bool)>>);
+
+fn time(fact: &Fact) -> Range<f64> {
+    let seconds = |millis| millis as f64 / 1e3;
+    seconds(fact.began)..fact.end.time().map_or(f64::INFINITY, seconds)
+}
+
+fn is_outage(fact: &Fact, address: IpAddr) -> bool {
+    matches!(fact.what, What::Down { ip, .. } if ip == address)
+}
+
+fn is_move(fact: &Fact, address: IpAddr) -> bool {
+    matches!(&fact.what, What::Moves { first, .. } if first.iter().any(|moved| moved.ip == address))
+}
+
+impl Witnesses {
+    pub(super) fn note(&mut self, ip: IpAddr, began: f64, is_answered: bool) {
+        self.0.entry(ip).or_default().push((began, is_answered));
+    }
+
+    /// The outages that the history has invented, and the silences that it has missed.
+    pub(super) fn contradictions(&mut self, facts: &[Fact]) -> Vec<String> {
+        let mut found = Vec::new();
+        for (&ip, requests) in &mut self.0 {
+            requests.sort_by(|a, b| a.0.total_cmp(&b.0));
+            // An entry with repeats spans the time between its outages too.
+            let outages = facts
+                .iter()
+                .filter(|fact| is_outage(fact, ip) && fact.repeats.is_none());
+            for outage in outages.map(time) {
+                let core = outage.start + EDGE..outage.end - EDGE;
+                let served = requests
+                    .iter()
+                    .find(|(at, is_answered)| *is_answered && core.contains(at));
+                found.extend(served.map(|(at, _)| {
+                    format!("{ip} answered at {}, in a recorded outage", clock(*at))
+                }));
+            }
+            let known = facts
+                .iter()
+                .filter(|fact| is_outage(fact, ip) || is_move(fact, ip));
+            let known = Vec::from_iter(known.map(time));
+            for silence in requests.split(|(_, is_answered)| *is_answered) {
+                let unknown = silence
+                    .array_windows()
+                    .filter(|[(at, _), _]| !known.iter().any(|time| time.contains(at)));
+                let seconds: f64 = unknown.map(|[(at, _), (next, _)]| next - at).sum();
+                if seconds > UNSEEN {
+                    let began = clock(silence[0].0);
+                    found.push(format!(
+                        "the history lacks {seconds:.1} s of the silence of {ip} from {began}"
+                    ));
+                }
+            }
+        }
+        found
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ferrolb_api::history::{End, Lack};
+
+    use super::*;
+
+    #[test]
+    fn an_invented_outage_and_a_missed_one_contradict_the_client() {
+        let ip = [10, 77, 0, 240].into();
+        let mut witnesses = Witnesses::default();
+        for second in (0..60).rev() {
+            witnesses.note(ip, second.into(), !(20..40).contains(&second));
+        }
+        for (host, began, ended, contradictions) in [
+            (240, 20, 40, 0),
+            (240, 19, 37, 0),
+            (240, 20, 30, 1),
+            (240, 20, 45, 1),
+            (241, 20, 40, 1),
+            (240, 0, 10, 2),
+        ] {
+            let fact = Fact {
+                began: began * 1_000,
+                end: End::At(ended * 1_000),
+                repeats: None,
+                what: What::Down {
+                    service: "sites/media".to_owned(),
+                    ip: [10, 77, 0, host].into(),
+                    lack: Lack::Pod,
+                },
+            };
+            let found = witnesses.contradictions(&[fact]);
+            assert_eq!(
+                found.len(),
+                contradictions,
+                "{host} {began} {ended}: {found:?}"
+            );
+        }
+    }
+}
