@@ -11,7 +11,7 @@ folder=$2
 root=$folder/root
 SYSTEM=systemd-sysv,udev,dbus,kmod,initramfs-tools,apparmor,systemd-resolved,libnss-resolve,ufw,docker.io
 LAB=conntrack,curl,iproute2,iputils-arping,mount,nftables,procps
-NETWORKS=ipset,iptables,jq
+NETWORKS=ipset,iptables,iputils-ping,jq
 
 rm -rf --one-file-system "$folder"
 mkdir -p "$folder"
