@@ -171,7 +171,11 @@ impl Objects {
         let created = api(self.client.clone())
             .create(&PostParams::default(), &object)
             .await;
-        created.map(drop).context("cannot create an object")
+        match created {
+            // A busy API server can store an object and still ask the client to repeat its request.
+            Err(kube::Error::Api(status)) if status.is_already_exists() => Ok(()),
+            other => other.map(drop).context("cannot create an object"),
+        }
     }
 }
 

@@ -9,7 +9,6 @@ use ferrolb_lab::{firewall, forwarding, metallb, tools};
 use serde_json::{Value, json};
 
 use super::evidence::Setup;
-use super::work::kubectl;
 use crate::client::apply;
 use crate::testbed::{SYSTEM, Testbed};
 
@@ -36,10 +35,7 @@ pub(super) fn up(setup: Setup, control_plane: ControlPlane) -> Result<Testbed> {
             let copy = lab.dirs().file(metallb::MANIFEST);
             metallb::install(lab, &copy, &pools("lan", USUAL_RANGE), &Stderr::new())?;
             // A control plane apart from the nodes cannot reach a pod behind flannel.
-            kubectl(
-                lab,
-                "delete validatingwebhookconfiguration metallb-webhook-configuration",
-            )?;
+            lab.kubectl(["delete", "validatingwebhookconfigurations", "--all"])?;
         }
     }
     configure(lab, setup, "lan", USUAL_RANGE)?;

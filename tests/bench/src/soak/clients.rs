@@ -30,6 +30,17 @@ enum Visitor {
     OnVlan,
 }
 
+impl Visitor {
+    fn machine(self) -> &'static str {
+        match self {
+            Self::Laptop | Self::LaptopOnIpv6 => "client",
+            Self::Phone => PHONE,
+            Self::BehindRouter => OUTSIDE,
+            Self::OnVlan => INSIDE,
+        }
+    }
+}
+
 #[rustfmt::skip]
 const VISITS: [(Visitor, Workload, &str, &[Habit]); 16] = [
     (Visitor::Laptop, Shop, "shop", &[New, Burst, Http2, WebSocket, Listener, Idle]),
@@ -88,27 +99,18 @@ pub(super) fn start(
             };
             let route = Route {
                 name: entrance.exposure.name(),
-                from: lab.namespace_of(match visitor {
-                    Visitor::Laptop | Visitor::LaptopOnIpv6 => "client",
-                    Visitor::Phone => PHONE,
-                    Visitor::BehindRouter => OUTSIDE,
-                    Visitor::OnVlan => INSIDE,
-                })?,
+                from: lab.namespace_of(visitor.machine())?,
                 to: (site.entrance, entrance.workload.port()).into(),
             };
             for &habit in habits {
                 let (clients, _, flags) = program(habit);
                 let name = format!("{visitor:?}, {host}, {habit:?}");
-                let visitors = Visitors::start(
-                    &name,
-                    Kind {
-                        clients,
-                        host,
-                        flags,
-                    },
-                    &route,
-                    logs,
-                )?;
+                let program = Kind {
+                    clients,
+                    host,
+                    flags,
+                };
+                let visitors = Visitors::start(&name, program, &route, logs)?;
                 groups.push(Group {
                     log: File::open(&visitors.log)?,
                     visitors,
@@ -124,9 +126,9 @@ pub(super) fn start(
             }
         }
     }
-    groups
-        .iter()
-        .try_for_each(|group| group.visitors.wait_until_served())?;
+    for group in &groups {
+        group.visitors.wait_until_served()?;
+    }
     Ok(groups)
 }
 

@@ -6,8 +6,6 @@ use std::ops::Range;
 
 use ferrolb_api::history::{Fact, What};
 
-use crate::say::clock;
-
 /// The seconds at each end of an outage in which a client may be served, because kube-proxy and the speakers learn of
 /// a change at different times.
 const EDGE: f64 = 2.0;
@@ -51,9 +49,9 @@ impl Witnesses {
                 let served = requests
                     .iter()
                     .find(|(at, is_answered)| *is_answered && core.contains(at));
-                found.extend(served.map(|(at, _)| {
-                    format!("{ip} answered at {}, in a recorded outage", clock(*at))
-                }));
+                found.extend(
+                    served.map(|(at, _)| format!("{ip} answered at {at:.1}, in a recorded outage")),
+                );
             }
             let known = facts
                 .iter()
@@ -65,9 +63,9 @@ impl Witnesses {
                     .filter(|[(at, _), _]| !known.iter().any(|time| time.contains(at)));
                 let seconds: f64 = unknown.map(|[(at, _), (next, _)]| next - at).sum();
                 if seconds > UNSEEN {
-                    let began = clock(silence[0].0);
+                    let began = silence[0].0;
                     found.push(format!(
-                        "the history lacks {seconds:.1} s of the silence of {ip} from {began}"
+                        "the history lacks {seconds:.1} s of the silence of {ip} from {began:.1}"
                     ));
                 }
             }

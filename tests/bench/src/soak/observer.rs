@@ -103,14 +103,11 @@ impl<'a> Observer<'a> {
         }
         // A request belongs to the step in which it began.
         report.judge_outages(end - 2.0 * LAG)?;
-        let is_contested = |watcher: &Watcher| {
-            observed::contested(&watcher.since(Instant::now() - OVERLAP)) >= OVERLAP_REQUESTS
-        };
-        let contested = self
-            .owners
-            .iter()
-            .filter(|(_, watcher)| is_contested(watcher));
-        report.harms(Harm::TwoOwners, contested.map(|(ip, _)| ip.to_string()))?;
+        for (ip, watcher) in &self.owners {
+            if observed::contested(&watcher.since(Instant::now() - OVERLAP)) >= OVERLAP_REQUESTS {
+                report.harms(Harm::TwoOwners, [ip.to_string()])?;
+            }
+        }
         report.harms(Harm::ShutPort, self.switch.look()?)?;
         report.harms(Harm::TwoServices, self.census.doubles())
     }
