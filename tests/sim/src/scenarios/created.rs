@@ -8,7 +8,6 @@ use rand_xorshift::XorShiftRng;
 
 use crate::harness::fault::Fault;
 use crate::harness::host::Freeze;
-use crate::harness::net::RARE;
 use crate::harness::replay::{ensure, on_seeds, within};
 use crate::harness::scene;
 use crate::harness::world::World;
@@ -45,16 +44,25 @@ fn create(world: &mut World, rng: &mut XorShiftRng) {
     }
 }
 
+/// A probe for an IPv6 address looks like any client's request. So only gossip parts two speakers that take such an
+/// address at the same moment.
 #[test]
 fn a_new_ip_has_one_owner_however_late_a_node_learns_of_it() {
     on_seeds(5, |seed| {
         let mut rng = XorShiftRng::seed_from_u64(seed);
         let mut world = World::settled(3, 1, seed);
         create(&mut world, &mut rng);
+        let created = world.now - world.start;
         world.run(Duration::from_secs(2));
         ensure(&world, world.each_has_owners(1), "an IP has no owner")?;
         let none = Duration::from_millis(LATEST) + scene::INITIAL_PROBE + ONE;
-        within(&world, RARE, none)
+        let ipv4 = world.taken.iter().filter(|taken| taken.ip.is_ipv4());
+        ensure(
+            &world,
+            ipv4.count() <= IPS / 2,
+            "two speakers have taken an IPv4 address",
+        )?;
+        within(&world, created + scene::INITIAL_PROBE + ONE, none)
     });
 }
 
