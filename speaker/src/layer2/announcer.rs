@@ -255,7 +255,7 @@ impl Announcer {
         std::mem::take(&mut self.announced)
     }
 
-    /// Counts a frame of the caller, if no broadcast waits for the rate and the rate allows that frame. Call this after
+    /// Counts a frame of the caller, if the rate allows that frame and no broadcast could be sent instead. Call this after
     /// [`due`](Self::due).
     pub fn spare(&mut self, now: Instant) -> bool {
         let is_allowed =

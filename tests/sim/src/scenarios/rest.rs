@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use ferrolb_speaker::layer2::arp_budget::MAX_PACED;
 use ferrolb_speaker::layer2::election::Cause;
 
 use crate::harness::fault::Fault;
@@ -50,6 +51,8 @@ fn a_node_at_rest_sends_at_most_five_arp_or_ndp_frames_a_second() {
     for (stations, ips, faults) in cases {
         on_seeds(1, |seed| {
             let mut world = World::settled(stations, ips, seed);
+            // The repeats of ARP wait for room on the port, which takes up to a second more for each of a node's IPs.
+            world.run(Duration::from_secs((ips / stations).min(MAX_PACED) as u64));
             faults.iter().for_each(|fault| world.apply(*fault));
             // After a takeover an IP is announced again for nine seconds.
             world.run(Duration::from_secs(12));
