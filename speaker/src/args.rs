@@ -139,7 +139,7 @@ pub struct Args {
 
     /// The switch's limit of ARP frames per second and port, 15 or more, or 0 if the switch has no limit. The speaker
     /// slows its probes and announcements to stay below it. Without the flag, the probes of other
-    /// nodes, all repeats and the announcements to single clients stay below 15.
+    /// nodes and the announcements to single clients stay below 15, and the repeats for up to 32 addresses wait for room.
     #[arg(long, env = "FERROLB_ARP_LIMIT", value_parser = arp_limit)]
     pub arp_limit: Option<u16>,
 

@@ -222,7 +222,7 @@ impl Plan {
     }
 
     /// The node that has got all new connections needs no search: each SYN has replaced the closed entry of its port.
-    /// But when a peer returns, this node may be the one that was away, and may have missed some connections.
+    /// But when a peer seems to return, this node may have been cut off itself, and may have missed some connections.
     fn note_move(&self, ip: IpAddr, before: &Address, after: &Address, changes: &mut Changes) {
         let has_lost_peer = !changes.left.is_empty();
         let got_all = before.owner == Some(Hop::Here) && before.route.spread.is_none();
