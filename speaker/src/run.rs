@@ -33,7 +33,7 @@ use crate::gossip::SecretKeys;
 use crate::host::interfaces::{Links, Patterns, active_bond};
 use crate::host::strict_arp_watch::{self, SETTINGS};
 use crate::host::{links, proxy_watch};
-use crate::k8s::{self, Update, Watches};
+use crate::k8s::{self, Refreshes, Update, Watches};
 use crate::keys::StartKeys;
 use crate::layer2::io::counters::WireCounters;
 use crate::layer2::io::port::{self, PortChecks};
@@ -133,7 +133,7 @@ async fn start(
     let links = watch_links(&exclude, process.links_runtime, tasks, done);
 
     let answers = LastAnswers::register(SPEAKER, metrics, process.readiness)?;
-    let (updates, relist) = spawn_watches(process, &answers, tasks)?;
+    let (updates, refreshes) = spawn_watches(process, &answers, tasks)?;
     let secret = watch_secret(process, answers.of("gossip keys"), tasks);
     let failures = answers.failures();
     let counters = SpeakerMetrics::register(metrics)?;
@@ -160,7 +160,7 @@ async fn start(
     let engine = Engine::new(Parts {
         settings: args.agent(generation(), checkpoint.former.as_ref(), has_bond),
         checkpoint,
-        relist,
+        refreshes,
         gossip_address: (args.gossip_address, args.gossip_port).into(),
         forwarding: args.forwarding(),
         gossip,
@@ -226,14 +226,15 @@ fn spawn_watches(
     process: Process<'_>,
     answers: &LastAnswers,
     tasks: &mut Tasks,
-) -> Result<(mpsc::Receiver<Update>, watch::Sender<Instant>), Error> {
+) -> Result<(mpsc::Receiver<Update>, Refreshes), Error> {
     let ignored = metrics::ignored_objects(process.metrics)?;
     let (update, updates) = mpsc::channel(UPDATES);
-    let relist = watch::Sender::new(Instant::now());
+    let refreshes = Refreshes::default();
     let watches = Watches {
         client: process.client,
         updates: update,
-        relist: relist.subscribe(),
+        refreshes: &refreshes,
+        recovery: process.recovery,
         answers,
         ignored: &ignored,
         readiness: process.readiness,
@@ -242,7 +243,7 @@ fn spawn_watches(
     };
     let args = process.args;
     watches.spawn(tasks, &args.common.namespace, args.common.installation());
-    Ok((updates, relist))
+    Ok((updates, refreshes))
 }
 
 /// The keys in the Secret, each time they change.

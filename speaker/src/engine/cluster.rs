@@ -189,6 +189,7 @@ impl ClusterState {
             Update::Access(_)
             | Update::Failing(_)
             | Update::Listed(_)
+            | Update::Resumed(_)
             | Update::Frontend(_)
             | Update::Route(..)
             | Update::Ignoring(_)

@@ -132,6 +132,7 @@ impl Forwarding {
             k8s::Update::Route(kind, change) => agent.routes_changed(kind, change),
             k8s::Update::Ignoring(ignores) => agent.objects_ignored(ignores),
             k8s::Update::Backends(change) => agent.slices_changed(change, Instant::now()),
+            k8s::Update::Resumed(at) => agent.watches_resumed(at, Instant::now()),
             k8s::Update::Uninstalled(is_uninstalled) => {
                 enabled.is_uninstalled = is_uninstalled;
                 enabled.has_news = true;

@@ -33,6 +33,7 @@ impl Engine {
             | Update::Route(..)
             | Update::Ignoring(_)
             | Update::Backends(_)
+            | Update::Resumed(_)
             | Update::Uninstalled(_) => {
                 return self.forwarding.updated(update);
             }

@@ -24,7 +24,6 @@ use ferrolb_core::key::NodeName;
 use ferrolb_core::proxy::ProxyHealth;
 use ferrolb_eligibility::ServiceView;
 use thiserror::Error;
-use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use self::checkpoint::Checkpointer;
@@ -37,9 +36,11 @@ use self::recorder::Recorder;
 use self::report::ReportSources;
 pub use self::report::Reporter;
 use self::state::StatePage;
+use crate::forwarding::agent::ForwardingAgent;
 use crate::gossip::Gossip;
 use crate::history::Witness;
 use crate::host::neighbours::neighbours;
+use crate::k8s::Refreshes;
 use crate::layer2::agent::{Agent, Leaving};
 use crate::layer2::io::port::PortChecks;
 use crate::layer2::io::responder::Wire;
@@ -72,7 +73,7 @@ pub enum EngineError {
 pub struct Engine {
     agent: Agent,
     cluster: ClusterState,
-    relist: watch::Sender<Instant>,
+    refreshes: Refreshes,
     links: LocalLinks,
     peer_search: Option<PeerSearch>,
     gossip: Gossip,
@@ -109,7 +110,7 @@ impl Engine {
             ),
             agent: Agent::new(parts.settings, Instant::now()),
             cluster: ClusterState::new(parts.node_filter, parts.gossip_address),
-            relist: parts.relist,
+            refreshes: parts.refreshes,
             links: LocalLinks::new(parts.exclude, parts.gossip_address.ip()),
             peer_search: None,
             gossip: parts.gossip,
@@ -256,6 +257,10 @@ impl Engine {
         let mut touched = self.agent.take_touched();
         let state = self.agent.state();
         self.forwarding.update(&touched, &state, now);
+        if let Some(request) = self.forwarding.agent().map(ForwardingAgent::resume_request) {
+            let resume = &self.refreshes.resume;
+            resume.send_if_modified(|latest| std::mem::replace(latest, request) != request);
+        }
         if touched.any() {
             self.checkpoint.schedule.changed();
         }

@@ -32,7 +32,7 @@ impl Engine {
                 Output::Hello { link, mac, request } => {
                     self.sent(link, self.wire.send_hello(link, mac, &request));
                 }
-                Output::Relist(at) => self.relist.send_modify(|latest| *latest = at),
+                Output::Relist(at) => self.refreshes.relist.send_modify(|latest| *latest = at),
                 Output::Revision(revision) => self.wire.set_revision(revision),
                 Output::Renew(until) => {
                     self.renewed_until = until;

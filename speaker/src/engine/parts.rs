@@ -15,7 +15,7 @@ use super::report::Reporter;
 use crate::checkpoint::Checkpoint;
 use crate::gossip::{Gossip, View};
 use crate::host::interfaces::{Links, Patterns};
-use crate::k8s::Update;
+use crate::k8s::{Refreshes, Update};
 use crate::layer2::agent::{Agent, Settings};
 use crate::layer2::io::port::PortChecks;
 use crate::layer2::io::responder::{Wire, WireEvents};
@@ -32,8 +32,7 @@ pub struct Parts {
     pub gossip_address: SocketAddr,
     /// None if the pod has no forwarder.
     pub forwarding: Option<crate::forwarding::Settings>,
-    /// Asks the watches for new lists.
-    pub relist: watch::Sender<Instant>,
+    pub refreshes: Refreshes,
     pub gossip: Gossip,
     pub wire: Wire,
     /// Checks whether other speakers and their kernels live.

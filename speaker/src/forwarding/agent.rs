@@ -73,6 +73,18 @@ impl ForwardingAgent {
         self.index.routes_changed(kind, change);
     }
 
+    /// The time at which the watches must have been current, so that this node's proxies can get substitutes.
+    #[must_use]
+    pub const fn resume_request(&self) -> Option<Instant> {
+        self.detours.resume_request
+    }
+
+    /// The watches have passed on all changes up to a [`resume_request`](Self::resume_request).
+    pub fn watches_resumed(&mut self, request: Option<Instant>, now: Instant) {
+        self.index.current_at = request;
+        self.detours.pods.refresh_at(now);
+    }
+
     pub const fn objects_ignored(&mut self, lacks_objects: bool) {
         self.index.objects_ignored(lacks_objects);
     }

@@ -56,6 +56,8 @@ pub(crate) struct Detours {
     /// The rules that the external addresses leave.
     room_for_pods: usize,
     views: Vec<DetourView>,
+    /// The latest start of a node's absence while this node had a proxy.
+    pub(crate) resume_request: Option<Instant>,
     /// The nodes and the terminating endpoints that we have begun to avoid since the last report.
     pub(crate) begun: BTreeMap<DetourCause, usize>,
 }
@@ -79,6 +81,7 @@ impl Detours {
             resets: ResetPlan::default(),
             room_for_pods: MAX_RULES,
             views: Vec::new(),
+            resume_request: None,
             begun: BTreeMap::new(),
         }
     }
@@ -278,6 +281,8 @@ impl Detours {
         let mut substitutes = if proxies.is_empty() || index.lacks_objects {
             Vec::new()
         } else {
+            let latest = self.outage.nodes().map(|node| node.since).max();
+            self.resume_request = self.resume_request.max(latest);
             substitutes::plan(self.me, &entries, index, &mut planner)
         };
         services.extend(

@@ -59,6 +59,8 @@ pub(crate) struct EndpointIndex {
     pub(super) lacks_objects: bool,
     /// Since when the watches have failed.
     pub(super) stale_since: Option<Instant>,
+    /// The index has every change up to this time.
+    pub(super) current_at: Option<Instant>,
 }
 
 impl EndpointIndex {

@@ -14,6 +14,7 @@ mod watches;
 
 pub use ferrolb_cluster::convert::Accepted;
 pub use pods::SpeakerPod;
+pub use relist::Refreshes;
 pub use secret::watch_gossip_keys;
 pub use update::Update;
 pub use watches::Watches;

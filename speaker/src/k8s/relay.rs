@@ -46,6 +46,7 @@ impl Relay {
             | Update::Config(_)
             | Update::Access(_)
             | Update::Failing(_)
+            | Update::Resumed(_)
             | Update::Listed(_) => {
                 vec![update]
             }

@@ -38,4 +38,6 @@ pub enum Update {
     Failing(bool),
     /// The updates so far include every change of eligibility that the API server had at this time.
     Listed(Instant),
+    /// The same for the changes that concern forwarding.
+    Resumed(Option<Instant>),
 }

@@ -1,21 +1,20 @@
 //! The speaker's watches: Services, EndpointSlices, routes and Nodes of the cluster,
 //! and of our own namespace the speaker pods and the accepted configuration.
 
-use std::time::Instant;
-
 use ferrolb_api::objects::Pod;
 use ferrolb_cluster::convert;
 use ferrolb_cluster::watches::{BACKEND_WATCHES, Watched, Watcher};
 use ferrolb_core::class::Installation;
-use ferrolb_runtime::kube::{LastAnswers, Relister, Selection, object_key};
+use ferrolb_runtime::kube::{LastAnswers, Recovery, Relister, Selection, object_key};
 use ferrolb_runtime::metrics::{IntGauge, IntGaugeVec};
 use ferrolb_runtime::ready::Readiness;
 use ferrolb_runtime::tasks::Tasks;
 use kube::{Api, Client};
-use tokio::sync::{mpsc, watch};
+use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
 use super::relay::Relay;
+use super::relist::Refreshes;
 use super::update::Update;
 use super::{access, pods, relist, routes, uninstall};
 use ferrolb_eligibility::ServiceView;
@@ -30,8 +29,8 @@ pub struct Watches<'a> {
     pub client: &'a Client,
     /// Where changes go.
     pub updates: mpsc::Sender<Update>,
-    /// The engine's requests for new lists.
-    pub relist: watch::Receiver<Instant>,
+    pub refreshes: &'a Refreshes,
+    pub recovery: &'a Recovery,
     /// When the API server last answered each watch.
     pub answers: &'a LastAnswers,
     /// Counts the objects for which there is no memory, by watch.
@@ -50,18 +49,7 @@ impl Watches<'_> {
         let ignored =
             [ports, addresses, routes].map(|watch| self.ignored.with_label_values(&[watch]));
         if self.forwards {
-            let ignored = self.ignored.with_label_values(&[routes]);
-            let task = routes::watch(
-                self.client.clone(),
-                self.answers.clone(),
-                ignored,
-                seen.clone(),
-            );
-            tasks.spawn_until(routes, self.cancel, task);
-            let api = Api::namespaced(self.client.clone(), namespace);
-            let speakers = Selection::all().labels(SPEAKER_PODS);
-            let task = uninstall::watch(api, speakers, self.answers.clone(), seen.clone());
-            tasks.spawn_until("DaemonSet", self.cancel, task);
+            self.spawn_for_forwarding(tasks, namespace, &seen);
         }
         tasks.spawn_infallible("relay", relay(relayed, self.updates.clone(), ignored));
         let answers = self.answers.clone();
@@ -79,7 +67,15 @@ impl Watches<'_> {
             relister: None,
         };
         if self.forwards {
+            watcher.relister = Some(Relister::default());
             watcher.backends(installation.clone(), Update::Frontend, Update::Backends);
+            let task = relist::resume(
+                watcher.relister.take().unwrap_or_default(),
+                self.refreshes.resume.subscribe(),
+                self.recovery.clone(),
+                watcher.updates.clone(),
+            );
+            watcher.tasks.spawn_until("resume", self.cancel, task);
         }
         let speakers = Watched {
             what: "speaker pods",
@@ -98,8 +94,29 @@ impl Watches<'_> {
         watcher.nodes(|object| convert::node(&object), Update::Node);
         watcher.accepted(namespace, Update::Config);
         let relister = watcher.relister.unwrap_or_default();
-        let serving = relist::serve(relister, self.relist, watcher.updates);
+        let serving = relist::serve(relister, self.refreshes.relist.subscribe(), watcher.updates);
         tasks.spawn_until("relist", self.cancel, serving);
+    }
+
+    /// Watches the routes, and the speakers' DaemonSet.
+    fn spawn_for_forwarding(
+        &self,
+        tasks: &mut Tasks,
+        namespace: &str,
+        seen: &mpsc::Sender<Update>,
+    ) {
+        let ignored = self.ignored.with_label_values(&[routes::ROUTES]);
+        let task = routes::watch(
+            self.client.clone(),
+            self.answers.clone(),
+            ignored,
+            seen.clone(),
+        );
+        tasks.spawn_until(routes::ROUTES, self.cancel, task);
+        let api = Api::namespaced(self.client.clone(), namespace);
+        let speakers = Selection::all().labels(SPEAKER_PODS);
+        let task = uninstall::watch(api, speakers, self.answers.clone(), seen.clone());
+        tasks.spawn_until("DaemonSet", self.cancel, task);
     }
 }
 

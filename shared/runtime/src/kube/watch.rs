@@ -17,7 +17,7 @@ use kube::api::WatchEvent;
 use kube::{Api, Resource, ResourceExt};
 use serde::de::DeserializeOwned;
 use tokio::sync::oneshot;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 
 use super::budget::MemoryBudget;
 use super::connector::is_dead_host;
@@ -31,6 +31,9 @@ use crate::retry::Backoff;
 
 /// The longest a watch may be silent: the API server should have ended it before.
 const SILENCE: Duration = Duration::from_secs(WATCH_SECONDS as u64 + 5);
+
+/// The API server sends the changes that a watch has missed right after its response, but does not mark their end.
+const CATCH_UP: Duration = Duration::from_millis(50);
 
 /// A watch that ends earlier is not started again without a pause.
 const SHORTEST: Duration = Duration::from_secs(1);
@@ -138,7 +141,8 @@ pub async fn watch_with<K, V, F>(
         let error = tokio::select! {
             Err(error) = source.list_and_watch(&view, &mut sink) => error,
             Some(request) = relist::next(relists.as_mut()) => {
-                (source.version, source.relist) = (None, Some(request));
+                source.version.take_if(|_| request.needs_list);
+                source.relist = Some(request.done);
                 continue;
             }
         };
@@ -164,7 +168,7 @@ struct Source<K, V> {
     budget: MemoryBudget,
     /// This watch's part of [`Limit::evicted`], which several watches may share.
     shown_evicted: i64,
-    /// Confirms the next list to a [`Relister`](super::Relister).
+    /// Confirms the next list, or the resumed watch, to a [`Relister`](super::Relister).
     relist: Option<oneshot::Sender<()>>,
 }
 
@@ -183,12 +187,9 @@ where
             let is_free_again = limit.is_some_and(|limit| self.budget.is_free_again(limit.bytes));
             if self.version.is_none() || is_free_again {
                 let (all, version) = self.list(view).await?;
-                self.version = Some(version);
-                sink(Change::Reset(all)).await;
-                if let Some(request) = self.relist.take() {
-                    // The caller may have stopped waiting.
-                    request.send(()).unwrap_or_default();
-                }
+                self.hand_over([Change::Reset(all)], Some(version), sink)
+                    .await;
+                self.confirm();
             }
             let begun = Instant::now();
             match self.watch(view, sink).await {
@@ -205,6 +206,27 @@ where
             if begun.elapsed() < SHORTEST {
                 return Err(ReadError::Ended);
             }
+        }
+    }
+
+    /// A restart can cancel this. The consumer may then have missed a change, and gets a new list.
+    async fn hand_over<F: Future<Output = ()>>(
+        &mut self,
+        changes: impl IntoIterator<Item = Change<V>>,
+        version: Option<String>,
+        sink: &mut impl FnMut(Change<V>) -> F,
+    ) {
+        self.version = None;
+        for change in changes {
+            sink(change).await;
+        }
+        self.version = version;
+    }
+
+    fn confirm(&mut self) {
+        if let Some(request) = self.relist.take() {
+            // The caller may have stopped waiting.
+            request.send(()).unwrap_or_default();
         }
     }
 
@@ -269,16 +291,29 @@ where
             tracing::info!(watch = self.answer.name(), "watch works again");
         }
         futures::pin_mut!(events);
-        while let Some(event) = within(SILENCE, events.try_next()).await?? {
+        let caught_up = Instant::now() + CATCH_UP;
+        loop {
+            let next = within(SILENCE, events.try_next());
+            let event = if self.relist.is_none() {
+                next.await
+            } else if let Ok(event) = timeout_at(caught_up, next).await {
+                event
+            } else {
+                self.confirm();
+                continue;
+            };
+            let Some(event) = event?? else {
+                return Ok(());
+            };
             self.answer.record_response();
-            let (key, view) = match event {
-                WatchEvent::Added(object) | WatchEvent::Modified(object) => {
-                    self.version = object.resource_version();
-                    (self.key_of(&object), view(object))
-                }
+            let (version, key, view) = match event {
+                WatchEvent::Added(object) | WatchEvent::Modified(object) => (
+                    object.resource_version(),
+                    self.key_of(&object),
+                    view(object),
+                ),
                 WatchEvent::Deleted(object) => {
-                    self.version = object.resource_version();
-                    (self.key_of(&object), None)
+                    (object.resource_version(), self.key_of(&object), None)
                 }
                 WatchEvent::Bookmark(bookmark) => {
                     self.version = Some(bookmark.metadata.resource_version);
@@ -286,11 +321,9 @@ where
                 }
                 WatchEvent::Error(status) => return Err(kube::Error::Api(status).into()),
             };
-            for change in self.changes(key, view) {
-                sink(change).await;
-            }
+            let changes = self.changes(key, view);
+            self.hand_over(changes, version, sink).await;
         }
-        Ok(())
     }
 
     /// The key of an object, by which it gets its room.

@@ -5,7 +5,8 @@
 //! the choice.
 //!
 //! A substitute lasts only while the lost pod's node cannot start a pod. Our watch may lag behind the proxy's, so it
-//! cannot tell us in time that another application has the address.
+//! cannot tell us in time that another application has the address. For the same reason, a substitute begins only when an
+//! API server has confirmed our view after the node's failure.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
@@ -13,6 +14,7 @@ use std::time::Duration;
 
 use ferrolb_cluster::backends::{Backend, NodeId};
 use ferrolb_core::forwarding::{Detour, ServicePort, SpreadBy};
+use ferrolb_core::key::ObjectKey;
 
 use super::listings::Listing;
 use super::outage::{AbsentNode, Outage};
@@ -31,11 +33,14 @@ pub(super) fn plan(
     planner: &mut Planner<'_>,
 ) -> Vec<Detour> {
     let outage = planner.outage;
-    // A node that has outlived our watch may have given its pods' addresses to other applications.
+    // If all API servers have failed, none can confirm our view, but none can have told the proxy more.
+    let api_servers = entries.get(&ObjectKey::new("default", "kubernetes"));
+    let lacks_api =
+        api_servers.is_some_and(|api| api.backends().all(|server| outage.is_lost(server)));
     let is_known = |node: &AbsentNode| {
-        index
-            .stale_since
-            .is_none_or(|stale| node.since <= stale + FAILED_TOGETHER)
+        let is_recent = |stale| node.since <= stale + FAILED_TOGETHER;
+        index.current_at >= Some(node.since)
+            || (lacks_api && index.stale_since.is_none_or(is_recent))
     };
     let mut detours = Vec::new();
     for (_, lost) in outage.addresses.lost() {

@@ -78,7 +78,7 @@ impl Table {
         self.next_refresh = None;
     }
 
-    pub(super) fn refresh_at(&mut self, time: Instant) {
+    pub(crate) fn refresh_at(&mut self, time: Instant) {
         self.next_refresh = Some(time);
         self.planned_for = None;
     }

@@ -63,6 +63,8 @@ struct Node {
     are_ready: bool,
     /// Whether a node whose kernel replies may run its kubelet.
     has_kubelet: bool,
+    /// Whether an API server resumes the watches.
+    has_api_server: bool,
     now: Instant,
 }
 
@@ -77,6 +79,7 @@ impl Node {
             shutting_down: "",
             are_ready: false,
             has_kubelet: false,
+            has_api_server: true,
             members: vec!["b".to_owned(), "c".to_owned()],
             silence: Silence::Long,
             now: Instant::now(),
@@ -140,6 +143,9 @@ impl Node {
         let nodes = self.members.len() + 1;
         (self.lives).judge(self.members.iter(), nodes, signs, addresses, self.now);
         self.lives.follow_kubelets(|_| !self.has_kubelet);
+        if self.has_api_server {
+            self.endpoint_index.current_at = Some(self.now);
+        }
         (self.detours).update(&self.lives, &self.endpoint_index, self.now);
         self.detours
             .avoid_terminating(&self.endpoint_index, self.now);

@@ -55,7 +55,12 @@ impl Forwarding {
         }
         let touched = layer2.take_touched();
         let state = layer2.state();
+        let request = self.agent.resume_request();
         self.agent.poll(&touched, &state, now);
+        if self.agent.resume_request() != request {
+            self.agent.watches_resumed(self.agent.resume_request(), now);
+            self.agent.poll(&touched, &state, now);
+        }
         let scope = match self.updated {
             None => Scope::All,
             Some(last) if now >= last + HEARTBEAT || self.agent.has_changes(&state) => {

@@ -7,12 +7,12 @@ use ferrolb_core::change::Change;
 use ferrolb_core::names::{
     ACCEPTED_CONFIG_MAP, GOSSIP_SECRET, GOSSIP_SECRET_KEY, GOSSIP_SECRET_PREVIOUS, NAMESPACE,
 };
-use ferrolb_runtime::kube::LastAnswers;
+use ferrolb_runtime::kube::{LastAnswers, Recovery};
 use ferrolb_runtime::metrics::Metrics;
 use ferrolb_runtime::ready::Readiness;
 use ferrolb_runtime::tasks::Tasks;
 use ferrolb_speaker::gossip::SecretKeys;
-use ferrolb_speaker::k8s::{Update, Watches, watch_gossip_keys};
+use ferrolb_speaker::k8s::{Refreshes, Update, Watches, watch_gossip_keys};
 use ferrolb_speaker::metrics::ignored_objects;
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
@@ -43,7 +43,8 @@ pub(crate) async fn a_speaker_reads_all_it_needs_with_the_rights_it_is_shipped_w
     let mut tasks = Tasks::default();
     let answers = LastAnswers::register("ferrolb-test", &Metrics::default(), &readiness)?;
     let watches = Watches {
-        relist: tokio::sync::watch::channel(std::time::Instant::now()).1,
+        refreshes: &Refreshes::default(),
+        recovery: &Recovery::default(),
         client: &client,
         updates: sender,
         answers: &answers,
@@ -90,7 +91,8 @@ pub(crate) async fn a_speaker_finds_the_sticky_routes_of_each_kind(
     let (readiness, cancel) = (Readiness::default(), CancellationToken::new());
     let mut tasks = Tasks::default();
     let watches = Watches {
-        relist: watch::channel(std::time::Instant::now()).1,
+        refreshes: &Refreshes::default(),
+        recovery: &Recovery::default(),
         client: &cluster.speaker("node-1").await?,
         updates: sender,
         answers: &LastAnswers::register("ferrolb-test", &Metrics::default(), &readiness)?,

@@ -201,13 +201,42 @@ fn there_is_no_substitute_while_an_object_is_ignored() {
     assert_eq!(node.for_pods(REFRESH, "b"), [CLUSTER_IP, SUBSTITUTE]);
 }
 
+/// A site whose API servers run on these nodes, and do not answer.
+fn with_silent_api_servers(nodes: &str) -> Node {
+    let (mut service, mut servers) = (headless("kubernetes"), slice("kubernetes-1", nodes));
+    service["metadata"]["namespace"] = json!("default");
+    servers["metadata"]["namespace"] = json!("default");
+    for (server, node) in servers["endpoints"]
+        .as_array_mut()
+        .unwrap()
+        .iter_mut()
+        .zip(nodes.bytes())
+    {
+        *server = json!({"addresses": [format!("172.16.0.{}", node - b'a' + 1)]});
+    }
+    let mut node = Node::new(&[proxy(), app(), service], &slices(&[servers]));
+    node.has_api_server = false;
+    node
+}
+
 #[test]
-fn a_node_that_has_outlived_our_watch_gets_no_substitutes() {
+fn a_substitute_waits_until_an_api_server_has_confirmed_the_watch() {
+    let mut node = with_silent_api_servers("abc");
+    node.endpoint_index.current_at = Some(node.now);
+    assert_eq!(node.for_pods(REFRESH, "b"), [CLUSTER_IP]);
+    assert_eq!(node.detours.resume_request, Some(node.now));
+    assert_eq!(node.for_pods(GRACE, "b"), [CLUSTER_IP]);
+    node.endpoint_index.current_at = node.detours.resume_request;
+    assert_eq!(node.for_pods(REFRESH, "b"), [CLUSTER_IP, SUBSTITUTE]);
+}
+
+#[test]
+fn the_only_api_servers_node_gets_substitutes_unless_it_has_outlived_our_watch() {
     for (delay, expected) in [
         (REFRESH, &[CLUSTER_IP, SUBSTITUTE][..]),
         (GRACE * 2, &[CLUSTER_IP]),
     ] {
-        let mut node = site(app(), &[]);
+        let mut node = with_silent_api_servers("b");
         node.endpoint_index.stale_since = Some(node.now);
         assert_eq!(node.for_pods(delay, "b"), expected);
         assert_eq!(node.for_pods(GRACE * 2, "b"), expected);

@@ -29,6 +29,7 @@ pub(crate) fn avoid_a_failed_server(fixture: &Fixture) -> Result<(), Failure> {
     let site = Site::create(fixture)?;
     site.survives_a_pause()?;
     site.a_sticky_route_waits_for_its_pod()?;
+    site.a_hanging_watch_leads_to_no_substitute()?;
     site.survives_a_death(&external, || site.reaches_an_api_server())?;
     fixture.unexpose()
 }
@@ -65,18 +66,41 @@ impl Site<'_> {
 
     /// The control is the pause without the Ingress, in which the proxy gets substitutes.
     fn a_sticky_route_waits_for_its_pod(&self) -> Result<(), Failure> {
-        let lab = &self.fixture.lab;
         let sticky = "--annotation=nginx.ingress.kubernetes.io/affinity=cookie";
         self.fixture
             .kubectl(&format!("create ingress cart --rule=/=app:80 {sticky}"))?;
-        let has_moved = Pause::Frames.during(lab, FAILING, PAUSE, || {
+        let has_moved = self.has_substitute_in_a_pause()?;
+        ensure(!has_moved, || "a sticky session got a substitute".into())?;
+        self.fixture.kubectl("delete ingress cart")?;
+        Ok(expect_ready_for_pauses(&self.fixture.lab)?)
+    }
+
+    /// The speaker gets the API servers' acknowledgements, but none of their data. So it cannot know whether the lost
+    /// pod's address has gone to another application.
+    fn a_hanging_watch_leads_to_no_substitute(&self) -> Result<(), Failure> {
+        let nft = |rules: &str| {
+            self.fixture
+                .on(&plan::node_name(HERE), &format!("nft '{rules}'"))
+        };
+        nft(
+            "add table ip hang; add chain ip hang input { type filter hook input priority 0; }; \
+            add rule ip hang input ct original ip daddr 10.96.0.1 meta length > 80 drop",
+        )?;
+        let has_moved = self.has_substitute_in_a_pause();
+        nft("delete table ip hang")?;
+        ensure(!has_moved?, || {
+            "an unconfirmed watch led to a substitute".into()
+        })?;
+        Ok(expect_ready_for_pauses(&self.fixture.lab)?)
+    }
+
+    fn has_substitute_in_a_pause(&self) -> Result<bool, Failure> {
+        let lab = &self.fixture.lab;
+        Pause::Frames.during(lab, FAILING, PAUSE, || {
             expect_pod_detours(lab, HERE, true)?;
             std::thread::sleep(ANSWER / 2);
             connects(&self.proxy, self.lost[0])
-        })??;
-        ensure(!has_moved, || "a sticky session got a substitute".into())?;
-        self.fixture.kubectl("delete ingress cart")?;
-        Ok(expect_ready_for_pauses(lab)?)
+        })?
     }
 
     /// Runs `meanwhile` during the detour. The Node stays Ready, so a pod's connections to a ClusterIP get no reset.

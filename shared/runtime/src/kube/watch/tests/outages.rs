@@ -22,14 +22,13 @@ async fn starting_server_is_an_outage_and_is_asked_every_two_seconds() {
     }
 }
 
-#[tokio::test(start_paused = true)]
-async fn relist_replaces_a_watch_that_hangs_and_returns_after_the_new_list() {
-    let (client, _) = client(vec![
+/// Runs a watch for a second, in which it lists `old` and then hangs.
+async fn hanging(then: Vec<Answer>) -> (Relister, mpsc::UnboundedReceiver<Change<String>>) {
+    let first = [
         Answer::Complete(list(&["old"], "")),
         Answer::Hangs(String::new()),
-        Answer::Refused(500),
-        Answer::Complete(list(&["new"], "")),
-    ]);
+    ];
+    let (client, _) = client(first.into_iter().chain(then).collect());
     let (mut relister, (sender, mut changes)) = (Relister::default(), mpsc::unbounded_channel());
     tokio::spawn(watch_with(
         WatchOptions {
@@ -47,6 +46,24 @@ async fn relist_replaces_a_watch_that_hangs_and_returns_after_the_new_list() {
     ));
     tokio::time::sleep(Duration::from_secs(1)).await;
     assert_eq!(changes.try_recv(), Ok(reset(&["old"])));
+    (relister, changes)
+}
+
+#[tokio::test(start_paused = true)]
+async fn resume_returns_after_the_missed_changes_and_not_while_the_server_hangs() {
+    let missed = Answer::Hangs(event("DELETED", &map("old", 6)));
+    for (answers, expected) in [(vec![missed], Some(delete("old"))), (Vec::new(), None)] {
+        let (relister, mut changes) = hanging(answers).await;
+        let resumed = tokio::time::timeout(Duration::from_millis(100), relister.resume()).await;
+        assert_eq!(resumed.is_ok(), expected.is_some());
+        assert_eq!(changes.try_recv().ok(), expected);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn relist_replaces_a_watch_that_hangs_and_returns_after_the_new_list() {
+    let answers = vec![Answer::Refused(500), Answer::Complete(list(&["new"], ""))];
+    let (relister, mut changes) = hanging(answers).await;
     let relisted = tokio::time::timeout(Duration::from_secs(1), relister.relist()).await;
     assert_eq!(
         (relisted, changes.try_recv()),
