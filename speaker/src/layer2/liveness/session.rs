@@ -43,6 +43,8 @@ pub(super) struct Schedule {
     pub(super) next: Option<Instant>,
     /// The index of the adjacency for the next probe.
     turn: usize,
+    /// The index of the adjacency on which a trial is due. The trial may have to wait for the budget.
+    trial_turn: Option<usize>,
     /// Where hellos are dropped: when the peer's next request as a witness is due.
     witness_turn: Option<Instant>,
     /// The nonce and time of the latest probes, oldest first.
@@ -207,6 +209,7 @@ impl Session {
             let on_link = adjacencies
                 .iter()
                 .position(|adjacency| adjacency.link == link);
+            self.schedule.trial_turn = on_link;
             self.schedule.turn = on_link.unwrap_or(self.schedule.turn);
         }
         if is_dead && self.schedule.may_retry(now) {

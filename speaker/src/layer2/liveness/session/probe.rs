@@ -43,12 +43,19 @@ impl Session {
             self.arp = ArpProbes::default();
         }
         let needs_arp = self.needs_arp(now);
+        let trial_turn = self
+            .schedule
+            .trial_turn
+            .filter(|at| *at < adjacencies.len());
+        let is_trial = self.fallback.is_trial_due && trial_turn.is_none_or(|at| at == turn);
         let ArpFrames {
             hello: arp_hello,
             request,
-        } = self.arp_frames(needs_arp);
+        } = self.arp_frames(needs_arp, is_trial);
         let has_room = budget.take(usize::from(arp_hello) + usize::from(request), now);
-        self.fallback.is_trial_due &= !has_room;
+        if is_trial && has_room {
+            (self.fallback.is_trial_due, self.schedule.trial_turn) = (false, None);
+        }
         if needs_arp && has_room {
             self.arp.sent(now);
         }
@@ -89,7 +96,7 @@ impl Session {
         }
     }
 
-    fn arp_frames(&self, needs_arp: bool) -> ArpFrames {
+    fn arp_frames(&self, needs_arp: bool, is_trial: bool) -> ArpFrames {
         let is_dead = self.target.role == Role::GossipDead;
         if self.fallback.uses_arp_hellos() {
             let suffices = is_dead || self.arp.count < REQUEST_AFTER;
@@ -102,7 +109,7 @@ impl Session {
         let last_chance = if self.is_filtered() { REQUEST_AFTER } else { 0 };
         let is_last_chance = is_dead && needs_arp && self.arp.count == last_chance;
         ArpFrames {
-            hello: self.fallback.is_trial_due || is_last_chance,
+            hello: is_trial || is_last_chance,
             request: needs_arp,
         }
     }
