@@ -2,6 +2,9 @@
 //!
 //! An owner offers the IP in gossip while its verdict is a move for the pods' sake. The best node with a pod
 //! takes the offer. A move needs both nodes to agree, so a stale view can delay it, but cannot send an IP back and forth.
+//!
+//! Between a single pod and its replacement, the owner offers the IP in advance. The new pod's node then takes the IP
+//! before kube-proxy can lead the returning clients through the owner, on which their connections would depend for good.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -183,10 +186,13 @@ impl Election {
             Verdict::Move(..) | Verdict::Await(_) | Verdict::Elect => None,
         };
         self.following.timers.extend(until.map(|at| (at, ip)));
-        if let Some(workload) = self.following.workloads.get_mut(&ip) {
-            workload.stay = stay;
-        }
-        stay.is_none()
+        self.following
+            .workloads
+            .get_mut(&ip)
+            .is_some_and(|workload| {
+                workload.stay = stay;
+                stay.is_none() || (stay == Some(Stay::NoEligiblePod) && workload.awaits_new_pod())
+            })
     }
 
     /// The owner of an IP, if we should take its offer. A speaker that has exited cannot retract its offers.

@@ -72,6 +72,14 @@ impl Workload {
         self.upset = is_repeated.then_some((Stay::RepeatedFailover, now));
     }
 
+    /// Whether the only pod has ended, so that no client has a connection, and the next pod to serve will be new.
+    pub(super) fn awaits_new_pod(&self) -> bool {
+        let pods = self.placement.pods;
+        pods.serving == PodSet::Empty
+            && matches!(self.former, PodSet::One(..))
+            && ![self.former, PodSet::Several].contains(&pods.listed)
+    }
+
     /// Until when no client can have a connection: the only pod is new, and its predecessors have ended.
     pub(super) fn unused_until(&self) -> Option<Instant> {
         let pods = self.placement.pods;

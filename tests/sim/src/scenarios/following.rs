@@ -188,6 +188,26 @@ fn an_address_follows_its_pod_only_while_all_speakers_do() {
     });
 }
 
+/// Otherwise the owner's kube-proxy may get the first clients, whose connections would then depend on two nodes.
+#[test]
+fn the_node_of_a_replacement_takes_the_address_before_the_owner_knows_of_that_pod() {
+    for (steps, moves) in [
+        ("a0-,", &[1][..]),
+        ("a0-,,b1?", &[1]),
+        ("a0?", &[]),
+        ("a0 c0,", &[]),
+    ] {
+        on_seeds(2, |seed| {
+            let mut app = App::new(size(Mode::Forwarding), seed);
+            app.pods(steps, SECOND);
+            app.list("web", "b1");
+            show_to(&mut app.world, &mut app.policy, [app.nodes[1]]);
+            app.world.run(Duration::from_millis(1));
+            app.expect_moves(moves)
+        });
+    }
+}
+
 #[test]
 fn a_stale_view_delays_a_move_but_never_repeats_it() {
     for stale in 0..3 {
