@@ -7,7 +7,7 @@
 //! or a repeat. The most recently requested IP goes first, because clients use that IP. Otherwise the IP
 //! with the longest outage goes first. Unicast announcements get the part of the rate that is left.
 //!
-//! With few IPs, only the first ARP frame of each is urgent. The others wait until the port has room, so that a switch
+//! With few IPs, only the first ARP frame of a move is urgent. The others wait until the port has room, so that a switch
 //! with ARP inspection leaves it open.
 
 mod defences;
@@ -109,6 +109,8 @@ struct Plan {
     forms: &'static [Form],
     /// How many announcements were made before it.
     made: usize,
+    /// The next frame does not wait for room on the port.
+    is_urgent: bool,
 }
 
 /// The IPs are refreshed in turn.
@@ -147,6 +149,14 @@ impl Announcer {
         self.begin(ip, false, silent_since, now);
     }
 
+    /// Starts announcing an IP that no client is known to have resolved to another node. That is not urgent.
+    pub fn start_new(&mut self, ip: IpAddr, now: Instant) {
+        self.start(ip, now, now);
+        if let Some(Some(plan)) = self.plans.get_mut(&ip) {
+            plan.is_urgent = false;
+        }
+    }
+
     /// Restarts the announcements of an IP that this node already owns, behind the IPs that are being
     /// taken over. An IP that still waits for its first announcement keeps its place.
     pub fn start_again(&mut self, ip: IpAddr, now: Instant) {
@@ -180,6 +190,7 @@ impl Announcer {
             turn,
             forms: Form::of(ip),
             made: 0,
+            is_urgent: true,
         };
         self.schedule(ip, Some(plan));
         if let Some(gap) = self.refresh_gap() {
@@ -288,7 +299,7 @@ impl Announcer {
     fn next_turn(&self, room: usize, now: Instant) -> Option<Turn> {
         let is_urgent = |ip: IpAddr| {
             let plan = self.plans.get(&ip).and_then(Option::as_ref);
-            ip.is_ipv6() || plan.is_some_and(|plan| plan.made == 0 && plan.forms == Form::of(ip))
+            ip.is_ipv6() || plan.is_some_and(|plan| plan.is_urgent)
         };
         let has_room = room > 0 || self.queue.len() > MAX_PACED;
         let mut due = self.queue.iter().take_while(|turn| turn.due <= now);
@@ -319,6 +330,7 @@ impl Announcer {
             },
             forms,
             made,
+            is_urgent: false,
         });
         self.schedule(ip, next);
         Some((ip, *form))

@@ -3,7 +3,7 @@
 //!
 //! The probes of peers always stay below that number. With `--arp-limit`, the probes and announcements
 //! of IPs are paced to fit a share too, and a fifth of the limit is left for replies and for the kernel.
-//! Without that flag, only the first probe and the first announcement of an IP are sent at once. Their repeats and the
+//! Without that flag, only the first probe of an IP and the first announcement of a move are sent at once. The repeats and the
 //! unicast announcements get what all other frames leave.
 //! A budget covers all links, because VLANs share a port.
 
@@ -20,7 +20,7 @@ const WINDOW: Duration = Duration::from_millis(1050);
 /// Unicast announcements fill a window up to this many frames. The rest is for the frames that nobody can foresee.
 const UNICAST_CAP: usize = 12;
 
-/// The repeats of probes and broadcasts stop much sooner. Phones are told first, and a failover also needs room for the
+/// The repeats of probes and announcements stop much sooner. Phones are told first, and a failover also needs room for the
 /// probes of the failed node.
 const REPEAT_CAP: usize = 6;
 
@@ -128,8 +128,9 @@ impl Leftover {
     }
 
     /// Whether a unicast announcement of so many `frames` may be sent.
-    pub fn allows(&mut self, frames: usize, now: Instant) -> bool {
-        self.in_window(now) + frames <= UNICAST_CAP && self.pace.take(UNICAST_PACE, now)
+    pub fn allows(&mut self, frames: usize, is_repeat: bool, now: Instant) -> bool {
+        let cap = if is_repeat { REPEAT_CAP } else { UNICAST_CAP };
+        self.in_window(now) + frames <= cap && self.pace.take(UNICAST_PACE, now)
     }
 
     /// The number of repeats that may be sent.

@@ -70,6 +70,15 @@ impl Prober {
         self.queue.remove(&ip);
     }
 
+    /// The number of IPv4 addresses being probed, unless they are too many to fit any port's limit.
+    #[must_use]
+    pub fn awaited_frames(&self) -> usize {
+        match self.open.len() {
+            ..=MAX_PACED => self.open.keys().filter(|ip| ip.is_ipv4()).count(),
+            _ => 0,
+        }
+    }
+
     /// The IPs to probe now, if the port has `room` for so many ARP frames.
     pub fn due(&mut self, room: usize, now: Instant) -> Vec<IpAddr> {
         // An announcement follows each decision, and cannot wait.

@@ -214,7 +214,7 @@ impl Agent {
         // The IP has a new MAC address, so neighbours must update their caches.
         for ip in moved.into_iter().filter(|ip| answering.contains_key(ip)) {
             self.transmissions
-                .apply(&Action::Announce { ip }, None, now);
+                .apply(&Action::Announce { ip }, None, &self.peers, now);
         }
     }
 
@@ -223,7 +223,8 @@ impl Agent {
     pub(super) fn apply(&mut self, actions: Vec<Action>, now: Instant) {
         for action in actions {
             let last_sign = last_sign(&action, &self.peers, &self.monitoring);
-            self.transmissions.apply(&action, last_sign, now);
+            self.transmissions
+                .apply(&action, last_sign, &self.peers, now);
             let silence = last_sign.filter(|_| is_failover(&action));
             let silence = silence.map(|sign| now.saturating_duration_since(sign));
             self.outputs.note(Note::Action { action, silence });

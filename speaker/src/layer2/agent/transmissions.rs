@@ -58,13 +58,25 @@ impl Transmissions {
 
     /// Starts or stops the frames for an action. For a takeover, `last_sign` is when we last heard
     /// the previous owner.
-    pub(super) fn apply(&mut self, action: &Action, last_sign: Option<Instant>, now: Instant) {
+    pub(super) fn apply(
+        &mut self,
+        action: &Action,
+        last_sign: Option<Instant>,
+        peers: &Peers,
+        now: Instant,
+    ) {
         match action {
             Action::Probe { ip, from, .. } if self.probes_once => self.prober.ask(*ip, *from),
             Action::Probe { ip, from, until } => self.prober.start(*ip, *from, *until),
             Action::TakeOver { ip, cause, .. } => {
-                self.announcer.start(*ip, last_sign.unwrap_or(now), now);
-                self.unicasts.set_moved(*ip, *cause != Cause::Fresh);
+                // An IP that had no owner for a while can still have clients that send to another node.
+                let is_moved = *cause != Cause::Fresh || self.unicasts.adopt(*ip, peers);
+                self.unicasts.set_moved(*ip, is_moved);
+                if is_moved {
+                    self.announcer.start(*ip, last_sign.unwrap_or(now), now);
+                } else {
+                    self.announcer.start_new(*ip, now);
+                }
                 if *cause == Cause::Fresh {
                     self.check_for_proxy(*ip, now);
                 }
@@ -181,8 +193,10 @@ impl Transmissions {
         let arp_frames = |ip: IpAddr| usize::from(ip.is_ipv4()) * links(ip);
         for family in Family::ALL {
             let is_capped = family == Family::V4 && self.unicast_arp == UnicastArp::Capped;
-            while let Some((ip, client)) = self.unicasts.next(family, answering, |ip| {
-                let fits = !is_capped || self.leftover.allows(links(ip), now);
+            while let Some((ip, client)) = self.unicasts.next(family, answering, |ip, is_repeat| {
+                // Each probe in progress may end in an announcement that cannot wait.
+                let frames = links(ip) + self.prober.awaited_frames();
+                let fits = !is_capped || self.leftover.allows(frames, is_repeat, now);
                 fits && self.announcer.spare(now)
             }) {
                 if self.budget.take(arp_frames(ip), now) {

@@ -89,17 +89,19 @@ impl Unicasts {
         round.has_news |= round.announced.insert(ip);
     }
 
-    /// The next client to tell in a family, if the rate `allows` a frame for its IP.
+    /// The next client to tell in a family, if the rate `allows` a frame. That gets the IP, and whether the frame is a repeat.
     pub(super) fn next(
         &mut self,
         family: Family,
         answering: &AnsweredOn,
-        allows: impl FnOnce(IpAddr) -> bool,
+        allows: impl FnOnce(IpAddr, bool) -> bool,
     ) -> Option<(IpAddr, Client)> {
         let round = self.rounds.get_mut(&family)?;
         round.refill(&self.clients);
         while (round.waiting.pop_if(|(ip, _)| !answering.contains_key(ip))).is_some() {}
-        let next = round.waiting.pop_if(|(ip, _)| allows(*ip))?;
+        let next = round
+            .waiting
+            .pop_if(|(ip, _)| allows(*ip, !round.moved.contains(ip)))?;
         if round.moved.contains(&next.0) && !round.waiting.iter().rev().any(|(ip, _)| *ip == next.0)
         {
             round.moved.remove(&next.0);
@@ -117,7 +119,9 @@ impl Unicasts {
         outputs: &mut Outputs,
     ) {
         if self.inherit_at.take_if(|at| *at <= now).is_some() {
-            answering.keys().for_each(|ip| self.adopt(*ip, peers));
+            for ip in answering.keys() {
+                self.adopt(*ip, peers);
+            }
         }
         let has_moved =
             |ip| !answering.contains_key(&ip) && peers.members().claims_on(ip).live.is_some();
@@ -136,15 +140,15 @@ impl Unicasts {
         }
     }
 
-    /// Reads the lists of all other speakers, dead and replaced speakers included.
-    fn adopt(&mut self, ip: IpAddr, peers: &Peers) {
+    /// Reads the lists of all other speakers, dead and replaced speakers included. Returns whether there was any.
+    pub(super) fn adopt(&mut self, ip: IpAddr, peers: &Peers) -> bool {
         let key = gossip_keys::clients_of(ip);
         let view = peers.view();
         let members = view.members.values();
         let others = members.filter(|member| peers.get(&member.node).is_some());
         let speakers = others.chain(&view.former);
-        for list in speakers.filter_map(|member| member.state.get(&key)) {
-            self.clients.adopt(ip, list);
-        }
+        let lists = Vec::from_iter(speakers.filter_map(|member| member.state.get(&key)));
+        lists.iter().for_each(|list| self.clients.adopt(ip, list));
+        !lists.is_empty()
     }
 }

@@ -48,6 +48,15 @@ fn announces_at_once_then_with_gaps_over_a_second_then_slowly() {
 }
 
 #[test]
+fn a_new_ip_waits_for_room_and_then_goes_before_the_repeats() {
+    let (mut announcer, start) = (announcer(0, 2_000), Instant::now());
+    announcer.start(ip(0), start, start);
+    announcer.start_new(ip(1), start);
+    assert_eq!(announcer.due(0, start), [(ip(0), Form::Request)]);
+    assert_eq!(announcer.due(1, start), [(ip(1), Form::Request)]);
+}
+
+#[test]
 fn without_room_only_first_frames_and_ipv6_are_sent_at_once_and_one_repeat_a_second() {
     let (mut announcer, start) = (announcer(0, 2_000), Instant::now());
     let ipv6 = Ipv6Addr::LOCALHOST.into();

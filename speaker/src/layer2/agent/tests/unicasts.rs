@@ -171,6 +171,14 @@ fn unicast_gets_what_broadcasts_and_the_kernel_leave_of_twelve_frames_a_second()
 }
 
 #[test]
+fn the_repeats_to_phones_leave_most_of_the_port_to_the_next_event() {
+    let now = Instant::now();
+    let steps = arp_frames(&mut successor(settings(), 30, now), false, now);
+    let after_first_round = &steps[steps.len() * 3 / 4..];
+    assert!((1..=6).contains(&peak(after_first_round)));
+}
+
+#[test]
 fn without_the_cap_all_phones_are_told_at_once() {
     let now = Instant::now();
     let mut settings = settings();
@@ -191,7 +199,7 @@ fn the_clients_of_a_moved_address_come_before_more_recent_clients_of_other_addre
     let mut round = || {
         unicasts.announced(own, &peers);
         unicasts.announced(IP, &peers);
-        let next = || unicasts.next(ferrolb_core::range::Family::V4, &answering, |_| true);
+        let next = || unicasts.next(ferrolb_core::range::Family::V4, &answering, |_, _| true);
         Vec::from_iter(std::iter::from_fn(next).map(|(ip, _)| ip))
     };
     assert_eq!(round()[..3], [IP; 3]);
