@@ -11,14 +11,20 @@ const BEYOND_ABSENCE: f64 = 2.0;
 const DRAIN: f64 = 4.0;
 /// Without detours and substitutes, requests fail until the marks and the proxies have caught up.
 const WITHOUT_FORWARDING: f64 = 4.0;
+/// After a failure, a phone may wait until the switch's thirty phones have been told.
+const CROWD: f64 = 5.0;
 
 /// The seconds that an event may cost a Service with replicas.
 fn of_event(event: Event) -> f64 {
     match event {
-        Event::Node(kind, _) if kind.boots() || kind.pause().is_some() => 3.0,
+        _ if is_failure(event) => 3.0,
         Event::Node(OnNode::Drain, _) => DRAIN,
         Event::Node(..) | Event::Rollout(_) | Event::Scale(_) | Event::Cluster(_) => 1.0,
     }
+}
+
+fn is_failure(event: Event) -> bool {
+    matches!(event, Event::Node(kind, _) if kind.boots() || kind.pause().is_some())
 }
 
 /// The seconds for which an event keeps any load balancer from knowing where an address belongs.
@@ -33,6 +39,9 @@ fn blind_time(event: Event) -> f64 {
 /// A single pod behind the proxy depends on the proxy's replicas too.
 pub(super) fn seconds(site: Site, span: &Span, evidence: &Evidence) -> f64 {
     let mut seconds = span.step.0.iter().copied().map(blind_time).sum();
+    if site.is_phone && span.step.0.iter().copied().any(is_failure) {
+        seconds += CROWD;
+    }
     if !site.workload.front().is_single() {
         for &event in &span.step.0 {
             // The shop has no `preStop` hook, and the proxy gets no substitute for a terminating pod.

@@ -96,6 +96,7 @@ pub(super) fn start(
                 workload,
                 host,
                 entrance: ipv6.unwrap_or(entrance.ip.into()),
+                is_phone: visitor == Visitor::Phone,
             };
             let route = Route {
                 name: entrance.exposure.name(),

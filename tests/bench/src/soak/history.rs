@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::ops::Range;
 
-use ferrolb_api::history::{Fact, What};
+use ferrolb_api::history::{Fact, Sign, What};
 
 /// The seconds at each end of an outage in which a client may be served, because kube-proxy and the speakers learn of
 /// a change at different times.
@@ -26,8 +26,13 @@ fn is_outage(fact: &Fact, address: IpAddr) -> bool {
     matches!(fact.what, What::Down { ip, .. } if ip == address)
 }
 
-fn is_move(fact: &Fact, address: IpAddr) -> bool {
-    matches!(&fact.what, What::Moves { first, .. } if first.iter().any(|moved| moved.ip == address))
+/// Nobody can tell when a pod ends in a shutdown, so the entry for the shutdown stands for that time.
+fn explains(fact: &Fact, address: IpAddr) -> bool {
+    match &fact.what {
+        What::Moves { first, .. } => first.iter().any(|moved| moved.ip == address),
+        What::Node { signs, .. } => signs.contains(&Sign::Shutdown),
+        _ => is_outage(fact, address),
+    }
 }
 
 impl Witnesses {
@@ -53,10 +58,7 @@ impl Witnesses {
                     served.map(|(at, _)| format!("{ip} answered at {at:.1}, in a recorded outage")),
                 );
             }
-            let known = facts
-                .iter()
-                .filter(|fact| is_outage(fact, ip) || is_move(fact, ip));
-            let known = Vec::from_iter(known.map(time));
+            let known = Vec::from_iter(facts.iter().filter(|fact| explains(fact, ip)).map(time));
             for silence in requests.split(|(_, is_answered)| *is_answered) {
                 let unknown = silence
                     .array_windows()

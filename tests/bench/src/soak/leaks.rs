@@ -24,10 +24,7 @@ pub(super) struct Course {
 
 impl Course {
     pub(super) fn sample(&mut self, lab: &Lab) {
-        if self
-            .sampled_at
-            .is_some_and(|time| time.elapsed() < INTERVAL)
-        {
+        if self.sampled_at > Instant::now().checked_sub(INTERVAL) {
             return;
         }
         self.sampled_at = Some(Instant::now());
@@ -45,32 +42,18 @@ impl Course {
 
     /// The quarters that are compared lie half a life apart.
     pub(super) fn sensitivity(&self) -> String {
-        let longest = self
-            .samples
-            .values()
-            .map(Vec::len)
-            .max()
-            .unwrap_or_default();
+        let longest = self.samples.values().map(Vec::len).max().unwrap_or(0);
         let hours = INTERVAL.as_secs_f64() * longest as f64 / 3600.0;
-        let (_, slack) = COLUMNS[0];
-        format!(
-            "this run would notice a leak of {:.1} MiB an hour; to notice 3 MiB, a process must live for {:.0} minutes",
-            2.0 * slack / hours,
-            2.0 * slack / 3.0 * 60.0
-        )
+        let (unit, slack) = COLUMNS[0];
+        let rate = 2.0 * slack / hours;
+        format!("this run would notice a leak of {rate:.1} {unit} an hour")
     }
 
     /// Compares the medians of the second and the last quarter of each long life.
     pub(super) fn growth(&self) -> Vec<String> {
-        let judged = Vec::from_iter(
-            self.samples
-                .iter()
-                .filter(|(_, samples)| samples.len() >= SAMPLES),
-        );
-        if !judged
-            .iter()
-            .any(|((program, ..), _)| *program == "ferrolb-speaker")
-        {
+        let mut judged = Vec::from_iter(&self.samples);
+        judged.retain(|(_, samples)| samples.len() >= SAMPLES);
+        if !judged.iter().any(|(key, _)| key.0 == "ferrolb-speaker") {
             return vec![
                 "no speaker ran for long enough to show a leak; add minutes, or the event `rest`"
                     .to_owned(),

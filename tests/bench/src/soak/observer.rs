@@ -29,9 +29,10 @@ use crate::wire::watcher::Watcher;
 /// The replies count towards the twelve ARP frames a second that a node allows itself, so faster requests would leave
 /// no room for the announcements to phones.
 const ARP_INTERVAL: Duration = Duration::from_millis(2_500);
-/// Two owners are harm if both answer all requests of this time. After a pause, both answer for a moment.
-const OVERLAP: Duration = Duration::from_millis(5_500);
-const OVERLAP_REQUESTS: usize = 2;
+/// Two owners are harm if both answer all requests of this time. In a move, both can answer one request, and the new
+/// owner's unicast announcement looks like a reply to the previous one.
+const OVERLAP: Duration = Duration::from_secs(8);
+const OVERLAP_REQUESTS: usize = 3;
 /// conntrack keeps a closed connection for two minutes, and the forwarder looks for such entries once a minute.
 const QUIET: Duration = Duration::from_secs(200);
 

@@ -32,6 +32,7 @@ pub(super) struct Site {
     /// The name of each pod that may answer begins with this.
     pub(super) host: &'static str,
     pub(super) entrance: IpAddr,
+    pub(super) is_phone: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -57,7 +58,7 @@ pub(super) enum Promise {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Exemption {
-    /// The first trade: a pause beyond the grace time resets the connections to that node's replicas.
+    /// The first trade: a pause beyond the grace time takes connections and sticky sessions from that node's replicas.
     ResetInLongPause,
     /// The second trade: a node's pause moves the UDP sessions of replicas.
     UdpSessionInPause,
@@ -190,8 +191,11 @@ impl Client {
         });
         let has_paused_replica = pods()
             .any(|(pod, address)| !pod.is_single() && has_met(address, OnNode::outlasts_grace));
-        let has_pause =
-            any_event(&|event| matches!(event, Event::Node(kind, _) if kind.pause().is_some()));
+        let on_node = |is_meant: fn(OnNode) -> bool| {
+            any_event(&|event| matches!(event, Event::Node(kind, _) if is_meant(kind)))
+        };
+        let has_pause = on_node(|kind| kind.pause().is_some());
+        let has_long_pause = on_node(OnNode::outlasts_grace);
         let has_cause = any_event(&|event| match event {
             Event::Node(kind, _) if kind.boots() || kind.outlasts_grace() => true,
             // Without forwarding, a move breaks connections, and these events move addresses.
@@ -205,6 +209,9 @@ impl Client {
             _ if has_ended => Verdict::Exempt(Exemption::PodEnded),
             Habit::Udp if forwards && has_pause && !is_single => {
                 Verdict::Exempt(Exemption::UdpSessionInPause)
+            }
+            Habit::Sticky if forwards && has_long_pause => {
+                Verdict::Exempt(Exemption::ResetInLongPause)
             }
             Habit::Udp | Habit::Sticky => Verdict::Lost,
             _ if any_event(&|event| event == Event::Cluster(OnCluster::Renumber)) => Verdict::Lost,

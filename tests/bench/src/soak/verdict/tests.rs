@@ -17,6 +17,7 @@ fn site(workload: Workload) -> Site {
         workload,
         host: super::super::events::name(workload).leak(),
         entrance: [10, 77, 0, 240].into(),
+        is_phone: false,
     }
 }
 
@@ -98,6 +99,7 @@ fn each_promise_is_broken_by_its_planted_case() {
         (Dns, Udp, "stall:1", Ready, "dns-b 10.78.1.5:80", Some(Lost)),
         (Broker, Udp, "pause:1", Ready, "broker-a 10.78.1.5:81", Some(Lost)),
         (Shop, Sticky, "kubelet:1", Unready, replica, Some(Lost)),
+        (Shop, Sticky, "long-pause:1", Ready, replica, Some(Exempt(ResetInLongPause))),
         (Shop, New, "kubelet:1", Ready, replica, None),
     ];
     for (workload, habit, step, state, result, expected) in cases {
