@@ -19,7 +19,7 @@ use std::ops::Bound;
 use std::time::{Duration, Instant};
 
 use self::defences::Defences;
-use crate::layer2::arp_budget::{ArpLimit, MAX_PACED, UnicastArp};
+use crate::layer2::arp_budget::{ArpLimit, MAX_PACED, UnicastArp, Urgency};
 use crate::layer2::wire::frame::Form;
 use crate::layer2::wire::rate::{Rate, Used};
 
@@ -109,8 +109,8 @@ struct Plan {
     forms: &'static [Form],
     /// How many announcements were made before it.
     made: usize,
-    /// The next frame does not wait for room on the port.
-    is_urgent: bool,
+    /// How long the next frame can wait for room on the port.
+    urgency: Urgency,
 }
 
 /// The IPs are refreshed in turn.
@@ -153,7 +153,7 @@ impl Announcer {
     pub fn start_new(&mut self, ip: IpAddr, now: Instant) {
         self.start(ip, now, now);
         if let Some(Some(plan)) = self.plans.get_mut(&ip) {
-            plan.is_urgent = false;
+            plan.urgency = Urgency::Repeat;
         }
     }
 
@@ -190,7 +190,11 @@ impl Announcer {
             turn,
             forms: Form::of(ip),
             made: 0,
-            is_urgent: true,
+            urgency: if is_known {
+                Urgency::Reminder
+            } else {
+                Urgency::Move
+            },
         };
         self.schedule(ip, Some(plan));
         if let Some(gap) = self.refresh_gap() {
@@ -228,15 +232,18 @@ impl Announcer {
         if self.not_before.is_some_and(|gate| now < gate) {
             return Vec::new();
         }
-        if self
+        let is_overdue = self
             .crowded
-            .is_some_and(|(since, _)| now >= since + LONGEST_WAIT)
-        {
-            room = room.max(1);
-        }
+            .is_some_and(|(since, _)| now >= since + LONGEST_WAIT);
         let mut frames = Vec::new();
-        while let Some(turn) = self.next_turn(room, now)
-            && self.used.take(self.rate, now)
+        while let Some(turn) = self.next_turn(
+            if is_overdue && frames.is_empty() {
+                usize::MAX
+            } else {
+                room
+            },
+            now,
+        ) && self.used.take(self.rate, now)
         {
             self.queue.remove(&turn);
             room = room.saturating_sub(turn.ip.is_ipv4().into());
@@ -297,13 +304,13 @@ impl Announcer {
 
     /// The first turn that is due, and does not have to wait for room.
     fn next_turn(&self, room: usize, now: Instant) -> Option<Turn> {
-        let is_urgent = |ip: IpAddr| {
+        let fits = |ip: IpAddr| {
             let plan = self.plans.get(&ip).and_then(Option::as_ref);
-            ip.is_ipv6() || plan.is_some_and(|plan| plan.is_urgent)
+            ip.is_ipv6() || plan.is_some_and(|plan| plan.urgency.share(room) > 0)
         };
-        let has_room = room > 0 || self.queue.len() > MAX_PACED;
         let mut due = self.queue.iter().take_while(|turn| turn.due <= now);
-        due.find(|turn| has_room || is_urgent(turn.ip)).copied()
+        due.find(|turn| self.queue.len() > MAX_PACED || fits(turn.ip))
+            .copied()
     }
 
     fn is_due(&self, now: Instant) -> bool {
@@ -330,7 +337,7 @@ impl Announcer {
             },
             forms,
             made,
-            is_urgent: false,
+            urgency: Urgency::Repeat,
         });
         self.schedule(ip, next);
         Some((ip, *form))

@@ -24,6 +24,9 @@ const UNICAST_CAP: usize = 12;
 /// probes of the failed node.
 const REPEAT_CAP: usize = 6;
 
+/// A reminder often follows the first announcement within a moment, when the former owner's claim ends.
+const REMINDER_CAP: usize = 9;
+
 /// The first frames alone of more IPs exceed a switch's limit, so waiting for room would only delay their repeats.
 pub const MAX_PACED: usize = 32;
 
@@ -41,6 +44,28 @@ pub enum UnicastArp {
     Capped,
     /// Only the rate of all announcements.
     AnnounceRate,
+}
+
+/// Why an IP is announced or probed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Urgency {
+    /// Clients still send to another node.
+    Move,
+    /// Another node may have answered some clients meanwhile.
+    Reminder,
+    Repeat,
+}
+
+impl Urgency {
+    /// The number of such frames that may use the port's [`room`](Leftover::room).
+    #[must_use]
+    pub const fn share(self, room: usize) -> usize {
+        match self {
+            Self::Move => usize::MAX,
+            Self::Reminder => room,
+            Self::Repeat => room.saturating_sub(REMINDER_CAP - REPEAT_CAP),
+        }
+    }
 }
 
 /// The most ARP frames a second that the switch accepts from a port.
@@ -133,10 +158,10 @@ impl Leftover {
         self.in_window(now) + frames <= cap && self.pace.take(UNICAST_PACE, now)
     }
 
-    /// The number of repeats that may be sent.
+    /// The number of reminders that may be sent.
     #[must_use]
     pub fn room(&self, now: Instant) -> usize {
-        REPEAT_CAP.saturating_sub(self.in_window(now))
+        REMINDER_CAP.saturating_sub(self.in_window(now))
     }
 
     fn in_window(&self, now: Instant) -> usize {

@@ -9,7 +9,7 @@ use super::proxy_arp::Proxies;
 use super::published::{OnBehalf, Published};
 use super::unicasts::Unicasts;
 use crate::layer2::announcer::{AnnounceOptions, Announcer};
-use crate::layer2::arp_budget::{ArpBudget, Leftover, Share, UnicastArp};
+use crate::layer2::arp_budget::{ArpBudget, Leftover, Share, UnicastArp, Urgency};
 use crate::layer2::candidates::AnsweredOn;
 use crate::layer2::election::{Action, Cause};
 use crate::layer2::links::LanLink;
@@ -131,7 +131,7 @@ impl Transmissions {
         both.into_iter().flatten().min()
     }
 
-    /// The number of repeats that fit beside the frames in `outputs`, which are not counted yet.
+    /// The number of reminders that fit beside the frames in `outputs`, which are not counted yet.
     fn room(&self, outputs: &Outputs, now: Instant) -> usize {
         match self.unicast_arp {
             UnicastArp::Capped => self.leftover.room(now).saturating_sub(outputs.arp_frames()),
@@ -148,7 +148,10 @@ impl Transmissions {
         now: Instant,
         outputs: &mut Outputs,
     ) {
-        for ip in self.prober.due(self.room(outputs, now), now) {
+        for ip in self
+            .prober
+            .due(Urgency::Repeat.share(self.room(outputs, now)), now)
+        {
             let is_new = is_new(ip);
             let frame = |link: &LanLink| {
                 let address = link.address_near(ip).filter(|_| !is_new);

@@ -53,7 +53,17 @@ fn a_new_ip_waits_for_room_and_then_goes_before_the_repeats() {
     announcer.start(ip(0), start, start);
     announcer.start_new(ip(1), start);
     assert_eq!(announcer.due(0, start), [(ip(0), Form::Request)]);
-    assert_eq!(announcer.due(1, start), [(ip(1), Form::Request)]);
+    assert_eq!(announcer.due(4, start), [(ip(1), Form::Request)]);
+}
+
+#[test]
+fn a_reminder_waits_for_room_but_needs_less_than_a_repeat() {
+    let (mut announcer, start) = (announcer(0, 2_000), Instant::now());
+    announcer.start(ip(0), start, start);
+    assert_eq!(announcer.due(0, start).len(), 1);
+    announcer.start_again(ip(0), start);
+    assert_eq!(announcer.due(0, start), []);
+    assert_eq!(announcer.due(3, start), [(ip(0), Form::Request)]);
 }
 
 #[test]
