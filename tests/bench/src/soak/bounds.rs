@@ -1,6 +1,6 @@
 //! For how long a client's new requests may fail in one step. Pure.
 
-use super::events::Workload::Shop;
+use super::events::Workload::{Mail, Shop};
 use super::events::{EDIT_TIME, Event, OnCluster, OnNode, WATCH_LAG};
 use super::evidence::{Evidence, LAG, Setup, Span};
 use super::verdict::Site;
@@ -28,17 +28,19 @@ fn is_failure(event: Event) -> bool {
 }
 
 /// The seconds for which an event keeps any load balancer from knowing where an address belongs.
-fn blind_time(event: Event) -> f64 {
+fn blind_time(event: Event, site: Site) -> f64 {
     match event {
         Event::Node(OnNode::Lag, _) => WATCH_LAG.into(),
         Event::Cluster(OnCluster::Renumber) => f64::from(EDIT_TIME) + BEYOND_ABSENCE,
+        // The previous release serves a shared address only on a node with all of its pods.
+        Event::Cluster(OnCluster::Rollback | OnCluster::Upgrade) if site.workload == Mail => 60.0,
         _ => 0.0,
     }
 }
 
 /// A single pod behind the proxy depends on the proxy's replicas too.
 pub(super) fn seconds(site: Site, span: &Span, evidence: &Evidence) -> f64 {
-    let mut seconds = span.step.0.iter().copied().map(blind_time).sum();
+    let mut seconds = span.step.0.iter().map(|&kind| blind_time(kind, site)).sum();
     if site.is_phone && span.step.0.iter().copied().any(is_failure) {
         seconds += CROWD;
     }
