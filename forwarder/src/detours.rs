@@ -8,6 +8,7 @@ mod table;
 
 use std::collections::BTreeSet;
 use std::io;
+use std::net::IpAddr;
 use std::sync::mpsc::{self, Receiver};
 use std::time::{Duration, Instant};
 
@@ -123,6 +124,11 @@ impl DetourWriter {
             self.search = None;
         }
         Ok(())
+    }
+
+    pub(crate) fn substituted(&self) -> Option<BTreeSet<IpAddr>> {
+        let substitutions = self.resets.as_ref()?.substitutions();
+        Some(substitutions.map(|(lost, _)| lost.address.ip()).collect())
     }
 
     /// Starts a search of conntrack after each change, and now and then while there are resets.

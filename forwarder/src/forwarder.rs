@@ -233,6 +233,7 @@ impl Forwarder {
             packets: self.packets.take(),
             reached: std::mem::take(&mut self.proxy.reached),
             gateway_problem: self.gateway_problem().map(|problem| problem.to_string()),
+            substituted: self.detours.substituted(),
         }
     }
 

@@ -81,15 +81,19 @@ fn for_strays(family: Family) -> [Rule; 3] {
 
 /// What the owner does with a segment that no node knows. A pod usually gets the segment, and resets the connection,
 /// or continues it after a flush of conntrack. But conntrack takes no FIN to a pod, and a pod with a socket in
-/// TIME_WAIT for the same ports would only acknowledge.
+/// TIME_WAIT for the same ports would only acknowledge. And kube-proxy drops the segments for a port without a local pod.
 pub(crate) fn unknown(family: Family, can_reject: bool) -> Chain {
     let tcp = || Rule::default().protocol(TCP);
-    let hopeless = [
-        tcp().load(TCP_FLAGS).has_any([FIN]),
+    let new_for = |set| {
         tcp()
             .conntrack(Conntrack::New)
             .load(destination(family))
-            .member_of(ORPHANED),
+            .member_of(set)
+    };
+    let hopeless = [
+        tcp().load(TCP_FLAGS).has_any([FIN]),
+        new_for(ORPHANED),
+        new_for(PARTED),
     ];
     let mut rules = Vec::new();
     if can_reject {

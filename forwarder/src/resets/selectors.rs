@@ -37,7 +37,7 @@ impl Resets {
         &self.selectors
     }
 
-    fn substitutions(&self) -> impl Iterator<Item = (ServicePort, IpAddr)> {
+    pub(crate) fn substitutions(&self) -> impl Iterator<Item = (ServicePort, IpAddr)> {
         (self.selectors.iter())
             .filter(|selector| matches!(selector.kind, Kind::Substituted | Kind::Ended))
             .map(|selector| (selector.port, selector.ip))

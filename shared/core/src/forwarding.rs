@@ -88,6 +88,8 @@ pub enum Reply {
         reached: BTreeSet<(IpAddr, IpAddr)>,
         /// The cause and the fix, if the rules for the pools' gateways do not apply.
         gateway_problem: Option<String>,
+        /// The lost addresses that may still have connections to substitutes; none if that is unknown.
+        substituted: Option<BTreeSet<IpAddr>>,
     },
     /// The forwarder has just started, and needs every address.
     SendAll,
@@ -315,6 +317,8 @@ pub struct Route {
     pub lacks_endpoint: bool,
     /// The ports of a shared address whose pods are on other nodes.
     pub ports: Vec<PassedPort>,
+    /// A hash of the nodes that could serve such ports. When it changes, any node may pass a port elsewhere.
+    pub port_nodes: Option<u64>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -90,7 +90,15 @@ impl ForwardingAgent {
     }
 
     pub fn forwarder_replied(&mut self, reply: Reply, now: Instant) {
-        if let Reply::Applied { reached, .. } = &reply {
+        if let Reply::Applied {
+            reached,
+            substituted,
+            ..
+        } = &reply
+        {
+            if let Some(addresses) = substituted {
+                self.detours.only_substituted(addresses);
+            }
             self.proxy_lag.observe(reached, &self.index, now);
         }
         self.health.replied(reply, now);

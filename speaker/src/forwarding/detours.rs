@@ -15,6 +15,7 @@ mod table;
 mod terminating;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use ferrolb_api::views::{DetourView, PodDetoursView};
@@ -184,6 +185,11 @@ impl Detours {
             resets,
             pods,
         }
+    }
+
+    /// The forwarder has applied all plans that were taken. Only these addresses have connections to substitutes.
+    pub(crate) fn only_substituted(&mut self, addresses: &BTreeSet<IpAddr>) {
+        self.outage.addresses.only_substituted(addresses);
     }
 
     pub(crate) const fn has_changes(&self) -> bool {

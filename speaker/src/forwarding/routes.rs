@@ -208,6 +208,7 @@ impl Routes {
         is_ours.then(|| Route {
             owner: state.owner(ip, me),
             spread,
+            port_nodes: self.shared.candidates.get(&ip).copied(),
             lacks_endpoint: desired.is_some_and(|desired| desired.without_endpoint.contains(me)),
             ports,
         })

@@ -2,6 +2,7 @@
 //! of that Service, and then passes the port's packets on with the client's address. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
@@ -16,7 +17,7 @@ use crate::layer2::election::rank;
 const PROXY_LAG: Duration = Duration::from_secs(1);
 
 /// Whether a node can take packets, from the worst to the best.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) enum Reach {
     Absent,
     /// The node shuts down or has just booted, so its pods may not serve.
@@ -34,6 +35,8 @@ pub(crate) struct SharedPorts {
     arrivals: BTreeMap<(ServicePort, NodeName), Instant>,
     /// The Service and the node of each port, even if that is this node.
     chosen: BTreeMap<ServicePort, (ObjectKey, NodeName)>,
+    /// For each address, a hash of all that any node's choice depends on.
+    pub(super) candidates: BTreeMap<IpAddr, u64>,
     /// The addresses whose ports have changed, until the reports take them.
     pub(crate) unreported: BTreeSet<IpAddr>,
 }
@@ -58,6 +61,7 @@ impl SharedPorts {
             std::mem::take(&mut self.chosen),
             std::mem::take(&mut self.arrivals),
         );
+        let mut hashers = BTreeMap::<IpAddr, DefaultHasher>::new();
         for service in self.services.1.iter().filter_map(|key| index.service(key)) {
             let slices = index.slices_of(&service.key);
             for (port, named) in index.ports(service) {
@@ -80,6 +84,7 @@ impl SharedPorts {
                     let since = *arrivals.get(&(port, node.clone())).unwrap_or(&now);
                     self.arrivals.insert((port, node.clone()), since);
                     let health = (reach, now >= since + PROXY_LAG, is_ready);
+                    (port.address, node, health).hash(hashers.entry(ip).or_default());
                     best = best.max(Some((
                         health,
                         favourite == Some(node),
@@ -91,10 +96,26 @@ impl SharedPorts {
                     .extend(best.map(|(.., node)| (port, (service.key.clone(), node.clone()))));
             }
         }
+        let hashes = hashers
+            .into_iter()
+            .map(|(ip, hasher)| (ip, hasher.finish()));
+        self.changes(&before, hashes.collect())
+    }
+
+    fn changes(
+        &mut self,
+        before: &BTreeMap<ServicePort, (ObjectKey, NodeName)>,
+        candidates: BTreeMap<IpAddr, u64>,
+    ) -> BTreeSet<IpAddr> {
         let ports = before.keys().chain(self.chosen.keys());
         let changed = ports.filter(|port| before.get(port) != self.chosen.get(port));
-        let changed = BTreeSet::from_iter(changed.map(|port| port.address.ip()));
+        let mut changed = BTreeSet::from_iter(changed.map(|port| port.address.ip()));
         self.unreported.extend(&changed);
+        let others = candidates
+            .iter()
+            .filter(|(ip, hash)| self.candidates.get(ip) != Some(hash));
+        changed.extend(others.map(|(ip, _)| ip));
+        self.candidates = candidates;
         changed
     }
 

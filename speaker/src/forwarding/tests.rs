@@ -47,6 +47,7 @@ fn applied<const N: usize>(missing: [(Feature, String); N]) -> Reply {
         packets: [].into(),
         reached: [].into(),
         gateway_problem: None,
+        substituted: None,
     }
 }
 

@@ -223,10 +223,14 @@ impl Plan {
 
     /// The node that has got all new connections needs no search: each SYN has replaced the closed entry of its port.
     /// But when a peer seems to return, this node may have been cut off itself, and may have missed some connections.
+    /// And the connections to a shared address can change their path without a move.
     fn note_move(&self, ip: IpAddr, before: &Address, after: &Address, changes: &mut Changes) {
         let has_lost_peer = !changes.left.is_empty();
-        let got_all = before.owner == Some(Hop::Here) && before.route.spread.is_none();
-        let has_changed = has_lost_peer || before.trails != after.trails;
+        let ports = before.route.port_nodes;
+        let got_all =
+            before.owner == Some(Hop::Here) && before.route.spread.is_none() && ports.is_none();
+        let has_changed =
+            has_lost_peer || before.trails != after.trails || ports != after.route.port_nodes;
         if !changes.joined.is_empty() || (!got_all && has_changed) {
             changes.rerouted.insert(ip);
         }

@@ -1,6 +1,6 @@
 //! One record for each pod address that terminates, has left a Service, is lost, or has had substitutes. Pure.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
@@ -44,6 +44,14 @@ impl Addresses {
     pub(super) fn unused(&self) -> impl Iterator<Item = IpAddr> {
         let kept = self.iter().filter(|(_, record)| record.keeps_connections());
         kept.map(|(ip, _)| ip)
+    }
+
+    pub(super) fn only_substituted(&mut self, addresses: &BTreeSet<IpAddr>) {
+        let others = self
+            .records
+            .iter_mut()
+            .filter(|(ip, _)| !addresses.contains(ip));
+        others.for_each(|(_, record)| record.connections_ended());
     }
 
     /// Keeps only the safe substitutes, and records them. Every substitute passes here.

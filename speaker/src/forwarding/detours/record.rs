@@ -16,8 +16,6 @@ use crate::layer2::liveness::life::Pods;
 
 /// How long after the beginning of its termination a pod is avoided.
 pub(super) const CATCH_UP_TIME: Duration = Duration::from_secs(10);
-/// Envoy keeps an idle connection for this long; other proxies close it sooner.
-pub(super) const POOL_TIME: Duration = Duration::from_secs(60 * 60);
 /// A pod with more listings gets no substitute, and neither its termination nor its departure is recorded.
 const MAX_LISTINGS: usize = 32;
 
@@ -57,8 +55,8 @@ pub(super) enum Pod {
 enum Pooled {
     None,
     Valid(Listings),
-    /// Until this time, an idle connection may still be waiting for its reset.
-    MustEnd(Listings, Instant),
+    /// An idle connection may still be waiting for its reset.
+    MustEnd(Listings),
 }
 
 impl Record {
@@ -173,8 +171,7 @@ impl Record {
             && self.listings.count() <= MAX_LISTINGS
             && match &self.pooled {
                 Pooled::None => true,
-                Pooled::MustEnd(_, until) if now >= *until => true,
-                Pooled::Valid(earlier) | Pooled::MustEnd(earlier, _) => {
+                Pooled::Valid(earlier) | Pooled::MustEnd(earlier) => {
                     self.listings.is_within(earlier)
                 }
             };
@@ -187,8 +184,15 @@ impl Record {
 
     pub(super) fn end_connections(&mut self, now: Instant) {
         if let Pooled::Valid(listings) = &mut self.pooled {
-            self.pooled = Pooled::MustEnd(std::mem::take(listings), now + POOL_TIME);
+            self.pooled = Pooled::MustEnd(std::mem::take(listings));
             self.changed = now;
+        }
+    }
+
+    /// conntrack has no connection to a substitute.
+    pub(super) fn connections_ended(&mut self) {
+        if matches!(self.pooled, Pooled::MustEnd(_)) {
+            self.pooled = Pooled::None;
         }
     }
 }

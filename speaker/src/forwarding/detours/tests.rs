@@ -12,7 +12,6 @@ use ferrolb_core::change::Change;
 use ferrolb_core::class::Installation;
 use ferrolb_core::forwarding::Detour;
 use serde_json::{Value, json};
-use std::net::IpAddr;
 
 use super::affected::PROXY_SYNC_TIME;
 use super::*;

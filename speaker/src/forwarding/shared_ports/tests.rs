@@ -89,3 +89,14 @@ fn a_port_avoids_an_absent_node_unless_that_node_has_the_only_pod() {
         ["bb", "cc", ""]
     );
 }
+
+/// Another node may choose the new pod, and search for its earlier connections here.
+#[test]
+fn the_forwarder_learns_of_a_new_pod_that_this_node_does_not_choose() {
+    let mut scene = Scene::new();
+    let hashes = ["a", "a", "a", "ab"].map(|pods| {
+        assert_eq!(scene.with(pods, ""), "aa");
+        scene.ports.candidates.clone()
+    });
+    assert!(hashes[1] == hashes[2] && hashes[2] != hashes[3]);
+}

@@ -80,6 +80,7 @@ impl Forwarding {
             packets: BTreeMap::new(),
             reached: [].into(),
             gateway_problem: None,
+            substituted: None,
         };
         self.agent.forwarder_replied(reply, now);
         let changes = [

@@ -98,6 +98,10 @@ proptest! {
 
 #[test]
 fn only_a_lost_node_of_the_trail_makes_orphans_and_the_owner_keeps_its_closed_entries() {
+    let shared = |owner, nodes| Route {
+        port_nodes: Some(nodes),
+        ..keep(owner)
+    };
     let mut plan = Plan::default();
     for (live, route, rerouted, orphaned) in [
         (&ALL[..], keep(0), 0, 0),
@@ -112,6 +116,10 @@ fn only_a_lost_node_of_the_trail_makes_orphans_and_the_owner_keeps_its_closed_en
         (&ALL[..2], keep(0), 1, 0),
         (&ALL[..1], keep(0), 0, 1),
         (&ALL[..3], keep(0), 1, 0),
+        (&ALL[..3], shared(0, 1), 0, 0),
+        (&ALL[..3], shared(1, 1), 1, 0),
+        (&ALL[..3], shared(1, 1), 0, 0),
+        (&ALL[..3], shared(1, 2), 1, 0),
     ] {
         let changes = plan.apply(update(0, live, &route));
         assert_eq!(

@@ -5,8 +5,9 @@ use proptest::test_runner::RngSeed;
 
 use super::pods::*;
 use super::*;
-use crate::forwarding::detours::record::POOL_TIME;
 
+/// Envoy keeps an idle connection for this long.
+const POOL_TIME: Duration = Duration::from_secs(60 * 60);
 const APPS: [&str; 2] = ["app", "other"];
 
 #[derive(Debug, Clone, Copy)]
@@ -183,6 +184,8 @@ proptest! {
                 now < *last_kept + POOL_TIME
             });
             kept = cluster.connect().unwrap_or(kept);
+            let substituted = cluster.pool.keys().map(|(called, _)| *called).collect();
+            cluster.node.detours.only_substituted(&substituted);
             for (called, reached) in cluster.pool.keys().filter(|(called, _)| kept.contains(called)) {
                 let meant = cluster.services_of(*called);
                 prop_assert!(meant.is_subset(reached), "{called} is in {meant:?}, and leads to {reached:?}");

@@ -2,7 +2,7 @@
 
 use super::pods::*;
 use super::*;
-use crate::forwarding::detours::record::{CATCH_UP_TIME, POOL_TIME};
+use crate::forwarding::detours::record::CATCH_UP_TIME;
 
 const EXTERNAL: &str = "192.0.2.1:80 to [10.0.1.1:8080, 10.0.3.1:8080]";
 pub(super) const AT_ONCE: Duration = Duration::ZERO;
@@ -141,18 +141,16 @@ fn a_pod_stays_in_use_while_any_service_lists_it_as_ready() {
 
 #[test]
 fn the_failure_of_the_next_pod_revives_no_connection_to_the_former_application() {
-    for (time, substitutes) in [
-        (AT_ONCE, 0),
-        (Duration::from_secs(59 * 60), 0),
-        (POOL_TIME, 1),
-    ] {
+    for (host, substitutes) in [(1, 0), (2, 1)] {
         let mut node = site(app(), &[]);
         node.after(REFRESH, "b");
         node.after(REFRESH, "");
-        node.rules(&[managed("app-1", "ac"), managed("other-1", "be")], time);
+        node.rules(&[managed("app-1", "ac"), managed("other-1", "be")], GRACE);
+        node.detours
+            .only_substituted(&[[10, 0, 2, host].into()].into());
         node.after(REFRESH, "b");
         let rules = node.detours.take(true).pods.unwrap().rules;
-        assert_eq!(rules.substitutes.len(), substitutes, "{time:?}");
+        assert_eq!(rules.substitutes.len(), substitutes, "{host}");
     }
 }
 

@@ -1,9 +1,9 @@
 //! The book's recipe for a mail server beside an Ingress, whose pods come and go on different nodes.
 
 use std::net::Ipv4Addr;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use ferrolb_lab::connections::Connections;
+use ferrolb_lab::connections::{Connections, Traffic};
 use ferrolb_lab::forwarding::{expect_owner, expect_ready_for_pauses};
 use ferrolb_lab::lab::FailureMode;
 use ferrolb_lab::pauses::Pause;
@@ -20,6 +20,8 @@ use crate::outages::failover::TIMEOUT;
 /// Each Service has a namespace of its own name.
 const SERVICES: [(&str, u16); 2] = [("traefik", 80), ("mail", 25)];
 const ROLLOUTS: usize = 20;
+/// TCP repeats a segment after 6.5 s, and again after 13 s.
+const RESET: Duration = Duration::from_secs(16);
 
 /// Runs `replicas` pods on different nodes, with at most the `nodes`.
 fn deploy(fixture: &Fixture, name: &str, replicas: u8, nodes: &[u8]) -> Result<(), Failure> {
@@ -186,5 +188,36 @@ pub(crate) fn the_recipe_survives_failures(fixture: &Fixture) -> Result<(), Fail
         fixture.settle()?;
         expect_ready_for_pauses(lab)?;
     }
-    Ok(())
+    the_connections_to_a_passed_port_are_reset(fixture, ip)
+}
+
+/// The owner has no pod that could reset the connections of a dead node.
+fn the_connections_to_a_passed_port_are_reset(
+    fixture: &Fixture,
+    ip: Ipv4Addr,
+) -> Result<(), Failure> {
+    let lab = &fixture.lab;
+    deploy(fixture, "traefik", 2, &[1, 2])?;
+    fixture.wait("the end of the owner's pod", || {
+        let pods = fixture.kubectl("-n traefik get pods -oname")?;
+        ensure(pods.lines().count() == 2, || pods)
+    })?;
+    expect_owner(lab, ip.into(), |owner| owner == 3)?;
+    let traffic = Traffic::Requests(Duration::from_millis(500));
+    let busy = Connections::open_with(&lab.client_namespace(), (ip, 80).into(), 5, traffic)?;
+    let node = if busy.on(1) > 0 { 1 } else { 2 };
+    let stuck = busy.on(node);
+    lab.fail(node, FailureMode::Power)?;
+    let start = Instant::now();
+    std::thread::sleep(Duration::from_secs(1));
+    let outcome = busy.finish();
+    lab.heal(node)?;
+    fixture.settle()?;
+    let waited = outcome.last_break.map(|at| at - start);
+    note(&format!(
+        "{stuck} passed connections ended after {waited:.1?}"
+    ));
+    ensure(outcome.broken == stuck && waited < Some(RESET), || {
+        format!("{outcome:?}")
+    })
 }

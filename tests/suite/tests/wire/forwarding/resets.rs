@@ -28,6 +28,8 @@ struct Site {
     update: Update,
     now: Instant,
     resets: u64,
+    /// Whether the last reply named an address with connections to substitutes.
+    is_substituted: bool,
 }
 
 /// The client's end of a connection, and the pod's end.
@@ -100,6 +102,7 @@ impl Site {
                     update: update(),
                     now: Instant::now(),
                     resets: 0,
+                    is_substituted: false,
                 }
             })
     }
@@ -122,7 +125,13 @@ impl Site {
         let apply = || self.forwarder.apply(self.update.clone(), self.now);
         let node = self.lan.speaker();
         let reply = netns::enter(&node, apply).unwrap();
-        if let Reply::Applied { packets, .. } = &reply {
+        if let Reply::Applied {
+            packets,
+            substituted,
+            ..
+        } = &reply
+        {
+            self.is_substituted = substituted.as_ref().is_none_or(|lost| !lost.is_empty());
             self.resets += packets.get(&Action::Reset).unwrap_or(&0);
         }
         missing(reply)
@@ -160,6 +169,7 @@ impl Site {
         // The client must not be behind an uplink.
         self.update.lan.links.retain(|link, _| *link == 1);
         self.apply();
+        assert!(self.is_substituted);
     }
 
     fn expect_no_table(&mut self) {
@@ -167,6 +177,7 @@ impl Site {
             self.apply();
             (!nft(&self.lan, "list tables\n").contains("ferrolb-reset")).then_some(())
         });
+        assert!(!self.is_substituted);
     }
 }
 
