@@ -232,18 +232,11 @@ impl Announcer {
         if self.not_before.is_some_and(|gate| now < gate) {
             return Vec::new();
         }
-        let is_overdue = self
-            .crowded
-            .is_some_and(|(since, _)| now >= since + LONGEST_WAIT);
+        let is_overdue = |(since, _)| now >= since + LONGEST_WAIT;
+        let mut forced = self.crowded.is_some_and(is_overdue).then_some(usize::MAX);
         let mut frames = Vec::new();
-        while let Some(turn) = self.next_turn(
-            if is_overdue && frames.is_empty() {
-                usize::MAX
-            } else {
-                room
-            },
-            now,
-        ) && self.used.take(self.rate, now)
+        while let Some(turn) = self.next_turn(forced.take().unwrap_or(room), now)
+            && self.used.take(self.rate, now)
         {
             self.queue.remove(&turn);
             room = room.saturating_sub(turn.ip.is_ipv4().into());

@@ -3,8 +3,8 @@
 //!
 //! The probes of peers always stay below that number. With `--arp-limit`, the probes and announcements
 //! of IPs are paced to fit a share too, and a fifth of the limit is left for replies and for the kernel.
-//! Without that flag, only the first probe of an IP and the first announcement of a move are sent at once. The repeats and the
-//! unicast announcements get what all other frames leave.
+//! Without that flag, only the first probe of an IP and the first announcement of a move are sent at once. The
+//! repeats and the unicast announcements get what all other frames leave.
 //! A budget covers all links, because VLANs share a port.
 
 use std::collections::VecDeque;

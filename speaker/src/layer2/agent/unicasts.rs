@@ -89,7 +89,8 @@ impl Unicasts {
         round.has_news |= round.announced.insert(ip);
     }
 
-    /// The next client to tell in a family, if the rate `allows` a frame. That gets the IP, and whether the frame is a repeat.
+    /// The next client to tell in a family, if the rate `allows` a frame. That function gets the IP, and whether the
+    /// frame is a repeat.
     pub(super) fn next(
         &mut self,
         family: Family,
