@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 use std::time::{Duration, Instant};
 
 use ferrolb_lab::connections::{Connections, Traffic};
-use ferrolb_lab::forwarding::{expect_owner, expect_ready_for_pauses};
+use ferrolb_lab::forwarding::{exclude, expect_owner, expect_ready_for_pauses};
 use ferrolb_lab::lab::FailureMode;
 use ferrolb_lab::pauses::Pause;
 use ferrolb_lab::probe::{Probe, Silence, Target};
@@ -197,6 +197,9 @@ fn the_connections_to_a_passed_port_are_reset(
     ip: Ipv4Addr,
 ) -> Result<(), Failure> {
     let lab = &fixture.lab;
+    [1, 2]
+        .into_iter()
+        .try_for_each(|node| exclude(lab, node, true))?;
     deploy(fixture, "traefik", 2, &[1, 2])?;
     fixture.wait("the end of the owner's pod", || {
         let pods = fixture.kubectl("-n traefik get pods -oname")?;
