@@ -64,7 +64,18 @@ async fn a_replayed_datagram_introduces_nobody_and_gets_no_answer() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_reverted_member_ends_its_gossip_and_its_successor_joins() {
-    let [a, b, _c] = three(QUICK).await;
+    let counters = Arc::<GossipCounters>::default();
+    let all: Filter = Arc::new(|_| true);
+    let a = start_filtered(options("a", QUICK), Arc::clone(&counters), all).await;
+    let b = start(options("b", QUICK)).await;
+    meet(&b, &[&a]);
+    // A member that forgets only a few datagrams can catch up before the first refusal arrives.
+    let aged = async {
+        while counters.received.datagrams.get() < 200 {
+            tokio::time::sleep(QUICK).await;
+        }
+    };
+    timeout(DEADLINE, aged).await.unwrap();
     let mut view = b.view();
     b.publisher().link.revert();
     let ended = async { while view.changed().await.is_ok() {} };
