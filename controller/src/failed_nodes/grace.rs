@@ -15,6 +15,12 @@ pub struct Grace {
 }
 
 impl Grace {
+    /// After a boot, no mark can be false, and the proxies' substitutes are about to end.
+    pub const AFTER_BOOT: Self = Self {
+        ends: None,
+        detours: DetourCoverage::Lacking,
+    };
+
     /// The grace time begins with the verdict.
     #[must_use]
     pub fn begin(failed: &SilentNode, now: Instant) -> Self {

@@ -283,7 +283,7 @@ impl Namespace<'_> {
         }
     }
 
-    /// The endpoints on any reported node may be lost, unless that node replies.
+    /// The endpoints on any other reported node may be lost too, unless that node replies.
     fn markable<'s>(&self, slices: &'s [Slice]) -> BTreeMap<&'s str, Priority> {
         // An installation that serves only its own class leaves other Services alone.
         let serves_all = self.marker.installation.classes.includes_unset();
@@ -296,7 +296,8 @@ impl Namespace<'_> {
         let lost = verdicts
             .iter()
             .filter(|silent| silent.verdict != Verdict::Reachable);
-        let lost = lost.map(|silent| silent.node.clone()).collect();
+        let lost = lost.map(|silent| &*silent.node).chain([self.node]);
+        let lost = lost.map(str::to_owned).collect();
         markable(self.marker.scope, detours, &self.services, slices, &lost)
     }
 

@@ -1,5 +1,5 @@
 //! The task that follows the speakers' reports about silent nodes. It runs a probe for each reported
-//! node, and marks the pods of each failed node. At rest it only watches.
+//! node, and marks the pods of each failed node, and of each node that has booted since. At rest it only watches.
 
 mod anti_affinity;
 mod marker;
@@ -11,7 +11,7 @@ mod slices;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use ferrolb_api::views::{SilentNode, Verdict};
 use ferrolb_core::key::NodeName;
@@ -19,6 +19,8 @@ use ferrolb_runtime::kube::Recovery;
 use ferrolb_runtime::kube::events::{EventNote, reference};
 use futures::{StreamExt, future, stream};
 use tokio::sync::{mpsc, watch};
+use tokio::task::JoinSet;
+use tokio::time::timeout;
 use tokio_util::task::AbortOnDropHandle;
 
 pub use self::marker::Marker;
@@ -32,6 +34,8 @@ const BACKLOG: usize = 64;
 /// The number of redundant watches of the reports. A watch on the failed node's own API server is deaf
 /// for up to three seconds, and each connection may reach another API server.
 const REPORT_WATCHES: usize = 3;
+/// The time after a failed node's return in which its former pods can be marked.
+const BOOT_MARK_TIME: Duration = Duration::from_secs(10);
 
 /// What the task works with.
 pub struct FailedNodes {
@@ -95,12 +99,14 @@ impl FailedNodes {
         all_nodes.mark_changed();
         let mut probes = PerNode::default();
         let mut failures = PerNode::default();
+        let mut returns = JoinSet::new();
         let mut counted = BTreeSet::new();
         loop {
             tokio::select! {
                 _ = &mut watching => return,
                 Some((watch, change)) = reports.next() => verdicts.reports_changed(watch, change),
                 Some((node, probe)) = probed.recv() => verdicts.probed(node, probe),
+                Some(_) = returns.join_next() => continue,
                 Ok(()) = all_nodes.changed() => {
                     let all = all_nodes.borrow_and_update();
                     let ready = all.values().filter(|node| node.ready);
@@ -108,7 +114,15 @@ impl FailedNodes {
                 }
             }
             let nodes = verdicts.nodes();
-            log_changes(&self.verdicts.send_replace(nodes.to_vec()), nodes);
+            let before = self.verdicts.send_replace(nodes.to_vec());
+            log_changes(&before, nodes);
+            let still_failed = with_verdict(nodes, Verdict::Failed);
+            for silent in before {
+                if silent.verdict == Verdict::Failed && !still_failed.contains(&silent.node) {
+                    let marks = mark_after_boot(Arc::clone(&self.marker), prober.clone(), silent);
+                    returns.spawn(timeout(BOOT_MARK_TIME, marks));
+                }
+            }
             probes.reconcile(nodes.iter(), |silent| {
                 self.recovery.start();
                 prober.clone().run(silent.node.clone())
@@ -154,6 +168,22 @@ impl FailedNodes {
                 }
             };
             tokio::join!(mark, report);
+        }
+    }
+}
+
+/// A kernel that returns without a kubelet has booted, so its pods have ended. Proxies lose their substitutes when the
+/// kubelet starts, which is seconds before the kubelet reports those pods.
+async fn mark_after_boot(marker: Arc<Marker>, prober: Prober, failed: SilentNode) {
+    if prober.lacks_kubelet(&failed).await {
+        let node = &failed.node;
+        tracing::info!(
+            node,
+            "node is back without a kubelet, so its pods have ended"
+        );
+        tokio::select! {
+            () = marker.mark_node(node, Grace::AFTER_BOOT, &prober.verdicts) => {}
+            () = prober.wait_for_kubelet(node) => {}
         }
     }
 }

@@ -73,7 +73,7 @@ pub(super) async fn mark(api: Api<Pod>, node: &str, pod: &NodePod) -> Result<(),
 }
 
 fn message(node: &str) -> String {
-    format!("FerroLB marked the pod not ready, because node {node} does not reply on the network")
+    format!("FerroLB marked the pod not ready, because node {node} was unreachable")
 }
 
 pub(super) fn event(node: &str, pod: &NodePod) -> EventNote {

@@ -82,6 +82,30 @@ impl Prober {
         }
     }
 
+    /// Whether the node's first reply is a refusal that the nodes which have reported it do not give.
+    pub(super) async fn lacks_kubelet(&self, failed: &SilentNode) -> bool {
+        self.first_reply(&failed.node, Reply::Refused).await == Reply::Refused && {
+            let controls = failed.reported_by.iter().take(MAX_CONTROLS);
+            let controls = join_all(controls.map(|control| self.reply(control))).await;
+            !controls.contains(&Some(Reply::Refused))
+        }
+    }
+
+    pub(super) async fn wait_for_kubelet(&self, node: &str) {
+        self.first_reply(node, Reply::Accepted).await;
+    }
+
+    /// Probes at short intervals until a reply is at least as strong as `weakest`.
+    async fn first_reply(&self, node: &str, weakest: Reply) -> Reply {
+        loop {
+            let next = sleep(TIMEOUT);
+            match self.reply(node).await {
+                Some(reply) if reply >= weakest => return reply,
+                _ => next.await,
+            }
+        }
+    }
+
     /// Probes once, and passes the result on.
     async fn probe(&self, node: &str) -> Option<KubeletReply> {
         let suspect = self.reply(node).await?;

@@ -234,6 +234,7 @@ fn failed_node_trials(bench: Option<Arc<Bench>>) -> Vec<Trial> {
         endpoints::endpoints_follow_the_marks_only_as_kubernetes_would_and_only_with_the_right,
         endpoints::the_controller_may_only_set_endpoints_not_ready,
         pauses::marks_wait_for_the_grace_time_and_spare_a_daemon_sets_old_pod,
+        pauses::a_node_that_returns_without_a_kubelet_loses_the_pods_of_all_services,
         evidence::a_spared_pod_is_marked_once_another_endpoint_is_ready,
         spared::the_load_of_spared_pods_does_not_grow_with_their_namespaces,
         evidence::the_report_of_a_node_that_is_not_ready_does_not_count,

@@ -6,7 +6,10 @@ use ferrolb_core::names::MARK_PODS;
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
-use super::{SILENT, marked, pods, report_with_grace, service, speakers};
+use super::{
+    REPLIES, SILENT, healthy_address, healthy_kubelets, let_the_controller_act, marked, pods,
+    report, report_with_grace, service, set_node, shows, speakers,
+};
 use crate::Outcome;
 use crate::cluster::Cluster;
 
@@ -47,4 +50,31 @@ pub(crate) async fn marks_wait_for_the_grace_time_and_spare_a_daemon_sets_old_po
         waited if waited < GRACE => Err(format!("the mark came after {waited:?}").into()),
         _ => Ok(()),
     }
+}
+
+/// The control is a node that returns with its kubelet, as after a pause.
+pub(crate) async fn a_node_that_returns_without_a_kubelet_loses_the_pods_of_all_services(
+    cluster: &mut Cluster,
+) -> Outcome {
+    let speakers = speakers(cluster, SILENT).await?;
+    let internal = json!({"spec": {"type": "ClusterIP"}});
+    service(cluster, "site", internal.clone(), &["a", "c"]).await?;
+    service(cluster, "single", internal, &["c"]).await?;
+    let _kubelets = healthy_kubelets()?;
+    let controller = cluster.controller().await?;
+    let with_kubelet = healthy_address().to_string();
+    for (address, expected) in [(&*with_kubelet, &[][..]), (REPLIES, &["site-c"])] {
+        set_node(cluster, "c", SILENT).await?;
+        report(&speakers, &["c"]);
+        shows(&controller, "failed", &["a", "b"]).await?;
+        set_node(cluster, "c", address).await?;
+        report(&speakers, &[]);
+        shows(&controller, "", &[]).await?;
+        let_the_controller_act().await;
+        marked(cluster, expected).await?;
+    }
+    for speaker in speakers {
+        speaker.leave().await?;
+    }
+    Ok(())
 }
