@@ -99,7 +99,8 @@ impl ForwardingAgent {
             if let Some(addresses) = substituted {
                 self.detours.only_substituted(addresses);
             }
-            self.proxy_lag.observe(reached, &self.index, now);
+            let detours = self.detours.external.ahead_of_proxy();
+            self.proxy_lag.observe(reached, &self.index, detours, now);
         }
         self.health.replied(reply, now);
     }
@@ -110,7 +111,8 @@ impl ForwardingAgent {
         self.index.stale_since = state.stale_since;
         self.detours.update(state.lives, &self.index, now);
         if state.silence.is_on() {
-            self.detours.avoid_terminating(&self.index, now);
+            let behind = self.proxy_lag.behind();
+            self.detours.avoid_terminating(&self.index, behind, now);
         }
         if self.routes.shared.is_stale(&self.index) {
             self.share_ports(state, now);

@@ -111,7 +111,14 @@ impl Detours {
     }
 
     /// Every node does this for every external address, because a client may still send to a former owner.
-    pub(crate) fn avoid_terminating(&mut self, index: &EndpointIndex, now: Instant) {
+    /// kube-proxy is known to be `behind` for some addresses, whose Services get the same rules.
+    pub(crate) fn avoid_terminating(
+        &mut self,
+        index: &EndpointIndex,
+        behind: BTreeSet<IpAddr>,
+        now: Instant,
+    ) {
+        self.terminating.set_behind(behind);
         if !index.is_complete()
             || !self
                 .terminating

@@ -1,18 +1,21 @@
 //! Checks that this node's kube-proxy leads to the present pods of each address that has come here for its pods'
 //! sake. kube-proxy can hang, or miss its updates, and still call itself healthy. Pure.
 //!
-//! Only a probe that ends at no ready pod is evidence. Where the forwarder cannot probe, no address is given back.
+//! Only a probe that ends at no ready pod is evidence. The address then gets a detour, and is given back only if
+//! kube-proxy stays behind, because the clients that connect through another node depend on that node for good.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-use ferrolb_core::forwarding::ServicePort;
+use ferrolb_core::forwarding::{Detour, ServicePort};
 
 use super::endpoint_index::EndpointIndex;
 
 /// A working kube-proxy has caught up this long after a move.
 const PATIENCE: Duration = Duration::from_secs(2);
+/// A busy kube-proxy gets this long if detours serve all ports of the address meanwhile.
+const PATIENCE_WITH_DETOURS: Duration = Duration::from_secs(10);
 /// A check ends after this time without evidence. All addresses have had their turn by then.
 const MEMORY: Duration = Duration::from_secs(60);
 /// The most addresses that are checked, and the most that are probed at once.
@@ -23,6 +26,8 @@ const MAX_PROBES: usize = 16;
 enum Check {
     /// We took the address at this time.
     Open(Instant),
+    /// The same, and a probe has gone astray since.
+    Behind(Instant),
     /// A probe last went astray at this time.
     Failed(Instant),
 }
@@ -57,17 +62,20 @@ impl ProxyLag {
         &mut self,
         reached: &BTreeSet<(IpAddr, IpAddr)>,
         index: &EndpointIndex,
+        detours: &[Detour],
         now: Instant,
     ) {
         self.checks.retain(|ip, check| {
-            let (Check::Open(at) | Check::Failed(at)) = *check;
+            let (Check::Open(at) | Check::Behind(at) | Check::Failed(at)) = *check;
             let probed = index.cluster_port(*ip).map(|port| port.address.ip());
             let Some((_, end)) = reached.iter().find(|(to, _)| Some(*to) == probed) else {
                 return now < at + MEMORY;
             };
-            if matches!(check, Check::Failed(_)) || now >= at + PATIENCE {
-                *check = Check::Failed(now);
-            }
+            *check = match check {
+                Check::Open(_) => Check::Behind(at),
+                Check::Behind(_) if now < at + patience(*ip, index, detours) => Check::Behind(at),
+                Check::Behind(_) | Check::Failed(_) => Check::Failed(now),
+            };
             !index.endpoints_at(*end).any(|pod| pod.is_ready)
         });
         if !reached.is_empty() {
@@ -77,10 +85,27 @@ impl ProxyLag {
         }
     }
 
+    /// The addresses that need a detour.
+    pub(super) fn behind(&self) -> BTreeSet<IpAddr> {
+        let checks = self.checks.iter();
+        let behind = checks.filter(|(_, check)| !matches!(check, Check::Open(_)));
+        behind.map(|(ip, _)| *ip).collect()
+    }
+
     /// The addresses that this node should leave to other nodes.
     pub(crate) fn failed(&self) -> BTreeSet<IpAddr> {
         let checks = self.checks.iter();
         let failed = checks.filter(|(_, check)| matches!(check, Check::Failed(_)));
         failed.map(|(ip, _)| *ip).collect()
+    }
+}
+
+fn patience(ip: IpAddr, index: &EndpointIndex, detours: &[Detour]) -> Duration {
+    let services = index.services().filter(|service| service.ips.contains(&ip));
+    let mut ports = services.flat_map(|service| index.ports(service));
+    if ports.all(|(port, _)| detours.iter().any(|detour| detour.port == port)) {
+        PATIENCE_WITH_DETOURS
+    } else {
+        PATIENCE
     }
 }

@@ -3,6 +3,8 @@
 //! The pod gets SIGTERM at once, but kube-proxy goes on using it for up to a second. These detours only do what
 //! kube-proxy will do when it has caught up. A proxy gets no substitute: the pod's node can give the address to another
 //! application at any time, and only a watch that may lag would tell us.
+//!
+//! An address that has followed a new pod to this node gets the same rules while kube-proxy lacks that pod.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -10,6 +12,7 @@ use std::time::Instant;
 
 use ferrolb_cluster::backends::{Frontend, NodeId};
 use ferrolb_core::forwarding::{Detour, DetourRules, Protocol};
+use ferrolb_core::key::ObjectKey;
 
 use super::addresses::{Addresses, MAX_RECORDS};
 use super::outage::Outage;
@@ -28,6 +31,10 @@ pub(super) struct Terminating {
     planned_for: Option<u64>,
     /// The pods that this node's rules avoid.
     pub(super) avoided: BTreeSet<IpAddr>,
+    /// The external addresses for which kube-proxy is known to be behind.
+    behind: BTreeSet<IpAddr>,
+    /// Whether the last plan was for any such address.
+    was_behind: bool,
 }
 
 /// What a plan depends on, beside the terminating pods.
@@ -42,6 +49,13 @@ impl Terminating {
         self.planned_for = None;
     }
 
+    pub(super) fn set_behind(&mut self, behind: BTreeSet<IpAddr>) {
+        if self.behind != behind {
+            self.behind = behind;
+            self.invalidate();
+        }
+    }
+
     /// Returns whether a new plan is due, and then expects that plan.
     pub(super) fn begin_plan(
         &mut self,
@@ -50,8 +64,11 @@ impl Terminating {
         now: Instant,
     ) -> bool {
         let has_changed = self.planned_for.replace(index.changes()) != Some(index.changes());
+        let is_behind = !self.behind.is_empty();
+        let was_behind = std::mem::replace(&mut self.was_behind, is_behind);
         match self.expires {
             Some(time) => has_changed || now >= time,
+            None if is_behind || was_behind => has_changed,
             None => has_changed && terminating(addresses, now).next().is_some(),
         }
     }
@@ -63,13 +80,25 @@ impl Terminating {
         let mut pods = Vec::from_iter(terminating(&around.outage.addresses, now));
         self.expires = pods.iter().filter_map(|(_, pod)| pod.caught_up).min();
         pods.retain(|(ip, _)| !around.outage.is_majority() && !is_ready(*ip));
+        let mut behind = Vec::new();
+        if !self.behind.is_empty() {
+            let is_behind =
+                |service: &&Frontend| service.ips.iter().any(|ip| self.behind.contains(ip));
+            behind.extend(
+                index
+                    .services()
+                    .filter(is_behind)
+                    .map(|service| &service.key),
+            );
+        }
+        let of_pods = pods.iter().flat_map(|(_, pod)| pod.listings.services());
         let mut plan = Plan {
-            entries: index.some_entries(pods.iter().flat_map(|(_, pod)| pod.listings.services())),
+            entries: index.some_entries(of_pods.chain(behind.iter().copied())),
             around,
             pods,
             avoided: BTreeSet::new(),
         };
-        let rules = plan.external();
+        let rules = plan.external(&behind);
         self.avoided = plan.avoided;
         rules
     }
@@ -91,9 +120,10 @@ struct Plan<'a> {
 }
 
 impl Plan<'_> {
-    fn external(&mut self) -> DetourRules {
+    fn external(&mut self, behind: &[&ObjectKey]) -> DetourRules {
         let Surroundings { me, index, outage } = self.around;
-        let mut by_service: BTreeMap<_, Vec<IpAddr>> = BTreeMap::new();
+        let mut by_service =
+            BTreeMap::from_iter(behind.iter().map(|key| (*key, Vec::<IpAddr>::new())));
         for (ip, pod) in &self.pods {
             let gets_clients = |service: &Frontend| !service.is_local() || pod.node == *me;
             for service in pod

@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 
 use super::affected::PROXY_SYNC_TIME;
 use super::*;
+use crate::forwarding::proxy_lag::ProxyLag;
 use crate::layer2::liveness::signs::{Signs, Speaker, Start};
 use crate::layer2::liveness::silence::Silence;
 
@@ -52,6 +53,7 @@ struct Node {
     endpoint_index: EndpointIndex,
     lives: Lives,
     detours: Detours,
+    lag: ProxyLag,
     members: Vec<NodeName>,
     silence: Silence,
     /// The speaker of node `b`, unless it is up exactly while its kernel replies.
@@ -73,6 +75,7 @@ impl Node {
             endpoint_index: EndpointIndex::default(),
             lives: Lives::new(GRACE),
             detours: Detours::new("a"),
+            lag: ProxyLag::default(),
             speaker_of_b: None,
             generation: 1,
             shutting_down: "",
@@ -147,7 +150,7 @@ impl Node {
         }
         (self.detours).update(&self.lives, &self.endpoint_index, self.now);
         self.detours
-            .avoid_terminating(&self.endpoint_index, self.now);
+            .avoid_terminating(&self.endpoint_index, self.lag.behind(), self.now);
         let detours = self
             .detours
             .external
@@ -376,24 +379,4 @@ fn a_speaker_without_the_api_server_leaves_the_detours_of_its_predecessor() {
     node.endpoint_index = EndpointIndex::default();
     node.after(REFRESH, "b");
     assert_eq!(node.detours.external.take(true), None);
-}
-
-#[test]
-fn a_sample_has_a_ready_endpoint_and_admits_this_node() {
-    let mut services = ["closed", "idle", "web", "kubernetes"].map(service);
-    services[0]["spec"]["loadBalancerSourceRanges"] = json!(["10.0.0.0/8"]);
-    services[2]["spec"]["ports"][0]["port"] = json!(443);
-    services[3]["metadata"]["namespace"] = json!("default");
-    services[3]["spec"]["type"] = json!("ClusterIP");
-    services[3]["spec"]["clusterIPs"] = json!(["10.96.0.1"]);
-    let mut slices = [
-        slice("closed-1", "a"),
-        slice("idle-1", "A"),
-        slice("web-1", "b"),
-        slice("kubernetes", "c"),
-    ];
-    slices[3]["metadata"]["namespace"] = json!("default");
-    let samples = Node::new(&services, &slices).endpoint_index.samples();
-    let addresses = samples.iter().map(|sample| sample.address.to_string());
-    assert_eq!(Vec::from_iter(addresses), ["192.0.2.1:443", "10.96.0.1:80"]);
 }

@@ -1,31 +1,74 @@
-//! Whether kube-proxy leads to the present pod of an address that has just come here.
+//! The probes of kube-proxy, and whether it leads to the present pod of an address that has just come here.
 
 use super::*;
-use crate::forwarding::proxy_lag::ProxyLag;
+
+const POD: &str = "10.0.1.1";
+const FORMER: &str = "10.0.2.1";
+
+/// Takes the address. Each step has the second of a probe, where that probe ends, whether the address then has a
+/// detour, and whether it is given back.
+fn check(affinity: &str, steps: &[(u64, Option<&str>, bool, bool)]) {
+    let mut web = service("web");
+    web["spec"]["clusterIPs"] = json!(["10.96.0.9"]);
+    web["spec"]["sessionAffinity"] = json!(affinity);
+    let mut node = Node::new(&[web], &[slice("web-1", "a")]);
+    let (ip, start) = ([192, 0, 2, 1].into(), node.now);
+    node.lag.taken(ip, start);
+    for &(second, end, has_detour, has_failed) in steps {
+        node.now = start + Duration::from_secs(second);
+        let reached = end.map(|end| ([10, 96, 0, 9].into(), end.parse().unwrap()));
+        let detours = node.detours.external.ahead_of_proxy();
+        let reached = BTreeSet::from_iter(reached);
+        (node.lag).observe(&reached, &node.endpoint_index, detours, node.now);
+        node.after(Duration::ZERO, "");
+        let detours = node.detours.take(true).external.unwrap().rules.services;
+        let found = (!detours.is_empty(), node.lag.failed().contains(&ip));
+        assert_eq!(found, (has_detour, has_failed), "after {second} s");
+    }
+}
+
+#[test]
+fn a_detour_serves_the_address_until_kube_proxy_has_caught_up() {
+    let steps = [
+        (0, None, false, false),
+        (1, Some(FORMER), true, false),
+        (9, Some(FORMER), true, false),
+        (10, Some(POD), false, false),
+        (11, Some(FORMER), false, false),
+    ];
+    check("None", &steps);
+}
 
 #[test]
 fn only_probes_that_keep_missing_the_ready_pod_give_an_address_back() {
-    let mut web = service("web");
-    web["spec"]["clusterIPs"] = json!(["10.96.0.9"]);
-    let node = Node::new(&[web], &[slice("web-1", "a")]);
-    let [ip, cluster_ip, pod, former] =
-        ["192.0.2.1", "10.96.0.9", "10.0.1.1", "10.0.2.1"].map(|ip| ip.parse::<IpAddr>().unwrap());
-    let mut lag = ProxyLag::default();
-    lag.taken(ip, node.now);
-    for (seconds, end, has_failed) in [
-        (1, Some(former), false),
-        (3, None, false),
-        (4, Some(former), true),
-        (5, None, true),
-        (6, Some(pod), false),
-        (7, Some(former), false),
-    ] {
-        let reached = end.map(|end| (cluster_ip, end)).into_iter().collect();
-        lag.observe(
-            &reached,
-            &node.endpoint_index,
-            node.now + Duration::from_secs(seconds),
-        );
-        assert_eq!(lag.failed().contains(&ip), has_failed, "after {seconds} s");
+    for (affinity, has_detour, patience) in [("None", true, 10), ("ClientIP", false, 2)] {
+        let steps = [
+            (1, Some(FORMER), has_detour, false),
+            (patience, None, has_detour, false),
+            (patience + 1, Some(FORMER), has_detour, true),
+            (patience + 2, None, has_detour, true),
+            (patience + 3, Some(POD), false, false),
+        ];
+        check(affinity, &steps);
     }
+}
+
+#[test]
+fn a_sample_has_a_ready_endpoint_and_admits_this_node() {
+    let mut services = ["closed", "idle", "web", "kubernetes"].map(service);
+    services[0]["spec"]["loadBalancerSourceRanges"] = json!(["10.0.0.0/8"]);
+    services[2]["spec"]["ports"][0]["port"] = json!(443);
+    services[3]["metadata"]["namespace"] = json!("default");
+    services[3]["spec"]["type"] = json!("ClusterIP");
+    services[3]["spec"]["clusterIPs"] = json!(["10.96.0.1"]);
+    let mut slices = [
+        slice("closed-1", "a"),
+        slice("idle-1", "A"),
+        slice("web-1", "b"),
+        slice("kubernetes", "c"),
+    ];
+    slices[3]["metadata"]["namespace"] = json!("default");
+    let samples = Node::new(&services, &slices).endpoint_index.samples();
+    let addresses = samples.iter().map(|sample| sample.address.to_string());
+    assert_eq!(Vec::from_iter(addresses), ["192.0.2.1:443", "10.96.0.1:80"]);
 }

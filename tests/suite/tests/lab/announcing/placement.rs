@@ -70,7 +70,7 @@ pub(crate) fn leaves_a_stale_kube_proxy(fixture: &Fixture) -> Result<(), Failure
     note(&format!(
         "requests failed for {ours:?}, and for {control:?} in the control"
     ));
-    ensure(ours < Duration::from_secs(8), String::new)?;
+    ensure(ours < control + Duration::from_secs(1), String::new)?;
     expect_owner(lab, ip.into(), |owner| owner == 2)?;
     Ok(one_pod::delete(lab)?)
 }
