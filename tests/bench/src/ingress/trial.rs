@@ -80,8 +80,9 @@ fn start(lab: &Lab, addresses: &Addresses, logs: &Path) -> Result<Vec<Visitors>>
     )?;
     let lan = &lab.client_namespace();
     let shop = &Pod::find(lab, NAMESPACE, "site=shop", addresses.nodes[1])?.network;
-    let start = |client, kind, name, from: &str, ip: Ipv4Addr| {
+    let start = |client, kind, name: &str, from: &str, ip: Ipv4Addr| {
         let (from, to) = (from.to_owned(), (ip, 80).into());
+        let name = name.to_owned();
         Visitors::start(client, kind, &Route { name, from, to }, logs)
     };
     let chat = site::cluster_ip(lab, "chat")?;

@@ -44,7 +44,7 @@ impl Kind {
 
 /// The way from some clients to their server.
 pub(crate) struct Route {
-    pub(crate) name: &'static str,
+    pub(crate) name: String,
     /// The clients' network namespace.
     pub(crate) from: String,
     pub(crate) to: SocketAddr,

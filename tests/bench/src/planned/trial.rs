@@ -78,7 +78,7 @@ fn start(
     let mut all = Vec::new();
     for &entrance in entrances {
         let route = Route {
-            name: entrance.policy,
+            name: entrance.policy.to_owned(),
             from: work.lab.client_namespace(),
             to: (entrance.ip, 80).into(),
         };

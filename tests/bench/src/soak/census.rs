@@ -125,13 +125,8 @@ where
 }
 
 fn holder(service: &objects::Service) -> Option<Holder> {
-    let ingress = service
-        .status
-        .as_ref()?
-        .load_balancer
-        .as_ref()?
-        .ingress
-        .as_ref()?;
+    let status = service.status.as_ref()?;
+    let ingress = status.load_balancer.as_ref()?.ingress.as_ref()?;
     let key = service.annotations().get(SHARING_KEY).cloned();
     let ips = ingress.iter().filter_map(|point| point.ip.clone());
     Some((key.unwrap_or_else(|| service.name_any()), ips.collect()))

@@ -10,6 +10,7 @@ use ferrolb_lab::firewall::{INSIDE, OUTSIDE};
 use ferrolb_lab::lab::Lab;
 use ferrolb_lab::phone::PHONE;
 
+use super::events;
 use super::events::Workload::{self, Broker, Cart, Db, Dns, Game, Mail, Media, Shop, Wiki};
 use super::evidence::Setup;
 use super::scene::{Entrance, Exposure};
@@ -99,7 +100,7 @@ pub(super) fn start(
                 is_phone: visitor == Visitor::Phone,
             };
             let route = Route {
-                name: entrance.exposure.name(),
+                name: events::name(entrance.exposure),
                 from: lab.namespace_of(visitor.machine())?,
                 to: (site.entrance, entrance.workload.port()).into(),
             };

@@ -108,6 +108,12 @@ impl Evidence {
         away.map(|_| RESOLUTION).sum()
     }
 
+    /// Whether a pod of `host` terminates. Nobody knows of its exit until its kubelet has reported that.
+    pub(super) fn is_ending(&self, host: &str, time: f64) -> bool {
+        let mut pods = self.lists(time, time).flatten();
+        pods.any(|pod| pod.name.starts_with(host) && pod.state == PodState::Terminating)
+    }
+
     fn is_served(&self, host: &str, time: f64) -> bool {
         let mut pods = self.lists(time, time).flatten();
         pods.any(|pod| pod.name.starts_with(host) && self.serves(pod, time))

@@ -9,11 +9,10 @@ use ferrolb_api::history::{Fact, Sign, What};
 /// The seconds at each end of an outage in which a client may be served, because kube-proxy and the speakers learn of
 /// a change at different times.
 const EDGE: f64 = 2.0;
-/// The seconds of one silence that the history may lack. It does not see kube-proxy's delay, or a pod's exit before
-/// Kubernetes does.
+/// The seconds of one silence that the history may lack, because kube-proxy and the EndpointSlices lag.
 const UNSEEN: f64 = 5.0;
 
-/// When each request to an address began, and whether it was answered.
+/// When each request to an address was answered, or began in vain.
 #[derive(Debug, Default)]
 pub(super) struct Witnesses(BTreeMap<IpAddr, Vec<(f64, bool)>>);
 
@@ -36,8 +35,8 @@ fn explains(fact: &Fact, address: IpAddr) -> bool {
 }
 
 impl Witnesses {
-    pub(super) fn note(&mut self, ip: IpAddr, began: f64, is_answered: bool) {
-        self.0.entry(ip).or_default().push((began, is_answered));
+    pub(super) fn note(&mut self, ip: IpAddr, at: f64, is_answered: bool) {
+        self.0.entry(ip).or_default().push((at, is_answered));
     }
 
     /// The outages that the history has invented, and the silences that it has missed.
@@ -63,7 +62,7 @@ impl Witnesses {
                 let unknown = silence
                     .array_windows()
                     .filter(|[(at, _), _]| !known.iter().any(|time| time.contains(at)));
-                let seconds: f64 = unknown.map(|[(at, _), (next, _)]| next - at).sum();
+                let seconds: f64 = unknown.map(|[a, b]| (b.0 - a.0).min(1.0)).sum();
                 if seconds > UNSEEN {
                     let began = silence[0].0;
                     found.push(format!(

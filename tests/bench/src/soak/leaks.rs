@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 
 use ferrolb_lab::lab::Lab;
 
-use crate::figures::Figures;
 use crate::proc;
 use crate::scrape::Metrics;
 
@@ -40,16 +39,7 @@ impl Course {
         }
     }
 
-    /// The quarters that are compared lie half a life apart.
-    pub(super) fn sensitivity(&self) -> String {
-        let longest = self.samples.values().map(Vec::len).max().unwrap_or(0);
-        let hours = INTERVAL.as_secs_f64() * longest as f64 / 3600.0;
-        let (unit, slack) = COLUMNS[0];
-        let rate = 2.0 * slack / hours;
-        format!("this run would notice a leak of {rate:.1} {unit} an hour")
-    }
-
-    /// Compares the medians of the second and the last quarter of each long life.
+    /// Compares the minima of the second and the last quarter of each long life, because a leak raises the floor.
     pub(super) fn growth(&self) -> Vec<String> {
         let mut judged = Vec::from_iter(&self.samples);
         judged.retain(|(_, samples)| samples.len() >= SAMPLES);
@@ -64,8 +54,8 @@ impl Course {
             let quarters = Vec::from_iter(samples.chunks_exact(samples.len() / 4));
             for (column, (unit, slack)) in COLUMNS.into_iter().enumerate() {
                 let [before, after] = [quarters[1], quarters[3]].map(|quarter| {
-                    let values = Vec::from_iter(quarter.iter().map(|held| held[column]));
-                    Figures::of(&values).map_or(0.0, |figures| figures.median)
+                    let values = quarter.iter().map(|held| held[column]);
+                    values.fold(f64::INFINITY, f64::min)
                 });
                 if after > before + slack {
                     grown.push(format!(

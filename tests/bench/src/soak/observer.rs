@@ -13,6 +13,7 @@ use k8s_openapi::ByteString;
 
 use super::census::Census;
 use super::clients::{self, Group};
+use super::events::{Event, OnCluster};
 use super::evidence::{LAG, Setup};
 use super::leaks::Course;
 use super::report::{Harm, Report};
@@ -21,7 +22,6 @@ use super::switch::Switch;
 use super::work::rest;
 use crate::ingress::visitors::now;
 use crate::pause::pause;
-use crate::say;
 use crate::testbed::{SYSTEM, Testbed};
 use crate::wire::observed;
 use crate::wire::watcher::Watcher;
@@ -109,15 +109,20 @@ impl<'a> Observer<'a> {
                 report.harms(Harm::TwoOwners, [ip.to_string()])?;
             }
         }
-        report.harms(Harm::ShutPort, self.switch.look()?)?;
+        // A renumbering probes all addresses at once. MetalLB would send twice as many broadcasts.
+        let (shut, renumber) = (self.switch.look()?, Event::Cluster(OnCluster::Renumber));
+        if report.evidence.events(end).all(|event| event != renumber) {
+            report.harms(Harm::ShutPort, shut)?;
+        }
         report.harms(Harm::TwoServices, self.census.doubles())
     }
 
     /// Ends the clients, and checks what remains.
     pub(super) fn end(&mut self) -> Result<()> {
         self.groups.clear();
-        say::print(&self.course.sensitivity());
         let deadline = Instant::now() + QUIET;
+        // The API server closes an idle connection after 90 s, of which the last gap has taken 30.
+        self.during(|| rest(70))?;
         while !self.leftovers()?.is_empty() && Instant::now() < deadline {
             self.during(|| rest(5))?;
         }

@@ -88,18 +88,17 @@ impl Report {
             let seen = self.applications.entry(path.address).or_default();
             seen.insert(site.workload as u8);
         }
-        let Some(index) = evidence
-            .spans
-            .iter()
-            .rposition(|span| span.began <= request.began)
-        else {
+        let mut spans = evidence.spans.iter();
+        let Some(index) = spans.rposition(|span| span.began <= request.began) else {
             return;
         };
         let events = &evidence.spans[index].step.0;
         // An address that has left its Service is a change in the history, and no outage.
-        if group.is_witness && !events.contains(&Event::Cluster(OnCluster::Renumber)) {
-            self.witnesses
-                .note(site.entrance, request.began, is_answered);
+        let is_witness = group.is_witness && !events.contains(&Event::Cluster(OnCluster::Renumber));
+        if is_witness && is_answered {
+            self.witnesses.note(site.entrance, request.ended, true);
+        } else if is_witness && !evidence.is_ending(site.host, request.began) {
+            self.witnesses.note(site.entrance, request.began, false);
         }
         let seconds = silence(client.habit, request);
         if client.habit == Habit::New && !is_answered {
@@ -124,10 +123,7 @@ impl Report {
 
     /// Compares the failed new requests with their bound, for each step that had ended by `end`.
     pub(super) fn judge_outages(&mut self, end: f64) -> Result<()> {
-        let open = self
-            .evidence
-            .spans
-            .partition_point(|span| span.ended <= end);
+        let open = (self.evidence.spans).partition_point(|span| span.ended <= end);
         let later = self.outages.split_off(&(open, String::new()));
         for ((step, name), (site, seconds)) in std::mem::replace(&mut self.outages, later) {
             let bound = bounds::seconds(site, &self.evidence.spans[step], &self.evidence);
@@ -162,12 +158,7 @@ impl Report {
     /// Prints a step's first harm of each kind, and saves the state of all machines for it.
     fn harm(&mut self, kind: &str, details: &str) -> Result<()> {
         let number = self.evidence.spans.len();
-        let step = self
-            .evidence
-            .spans
-            .last()
-            .map(|span| span.step.to_string())
-            .unwrap_or_default();
+        let step = (self.evidence.spans.last()).map_or_default(|span| span.step.to_string());
         let text = format!("step {number} ({step}): {kind}: {details}");
         let (_, count) = self
             .harms
@@ -191,10 +182,8 @@ impl Report {
     }
 
     pub(super) fn reused_addresses(&self) -> usize {
-        self.applications
-            .values()
-            .filter(|seen| seen.len() > 1)
-            .count()
+        let applications = self.applications.values();
+        applications.filter(|seen| seen.len() > 1).count()
     }
 
     /// Prints the report, and returns the number of harms and of losses beyond MetalLB's.

@@ -30,7 +30,7 @@ pub(super) const SHARING_KEY: &str = "metallb.io/allow-shared-ip";
 const REQUESTED_IPS: &str = "metallb.io/loadBalancerIPs";
 
 /// How a Service is exposed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(super) enum Exposure {
     Cluster,
     Local,
@@ -45,16 +45,6 @@ pub(super) struct Entrance {
     pub(super) ip: Ipv4Addr,
     /// Only the proxy has both families.
     pub(super) ipv6: Option<IpAddr>,
-}
-
-impl Exposure {
-    pub(super) fn name(self) -> &'static str {
-        match self {
-            Self::Cluster => "cluster",
-            Self::Local => "local",
-            Self::Vlan => "vlan",
-        }
-    }
 }
 
 impl Workload {
@@ -115,7 +105,7 @@ pub(super) fn deploy(lab: &Lab, setup: Setup) -> Result<Vec<Entrance>> {
         });
     let mut entrances = Vec::new();
     for (workload, exposure) in both.chain([(Dns, Exposure::Cluster), (Traefik, Exposure::Vlan)]) {
-        let name = format!("{}-{}", name(workload), exposure.name());
+        let name = format!("{}-{}", name(workload), name(exposure));
         apply(lab, &load_balancer(&name, workload, exposure, &name))?;
         let ip = observe::wait_for_ip(lab, NAMESPACE, &name)?;
         let ips = observe::external_ips(lab, NAMESPACE, &name)?;

@@ -48,11 +48,8 @@ impl Switch {
         self.requests += 1;
         self.phones.ask(self.requests % PHONES, self.ip);
         let set = self.nft("list set bridge soak shut")?;
-        let shut = Vec::from_iter(
-            (1..=3)
-                .map(plan::node_name)
-                .filter(|node| set.contains(node)),
-        );
+        let nodes = (1..=3).map(plan::node_name);
+        let shut = Vec::from_iter(nodes.filter(|node| set.contains(node)));
         if !shut.is_empty() {
             self.nft("flush set bridge soak shut")?;
         }

@@ -4,7 +4,7 @@ use std::net::{IpAddr, SocketAddrV4};
 
 use super::events::Workload::{self, Traefik};
 use super::events::{Event, OnCluster, OnNode};
-use super::evidence::{Evidence, LAG, Setup};
+use super::evidence::{Evidence, LAG, Setup, node_of};
 use crate::ingress::records::{Outcome, Path, Request};
 
 /// Seconds without an answer. After a death, the grace time and TCP's retransmissions take up to 14.
@@ -90,6 +90,8 @@ pub(super) struct Client {
     pub(super) site: Site,
     pub(super) habit: Habit,
     pub(super) last: Option<Answer>,
+    /// When the connection of the last answer was first used.
+    opened: f64,
     state: State,
 }
 
@@ -105,6 +107,7 @@ impl Client {
             site,
             habit,
             last: None,
+            opened: 0.0,
             state: State::Served,
         }
     }
@@ -127,14 +130,18 @@ impl Client {
                 Verdict::Broken(Promise::WrongAnswer)
             });
         }
-        let last = last.filter(|_| was_intact)?;
-        let has_changed = match self.habit {
+        let last = last.filter(|_| was_intact);
+        let has_changed = |last: &Answer| match self.habit {
             Habit::New | Habit::Burst => false,
             Habit::Sticky => last.path.pod != path.pod,
             Habit::Udp => last.path != *path,
             _ => last.connection != request.connection,
         };
-        has_changed.then(|| self.judge_break(&last, request.ended, evidence))
+        let is_new = last.as_ref().is_none_or(has_changed);
+        let broken = last.filter(|_| is_new);
+        let verdict = broken.map(|last| self.judge_break(&last, request.ended, evidence));
+        self.opened = if is_new { request.began } else { self.opened };
+        verdict
     }
 
     fn judge_failure(&mut self, request: &Request, evidence: &Evidence) -> Option<Verdict> {
@@ -205,6 +212,11 @@ impl Client {
             | Event::Cluster(OnCluster::EditServices) => !forwards,
             _ => false,
         });
+        // After a boot, a pod can be ready before its node's speaker. kube-proxy on another node then accepts its clients.
+        let (pod, peer) = (last.path.address.into(), (*last.path.peer.ip()).into());
+        let came_early = node_of(peer) != node_of(pod)
+            && evidence.has_met(pod, self.opened, OnNode::boots)
+            && has_met(peer, |kind| kind.boots() || kind.outlasts_grace());
         match self.habit {
             _ if has_ended => Verdict::Exempt(Exemption::PodEnded),
             Habit::Udp if forwards && has_pause && !is_single => {
@@ -215,7 +227,7 @@ impl Client {
             }
             Habit::Udp | Habit::Sticky => Verdict::Lost,
             _ if any_event(&|event| event == Event::Cluster(OnCluster::Renumber)) => Verdict::Lost,
-            _ if is_single => Verdict::Broken(Promise::SinglePodBreak),
+            _ if is_single && !came_early => Verdict::Broken(Promise::SinglePodBreak),
             _ if forwards && has_paused_replica => Verdict::Exempt(Exemption::ResetInLongPause),
             _ if has_cause => Verdict::Lost,
             _ => Verdict::Broken(Promise::NeedlessBreak),

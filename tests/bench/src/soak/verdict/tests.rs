@@ -49,7 +49,7 @@ fn evidence(workload: Workload, step: &str, state: PodState) -> Evidence {
     }
 }
 
-/// The pod on node 1 answers, and the next request ends 25 s later. Its `result` is an outcome, or the answering pod
+/// The pod on node 1 answers twice, and the next request ends 25 s later. Its `result` is an outcome, or the answering pod
 /// and the address that Traefik has dialled.
 fn verdict(workload: Workload, habit: Habit, evidence: &Evidence, result: &str) -> Option<Verdict> {
     let mut client = Client::new(site(workload), habit);
@@ -60,13 +60,13 @@ fn verdict(workload: Workload, habit: Habit, evidence: &Evidence, result: &str) 
         Media => ("10.78.2.0:1", None),
         _ => ("10.78.2.5:1", Some("10.78.2.1")),
     };
-    [(1, &*first), (26, result)].map(|(ended, result)| {
+    [(0, &*first), (1, &*first), (26, result)].map(|(ended, result)| {
         let answer = result.split_once(' ');
         let path = answer.map(|(pod, host)| json!({"pod": pod, "address": "10.78.1.5", "peer": peer, "forwarded": forwarded, "host": host}));
         let outcome = answer.map_or(result, |_| "answered");
-        let line = json!({"client": 0, "connection": "a", "began": 1, "ended": ended, "outcome": outcome, "path": path});
+        let line = json!({"client": 0, "connection": "a", "began": ended.min(1), "ended": ended, "outcome": outcome, "path": path});
         client.judge(&serde_json::from_value(line).unwrap(), evidence)
-    })[1]
+    })[2]
 }
 
 #[test]
@@ -147,5 +147,15 @@ fn a_single_pod_may_cost_its_absence_and_replicas_only_seconds() {
             (bound - expected).abs() < 0.3,
             "{workload:?} {step}: {bound}"
         );
+    }
+}
+
+#[test]
+fn only_a_boot_of_the_pods_node_explains_a_connection_through_another_node() {
+    for (earlier, expected) in [("reboot:1", Lost), ("drain:1", Broken(SinglePodBreak))] {
+        let mut evidence = evidence(Media, "power-cut:2", Ready);
+        let (step, began, ended) = (earlier.parse().unwrap(), -9.0, 0.5);
+        evidence.spans.insert(0, Span { step, began, ended });
+        assert_eq!(verdict(Media, Http2, &evidence, "error"), Some(expected));
     }
 }
