@@ -20,6 +20,8 @@ use crate::testbed::{DEMO, Testbed};
 
 const SECOND: Duration = Duration::from_secs(1);
 const TIMEOUT: Duration = Duration::from_secs(60);
+/// MetalLB's speakers have found a returned member, and ended their announcements, after this time.
+const REJOIN: Duration = Duration::from_secs(20);
 /// The owner of FerroLB's addresses before each trial.
 const OWNER: u8 = 2;
 const MEGABYTES: [u32; 3] = [10, 100, 1_000];
@@ -58,7 +60,8 @@ pub(crate) fn run(args: &VlanArgs) -> Result<()> {
     for (name, cure, ip) in [
         ("FerroLB with a gateway", Cure::Gateway, ours),
         ("FerroLB without", Cure::None, ours),
-        ("MetalLB", Cure::None, theirs),
+        ("MetalLB with a routing rule", Cure::ByHand, theirs),
+        ("MetalLB without", Cure::None, theirs),
     ] {
         use_cure(lab, cure)?;
         let answers = (0..args.trials).map(|_| fetch(lab, ip, 1).is_ok().to_string());
@@ -86,6 +89,10 @@ pub(crate) fn run(args: &VlanArgs) -> Result<()> {
     let (routed, direct) = failovers.collect::<Result<Vec<_>>>()?.into_iter().unzip();
     row("a failover behind the router, in ms", routed);
     row("the same failover on the flat LAN, in ms", direct);
+    use_cure(lab, Cure::ByHand)?;
+    let failovers = (0..args.trials).map(|_| failover_of_metallb(&testbed, theirs));
+    let routed = failovers.collect::<Result<_>>()?;
+    row("a failover of MetalLB with a routing rule, in ms", routed);
     table.lines().iter().for_each(|line| say::print(line));
     Ok(())
 }
@@ -148,7 +155,7 @@ fn use_cure(lab: &Lab, cure: Cure) -> Result<()> {
     if cure == Cure::ByHand {
         script += "; ip route replace default via 10.79.0.254 table 79; ip rule add fwmark 1/1 table 79
             nft 'table ip by_hand { chain marks { type filter hook prerouting priority mangle;
-                ct direction reply ct original ip daddr 10.79.0.240/29 meta mark set meta mark | 1; }; }'";
+                ct direction reply ct original ip daddr 10.79.0.128/25 meta mark set meta mark | 1; }; }'";
     }
     for node in (1..=lab.nodes()).map(|node| lab.node(node)) {
         node.exec(["sh", "-ec", &script])?;
@@ -189,27 +196,46 @@ fn failover(testbed: &Testbed, [routed, flat]: [Ipv4Addr; 2]) -> Result<(String,
     testbed.wait_until_ready()?;
     forwarding::expect_ready_for_pauses(lab)?;
     own(lab, [routed, flat])?;
-    let start = |client, ip| -> Result<Probe> {
-        let mut target = Target::udp((ip, 82));
-        target.every = Duration::from_millis(5);
-        Ok(Probe::start(&lab.namespace_of(client)?, target)?)
-    };
-    let probes = [start(OUTSIDE, routed)?, start("client", flat)?];
-    // Linux ignores a reply that comes within a second of an entry's last change.
-    pause(3 * SECOND)?;
-    set_ports(lab, "down")?;
-    let [routed, flat] = probes.map(|probe| -> Result<String> {
-        probe.expect("another node's answer", TIMEOUT, |by| {
-            by.node != plan::node_name(OWNER)
-        })?;
-        Ok(probe.finish()?.longest.as_millis().to_string())
-    });
-    set_ports(lab, "up")?;
+    let probes = [start(lab, OUTSIDE, routed)?, start(lab, "client", flat)?];
+    let [routed, flat] = silences(lab, &plan::node_name(OWNER), probes)?;
     Ok((routed?, flat?))
 }
 
-fn set_ports(lab: &Lab, state: &str) -> Result<()> {
-    let node = plan::node_name(OWNER);
+/// MetalLB's hash chooses the owner, which takes the address back after each trial.
+fn failover_of_metallb(testbed: &Testbed, ip: Ipv4Addr) -> Result<String> {
+    let lab = &testbed.lab;
+    testbed.wait_until_ready()?;
+    pause(REJOIN)?;
+    let probe = start(lab, OUTSIDE, ip)?;
+    let owner = probe.expect("the owner's answer", TIMEOUT, |_| true)?.node;
+    let [silence] = silences(lab, &owner, [probe])?;
+    silence
+}
+
+fn start(lab: &Lab, client: &str, ip: Ipv4Addr) -> Result<Probe> {
+    let mut target = Target::udp((ip, 82));
+    target.every = Duration::from_millis(5);
+    Ok(Probe::start(&lab.namespace_of(client)?, target)?)
+}
+
+/// Takes the owner's links down until each probe has another node's answer.
+fn silences<const N: usize>(
+    lab: &Lab,
+    owner: &str,
+    probes: [Probe; N],
+) -> Result<[Result<String>; N]> {
+    // Linux ignores a reply that comes within a second of an entry's last change.
+    pause(3 * SECOND)?;
+    set_ports(lab, owner, "down")?;
+    let silences = probes.map(|probe| {
+        probe.expect("another node's answer", TIMEOUT, |by| by.node != owner)?;
+        Ok(probe.finish()?.longest.as_millis().to_string())
+    });
+    set_ports(lab, owner, "up")?;
+    Ok(silences)
+}
+
+fn set_ports(lab: &Lab, node: &str, state: &str) -> Result<()> {
     let lines = format!("link set {node} {state}\nlink set {node}.eth1 {state}\n");
     run::with_input(&mut lab.command_at("lan", ["ip", "-batch", "-"])?, &lines)?;
     Ok(())
