@@ -71,5 +71,5 @@ WORKDIR /
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="FerroLB" \
       org.opencontainers.image.description="External IPs for Services of type LoadBalancer on bare-metal clusters" \
-      org.opencontainers.image.version="0.8.0" \
+      org.opencontainers.image.version="0.9.0" \
       org.opencontainers.image.revision="${REVISION}"

@@ -6,7 +6,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-bgp
 spec:
   failurePolicy: Fail
@@ -46,7 +46,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-bgp
 spec:
   policyName: ferrolb-bgp
@@ -59,7 +59,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: bgpreports.ferrolb.io
 spec:
   group: ferrolb.io
@@ -95,7 +95,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-bgp
   namespace: ferrolb-system
 ---
@@ -105,7 +105,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-bgp
   namespace: ferrolb-system
 rules:
@@ -164,7 +164,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-controller-bgp
   namespace: ferrolb-system
 rules:
@@ -197,7 +197,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-bgp
 rules:
 - apiGroups:
@@ -234,7 +234,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-bgp
   namespace: ferrolb-system
 roleRef:
@@ -252,7 +252,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-controller-bgp
   namespace: ferrolb-system
 roleRef:
@@ -270,7 +270,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-bgp
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -288,7 +288,7 @@ metadata:
     app.kubernetes.io/component: bgp
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-bgp
   namespace: ferrolb-system
 spec:
@@ -304,7 +304,7 @@ spec:
         app.kubernetes.io/component: bgp
         app.kubernetes.io/name: ferrolb
         app.kubernetes.io/part-of: ferrolb
-        app.kubernetes.io/version: 0.8.0
+        app.kubernetes.io/version: 0.9.0
     spec:
       affinity:
         nodeAffinity:
@@ -335,7 +335,7 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.namespace
-        image: ferrolb.local/ferrolb-bgp:0.8.0
+        image: ferrolb.local/ferrolb-bgp:0.9.0
         imagePullPolicy: IfNotPresent
         livenessProbe:
           httpGet:
@@ -388,7 +388,7 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.namespace
-        image: ferrolb.local/ferrolb-bgp:0.8.0
+        image: ferrolb.local/ferrolb-bgp:0.9.0
         imagePullPolicy: IfNotPresent
         name: bird
         resources:

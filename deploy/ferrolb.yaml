@@ -6,7 +6,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-controller-objects
 spec:
   failurePolicy: Fail
@@ -40,7 +40,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-crds
 spec:
   failurePolicy: Fail
@@ -68,7 +68,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-failed-endpoints
 spec:
   failurePolicy: Fail
@@ -119,7 +119,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-failed-nodes
 spec:
   failurePolicy: Fail
@@ -166,7 +166,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-gossip-port
 spec:
   failurePolicy: Fail
@@ -196,7 +196,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-speaker-events
 spec:
   failurePolicy: Fail
@@ -239,7 +239,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-speaker-statuses
 spec:
   failurePolicy: Fail
@@ -304,7 +304,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-spread-controllers
 spec:
   failurePolicy: Fail
@@ -331,7 +331,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-controller-objects
 spec:
   policyName: ferrolb-controller-objects
@@ -344,7 +344,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-crds
 spec:
   policyName: ferrolb-crds
@@ -357,7 +357,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-failed-endpoints
 spec:
   policyName: ferrolb-failed-endpoints
@@ -370,7 +370,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-failed-nodes
 spec:
   policyName: ferrolb-failed-nodes
@@ -383,7 +383,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-gossip-port
 spec:
   policyName: ferrolb-gossip-port
@@ -396,7 +396,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-speaker-events
 spec:
   policyName: ferrolb-speaker-events
@@ -409,7 +409,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-speaker-statuses
 spec:
   policyName: ferrolb-speaker-statuses
@@ -422,7 +422,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-spread-controllers
 spec:
   policyName: ferrolb-spread-controllers
@@ -435,7 +435,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
     pod-security.kubernetes.io/audit: privileged
     pod-security.kubernetes.io/enforce: privileged
     pod-security.kubernetes.io/warn: privileged
@@ -447,7 +447,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: speakerreports.ferrolb.io
 spec:
   group: ferrolb.io
@@ -597,7 +597,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-controller
   namespace: ferrolb-system
 ---
@@ -607,7 +607,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-speaker
   namespace: ferrolb-system
 ---
@@ -617,7 +617,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-controller
   namespace: ferrolb-system
 rules:
@@ -696,7 +696,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-inspector
   namespace: ferrolb-system
 rules:
@@ -714,7 +714,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-speaker
   namespace: ferrolb-system
 rules:
@@ -790,7 +790,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-spread-controllers
   namespace: ferrolb-system
 rules:
@@ -807,7 +807,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-viewer
   namespace: ferrolb-system
 rules:
@@ -850,7 +850,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-controller
 rules:
 - apiGroups:
@@ -968,7 +968,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-crds
 rules:
 - apiGroups:
@@ -984,7 +984,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-failed-nodes
 rules:
 - apiGroups:
@@ -1012,7 +1012,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-speaker
 rules:
 - apiGroups:
@@ -1086,7 +1086,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-state-reader
 rules:
 - nonResourceURLs:
@@ -1101,7 +1101,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-viewer
 rules:
 - apiGroups:
@@ -1187,7 +1187,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-controller
   namespace: ferrolb-system
 roleRef:
@@ -1205,7 +1205,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-speaker
   namespace: ferrolb-system
 roleRef:
@@ -1223,7 +1223,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-spread-controllers
   namespace: ferrolb-system
 roleRef:
@@ -1241,7 +1241,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-controller
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -1258,7 +1258,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-crds
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -1275,7 +1275,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-failed-nodes
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -1292,7 +1292,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-speaker
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -1310,7 +1310,7 @@ metadata:
     app.kubernetes.io/component: speaker
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-speaker
   namespace: ferrolb-system
 spec:
@@ -1328,7 +1328,7 @@ spec:
         app.kubernetes.io/component: speaker
         app.kubernetes.io/name: ferrolb
         app.kubernetes.io/part-of: ferrolb
-        app.kubernetes.io/version: 0.8.0
+        app.kubernetes.io/version: 0.9.0
     spec:
       affinity:
         nodeAffinity:
@@ -1367,7 +1367,7 @@ spec:
           value: /run/ferrolb
         - name: FERROLB_FORWARDER_SOCKET
           value: /run/forwarder/socket
-        image: ferrolb.local/ferrolb:0.8.0
+        image: ferrolb.local/ferrolb:0.9.0
         imagePullPolicy: IfNotPresent
         livenessProbe:
           failureThreshold: 3
@@ -1422,7 +1422,7 @@ spec:
           value: /run/forwarder/socket
         - name: FERROLB_PROBE_LISTEN
           value: 127.0.0.1:9623
-        image: ferrolb.local/ferrolb:0.8.0
+        image: ferrolb.local/ferrolb:0.9.0
         imagePullPolicy: IfNotPresent
         livenessProbe:
           failureThreshold: 2
@@ -1484,7 +1484,7 @@ metadata:
     app.kubernetes.io/component: controller
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-controller
   namespace: ferrolb-system
 spec:
@@ -1499,7 +1499,7 @@ spec:
         app.kubernetes.io/component: controller
         app.kubernetes.io/name: ferrolb
         app.kubernetes.io/part-of: ferrolb
-        app.kubernetes.io/version: 0.8.0
+        app.kubernetes.io/version: 0.9.0
     spec:
       containers:
       - command:
@@ -1515,7 +1515,7 @@ spec:
               fieldPath: metadata.namespace
         - name: FERROLB_CREATE_CRDS
           value: "true"
-        image: ferrolb.local/ferrolb:0.8.0
+        image: ferrolb.local/ferrolb:0.9.0
         imagePullPolicy: IfNotPresent
         livenessProbe:
           exec:
@@ -1594,7 +1594,7 @@ metadata:
   labels:
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-failed-nodes
 spec:
   distinguisherMethod:
@@ -1648,7 +1648,7 @@ metadata:
     app.kubernetes.io/component: controller
     app.kubernetes.io/name: ferrolb
     app.kubernetes.io/part-of: ferrolb
-    app.kubernetes.io/version: 0.8.0
+    app.kubernetes.io/version: 0.9.0
   name: ferrolb-controller
   namespace: ferrolb-system
 spec:

@@ -14,4 +14,4 @@ labels:
       app.kubernetes.io/name: ferrolb
       app.kubernetes.io/component: crd
       app.kubernetes.io/part-of: ferrolb
-      app.kubernetes.io/version: 0.8.0
+      app.kubernetes.io/version: 0.9.0

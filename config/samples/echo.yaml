@@ -31,7 +31,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: echo
-          image: ferrolb.local/ferrolb-echo:0.8.0
+          image: ferrolb.local/ferrolb-echo:0.9.0
           env:
             - name: POD_NAME
               valueFrom:

@@ -7,12 +7,12 @@ resources:
 images:
   - name: ferrolb-bgp
     newName: ferrolb.local/ferrolb-bgp
-    newTag: 0.8.0
+    newTag: 0.9.0
 labels:
   - pairs:
       app.kubernetes.io/name: ferrolb
       app.kubernetes.io/part-of: ferrolb
-      app.kubernetes.io/version: 0.8.0
+      app.kubernetes.io/version: 0.9.0
     includeTemplates: true
 # Admission policies must be applied before the rights that they limit.
 sortOptions:

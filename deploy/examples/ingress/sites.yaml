@@ -32,7 +32,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: site
-          image: ferrolb.local/ferrolb-echo:0.8.0
+          image: ferrolb.local/ferrolb-echo:0.9.0
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -75,7 +75,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: site
-          image: ferrolb.local/ferrolb-echo:0.8.0
+          image: ferrolb.local/ferrolb-echo:0.9.0
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}

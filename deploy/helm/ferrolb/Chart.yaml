@@ -2,8 +2,8 @@ apiVersion: v2
 name: ferrolb
 description: External IPs for Services of type LoadBalancer on bare-metal clusters
 type: application
-version: 0.8.0
-appVersion: 0.8.0
+version: 0.9.0
+appVersion: 0.9.0
 kubeVersion: ">=1.31.0-0"
 keywords: [loadbalancer, bare-metal, arp, ndp, metallb]
 annotations:

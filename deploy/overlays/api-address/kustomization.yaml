@@ -9,7 +9,7 @@ labels:
   - pairs:
       app.kubernetes.io/name: ferrolb
       app.kubernetes.io/part-of: ferrolb
-      app.kubernetes.io/version: 0.8.0
+      app.kubernetes.io/version: 0.9.0
 patches:
   - target: {kind: Deployment, name: ferrolb-controller}
     patch: |

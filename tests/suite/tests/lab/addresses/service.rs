@@ -14,7 +14,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(crate) fn gets_an_ip_and_answers(fixture: &Fixture) -> Result<(), Failure> {
     let lab = &fixture.lab;
-    let image = "--image=ferrolb.local/ferrolb-echo:0.8.0";
+    let image = "--image=ferrolb.local/ferrolb-echo:0.9.0";
     lab.kubectl(["create", "deployment", "plain", image, "--replicas=2"])?;
     let expose = [
         "expose",
