@@ -39,6 +39,7 @@ pub struct Verdicts {
     probes: BTreeMap<NodeName, KubeletReply>,
     ready: BTreeSet<NodeName>,
     nodes: Vec<SilentNode>,
+    unreachable: BTreeMap<NodeName, BTreeSet<NodeName>>,
 }
 
 impl Verdicts {
@@ -72,6 +73,13 @@ impl Verdicts {
         &self.nodes
     }
 
+    /// The nodes that enough speakers report, each with those speakers' nodes. A node that has shut down is among them,
+    /// although it gets no verdict, because its speaker has deleted its reports.
+    #[must_use]
+    pub const fn unreachable(&self) -> &BTreeMap<NodeName, BTreeSet<NodeName>> {
+        &self.unreachable
+    }
+
     fn judge(&mut self) {
         let reports = self.reports.values().flat_map(BTreeMap::values);
         let speakers: BTreeSet<&NodeName> = reports.clone().map(|report| &report.by).collect();
@@ -81,11 +89,19 @@ impl Verdicts {
         let mut reporters: BTreeMap<&NodeName, BTreeSet<&NodeName>> = BTreeMap::new();
         for report in reports.clone() {
             for node in &report.silent {
-                if *node != report.by && speakers.contains(node) {
+                if *node != report.by {
                     reporters.entry(node).or_default().insert(&report.by);
                 }
             }
         }
+        let needed = |node| QUORUM.min(speakers.len() - usize::from(speakers.contains(node)));
+        let unreachable = reporters
+            .iter()
+            .filter(|(node, by)| by.len() >= needed(**node));
+        self.unreachable = unreachable
+            .map(|(node, by)| ((*node).clone(), by.iter().copied().cloned().collect()))
+            .collect();
+        reporters.retain(|node, _| speakers.contains(node));
         self.probes.retain(|node, _| reporters.contains_key(node));
         // Nodes that fail together are confirmed one after the other, so unconfirmed nodes count too.
         let replying = self
@@ -93,7 +109,6 @@ impl Verdicts {
             .values()
             .filter(|reply| **reply == KubeletReply::Replied);
         let is_majority = (reporters.len() - replying.count()) * 2 > speakers.len();
-        let needed = QUORUM.min(speakers.len().saturating_sub(1));
         let nodes = reporters.into_iter().map(|(node, by)| SilentNode {
             node: node.clone(),
             verdict: match self.probes.get(node) {
@@ -103,7 +118,7 @@ impl Verdicts {
                 Some(KubeletReply::Silent | KubeletReply::Blocked) if is_majority => {
                     Verdict::MajoritySilent
                 }
-                Some(KubeletReply::Silent) if by.len() >= needed => Verdict::Failed,
+                Some(KubeletReply::Silent) if by.len() >= needed(node) => Verdict::Failed,
                 Some(KubeletReply::Blocked) if by.len() >= QUORUM => Verdict::Failed,
                 Some(KubeletReply::Silent | KubeletReply::Blocked) | None => Verdict::Unconfirmed,
             },
@@ -195,6 +210,15 @@ mod tests {
             }),
         );
         assert_eq!(all(&verdicts), [Unconfirmed]);
+    }
+
+    #[test]
+    fn a_node_without_a_speaker_gets_no_verdict_but_is_unreachable_on_two_reports() {
+        for (reports, count) in [(&[('a', "c")][..], 0), (&[('a', "c"), ('b', "c")], 1)] {
+            let verdicts = cluster("ab", reports, &[('c', Silent)]);
+            assert_eq!(all(&verdicts), []);
+            assert_eq!(verdicts.unreachable().len(), count);
+        }
     }
 
     #[test]

@@ -34,7 +34,7 @@ const BACKLOG: usize = 64;
 /// The number of redundant watches of the reports. A watch on the failed node's own API server is deaf
 /// for up to three seconds, and each connection may reach another API server.
 const REPORT_WATCHES: usize = 3;
-/// The time after a failed node's return in which its former pods can be marked.
+/// The time after an unreachable node's return in which its former pods can be marked.
 const BOOT_MARK_TIME: Duration = Duration::from_secs(10);
 
 /// What the task works with.
@@ -99,7 +99,7 @@ impl FailedNodes {
         all_nodes.mark_changed();
         let mut probes = PerNode::default();
         let mut failures = PerNode::default();
-        let mut returns = JoinSet::new();
+        let (mut unreachable, mut returns) = (BTreeMap::new(), JoinSet::new());
         let mut counted = BTreeSet::new();
         loop {
             tokio::select! {
@@ -114,12 +114,10 @@ impl FailedNodes {
                 }
             }
             let nodes = verdicts.nodes();
-            let before = self.verdicts.send_replace(nodes.to_vec());
-            log_changes(&before, nodes);
-            let still_failed = with_verdict(nodes, Verdict::Failed);
-            for silent in before {
-                if silent.verdict == Verdict::Failed && !still_failed.contains(&silent.node) {
-                    let marks = mark_after_boot(Arc::clone(&self.marker), prober.clone(), silent);
+            log_changes(&self.verdicts.send_replace(nodes.to_vec()), nodes);
+            for (node, by) in std::mem::replace(&mut unreachable, verdicts.unreachable().clone()) {
+                if !unreachable.contains_key(&node) {
+                    let marks = mark_after_boot(Arc::clone(&self.marker), prober.clone(), node, by);
                     returns.spawn(timeout(BOOT_MARK_TIME, marks));
                 }
             }
@@ -174,16 +172,20 @@ impl FailedNodes {
 
 /// A kernel that returns without a kubelet has booted, so its pods have ended. Proxies lose their substitutes when the
 /// kubelet starts, which is seconds before the kubelet reports those pods.
-async fn mark_after_boot(marker: Arc<Marker>, prober: Prober, failed: SilentNode) {
-    if prober.lacks_kubelet(&failed).await {
-        let node = &failed.node;
+async fn mark_after_boot(
+    marker: Arc<Marker>,
+    prober: Prober,
+    node: NodeName,
+    reporters: BTreeSet<NodeName>,
+) {
+    if prober.lacks_kubelet(&node, &reporters).await {
         tracing::info!(
             node,
             "node is back without a kubelet, so its pods have ended"
         );
         tokio::select! {
-            () = marker.mark_node(node, Grace::AFTER_BOOT, &prober.verdicts) => {}
-            () = prober.wait_for_kubelet(node) => {}
+            () = marker.mark_node(&node, Grace::AFTER_BOOT, &prober.verdicts) => {}
+            () = prober.wait_for_kubelet(&node) => {}
         }
     }
 }

@@ -1,6 +1,7 @@
 //! The controller's own probe of a reported node: TCP connections to the kubelet's port. The kernel
 //! accepts or refuses them even if the kubelet hangs or has exited.
 
+use std::collections::BTreeSet;
 use std::io::ErrorKind;
 use std::net::IpAddr;
 use std::time::Duration;
@@ -83,9 +84,9 @@ impl Prober {
     }
 
     /// Whether the node's first reply is a refusal that the nodes which have reported it do not give.
-    pub(super) async fn lacks_kubelet(&self, failed: &SilentNode) -> bool {
-        self.first_reply(&failed.node, Reply::Refused).await == Reply::Refused && {
-            let controls = failed.reported_by.iter().take(MAX_CONTROLS);
+    pub(super) async fn lacks_kubelet(&self, node: &str, reporters: &BTreeSet<NodeName>) -> bool {
+        self.first_reply(node, Reply::Refused).await == Reply::Refused && {
+            let controls = reporters.iter().take(MAX_CONTROLS);
             let controls = join_all(controls.map(|control| self.reply(control))).await;
             !controls.contains(&Some(Reply::Refused))
         }

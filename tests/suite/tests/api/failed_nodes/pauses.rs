@@ -6,6 +6,7 @@ use ferrolb_core::names::MARK_PODS;
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
+use super::endpoints::restore;
 use super::{
     REPLIES, SILENT, healthy_address, healthy_kubelets, let_the_controller_act, marked, pods,
     report, report_with_grace, service, set_node, shows, speakers,
@@ -56,7 +57,7 @@ pub(crate) async fn marks_wait_for_the_grace_time_and_spare_a_daemon_sets_old_po
 pub(crate) async fn a_node_that_returns_without_a_kubelet_loses_the_pods_of_all_services(
     cluster: &mut Cluster,
 ) -> Outcome {
-    let speakers = speakers(cluster, SILENT).await?;
+    let mut speakers = speakers(cluster, SILENT).await?;
     let internal = json!({"spec": {"type": "ClusterIP"}});
     service(cluster, "site", internal.clone(), &["a", "c"]).await?;
     service(cluster, "single", internal, &["c"]).await?;
@@ -73,6 +74,18 @@ pub(crate) async fn a_node_that_returns_without_a_kubelet_loses_the_pods_of_all_
         let_the_controller_act().await;
         marked(cluster, expected).await?;
     }
+    restore(cluster, "site").await?;
+    marked(cluster, &[]).await?;
+
+    // In a shutdown, the speaker deletes its reports, so its node gets no verdict.
+    set_node(cluster, "c", SILENT).await?;
+    speakers.pop().ok_or("no speaker")?.leave().await?;
+    report(&speakers, &["c"]);
+    let_the_controller_act().await;
+    marked(cluster, &[]).await?;
+    set_node(cluster, "c", REPLIES).await?;
+    report(&speakers, &[]);
+    marked(cluster, &["site-c"]).await?;
     for speaker in speakers {
         speaker.leave().await?;
     }
