@@ -205,11 +205,18 @@ impl Routes {
         // An address that only BGP announces has a route for the sake of its ports.
         let is_ours =
             (desired.is_some() || !ports.is_empty()) && state.candidates.role(ip).is_none();
+        let owner = state.owner(ip, me);
+        // A connection that we accepted for the owner's pod would depend on this node for good.
+        let placement = state.election.following.placement(ip);
+        let owner_has_all_pods = placement
+            .zip(owner.as_ref())
+            .is_some_and(|(pods, owner)| owner != me && pods.is_only_on(owner));
         is_ours.then(|| Route {
-            owner: state.owner(ip, me),
+            owner,
             spread,
             port_nodes: self.shared.candidates.get(&ip).copied(),
-            lacks_endpoint: desired.is_some_and(|desired| desired.without_endpoint.contains(me)),
+            lacks_endpoint: owner_has_all_pods
+                || desired.is_some_and(|desired| desired.without_endpoint.contains(me)),
             ports,
         })
     }

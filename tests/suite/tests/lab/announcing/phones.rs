@@ -3,6 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
+use ferrolb_lab::connections::Connections;
 use ferrolb_lab::crowd::Crowd;
 use ferrolb_lab::forwarding::{exclude, expect_owner, expect_ready_for_pauses};
 use ferrolb_lab::lab::{FailureMode, Lab};
@@ -174,6 +175,29 @@ pub(crate) fn are_passed_on_by_the_former_owner(fixture: &Fixture) -> Result<(),
     let breaks = sessions.finish();
     ensure(breaks == [0, 0], || format!("{breaks:?} sessions broke"))?;
     phone::forget(lab)?;
+    Ok(one_pod::delete(lab)?)
+}
+
+/// The phone connects before it hears that a `Cluster` address has followed its pod. The former owner then fails.
+pub(crate) fn do_not_depend_on_the_former_owner(fixture: &Fixture) -> Result<(), Failure> {
+    let lab = &fixture.lab;
+    one_pod::roll_out(lab, 1, Strategy::Recreate)?;
+    let ip = one_pod::expose(lab, "web", &[])?;
+    expect_ready_for_pauses(lab)?;
+    phone::pin(lab, ip.into(), 1)?;
+    one_pod::roll_out(lab, 2, Strategy::RollingUpdate)?;
+    expect_owner(lab, ip.into(), |owner| owner == 2)?;
+    is_served_from(lab, ip, 2)?;
+    let kept = Connections::open(&phone::namespace(lab), (ip, 8080).into(), 5)?;
+    phone::forget(lab)?;
+    lab.fail(1, FailureMode::Link)?;
+    // Longer than the grace time, after which a connection through node 1 would be reset.
+    std::thread::sleep(TIMEOUT);
+    let outcome = kept.finish();
+    lab.heal(1)?;
+    ensure(outcome.broken == 0 && outcome.longest < TIMEOUT / 2, || {
+        format!("{outcome:?}")
+    })?;
     Ok(one_pod::delete(lab)?)
 }
 
