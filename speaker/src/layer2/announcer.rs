@@ -7,8 +7,8 @@
 //! or a repeat. The most recently requested IP goes first, because clients use that IP. Otherwise the IP
 //! with the longest outage goes first. Unicast announcements get the part of the rate that is left.
 //!
-//! With few IPs, only the first ARP frame of a move is urgent. The others wait until the port has room, so that a switch
-//! with ARP inspection leaves it open.
+//! With few IPs, only the first ARP frame of a move is urgent, and only if the former owner serves no client any more.
+//! The others wait until the port has room, so that a switch with ARP inspection leaves it open.
 
 mod defences;
 
@@ -149,11 +149,10 @@ impl Announcer {
         self.begin(ip, false, silent_since, now);
     }
 
-    /// Starts announcing an IP that no client is known to have resolved to another node. That is not urgent.
-    pub fn start_new(&mut self, ip: IpAddr, now: Instant) {
-        self.start(ip, now, now);
+    /// Lets the first announcement of an IP wait for room, because no client goes unserved meanwhile.
+    pub fn defer(&mut self, ip: IpAddr, urgency: Urgency) {
         if let Some(Some(plan)) = self.plans.get_mut(&ip) {
-            plan.urgency = Urgency::Repeat;
+            plan.urgency = urgency;
         }
     }
 
@@ -269,8 +268,8 @@ impl Announcer {
     /// Counts a frame of the caller, if the rate allows that frame and no broadcast could be sent instead. Call this after
     /// [`due`](Self::due).
     pub fn spare(&mut self, now: Instant) -> bool {
-        let is_allowed =
-            (self.crowded.is_some() || !self.is_due(now)) && self.used.take(self.rate, now);
+        let may_yield = self.crowded.is_some() && !self.has_deferred_move();
+        let is_allowed = (may_yield || !self.is_due(now)) && self.used.take(self.rate, now);
         self.spare_at = (!is_allowed).then(|| now + BATCH.max(self.rate.gap));
         is_allowed
     }
@@ -304,6 +303,12 @@ impl Announcer {
         let mut due = self.queue.iter().take_while(|turn| turn.due <= now);
         due.find(|turn| self.queue.len() > MAX_PACED || fits(turn.ip))
             .copied()
+    }
+
+    fn has_deferred_move(&self) -> bool {
+        let unannounced = self.queue.iter().take_while(|turn| !turn.is_known);
+        let mut plans = unannounced.filter_map(|turn| self.plans.get(&turn.ip)?.as_ref());
+        plans.any(|plan| plan.urgency == Urgency::Reminder)
     }
 
     fn is_due(&self, now: Instant) -> bool {

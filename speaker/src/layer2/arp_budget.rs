@@ -3,8 +3,8 @@
 //!
 //! The probes of peers always stay below that number. With `--arp-limit`, the probes and announcements
 //! of IPs are paced to fit a share too, and a fifth of the limit is left for replies and for the kernel.
-//! Without that flag, only the first probe of an IP and the first announcement of a move are sent at once. The
-//! repeats and the unicast announcements get what all other frames leave.
+//! Without that flag, only the first probe of an IP and the first announcement of an urgent move are sent at once.
+//! The repeats and the unicast announcements get what all other frames leave.
 //! A budget covers all links, because VLANs share a port.
 
 use std::collections::VecDeque;
@@ -24,7 +24,8 @@ const UNICAST_CAP: usize = 12;
 /// probes of the failed node.
 const REPEAT_CAP: usize = 6;
 
-/// A reminder often follows the first announcement within a moment, when the former owner's claim ends.
+/// A reminder often follows the first announcement within a moment, when the former owner's claim ends. The announcements
+/// of planned moves have the same cap, because a drain moves many IPs at once.
 const REMINDER_CAP: usize = 9;
 
 /// The first frames alone of more IPs exceed a switch's limit, so waiting for room would only delay their repeats.
@@ -49,9 +50,9 @@ pub enum UnicastArp {
 /// Why an IP is announced or probed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Urgency {
-    /// Clients still send to another node.
+    /// Clients still send to a node that may not serve them.
     Move,
-    /// Another node may have answered some clients meanwhile.
+    /// Clients may send to another node, which passes their packets on.
     Reminder,
     Repeat,
 }

@@ -12,6 +12,7 @@ use crate::layer2::announcer::{AnnounceOptions, Announcer};
 use crate::layer2::arp_budget::{ArpBudget, Leftover, Share, UnicastArp, Urgency};
 use crate::layer2::candidates::AnsweredOn;
 use crate::layer2::election::{Action, Cause};
+use crate::layer2::forwarder_key::Forwarder;
 use crate::layer2::links::LanLink;
 use crate::layer2::peers::Peers;
 use crate::layer2::prober::Prober;
@@ -68,14 +69,18 @@ impl Transmissions {
         match action {
             Action::Probe { ip, from, .. } if self.probes_once => self.prober.ask(*ip, *from),
             Action::Probe { ip, from, until } => self.prober.start(*ip, *from, *until),
-            Action::TakeOver { ip, cause, .. } => {
+            Action::TakeOver {
+                ip, cause, from, ..
+            } => {
                 // An IP that had no owner for a while can still have clients that send to another node.
                 let is_moved = *cause != Cause::Fresh || self.unicasts.adopt(*ip, peers);
                 self.unicasts.set_moved(*ip, is_moved);
-                if is_moved {
-                    self.announcer.start(*ip, last_sign.unwrap_or(now), now);
-                } else {
-                    self.announcer.start_new(*ip, now);
+                self.announcer.start(*ip, last_sign.unwrap_or(now), now);
+                let is_planned = !matches!(cause, Cause::Fresh | Cause::Failover);
+                if !is_moved {
+                    self.announcer.defer(*ip, Urgency::Repeat);
+                } else if is_planned && from.as_ref().is_some_and(|from| passes_on(from, peers)) {
+                    self.announcer.defer(*ip, Urgency::Reminder);
                 }
                 if *cause == Cause::Fresh {
                     self.check_for_proxy(*ip, now);
@@ -209,6 +214,14 @@ impl Transmissions {
             }
         }
     }
+}
+
+/// Whether a former owner goes on serving the clients that have not heard of the move.
+fn passes_on(node: &str, peers: &Peers) -> bool {
+    let forwarder = peers.get(node).and_then(|peer| peer.forwarder);
+    let member = peers.members().get(node);
+    forwarder == Some(Forwarder::Ready)
+        && member.is_some_and(|member| !member.draining && !member.isolated)
 }
 
 /// The links in use, and the links on which each IP may be announced.

@@ -5,6 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::time::{Duration, Instant};
 
 use super::{AnnounceOptions, Announcer, UnicastArp};
+use crate::layer2::arp_budget::Urgency;
 use crate::layer2::wire::frame::Form;
 
 const MINUTE: Duration = Duration::from_secs(60);
@@ -51,9 +52,21 @@ fn announces_at_once_then_with_gaps_over_a_second_then_slowly() {
 fn a_new_ip_waits_for_room_and_then_goes_before_the_repeats() {
     let (mut announcer, start) = (announcer(0, 2_000), Instant::now());
     announcer.start(ip(0), start, start);
-    announcer.start_new(ip(1), start);
+    announcer.start(ip(1), start, start);
+    announcer.defer(ip(1), Urgency::Repeat);
     assert_eq!(announcer.due(0, start), [(ip(0), Form::Request)]);
     assert_eq!(announcer.due(4, start), [(ip(1), Form::Request)]);
+}
+
+#[test]
+fn a_planned_move_waits_for_room_and_no_unicast_frame_takes_that_room() {
+    let (mut announcer, start) = (announcer(0, 2_000), Instant::now());
+    announcer.start(ip(0), start, start);
+    announcer.defer(ip(0), Urgency::Reminder);
+    assert_eq!(announcer.due(0, start), []);
+    assert!(!announcer.spare(start));
+    assert_eq!(announcer.due(1, start), [(ip(0), Form::Request)]);
+    assert!(announcer.spare(start));
 }
 
 #[test]
