@@ -80,6 +80,10 @@ impl Journal {
             );
             return;
         };
+        // The cause can turn out later than its effect.
+        if matches!(span.stage, Stage::Waiting(_)) {
+            span.began = span.began.min(began);
+        }
         let before = span.what.clone();
         span.what.absorb(&what);
         if span.what != before

@@ -182,6 +182,19 @@ fn a_pause_counts_from_the_last_sign_of_life_and_spares_a_service_with_a_replica
 }
 
 #[test]
+fn an_outage_counts_from_the_failure_although_the_owner_is_missed_first() {
+    let mut world = World::with_services(1);
+    world.failure = Some((world.now, 6_000));
+    world.run(5_000);
+    world.owner = Owner::Impossible;
+    world.witness.outages.touch([ip(0)]);
+    world.run(7_000);
+    (world.failure, world.owner) = (None, Owner::Present);
+    let times = Vec::from_iter(world.facts().iter().map(Fact::lasted));
+    assert_eq!(times, [Some(12_000); 2]);
+}
+
+#[test]
 fn after_a_boot_an_outage_lasts_until_the_pods_are_listed_anew_or_for_five_minutes() {
     let mut world = World::with_services(2);
     world.failure = Some((world.now, 100));
