@@ -16,6 +16,8 @@ const BATCH: usize = 256;
 const INCIDENT: Millis = 60_000;
 /// A node's failure explains the outages that we find within this time.
 const SCAN: Millis = 5_000;
+/// How often we look whether an address without a candidate has got an owner.
+const RECHECK: Millis = 500;
 
 /// After an outage of the API server, Kubernetes can take this long to list a booted node's new pods.
 const RELISTING: Millis = 300_000;
@@ -49,6 +51,7 @@ pub struct Outages {
     rebooted: BTreeMap<NodeName, Millis>,
     /// The addresses that are down only until a candidate has taken them.
     unclaimed: BTreeSet<IpAddr>,
+    next_recheck: Millis,
     has_changed: bool,
     touched: BTreeSet<IpAddr>,
     /// When the present incident began, and how many Services it has named.
@@ -105,18 +108,7 @@ impl Outages {
         journal: &mut Journal,
         now: Millis,
     ) {
-        if self
-            .rebooted
-            .extract_if(.., |_, until| *until <= now)
-            .count()
-            > 0
-        {
-            self.touched.extend(self.down.keys().map(|(ip, _)| *ip));
-        }
-        self.touched.extend(
-            self.unclaimed
-                .extract_if(.., |ip| owner(*ip) != Owner::Pending),
-        );
+        self.touch_ended(&owner, now);
         let ips = Vec::from_iter(std::iter::from_fn(|| self.touched.pop_first()).take(BATCH));
         let lost = absent.iter().filter(|(_, peer)| peer.loses_pods);
         let mut unreachable = Vec::from_iter(lost.map(|(node, _)| node.as_str()));
@@ -154,6 +146,29 @@ impl Outages {
             if !states.is_empty() {
                 self.states.insert(ip, states.into());
             }
+        }
+    }
+
+    /// Finds the outages that can end without any change of their address.
+    fn touch_ended(&mut self, owner: &impl Fn(IpAddr) -> Owner, now: Millis) {
+        let trusted = self.rebooted.extract_if(.., |_, until| *until <= now);
+        if trusted.count() > 0 {
+            self.touched.extend(self.down.keys().map(|(ip, _)| *ip));
+        }
+        let claimed = self
+            .unclaimed
+            .extract_if(.., |ip| owner(*ip) != Owner::Pending);
+        self.touched.extend(claimed);
+        // A node can be back on the LAN before gossip has its claims again.
+        if now >= self.next_recheck {
+            self.next_recheck = now + RECHECK;
+            let unowned = self
+                .down
+                .iter()
+                .filter(|(_, (lack, _))| *lack == Lack::Owner);
+            let ips = unowned.map(|((ip, _), _)| *ip);
+            self.touched
+                .extend(ips.filter(|ip| owner(*ip) == Owner::Present));
         }
     }
 

@@ -225,6 +225,17 @@ fn an_outage_lasts_until_the_address_has_an_owner_again() {
 }
 
 #[test]
+fn an_outage_ends_although_gossip_has_the_returned_owner_later_than_the_lan() {
+    let mut world = World::with_services(1);
+    world.pause(3_000, 100);
+    world.owner = Owner::Impossible;
+    world.run(500);
+    world.owner = Owner::Present;
+    let times = Vec::from_iter(world.facts().iter().map(Fact::lasted));
+    assert_eq!(times, [Some(3_000), Some(3_500)]);
+}
+
+#[test]
 fn only_failed_pods_count_for_the_alert() {
     let mut world = World::with_services(1);
     for (pods, count) in [(&[("b", false)][..], 1), (&[], 0)] {

@@ -53,9 +53,10 @@ impl Witnesses {
                 let served = requests
                     .iter()
                     .find(|(at, is_answered)| *is_answered && core.contains(at));
-                found.extend(
-                    served.map(|(at, _)| format!("{ip} answered at {at:.1}, in a recorded outage")),
-                );
+                let text = |(at, _): &(f64, bool)| {
+                    format!("{ip} answered at {at:.1}, within {outage:.1?}")
+                };
+                found.extend(served.map(text));
             }
             let known = Vec::from_iter(facts.iter().filter(|fact| explains(fact, ip)).map(time));
             for silence in requests.split(|(_, is_answered)| *is_answered) {
