@@ -16,7 +16,7 @@ use super::events::{Reports, WireEvent};
 use super::hellos::HelloReader;
 use super::returned::Returned;
 use super::sockets::SocketTable;
-use super::stale::{SocketId, Stale};
+use super::stale::{LONGEST_SLEEP, SocketId, Stale};
 use super::tables::Watched;
 use crate::layer2::io::protocol::Protocol;
 use crate::layer2::io::socket::{Buffer, LinkSocket};
@@ -105,11 +105,11 @@ impl Responder {
 
     fn poll_timeout(&self) -> PollTimeout {
         let now = Instant::now();
-        let Some(first) = self.sightings.ends() else {
-            return PollTimeout::NONE;
-        };
-        let rest = first.saturating_duration_since(now);
-        let rounded_up = rest + Duration::from_micros(999);
+        let rest = self
+            .sightings
+            .ends()
+            .map_or(LONGEST_SLEEP, |first| first.saturating_duration_since(now));
+        let rounded_up = rest.min(LONGEST_SLEEP) + Duration::from_micros(999);
         PollTimeout::try_from(rounded_up).unwrap_or(PollTimeout::MAX)
     }
 
@@ -253,7 +253,8 @@ impl Responder {
     /// The renewal wakes this thread, so that happens at once.
     fn notice_expiration(&mut self, table: &SocketTable) {
         let open = table.iter().map(id);
-        self.stale.notice(self.shared.watchdog.expirations(), open);
+        self.stale
+            .notice(self.shared.watchdog.expirations(), open, Instant::now());
     }
 
     fn run_timers(&mut self) {
