@@ -104,7 +104,7 @@ pub enum Sign {
     NewBoot,
     /// The node's own speaker did not run.
     Stalled,
-    /// The node's own speaker had no link with carrier.
+    /// The node's own speaker had no link with carrier, or none to the cluster's network.
     LinkDown,
     /// The node's own speaker heard neither its peers nor its router.
     Isolated,

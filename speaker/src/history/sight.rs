@@ -43,6 +43,8 @@ impl<'a> Sight<'a> {
         // A router that replies shows that the silent majority has really failed.
         let is_outvoted = state.lives.is_majority() && state.silence.router_link.is_none();
         let is_isolated = state.silence.may_be_cut_off || is_outvoted;
+        // The peers may still reply on a second NIC, but their claims and this node's watches are outdated.
+        let lacks_link = state.links.is_empty() || state.delayed.has_gossip_link(me, state.peers);
         let peers = state.lives.all().filter(|(node, _)| *node != me);
         let before_me = state
             .peers
@@ -50,9 +52,7 @@ impl<'a> Sight<'a> {
             .running()
             .filter(|(node, _)| node.as_str() < me);
         Self {
-            own: state
-                .links
-                .is_empty()
+            own: lacks_link
                 .then_some(Sign::LinkDown)
                 .or(is_isolated.then_some(Sign::Isolated)),
             peers: peers

@@ -96,17 +96,7 @@ impl Agent {
                 .following
                 .set_peers(self.peers.members(), passing);
         }
-        let own = self
-            .peers
-            .view()
-            .members
-            .get(&self.node)
-            .map(|own| own.addr.ip());
-        let has_lost_own_link = self
-            .links
-            .delayed
-            .iter()
-            .any(|link| link.subnets.iter().any(|net| Some(net.addr()) == own));
+        let has_lost_own_link = self.links.delayed.has_gossip_link(&self.node, &self.peers);
         if self
             .monitoring
             .update(&self.peers, has_lost_own_link, now, &mut self.outputs)

@@ -17,6 +17,7 @@ use std::time::{Duration, Instant};
 use ferrolb_core::special_use::special_use;
 
 use crate::layer2::links::LanLink;
+use crate::layer2::peers::Peers;
 
 /// Linux reports a carrier change up to a second late, and a lost address counts only after two seconds. By
 /// then gossip has lost the peers on that link. So peers that we heard within this time count as earlier peers.
@@ -78,6 +79,14 @@ impl DelayedLinks {
                 });
             }
         }
+    }
+
+    /// Whether node `me` has lost the link with its address for gossip, which is on the cluster's network.
+    #[must_use]
+    pub fn has_gossip_link(&self, me: &str, peers: &Peers) -> bool {
+        let own = peers.view().members.get(me).map(|own| own.addr.ip());
+        let mut subnets = self.iter().flat_map(|link| &link.subnets);
+        subnets.any(|net| Some(net.addr()) == own)
     }
 
     /// A frame of another station was received on a link.
