@@ -17,8 +17,14 @@ use crate::layer2::wire::rate::{Rate, Used};
 /// Longer than the switch's second, because frames are not equally delayed on their way.
 const WINDOW: Duration = Duration::from_millis(1050);
 
-/// Unicast announcements fill a window up to this many frames. The rest is for the frames that nobody can foresee.
+/// The first unicast announcement of a window may fill it up to this many frames.
 const UNICAST_CAP: usize = 12;
+
+/// Further ones stop sooner, because replies and the kernel's requests can follow, and nobody can foresee those.
+const CROWD_CAP: usize = 10;
+
+/// The probes of a kernel that follow when its node has failed on only some of its links.
+const KERNEL_PROBES: usize = 3;
 
 /// The repeats of probes and announcements stop much sooner. Phones are told first, and a failover also needs room for the
 /// probes of the failed node.
@@ -143,6 +149,9 @@ impl ArpBudget {
 pub struct Leftover {
     sent: VecDeque<Instant>,
     pace: Used,
+    last_unicast: Option<Instant>,
+    /// Whether a peer has failed on some links, so that we may soon probe its kernel.
+    pub expects_probes: bool,
 }
 
 impl Leftover {
@@ -155,8 +164,16 @@ impl Leftover {
 
     /// Whether a unicast announcement of so many `frames` may be sent.
     pub fn allows(&mut self, frames: usize, is_repeat: bool, now: Instant) -> bool {
-        let cap = if is_repeat { REPEAT_CAP } else { UNICAST_CAP };
-        self.in_window(now) + frames <= cap && self.pace.take(UNICAST_PACE, now)
+        let cap = match self.last_unicast {
+            _ if is_repeat => REPEAT_CAP,
+            Some(at) if at + WINDOW > now => {
+                CROWD_CAP - KERNEL_PROBES * usize::from(self.expects_probes)
+            }
+            _ => UNICAST_CAP,
+        };
+        let is_allowed = self.in_window(now) + frames <= cap && self.pace.take(UNICAST_PACE, now);
+        self.last_unicast = self.last_unicast.max(is_allowed.then_some(now));
+        is_allowed
     }
 
     /// The number of reminders that may be sent.
@@ -167,5 +184,31 @@ impl Leftover {
 
     fn in_window(&self, now: Instant) -> usize {
         self.sent.iter().filter(|at| **at + WINDOW > now).count()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_latest_client_is_told_on_a_crowded_port_but_further_clients_leave_room() {
+        for (sent, expects_probes, told) in [
+            (2, false, 3),
+            (8, false, 2),
+            (11, false, 1),
+            (12, false, 0),
+            (5, true, 2),
+        ] {
+            let (mut leftover, now) = (Leftover::default(), Instant::now());
+            leftover.expects_probes = expects_probes;
+            leftover.count(sent, now);
+            let mut frames = 0;
+            while leftover.allows(1, false, now) {
+                leftover.count(1, now);
+                frames += 1;
+            }
+            assert_eq!(frames, told, "after {sent} frames");
+        }
     }
 }

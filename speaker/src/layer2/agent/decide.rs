@@ -282,6 +282,7 @@ impl Agent {
         frames.extend(outputs.take());
         let arp_frames = frames.iter().filter(|frame| frame.is_arp()).count();
         self.transmissions.leftover.count(arp_frames, now);
+        self.transmissions.leftover.expects_probes = !self.monitoring.lan.failed_on.is_empty();
         self.outputs.extend(frames);
         let answering = self.published.answering();
         if !mute {
