@@ -72,16 +72,14 @@ impl Engine {
                 {
                     self.agent.was_requested(*ip, at);
                 }
-                if let Action::TakeOver {
-                    ip,
-                    cause: Cause::Pods,
-                    ..
-                } = action
+                let eligibility = &self.cluster.policy.eligibility;
+                let is_local = |ip| eligibility.services_of(ip).any(|service| service.local);
+                if let Action::TakeOver { ip, cause, .. } = action
+                    && (*cause == Cause::Pods || (*cause == Cause::HandOver && is_local(*ip)))
                 {
                     self.forwarding
                         .tell(|agent| agent.proxy_lag.taken(*ip, now));
                 }
-                let eligibility = &self.cluster.policy.eligibility;
                 self.witness
                     .acted(action, *silence, eligibility, history::time());
                 let services = |ip: IpAddr| self.cluster.services_of(ip).join(",");
