@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, Ipv4Addr};
 
-use super::events::{Event, OnNode, STAGGER, Step, Workload};
+use super::events::{Event, OnCluster, OnNode, STAGGER, Step, Workload};
 
 /// The seconds by which the evidence may follow a symptom.
 pub(super) const LAG: f64 = 2.0;
@@ -69,6 +69,11 @@ impl Evidence {
     pub(super) fn events(&self, since: f64) -> impl Iterator<Item = Event> {
         let spans = self.spans.iter().filter(move |span| span.ended > since);
         spans.flat_map(|span| span.step.0.iter().copied())
+    }
+
+    /// Whether the addresses have left their Services in those steps.
+    pub(super) fn has_renumbered(&self, since: f64) -> bool {
+        (self.events(since)).any(|event| event == Event::Cluster(OnCluster::Renumber))
     }
 
     /// Whether the node of `address` has had such an event in those steps.

@@ -13,7 +13,6 @@ use k8s_openapi::ByteString;
 
 use super::census::Census;
 use super::clients::{self, Group};
-use super::events::{Event, OnCluster};
 use super::evidence::{LAG, Setup};
 use super::leaks::Course;
 use super::report::{Harm, Report};
@@ -26,7 +25,7 @@ use crate::testbed::{SYSTEM, Testbed};
 use crate::wire::observed;
 use crate::wire::watcher::Watcher;
 
-/// The replies count towards the twelve ARP frames a second that a node allows itself, so faster requests would leave
+/// The replies count towards the ten ARP frames a second that a node allows itself, so faster requests would leave
 /// no room for the announcements to phones.
 const ARP_INTERVAL: Duration = Duration::from_millis(2_500);
 /// Two owners are harm if both answer all requests of this time. In a move, both can answer one request, and the new
@@ -110,8 +109,8 @@ impl<'a> Observer<'a> {
             }
         }
         // A renumbering probes all addresses at once. MetalLB would send twice as many broadcasts.
-        let (shut, renumber) = (self.switch.look()?, Event::Cluster(OnCluster::Renumber));
-        if report.evidence.events(end).all(|event| event != renumber) {
+        let shut = self.switch.look()?;
+        if !report.evidence.has_renumbered(end) {
             report.harms(Harm::ShutPort, shut)?;
         }
         report.harms(Harm::TwoServices, self.census.doubles())

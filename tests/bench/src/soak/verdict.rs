@@ -174,7 +174,8 @@ impl Client {
         let has_booted =
             |(_, address): (_, IpAddr)| evidence.has_met(address, last.at, OnNode::boots);
         let is_unreachable = self.habit == Habit::Listener && self.hops(&last.path).any(has_booted);
-        Some(if is_unreachable || evidence.setup != Setup::Forwarding {
+        let is_beyond_rules = is_unreachable || evidence.has_renumbered(since);
+        Some(if is_beyond_rules || evidence.setup != Setup::Forwarding {
             Verdict::Lost
         } else {
             Verdict::Broken(Promise::FrozenStream)
@@ -226,7 +227,7 @@ impl Client {
                 Verdict::Exempt(Exemption::ResetInLongPause)
             }
             Habit::Udp | Habit::Sticky => Verdict::Lost,
-            _ if any_event(&|event| event == Event::Cluster(OnCluster::Renumber)) => Verdict::Lost,
+            _ if evidence.has_renumbered(last.at) => Verdict::Lost,
             _ if is_single && !came_early => Verdict::Broken(Promise::SinglePodBreak),
             _ if forwards && has_paused_replica => Verdict::Exempt(Exemption::ResetInLongPause),
             _ if has_cause => Verdict::Lost,
