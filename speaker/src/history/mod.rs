@@ -141,8 +141,11 @@ impl Witness {
     fn follow_peers(&mut self, sight: &Sight<'_>, eligibility: &Eligibility, now: Millis) {
         let mut has_changed = false;
         for (node, absence) in &sight.peers {
-            if absence.is_over && !self.absent.contains_key(*node) {
-                continue;
+            if !self.absent.contains_key(*node) {
+                if absence.is_over {
+                    continue;
+                }
+                self.outages.forget_boot(node);
             }
             if absence.sign == Some(Sign::NewBoot) {
                 self.outages.has_booted(node, now);

@@ -79,6 +79,11 @@ impl Outages {
         self.rebooted.insert(node.clone(), now + RELISTING);
     }
 
+    /// A further absence begins, which an earlier boot does not explain.
+    pub(super) fn forget_boot(&mut self, node: &NodeName) {
+        self.rebooted.remove(node);
+    }
+
     pub(super) fn is_current(&self) -> bool {
         self.touched.is_empty()
     }

@@ -210,6 +210,22 @@ fn after_a_boot_an_outage_lasts_until_the_pods_are_listed_anew_or_for_five_minut
 }
 
 #[test]
+fn a_pause_soon_after_a_boot_ends_with_the_nodes_return() {
+    let mut world = World::with_services(1);
+    world.failure = Some((world.now, 100));
+    world.run(40_000);
+    world.has_booted = true;
+    world.place(0, &[("b", false)]);
+    world.run(1_000);
+    world.place(0, &[("b", true)]);
+    (world.failure, world.has_booted) = (None, false);
+    world.run(120_000);
+    world.pause(8_000, 100);
+    let times = Vec::from_iter(world.facts().iter().map(Fact::lasted));
+    assert_eq!(times, [40_000, 41_000, 8_000, 8_000].map(Some));
+}
+
+#[test]
 fn an_outage_lasts_until_the_address_has_an_owner_again() {
     let mut world = World::with_services(2);
     world.place(0, &[]);
