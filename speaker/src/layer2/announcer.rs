@@ -149,7 +149,7 @@ impl Announcer {
         self.begin(ip, false, silent_since, now);
     }
 
-    /// Lets the first announcement of an IP wait for room, because no client goes unserved meanwhile.
+    /// Lets the first announcement of an IP wait for room, because no working client loses its service meanwhile.
     pub fn defer(&mut self, ip: IpAddr, urgency: Urgency) {
         if let Some(Some(plan)) = self.plans.get_mut(&ip) {
             plan.urgency = urgency;

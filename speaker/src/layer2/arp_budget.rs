@@ -58,7 +58,7 @@ pub enum UnicastArp {
 pub enum Urgency {
     /// Clients still send to a node that may not serve them.
     Move,
-    /// Clients may send to another node, which passes their packets on.
+    /// Clients may send to a node that passes their packets on, or the IP has had no owner for a while.
     Reminder,
     Repeat,
 }

@@ -76,11 +76,14 @@ impl Transmissions {
                 let is_moved = *cause != Cause::Fresh || self.unicasts.adopt(*ip, peers);
                 self.unicasts.set_moved(*ip, is_moved);
                 self.announcer.start(*ip, last_sign.unwrap_or(now), now);
-                let is_planned = !matches!(cause, Cause::Fresh | Cause::Failover);
-                if !is_moved {
-                    self.announcer.defer(*ip, Urgency::Repeat);
-                } else if is_planned && from.as_ref().is_some_and(|from| passes_on(from, peers)) {
-                    self.announcer.defer(*ip, Urgency::Reminder);
+                let is_passed_on = from.as_ref().is_some_and(|from| passes_on(from, peers));
+                match cause {
+                    Cause::Fresh if !is_moved => self.announcer.defer(*ip, Urgency::Repeat),
+                    // Several IPs return at once with their node, and each has just cost a probe.
+                    Cause::Fresh => self.announcer.defer(*ip, Urgency::Reminder),
+                    Cause::Failover => {}
+                    _ if is_passed_on => self.announcer.defer(*ip, Urgency::Reminder),
+                    _ => {}
                 }
                 if *cause == Cause::Fresh {
                     self.check_for_proxy(*ip, now);
