@@ -150,8 +150,8 @@ pub struct Leftover {
     sent: VecDeque<Instant>,
     pace: Used,
     last_unicast: Option<Instant>,
-    /// Whether a peer has failed on some links, so that we may soon probe its kernel.
-    pub expects_probes: bool,
+    /// The peers that have failed on some of their links.
+    partly_failed: usize,
 }
 
 impl Leftover {
@@ -162,13 +162,18 @@ impl Leftover {
             .drain(..self.sent.len().saturating_sub(UNICAST_CAP));
     }
 
+    /// Keeps room for the probes of a kernel if a further peer has failed on some of its links.
+    pub fn follow_failures(&mut self, partly_failed: usize, now: Instant) {
+        if std::mem::replace(&mut self.partly_failed, partly_failed) < partly_failed {
+            self.count(KERNEL_PROBES, now);
+        }
+    }
+
     /// Whether a unicast announcement of so many `frames` may be sent.
     pub fn allows(&mut self, frames: usize, is_repeat: bool, now: Instant) -> bool {
         let cap = match self.last_unicast {
             _ if is_repeat => REPEAT_CAP,
-            Some(at) if at + WINDOW > now => {
-                CROWD_CAP - KERNEL_PROBES * usize::from(self.expects_probes)
-            }
+            Some(at) if at + WINDOW > now => CROWD_CAP,
             _ => UNICAST_CAP,
         };
         let is_allowed = self.in_window(now) + frames <= cap && self.pace.take(UNICAST_PACE, now);
@@ -191,24 +196,31 @@ impl Leftover {
 mod tests {
     use super::*;
 
+    /// The clients that are told at once after so many other frames.
+    fn told(leftover: &mut Leftover, sent: usize, now: Instant) -> usize {
+        leftover.count(sent, now);
+        let mut frames = 0;
+        while leftover.allows(1, false, now) {
+            leftover.count(1, now);
+            frames += 1;
+        }
+        frames
+    }
+
     #[test]
     fn the_latest_client_is_told_on_a_crowded_port_but_further_clients_leave_room() {
-        for (sent, expects_probes, told) in [
-            (2, false, 3),
-            (8, false, 2),
-            (11, false, 1),
-            (12, false, 0),
-            (5, true, 2),
-        ] {
-            let (mut leftover, now) = (Leftover::default(), Instant::now());
-            leftover.expects_probes = expects_probes;
-            leftover.count(sent, now);
-            let mut frames = 0;
-            while leftover.allows(1, false, now) {
-                leftover.count(1, now);
-                frames += 1;
-            }
-            assert_eq!(frames, told, "after {sent} frames");
-        }
+        let told = [2, 8, 11, 12].map(|sent| told(&mut Leftover::default(), sent, Instant::now()));
+        assert_eq!(told, [3, 2, 1, 0]);
+    }
+
+    #[test]
+    fn a_failed_port_of_a_peer_takes_room_only_in_its_first_second() {
+        let (mut leftover, start) = (Leftover::default(), Instant::now());
+        let told = [0, 2].map(|seconds| {
+            let now = start + Duration::from_secs(seconds);
+            leftover.follow_failures(1, now);
+            told(&mut leftover, 6, now)
+        });
+        assert_eq!(told, [1, 3]);
     }
 }

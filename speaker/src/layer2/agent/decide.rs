@@ -282,7 +282,10 @@ impl Agent {
         frames.extend(outputs.take());
         let arp_frames = frames.iter().filter(|frame| frame.is_arp()).count();
         self.transmissions.leftover.count(arp_frames, now);
-        self.transmissions.leftover.expects_probes = !self.monitoring.lan.failed_on.is_empty();
+        let partly_failed = self.monitoring.lan.failed_on.len();
+        self.transmissions
+            .leftover
+            .follow_failures(partly_failed, now);
         self.outputs.extend(frames);
         let answering = self.published.answering();
         if !mute {
