@@ -128,12 +128,12 @@ fn harm(facts: &Facts<'_>, node: &NodeName) -> (Option<Stay>, Option<Instant>) {
         ..
     } = workload.placement;
     let has_sessions = sessions != Sessions::None;
+    if let Some(end) = workload.unused_until().filter(|end| now < *end) {
+        return (None, Some(end));
+    }
     // The pod that is left is not new, and has its sessions.
     if has_sessions && is_incomplete {
         return (Some(Stay::Sessions), None);
-    }
-    if let Some(end) = workload.unused_until().filter(|end| now < *end) {
-        return (None, Some(end));
     }
     let lasting = if pods.unready != PodSet::Empty {
         // Replicas that crash or start in turn would pull the IP back and forth.

@@ -157,7 +157,7 @@ fn only_the_best_node_preempts_and_only_for_a_preference_or_two_ips() {
 }
 
 /// The owner's verdict after a history, with the milliseconds for which it holds. Each step has the pods, a
-/// `failover` or a `hand-over` to the owner, or milliseconds that pass.
+/// `failover` or a `hand-over` to the owner, or milliseconds that pass. With `!`, another Service on the IP has no pod.
 fn judged(history: &str, transport: Transport, can_forward: bool) -> (String, Option<u128>) {
     let mut now = Instant::now();
     let mut steps = history.split(',');
@@ -167,7 +167,8 @@ fn judged(history: &str, transport: Transport, can_forward: bool) -> (String, Op
             (_, Ok(milliseconds)) => now += MS * milliseconds,
             ("failover" | "hand-over", _) => workload.taken(step == "failover", now),
             _ => {
-                let pods = placement(step, transport);
+                let mut pods = placement(step.trim_end_matches('!'), transport);
+                pods.is_incomplete = step.ends_with('!');
                 let has_changed = pods != workload.placement;
                 assert_eq!(workload.update(pods, now), has_changed);
             }
@@ -211,6 +212,8 @@ fn with_forwarding_each_reason_to_stay_ends_with_its_cause() {
         ("a1 b1", Tcp, "Pods 1", None),
         ("a1 b1", Udp, "Sessions", None),
         ("a1", Udp, "Pods 1", None),
+        ("a1 b2,30000,a1!,30000", Udp, "Sessions", None),
+        ("a0,a0-,,b1!", Udp, "Pods 1", Some(500)),
         ("a0,a0 b1,59999,b1", Udp, "Pods 1", None),
         ("a0,a0 b1,60000,b1", Udp, "LostReplica", Some(30_000)),
         ("a0,a0 b1,60000,b1", Tcp, "Pods 1", None),
