@@ -74,11 +74,14 @@ impl Unicasts {
 
     /// This node has taken an IP over, or has withdrawn it.
     pub(super) fn set_moved(&mut self, ip: IpAddr, is_taken: bool) {
-        let moved = &mut self.rounds.entry(Family::of(ip)).or_default().moved;
+        let round = self.rounds.entry(Family::of(ip)).or_default();
         if is_taken {
-            moved.insert(ip);
+            // What is left of an earlier ownership would pass for this move's round.
+            round.waiting.retain(|(other, _)| *other != ip);
+            round.announced.remove(&ip);
+            round.moved.insert(ip);
         } else {
-            moved.remove(&ip);
+            round.moved.remove(&ip);
         }
     }
 
@@ -151,5 +154,35 @@ impl Unicasts {
         let lists = Vec::from_iter(speakers.filter_map(|member| member.state.get(&key)));
         lists.iter().for_each(|list| self.clients.adopt(ip, list));
         !lists.is_empty()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ferrolb_core::mac::Mac;
+
+    use super::*;
+
+    /// The repeats for `busy` fill the queue, as they do for a minute on a crowded port.
+    #[test]
+    fn an_ip_that_returns_has_all_its_clients_told_although_its_former_round_has_not_ended() {
+        let (now, peers) = (Instant::now(), Peers::new("a".to_owned()));
+        let [returning, busy] = [1, 2].map(|host| IpAddr::from([192, 0, 2, host]));
+        let answering = AnsweredOn::from([returning, busy].map(|ip| (ip, [2].into())));
+        let mut unicasts = Unicasts::new(now);
+        for (ip, host) in [(returning, 1), (returning, 2), (busy, 3)] {
+            let client = Client::new(Mac([2, 0, 0, 0, 1, host]), [198, 51, 100, host].into());
+            unicasts.clients.asked(ip, client.unwrap(), now);
+        }
+        let mut take_over = |most| {
+            unicasts.set_moved(returning, true);
+            unicasts.announced(busy, &peers);
+            unicasts.announced(returning, &peers);
+            let next = || unicasts.next(Family::V4, &answering, |_, is_repeat| !is_repeat);
+            let told = std::iter::from_fn(next).take(most).count();
+            unicasts.set_moved(returning, false);
+            told
+        };
+        assert_eq!([take_over(1), take_over(9)], [1, 2]);
     }
 }
