@@ -1,6 +1,9 @@
 //! Tests of links that lose their carrier and return.
 
+use ferrolb_api::history::Sign;
+
 use super::*;
+use crate::history::Sight;
 
 /// An owner that heard `b` and lost its link; `b` is dead since.
 fn cut_off(now: Instant) -> Agent {
@@ -360,5 +363,35 @@ fn changed_link_announces_its_ips_within_two_seconds() {
     ];
     for link in links {
         assert!(is_soon_announced_on(&link), "{link:?}");
+    }
+}
+
+#[test]
+fn only_the_loss_of_the_clusters_link_makes_a_node_with_two_nics_blame_itself() {
+    let second = LanLink {
+        index: 3,
+        name: "eth1".to_owned(),
+        mac: Mac([2, 0, 0, 0, 3, 1]),
+        subnets: vec!["198.51.100.1/24".parse().unwrap()],
+    };
+    let own = Member {
+        node: "a".to_owned(),
+        addr: (link(1).subnets[0].addr(), 9618).into(),
+        ..member_b()
+    };
+    for (left, expected) in [(link(1), None), (second.clone(), Some(Sign::LinkDown))] {
+        let now = Instant::now();
+        let (mut agent, _) = owner(now);
+        let members =
+            [own.clone(), member_b()].map(|member| (member.node.clone(), Arc::new(member)));
+        agent.view_changed(Arc::new(View {
+            members: members.into(),
+            ..View::default()
+        }));
+        for links in [vec![link(1), second.clone()], vec![left]] {
+            agent.links_changed(links, now);
+            agent.poll(now);
+        }
+        assert_eq!(Sight::of("a", &agent.state(), &|_| true, now).own, expected);
     }
 }

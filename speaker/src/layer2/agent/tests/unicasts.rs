@@ -89,6 +89,28 @@ fn a_node_that_has_lost_the_ip_tells_no_more_clients() {
 }
 
 #[test]
+fn an_ip_that_had_no_owner_waits_for_room_although_it_has_clients() {
+    for (kernel_frames, is_announced_at_once) in [(0, true), (10, false)] {
+        let now = Instant::now();
+        let mut former = member_b();
+        let keys = keys_of_owner(1).into_iter();
+        former
+            .state
+            .extend(keys.filter(|(key, _)| *key == gossip_keys::clients_of(IP)));
+        let mut agent = alone(now);
+        agent.desired_changed(vec![(IP, Some(desired_on(["a"])))]);
+        agent.view_changed(seeing(former));
+        agent.expect_peers(BTreeSet::new());
+        (0..kernel_frames).for_each(|_| agent.kernel_sent_arp(now));
+        let first = destinations(&run(&mut agent, now, SECOND / 2));
+        assert!(agent.state().answering.contains_key(&IP));
+        assert_eq!(first.contains(&Mac::BROADCAST), is_announced_at_once);
+        let later = destinations(&run(&mut agent, now + SECOND / 2, SECOND));
+        assert!([first, later].concat().contains(&phone(1).mac()));
+    }
+}
+
+#[test]
 fn another_speaker_is_no_client() {
     let now = Instant::now();
     let mut agent = successor(settings(), 0, now);

@@ -51,9 +51,11 @@ pub(crate) fn leaves_a_stale_kube_proxy(fixture: &Fixture) -> Result<(), Failure
         "service/control",
         "ferrolb.io/follow-pods=false",
     ])?;
+    let policy = r#"--overrides={"spec":{"externalTrafficPolicy":"Local"}}"#;
+    let local = one_pod::expose(lab, "local", &[policy])?;
     expect_ready_for_pauses(lab)?;
     let probe = |ip| Probe::start(&lab.client_namespace(), Target::http((ip, 8080)));
-    let probes = [probe(ip)?, probe(control)?];
+    let probes = [probe(ip)?, probe(control)?, probe(local)?];
     fixture.on("node-2", "kill -STOP $(pidof kube-proxy)")?;
     let served = one_pod::roll_out(lab, 2, Strategy::RollingUpdate).and_then(|()| {
         let answer = |probe: &Probe| probe.expect("the new pod", TIMEOUT, |by| by.node == "node-2");
@@ -63,14 +65,15 @@ pub(crate) fn leaves_a_stale_kube_proxy(fixture: &Fixture) -> Result<(), Failure
         expect_owner(lab, ip.into(), |owner| owner != 2)?;
         probes[0].expect_further(50, TIMEOUT)
     });
-    let [ours, control] = probes.map(Probe::finish);
+    let [ours, control, local] = probes.map(Probe::finish);
     fixture.on("node-2", "kill -CONT $(pidof kube-proxy)")?;
     served?;
-    let (ours, control) = (ours?.failing, control?.failing);
+    let (ours, control, local) = (ours?.failing, control?.failing, local?.failing);
     note(&format!(
-        "requests failed for {ours:?}, and for {control:?} in the control"
+        "requests failed for {ours:?}, for {local:?} with `Local`, and for {control:?} in the control"
     ));
     ensure(ours < control + Duration::from_secs(1), String::new)?;
+    ensure(local < control + Duration::from_secs(3), String::new)?;
     expect_owner(lab, ip.into(), |owner| owner == 2)?;
     Ok(one_pod::delete(lab)?)
 }
