@@ -38,23 +38,23 @@ pub(crate) fn a_service_names_its_owner_before_and_after_a_move(
     fixture.settle()
 }
 
-/// The status object of a failed node remains, and no other node may announce.
-pub(crate) fn announced_is_unknown_when_the_only_node_has_failed(
+/// The status object of a failed node remains, but another speaker reports that no node may announce.
+pub(crate) fn announced_is_false_when_the_only_node_has_failed(
     fixture: &Fixture,
 ) -> Result<(), Failure> {
     let (ip, owner) = settled_service(fixture)?;
     advertise(fixture, &format!("nodeSelectors: [{}]", on_node(owner)))?;
     wait_until_condition_names_owner(fixture, ip)?;
     fixture.lab.fail(owner, FailureMode::Power)?;
-    let expected = format!("Unknown NodeNotReady {ip} by {} (", plan::node_name(owner));
-    let unknown = fixture.wait("the condition to become Unknown", || {
+    let expected = format!("False NoSpeaker {ip} is no longer announced");
+    let withdrawn = fixture.wait("the condition to become False", || {
         let text = announced(fixture, SERVICE)?;
         ensure(text.starts_with(&expected), || text)
     });
     fixture.lab.heal(owner)?;
     let again = wait_until_condition_names_owner(fixture, ip);
     advertise_all(fixture)?;
-    unknown?;
+    withdrawn?;
     ensure(again? == owner, || format!("{ip} has moved"))?;
     fixture.settle()
 }

@@ -128,8 +128,8 @@ pub(super) const TESTS: &[Test] = &[
     )
     .without_fault(),
     once(
-        "announced_is_unknown_when_the_only_node_has_failed",
-        announced::announced_is_unknown_when_the_only_node_has_failed,
+        "announced_is_false_when_the_only_node_has_failed",
+        announced::announced_is_false_when_the_only_node_has_failed,
     ),
     once(
         "state_shows_the_members_whose_hellos_are_dropped",

@@ -12,7 +12,7 @@ use crate::harness::commands::{folder, shell};
 use crate::harness::failure::{Failure, ensure};
 use crate::harness::fixture::{Fixture, NAMESPACE, SYSTEM, note};
 use crate::installation::helm::{INSTALL, UNINSTALL};
-use crate::outages::failover::{OUTAGE_BOUND, SettledService, TIMEOUT, bounded, summary};
+use crate::outages::failover::{LATE_LIMIT, SettledService, TIMEOUT, bounded, summary};
 
 const PAGE: &str = "docs/install.md";
 const HEADING: &str = "# Only announce addresses\n";
@@ -87,7 +87,7 @@ fn only_the_address_moves(fixture: &Fixture) -> Result<(), Failure> {
     probe.expect("another node to answer", TIMEOUT, |pod| pod.node != owner)?;
     let silence = probe.finish()?;
     note(&summary(&silence));
-    bounded(&silence, OUTAGE_BOUND)?;
+    bounded(&silence, LATE_LIMIT + Duration::from_secs(1))?;
 
     sleep(OBSERVATION);
     let found = tables(fixture)?;
