@@ -11,6 +11,9 @@ use crate::harness::host::{Freeze, Process};
 use crate::harness::member::Message;
 use crate::harness::world::{Event, World};
 
+/// So many polls in a row that leave the timeout due would keep a real engine on its CPU.
+const BUSY_LOOP: u32 = 1000;
+
 /// Parts of a thawed process, which run in any order.
 #[derive(Debug, Clone, Copy)]
 enum Part {
@@ -198,6 +201,15 @@ impl World {
             return;
         };
         let next = process.speaker.agent.next_timeout();
+        process.overdue_polls = if next <= now {
+            process.overdue_polls + 1
+        } else {
+            0
+        };
+        assert!(
+            process.overdue_polls < BUSY_LOOP,
+            "node-{station} spins: its agent's timeout stays in the past"
+        );
         let next = next.max(now + Duration::from_micros(1));
         if process.wake_at != Some(next) {
             process.wake_at = Some(next);

@@ -40,6 +40,8 @@ pub(crate) struct Process {
     pub(crate) round_at: Option<Instant>,
     /// When its agent is polled at the latest.
     pub(crate) wake_at: Option<Instant>,
+    /// Polls in a row after which the agent's timeout was still due.
+    pub(crate) overdue_polls: u32,
     pub(crate) flush_at: Option<Instant>,
     /// The carrier is back, and no frame was received since: the next one is reported.
     pub(crate) returned: bool,
@@ -96,6 +98,7 @@ impl Host {
             sightings: Sightings::default(),
             round_at: None,
             wake_at: None,
+            overdue_polls: 0,
             flush_at: None,
             returned: false,
             datagrams: Vec::new(),

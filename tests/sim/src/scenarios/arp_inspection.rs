@@ -87,7 +87,8 @@ fn by_default_no_port_sends_over_15_frames_for_a_few_new_ips_and_a_failover() {
     }
 }
 
-/// Staying below the limit must not make a live peer seem dead.
+/// Staying below the limit must not make a live peer seem dead. Twenty nodes have more peers than the limit has frames.
+/// More would take very long, because each finds all others late, and the simulation takes a turn for each report.
 #[test]
 fn a_new_filter_for_hellos_causes_no_burst_of_probes_and_moves_nothing() {
     let (plain, in_arp) = (Fault::HellosLost(true), Fault::ArpHellosLost(true));
@@ -97,7 +98,7 @@ fn a_new_filter_for_hellos_causes_no_burst_of_probes_and_moves_nothing() {
         &[plain, Fault::GossipLost(true)],
         &[Fault::Hellos(1, false)],
     ];
-    for (stations, faults) in [3, 30]
+    for (stations, faults) in [3, 20]
         .into_iter()
         .flat_map(|stations| filters.map(|faults| (stations, faults)))
     {
