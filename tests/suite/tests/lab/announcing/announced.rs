@@ -38,7 +38,8 @@ pub(crate) fn a_service_names_its_owner_before_and_after_a_move(
     fixture.settle()
 }
 
-/// The status object of a failed node remains, but another speaker reports that no node may announce.
+/// The status object of a failed node remains, but another speaker reports that no node may announce. The controller
+/// has marked the failed node's pod by then, and endpoints are checked before speakers.
 pub(crate) fn announced_is_false_when_the_only_node_has_failed(
     fixture: &Fixture,
 ) -> Result<(), Failure> {
@@ -46,7 +47,8 @@ pub(crate) fn announced_is_false_when_the_only_node_has_failed(
     advertise(fixture, &format!("nodeSelectors: [{}]", on_node(owner)))?;
     wait_until_condition_names_owner(fixture, ip)?;
     fixture.lab.fail(owner, FailureMode::Power)?;
-    let expected = format!("False NoSpeaker {ip} is no longer announced");
+    let node = plan::node_name(owner);
+    let expected = format!("False NoEndpoint {ip} is no longer announced: no endpoint on {node}");
     let withdrawn = fixture.wait("the condition to become False", || {
         let text = announced(fixture, SERVICE)?;
         ensure(text.starts_with(&expected), || text)
