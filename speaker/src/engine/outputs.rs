@@ -75,7 +75,8 @@ impl Engine {
                 let eligibility = &self.cluster.policy.eligibility;
                 let is_local = |ip| eligibility.services_of(ip).any(|service| service.local);
                 if let Action::TakeOver { ip, cause, .. } = action
-                    && (*cause == Cause::Pods || (*cause == Cause::HandOver && is_local(*ip)))
+                    && (*cause == Cause::Pods
+                        || (matches!(cause, Cause::HandOver | Cause::Fresh) && is_local(*ip)))
                 {
                     self.forwarding
                         .tell(|agent| agent.proxy_lag.taken(*ip, now));

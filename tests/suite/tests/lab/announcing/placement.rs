@@ -78,6 +78,25 @@ pub(crate) fn leaves_a_stale_kube_proxy(fixture: &Fixture) -> Result<(), Failure
     Ok(one_pod::delete(lab)?)
 }
 
+/// A `Local` address has had no pod and no owner, as in a reboot. kube-proxy on the next pod's node misses that pod.
+pub(crate) fn serves_a_returning_pod_ahead_of_kube_proxy(fixture: &Fixture) -> Result<(), Failure> {
+    let lab = &fixture.lab;
+    let policy = r#"--overrides={"spec":{"externalTrafficPolicy":"Local"}}"#;
+    let ip = start(lab, 3, &[policy])?;
+    expect_ready_for_pauses(lab)?;
+    lab.kubectl(["delete", "deployment/web"])?;
+    fixture.wait("the address to be withdrawn", || {
+        let owners = observe::owners(lab, ip)?;
+        ensure(owners.is_empty(), || format!("{owners:?} answer"))
+    })?;
+    fixture.on("node-2", "kill -STOP $(pidof kube-proxy)")?;
+    let served =
+        one_pod::roll_out(lab, 2, Strategy::Recreate).and_then(|()| one_pod::serving_node(lab, ip));
+    fixture.on("node-2", "kill -CONT $(pidof kube-proxy)")?;
+    ensure(served? == "node-2", String::new)?;
+    Ok(one_pod::delete(lab)?)
+}
+
 /// The pod's node admits only the cluster to the pod's port. With the opt-in, that node announces, as a control.
 pub(crate) fn stays_away_from_the_host_network(fixture: &Fixture) -> Result<(), Failure> {
     let lab = &fixture.lab;

@@ -16,6 +16,10 @@ pub(super) const TESTS: &[Test] = &[
         placement::leaves_a_stale_kube_proxy,
     ),
     once(
+        "placement_serves_a_returning_pod_ahead_of_kube_proxy",
+        placement::serves_a_returning_pod_ahead_of_kube_proxy,
+    ),
+    once(
         "placement_passes_a_late_phone_to_the_pods_node",
         phones::do_not_depend_on_the_former_owner,
     ),
