@@ -7,8 +7,8 @@ use super::verdict::Site;
 
 /// What a single pod may cost beyond the time in which it was away.
 const BEYOND_ABSENCE: f64 = 2.0;
-/// A drain changes many slices at once. Kubernetes writes twenty a second, and kube-proxy falls behind too.
-const DRAIN: f64 = 4.0;
+/// A drain or a renumbering changes many objects at once. Kubernetes writes twenty a second, and kube-proxy falls behind.
+const MANY_CHANGES: f64 = 4.0;
 /// Without detours and substitutes, requests fail until the marks and the proxies have caught up.
 const WITHOUT_FORWARDING: f64 = 4.0;
 /// After a failure, a phone may wait until the switch's thirty phones have been told.
@@ -18,7 +18,7 @@ const CROWD: f64 = 5.0;
 fn of_event(event: Event) -> f64 {
     match event {
         _ if is_failure(event) => 3.0,
-        Event::Node(OnNode::Drain, _) => DRAIN,
+        Event::Node(OnNode::Drain, _) => MANY_CHANGES,
         Event::Node(..) | Event::Rollout(_) | Event::Scale(_) | Event::Cluster(_) => 1.0,
     }
 }
@@ -31,7 +31,7 @@ fn is_failure(event: Event) -> bool {
 fn blind_time(event: Event, site: Site) -> f64 {
     match event {
         Event::Node(OnNode::Lag, _) => WATCH_LAG.into(),
-        Event::Cluster(OnCluster::Renumber) => f64::from(EDIT_TIME) + BEYOND_ABSENCE,
+        Event::Cluster(OnCluster::Renumber) => f64::from(EDIT_TIME) + MANY_CHANGES,
         // The previous release serves a shared address only on a node with all of its pods.
         Event::Cluster(OnCluster::Rollback | OnCluster::Upgrade) if site.workload == Mail => 60.0,
         _ => 0.0,
@@ -64,7 +64,7 @@ pub(super) fn seconds(site: Site, span: &Span, evidence: &Evidence) -> f64 {
 fn beyond_absence(site: Site, span: &Span) -> f64 {
     let is_drain = |event: &Event| matches!(event, Event::Node(OnNode::Drain, _));
     if site.workload.front().is_single() && span.step.0.iter().any(is_drain) {
-        DRAIN
+        MANY_CHANGES
     } else {
         BEYOND_ABSENCE
     }
