@@ -88,6 +88,15 @@ impl Evidence {
         })
     }
 
+    /// Whether the node of `address` has booted, or its speaker has crashed, in the step that ran at `time`.
+    pub(super) fn lacked_speaker(&self, address: IpAddr, time: f64) -> bool {
+        let span = self.spans.iter().find(|span| span.ended > time);
+        span.iter().flat_map(|span| &span.step.0).any(|event| {
+            matches!(*event, Event::Node(kind, node)
+                if (kind.boots() || kind == OnNode::Crash) && Some(node) == node_of(address))
+        })
+    }
+
     /// Whether the workload's pod at this address was terminating or gone at some moment of this time.
     pub(super) fn has_stopped(
         &self,

@@ -213,10 +213,10 @@ impl Client {
             | Event::Cluster(OnCluster::EditServices) => !forwards,
             _ => false,
         });
-        // After a boot, a pod can be ready before its node's speaker. kube-proxy on another node then accepts its clients.
+        // A pod can be ready while its node has no speaker. kube-proxy on another node then accepts its clients.
         let (pod, peer) = (last.path.address.into(), (*last.path.peer.ip()).into());
         let came_early = node_of(peer) != node_of(pod)
-            && evidence.has_met(pod, self.opened, OnNode::boots)
+            && evidence.lacked_speaker(pod, self.opened)
             && has_met(peer, |kind| kind.boots() || kind.outlasts_grace());
         match self.habit {
             _ if has_ended => Verdict::Exempt(Exemption::PodEnded),

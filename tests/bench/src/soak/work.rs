@@ -1,6 +1,6 @@
 //! What each event does to the cluster.
 
-use std::path::Path;
+use std::path::PathBuf;
 use std::thread;
 use std::time::Duration;
 
@@ -210,30 +210,20 @@ fn on_cluster(lab: &Lab, setup: Setup, kind: OnCluster) -> Result<()> {
             let parts =
                 json!({"resources": ["../lab"], "components": ["../source/deploy/no-forwarding"]});
             files::write_json(&overlay.join("kustomization.yaml"), &parts)?;
-            install(lab, setup, &manifests, &overlay)
+            install(lab, setup, [manifests, overlay])
         }
         OnCluster::Upgrade => {
-            let manifests = tools::checkout().join("deploy");
-            install(
-                lab,
-                setup,
-                &manifests,
-                &manifests.join("overlays/no-forwarding"),
-            )
+            let folders = ["deploy", "deploy/overlays/no-forwarding"];
+            install(lab, setup, folders.map(|path| tools::checkout().join(path)))
         }
         OnCluster::Rest => rest(60),
     }
 }
 
-fn install(
-    lab: &Lab,
-    setup: Setup,
-    with_forwarding: &Path,
-    without_forwarding: &Path,
-) -> Result<()> {
+fn install(lab: &Lab, setup: Setup, [forwarding, no_forwarding]: [PathBuf; 2]) -> Result<()> {
     let folder = match setup {
-        Setup::Forwarding => with_forwarding,
-        Setup::NoForwarding | Setup::MetalLB => without_forwarding,
+        Setup::Forwarding => forwarding,
+        Setup::NoForwarding | Setup::MetalLB => no_forwarding,
     };
     lab.kubectl(["apply", "-k", &folder.to_string_lossy()])?;
     Ok(lab.wait_for_ferrolb(BOOT_TIMEOUT)?)

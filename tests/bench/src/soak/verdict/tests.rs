@@ -151,9 +151,10 @@ fn a_single_pod_may_cost_its_absence_and_replicas_only_seconds() {
 }
 
 #[test]
-fn only_a_boot_of_the_pods_node_explains_a_connection_through_another_node() {
-    for (earlier, expected) in [("reboot:1", Lost), ("drain:1", Broken(SinglePodBreak))] {
-        let mut evidence = evidence(Media, "power-cut:2", Ready);
+fn only_a_missing_speaker_on_the_pods_node_explains_a_connection_through_another_node() {
+    let harm = Broken(SinglePodBreak);
+    for (earlier, expected) in [("reboot:1", Lost), ("crash:1", Lost), ("drain:1", harm)] {
+        let mut evidence = evidence(Media, "power-cut:2+crash:1", Ready);
         let (step, began, ended) = (earlier.parse().unwrap(), -9.0, 0.5);
         evidence.spans.insert(0, Span { step, began, ended });
         assert_eq!(verdict(Media, Http2, &evidence, "error"), Some(expected));
