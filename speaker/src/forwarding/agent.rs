@@ -99,8 +99,7 @@ impl ForwardingAgent {
             if let Some(addresses) = substituted {
                 self.detours.only_substituted(addresses);
             }
-            let detours = self.detours.external.ahead_of_proxy();
-            self.proxy_lag.observe(reached, &self.index, detours, now);
+            self.proxy_lag.observe(reached, &self.index, now);
         }
         self.health.replied(reply, now);
     }

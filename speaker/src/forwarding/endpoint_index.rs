@@ -20,6 +20,8 @@ use self::sticky::StickyServices;
 
 /// One Service could be too new for kube-proxy, or belong to another proxy.
 const SAMPLES: usize = 3;
+/// The most Services of one external address that are probed after a move.
+const SHARED_SAMPLES: usize = 8;
 /// The number of Services in which we look for samples.
 const SAMPLE_SEARCH: usize = 256;
 
@@ -254,15 +256,17 @@ impl EndpointIndex {
         external.take(SAMPLES).chain(api_server).collect()
     }
 
-    /// A port with a ready endpoint on the ClusterIP of an external address's Service. Unlike the external address,
-    /// a ClusterIP has no source ranges.
-    pub(super) fn cluster_port(&self, ip: IpAddr) -> Option<ServicePort> {
-        let mut services = self.services().filter(|service| service.ips.contains(&ip));
-        services.find_map(|service| {
+    /// A port with a ready endpoint on the ClusterIP of each Service of an external address. Unlike the external
+    /// address, a ClusterIP has no source ranges.
+    pub(super) fn cluster_ports(&self, ip: IpAddr) -> impl Iterator<Item = ServicePort> {
+        let services = self.services();
+        let services = services.filter(move |service| service.ips.contains(&ip));
+        let ports = services.filter_map(move |service| {
             let ips = service.cluster_ips.iter();
             let of_family = ips.filter(|own| own.is_ipv4() == ip.is_ipv4());
             self.first_if_ready(service, ports_on(service, of_family))
-        })
+        });
+        ports.take(SHARED_SAMPLES)
     }
 
     /// The first of a Service's ports, if that port has a ready endpoint.

@@ -8,14 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-use ferrolb_core::forwarding::{Detour, ServicePort};
+use ferrolb_core::forwarding::ServicePort;
 
 use super::endpoint_index::EndpointIndex;
 
-/// A working kube-proxy has caught up this long after a move.
-const PATIENCE: Duration = Duration::from_secs(2);
-/// A busy kube-proxy gets this long if detours serve all ports of the address meanwhile.
-const PATIENCE_WITH_DETOURS: Duration = Duration::from_secs(10);
+/// A busy kube-proxy has caught up this long after a move. The check lasts at least as long, because the Services of a
+/// shared address list a new pod one after another.
+const PATIENCE: Duration = Duration::from_secs(10);
 /// A check ends after this time without evidence. All addresses have had their turn by then.
 const MEMORY: Duration = Duration::from_secs(60);
 /// The most addresses that are checked, and the most that are probed at once.
@@ -26,7 +25,7 @@ const MAX_PROBES: usize = 16;
 enum Check {
     /// We took the address at this time.
     Open(Instant),
-    /// The same, and a probe has gone astray since.
+    /// The same, and the last probe has gone astray.
     Behind(Instant),
     /// A probe last went astray at this time.
     Failed(Instant),
@@ -54,7 +53,7 @@ impl ProxyLag {
             .cycle()
             .skip(self.turn)
             .take(MAX_PROBES.min(self.checks.len()));
-        ips.filter_map(|ip| index.cluster_port(*ip)).collect()
+        ips.flat_map(|ip| index.cluster_ports(*ip)).collect()
     }
 
     /// `reached` has the address of each probe, with the address at which it ended.
@@ -62,21 +61,25 @@ impl ProxyLag {
         &mut self,
         reached: &BTreeSet<(IpAddr, IpAddr)>,
         index: &EndpointIndex,
-        detours: &[Detour],
         now: Instant,
     ) {
         self.checks.retain(|ip, check| {
             let (Check::Open(at) | Check::Behind(at) | Check::Failed(at)) = *check;
-            let probed = index.cluster_port(*ip).map(|port| port.address.ip());
-            let Some((_, end)) = reached.iter().find(|(to, _)| Some(*to) == probed) else {
+            let probed = Vec::from_iter(index.cluster_ports(*ip).map(|port| port.address.ip()));
+            let mut ends = (reached.iter().filter(|(to, _)| probed.contains(to))).peekable();
+            if ends.peek().is_none() {
                 return now < at + MEMORY;
-            };
+            }
+            let is_astray = ends.any(|(_, end)| !index.endpoints_at(*end).any(|pod| pod.is_ready));
+            let is_early = now < at + PATIENCE;
             *check = match check {
-                Check::Open(_) => Check::Behind(at),
-                Check::Behind(_) if now < at + patience(*ip, index, detours) => Check::Behind(at),
-                Check::Behind(_) | Check::Failed(_) => Check::Failed(now),
+                Check::Failed(_) if is_astray => Check::Failed(now),
+                Check::Behind(_) if is_astray && !is_early => Check::Failed(now),
+                _ if is_astray => Check::Behind(at),
+                Check::Open(_) | Check::Behind(_) if is_early => Check::Open(at),
+                _ => return false,
             };
-            !index.endpoints_at(*end).any(|pod| pod.is_ready)
+            true
         });
         if !reached.is_empty() {
             self.turn = (self.turn + MAX_PROBES)
@@ -97,15 +100,5 @@ impl ProxyLag {
         let checks = self.checks.iter();
         let failed = checks.filter(|(_, check)| matches!(check, Check::Failed(_)));
         failed.map(|(ip, _)| *ip).collect()
-    }
-}
-
-fn patience(ip: IpAddr, index: &EndpointIndex, detours: &[Detour]) -> Duration {
-    let services = index.services().filter(|service| service.ips.contains(&ip));
-    let mut ports = services.flat_map(|service| index.ports(service));
-    if ports.all(|(port, _)| detours.iter().any(|detour| detour.port == port)) {
-        PATIENCE_WITH_DETOURS
-    } else {
-        PATIENCE
     }
 }

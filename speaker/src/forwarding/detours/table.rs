@@ -52,11 +52,6 @@ impl Table {
         self.around_terminating = rules;
     }
 
-    /// The detours that only do what kube-proxy will do when it has caught up.
-    pub(crate) fn ahead_of_proxy(&self) -> &[Detour] {
-        &self.around_terminating.services
-    }
-
     /// Whether this pod stands in for a pod on an absent node.
     pub(super) fn has_substitute(&self, ip: IpAddr) -> bool {
         let mut detours = self.current.iter().flat_map(|plan| &plan.rules.substitutes);

@@ -17,9 +17,8 @@ fn check(affinity: &str, steps: &[(u64, Option<&str>, bool, bool)]) {
     for &(second, end, has_detour, has_failed) in steps {
         node.now = start + Duration::from_secs(second);
         let reached = end.map(|end| ([10, 96, 0, 9].into(), end.parse().unwrap()));
-        let detours = node.detours.external.ahead_of_proxy();
         let reached = BTreeSet::from_iter(reached);
-        (node.lag).observe(&reached, &node.endpoint_index, detours, node.now);
+        (node.lag).observe(&reached, &node.endpoint_index, node.now);
         node.after(Duration::ZERO, "");
         let detours = node.detours.take(true).external.unwrap().rules.services;
         let found = (!detours.is_empty(), node.lag.failed().contains(&ip));
@@ -41,16 +40,40 @@ fn a_detour_serves_the_address_until_kube_proxy_has_caught_up() {
 
 #[test]
 fn only_probes_that_keep_missing_the_ready_pod_give_an_address_back() {
-    for (affinity, has_detour, patience) in [("None", true, 10), ("ClientIP", false, 2)] {
+    for (affinity, has_detour) in [("None", true), ("ClientIP", false)] {
         let steps = [
             (1, Some(FORMER), has_detour, false),
-            (patience, None, has_detour, false),
-            (patience + 1, Some(FORMER), has_detour, true),
-            (patience + 2, None, has_detour, true),
-            (patience + 3, Some(POD), false, false),
+            (9, Some(FORMER), has_detour, false),
+            (10, None, has_detour, false),
+            (11, Some(FORMER), has_detour, true),
+            (12, None, has_detour, true),
+            (13, Some(POD), false, false),
         ];
         check(affinity, &steps);
     }
+}
+
+#[test]
+fn a_shared_address_is_checked_for_a_service_that_lists_the_pod_late() {
+    let services = [("game", "10.96.0.8"), ("web", "10.96.0.9")].map(|(name, cluster_ip)| {
+        let mut service = service(name);
+        service["spec"]["clusterIPs"] = json!([cluster_ip]);
+        service
+    });
+    let mut node = Node::new(&services, &[slice("game-1", "a")]);
+    let ip = [192, 0, 2, 1].into();
+    node.lag.taken(ip, node.now);
+    // kube-proxy knows the pod only as an endpoint of the first Service.
+    let probe = |node: &mut Node| {
+        let samples = node.lag.samples(&node.endpoint_index);
+        let reached = samples.iter().zip([POD, FORMER]);
+        let reached = reached.map(|(port, end)| (port.address.ip(), end.parse().unwrap()));
+        (node.lag).observe(&reached.collect(), &node.endpoint_index, node.now);
+        node.lag.behind().contains(&ip)
+    };
+    assert!(!probe(&mut node));
+    node.list(&[slice("game-1", "a"), slice("web-1", "a")]);
+    assert!(probe(&mut node));
 }
 
 #[test]
