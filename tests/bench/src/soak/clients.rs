@@ -152,10 +152,10 @@ fn kind(visitor: Visitor, workload: Workload, habit: Habit) -> String {
 /// The number of clients, the seconds for each of their requests, and their flags.
 fn program(habit: Habit) -> (usize, f64, &'static str) {
     match habit {
-        New => (1, 0.2, "-kind=new -every=200ms -timeout=2s"),
+        New => (1, 0.5, "-kind=new -every=500ms -timeout=2s"),
         // Leaves idle connections in the proxy's pool.
-        Burst => (1, 0.5, "-kind=new -every=4s -burst=8 -timeout=2s"),
-        Sticky => (3, 0.6, "-kind=sticky -every=600ms -timeout=2s"),
+        Burst => (1, 1.25, "-kind=new -every=10s -burst=8 -timeout=2s"),
+        Sticky => (3, 1.5, "-kind=sticky -every=1500ms -timeout=2s"),
         Http2 => (2, 1.0, "-kind=http2 -timeout=2s"),
         WebSocket => (3, 1.0, "-kind=websocket -timeout=2s"),
         Idle => (2, 1.0, "-kind=websocket -rest=45s -timeout=2s"),

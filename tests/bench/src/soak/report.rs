@@ -127,7 +127,7 @@ impl Report {
         let later = self.outages.split_off(&(open, String::new()));
         for ((step, name), (site, seconds)) in std::mem::replace(&mut self.outages, later) {
             let bound = bounds::seconds(site, &self.evidence.spans[step], &self.evidence);
-            // Half of a request's interval allows for rounding.
+            // The sum of the intervals has rounding errors.
             if seconds > bound + 0.1 {
                 let details = format!(
                     "{name} failed for {seconds:.1} s in step {}, and the bound is {bound:.1} s",
