@@ -7,7 +7,7 @@
 //! or a repeat. The most recently requested IP goes first, because clients use that IP. Otherwise the IP
 //! with the longest outage goes first. Unicast announcements get the part of the rate that is left.
 //!
-//! With few IPs, only the first ARP frame of a move is urgent, and only if the former owner serves no client any more.
+//! With few IPs, only the first ARP frame of a move is urgent, and only if the former owner has failed or is leaving.
 //! The others wait until the port has room, so that a switch with ARP inspection leaves it open.
 
 mod defences;
@@ -149,7 +149,7 @@ impl Announcer {
         self.begin(ip, false, silent_since, now);
     }
 
-    /// Lets the first announcement of an IP wait for room, because no working client loses its service meanwhile.
+    /// Lets the first announcement of an IP wait for room.
     pub fn defer(&mut self, ip: IpAddr, urgency: Urgency) {
         if let Some(Some(plan)) = self.plans.get_mut(&ip) {
             plan.urgency = urgency;

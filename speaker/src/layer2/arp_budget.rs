@@ -56,9 +56,9 @@ pub enum UnicastArp {
 /// Why an IP is announced or probed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Urgency {
-    /// Clients still send to a node that may not serve them.
+    /// Clients still send to a node that has failed or is leaving.
     Move,
-    /// Clients may send to a node that passes their packets on, or the IP has had no owner for a while.
+    /// Clients may send to a former owner that still runs, or the IP has had no owner for a while.
     Reminder,
     Repeat,
 }

@@ -12,7 +12,6 @@ use crate::layer2::announcer::{AnnounceOptions, Announcer};
 use crate::layer2::arp_budget::{ArpBudget, Leftover, Share, UnicastArp, Urgency};
 use crate::layer2::candidates::AnsweredOn;
 use crate::layer2::election::{Action, Cause};
-use crate::layer2::forwarder_key::Forwarder;
 use crate::layer2::links::LanLink;
 use crate::layer2::peers::Peers;
 use crate::layer2::prober::Prober;
@@ -76,13 +75,13 @@ impl Transmissions {
                 let is_moved = *cause != Cause::Fresh || self.unicasts.adopt(*ip, peers);
                 self.unicasts.set_moved(*ip, is_moved);
                 self.announcer.start(*ip, last_sign.unwrap_or(now), now);
-                let is_passed_on = from.as_ref().is_some_and(|from| passes_on(from, peers));
+                let former_stays = from.as_ref().is_some_and(|from| stays(from, peers));
                 match cause {
                     Cause::Fresh if !is_moved => self.announcer.defer(*ip, Urgency::Repeat),
                     // Several IPs return at once with their node, and each has just cost a probe.
                     Cause::Fresh => self.announcer.defer(*ip, Urgency::Reminder),
                     Cause::Failover => {}
-                    _ if is_passed_on => self.announcer.defer(*ip, Urgency::Reminder),
+                    _ if former_stays => self.announcer.defer(*ip, Urgency::Reminder),
                     _ => {}
                 }
                 if *cause == Cause::Fresh {
@@ -219,12 +218,11 @@ impl Transmissions {
     }
 }
 
-/// Whether a former owner goes on serving the clients that have not heard of the move.
-fn passes_on(node: &str, peers: &Peers) -> bool {
-    let forwarder = peers.get(node).and_then(|peer| peer.forwarder);
+/// Whether a former owner remains for the clients that have not heard of the move. Without forwarding it may fail them,
+/// but a second's wait costs less than a shut port.
+fn stays(node: &str, peers: &Peers) -> bool {
     let member = peers.members().get(node);
-    forwarder == Some(Forwarder::Ready)
-        && member.is_some_and(|member| !member.draining && !member.isolated)
+    member.is_some_and(|member| !member.draining && !member.isolated)
 }
 
 /// The links in use, and the links on which each IP may be announced.

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::layer2::arp_budget::{ArpLimit, UnicastArp};
+use crate::layer2::election::{Action, Cause};
 use crate::layer2::wire::client::Client;
 use crate::layer2::wire::frame::Frame;
 
@@ -107,6 +108,36 @@ fn an_ip_that_had_no_owner_waits_for_room_although_it_has_clients() {
         assert_eq!(first.contains(&Mac::BROADCAST), is_announced_at_once);
         let later = destinations(&run(&mut agent, now + SECOND / 2, SECOND));
         assert!([first, later].concat().contains(&phone(1).mac()));
+    }
+}
+
+#[test]
+fn a_planned_move_waits_for_room_although_the_former_owner_cannot_forward() {
+    for (kernel_frames, is_announced_at_once) in [(0, true), (10, false)] {
+        let now = Instant::now();
+        let mut former = member_b();
+        former.state.extend(gossip_keys::claims_of([(IP, 1)]));
+        let mut agent = alone(now);
+        agent.view_changed(seeing(former));
+        agent.expect_peers(BTreeSet::new());
+        agent.poll(now);
+        agent.desired_changed(vec![(IP, Some(desired_on(["a"])))]);
+        (0..kernel_frames).for_each(|_| agent.kernel_sent_arp(now));
+        let outputs = run(&mut agent, now, SECOND / 2);
+        assert!(outputs.iter().any(|output| matches!(
+            output,
+            Output::Note(Note::Action {
+                action: Action::TakeOver {
+                    cause: Cause::HandOver,
+                    ..
+                },
+                ..
+            })
+        )));
+        let first = destinations(&outputs);
+        assert_eq!(first.contains(&Mac::BROADCAST), is_announced_at_once);
+        let later = destinations(&run(&mut agent, now + SECOND / 2, SECOND));
+        assert!([first, later].concat().contains(&Mac::BROADCAST));
     }
 }
 
