@@ -78,10 +78,10 @@ fn silent_for(state: &AgentState<'_>, node: &str, now: Instant) -> Duration {
         .members
         .get(node)
         .and_then(|member| member.silent_since);
-    on_lan
-        .max(in_gossip)
-        .map(|heard| now.saturating_duration_since(heard))
-        .unwrap_or_default()
+    // A node that has lost the cluster's network can still answer hellos on another NIC.
+    let starts = [on_lan.max(in_gossip), state.silence.since(node)];
+    let began = starts.into_iter().flatten().min();
+    began.map_or_default(|began| now.saturating_duration_since(began))
 }
 
 /// A late or restarting speaker costs clients nothing, so it is no absence.

@@ -306,7 +306,8 @@ impl Monitoring {
             }
             outputs.push(Output::CheckPort { node, address });
         }
-        let probes = self.silence.poll(peers, &self.monitor.table, links, now);
+        let shuts_down = |node: &str| self.shutdowns.contains(node);
+        let probes = (self.silence).poll(peers, &self.monitor.table, links, shuts_down, now);
         outputs.extend(probes.into_iter().filter_map(|probe| match probe {
             KernelProbe::Connect(node, address) => Some(Output::CheckPort { node, address }),
             KernelProbe::Request(to) => Some(Output::Send(to.link, kernel_request(to, links)?)),

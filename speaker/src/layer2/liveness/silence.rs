@@ -6,6 +6,7 @@
 //!
 //! The more a false alarm costs, the more evidence we wait for: see [`Silence`].
 
+mod kernel;
 mod paths;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,15 +15,14 @@ use std::time::{Duration, Instant};
 
 use ferrolb_core::key::NodeName;
 
+use self::kernel::Kernel;
 use self::paths::Paths;
-use super::method::{ArpPace, ArpProbes};
+use super::method::ArpProbes;
 use super::restart::PortAnswer;
 use super::state::State;
 use super::table::Neighbours;
 use super::targets::Adjacency;
-use super::timers::{
-    GONE_REQUEST_INTERVAL, Misses, RETRY_INTERVAL, SILENCE_DETECT_MULT, SLOW_INTERVAL, detect_time,
-};
+use super::timers::{SILENCE_DETECT_MULT, SLOW_INTERVAL, detect_time};
 use crate::layer2::arp_budget::{ArpBudget, ArpLimit, Share};
 use crate::layer2::links::LanLink;
 use crate::layer2::peers::Peers;
@@ -66,26 +66,6 @@ pub struct SilenceWatch {
     pub router_link: Option<u32>,
 }
 
-#[derive(Debug, Default)]
-struct Kernel {
-    /// None means at once.
-    next_probe: Option<Instant>,
-    misses: Misses,
-    /// The missed requests. They take turns on the links that we share with the kernel.
-    arp: ArpProbes,
-    paths: Paths,
-    /// The requests to which we expect replies.
-    requested: Vec<Adjacency>,
-    /// The kernel has outlived its speaker, so a few lost probes prove nothing.
-    has_replied: bool,
-    /// The verdict; only a reply weakens it.
-    silence: Option<Silence>,
-    /// Since when the peer has been dead in gossip.
-    dead_since: Option<Instant>,
-    /// The witness of `paths` has replied since then.
-    is_witnessed: bool,
-}
-
 /// What the watch knows about a node's kernel.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum KernelSign {
@@ -95,62 +75,6 @@ pub enum KernelSign {
     MayReply,
     /// The kernel does not reply.
     Silent,
-}
-
-impl Kernel {
-    /// What the misses show now. `lan` is the peer's state in the neighbour table.
-    fn judge(&self, lan: State, silence_time: Duration, now: Instant) -> Option<Silence> {
-        let is_down = lan == State::Down;
-        if !self.misses.reached(SILENCE_DETECT_MULT, silence_time, now) {
-            let has_missed = self.misses.count >= SILENCE_DETECT_MULT && !self.has_replied;
-            return (is_down && has_missed).then_some(Silence::Brief);
-        }
-        match self.dead_since {
-            // A firewall may drop TCP, and the budget has delayed the requests.
-            _ if !is_down && !self.arp.is_burst_missed(self.arp_pace(silence_time), now) => None,
-            Some(since) if now >= since + silence_time => Some(Silence::Confirmed),
-            // Our own port may be dead.
-            None if !is_down => None,
-            _ => Some(Silence::Long),
-        }
-    }
-
-    /// Counts a round of probes that is sent now. Returns whether the round needs a request. The
-    /// first round does not, so a kernel that replies to TCP causes no ARP traffic.
-    fn probe(&mut self, silence_time: Duration, now: Instant) -> bool {
-        let is_timed = self.misses.reached(SILENCE_DETECT_MULT, silence_time, now);
-        let interval = if is_timed {
-            SLOW_INTERVAL
-        } else {
-            RETRY_INTERVAL
-        };
-        self.next_probe = Some(now + interval);
-        self.misses.probe_sent(now);
-        self.misses.count > 1 && self.arp.next(self.arp_pace(silence_time)) <= Some(now)
-    }
-
-    /// Spreads the requests over the silence time, with at least one on each link.
-    fn arp_pace(&self, silence_time: Duration) -> ArpPace {
-        let links = u32::try_from(self.paths.adjacencies.len()).unwrap_or(u32::MAX);
-        let burst = links.max(SILENCE_DETECT_MULT);
-        ArpPace {
-            burst,
-            gap: silence_time / (burst + 2),
-            slow_gap: GONE_REQUEST_INTERVAL,
-        }
-    }
-
-    /// Counts a request that is sent now, and returns the adjacency whose turn it is.
-    fn request(&mut self, now: Instant) -> Option<Adjacency> {
-        let adjacencies = &self.paths.adjacencies;
-        let turn = usize::try_from(self.arp.count).ok()?;
-        let adjacency = *adjacencies.get(turn.checked_rem(adjacencies.len())?)?;
-        self.arp.sent(now);
-        if !self.requested.contains(&adjacency) {
-            self.requested.push(adjacency);
-        }
-        Some(adjacency)
-    }
 }
 
 impl SilenceWatch {
@@ -171,12 +95,14 @@ impl SilenceWatch {
         self.silence_time.is_some()
     }
 
-    /// Judges the kernels, and returns the probes to send now on our `links`.
+    /// Judges the kernels, and returns the probes to send now on our `links`. A peer's detect time allows for a pause,
+    /// so it does not apply to a peer that `shuts_down`.
     pub fn poll(
         &mut self,
         peers: &Peers,
         table: &Neighbours,
         links: &[LanLink],
+        shuts_down: impl Fn(&str) -> bool,
         now: Instant,
     ) -> Vec<KernelProbe> {
         let Some(least) = self.silence_time else {
@@ -187,6 +113,7 @@ impl SilenceWatch {
         for (node, kernel) in &mut self.kernels {
             let silence_time = peers
                 .get(node)
+                .filter(|_| !shuts_down(node))
                 .map_or(least, |peer| least.max(detect_time(peer.mute_after)));
             let lan = table
                 .session(node)
@@ -361,6 +288,13 @@ impl SilenceWatch {
     #[must_use]
     pub fn of(&self, node: &str) -> Option<Silence> {
         self.kernels.get(node)?.silence
+    }
+
+    /// When the kernel of `node` missed its first probe, if that kernel does not reply.
+    #[must_use]
+    pub fn since(&self, node: &str) -> Option<Instant> {
+        let kernel = self.kernels.get(node)?;
+        kernel.silence.and(kernel.misses.since)
     }
 
     /// Whether we probe kernels, and the kernel of the failed peer `node` has yet to reply.

@@ -82,7 +82,13 @@ impl Scene {
         self.gossip("b", 1, "dead");
         for _ in 0..100 {
             self.now += RETRY_INTERVAL;
-            (self.silence).poll(&self.peers, &Neighbours::default(), &links("a"), self.now);
+            (self.silence).poll(
+                &self.peers,
+                &Neighbours::default(),
+                &links("a"),
+                |_| false,
+                self.now,
+            );
         }
         self.poll();
     }

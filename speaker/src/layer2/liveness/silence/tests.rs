@@ -49,6 +49,7 @@ struct Scene {
     watch: SilenceWatch,
     peers: Peers,
     links: Vec<LanLink>,
+    shuts_down: bool,
     now: Instant,
 }
 
@@ -58,6 +59,7 @@ impl Scene {
             watch: SilenceWatch::new(format!("n{me}"), Some(SILENCE), None),
             peers: peers(me, count, false),
             links: links(me),
+            shuts_down: false,
             now: Instant::now(),
         }
     }
@@ -70,10 +72,13 @@ impl Scene {
     ) -> (Option<Duration>, Vec<KernelProbe>) {
         let (start, mut sent) = (self.now, Vec::new());
         while self.now < start + time {
-            for probe in self
-                .watch
-                .poll(&self.peers, &Neighbours::default(), &self.links, self.now)
-            {
+            for probe in self.watch.poll(
+                &self.peers,
+                &Neighbours::default(),
+                &self.links,
+                |_| self.shuts_down,
+                self.now,
+            ) {
                 match &probe {
                     _ if !replies(&probe) => {}
                     KernelProbe::Connect(node, _) => self.watch.heard(node, self.now),
@@ -192,13 +197,17 @@ fn with_forwarding_every_node_finds_a_silent_node_but_only_three_report_it() {
 }
 
 #[test]
-fn peer_with_a_longer_detect_time_may_be_silent_for_that_long() {
-    let mut scene = Scene::new(2, 3);
-    let mut view = scene.peers.view().clone();
-    let (key, value) = gossip_keys::mute_after(Duration::from_millis(800));
-    let member = Arc::make_mut(view.members.get_mut("n1").unwrap());
-    member.state.insert(key, value.unwrap());
-    scene.peers.update(Arc::new(view));
-    let (silent, _) = scene.run(SILENCE * 9, |_| false);
-    assert_eq!(silent, Some(Duration::from_secs(1)));
+fn peer_with_a_longer_detect_time_may_be_silent_for_that_long_unless_it_shuts_down() {
+    for (shuts_down, expected) in [(false, Duration::from_secs(1)), (true, SILENCE)] {
+        let mut scene = Scene::new(2, 3);
+        scene.shuts_down = shuts_down;
+        let mut view = scene.peers.view().clone();
+        let (key, value) = gossip_keys::mute_after(Duration::from_millis(800));
+        let member = Arc::make_mut(view.members.get_mut("n1").unwrap());
+        member.state.insert(key, value.unwrap());
+        scene.peers.update(Arc::new(view));
+        let start = scene.now;
+        assert_eq!(scene.run(SILENCE * 9, |_| false).0, Some(expected));
+        assert_eq!(scene.watch.since("n1"), Some(start));
+    }
 }
