@@ -13,6 +13,8 @@ const MANY_CHANGES: f64 = 4.0;
 const WITHOUT_FORWARDING: f64 = 4.0;
 /// After a failure, a phone may wait until the switch's thirty phones have been told.
 const CROWD: f64 = 5.0;
+/// Without forwarding, a single pod's address can be on another node, whose failure takes this long to detect.
+const DETECT_TIME: f64 = 5.0;
 
 /// The seconds that an event may cost a Service with replicas.
 fn of_event(event: Event) -> f64 {
@@ -41,8 +43,9 @@ fn blind_time(event: Event, site: Site) -> f64 {
 /// A single pod behind the proxy depends on the proxy's replicas too.
 pub(super) fn seconds(site: Site, span: &Span, evidence: &Evidence) -> f64 {
     let mut seconds = span.step.0.iter().map(|&kind| blind_time(kind, site)).sum();
-    if site.is_phone && span.step.0.iter().copied().any(is_failure) {
-        seconds += CROWD;
+    if span.step.0.iter().copied().any(is_failure) {
+        let waits = evidence.setup != Setup::Forwarding && site.workload.front().is_single();
+        seconds += CROWD * f64::from(site.is_phone) + DETECT_TIME * f64::from(waits);
     }
     if !site.workload.front().is_single() {
         for &event in &span.step.0 {

@@ -213,10 +213,10 @@ impl Client {
             | Event::Cluster(OnCluster::EditServices) => !forwards,
             _ => false,
         });
-        // A pod can be ready while its node has no speaker. kube-proxy on another node then accepts its clients.
+        // kube-proxy on another node accepts a pod's clients while the pod's node has no speaker, or nodes cannot forward.
         let (pod, peer) = (last.path.address.into(), (*last.path.peer.ip()).into());
-        let came_early = node_of(peer) != node_of(pod)
-            && evidence.lacked_speaker(pod, self.opened)
+        let was_relayed = node_of(peer) != node_of(pod)
+            && (!forwards || evidence.lacked_speaker(pod, self.opened))
             && has_met(peer, |kind| kind.boots() || kind.outlasts_grace());
         match self.habit {
             _ if has_ended => Verdict::Exempt(Exemption::PodEnded),
@@ -228,7 +228,7 @@ impl Client {
             }
             Habit::Udp | Habit::Sticky => Verdict::Lost,
             _ if evidence.has_renumbered(last.at) => Verdict::Lost,
-            _ if is_single && !came_early => Verdict::Broken(Promise::SinglePodBreak),
+            _ if is_single && !was_relayed => Verdict::Broken(Promise::SinglePodBreak),
             _ if forwards && has_paused_replica => Verdict::Exempt(Exemption::ResetInLongPause),
             _ if has_cause => Verdict::Lost,
             _ => Verdict::Broken(Promise::NeedlessBreak),

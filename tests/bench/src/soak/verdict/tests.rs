@@ -113,21 +113,18 @@ fn each_promise_is_broken_by_its_planted_case() {
 
 #[test]
 fn without_forwarding_no_trade_applies_and_a_false_alarm_still_breaks_a_promise() {
-    for (step, result, expected) in [
-        ("long-pause:1", "error", Lost),
-        ("rollout:traefik", "error", Lost),
-        ("outage:1", "timeout", Lost),
-        ("pause:1", "error", Broken(NeedlessBreak)),
+    for (workload, step, result, expected) in [
+        (Shop, "long-pause:1", "error", Lost),
+        (Shop, "rollout:traefik", "error", Lost),
+        (Shop, "outage:1", "timeout", Lost),
+        (Shop, "pause:1", "error", Broken(NeedlessBreak)),
+        (Media, "power-cut:2", "error", Lost),
+        (Broker, "power-cut:2", "error", Broken(SinglePodBreak)),
     ] {
-        let evidence = Evidence {
-            setup: Setup::NoForwarding,
-            ..evidence(Shop, step, Ready)
-        };
-        assert_eq!(
-            verdict(Shop, WebSocket, &evidence, result),
-            Some(expected),
-            "{step}"
-        );
+        let mut evidence = evidence(workload, step, Ready);
+        evidence.setup = Setup::NoForwarding;
+        let found = verdict(workload, WebSocket, &evidence, result);
+        assert_eq!(found, Some(expected), "{workload:?} {step}");
     }
 }
 
