@@ -22,7 +22,7 @@ var (
 	burst   = flag.Int("burst", 1, "the number of HTTP requests that a client sends at once")
 	rest    = flag.Duration("rest", 0, "how long a WebSocket stays idle after each answer")
 	port    = flag.Int("port", 0, "the local port of every connection of a single WebSocket client")
-	resolve = flag.String("resolve", "", "a name that the server looks up when it starts")
+	arp     = flag.Bool("arp", false, "broadcast ARP requests when the server starts at POD_IP")
 	timeout = flag.Duration("timeout", time.Second, "the time that a request may take")
 )
 

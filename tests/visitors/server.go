@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/netip"
 	"os"
 	"os/signal"
 	"syscall"
@@ -42,10 +43,29 @@ func serveWithPath(response http.ResponseWriter, request *http.Request) {
 	http.DefaultServeMux.ServeHTTP(response, request)
 }
 
+// broadcastARP makes the kernel ask for an unused address of the pod's /24. Those requests update the entries that
+// other pods have for a former pod at this address.
+func broadcastARP() error {
+	pod, err := netip.ParseAddr(os.Getenv("POD_IP"))
+	if err != nil {
+		return err
+	}
+	unused := pod.As4()
+	unused[3] = 254
+	socket, err := net.DialUDP("udp4", nil, &net.UDPAddr{IP: unused[:], Port: 9})
+	if err != nil {
+		return err
+	}
+	defer socket.Close()
+	_, err = socket.Write([]byte{0})
+	return err
+}
+
 func serve() error {
-	if *resolve != "" {
-		// Only the query matters: the ARP request for the gateway updates the neighbour entries of other pods.
-		go func() { _, _ = net.LookupHost(*resolve) }()
+	if *arp {
+		if err := broadcastARP(); err != nil {
+			return err
+		}
 	}
 	http.HandleFunc("GET /{$}", func(response http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(response, "pod=%s node=%s\n", os.Getenv("HOSTNAME"), os.Getenv("NODE_NAME"))

@@ -174,7 +174,7 @@ fn pods(workload: Workload) -> Value {
             "nodeTaintsPolicy": "Honor", "labelSelector": selector, "matchLabelKeys": ["pod-template-hash"],
         }],
         "containers": [{
-            "name": name, "image": "ferrolb.local/visitors:1", "args": [format!("-address=:{port}"), "-resolve=db"],
+            "name": name, "image": "ferrolb.local/visitors:1", "args": [format!("-address=:{port}"), "-arp"],
             "env": [{"name": "POD_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}}],
             "resources": {"requests": {"cpu": "50m"}},
             "readinessProbe": (!workload.is_udp()).then(|| json!({"tcpSocket": {"port": port}})),
