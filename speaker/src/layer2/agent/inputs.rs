@@ -79,7 +79,8 @@ impl Agent {
     /// Replaces the suitable links with carrier.
     pub fn links_changed(&mut self, links: Vec<LanLink>, now: Instant) {
         let live = self.peers.live_addresses();
-        let heard = self.peers.addresses_heard(REPORTED_WITHIN, now);
+        let delay = REPORTED_WITHIN + self.stall.published.carrier_wait();
+        let heard = self.peers.addresses_heard(delay, now);
         let outputs = &mut self.outputs;
         if self.links.update(links, &live, &heard, now, outputs) {
             self.changes.links = true;

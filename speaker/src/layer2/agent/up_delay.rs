@@ -20,7 +20,8 @@ use crate::layer2::links::LanLink;
 use crate::layer2::peers::Peers;
 
 /// Linux reports a carrier change up to a second late, and a lost address counts only after two seconds. By
-/// then gossip has lost the peers on that link. So peers that we heard within this time count as earlier peers.
+/// then gossip has lost the peers on that link. So peers that we heard within this time count as earlier peers,
+/// plus the time for which the speaker ignores a lost carrier.
 pub(super) const REPORTED_WITHIN: Duration = Duration::from_secs(3);
 /// How long we wait for earlier peers after carrier returns, if the port forwards.
 const UP_DELAY: Duration = Duration::from_secs(2);

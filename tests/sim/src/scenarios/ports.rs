@@ -3,6 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
 
+use ferrolb_api::views::DetectReason;
 use ferrolb_core::mac::Mac;
 use ferrolb_speaker::layer2::wire::frame::{Frame, Sender};
 
@@ -219,6 +220,25 @@ fn a_link_whose_loss_was_reported_late_makes_no_second_owner_when_it_returns() {
         port_opens_after(&mut world, victim, Duration::from_millis(900))?;
         world.run(ONE);
         within(&world, Duration::ZERO, ONE)
+    });
+}
+
+/// Without forwarding, the speaker itself ignores a lost carrier for the detect time.
+#[test]
+fn a_link_whose_loss_was_ignored_for_the_detect_time_takes_nothing_when_it_returns() {
+    on_seeds(3, |seed| {
+        let detect_time = Duration::from_secs(5);
+        let size = Size {
+            detect_reason: DetectReason::NoForwarding,
+            bonded: (3, detect_time),
+            ..Size::of(3, 6)
+        };
+        let mut world = World::settled_as(size, seed);
+        let victim = picked(&world, seed);
+        world.apply(Fault::Lan(victim, 1));
+        world.apply(Fault::Gossip(victim, 1));
+        world.run(detect_time);
+        port_opens_after(&mut world, victim, Duration::from_millis(900))
     });
 }
 
