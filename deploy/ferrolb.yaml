@@ -513,8 +513,8 @@ spec:
                 description: The reporting node.
                 type: string
               podsLackDetours:
-                description: This node's pods get no detours around those nodes, so
-                  the marks should cover all Services.
+                description: This node's pods get no lasting detours around those
+                  nodes, so the marks should cover all Services.
                 type: boolean
               serviceName:
                 description: The Service that is not announced.

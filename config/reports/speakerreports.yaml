@@ -75,7 +75,7 @@ spec:
                   minimum: 0
                   maximum: 60
                 podsLackDetours:
-                  description: This node's pods get no detours around those nodes, so the marks should cover all Services.
+                  description: This node's pods get no lasting detours around those nodes, so the marks should cover all Services.
                   type: boolean
                 facts:
                   description: The absent nodes, moves and outages that the speaker has witnessed lately, for the history.

@@ -38,6 +38,8 @@ pub struct Verdicts {
     reports: BTreeMap<usize, BTreeMap<String, NodeReport>>,
     probes: BTreeMap<NodeName, KubeletReply>,
     ready: BTreeSet<NodeName>,
+    /// The nodes that run a speaker or have run one. A speaker deletes its reports when its node shuts down.
+    members: BTreeSet<NodeName>,
     nodes: Vec<SilentNode>,
     unreachable: BTreeMap<NodeName, BTreeSet<NodeName>>,
 }
@@ -73,8 +75,7 @@ impl Verdicts {
         &self.nodes
     }
 
-    /// The nodes that enough speakers report, each with those speakers' nodes. A node that has shut down is among them,
-    /// although it gets no verdict, because its speaker has deleted its reports.
+    /// The nodes that enough speakers report, each with those speakers' nodes, whether or not they get a verdict.
     #[must_use]
     pub const fn unreachable(&self) -> &BTreeMap<NodeName, BTreeSet<NodeName>> {
         &self.unreachable
@@ -101,14 +102,19 @@ impl Verdicts {
         self.unreachable = unreachable
             .map(|(node, by)| ((*node).clone(), by.iter().copied().cloned().collect()))
             .collect();
-        reporters.retain(|node, _| speakers.contains(node));
+        self.members
+            .retain(|node| self.ready.contains(node) || reporters.contains_key(node));
+        self.members.extend(speakers.iter().copied().cloned());
+        reporters.retain(|node, _| self.members.contains(*node));
         self.probes.retain(|node, _| reporters.contains_key(node));
         // Nodes that fail together are confirmed one after the other, so unconfirmed nodes count too.
         let replying = self
             .probes
             .values()
             .filter(|reply| **reply == KubeletReply::Replied);
-        let is_majority = (reporters.len() - replying.count()) * 2 > speakers.len();
+        let departed = reporters.keys().filter(|node| !speakers.contains(*node));
+        let is_majority =
+            (reporters.len() - replying.count()) * 2 > speakers.len() + departed.count();
         let nodes = reporters.into_iter().map(|(node, by)| SilentNode {
             node: node.clone(),
             verdict: match self.probes.get(node) {
@@ -218,6 +224,21 @@ mod tests {
             let verdicts = cluster("ab", reports, &[('c', Silent)]);
             assert_eq!(all(&verdicts), []);
             assert_eq!(verdicts.unreachable().len(), count);
+        }
+    }
+
+    #[test]
+    fn a_node_whose_speaker_has_deleted_its_reports_in_a_shutdown_fails_like_any_other() {
+        for (nodes, reporters) in [("ac", "a"), ("abc", "ab")] {
+            let mut verdicts = cluster(nodes, &[], &[]);
+            verdicts.reports_changed(0, Change::Delete("c".to_owned()));
+            for by in reporters.chars() {
+                verdicts.reports_changed(0, Change::Apply(report(by, "c")));
+            }
+            verdicts.probed("c".to_owned(), Silent);
+            assert_eq!(all(&verdicts), [Failed], "{nodes}");
+            verdicts.set_ready(reporters.chars().map(String::from).collect());
+            assert_eq!(all(&verdicts), [Failed], "{nodes}, once c is not Ready");
         }
     }
 

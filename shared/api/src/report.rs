@@ -49,7 +49,7 @@ pub struct Report {
     /// For how long the marks of those nodes' pods must wait.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub grace_seconds: Option<u64>,
-    /// This node's pods get no detours around those nodes, so the marks should cover all Services.
+    /// This node's pods get no lasting detours around those nodes, so the marks should cover all Services.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub pods_lack_detours: bool,
     /// The speaker's settings, in the report with the networks.

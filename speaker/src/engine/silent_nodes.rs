@@ -1,10 +1,6 @@
 //! Reports silent nodes to the controller, and shutdowns to the user.
 
-use std::collections::BTreeSet;
 use std::time::Instant;
-
-use ferrolb_api::report::Report;
-use ferrolb_core::key::NodeName;
 
 use super::Engine;
 use crate::report::events;
@@ -38,20 +34,11 @@ impl Engine {
 
     /// Reports any change.
     pub(super) fn report_silent_nodes(&mut self) {
-        let state = self.agent.state();
-        let silent_nodes: BTreeSet<NodeName> = state.silence.to_report().cloned().collect();
-        let grace = state.lives.grace_for_marks(&silent_nodes, state.peers);
-        let has_detours = || {
+        let report = self.agent.state().silence_report(|| {
             self.forwarding
                 .agent()
                 .is_some_and(|agent| agent.can_detour_pods(Instant::now()))
-        };
-        let report = Report {
-            grace_seconds: (grace > 0).then_some(grace),
-            pods_lack_detours: !silent_nodes.is_empty() && !has_detours(),
-            silent_nodes,
-            ..Report::default()
-        };
+        });
         if report == self.silent_nodes {
             return;
         }

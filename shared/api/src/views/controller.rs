@@ -34,7 +34,7 @@ pub struct SilentNode {
     /// For how long the marks wait.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub grace_seconds: Option<u64>,
-    /// The pods on some reporting node get no detours, so the marks cover all Services.
+    /// The pods on some reporting node get no lasting detours, so the marks cover all Services.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub pods_lack_detours: bool,
 }

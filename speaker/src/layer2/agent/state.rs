@@ -1,8 +1,10 @@
 //! A read-only view of the agent, for reports and `/state`. Pure.
 
+use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Instant;
 
+use ferrolb_api::report::Report;
 use ferrolb_core::key::NodeName;
 
 use super::Agent;
@@ -64,6 +66,26 @@ impl AgentState<'_> {
             table: &self.monitor.table,
             silence: self.silence,
             shutdowns: self.shutdowns,
+        }
+    }
+
+    /// What the controller is told about silent nodes. After a shutdown, no mark can be false, and the proxies'
+    /// substitutes last only until the kubelet starts. So the marks come at once, and cover all Services.
+    #[must_use]
+    pub fn silence_report(&self, pods_have_detours: impl FnOnce() -> bool) -> Report {
+        let silent_nodes: BTreeSet<NodeName> = self.silence.to_report().cloned().collect();
+        if silent_nodes.is_empty() {
+            return Report::default();
+        }
+        let have_shut_down = silent_nodes
+            .iter()
+            .all(|node| self.shutdowns.contains(node));
+        let grace = self.lives.grace_for_marks(&silent_nodes, self.peers);
+        Report {
+            grace_seconds: (grace > 0 && !have_shut_down).then_some(grace),
+            pods_lack_detours: have_shut_down || !pods_have_detours(),
+            silent_nodes,
+            ..Report::default()
         }
     }
 

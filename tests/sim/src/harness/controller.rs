@@ -1,8 +1,9 @@
 //! The shipped controller's decisions about failed nodes, fed with the speakers' reports.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Instant;
 
+use ferrolb_api::report::Report;
 use ferrolb_api::views::Verdict;
 use ferrolb_controller::failed_nodes::grace::Grace;
 use ferrolb_controller::failed_nodes::kubelet_probe::KubeletReply;
@@ -30,18 +31,13 @@ impl Controller {
         controller
     }
 
-    pub(crate) fn report(
-        &mut self,
-        by: usize,
-        silent: BTreeSet<NodeName>,
-        grace_seconds: Option<u64>,
-    ) {
+    pub(crate) fn report(&mut self, by: usize, report: Report) {
         let report = NodeReport {
             name: node_name(by),
             by: node_name(by),
-            silent,
-            grace_seconds,
-            pods_lack_detours: false,
+            silent: report.silent_nodes,
+            grace_seconds: report.grace_seconds,
+            pods_lack_detours: report.pods_lack_detours,
         };
         self.verdicts.reports_changed(0, Change::Apply(report));
         self.probes.clear();

@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use ferrolb_api::report::Report;
 use ferrolb_core::forwarding::Detour;
-use ferrolb_core::key::NodeName;
 use ferrolb_speaker::layer2::agent::Agent;
 
 use crate::harness::controller::Controller;
@@ -56,8 +56,8 @@ pub(crate) struct Verdicts {
 #[derive(Debug)]
 struct Engine {
     forwarding: Option<Forwarding>,
-    /// The last report: the silent nodes, and their grace time in seconds.
-    report: Option<(BTreeSet<NodeName>, Option<u64>)>,
+    /// The last report about silent nodes.
+    report: Option<Report>,
 }
 
 impl Engine {
@@ -104,11 +104,7 @@ impl Verdicts {
             forwarding: grace.map(|grace| Forwarding::new(by, grace, now)),
             report: None,
         });
-        let silent = BTreeSet::from_iter(agent.state().silence.to_report().cloned());
-        let wait = agent
-            .state()
-            .lives
-            .grace_for_marks(&silent, agent.state().peers);
+        let report = agent.state().silence_report(|| true);
         let has_plans = engine.forwarding.as_mut().is_some_and(|forwarding| {
             forwarding.poll(
                 agent,
@@ -117,16 +113,16 @@ impl Verdicts {
                 now,
             )
         });
-        let report = (silent, (wait > 0).then_some(wait));
         if has_plans || engine.report.as_ref() != Some(&report) {
-            let (silent, seconds) = engine.report.insert(report).clone();
+            engine.report = Some(report.clone());
             let mut held = engine.planned();
             held.extend(
-                silent
+                report
+                    .silent_nodes
                     .iter()
                     .map(|node| (station_of(node), Verdict::Report)),
             );
-            self.controller.report(by, silent, seconds);
+            self.controller.report(by, report);
             self.hold(by, held, now);
         }
     }

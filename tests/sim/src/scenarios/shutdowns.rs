@@ -82,6 +82,27 @@ fn a_node_that_shuts_down_is_left_at_once_and_its_connections_end_with_its_kerne
     }
 }
 
+/// The control is a pulled plug, which could be a pause.
+#[test]
+fn the_marks_after_a_shutdown_do_not_wait_for_the_grace_time() {
+    for is_announced in [true, false] {
+        on_seeds(2, |seed| {
+            let mut world = at_rest(3, Mode::Forwarding, 0.0, seed);
+            let node = owner(&world);
+            if is_announced {
+                world.play(&REBOOT(node));
+                world.run(ms(3_000));
+            }
+            ensure_none(&world, Mark, "while the kernel stays")?;
+            world.apply(Off(node));
+            world.run(ms(2_000));
+            let is_marked = world.verdicts.of(Mark).next().is_some();
+            let case = format!("announced: {is_announced}, marked: {is_marked}");
+            ensure(&world, is_marked == is_announced, &case)
+        });
+    }
+}
+
 #[test]
 fn a_speaker_reports_the_shutdown_itself_where_a_firewall_hides_its_kubelet() {
     for script in [REBOOT, LATE_KUBELET] {

@@ -77,12 +77,11 @@ pub(crate) async fn a_node_that_returns_without_a_kubelet_loses_the_pods_of_all_
     restore(cluster, "site").await?;
     marked(cluster, &[]).await?;
 
-    // In a shutdown, the speaker deletes its reports, so its node gets no verdict.
+    // In a shutdown, the speaker deletes its reports.
     set_node(cluster, "c", SILENT).await?;
     speakers.pop().ok_or("no speaker")?.leave().await?;
     report(&speakers, &["c"]);
-    let_the_controller_act().await;
-    marked(cluster, &[]).await?;
+    shows(&controller, "failed", &["a", "b"]).await?;
     set_node(cluster, "c", REPLIES).await?;
     report(&speakers, &[]);
     marked(cluster, &["site-c"]).await?;
