@@ -4,9 +4,7 @@
 //! kube-proxy will do when it has caught up. A proxy gets no substitute: the pod's node can give the address to another
 //! application at any time, and only a watch that may lag would tell us.
 //!
-//! With the policy `Local`, the clients then come to another node, whose kube-proxy drops them until it knows its own new
-//! pod. So a node gets these rules wherever the pod terminates. An address or a shared port that has followed a new pod
-//! to this node gets them too, while kube-proxy may lack that pod.
+//! An address that has followed a new pod to this node gets the same rules while kube-proxy lacks that pod.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -33,7 +31,7 @@ pub(super) struct Terminating {
     planned_for: Option<u64>,
     /// The pods that this node's rules avoid.
     pub(super) avoided: BTreeSet<IpAddr>,
-    /// The external addresses for which kube-proxy may be behind.
+    /// The external addresses for which kube-proxy is known to be behind.
     behind: BTreeSet<IpAddr>,
     /// Whether the last plan was for any such address.
     was_behind: bool,
@@ -127,7 +125,12 @@ impl Plan<'_> {
         let mut by_service =
             BTreeMap::from_iter(behind.iter().map(|key| (*key, Vec::<IpAddr>::new())));
         for (ip, pod) in &self.pods {
-            for service in pod.listings.services() {
+            let gets_clients = |service: &Frontend| !service.is_local() || pod.node == *me;
+            for service in pod
+                .listings
+                .services()
+                .filter(|key| index.service(key).is_some_and(gets_clients))
+            {
                 by_service.entry(service).or_default().push(*ip);
             }
         }
