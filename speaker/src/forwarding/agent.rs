@@ -109,12 +109,12 @@ impl ForwardingAgent {
         self.routes.touch(touched);
         self.index.stale_since = state.stale_since;
         self.detours.update(state.lives, &self.index, now);
-        if state.silence.is_on() {
-            let behind = self.proxy_lag.behind();
-            self.detours.avoid_terminating(&self.index, behind, now);
-        }
         if self.routes.shared.is_stale(&self.index) {
             self.share_ports(state, now);
+        }
+        if state.silence.is_on() {
+            let behind = &self.proxy_lag.behind() | &self.routes.shared.with_new_pod;
+            self.detours.avoid_terminating(&self.index, behind, now);
         }
     }
 

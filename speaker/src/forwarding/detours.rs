@@ -111,7 +111,7 @@ impl Detours {
     }
 
     /// Every node does this for every external address, because a client may still send to a former owner.
-    /// kube-proxy is known to be `behind` for some addresses, whose Services get the same rules.
+    /// kube-proxy may be `behind` for some addresses, whose Services get the same rules.
     pub(crate) fn avoid_terminating(
         &mut self,
         index: &EndpointIndex,

@@ -14,7 +14,7 @@ use super::endpoint_index::EndpointIndex;
 
 /// A busy kube-proxy has caught up this long after a move. The check lasts at least as long, because the Services of a
 /// shared address list a new pod one after another.
-const PATIENCE: Duration = Duration::from_secs(10);
+pub(super) const PATIENCE: Duration = Duration::from_secs(10);
 /// A check ends after this time without evidence. All addresses have had their turn by then.
 const MEMORY: Duration = Duration::from_secs(60);
 /// The most addresses that are checked, and the most that are probed at once.

@@ -11,6 +11,7 @@ use ferrolb_core::forwarding::{PassedPort, Protocol, ServicePort};
 use ferrolb_core::key::{NodeName, ObjectKey};
 
 use super::endpoint_index::{EndpointIndex, endpoints};
+use super::proxy_lag::PATIENCE;
 use crate::layer2::election::rank;
 
 /// kube-proxy drops the packets for a new pod until its next sync.
@@ -33,6 +34,8 @@ pub(crate) struct SharedPorts {
     planned: u64,
     /// Since when each node has had a pod for each port.
     arrivals: BTreeMap<(ServicePort, NodeName), Instant>,
+    /// The addresses with a port whose pod has come to this node so recently that a busy kube-proxy may lack it.
+    pub(super) with_new_pod: BTreeSet<IpAddr>,
     /// The Service and the node of each port, even if that is this node.
     chosen: BTreeMap<ServicePort, (ObjectKey, NodeName)>,
     /// For each address, a hash of all that any node's choice depends on.
@@ -96,6 +99,9 @@ impl SharedPorts {
                     .extend(best.map(|(.., node)| (port, (service.key.clone(), node.clone()))));
             }
         }
+        let here = (self.arrivals.iter())
+            .filter(|((_, node), since)| node == me && now < **since + PATIENCE);
+        self.with_new_pod = here.map(|((port, _), _)| port.address.ip()).collect();
         let hashes = hashers
             .into_iter()
             .map(|(ip, hasher)| (ip, hasher.finish()));

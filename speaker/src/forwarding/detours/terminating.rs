@@ -4,7 +4,9 @@
 //! kube-proxy will do when it has caught up. A proxy gets no substitute: the pod's node can give the address to another
 //! application at any time, and only a watch that may lag would tell us.
 //!
-//! An address that has followed a new pod to this node gets the same rules while kube-proxy lacks that pod.
+//! With the policy `Local`, the clients then come to another node, whose kube-proxy drops them until it knows its own new
+//! pod. So a node gets these rules wherever the pod terminates. An address or a shared port that has followed a new pod
+//! to this node gets them too, while kube-proxy may lack that pod.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -31,7 +33,7 @@ pub(super) struct Terminating {
     planned_for: Option<u64>,
     /// The pods that this node's rules avoid.
     pub(super) avoided: BTreeSet<IpAddr>,
-    /// The external addresses for which kube-proxy is known to be behind.
+    /// The external addresses for which kube-proxy may be behind.
     behind: BTreeSet<IpAddr>,
     /// Whether the last plan was for any such address.
     was_behind: bool,
@@ -125,12 +127,7 @@ impl Plan<'_> {
         let mut by_service =
             BTreeMap::from_iter(behind.iter().map(|key| (*key, Vec::<IpAddr>::new())));
         for (ip, pod) in &self.pods {
-            let gets_clients = |service: &Frontend| !service.is_local() || pod.node == *me;
-            for service in pod
-                .listings
-                .services()
-                .filter(|key| index.service(key).is_some_and(gets_clients))
-            {
+            for service in pod.listings.services() {
                 by_service.entry(service).or_default().push(*ip);
             }
         }

@@ -82,6 +82,17 @@ fn tcp_comes_home_once_kube_proxy_knows_the_pod_and_sessions_stay() {
 }
 
 #[test]
+fn only_this_nodes_pod_counts_as_new_and_only_until_kube_proxy_has_caught_up() {
+    let mut scene = Scene::new();
+    let is_new = [("b", 0), ("ab", 0), ("ab", 8), ("ab", 0)].map(|(pods, seconds)| {
+        scene.now += Duration::from_secs(seconds);
+        scene.with(pods, "");
+        !scene.ports.with_new_pod.is_empty()
+    });
+    assert_eq!(is_new, [false, true, true, false]);
+}
+
+#[test]
 fn a_port_avoids_an_absent_node_unless_that_node_has_the_only_pod() {
     let mut scene = Scene::new();
     assert_eq!(

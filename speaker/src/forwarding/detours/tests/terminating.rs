@@ -86,7 +86,6 @@ fn sticky_services_and_opt_outs_are_left_alone() {
             &NONE,
         ),
         ("spec", "sessionAffinity", json!("ClientIP"), &NONE),
-        ("spec", "externalTrafficPolicy", json!("Local"), &NONE),
     ] {
         let mut app = exposed();
         app[part][field] = value;
@@ -113,6 +112,16 @@ fn with_the_policy_local_only_a_pod_on_the_same_node_takes_the_clients() {
     let detours = external(&slice);
     assert_eq!(format!("{:?}", detours[0].live), "[10.0.5.1:8080]");
     assert!(detours[0].is_local);
+}
+
+#[test]
+fn with_the_policy_local_a_node_serves_its_own_pod_while_a_pod_elsewhere_terminates() {
+    let mut app = exposed();
+    app["spec"]["externalTrafficPolicy"] = json!("Local");
+    let (mut node, changed) = (site(app, &[]), [terminating("app-1", "aBc")]);
+    let own = ["192.0.2.1:80 to [10.0.1.1:8080]"];
+    assert_eq!(node.rules(&changed, AT_ONCE), own);
+    assert_eq!(node.rules(&changed, CATCH_UP_TIME), NONE);
 }
 
 #[test]

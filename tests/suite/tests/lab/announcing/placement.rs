@@ -179,7 +179,15 @@ pub(crate) fn shares_with_other_pods(fixture: &Fixture) -> Result<(), Failure> {
     let fetch = |port| fixture.on("client", &format!("curl -fsSm1 http://{ip}:{port}/"));
     fixture.wait("both Services", || fetch(25).and_then(|_| fetch(8080)))?;
 
+    // The owner passes the port to a node whose kube-proxy does not know its new pod yet.
+    fixture.on("node-3", "kill -STOP $(pidof kube-proxy)")?;
     one_pod::roll_out(lab, 3, Strategy::RollingUpdate)?;
+    let served = fixture.wait("the new pod", || {
+        let answer = fetch(8080)?;
+        ensure(answer.contains("node-3"), || answer)
+    });
+    fixture.on("node-3", "kill -CONT $(pidof kube-proxy)")?;
+    served?;
     fixture.wait("both Services", || fetch(25).and_then(|_| fetch(8080)))?;
     forwarding::turn_off(lab)?;
     let owner = expect_owner(lab, ip.into(), |_| true)?;
