@@ -277,15 +277,14 @@ impl Agent {
         }
         let mut frames = outputs.take();
         frames.retain(|frame| !frame.is_arp() || self.transmissions.budget.take(1, now));
+        let leftover = &mut self.transmissions.leftover;
+        leftover.count(frames.iter().filter(|frame| frame.is_arp()).count(), now);
+        self.monitoring.monitor.is_port_crowded = leftover.room(now) == 0;
         self.monitoring.shutdowns.lacks_api = self.membership.access.stale_since().is_some();
         self.monitoring.send_due(&self.peers, links, now, outputs);
+        leftover.count(outputs.arp_frames(), now);
+        leftover.follow_failures(self.monitoring.lan.failed_on.len(), now);
         frames.extend(outputs.take());
-        let arp_frames = frames.iter().filter(|frame| frame.is_arp()).count();
-        self.transmissions.leftover.count(arp_frames, now);
-        let partly_failed = self.monitoring.lan.failed_on.len();
-        self.transmissions
-            .leftover
-            .follow_failures(partly_failed, now);
         self.outputs.extend(frames);
         let answering = self.published.answering();
         if !mute {

@@ -44,6 +44,8 @@ pub struct Monitor {
     /// When a witness that misses plain hellos may next be probed out of turn.
     next_urgent_request: Option<Instant>,
     budget: ArpBudget,
+    /// Announcements and replies have filled this node's switch port with ARP frames.
+    pub is_port_crowded: bool,
     /// How long we trust a peer that is dead in gossip and only replies to requests; none is for ever.
     cached_arp_limit: Option<Duration>,
     /// During an outage of our own port all peers seem dead, so we give each peer at least this long.
@@ -69,6 +71,7 @@ impl Monitor {
             request_turns: RequestTurns::default(),
             next_urgent_request: None,
             budget: ArpBudget::new(Share::Speakers, arp_limit),
+            is_port_crowded: false,
             // One announcement may be lost.
             cached_arp_limit: refresh.map(|refresh| refresh.saturating_mul(5) / 2),
             tolerated_outage: tolerated_outage(mute_after),

@@ -103,6 +103,12 @@ pub(super) const RETRY_INTERVAL: Duration = ms(25);
 pub(super) const RETRIES: u32 = 60;
 /// Missed hellos after which we add a request, if the peer has replied to hellos.
 pub(super) const REQUEST_AFTER: u32 = 2;
+/// That request also waits for half of the detect time, and at most this long. Otherwise each small delay of a busy peer
+/// would cost several ARP frames on both switch ports.
+pub(super) const MAX_REQUEST_DELAY: Duration = ms(250);
+/// On a crowded switch port, probes by ARP wait until this long after the peer's last reply to a plain hello. A new filter
+/// for hellos must still show within `ISOLATION_TIME`.
+pub(super) const ROOM_WAIT: Duration = ms(400);
 /// Missed hellos after which we add a request, if the peer has never replied.
 pub(super) const FIRST_REQUEST_AFTER: u32 = 6;
 /// A silence includes this many probes by ARP or NDP, if the peer does not reply to hellos. They are

@@ -33,7 +33,8 @@ impl Monitor {
                 continue;
             }
             self.nonce = self.nonce.wrapping_add(1);
-            let Some((adjacency, frames)) = session.probe(self.nonce, &mut self.budget, now) else {
+            let probe = session.probe(self.nonce, &mut self.budget, self.is_port_crowded, now);
+            let Some((adjacency, frames)) = probe else {
                 continue;
             };
             session.paths.hello_sent(adjacency.link);

@@ -1,8 +1,8 @@
 //! The frames of a session's next probe. Pure.
 //!
 //! Hellos are repeated every few milliseconds, but a switch counts ARP frames. So a silence includes only
-//! a few of those, and they wait for the budget. The verdict waits for them only if a filter for hellos
-//! could explain the silence.
+//! a few of those, and they wait for the budget, and briefly for room on the switch port. The verdict waits
+//! for them only if a filter for hellos could explain the silence.
 
 use std::time::Instant;
 
@@ -12,8 +12,8 @@ use crate::layer2::liveness::method::{ArpPace, ArpProbes, PeerProbe};
 use crate::layer2::liveness::targets::{Adjacency, Role};
 use crate::layer2::liveness::timers::{
     ARP_PROBES, FAST_RETRIES, FAST_RETRY_INTERVAL, FIRST_REQUEST_AFTER, GONE_REQUEST_INTERVAL,
-    OPEN_PROBES, REQUEST_AFTER, RETRIES, RETRY_INTERVAL, SLOW_INTERVAL, WITNESS_MARGIN,
-    WITNESS_REQUEST_INTERVAL,
+    MAX_REQUEST_DELAY, OPEN_PROBES, REQUEST_AFTER, RETRIES, RETRY_INTERVAL, ROOM_WAIT,
+    SLOW_INTERVAL, WITNESS_MARGIN, WITNESS_REQUEST_INTERVAL,
 };
 use crate::layer2::wire::hello::HelloForm;
 
@@ -29,6 +29,7 @@ impl Session {
         &mut self,
         nonce: u64,
         budget: &mut ArpBudget,
+        is_port_crowded: bool,
         now: Instant,
     ) -> Option<(Adjacency, [Option<PeerProbe>; 3])> {
         let adjacencies = &self.target.adjacencies;
@@ -52,7 +53,9 @@ impl Session {
             hello: arp_hello,
             request,
         } = self.arp_frames(needs_arp, is_trial);
-        let has_room = budget.take(usize::from(arp_hello) + usize::from(request), now);
+        let can_wait = (self.fallback.last_hello_reply).is_some_and(|at| now < at + ROOM_WAIT);
+        let has_room = !(is_port_crowded && can_wait)
+            && budget.take(usize::from(arp_hello) + usize::from(request), now);
         if is_trial && has_room {
             (self.fallback.is_trial_due, self.schedule.trial_turn) = (false, None);
         }
@@ -116,14 +119,15 @@ impl Session {
 
     /// Whether the next probe needs more than a plain hello.
     fn needs_arp(&self, now: Instant) -> bool {
-        let first = if self.is_filtered() {
-            0
+        let has_begun = if self.is_filtered() {
+            true
         } else if self.fallback.uses_hellos() {
-            REQUEST_AFTER
+            let delay = (self.detect_time(now) / 2).min(MAX_REQUEST_DELAY);
+            self.misses.reached(REQUEST_AFTER, delay, now)
         } else {
-            FIRST_REQUEST_AFTER
+            self.misses.count >= FIRST_REQUEST_AFTER
         };
-        self.misses.count >= first && self.arp.next(self.arp_pace()) <= Some(now)
+        has_begun && self.arp.next(self.arp_pace()) <= Some(now)
     }
 
     fn arp_pace(&self) -> ArpPace {

@@ -102,6 +102,43 @@ fn peer_that_is_gone_costs_hardly_any_arp() {
     assert!(scene.requests() <= 3, "{} in 20 s", scene.requests());
 }
 
+#[test]
+fn a_busy_peer_costs_no_arp() {
+    let mut scene = Scene::new(Role::Watched);
+    scene.pass(1_000);
+    let (hellos, requests) = (scene.hellos.clone(), scene.requests.clone());
+    for _ in 0..20 {
+        scene.silence(&["b"]);
+        scene.pass(48);
+        assert_eq!(scene.requests(), 0);
+        (scene.hellos, scene.requests) = (hellos.clone(), requests.clone());
+        scene.pass(70);
+    }
+}
+
+#[test]
+fn on_a_crowded_port_requests_wait_but_delay_no_failover() {
+    let mut scene = Scene::new(Role::Watched);
+    scene.pass(1_000);
+    scene.monitor.is_port_crowded = true;
+    scene.silence(&["b"]);
+    assert_eq!(scene.pass(135), Reachability::Failed);
+    assert_eq!(scene.requests(), 0);
+}
+
+#[test]
+fn on_a_crowded_port_a_new_filter_for_hellos_is_found_before_we_seem_isolated() {
+    let mut scene = Scene::new(Role::Watched);
+    scene.pass(1_000);
+    scene.monitor.is_port_crowded = true;
+    scene.hellos.clear();
+    for _ in 0..3_000 {
+        assert_ne!(scene.pass(1), Reachability::Failed);
+        assert!(!scene.monitor.is_isolated(scene.now));
+    }
+    assert_eq!(scene.session().method().label(), "request");
+}
+
 /// A node without a spare CPU stalls every few seconds. Where hellos are filtered, it needs
 /// requests to find the peer down again.
 #[test]
