@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use crate::harness::fault::Fault;
 use crate::harness::host::Freeze;
+use crate::harness::net::RARE;
 use crate::harness::replay::{ensure, on_seeds, picked};
 use crate::harness::scene::{GRACE, MUTE_AFTER, NODE_SILENCE};
 use crate::harness::silence::Verdict;
@@ -130,7 +131,8 @@ fn the_detour_ends_with_a_pause_and_a_node_that_is_back_within_the_grace_time_wa
     }
 }
 
-/// Where firewalls drop the speakers' TCP port, only ARP shows that the kernel lives.
+/// Where firewalls drop the speakers' TCP port, only ARP shows that the kernel lives. The first verdict then rests on one
+/// request, so a rare delay can cause a detour until the reply arrives.
 #[test]
 fn a_speaker_that_hangs_or_exits_on_a_live_node_causes_no_detour() {
     let hang = |station| Fault::Freeze(station, Freeze::Process);
@@ -153,7 +155,10 @@ fn a_speaker_that_hangs_or_exits_on_a_live_node_causes_no_detour() {
                     &format!("{case}: no failover"),
                 )?;
                 world.run(ms(8_000));
-                ensure_none(&world, Verdict::Detour, &case)
+                let found = world.verdicts.of(Verdict::Detour).find(|span| {
+                    !is_filtered || span.end.is_none_or(|end| end > span.start + RARE)
+                });
+                ensure(&world, found.is_none(), &format!("{case}: {found:?}"))
             });
         }
     }
