@@ -9,12 +9,12 @@ use anyhow::{Result, bail};
 use clap::ValueEnum;
 use ferrolb_lab::lab::Lab;
 use futures::TryStreamExt;
-use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::core::v1 as objects;
 use kube::api::{ListParams, WatchEvent, WatchParams};
-use kube::{Api, Client, Resource, ResourceExt};
+use kube::{Api, Resource, ResourceExt};
 use serde::de::DeserializeOwned;
 use tokio::runtime::{Builder, Runtime};
+use tokio::time::{sleep, timeout};
 
 use super::events::Workload;
 use super::evidence::{Pod, PodState};
@@ -48,8 +48,8 @@ impl Census {
             .build()?;
         let client = runtime.block_on(client(&lab.dirs().file("admin.kubeconfig")))?;
         Ok(Self {
-            pods: watch(&runtime, client.clone(), pod),
-            holders: watch(&runtime, client, holder),
+            pods: watch(&runtime, Api::namespaced(client.clone(), NAMESPACE), pod),
+            holders: watch(&runtime, Api::namespaced(client, NAMESPACE), holder),
             _runtime: runtime,
         })
     }
@@ -70,25 +70,16 @@ impl Census {
     }
 }
 
-fn watch<K, T>(runtime: &Runtime, client: Client, read: fn(&K) -> Option<T>) -> Receiver<List<T>>
+fn watch<K, T>(runtime: &Runtime, api: Api<K>, read: fn(&K) -> Option<T>) -> Receiver<List<T>>
 where
-    K: Resource<Scope = NamespaceResourceScope, DynamicType = ()>
-        + Clone
-        + Debug
-        + DeserializeOwned
-        + Send
-        + Sync
-        + 'static,
+    K: Resource + Clone + Debug + DeserializeOwned + Send + Sync + 'static,
     T: Clone + Send + 'static,
 {
-    let (api, (sender, lists)) = (Api::namespaced(client, NAMESPACE), mpsc::channel());
+    let (sender, lists) = mpsc::channel();
     runtime.spawn(async move {
         loop {
-            if tokio::time::timeout(ROUND, follow(&api, read, &sender))
-                .await
-                .is_ok()
-            {
-                tokio::time::sleep(ROUND / 10).await;
+            if timeout(ROUND, follow(&api, read, &sender)).await.is_ok() {
+                sleep(ROUND / 10).await;
             }
         }
     });

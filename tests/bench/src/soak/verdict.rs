@@ -170,16 +170,23 @@ impl Client {
             return None;
         }
         self.state = State::Ended;
-        // A node without power sends nothing, and a rule can reset only a client that sends.
-        let has_booted =
-            |(_, address): (_, IpAddr)| evidence.has_met(address, last.at, OnNode::boots);
-        let is_unreachable = self.habit == Habit::Listener && self.hops(&last.path).any(has_booted);
-        let is_beyond_rules = is_unreachable || evidence.has_renumbered(since);
+        // A rule can reset only a client that sends.
+        let is_beyond_rules = evidence.has_renumbered(since)
+            || (self.habit == Habit::Listener && self.gets_no_fin(last, request.ended, evidence));
         Some(if is_beyond_rules || evidence.setup != Setup::Forwarding {
             Verdict::Lost
         } else {
             Verdict::Broken(Promise::FrozenStream)
         })
+    }
+
+    /// A node without power sends nothing, and a deleted pod does not repeat the FIN that its peer's node has missed.
+    fn gets_no_fin(&self, last: &Answer, until: f64, evidence: &Evidence) -> bool {
+        let has_met = |address, is_meant| evidence.has_met(address, last.at, is_meant);
+        let (pod, peer) = (last.path.address.into(), (*last.path.peer.ip()).into());
+        (self.hops(&last.path)).any(|(_, address)| has_met(address, OnNode::boots))
+            || (evidence.has_stopped(self.site.workload, pod, last.at, until)
+                && has_met(peer, |kind| kind.pause().is_some()))
     }
 
     fn judge_break(&self, last: &Answer, until: f64, evidence: &Evidence) -> Verdict {

@@ -81,6 +81,8 @@ fn each_promise_is_broken_by_its_planted_case() {
         (Shop, Listener, "rollout:shop", Terminating, "timeout", Some(Broken(FrozenStream))),
         (Shop, Listener, "long-pause:1", Ready, "timeout", Some(Broken(FrozenStream))),
         (Shop, Listener, "outage:1", Ready, "timeout", Some(Lost)),
+        (Shop, Listener, "unplug:2", Ready, "timeout", Some(Broken(FrozenStream))),
+        (Shop, Listener, "unplug:2+rollout:shop", Terminating, "timeout", Some(Lost)),
         (Broker, WebSocket, "pause:1", Ready, "timeout", Some(Broken(FrozenStream))),
         (Broker, WebSocket, "outage:1", Ready, "timeout", None),
         (Media, Http2, "power-cut:2", Ready, "error", Some(Broken(SinglePodBreak))),
