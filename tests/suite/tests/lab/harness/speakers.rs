@@ -48,6 +48,17 @@ pub(crate) fn wait_for_full_membership(fixture: &Fixture) -> Result<(), Failure>
     })
 }
 
+/// Waits until the node has its default detect time. A speaker that has stalled twice asks its peers to wait a second,
+/// and a busy machine causes such stalls.
+pub(crate) fn wait_for_default_detect_time(fixture: &Fixture, node: u8) -> Result<(), Failure> {
+    fixture.wait("the default detect time", || {
+        let seconds = metric(&fixture.lab, node, "ferrolb_speaker_mute_after_seconds")?;
+        ensure(seconds < 0.1, || {
+            format!("node {node} mutes itself after {seconds} s")
+        })
+    })
+}
+
 /// Runs `work`. Also returns the stalls that the speakers have counted, and their waits for a CPU. The counters are
 /// polled, since `work` may replace the speakers.
 pub(crate) fn watch_for_stalls<T>(

@@ -12,7 +12,9 @@ use serde_json::json;
 
 use crate::harness::failure::{Failure, ensure, premise};
 use crate::harness::fixture::{Fixture, NAMESPACE, SYSTEM, note, service};
-use crate::harness::speakers::{node_address, wait_for_full_membership};
+use crate::harness::speakers::{
+    node_address, wait_for_default_detect_time, wait_for_full_membership,
+};
 
 /// How long to wait for a new owner.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
@@ -124,6 +126,7 @@ impl<'a> SettledService<'a> {
                 > FAILOVERS / 2
         };
         while outages.len() < FAILOVERS && !is_proven(&outages) {
+            wait_for_default_detect_time(fixture, self.owner)?;
             let silence = self.disturb(&fault)?;
             bounded(&silence, OUTAGE_BOUND)?;
             outages.push(silence.longest);
