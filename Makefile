@@ -325,7 +325,7 @@ SOAK_EVENTS := rollout:shop,edit-services,rollout:broker+rollout:media,rollout:w
 SOAK_EVENTS := $(SOAK_EVENTS),rollout:traefik,edit-pools+rollout:game,reboot:2,api-server:1,drain:3,shutdown:3+rollout:db
 SOAK_EVENTS := $(SOAK_EVENTS),stall:1,busy:2,hang:3,lag:1+rollout:mail,unplug:2,renumber
 soak-short:
-	$(MAKE) soak BENCH="--events $(SOAK_EVENTS) --no-metallb"
+	$(MAKE) soak BENCH="--events $(SOAK_EVENTS) --metallb-runs 0"
 
 cilium-check: cilium-programs
 	cargo lab build

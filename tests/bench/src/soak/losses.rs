@@ -1,4 +1,4 @@
-//! What the clients lose in each kind of event, and the comparison with two runs of MetalLB. Pure.
+//! What the clients lose in each kind of event, and the comparison with the runs of MetalLB. Pure.
 
 use std::collections::BTreeMap;
 
@@ -44,19 +44,21 @@ impl Losses {
         sum(self.0.values().flat_map(BTreeMap::values))
     }
 
-    /// Where we are behind MetalLB's worse run by more than its two runs differ.
-    pub(super) fn worse_than(&self, metallb: &[Self; 2]) -> Vec<String> {
+    /// Where we are behind MetalLB's worst run by more than its runs differ.
+    pub(super) fn worse_than(&self, metallb: &[Self]) -> Vec<String> {
         let mut worse = Vec::new();
         for (event, clients) in &self.0 {
             for (client, loss) in clients {
-                let [first, second] = metallb.each_ref().map(|run| run.of(event, client));
-                for (index, measure) in MEASURES.iter().enumerate() {
-                    let (ours, first, second) = (loss[index], first[index], second[index]);
+                let theirs = Vec::from_iter(metallb.iter().map(|run| run.of(event, client)));
+                for (index, (measure, ours)) in MEASURES.iter().zip(loss).enumerate() {
+                    let mut runs = Vec::from_iter(theirs.iter().map(|loss| loss[index]));
+                    runs.sort_by(f64::total_cmp);
                     // The sums of seconds have rounding errors.
-                    if ours - first.max(second) > (first - second).abs() + 0.01 {
-                        worse.push(format!(
-                            "{event}, {client}: {ours:.1} {measure}, and with MetalLB {first:.1} and {second:.1}"
-                        ));
+                    if let Some((best, worst)) = runs.first().zip(runs.last())
+                        && ours - worst > worst - best + 0.01
+                    {
+                        let case = format!("{event}, {client}: {ours:.1} {measure}");
+                        worse.push(format!("{case}, and with MetalLB {runs:.1?}"));
                     }
                 }
             }
@@ -66,13 +68,9 @@ impl Losses {
 
     /// A table of all runs, and our share of the requests that MetalLB loses.
     pub(super) fn lines(&self, metallb: &[Self]) -> Vec<String> {
-        let head = [
-            "failed / broken / seconds",
-            "FerroLB",
-            "MetalLB",
-            "MetalLB again",
-        ];
-        let mut table = Table::new(1, &head[..2 + metallb.len()]);
+        let mut head = vec!["failed / broken / seconds", "FerroLB"];
+        head.extend(metallb.iter().map(|_| "MetalLB"));
+        let mut table = Table::new(1, &head);
         let mut row = |name: &str, loss: &dyn Fn(&Self) -> Loss| {
             let cells = [self].into_iter().chain(metallb).map(loss);
             let cells = cells
@@ -85,10 +83,8 @@ impl Losses {
         row("all", &Self::total);
         let fewest = metallb.iter().map(|run| run.total()[0]).reduce(f64::min);
         let share = fewest.map(|theirs| {
-            let percent = 100.0 * self.total()[0] / theirs.max(1.0);
-            format!(
-                "FerroLB loses {percent:.1} % of the requests that MetalLB loses in its better run"
-            )
+            let share = 100.0 * self.total()[0] / theirs.max(1.0);
+            format!("FerroLB loses {share:.1} % of the requests that MetalLB loses in its best run")
         });
         table.lines().into_iter().chain(share).collect()
     }
@@ -117,5 +113,7 @@ mod tests {
             let found = run(event, client, loss).worse_than(&metallb);
             assert_eq!(found.len(), worse, "{event} {client} {loss:?}: {found:?}");
         }
+        let ours = run("drain", "phone", [11.0, 0.0, 2.0]);
+        assert!(ours.worse_than(&[]).is_empty() && ours.worse_than(&metallb[..1]).len() == 1);
     }
 }

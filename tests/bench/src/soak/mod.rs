@@ -77,9 +77,9 @@ pub(crate) struct SoakArgs {
     /// Runs the speakers without a forwarder, as beside Cilium.
     #[arg(long)]
     no_forwarding: bool,
-    /// Checks only the promises and the bounds.
-    #[arg(long)]
-    no_metallb: bool,
+    /// How often MetalLB runs. Its runs' spread is the tolerance; 0 checks only the promises and the bounds.
+    #[arg(long, default_value_t = 2)]
+    metallb_runs: u8,
 }
 
 /// Shows each step, and prints the report also after an error in a step.
@@ -100,9 +100,11 @@ pub(crate) fn run(args: &SoakArgs) -> Result<()> {
         Setup::Forwarding
     };
     let report = soak(args, setup, &steps, &folder)?;
-    let both = || anyhow::Ok([baseline(args, &steps, 1)?, baseline(args, &steps, 2)?]);
-    let metallb = (!args.no_metallb).then(both);
-    let faults = report.finish(metallb.transpose()?.as_ref())?;
+    // A failed run of MetalLB must not cost FerroLB's results.
+    report.save(&[])?;
+    let metallb = (1..=args.metallb_runs).map(|run| baseline(args, &steps, run));
+    let (text, faults) = report.save(&metallb.collect::<Result<Vec<_>>>()?)?;
+    say::print(&text);
     ensure!(
         faults == 0,
         "the soak has failed; {} has the evidence",

@@ -186,12 +186,12 @@ impl Report {
         applications.filter(|seen| seen.len() > 1).count()
     }
 
-    /// Prints the report, and returns the number of harms and of losses beyond MetalLB's.
-    pub(super) fn finish(&self, metallb: Option<&[Losses; 2]>) -> Result<usize> {
-        let mut lines = self.losses.lines(metallb.map_or(&[], |runs| runs));
+    /// Saves the report. Returns its text, and the number of harms and of losses beyond MetalLB's.
+    pub(super) fn save(&self, metallb: &[Losses]) -> Result<(String, usize)> {
+        let mut lines = self.losses.lines(metallb);
         let exemptions = self.exemptions.iter();
         lines.extend(exemptions.map(|(why, count)| format!("{count:>5} × not compared: {why:?}")));
-        let worse = metallb.map_or_default(|runs| self.losses.worse_than(runs));
+        let worse = self.losses.worse_than(metallb);
         lines.extend(worse.iter().map(|case| format!("WORSE in {case}")));
         let harms = self.harms.values();
         lines.extend(harms.map(|(first, count)| format!("{count:>5} × HARM in {first}")));
@@ -204,9 +204,8 @@ impl Report {
             worse.len(),
             self.reused_addresses()
         ));
-        lines.iter().for_each(|line| say::print(line));
         files::write(&self.folder.join("report.txt"), lines.join("\n") + "\n")?;
         files::write_json(&self.folder.join("losses.json"), &self.losses)?;
-        Ok(self.harms.len() + worse.len())
+        Ok((lines.join("\n"), self.harms.len() + worse.len()))
     }
 }
