@@ -203,7 +203,7 @@ BENCHES := $(addprefix bench-,api-address bgp busy clients failover help ingress
 bench-api-address bench-failover: PACKAGES += keepalived
 bench-busy bench-clients bench-one-pod bench-planned soak: PACKAGES += iptables
 $(filter-out bench-help,$(BENCHES)): packages
-bench-plugin $(if $(filter plugin,$(TABLES)),figures): optimised-plugin
+bench-plugin: optimised-plugin
 .PHONY: optimised-plugin
 optimised-plugin:
 	cargo build --release --locked -p kubectl-ferrolb
