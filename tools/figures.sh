@@ -23,9 +23,9 @@ declare -A commands=(
   [rest]='rest --members 3,10,30 --seconds 20 --trials 5 --starve 0'
   [rollout]='planned --pod-network flannel --kept 4 --rows rollout-site,reboot-10'
   [scale]='scale --services 100,1000,10000'
-  [soak]='soak --seed 11 --metallb-runs 1'
-  [soak-no-forwarding]='soak --seed 13 --no-forwarding --metallb-runs 1'
-  [soak-three-servers]='soak --seed 12 --control-plane three-nodes --metallb-runs 1'
+  [soak]='soak --seed 11'
+  [soak-no-forwarding]='soak --seed 13 --no-forwarding'
+  [soak-three-servers]='soak --seed 12 --control-plane three-nodes'
   [terminating]='terminating'
   [vlan]='vlan'
 )
