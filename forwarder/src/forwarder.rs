@@ -11,14 +11,14 @@ use crate::checks::proxy::KubeProxyCheck;
 use crate::checks::source_filter::SourceFilter;
 use crate::detours::DetourWriter;
 use crate::detours::rules::Clients;
-use crate::nft::{Batch, DupMethod, Flow, Nft, Replies, Rewriting, Table};
+use crate::nft::{Batch, DupMethod, Nft, Rewriting, Table};
 use crate::packets::Packets;
 use crate::passing::adopted_flows::AdoptedFlows;
 use crate::passing::closed_flows::ClosedFlows;
 use crate::passing::plan::Plan;
+use crate::passing::untranslated_flows::UntranslatedFlows;
 use crate::pools::{PoolTables, Wanted};
 use crate::resets::rules::Ending;
-use crate::search::Searcher;
 use crate::tables::{RETRY_INTERVAL, Tables, Writer};
 
 /// The forwarder of the calling thread's network namespace.
@@ -42,8 +42,7 @@ pub struct Forwarder {
 /// The searches for conntrack entries that must go.
 #[derive(Debug, Default)]
 struct Flows {
-    /// For the flows that began without kube-proxy's rules.
-    searcher: Searcher,
+    untranslated: UntranslatedFlows,
     closed: ClosedFlows,
     adopted: Option<AdoptedFlows>,
 }
@@ -89,8 +88,11 @@ impl Forwarder {
             };
             self.pools.write(&mut self.nft, &wanted, &links, lease, now);
         }
-        if had_lost_rules && self.proxy.rules() == ProxyRules::Seen {
-            self.free_untranslated_flows();
+        if had_lost_rules
+            && self.proxy.rules() == ProxyRules::Seen
+            && let Some(plan) = &self.plan
+        {
+            self.flows.untranslated.free(plan);
         }
         if has_detours || self.packets.is_due(now) {
             self.count_packets(now);
@@ -143,6 +145,7 @@ impl Forwarder {
         let plan = self.plan.get_or_insert_default();
         let mut changes = plan.apply(update);
         let rerouted = std::mem::take(&mut changes.rerouted);
+        self.flows.untranslated.follow(&changes, now);
         let mut writer = Writer {
             nft,
             plan,
@@ -168,8 +171,7 @@ impl Forwarder {
             self.flows.closed.delete(rerouted);
         }
         if may_detour {
-            let adopted = self.flows.adopted.take();
-            self.flows.adopted = adopted.and_then(|flows| flows.free(plan, now));
+            self.flows.free_due(plan, now);
         }
         [(Feature::Detour, detoured), (Feature::Reset, reset)]
             .into_iter()
@@ -184,25 +186,6 @@ impl Forwarder {
             Ok(reading) => self.packets.observe(reading, now),
             Err(error) => tracing::debug!(%error, "cannot read the counters"),
         }
-    }
-
-    /// The flows that began without kube-proxy's rules would stay without an endpoint, and block their
-    /// clients' ports.
-    fn free_untranslated_flows(&mut self) {
-        let Some(plan) = &self.plan else {
-            return;
-        };
-        let addresses = plan.addresses();
-        let is_stale = move |flow: Flow| {
-            flow.replies == Replies::None
-                && flow.endpoint == flow.port.address
-                && addresses.contains(&flow.endpoint.ip())
-        };
-        self.flows.searcher.start(move |nft| {
-            if let Err(error) = nft.delete_flows(is_stale) {
-                tracing::warn!(%error, "cannot delete the conntrack entries without an endpoint");
-            }
-        });
     }
 
     fn reply(&mut self, mut failed_writes: BTreeMap<Feature, Problem>) -> Reply {
@@ -242,6 +225,13 @@ impl Forwarder {
             return Some(Problem::GatewaysBesideEbpf);
         }
         Some(Problem::Gateways(self.pools.replies.error()?.to_owned()))
+    }
+}
+
+impl Flows {
+    fn free_due(&mut self, plan: &Plan, now: Instant) {
+        self.adopted = (self.adopted.take()).and_then(|flows| flows.free(plan, now));
+        self.untranslated.free_if_due(plan, now);
     }
 }
 

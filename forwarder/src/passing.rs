@@ -6,3 +6,4 @@ pub(crate) mod elements;
 pub(crate) mod plan;
 mod read;
 pub(crate) mod rules;
+pub(crate) mod untranslated_flows;

@@ -26,7 +26,7 @@ use libtest_mimic::{Arguments, Failed, Trial};
 /// A test; it panics if it does not hold.
 type Test = fn();
 
-const TESTS: [(&str, Test); 76] = [
+const TESTS: [(&str, Test); 77] = [
     (
         "answers_arping_only_for_owned_ips",
         answering::answers_arping_only_for_owned_ips,
@@ -322,6 +322,7 @@ const TESTS: [(&str, Test); 76] = [
     ),
     ("one_refused_rule_takes_no_other_rule_with_it", forwarding::unprivileged::one_refused_rule_takes_no_other_rule_with_it),
     ("an_unanswered_syn_is_forgotten_after_a_boot_and_a_restart", forwarding::flows::an_unanswered_syn_is_forgotten_after_a_boot_and_a_restart),
+    ("a_flow_that_precedes_the_rules_for_a_new_address_is_forgotten", forwarding::flows::a_flow_that_precedes_the_rules_for_a_new_address_is_forgotten),
 ];
 
 /// Tests that need a kind of link that some kernels lack.

@@ -19,8 +19,8 @@ use serde_json::{Value, json};
 
 use super::source_filter::count_on;
 use super::{ALL, expose, keep};
-use crate::harness::failure::{Failure, ensure};
-use crate::harness::fixture::{Fixture, NAMESPACE};
+use crate::harness::failure::{Failure, ensure, premise};
+use crate::harness::fixture::{Fixture, NAMESPACE, note};
 
 /// The node that fails in the tests in which the owner lives.
 const FAILING: u8 = 3;
@@ -112,6 +112,35 @@ pub(crate) fn a_pause_moves_no_udp_session(fixture: &Fixture) -> Result<(), Fail
     }
     lab.heal(FAILING)?;
     exclude(lab, FAILING, false)?;
+    fixture.unexpose()
+}
+
+/// kube-proxy deletes stale UDP entries only when endpoints change, and here only the address does.
+pub(crate) fn a_session_that_precedes_kube_proxy_is_served(
+    fixture: &Fixture,
+) -> Result<(), Failure> {
+    let lab = &fixture.lab;
+    let first = expose(fixture, "early", "echo", "Cluster")?[0];
+    fixture.on_nodes(&format!(
+        "curl -fsSm1 --retry 9 --retry-all-errors http://{first}/"
+    ))?;
+    fixture.on_nodes("kill -STOP $(pidof kube-proxy)")?;
+    // A Service that is created again gets its former address.
+    let [one, other] = [248, 249].map(|host| IpAddr::from([10, 77, 0, host]));
+    let ip = if first == one { other } else { one };
+    fixture.kubectl(&format!(
+        "annotate service early ferrolb.io/loadBalancerIPs={ip},fd77::fe"
+    ))?;
+    expect_owner(lab, ip, |_| true)?;
+    fixture.on_nodes("(sleep 3; kill -CONT $(pidof kube-proxy)) >/dev/null 2>&1 &")?;
+    let session = format!(
+        "bash -c 'exec 3<>/dev/udp/{ip}/80; for lost in {{0..50}}; do \
+        echo >&3; read -rn1 -t0.2 <&3 && break; sleep 0.2; done 2>/dev/null; echo $lost'"
+    );
+    let lost: u8 = fixture.on("client", &session)?.trim().parse()?;
+    premise(lost > 0, || "kube-proxy was not late".to_owned())?;
+    ensure(lost < 50, || "the session gets no answer".to_owned())?;
+    note(&format!("{lost} datagrams were lost"));
     fixture.unexpose()
 }
 

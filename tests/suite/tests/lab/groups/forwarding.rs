@@ -59,6 +59,11 @@ pub(super) const TESTS: &[Test] = &[
         pauses::nodes::<3>,
     ),
     in_layout(
+        "udp_before_kube_proxy",
+        flows::a_session_that_precedes_kube_proxy_is_served,
+        pauses::nodes::<3>,
+    ),
+    in_layout(
         "long_absence",
         pauses::after_the_grace_time,
         pauses::nodes::<3>,

@@ -96,3 +96,39 @@ pub(crate) fn an_unanswered_syn_is_forgotten_after_a_boot_and_a_restart() {
     });
     assert!(conntrack(&lan, "-L").contains("10.8.0.2"));
 }
+
+/// A flow that only sends has no reply either, and an address outside the plan is not ours.
+pub(crate) fn a_flow_that_precedes_the_rules_for_a_new_address_is_forgotten() {
+    let lan = Lan::new();
+    let (mut forwarder, mut now) = (Forwarder::default(), Instant::now());
+    let mut apply = |update: Update, seconds| {
+        now += Duration::from_secs(seconds);
+        netns::enter(&lan.speaker(), || forwarder.apply(update, now)).unwrap();
+    };
+    let mut without = update();
+    without.routes.remove(&ip(KEPT));
+    (0..20).for_each(|_| apply(without.clone(), 60));
+    (0..10).for_each(|_| apply(update(), 1));
+    for (client, address, endpoint) in [
+        ("10.8.0.1", KEPT, "10.0.2.1"),
+        ("10.8.0.2", "192.0.2.99", "192.0.2.99"),
+        ("10.8.0.3", KEPT, KEPT),
+    ] {
+        conntrack(
+            &lan,
+            &format!(
+                "-I -p udp -s {client} -d {address} --sport 900 --dport 80 -r {endpoint} -q {client}
+                --reply-port-src 80 --reply-port-dst 900 -t 120"
+            ),
+        );
+    }
+    until("the entry to go", || {
+        apply(update(), 1);
+        (!conntrack(&lan, "-L").contains("10.8.0.3")).then_some(())
+    });
+    let entries = conntrack(&lan, "-L");
+    assert!(
+        entries.contains("10.8.0.1") && entries.contains("10.8.0.2"),
+        "{entries}"
+    );
+}
