@@ -19,7 +19,7 @@ pub(crate) struct UntranslatedFlows {
 }
 
 impl UntranslatedFlows {
-    /// Each new address starts the searches again, but does not postpone one that is nearly due.
+    /// Restarts the schedule if `changes` adds an address. A search that is due within the first pause keeps its time.
     pub(crate) fn follow(&mut self, changes: &Changes, now: Instant) {
         if (changes.added.iter()).any(|element| matches!(element, Element::Address(_))) {
             let soon = now + FIRST_PAUSE;
