@@ -78,8 +78,12 @@ impl Transmissions {
                 let former_stays = from.as_ref().is_some_and(|from| stays(from, peers));
                 match cause {
                     Cause::Fresh if !is_moved => self.announcer.defer(*ip, Urgency::Repeat),
-                    // Several IPs return at once with their node, and each has just cost a probe.
-                    Cause::Fresh => self.announcer.defer(*ip, Urgency::Reminder),
+                    // Several IPs return at once with their node, and each has just cost a probe. Their clients' entries
+                    // have expired, so each IP also gets room for a reply.
+                    Cause::Fresh => {
+                        self.announcer.defer(*ip, Urgency::Reminder);
+                        self.leftover.count(ip.is_ipv4().into(), now);
+                    }
                     Cause::Failover => {}
                     _ if former_stays => self.announcer.defer(*ip, Urgency::Reminder),
                     _ => {}

@@ -153,18 +153,23 @@ fn another_speaker_is_no_client() {
 
 const STEP: Duration = Duration::from_millis(10);
 
+/// The destinations of the ARP frames of one poll.
+fn arp_step(agent: &mut Agent, at: Instant) -> Vec<Mac> {
+    agent.poll(at);
+    let outputs = agent.take_outputs().into_iter();
+    Vec::from_iter(outputs.filter_map(|output| match output {
+        Output::Send(_, Frame::Arp(frame)) => Some(frame.eth_dst),
+        _ => None,
+    }))
+}
+
 /// The destinations of the port's ARP frames in each step of twelve seconds. If the phones are `active`, the kernel
 /// resolves each phone that follows.
 fn arp_frames(agent: &mut Agent, are_active: bool, now: Instant) -> Vec<Vec<Mac>> {
     let mut resolved = BTreeSet::new();
     let step = |number| {
         let at = now + STEP * number;
-        agent.poll(at);
-        let outputs = agent.take_outputs().into_iter();
-        let mut sent = Vec::from_iter(outputs.filter_map(|output| match output {
-            Output::Send(_, Frame::Arp(frame)) => Some(frame.eth_dst),
-            _ => None,
-        }));
+        let mut sent = arp_step(agent, at);
         for mac in sent.clone() {
             if are_active && mac.is_unicast() && resolved.insert(mac) {
                 agent.kernel_sent_arp(at);
@@ -220,6 +225,39 @@ fn unicast_gets_what_broadcasts_and_the_kernel_leave_of_twelve_frames_a_second()
             with_phones <= control.max(most),
             "{ips} IPs: {with_phones} frames, {control} without phones"
         );
+    }
+}
+
+/// The clients' entries have expired meanwhile, so each IP soon costs a reply and a request of the kernel.
+#[test]
+fn ips_that_return_together_leave_room_for_their_waiting_clients() {
+    for count in 1..=4 {
+        let now = Instant::now();
+        let ips = Vec::from_iter((0..count).map(|last| IpAddr::from([192, 0, 2, 200 + last])));
+        let list = &keys_of_owner(3)[&gossip_keys::clients_of(IP)];
+        let mut former = member_b();
+        let list_of = |ip: &IpAddr| (gossip_keys::clients_of(*ip), list.clone());
+        former.state.extend(ips.iter().map(list_of));
+        let mut agent = alone(now);
+        let desired = ips.iter().map(|ip| (*ip, Some(desired_on(["a"]))));
+        agent.desired_changed(desired.chain([(IP, None)]).collect());
+        agent.view_changed(seeing(former));
+        agent.expect_peers(BTreeSet::new());
+        let mut answered_steps = 0;
+        let step = |number| {
+            let at = now + STEP * number;
+            let mut sent = arp_step(&mut agent, at);
+            answered_steps += usize::from(!agent.state().answering.is_empty());
+            for _ in (0..2 * count).filter(|_| answered_steps == 20) {
+                agent.kernel_sent_arp(at);
+                sent.push(Mac::BROADCAST);
+            }
+            sent
+        };
+        let steps = Vec::from_iter((0..500).map(step));
+        let told = steps.concat().into_iter().filter(|mac| mac.is_unicast());
+        assert!(told.count() >= 3 * ips.len(), "{count} IPs");
+        assert!(peak(&steps) <= 15, "{count} IPs: {} frames", peak(&steps));
     }
 }
 
