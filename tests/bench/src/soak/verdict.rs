@@ -213,8 +213,8 @@ impl Client {
         let has_long_pause = on_node(OnNode::outlasts_grace);
         let has_cause = any_event(&|event| match event {
             Event::Node(kind, _) if kind.boots() || kind.outlasts_grace() => true,
-            // Without forwarding, a move breaks connections, and these events move addresses.
-            Event::Node(OnNode::Drain, _)
+            // Without forwarding, a move breaks connections. These events change ready endpoints, and so move addresses.
+            Event::Node(OnNode::Drain | OnNode::Kubelet, _)
             | Event::Rollout(Traefik)
             | Event::Scale(Traefik)
             | Event::Cluster(OnCluster::EditServices) => !forwards,

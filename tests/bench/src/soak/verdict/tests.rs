@@ -119,6 +119,7 @@ fn without_forwarding_no_trade_applies_and_a_false_alarm_still_breaks_a_promise(
         (Shop, "long-pause:1", "error", Lost),
         (Shop, "rollout:traefik", "error", Lost),
         (Shop, "outage:1", "timeout", Lost),
+        (Shop, "kubelet:1", "error", Lost),
         (Shop, "pause:1", "error", Broken(NeedlessBreak)),
         (Media, "power-cut:2", "error", Lost),
         (Broker, "power-cut:2", "error", Broken(SinglePodBreak)),
