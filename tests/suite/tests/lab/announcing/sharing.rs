@@ -37,6 +37,8 @@ fn deploy(fixture: &Fixture, name: &str, replicas: u8, nodes: &[u8]) -> Result<(
         "containers": [{
             "name": name, "image": fixture.kubectl("get daemonset/echo -ojsonpath={..image}")?, "lifecycle": {"preStop": {"sleep": {"seconds": 2}}},
             "env": [field("POD_NAME", "metadata.name"), field("NODE_NAME", "spec.nodeName")],
+            // A pod without a request gets almost no CPU time while its node starts other pods.
+            "resources": {"requests": {"cpu": "100m"}},
         }],
     });
     fixture.apply(&json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}))?;
