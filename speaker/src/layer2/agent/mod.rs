@@ -162,7 +162,10 @@ impl Agent {
     pub fn poll(&mut self, now: Instant) {
         match self.stall.poll(now) {
             Gap::Short => {}
-            Gap::Long => self.monitoring.monitor.discard_misses(Loss::Hellos),
+            Gap::Long(from) => {
+                let loss = Loss::Probes { from, until: now };
+                self.monitoring.monitor.discard_misses(loss);
+            }
             Gap::Stall { gap, muted_for } => {
                 self.outputs.note(Note::Stalled {
                     gap,

@@ -18,8 +18,8 @@ const STARVATION: Duration = Duration::from_secs(5);
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Gap {
     Short,
-    /// We may have probed our peers too rarely to judge them.
-    Long,
+    /// We have not probed our peers since this time, which is too long ago to judge them.
+    Long(Instant),
     /// The responder was mute for part of the gap, so a peer may have taken over.
     Stall {
         gap: Duration,
@@ -54,7 +54,8 @@ impl StallDetector {
 
     /// Records a poll, and judges the gap before it.
     pub(super) fn poll(&mut self, now: Instant) -> Gap {
-        let gap = now - self.last_poll;
+        let from = self.last_poll;
+        let gap = now - from;
         let muted_for = now.saturating_duration_since(self.renewed_until());
         self.last_poll = now;
         if gap > self.configured.time {
@@ -72,7 +73,7 @@ impl StallDetector {
         }
         match muted_for {
             Duration::ZERO if gap <= self.configured.time => Gap::Short,
-            Duration::ZERO => Gap::Long,
+            Duration::ZERO => Gap::Long(from),
             muted_for => Gap::Stall { gap, muted_for },
         }
     }

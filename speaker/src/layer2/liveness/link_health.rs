@@ -17,20 +17,20 @@ pub(super) struct LinkHealth {
 }
 
 impl LinkHealth {
-    /// A peer replied to a probe from `sent`. Returns true if that ends an outage in which other
-    /// probes were lost.
-    pub(super) fn replied(&mut self, sent: Instant, now: Instant) -> bool {
+    /// A peer replied to a probe from `sent`. If that ends an outage in which other probes were lost,
+    /// returns when the outage began.
+    pub(super) fn replied(&mut self, sent: Instant, now: Instant) -> Option<Instant> {
         // Time without probes is no outage. A node that watches no owner probes rarely, but must
         // confirm a failure as quickly as any other node.
         let was_silent = self.misses.since.is_some_and(|at| now > at + LINK_OUTAGE);
         let was_down = was_silent || self.up_since.is_none();
-        let lost_others = self.misses.count > 1;
+        let outage = (self.misses.since).filter(|_| was_down && self.misses.count > 1);
         if was_down {
             self.up_since = Some(now);
         }
         self.last_proven = self.last_proven.max(Some(sent));
         self.misses.reset();
-        was_down && lost_others
+        outage
     }
 
     /// Whether a witness has shown that the link worked after `since`.

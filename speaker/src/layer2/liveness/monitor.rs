@@ -29,6 +29,8 @@ pub enum Loss {
     Stall,
     /// Hellos, perhaps in a flood of forged ones. Port checks use other sockets.
     Hellos,
+    /// The replies to the probes that a late poll has not sent between these times.
+    Probes { from: Instant, until: Instant },
     /// Only ARP or NDP replies. A flood of ARP must not hide that an owner misses hellos.
     ArpReplies,
 }
@@ -103,19 +105,26 @@ impl Monitor {
 
     /// Discards the misses that our own `loss` of frames could explain.
     pub fn discard_misses(&mut self, loss: Loss) {
+        let outages = self.links.values().filter_map(|link| link.misses.since);
+        let outage = outages.min();
         for (_, session) in self.table.sessions_mut() {
             match loss {
                 Loss::Stall => session.discard_misses(),
                 Loss::Hellos if session.may_postpone() => session.discard_misses(),
+                Loss::Probes { from, until } if session.may_postpone() => {
+                    if !session.keep_silence_before(from.min(outage.unwrap_or(from)), until) {
+                        session.discard_misses();
+                    }
+                }
                 Loss::ArpReplies if !session.fallback.uses_hellos() && session.may_postpone() => {
                     session.misses.reset();
                 }
-                Loss::Hellos | Loss::ArpReplies => {}
+                Loss::Hellos | Loss::Probes { .. } | Loss::ArpReplies => {}
             }
         }
         match loss {
             Loss::Stall => (self.table.watches_mut()).for_each(|(_, watch)| watch.discard_misses()),
-            Loss::Hellos => self.rounds.discard_current(&mut self.table),
+            Loss::Hellos | Loss::Probes { .. } => self.rounds.discard_current(&mut self.table),
             Loss::ArpReplies => return,
         }
         self.links.values_mut().for_each(|link| link.misses.reset());
@@ -355,12 +364,13 @@ impl Monitor {
         })
     }
 
-    /// Records a reply on `link`. If that ends an outage of the link, earlier misses prove nothing.
+    /// Records a reply on `link`. If that ends an outage of the link, the misses in that outage prove nothing.
     fn link_replied(&mut self, link: u32, sent: Instant, now: Instant) {
         let health = self.links.get_mut(&link);
-        if health.is_some_and(|health| health.replied(sent, now)) {
+        if let Some(outage) = health.and_then(|health| health.replied(sent, now)) {
             for (_, session) in self.table.sessions_mut() {
-                if session.target.is_on(link) && session.misses.count > 0 {
+                let is_affected = session.target.is_on(link) && session.misses.count > 0;
+                if is_affected && !session.keep_silence_before(outage, now) {
                     session.start_over();
                 }
             }

@@ -10,7 +10,7 @@ use super::paths::Paths;
 use super::state::{Corroboration, Evidence, Status};
 use super::targets::{Role, Target};
 use super::timers::{
-    DELAY_MEMORY, FAST_RETRY_INTERVAL, FIRST_REQUEST_AFTER, HELLO_INTERVAL,
+    DELAY_MEMORY, FAST_RETRY_INTERVAL, FIRST_REQUEST_AFTER, FRESH_SILENCE, HELLO_INTERVAL,
     MAX_ADAPTED_DETECT_TIME, MAX_POSTPONEMENT, Misses, RETRIES, RETRY_INTERVAL,
 };
 
@@ -251,6 +251,18 @@ impl Session {
             self.schedule.next = None;
         }
         self.misses.reset();
+    }
+
+    /// Our probes since `doubt` prove nothing. Returns whether a long silence before that time still counts; otherwise the
+    /// caller discards the misses. A busy node would seldom complete a detect time of seconds without an interruption.
+    pub(super) fn keep_silence_before(&mut self, doubt: Instant, now: Instant) -> bool {
+        let proven = doubt.saturating_duration_since(self.misses.since.unwrap_or(doubt));
+        let kept = proven.min(self.detect_time(now).saturating_sub(FRESH_SILENCE));
+        let is_long = kept > FRESH_SILENCE;
+        if is_long {
+            (self.misses.since, self.schedule.next) = (now.checked_sub(kept), None);
+        }
+        is_long
     }
 
     /// We dropped frames: returns whether that may still postpone the verdict about this peer.

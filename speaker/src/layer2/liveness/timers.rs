@@ -143,6 +143,8 @@ pub(super) const DELAY_MEMORY: Duration = ms(5_000);
 /// How long frames that we drop can postpone the verdict about a peer that is dead in gossip.
 /// Without a limit, any host could prevent a failover by flooding our sockets.
 pub(super) const MAX_POSTPONEMENT: Duration = ms(1_000);
+/// An interruption of our probes discards a shorter silence. After a longer one, the peer has at least this long to reply.
+pub(super) const FRESH_SILENCE: Duration = ms(500);
 /// How long we remember a peer that is dead in gossip after its last frame on the LAN. Gossip
 /// remembers a dead peer equally long.
 pub(super) const PEER_MEMORY: Duration = ms(600_000);

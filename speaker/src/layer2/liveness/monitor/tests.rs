@@ -1,6 +1,7 @@
 //! Tests of the probes that a node sends, and of the resulting states of its peers.
 
 mod in_arp;
+mod interrupted;
 mod looks;
 mod lost;
 mod quiet;
