@@ -30,8 +30,7 @@ pub struct Session {
     pub fallback: Fallback,
     pub(super) paths: Paths,
     pub(super) gossip_loss: GossipLoss,
-    /// The longest recent silence that ended with a reply, and when it ended.
-    longest_delay: Option<(Duration, Instant)>,
+    longest_delay: LongestDelay,
     /// The peer has replied in its current role, so its full detect time applies.
     has_replied_in_role: bool,
 }
@@ -58,6 +57,24 @@ pub(super) struct GossipLoss {
     pub(super) replies_only_since: Option<Instant>,
     /// Since when frames that we dropped have postponed the verdict.
     postponed_since: Option<Instant>,
+}
+
+/// The longest recent silence that ended with a reply, and when it ended.
+#[derive(Debug, Default)]
+struct LongestDelay(Option<(Duration, Instant)>);
+
+impl LongestDelay {
+    fn record(&mut self, delay: Duration, now: Instant) {
+        // A longer silence was an outage, not a busy peer.
+        if (self.recent(now)..=MAX_ADAPTED_DETECT_TIME / 2).contains(&delay) {
+            self.0 = Some((delay, now));
+        }
+    }
+
+    fn recent(&self, now: Instant) -> Duration {
+        let recent = self.0.filter(|delay| now < delay.1 + DELAY_MEMORY);
+        recent.map(|(delay, _)| delay).unwrap_or_default()
+    }
 }
 
 impl Schedule {
@@ -103,7 +120,7 @@ impl Session {
             fallback,
             paths: Paths::default(),
             gossip_loss: GossipLoss::default(),
-            longest_delay: None,
+            longest_delay: LongestDelay::default(),
             has_replied_in_role: false,
         }
     }
@@ -187,10 +204,7 @@ impl Session {
     fn replied(&mut self, interval: Duration, now: Instant) {
         if let Some(since) = self.misses.since.filter(|_| interval <= HELLO_INTERVAL) {
             let delay = now.saturating_duration_since(since);
-            // A longer silence was an outage, not a busy peer.
-            if (self.recent_delay(now)..=MAX_ADAPTED_DETECT_TIME / 2).contains(&delay) {
-                self.longest_delay = Some((delay, now));
-            }
+            self.longest_delay.record(delay, now);
         }
         self.last_reply = Some(now);
         self.has_replied_in_role = true;
@@ -317,13 +331,6 @@ impl Session {
         } else {
             self.target.first_detect_time
         };
-        configured.max((self.recent_delay(now) * 2).min(MAX_ADAPTED_DETECT_TIME))
-    }
-
-    fn recent_delay(&self, now: Instant) -> Duration {
-        let recent = self
-            .longest_delay
-            .filter(|delay| now < delay.1 + DELAY_MEMORY);
-        recent.map(|(delay, _)| delay).unwrap_or_default()
+        configured.max((self.longest_delay.recent(now) * 2).min(MAX_ADAPTED_DETECT_TIME))
     }
 }
